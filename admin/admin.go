@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/server"
 )
 
@@ -39,6 +40,11 @@ type Config struct {
 	Certificates map[string]*tls.Config
 	// MaxClockErrorPPM repeats the server's setting, by default 500.
 	MaxClockErrorPPM uint32
+	// StatusAt asks the server at a client address for its status, or this server if the address is empty: pass
+	// the method StatusAt of its service. Nil: the console shows only what Server knows, and no quota is reported.
+	StatusAt func(ctx context.Context, address string) (*api.StatusResponse, error)
+	// Collectors are further metrics to serve.
+	Collectors []prometheus.Collector
 	// Logger receives the log; by default nothing is logged.
 	Logger *slog.Logger
 }
@@ -67,16 +73,22 @@ func New(config *Config) (*Admin, error) {
 	if a.config.MaxClockErrorPPM == 0 {
 		a.config.MaxClockErrorPPM = defaultClockErrorPPM
 	}
+	registry, err := a.registry()
+	if err != nil {
+		if a.listener != nil {
+			err = errors.Join(err, a.listener.Close())
+		}
+		return nil, err
+	}
 	if a.listener == nil {
 		if a.config.Address == "" {
 			a.config.Address = "127.0.0.1:0"
 		}
-		var err error
 		if a.listener, err = net.Listen("tcp", a.config.Address); err != nil {
 			return nil, fmt.Errorf("admin: can't listen: %w", err)
 		}
 	}
-	a.http.Handler, a.http.ReadHeaderTimeout = a.routes(), headerTimeout
+	a.http.Handler, a.http.ReadHeaderTimeout = a.routes(registry), headerTimeout
 	a.http.ErrorLog = slog.NewLogLogger(a.config.Logger.Handler(), slog.LevelDebug)
 	go func() {
 		defer close(a.ended)
@@ -110,10 +122,19 @@ const index = `/console/                the server and its cluster as a page, fo
 /debug/pprof/            profiles
 `
 
-func (a *Admin) routes() http.Handler {
+func (a *Admin) registry() (*prometheus.Registry, error) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(&collector{config: &a.config}, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	for _, c := range a.config.Collectors {
+		if err := registry.Register(c); err != nil {
+			return nil, fmt.Errorf("admin: one of Config.Collectors can't be registered: %w", err)
+		}
+	}
+	return registry, nil
+}
+
+func (a *Admin) routes(registry *prometheus.Registry) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{EnableOpenMetrics: true}))
 	mux.HandleFunc("GET /livez", a.alive)
