@@ -1987,9 +1987,14 @@ type StatusResponse struct {
 	Items         uint64                 `protobuf:"varint,15,opt,name=items,proto3" json:"items,omitempty"`
 	Core          string                 `protobuf:"bytes,16,opt,name=core,proto3" json:"core,omitempty"` // the fingerprint
 	Version       string                 `protobuf:"bytes,17,opt,name=version,proto3" json:"version,omitempty"`
-	Release       uint32                 `protobuf:"varint,18,opt,name=release,proto3" json:"release,omitempty"` // the release in force
-	Address       string                 `protobuf:"bytes,19,opt,name=address,proto3" json:"address,omitempty"`  // of the asked server, for peers
-	Program       bool                   `protobuf:"varint,20,opt,name=program,proto3" json:"program,omitempty"` // it runs a program's own state machine instead of the store
+	Release       uint32                 `protobuf:"varint,18,opt,name=release,proto3" json:"release,omitempty"`                                  // the release in force
+	Address       string                 `protobuf:"bytes,19,opt,name=address,proto3" json:"address,omitempty"`                                   // of the asked server, for peers
+	Program       bool                   `protobuf:"varint,20,opt,name=program,proto3" json:"program,omitempty"`                                  // it runs a program's own state machine instead of the store
+	NewestRelease uint32                 `protobuf:"varint,21,opt,name=newest_release,json=newestRelease,proto3" json:"newest_release,omitempty"` // that the asked server supports; 0 in 0.6.0
+	Removed       bool                   `protobuf:"varint,22,opt,name=removed,proto3" json:"removed,omitempty"`                                  // the leader has told that the asked server is no longer a member
+	Restoring     bool                   `protobuf:"varint,23,opt,name=restoring,proto3" json:"restoring,omitempty"`                              // the asked server refuses clients, because it has not seen its cluster's restore end
+	StoredBytes   uint64                 `protobuf:"varint,24,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`       // keys and values, and 64 bytes for each item
+	QuotaBytes    uint64                 `protobuf:"varint,25,opt,name=quota_bytes,json=quotaBytes,proto3" json:"quota_bytes,omitempty"`          // the limit of stored_bytes while the asked server leads; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2164,11 +2169,49 @@ func (x *StatusResponse) GetProgram() bool {
 	return false
 }
 
+func (x *StatusResponse) GetNewestRelease() uint32 {
+	if x != nil {
+		return x.NewestRelease
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetRemoved() bool {
+	if x != nil {
+		return x.Removed
+	}
+	return false
+}
+
+func (x *StatusResponse) GetRestoring() bool {
+	if x != nil {
+		return x.Restoring
+	}
+	return false
+}
+
+func (x *StatusResponse) GetStoredBytes() uint64 {
+	if x != nil {
+		return x.StoredBytes
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetQuotaBytes() uint64 {
+	if x != nil {
+		return x.QuotaBytes
+	}
+	return 0
+}
+
 type BootstrapRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Cluster       uint64                 `protobuf:"varint,1,opt,name=cluster,proto3" json:"cluster,omitempty"` // a random number
-	Id            uint32                 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`           // which of the members the asked server is
-	Members       []*Member              `protobuf:"bytes,3,rep,name=members,proto3" json:"members,omitempty"`  // with random incarnations, and their addresses
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Cluster uint64                 `protobuf:"varint,1,opt,name=cluster,proto3" json:"cluster,omitempty"` // a random number
+	Id      uint32                 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`           // which of the members the asked server is
+	Members []*Member              `protobuf:"bytes,3,rep,name=members,proto3" json:"members,omitempty"`  // with random incarnations, and their addresses
+	// The backup that the cluster is created for. Until all of it is restored, the server refuses
+	// clients with RESTORING. It needs a newest_release of 2 on all members.
+	Restore       *BackupSummary `protobuf:"bytes,4,opt,name=restore,proto3" json:"restore,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2224,6 +2267,65 @@ func (x *BootstrapRequest) GetMembers() []*Member {
 	return nil
 }
 
+func (x *BootstrapRequest) GetRestore() *BackupSummary {
+	if x != nil {
+		return x.Restore
+	}
+	return nil
+}
+
+type BackupSummary struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Items         uint64                 `protobuf:"varint,1,opt,name=items,proto3" json:"items,omitempty"`
+	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"` // any hash of the backup that tells it from others, up to 64 bytes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupSummary) Reset() {
+	*x = BackupSummary{}
+	mi := &file_driftless_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupSummary) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupSummary) ProtoMessage() {}
+
+func (x *BackupSummary) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupSummary.ProtoReflect.Descriptor instead.
+func (*BackupSummary) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *BackupSummary) GetItems() uint64 {
+	if x != nil {
+		return x.Items
+	}
+	return 0
+}
+
+func (x *BackupSummary) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
+}
+
 type BootstrapResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -2232,7 +2334,7 @@ type BootstrapResponse struct {
 
 func (x *BootstrapResponse) Reset() {
 	*x = BootstrapResponse{}
-	mi := &file_driftless_proto_msgTypes[29]
+	mi := &file_driftless_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2244,7 +2346,7 @@ func (x *BootstrapResponse) String() string {
 func (*BootstrapResponse) ProtoMessage() {}
 
 func (x *BootstrapResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[29]
+	mi := &file_driftless_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2257,7 +2359,7 @@ func (x *BootstrapResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootstrapResponse.ProtoReflect.Descriptor instead.
 func (*BootstrapResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{29}
+	return file_driftless_proto_rawDescGZIP(), []int{30}
 }
 
 type JoinRequest struct {
@@ -2271,7 +2373,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_driftless_proto_msgTypes[30]
+	mi := &file_driftless_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2283,7 +2385,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[30]
+	mi := &file_driftless_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2296,7 +2398,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{30}
+	return file_driftless_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *JoinRequest) GetThrough() string {
@@ -2330,7 +2432,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_driftless_proto_msgTypes[31]
+	mi := &file_driftless_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2342,7 +2444,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[31]
+	mi := &file_driftless_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2355,7 +2457,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{31}
+	return file_driftless_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *JoinResponse) GetCluster() uint64 {
@@ -2385,7 +2487,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_driftless_proto_msgTypes[32]
+	mi := &file_driftless_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2397,7 +2499,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[32]
+	mi := &file_driftless_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2410,7 +2512,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{32}
+	return file_driftless_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AddRequest) GetId() uint32 {
@@ -2458,7 +2560,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_driftless_proto_msgTypes[33]
+	mi := &file_driftless_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2470,7 +2572,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[33]
+	mi := &file_driftless_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2483,7 +2585,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{33}
+	return file_driftless_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AddResponse) GetCluster() uint64 {
@@ -2509,7 +2611,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_driftless_proto_msgTypes[34]
+	mi := &file_driftless_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2521,7 +2623,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[34]
+	mi := &file_driftless_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2534,7 +2636,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{34}
+	return file_driftless_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PromoteRequest) GetId() uint32 {
@@ -2552,7 +2654,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_driftless_proto_msgTypes[35]
+	mi := &file_driftless_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2564,7 +2666,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[35]
+	mi := &file_driftless_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2577,7 +2679,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{35}
+	return file_driftless_proto_rawDescGZIP(), []int{36}
 }
 
 type RemoveRequest struct {
@@ -2589,7 +2691,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_driftless_proto_msgTypes[36]
+	mi := &file_driftless_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2601,7 +2703,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[36]
+	mi := &file_driftless_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2614,7 +2716,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{36}
+	return file_driftless_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RemoveRequest) GetId() uint32 {
@@ -2632,7 +2734,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_driftless_proto_msgTypes[37]
+	mi := &file_driftless_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2644,7 +2746,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[37]
+	mi := &file_driftless_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2657,7 +2759,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{37}
+	return file_driftless_proto_rawDescGZIP(), []int{38}
 }
 
 type TransferRequest struct {
@@ -2669,7 +2771,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_driftless_proto_msgTypes[38]
+	mi := &file_driftless_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2681,7 +2783,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[38]
+	mi := &file_driftless_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2694,7 +2796,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{38}
+	return file_driftless_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *TransferRequest) GetTo() uint32 {
@@ -2713,7 +2815,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_driftless_proto_msgTypes[39]
+	mi := &file_driftless_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2725,7 +2827,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[39]
+	mi := &file_driftless_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2738,7 +2840,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{39}
+	return file_driftless_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *TransferResponse) GetLeader() uint32 {
@@ -2756,7 +2858,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driftless_proto_msgTypes[40]
+	mi := &file_driftless_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2768,7 +2870,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[40]
+	mi := &file_driftless_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2781,7 +2883,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{40}
+	return file_driftless_proto_rawDescGZIP(), []int{41}
 }
 
 type SnapshotResponse struct {
@@ -2793,7 +2895,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driftless_proto_msgTypes[41]
+	mi := &file_driftless_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2805,7 +2907,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[41]
+	mi := &file_driftless_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2818,7 +2920,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{41}
+	return file_driftless_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SnapshotResponse) GetIndex() uint64 {
@@ -2836,7 +2938,7 @@ type FinalizeUpgradeRequest struct {
 
 func (x *FinalizeUpgradeRequest) Reset() {
 	*x = FinalizeUpgradeRequest{}
-	mi := &file_driftless_proto_msgTypes[42]
+	mi := &file_driftless_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2848,7 +2950,7 @@ func (x *FinalizeUpgradeRequest) String() string {
 func (*FinalizeUpgradeRequest) ProtoMessage() {}
 
 func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[42]
+	mi := &file_driftless_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2861,7 +2963,7 @@ func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{42}
+	return file_driftless_proto_rawDescGZIP(), []int{43}
 }
 
 type FinalizeUpgradeResponse struct {
@@ -2873,7 +2975,7 @@ type FinalizeUpgradeResponse struct {
 
 func (x *FinalizeUpgradeResponse) Reset() {
 	*x = FinalizeUpgradeResponse{}
-	mi := &file_driftless_proto_msgTypes[43]
+	mi := &file_driftless_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2885,7 +2987,7 @@ func (x *FinalizeUpgradeResponse) String() string {
 func (*FinalizeUpgradeResponse) ProtoMessage() {}
 
 func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[43]
+	mi := &file_driftless_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2898,7 +3000,7 @@ func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{43}
+	return file_driftless_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FinalizeUpgradeResponse) GetRelease() uint32 {
@@ -2917,7 +3019,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_driftless_proto_msgTypes[44]
+	mi := &file_driftless_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2929,7 +3031,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[44]
+	mi := &file_driftless_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2942,7 +3044,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{44}
+	return file_driftless_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *BackupRequest) GetStale() bool {
@@ -2963,7 +3065,7 @@ type BackupResponse struct {
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_driftless_proto_msgTypes[45]
+	mi := &file_driftless_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2975,7 +3077,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[45]
+	mi := &file_driftless_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2988,7 +3090,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{45}
+	return file_driftless_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *BackupResponse) GetPiece() []byte {
@@ -3013,15 +3115,18 @@ func (x *BackupResponse) GetRevision() uint64 {
 }
 
 type RestoreRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Piece         []byte                 `protobuf:"bytes,1,opt,name=piece,proto3" json:"piece,omitempty"` // as in BackupResponse
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Piece []byte                 `protobuf:"bytes,1,opt,name=piece,proto3" json:"piece,omitempty"` // as in BackupResponse
+	// In the first request: as in BootstrapRequest, if the cluster was created with one. The pieces
+	// may be a part of that backup. They change nothing once all of it is restored.
+	Restore       *BackupSummary `protobuf:"bytes,2,opt,name=restore,proto3" json:"restore,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_driftless_proto_msgTypes[46]
+	mi := &file_driftless_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3033,7 +3138,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[46]
+	mi := &file_driftless_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3046,12 +3151,19 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{46}
+	return file_driftless_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RestoreRequest) GetPiece() []byte {
 	if x != nil {
 		return x.Piece
+	}
+	return nil
+}
+
+func (x *RestoreRequest) GetRestore() *BackupSummary {
+	if x != nil {
+		return x.Restore
 	}
 	return nil
 }
@@ -3066,7 +3178,7 @@ type RestoreResponse struct {
 
 func (x *RestoreResponse) Reset() {
 	*x = RestoreResponse{}
-	mi := &file_driftless_proto_msgTypes[47]
+	mi := &file_driftless_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3078,7 +3190,7 @@ func (x *RestoreResponse) String() string {
 func (*RestoreResponse) ProtoMessage() {}
 
 func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[47]
+	mi := &file_driftless_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3091,7 +3203,7 @@ func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreResponse.ProtoReflect.Descriptor instead.
 func (*RestoreResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{47}
+	return file_driftless_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RestoreResponse) GetRestored() uint64 {
@@ -3237,7 +3349,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\x05VOTER\x10\x01\x12\v\n" +
 	"\aLEARNER\x10\x02\x12\v\n" +
 	"\aLEAVING\x10\x03\"\x0f\n" +
-	"\rStatusRequest\"\x8a\x04\n" +
+	"\rStatusRequest\"\xad\x05\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12 \n" +
@@ -3259,11 +3371,21 @@ const file_driftless_proto_rawDesc = "" +
 	"\aversion\x18\x11 \x01(\tR\aversion\x12\x18\n" +
 	"\arelease\x18\x12 \x01(\rR\arelease\x12\x18\n" +
 	"\aaddress\x18\x13 \x01(\tR\aaddress\x12\x18\n" +
-	"\aprogram\x18\x14 \x01(\bR\aprogram\"l\n" +
+	"\aprogram\x18\x14 \x01(\bR\aprogram\x12%\n" +
+	"\x0enewest_release\x18\x15 \x01(\rR\rnewestRelease\x12\x18\n" +
+	"\aremoved\x18\x16 \x01(\bR\aremoved\x12\x1c\n" +
+	"\trestoring\x18\x17 \x01(\bR\trestoring\x12!\n" +
+	"\fstored_bytes\x18\x18 \x01(\x04R\vstoredBytes\x12\x1f\n" +
+	"\vquota_bytes\x18\x19 \x01(\x04R\n" +
+	"quotaBytes\"\xa3\x01\n" +
 	"\x10BootstrapRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12.\n" +
-	"\amembers\x18\x03 \x03(\v2\x14.driftless.v1.MemberR\amembers\"\x13\n" +
+	"\amembers\x18\x03 \x03(\v2\x14.driftless.v1.MemberR\amembers\x125\n" +
+	"\arestore\x18\x04 \x01(\v2\x1b.driftless.v1.BackupSummaryR\arestore\"=\n" +
+	"\rBackupSummary\x12\x14\n" +
+	"\x05items\x18\x01 \x01(\x04R\x05items\x12\x16\n" +
+	"\x06digest\x18\x02 \x01(\fR\x06digest\"\x13\n" +
 	"\x11BootstrapResponse\"Q\n" +
 	"\vJoinRequest\x12\x18\n" +
 	"\athrough\x18\x01 \x01(\tR\athrough\x12\x0e\n" +
@@ -3303,9 +3425,10 @@ const file_driftless_proto_rawDesc = "" +
 	"\x0eBackupResponse\x12\x14\n" +
 	"\x05piece\x18\x01 \x01(\fR\x05piece\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\x04R\acluster\x12\x1a\n" +
-	"\brevision\x18\x03 \x01(\x04R\brevision\"&\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\"]\n" +
 	"\x0eRestoreRequest\x12\x14\n" +
-	"\x05piece\x18\x01 \x01(\fR\x05piece\"G\n" +
+	"\x05piece\x18\x01 \x01(\fR\x05piece\x125\n" +
+	"\arestore\x18\x02 \x01(\v2\x1b.driftless.v1.BackupSummaryR\arestore\"G\n" +
 	"\x0fRestoreResponse\x12\x1a\n" +
 	"\brestored\x18\x01 \x01(\x04R\brestored\x12\x18\n" +
 	"\apresent\x18\x02 \x01(\x04R\apresent*3\n" +
@@ -3351,7 +3474,7 @@ func file_driftless_proto_rawDescGZIP() []byte {
 }
 
 var file_driftless_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driftless_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_driftless_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_driftless_proto_goTypes = []any{
 	(Freshness)(0),                  // 0: driftless.v1.Freshness
 	(Member_Part)(0),                // 1: driftless.v1.Member.Part
@@ -3384,25 +3507,26 @@ var file_driftless_proto_goTypes = []any{
 	(*StatusRequest)(nil),           // 28: driftless.v1.StatusRequest
 	(*StatusResponse)(nil),          // 29: driftless.v1.StatusResponse
 	(*BootstrapRequest)(nil),        // 30: driftless.v1.BootstrapRequest
-	(*BootstrapResponse)(nil),       // 31: driftless.v1.BootstrapResponse
-	(*JoinRequest)(nil),             // 32: driftless.v1.JoinRequest
-	(*JoinResponse)(nil),            // 33: driftless.v1.JoinResponse
-	(*AddRequest)(nil),              // 34: driftless.v1.AddRequest
-	(*AddResponse)(nil),             // 35: driftless.v1.AddResponse
-	(*PromoteRequest)(nil),          // 36: driftless.v1.PromoteRequest
-	(*PromoteResponse)(nil),         // 37: driftless.v1.PromoteResponse
-	(*RemoveRequest)(nil),           // 38: driftless.v1.RemoveRequest
-	(*RemoveResponse)(nil),          // 39: driftless.v1.RemoveResponse
-	(*TransferRequest)(nil),         // 40: driftless.v1.TransferRequest
-	(*TransferResponse)(nil),        // 41: driftless.v1.TransferResponse
-	(*SnapshotRequest)(nil),         // 42: driftless.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),        // 43: driftless.v1.SnapshotResponse
-	(*FinalizeUpgradeRequest)(nil),  // 44: driftless.v1.FinalizeUpgradeRequest
-	(*FinalizeUpgradeResponse)(nil), // 45: driftless.v1.FinalizeUpgradeResponse
-	(*BackupRequest)(nil),           // 46: driftless.v1.BackupRequest
-	(*BackupResponse)(nil),          // 47: driftless.v1.BackupResponse
-	(*RestoreRequest)(nil),          // 48: driftless.v1.RestoreRequest
-	(*RestoreResponse)(nil),         // 49: driftless.v1.RestoreResponse
+	(*BackupSummary)(nil),           // 31: driftless.v1.BackupSummary
+	(*BootstrapResponse)(nil),       // 32: driftless.v1.BootstrapResponse
+	(*JoinRequest)(nil),             // 33: driftless.v1.JoinRequest
+	(*JoinResponse)(nil),            // 34: driftless.v1.JoinResponse
+	(*AddRequest)(nil),              // 35: driftless.v1.AddRequest
+	(*AddResponse)(nil),             // 36: driftless.v1.AddResponse
+	(*PromoteRequest)(nil),          // 37: driftless.v1.PromoteRequest
+	(*PromoteResponse)(nil),         // 38: driftless.v1.PromoteResponse
+	(*RemoveRequest)(nil),           // 39: driftless.v1.RemoveRequest
+	(*RemoveResponse)(nil),          // 40: driftless.v1.RemoveResponse
+	(*TransferRequest)(nil),         // 41: driftless.v1.TransferRequest
+	(*TransferResponse)(nil),        // 42: driftless.v1.TransferResponse
+	(*SnapshotRequest)(nil),         // 43: driftless.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),        // 44: driftless.v1.SnapshotResponse
+	(*FinalizeUpgradeRequest)(nil),  // 45: driftless.v1.FinalizeUpgradeRequest
+	(*FinalizeUpgradeResponse)(nil), // 46: driftless.v1.FinalizeUpgradeResponse
+	(*BackupRequest)(nil),           // 47: driftless.v1.BackupRequest
+	(*BackupResponse)(nil),          // 48: driftless.v1.BackupResponse
+	(*RestoreRequest)(nil),          // 49: driftless.v1.RestoreRequest
+	(*RestoreResponse)(nil),         // 50: driftless.v1.RestoreResponse
 }
 var file_driftless_proto_depIdxs = []int32{
 	3,  // 0: driftless.v1.PipelineRequest.questions:type_name -> driftless.v1.Question
@@ -3437,54 +3561,56 @@ var file_driftless_proto_depIdxs = []int32{
 	1,  // 29: driftless.v1.Member.part:type_name -> driftless.v1.Member.Part
 	27, // 30: driftless.v1.StatusResponse.members:type_name -> driftless.v1.Member
 	27, // 31: driftless.v1.BootstrapRequest.members:type_name -> driftless.v1.Member
-	27, // 32: driftless.v1.AddResponse.members:type_name -> driftless.v1.Member
-	10, // 33: driftless.v1.KeyValue.Put:input_type -> driftless.v1.PutRequest
-	12, // 34: driftless.v1.KeyValue.Delete:input_type -> driftless.v1.DeleteRequest
-	14, // 35: driftless.v1.KeyValue.CompareAndSwap:input_type -> driftless.v1.CompareAndSwapRequest
-	16, // 36: driftless.v1.KeyValue.Get:input_type -> driftless.v1.GetRequest
-	18, // 37: driftless.v1.KeyValue.Range:input_type -> driftless.v1.RangeRequest
-	20, // 38: driftless.v1.KeyValue.Watch:input_type -> driftless.v1.WatchRequest
-	7,  // 39: driftless.v1.KeyValue.OpenSession:input_type -> driftless.v1.OpenSessionRequest
-	2,  // 40: driftless.v1.KeyValue.Pipeline:input_type -> driftless.v1.PipelineRequest
-	23, // 41: driftless.v1.Machine.Apply:input_type -> driftless.v1.ApplyRequest
-	25, // 42: driftless.v1.Machine.Query:input_type -> driftless.v1.QueryRequest
-	28, // 43: driftless.v1.Cluster.Status:input_type -> driftless.v1.StatusRequest
-	30, // 44: driftless.v1.Cluster.Bootstrap:input_type -> driftless.v1.BootstrapRequest
-	32, // 45: driftless.v1.Cluster.Join:input_type -> driftless.v1.JoinRequest
-	34, // 46: driftless.v1.Cluster.Add:input_type -> driftless.v1.AddRequest
-	36, // 47: driftless.v1.Cluster.Promote:input_type -> driftless.v1.PromoteRequest
-	38, // 48: driftless.v1.Cluster.Remove:input_type -> driftless.v1.RemoveRequest
-	40, // 49: driftless.v1.Cluster.Transfer:input_type -> driftless.v1.TransferRequest
-	42, // 50: driftless.v1.Cluster.Snapshot:input_type -> driftless.v1.SnapshotRequest
-	44, // 51: driftless.v1.Cluster.FinalizeUpgrade:input_type -> driftless.v1.FinalizeUpgradeRequest
-	46, // 52: driftless.v1.Cluster.Backup:input_type -> driftless.v1.BackupRequest
-	48, // 53: driftless.v1.Cluster.Restore:input_type -> driftless.v1.RestoreRequest
-	11, // 54: driftless.v1.KeyValue.Put:output_type -> driftless.v1.PutResponse
-	13, // 55: driftless.v1.KeyValue.Delete:output_type -> driftless.v1.DeleteResponse
-	15, // 56: driftless.v1.KeyValue.CompareAndSwap:output_type -> driftless.v1.CompareAndSwapResponse
-	17, // 57: driftless.v1.KeyValue.Get:output_type -> driftless.v1.GetResponse
-	19, // 58: driftless.v1.KeyValue.Range:output_type -> driftless.v1.RangeResponse
-	21, // 59: driftless.v1.KeyValue.Watch:output_type -> driftless.v1.WatchResponse
-	8,  // 60: driftless.v1.KeyValue.OpenSession:output_type -> driftless.v1.OpenSessionResponse
-	4,  // 61: driftless.v1.KeyValue.Pipeline:output_type -> driftless.v1.PipelineResponse
-	24, // 62: driftless.v1.Machine.Apply:output_type -> driftless.v1.ApplyResponse
-	26, // 63: driftless.v1.Machine.Query:output_type -> driftless.v1.QueryResponse
-	29, // 64: driftless.v1.Cluster.Status:output_type -> driftless.v1.StatusResponse
-	31, // 65: driftless.v1.Cluster.Bootstrap:output_type -> driftless.v1.BootstrapResponse
-	33, // 66: driftless.v1.Cluster.Join:output_type -> driftless.v1.JoinResponse
-	35, // 67: driftless.v1.Cluster.Add:output_type -> driftless.v1.AddResponse
-	37, // 68: driftless.v1.Cluster.Promote:output_type -> driftless.v1.PromoteResponse
-	39, // 69: driftless.v1.Cluster.Remove:output_type -> driftless.v1.RemoveResponse
-	41, // 70: driftless.v1.Cluster.Transfer:output_type -> driftless.v1.TransferResponse
-	43, // 71: driftless.v1.Cluster.Snapshot:output_type -> driftless.v1.SnapshotResponse
-	45, // 72: driftless.v1.Cluster.FinalizeUpgrade:output_type -> driftless.v1.FinalizeUpgradeResponse
-	47, // 73: driftless.v1.Cluster.Backup:output_type -> driftless.v1.BackupResponse
-	49, // 74: driftless.v1.Cluster.Restore:output_type -> driftless.v1.RestoreResponse
-	54, // [54:75] is the sub-list for method output_type
-	33, // [33:54] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	31, // 32: driftless.v1.BootstrapRequest.restore:type_name -> driftless.v1.BackupSummary
+	27, // 33: driftless.v1.AddResponse.members:type_name -> driftless.v1.Member
+	31, // 34: driftless.v1.RestoreRequest.restore:type_name -> driftless.v1.BackupSummary
+	10, // 35: driftless.v1.KeyValue.Put:input_type -> driftless.v1.PutRequest
+	12, // 36: driftless.v1.KeyValue.Delete:input_type -> driftless.v1.DeleteRequest
+	14, // 37: driftless.v1.KeyValue.CompareAndSwap:input_type -> driftless.v1.CompareAndSwapRequest
+	16, // 38: driftless.v1.KeyValue.Get:input_type -> driftless.v1.GetRequest
+	18, // 39: driftless.v1.KeyValue.Range:input_type -> driftless.v1.RangeRequest
+	20, // 40: driftless.v1.KeyValue.Watch:input_type -> driftless.v1.WatchRequest
+	7,  // 41: driftless.v1.KeyValue.OpenSession:input_type -> driftless.v1.OpenSessionRequest
+	2,  // 42: driftless.v1.KeyValue.Pipeline:input_type -> driftless.v1.PipelineRequest
+	23, // 43: driftless.v1.Machine.Apply:input_type -> driftless.v1.ApplyRequest
+	25, // 44: driftless.v1.Machine.Query:input_type -> driftless.v1.QueryRequest
+	28, // 45: driftless.v1.Cluster.Status:input_type -> driftless.v1.StatusRequest
+	30, // 46: driftless.v1.Cluster.Bootstrap:input_type -> driftless.v1.BootstrapRequest
+	33, // 47: driftless.v1.Cluster.Join:input_type -> driftless.v1.JoinRequest
+	35, // 48: driftless.v1.Cluster.Add:input_type -> driftless.v1.AddRequest
+	37, // 49: driftless.v1.Cluster.Promote:input_type -> driftless.v1.PromoteRequest
+	39, // 50: driftless.v1.Cluster.Remove:input_type -> driftless.v1.RemoveRequest
+	41, // 51: driftless.v1.Cluster.Transfer:input_type -> driftless.v1.TransferRequest
+	43, // 52: driftless.v1.Cluster.Snapshot:input_type -> driftless.v1.SnapshotRequest
+	45, // 53: driftless.v1.Cluster.FinalizeUpgrade:input_type -> driftless.v1.FinalizeUpgradeRequest
+	47, // 54: driftless.v1.Cluster.Backup:input_type -> driftless.v1.BackupRequest
+	49, // 55: driftless.v1.Cluster.Restore:input_type -> driftless.v1.RestoreRequest
+	11, // 56: driftless.v1.KeyValue.Put:output_type -> driftless.v1.PutResponse
+	13, // 57: driftless.v1.KeyValue.Delete:output_type -> driftless.v1.DeleteResponse
+	15, // 58: driftless.v1.KeyValue.CompareAndSwap:output_type -> driftless.v1.CompareAndSwapResponse
+	17, // 59: driftless.v1.KeyValue.Get:output_type -> driftless.v1.GetResponse
+	19, // 60: driftless.v1.KeyValue.Range:output_type -> driftless.v1.RangeResponse
+	21, // 61: driftless.v1.KeyValue.Watch:output_type -> driftless.v1.WatchResponse
+	8,  // 62: driftless.v1.KeyValue.OpenSession:output_type -> driftless.v1.OpenSessionResponse
+	4,  // 63: driftless.v1.KeyValue.Pipeline:output_type -> driftless.v1.PipelineResponse
+	24, // 64: driftless.v1.Machine.Apply:output_type -> driftless.v1.ApplyResponse
+	26, // 65: driftless.v1.Machine.Query:output_type -> driftless.v1.QueryResponse
+	29, // 66: driftless.v1.Cluster.Status:output_type -> driftless.v1.StatusResponse
+	32, // 67: driftless.v1.Cluster.Bootstrap:output_type -> driftless.v1.BootstrapResponse
+	34, // 68: driftless.v1.Cluster.Join:output_type -> driftless.v1.JoinResponse
+	36, // 69: driftless.v1.Cluster.Add:output_type -> driftless.v1.AddResponse
+	38, // 70: driftless.v1.Cluster.Promote:output_type -> driftless.v1.PromoteResponse
+	40, // 71: driftless.v1.Cluster.Remove:output_type -> driftless.v1.RemoveResponse
+	42, // 72: driftless.v1.Cluster.Transfer:output_type -> driftless.v1.TransferResponse
+	44, // 73: driftless.v1.Cluster.Snapshot:output_type -> driftless.v1.SnapshotResponse
+	46, // 74: driftless.v1.Cluster.FinalizeUpgrade:output_type -> driftless.v1.FinalizeUpgradeResponse
+	48, // 75: driftless.v1.Cluster.Backup:output_type -> driftless.v1.BackupResponse
+	50, // 76: driftless.v1.Cluster.Restore:output_type -> driftless.v1.RestoreResponse
+	56, // [56:77] is the sub-list for method output_type
+	35, // [35:56] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_driftless_proto_init() }
@@ -3520,7 +3646,7 @@ func file_driftless_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driftless_proto_rawDesc), len(file_driftless_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   48,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
