@@ -9,8 +9,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -29,14 +27,14 @@ const maxRuns = 256
 
 // A history is the contents of the file, and what is not written yet.
 type history struct {
-	directory *osfile.Directory
-	logger    *slog.Logger
-	identity  raft.Identity
-	begun     bool // the present run is in the file
+	logger   *slog.Logger
+	identity raft.Identity
+	begun    bool // the present run is in the file
 
 	writing sync.Mutex // locked while the file is written
-	written []byte     // the file's contents
-	failed  bool       // the last write has failed
+	file    historySlots
+	written []byte // the history in the file
+	failed  bool   // the last write has failed
 
 	mutex   sync.Mutex
 	own     rollback.History // as in the file
@@ -52,7 +50,7 @@ type peerDirectory struct {
 	index atomic.Uint64
 }
 
-// storedHistory is the format of the file.
+// storedHistory is the format of a history in the file.
 type storedHistory struct {
 	Cluster     uint64       `json:"cluster"`
 	ID          raft.ID      `json:"id"`
@@ -80,9 +78,9 @@ type storedPeer struct {
 // open reads the file, if there is one for this identity. Directories of programs up to 0.6.0 have none. Peers that are
 // no longer members are dropped.
 func (h *history) open(directory *osfile.Directory, c *Config, identity *raft.Identity, members *raft.Configuration) {
-	h.directory, h.logger, h.identity = directory, c.Logger, *identity
+	h.file, h.logger, h.identity = historySlots{directory: directory}, c.Logger, *identity
 	h.own, h.peers = rollback.History{Runs: make([]rollback.Run, 0, maxRuns)}, map[raft.Member]*peerDirectory{}
-	text, err := os.ReadFile(filepath.Join(c.Directory, historyFile))
+	text, err := h.file.read(c.Directory)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
@@ -185,14 +183,14 @@ func (h *history) save() error {
 	return h.write(&own)
 }
 
-// write replaces the file. If that fails, as on a full disk, the server continues.
+// write stores the history. If that fails, the server continues.
 func (h *history) write(own *rollback.History) error {
 	text, err := json.Marshal(h.stored(own))
 	if err == nil && bytes.Equal(text, h.written) {
 		return nil
 	}
 	if err == nil {
-		err = h.directory.WriteFile(historyFile, text)
+		err = h.file.write(text)
 	}
 	if err != nil {
 		if !h.failed {

@@ -215,6 +215,19 @@ func TestADirectoryWithoutAHistoryIsAcceptedUnlessAPeerRemembersOne(t *testing.T
 func TestAServerStartsWhereItsHistoryCanNotBeWritten(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		s := c.follower(ctx)
+		for _, one := range c.servers { // as before the first start of this release
+			one.crash()
+			if err := os.Remove(filepath.Join(one.directory(), historyFile)); err != nil {
+				return err
+			}
+		}
+		for _, one := range c.servers {
+			if one != s {
+				if err := one.start(nil); err != nil {
+					return err
+				}
+			}
+		}
 		for range 2 {
 			s.crash()
 			// A directory in the place of the file that is written first: as good as a full disk.

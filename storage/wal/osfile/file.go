@@ -13,7 +13,12 @@ func (d *Directory) WriteFile(name string, content []byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(content)
+	if len(content) > 0 {
+		err = allocate(file, int64(len(content))) // so that Overwrite needs no space on btrfs either
+	}
+	if err == nil {
+		_, err = file.Write(content)
+	}
 	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
 		err = d.root.Rename(part, name)
 	}
@@ -21,4 +26,15 @@ func (d *Directory) WriteFile(name string, content []byte) error {
 		return errors.Join(err, d.root.Remove(part))
 	}
 	return d.handle.Sync()
+}
+
+// Overwrite replaces a part of a file that [Directory.WriteFile] has made, and returns when that is durable. It
+// succeeds on a full disk, unless the file system always copies on write. A crash may leave the part damaged.
+func (d *Directory) Overwrite(name string, content []byte, offset int64) error {
+	file, err := d.root.OpenFile(name, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteAt(content, offset)
+	return errors.Join(err, syncData(file), file.Close())
 }

@@ -1,0 +1,91 @@
+package server
+
+import (
+	"bytes"
+	"encoding/json"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
+)
+
+// historySlotBytes holds maxRuns runs and some hundred peers. Slots grow if that is not enough.
+const historySlotBytes = 32 << 10
+
+// historySlots stores a history so that a change needs no new space, which a full disk would refuse. The file has two
+// halves, each one line of JSON that is padded with spaces. They are overwritten in turns, so a crash damages at most the
+// older one.
+type historySlots struct {
+	directory *osfile.Directory
+	slotBytes int    // 0: the file has no slots yet
+	sequence  uint64 // of the newer slot, whose position is sequence%2
+}
+
+// A historySlot is the format of a half of the file.
+type historySlot struct {
+	Sequence uint64          `json:"sequence"`
+	Checksum uint32          `json:"checksum"` // CRC-32 of the history's text, with the sequence as its initial value
+	History  json.RawMessage `json:"history"`
+}
+
+func (s *historySlot) checksum() uint32 {
+	return crc32.Update(uint32(s.Sequence), crc32.IEEETable, s.History)
+}
+
+// read returns the newest history in the file.
+func (f *historySlots) read(directory string) ([]byte, error) {
+	text, err := os.ReadFile(filepath.Join(directory, historyFile))
+	if err != nil {
+		return nil, err
+	}
+	return f.newest(text), nil
+}
+
+// newest returns the history in the newer intact slot. A file without one is taken to be a history and nothing else, which
+// is the earlier format.
+func (f *historySlots) newest(file []byte) []byte {
+	history, half := file, len(file)/2
+	for position := range 2 {
+		var slot historySlot
+		if json.Unmarshal(file[position*half:][:half], &slot) == nil && slot.Checksum == slot.checksum() &&
+			slot.Sequence > f.sequence && slot.Sequence%2 == uint64(position) {
+			history, f.slotBytes, f.sequence = slot.History, half, slot.Sequence
+		}
+	}
+	return history
+}
+
+// write makes a history durable: in place if it can, else in a new file.
+func (f *historySlots) write(history []byte) error {
+	slot := historySlot{Sequence: f.sequence + 1, History: history}
+	slot.Checksum = slot.checksum()
+	text, err := json.Marshal(&slot)
+	if err != nil {
+		return err
+	}
+	position := int(slot.Sequence % 2)
+	if len(text) < f.slotBytes && f.directory.Overwrite(historyFile, paddedLine(text, f.slotBytes), int64(position*f.slotBytes)) == nil {
+		f.sequence++
+		return nil
+	}
+	size := max(historySlotBytes, f.slotBytes)
+	for size <= len(text) {
+		size *= 2
+	}
+	if size != f.slotBytes {
+		f.slotBytes = 0 // after an error it is unknown which of the two files has the name
+	}
+	if err := f.directory.WriteFile(historyFile, bytes.Repeat(paddedLine(text, size), 2)); err != nil {
+		return err
+	}
+	f.slotBytes, f.sequence = size, slot.Sequence
+	return nil
+}
+
+func paddedLine(text []byte, size int) []byte {
+	line := bytes.Repeat([]byte{' '}, size)
+	copy(line, text)
+	line[size-1] = '\n'
+	return line
+}
