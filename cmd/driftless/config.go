@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
 )
@@ -30,12 +31,20 @@ func (c *configCheck) Run(s streams) error {
 	if _, err := c.configuration(slog.New(slog.DiscardHandler)); err != nil {
 		return s.fail(exitUsage, err)
 	}
-	return s.print(c.JSON, &configCheckResult{string(c.File)})
+	if err := c.certificates.check(time.Now(), impaired); err != nil {
+		return s.fail(exitUsage, err)
+	}
+	warnings := c.certificates.warnings()
+	for _, warning := range warnings {
+		fmt.Fprintln(s.err, "driftless: "+warning)
+	}
+	return s.print(c.JSON, &configCheckResult{string(c.File), warnings})
 }
 
 // A configCheckResult is the output of `config check` for a valid file. Errors go to standard error.
 type configCheckResult struct {
-	File string `json:"file"` // the valid settings file
+	File     string   `json:"file"`               // the valid settings file
+	Warnings []string `json:"warnings,omitempty"` // what needs attention, such as a certificate that expires soon
 }
 
 func (g *configCheckResult) writeText(out io.Writer) {

@@ -23,8 +23,8 @@ var update = flag.Bool("update", false, "write docs/cli.md anew")
 // printed is what each command prints with --json. Its fields are explained where the type
 // is declared.
 var printed = map[string]string{
-	"bench": "benchResult",
-	"up":    "readyCluster", "version": "versionReport", "sim": "report", "replay": "replayResult", "explain": "explainResult", "explore": "exploration",
+	"bench": "benchResult", "certificates": "certificatesResult",
+	"up": "readyCluster", "version": "versionReport", "sim": "report", "replay": "replayResult", "explain": "explainResult", "explore": "exploration",
 	"kv put": "writeResult", "kv get": "item", "kv del": "writeResult", "kv cas": "writeResult", "kv list": "item", "kv watch": "item",
 	"cluster status": "clusterStatus", "cluster bootstrap": "membershipResult", "cluster add": "membershipResult", "cluster replace": "membershipResult",
 	"cluster finalize-upgrade": "finalizeResult", "cluster promote": "membershipResult", "cluster remove": "membershipResult", "cluster transfer": "membershipResult", "cluster snapshot": "snapshotResult",

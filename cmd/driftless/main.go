@@ -24,14 +24,15 @@ const (
 
 // commands is the command line.
 type commands struct {
-	Up      upCommand      `cmd:"" help:"Start a cluster on this machine and show its state."`
-	KV      kvCommand      `cmd:"" name:"kv" help:"Read and write the cluster's keys."`
-	Cluster clusterCommand `cmd:"" help:"Show a cluster's state, change its members, back up and restore."`
-	Context contextCommand `cmd:"" help:"Choose the cluster that commands use."`
-	Serve   serveCommand   `cmd:"" help:"Run one server of a cluster."`
-	Config  configCommand  `cmd:"" help:"Check a server's settings file, or print an example."`
-	Check   checkCommand   `cmd:"" help:"Check this machine's disk, clock and ports."`
-	Bench   benchCommand   `cmd:"" help:"Measure a cluster's throughput and latency."`
+	Up           upCommand           `cmd:"" help:"Start a cluster on this machine and show its state."`
+	KV           kvCommand           `cmd:"" name:"kv" help:"Read and write the cluster's keys."`
+	Cluster      clusterCommand      `cmd:"" help:"Show a cluster's state, change its members, back up and restore."`
+	Context      contextCommand      `cmd:"" help:"Choose the cluster that commands use."`
+	Serve        serveCommand        `cmd:"" help:"Run one server of a cluster."`
+	Config       configCommand       `cmd:"" help:"Check a server's settings file, or print an example."`
+	Certificates certificatesCommand `cmd:"" help:"Create or renew the certificates of a cluster."`
+	Check        checkCommand        `cmd:"" help:"Check this machine's disk, clock and ports."`
+	Bench        benchCommand        `cmd:"" help:"Measure a cluster's throughput and latency."`
 
 	Sim        simCommand        `cmd:"" help:"Run clusters of the real core in an adversarial simulator."`
 	Replay     replayCommand     `cmd:"" help:"Replay a recording, up to any event."`

@@ -55,6 +55,9 @@ var errOrphaned = errors.New("standard input has ended")
 func (c *serveCommand) Run(s streams) error {
 	logger, level := c.logger(s.err)
 	configuration, err := c.configuration(logger)
+	if err == nil {
+		err = c.certificates.check(time.Now(), unusable)
+	}
 	if err != nil {
 		return s.fail(exitUsage, err)
 	}
@@ -68,10 +71,33 @@ func (c *serveCommand) Run(s streams) error {
 		return s.fail(exitFailed, err)
 	}
 	defer stopAdmin()
+	if err := c.checkPeerCertificate(running); err != nil {
+		return s.fail(exitUsage, err)
+	}
 	logger.Info("serving", "clients", running.Address(), "peers", running.Server().Address(), "version", toolVersion(), "core", raft.Fingerprint)
+	return c.serve(s, running, configuration, signals)
+}
 
+// checkPeerCertificate closes a server whose certificate no peer would accept, unless it is its cluster's only member.
+func (c *serveCommand) checkPeerCertificate(running *service.Service) error {
+	problem := c.certificates.check(time.Now(), unusableWithPeers)
+	if problem == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
+	defer cancel()
+	if status, err := running.Server().Status(ctx); err == nil && len(status.Members) == 1 {
+		return nil
+	}
+	return errors.Join(problem, running.Close(ctx))
+}
+
+// serve does a running server's background work, and closes the server after a signal or a failure.
+func (c *serveCommand) serve(s streams, running *service.Service, configuration *service.Config, signals <-chan os.Signal) error {
+	logger := configuration.Server.Logger
 	ctx, end := context.WithCancelCause(context.Background())
 	defer end(nil)
+	go c.certificates.logProblems(ctx, logger)
 	go func() { end(running.Wait()) }()
 	go func() {
 		if err := c.joinIfNeeded(ctx, running, configuration.ForwardTLS, logger); err != nil {

@@ -62,6 +62,8 @@ type settings struct {
 
 	LogFormat string     `group:"Logs" default:"text" enum:"text,json" placeholder:"FORMAT" help:"Format of the log on standard error: text or json (${default})."`
 	LogLevel  slog.Level `group:"Logs" default:"INFO" placeholder:"LEVEL" help:"Lowest level that is logged: debug, info, warn or error (${default})."`
+
+	certificates certificatesInUse // set by configuration
 }
 
 // validate returns an error for invalid settings, with a remedy.
@@ -183,6 +185,7 @@ func (s *settings) configuration(logger *slog.Logger) (*service.Config, error) {
 			return nil, err
 		}
 		c.TLS, c.ForwardTLS = k.Serving(), k.Asking
+		s.certificates = append(s.certificates, certificateInUse{keeper: k, file: s.Certificate, authorityFile: s.CA, use: forClients})
 	}
 	if s.PeerCertificate != "" {
 		k, err := certificate.Open(certificate.Files{Authority: s.PeerCA, Certificate: s.PeerCertificate, Key: s.PeerKey, Name: s.PeerName}, complain)
@@ -190,6 +193,7 @@ func (s *settings) configuration(logger *slog.Logger) (*service.Config, error) {
 			return nil, err
 		}
 		c.Server.TLS = k.Between()
+		s.certificates = append(s.certificates, certificateInUse{keeper: k, file: s.PeerCertificate, authorityFile: s.PeerCA, use: forPeers})
 	}
 	return c, nil
 }

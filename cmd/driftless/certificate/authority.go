@@ -1,24 +1,27 @@
 package certificate
 
 import (
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"fmt"
 	"math/big"
 	"net"
 	"time"
 )
 
-// An Authority signs certificates. Its key exists only in memory.
+// An Authority signs certificates.
 type Authority struct {
 	certificate *x509.Certificate
-	key         *ecdsa.PrivateKey
+	key         crypto.Signer
 }
 
-// lifetime is that of all certificates made here. Programs make new ones at each start.
+// lifetime is that of authorities, and of the certificates of [Authority.Issue].
 const lifetime = 10 * 365 * 24 * time.Hour
 
 // NewAuthority creates a self-signed authority.
@@ -41,6 +44,19 @@ func NewAuthority(name string) (*Authority, error) {
 	return a, err
 }
 
+// LoadAuthority reads an authority from the files of its certificate and its key.
+func LoadAuthority(certificateFile, keyFile string) (*Authority, error) {
+	pair, err := tls.LoadX509KeyPair(certificateFile, keyFile)
+	if err != nil {
+		return nil, fmt.Errorf("the authority in %s and %s can't be read: %w", certificateFile, keyFile, err)
+	}
+	key, signs := pair.PrivateKey.(crypto.Signer)
+	if !signs || !pair.Leaf.IsCA {
+		return nil, fmt.Errorf("%s is not the certificate of an authority", certificateFile)
+	}
+	return &Authority{certificate: pair.Leaf, key: key}, nil
+}
+
 func newTemplate(name string) (*x509.Certificate, error) {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
 	if err != nil {
@@ -59,15 +75,27 @@ func (a *Authority) PEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.certificate.Raw})
 }
 
+// KeyPEM returns the authority's private key.
+func (a *Authority) KeyPEM() ([]byte, error) { return encodeKey(a.key) }
+
 // Issue creates a certificate for both client and server use, and returns it with its key as one PEM file. The hosts
 // are its DNS names and IP addresses.
 func (a *Authority) Issue(name string, hosts ...string) ([]byte, error) {
+	return a.IssueFor(lifetime, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}, name, hosts...)
+}
+
+// IssueFor is [Authority.Issue] with a lifetime and uses. The certificate expires with the authority at the latest.
+func (a *Authority) IssueFor(valid time.Duration, uses []x509.ExtKeyUsage, name string, hosts ...string) ([]byte, error) {
+	left := time.Until(a.certificate.NotAfter)
+	if left <= 0 {
+		return nil, fmt.Errorf("the authority %q has expired", a.certificate.Subject.CommonName)
+	}
 	template, err := newTemplate(name)
 	if err != nil {
 		return nil, err
 	}
-	template.KeyUsage = x509.KeyUsageDigitalSignature
-	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
+	template.NotAfter = time.Now().Add(min(valid, left))
+	template.KeyUsage, template.ExtKeyUsage = x509.KeyUsageDigitalSignature, uses
 	for _, host := range hosts {
 		if ip := net.ParseIP(host); ip != nil {
 			template.IPAddresses = append(template.IPAddresses, ip)
@@ -83,10 +111,11 @@ func (a *Authority) Issue(name string, hosts ...string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	secret, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return nil, err
-	}
-	file := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	return append(file, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})...), nil
+	secret, err := encodeKey(key)
+	return append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), secret...), err
+}
+
+func encodeKey(key crypto.Signer) ([]byte, error) {
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
 }

@@ -3,6 +3,7 @@ package certificate
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
@@ -34,8 +35,9 @@ type Keeper struct {
 
 // content is the parsed files.
 type content struct {
-	own     tls.Certificate
-	trusted *x509.CertPool
+	own         tls.Certificate
+	trusted     *x509.CertPool
+	authorities []*x509.Certificate // those in trusted
 }
 
 // Open reads the files, and returns an error if they are invalid. If they become invalid later, the previous
@@ -73,7 +75,13 @@ func (f *Files) read() (content, error) {
 		return content{}, err
 	}
 	c := content{trusted: x509.NewCertPool()}
-	if !c.trusted.AppendCertsFromPEM(authority) {
+	for block, rest := pem.Decode(authority); block != nil; block, rest = pem.Decode(rest) {
+		if one, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
+			c.trusted.AddCert(one)
+			c.authorities = append(c.authorities, one)
+		}
+	}
+	if len(c.authorities) == 0 {
 		return content{}, fmt.Errorf("%s contains no PEM certificate", f.Authority)
 	}
 	if c.own, err = tls.LoadX509KeyPair(f.Certificate, f.Key); err != nil {
@@ -104,6 +112,12 @@ func (k *Keeper) current() content {
 	}
 	k.seen, k.lastError, k.loaded = seen, "", renewed
 	return k.loaded
+}
+
+// InUse returns the certificate that is presented now, and the authorities that are trusted.
+func (k *Keeper) InUse() (own *x509.Certificate, authorities []*x509.Certificate) {
+	now := k.current()
+	return now.own.Leaf, now.authorities
 }
 
 func unchanged(a, b os.FileInfo) bool {

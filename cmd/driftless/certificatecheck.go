@@ -1,0 +1,150 @@
+package main
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+)
+
+// A certificateUse says which connections a certificate is for.
+type certificateUse int
+
+const (
+	forClients certificateUse = iota // a server presents it to clients, and to the leader when it forwards a request
+	forPeers                         // servers present it to each other, in both directions
+	ofClient                         // a client presents it
+)
+
+// A severity says what a problem with a certificate prevents. A server refuses to start only if it could not work.
+type severity int
+
+const (
+	expiring          severity = iota // nothing yet
+	impaired                          // some connections, or all for a while
+	unusableWithPeers                 // all connections between servers
+	unusable                          // all connections of clients
+)
+
+type certificateProblem struct {
+	severity severity
+	message  string
+}
+
+// A certificateInUse is a certificate with the authorities that the other side is checked against.
+type certificateInUse struct {
+	keeper              *certificate.Keeper
+	file, authorityFile string
+	use                 certificateUse
+}
+
+// problems returns what is wrong with the files' present contents.
+func (c *certificateInUse) problems(now time.Time) []certificateProblem {
+	own, authorities := c.keeper.InUse()
+	fatal, forwarding := unusable, impaired
+	if c.use == forPeers {
+		fatal, forwarding = unusableWithPeers, unusableWithPeers
+	}
+	found := validityProblems("the certificate "+c.file, own, now, fatal)
+	if c.use != ofClient && !allows(own, x509.ExtKeyUsageServerAuth) {
+		found = append(found, certificateProblem{fatal, fmt.Sprintf(
+			"the certificate %s lacks the extended key usage serverAuth, so it can't accept connections: issue it with serverAuth and clientAuth", c.file)})
+	}
+	if c.use != ofClient && !allows(own, x509.ExtKeyUsageClientAuth) {
+		found = append(found, certificateProblem{forwarding, fmt.Sprintf(
+			"the certificate %s lacks the extended key usage clientAuth, so other servers refuse it: issue it with serverAuth and clientAuth", c.file)})
+	}
+	// While an authority is being replaced, the file holds the old one and the new one.
+	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+	authority := slices.MaxFunc(authorities, byExpiry)
+	issuers := slices.DeleteFunc(slices.Clone(authorities), func(a *x509.Certificate) bool { return own.CheckSignatureFrom(a) != nil })
+	if len(issuers) > 0 && now.Before(authority.NotAfter) {
+		authority, fatal = slices.MaxFunc(issuers, byExpiry), impaired
+	}
+	return append(found, validityProblems("the authority in "+c.authorityFile, authority, now, fatal)...)
+}
+
+// allows reports whether a certificate may be used for one end of a connection. One that names no use allows both.
+func allows(c *x509.Certificate, use x509.ExtKeyUsage) bool {
+	return len(c.ExtKeyUsage)+len(c.UnknownExtKeyUsage) == 0 || slices.Contains(c.ExtKeyUsage, use) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny)
+}
+
+// expiryNoticeMax is how long before its expiry a certificate is warned of. Short-lived ones are warned of in their
+// last fifth, since tools such as cert-manager renew them when a third is left.
+const expiryNoticeMax = 30 * 24 * time.Hour
+
+// validityProblems returns the problem with a certificate's period of validity, if there is one.
+func validityProblems(name string, c *x509.Certificate, now time.Time, expired severity) []certificateProblem {
+	end := c.NotAfter.UTC().Format(time.RFC3339)
+	switch {
+	case now.After(c.NotAfter):
+		return []certificateProblem{{expired, fmt.Sprintf("%s expired at %s: renew it", name, end)}}
+	case now.Before(c.NotBefore): // the clock may not have been set yet
+		return []certificateProblem{{impaired, fmt.Sprintf("%s is not valid before %s: check the clock", name, c.NotBefore.UTC().Format(time.RFC3339))}}
+	case c.NotAfter.Sub(now) < min(expiryNoticeMax, c.NotAfter.Sub(c.NotBefore)/5):
+		return []certificateProblem{{expiring, fmt.Sprintf("%s expires at %s: renew it", name, end)}}
+	}
+	return nil
+}
+
+// certificatesInUse are the certificates of a server or a client.
+type certificatesInUse []certificateInUse
+
+func (all certificatesInUse) problems(now time.Time) (found []certificateProblem) {
+	for i := range all {
+		found = append(found, all[i].problems(now)...)
+	}
+	return slices.Compact(found)
+}
+
+// check returns the problems of at least a severity as an error.
+func (all certificatesInUse) check(now time.Time, least severity) error {
+	var found []error
+	for _, problem := range all.problems(now) {
+		if problem.severity >= least {
+			found = append(found, errors.New(problem.message))
+		}
+	}
+	return errors.Join(found...)
+}
+
+// warnings returns the messages of all present problems.
+func (all certificatesInUse) warnings() (messages []string) {
+	for _, problem := range all.problems(time.Now()) {
+		messages = append(messages, problem.message)
+	}
+	return messages
+}
+
+const (
+	certificateCheckInterval  = time.Minute
+	certificateRepeatInterval = 24 * time.Hour
+)
+
+// logProblems logs each problem when it appears, and daily while it lasts, until the context ends.
+func (all certificatesInUse) logProblems(ctx context.Context, logger *slog.Logger) {
+	var logged []certificateProblem
+	for repeated := time.Now(); ; {
+		if time.Since(repeated) >= certificateRepeatInterval {
+			logged, repeated = nil, time.Now()
+		}
+		found := all.problems(time.Now())
+		for _, problem := range found {
+			switch {
+			case slices.Contains(logged, problem):
+			case problem.severity == expiring:
+				logger.Warn("a certificate expires soon", "problem", problem.message)
+			default:
+				logger.Error("a certificate is not valid", "problem", problem.message)
+			}
+		}
+		if logged = found; !sleep(ctx, certificateCheckInterval) {
+			return
+		}
+	}
+}
