@@ -1,6 +1,6 @@
 package trace
 
-// listedCores are the cores of docs/core-changes.md, the oldest first. The list is written by
+// listedCores are the cores of raft/CHANGES.md, the oldest first. The list is written by
 // `go test ./internal/laws -run Core -update`.
 var listedCores = []listedCore{
 	{"1d665c0c966c3ca1", ""},

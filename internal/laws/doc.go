@@ -4,7 +4,7 @@
 //   - Imports point down only, as docs/layers.txt lists them.
 //   - The core stays small enough to hold in the head, and does without the
 //     constructs that would make it allocate, wait or differ between machines.
-//   - What the core does is frozen, and changes only with a row in docs/core-changes.md.
+//   - What the core does is frozen, and changes only with a row in raft/CHANGES.md.
 //   - Every dependency has its line, with a reason, in docs/dependencies.md.
 //   - The two commands at the top of the README are the ones that CI runs.
 //   - The tour of the core in docs/tour.md leaves out none of its files, and names

@@ -74,7 +74,7 @@ func fingerprintOf(parts []behaviour.Part) string {
 const behaviourChanged = `core %s does something else than before:
 	%s
 If the core should do what it did: the last change of raft/ is a mistake. go test ./raft ./sim/explore may say more.
-If it should not: add a row for core %s to the end of docs/core-changes.md, with what was found, the seed or script
+If it should not: add a row for core %s to the end of raft/CHANGES.md, with what was found, the seed or script
 that shows it and the regression test, and run
 	go test ./internal/laws -run Core -update
 If raft/ is as it was, and the explorer or a script has changed: run that with -same-core, too.`
@@ -113,7 +113,7 @@ func writeCore(t *testing.T, fingerprint string, parts []behaviour.Part) {
 	source := fmt.Sprintf(`package raft
 
 // Fingerprint stands for what the core does: every core with the same one has the same
-// effects. It changes with a rule, and not with a word; docs/core-changes.md lists the
+// effects. It changes with a rule, and not with a word; raft/CHANGES.md lists the
 // changes. It is written by `+"`go test ./internal/laws -run Core -update`"+`.
 const Fingerprint = %q
 `, fingerprint)

@@ -11,7 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A coreChange is a row of docs/core-changes.md: why the core is not the one that was
+// A coreChange is a row of raft/CHANGES.md: why the core is not the one that was
 // frozen.
 type coreChange struct {
 	fingerprint, finding, shown, test string
@@ -38,14 +38,14 @@ func thawed(now, frozen string, changes []coreChange, tests map[string]bool) err
 		return nil
 	}
 	if len(changes) == 0 || changes[len(changes)-1].fingerprint != now {
-		return fmt.Errorf("the core is %s, but %s is frozen: a change of what it does needs a row of its own at the end of docs/core-changes.md", now, frozen)
+		return fmt.Errorf("the core is %s, but %s is frozen: a change of what it does needs a row of its own at the end of raft/CHANGES.md", now, frozen)
 	}
 	for _, c := range changes {
 		switch {
 		case c.finding == "" || c.shown == "":
-			return fmt.Errorf("docs/core-changes.md: %s does not say what was found, or which seed or scenario shows it", c.fingerprint)
+			return fmt.Errorf("raft/CHANGES.md: %s does not say what was found, or which seed or scenario shows it", c.fingerprint)
 		case !tests[c.test]:
-			return fmt.Errorf("docs/core-changes.md: %s names the regression test %q, which there is not", c.fingerprint, c.test)
+			return fmt.Errorf("raft/CHANGES.md: %s names the regression test %q, which there is not", c.fingerprint, c.test)
 		}
 	}
 	return nil
@@ -79,7 +79,7 @@ func frozenCore(t *testing.T) (fingerprint string, changes []coreChange) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "core-changes.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "raft", "CHANGES.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,13 +94,13 @@ func TestTheFrozenCoreChangesOnlyForAFindingWithARegressionTest(t *testing.T) {
 	}
 }
 
-// coresFile holds the rows of docs/core-changes.md for programs that replay recordings.
+// coresFile holds the rows of raft/CHANGES.md for programs that replay recordings.
 const coresFile = "../../trace/cores_list.go"
 
 func TestProgramsKnowTheListedCores(t *testing.T) {
 	frozen, changes := frozenCore(t)
 	var text strings.Builder
-	text.WriteString("package trace\n\n// listedCores are the cores of docs/core-changes.md, the oldest first. The list is written by\n" +
+	text.WriteString("package trace\n\n// listedCores are the cores of raft/CHANGES.md, the oldest first. The list is written by\n" +
 		"// `go test ./internal/laws -run Core -update`.\nvar listedCores = []listedCore{\n")
 	for _, c := range append([]coreChange{{fingerprint: frozen}}, changes...) {
 		fmt.Fprintf(&text, "\t{%q, %q},\n", c.fingerprint, c.finding)
@@ -116,7 +116,7 @@ func TestProgramsKnowTheListedCores(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(known) != text.String() {
-		t.Error("trace/cores_list.go lacks what docs/core-changes.md lists: go test ./internal/laws -run Core -update")
+		t.Error("trace/cores_list.go lacks what raft/CHANGES.md lists: go test ./internal/laws -run Core -update")
 	}
 }
 
