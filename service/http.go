@@ -38,7 +38,7 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var answer any
 	var err error
 	if g.values.traces != nil {
-		ctx, end := g.values.traces.start(r.Context(), r.Method, r.Header.Get(traceHeader))
+		ctx, end := g.values.traces.start(r.Context(), r.Method, r.Header.Get(traceHeader), r.Header.Values(traceStateHeader)...)
 		r = r.WithContext(ctx)
 		defer func() { end(err) }()
 	}

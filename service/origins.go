@@ -45,7 +45,7 @@ func (o origins) answerPreflight(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	w.Header().Set("Access-Control-Allow-Methods", allowedMethods(r.URL.Path))
-	w.Header().Set("Access-Control-Allow-Headers", "Content-Type, If-Match, If-None-Match, "+traceHeader)
+	w.Header().Set("Access-Control-Allow-Headers", "Content-Type, If-Match, If-None-Match, "+traceHeader+", "+traceStateHeader)
 	w.Header().Set("Access-Control-Max-Age", "600")
 	w.WriteHeader(http.StatusNoContent)
 	return true

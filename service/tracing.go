@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"strings"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
@@ -22,8 +23,11 @@ type tracing struct {
 	sampler *sampling.Sampler
 }
 
-// traceHeader names the caller's span by the W3C's trace context, in HTTP headers and gRPC metadata alike.
-const traceHeader = "traceparent"
+// The W3C's trace context, in HTTP headers and gRPC metadata alike.
+const (
+	traceHeader      = "traceparent" // names the caller's span
+	traceStateHeader = "tracestate"  // belongs to tracing systems, and is passed on
+)
 
 func newTracing(provider trace.TracerProvider, rate float64) *tracing {
 	if provider == nil {
@@ -34,10 +38,10 @@ func newTracing(provider trace.TracerProvider, rate float64) *tracing {
 
 // start starts a span for a sampled request, as a child of the caller's span if there is one, and returns the function
 // that ends it. The sampling is decided here, because asking the provider would cost more than the request.
-func (t *tracing) start(ctx context.Context, name, caller string) (context.Context, func(error)) {
+func (t *tracing) start(ctx context.Context, name, caller string, state ...string) (context.Context, func(error)) {
 	var parent trace.SpanContext
 	if caller != "" {
-		ctx = propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{traceHeader: caller})
+		ctx = propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{traceHeader: caller, traceStateHeader: strings.Join(state, ",")})
 		parent = trace.SpanContextFromContext(ctx)
 	}
 	if !t.sampler.Follows(parent) {
@@ -63,7 +67,7 @@ func (t *tracing) unary(ctx context.Context, request any, call *grpc.UnaryServer
 	if values := metadata.ValueFromIncomingContext(ctx, traceHeader); len(values) > 0 {
 		caller = values[0]
 	}
-	ctx, end := t.start(ctx, call.FullMethod[1:], caller)
+	ctx, end := t.start(ctx, call.FullMethod[1:], caller, metadata.ValueFromIncomingContext(ctx, traceStateHeader)...)
 	answer, err := handle(ctx, request)
 	end(err)
 	return answer, err
@@ -76,7 +80,10 @@ func withTrace(ctx context.Context) context.Context {
 	}
 	header := propagation.MapCarrier{}
 	propagation.TraceContext{}.Inject(ctx, header)
-	return metadata.AppendToOutgoingContext(ctx, traceHeader, header[traceHeader])
+	for name, value := range header {
+		ctx = metadata.AppendToOutgoingContext(ctx, name, value)
+	}
+	return ctx
 }
 
 // Sampled implements [server.Tracer].
