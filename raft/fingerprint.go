@@ -1,6 +1,6 @@
 package raft
 
 // Fingerprint stands for what the core does: every core with the same one has the same
-// effects. It changes with a rule, and not with a word; docs/core-changes.md lists the
+// effects. It changes with a rule, and not with a word; raft/CHANGES.md lists the
 // changes. It is written by `go test ./internal/laws -run Core -update`.
 const Fingerprint = "f2b5e70f72699e21"

@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A listedCore is a row of docs/core-changes.md: a core's fingerprint, and the bug it fixes.
+// A listedCore is a row of raft/CHANGES.md: a core's fingerprint, and the bug it fixes.
 type listedCore struct{ fingerprint, finding string }
 
 // ChangesSince lists the changes to the core since the recorded fingerprint, which may explain
