@@ -1,0 +1,81 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/backups"
+)
+
+// backupSettings are the [settings] of scheduled backups.
+type backupSettings struct {
+	BackupTo      string        `group:"Backups" placeholder:"DIR|URL" help:"Folder or s3://BUCKET/PREFIX where the leader stores verified backups. Use the same on all servers. Off unless set."`
+	BackupEvery   time.Duration `group:"Backups" default:"1h" placeholder:"TIME" help:"Interval of backups, in whole seconds (${default})."`
+	BackupKeep    int           `group:"Backups" default:"24" placeholder:"N" help:"Number of the newest backups that are kept, however old they are (${default})."`
+	BackupKeepFor time.Duration `group:"Backups" placeholder:"TIME" help:"Also keep all backups that are younger than this, such as 168h."`
+}
+
+// backupStopTimeout is how long a server that stops waits for a destination that hangs.
+const backupStopTimeout = 5 * time.Second
+
+// checkBackups returns an error for invalid settings. It does not access the destination: a server must start while that is down.
+func (b *backupSettings) checkBackups(directory string) error {
+	if b.BackupTo == "" {
+		return nil
+	}
+	switch _, err := backups.ParseDestination(b.BackupTo); {
+	case err != nil:
+		return fmt.Errorf("backup-to: %w", err)
+	case isWithin(b.BackupTo, directory):
+		return fmt.Errorf("backup-to %q is in the data directory, and would be lost with it: choose a folder on another disk", b.BackupTo)
+	case b.BackupEvery < time.Second || b.BackupEvery%time.Second != 0:
+		return fmt.Errorf("backup-every is %v, and must be one or more whole seconds, as in 1h", b.BackupEvery)
+	case b.BackupKeep < 1:
+		return fmt.Errorf("backup-keep is %d, and must be at least 1", b.BackupKeep)
+	case b.BackupKeepFor < 0:
+		return fmt.Errorf("backup-keep-for is %v, and must not be negative", b.BackupKeepFor)
+	}
+	return nil
+}
+
+// isWithin reports whether a folder is a directory or below it. It does not follow links.
+func isWithin(folder, directory string) bool {
+	if backups.IsURL(folder) {
+		return false
+	}
+	folder, _ = filepath.Abs(folder)
+	directory, _ = filepath.Abs(directory)
+	below, err := filepath.Rel(directory, folder)
+	return err == nil && filepath.IsLocal(below)
+}
+
+// startBackups starts the schedule of checked settings, if there is one. It returns its metrics, and a function that stops it.
+func (b *backupSettings) startBackups(source api.ClusterServer, directory string, logger *slog.Logger) ([]prometheus.Collector, func()) {
+	if b.BackupTo == "" {
+		return nil, func() {}
+	}
+	to, _ := backups.ParseDestination(b.BackupTo) // checkBackups has returned the error
+	schedule := backups.New(&backups.Config{
+		Source: source, To: to, Every: b.BackupEvery, Keep: b.BackupKeep, KeepFor: b.BackupKeepFor,
+		Scratch: filepath.Join(directory, "backup-scratch"), Logger: logger,
+	})
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		schedule.Run(ctx)
+	}()
+	return []prometheus.Collector{schedule}, func() {
+		cancel()
+		select {
+		case <-ended:
+		case <-time.After(backupStopTimeout):
+		}
+	}
+}

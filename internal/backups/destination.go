@@ -1,0 +1,32 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+)
+
+// A Destination stores backups under names.
+type Destination interface {
+	// list returns the names that begin with a prefix.
+	list(ctx context.Context, prefix string) ([]string, error)
+	// write stores durably what a reader holds. After an error, a part may be there.
+	write(ctx context.Context, name string, from io.Reader) error
+	read(ctx context.Context, name string) (io.ReadCloser, error)
+	// rename makes the new name appear with all of the contents, or not at all.
+	rename(ctx context.Context, from, to string) error
+	// remove succeeds if the name does not exist.
+	remove(ctx context.Context, name string) error
+}
+
+// ParseDestination returns the folder that a setting names. It does not access it.
+func ParseDestination(text string) (Destination, error) {
+	if IsURL(text) {
+		return nil, errors.New("it must be a folder")
+	}
+	return folder(text), nil
+}
+
+// IsURL reports whether a setting names something else than a folder.
+func IsURL(text string) bool { return strings.Contains(text, "://") }

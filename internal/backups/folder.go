@@ -1,0 +1,67 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// A folder is a destination in the file system. The first backup creates it.
+type folder string
+
+func (f folder) path(name string) string { return filepath.Join(string(f), name) }
+
+func (f folder) list(_ context.Context, prefix string) ([]string, error) {
+	entries, err := os.ReadDir(string(f))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	var names []string
+	for _, entry := range entries {
+		if entry.Type().IsRegular() && strings.HasPrefix(entry.Name(), prefix) {
+			names = append(names, entry.Name())
+		}
+	}
+	return names, err
+}
+
+func (f folder) write(_ context.Context, name string, from io.Reader) error {
+	if err := os.MkdirAll(string(f), 0o750); err != nil {
+		return err
+	}
+	to, err := os.OpenFile(f.path(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	if _, err = io.Copy(to, from); err == nil {
+		err = to.Sync()
+	}
+	dropCache(to)
+	return errors.Join(err, to.Close())
+}
+
+func (f folder) read(_ context.Context, name string) (io.ReadCloser, error) {
+	return os.Open(f.path(name))
+}
+
+func (f folder) rename(_ context.Context, from, to string) error {
+	if err := os.Rename(f.path(from), f.path(to)); err != nil {
+		return err
+	}
+	if directory, err := os.Open(string(f)); err == nil {
+		_ = directory.Sync() // not every file system can, nor Windows
+		_ = directory.Close()
+	}
+	return nil
+}
+
+func (f folder) remove(_ context.Context, name string) error {
+	if err := os.Remove(f.path(name)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

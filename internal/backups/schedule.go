@@ -1,0 +1,183 @@
+// Package backups takes a cluster's backups on a schedule, verifies them, and deletes old ones.
+//
+// Each server runs a [Schedule]. Time is divided into intervals, and the leader takes a backup if the destination has none
+// of the current interval. The servers keep no other state, so restarts and elections change nothing.
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// A Config describes a schedule. All fields but KeepFor are required.
+type Config struct {
+	Source  api.ClusterServer // this server
+	To      Destination
+	Every   time.Duration // whole seconds
+	Keep    int           // this many of the newest backups are kept, at least 1
+	KeepFor time.Duration // and so are all that are younger than this
+	Scratch string        // the directory of scratch servers, which is deleted with all its contents
+	Logger  *slog.Logger
+}
+
+const (
+	// statusInterval is how often a server checks whether it leads while a backup is due.
+	statusInterval = time.Second
+	// listInterval is how often the destination is listed otherwise, to notice the backups of other servers.
+	listInterval = time.Minute
+	listTimeout  = time.Minute
+	// minAttemptTimeout limits a backup, unless the interval is longer.
+	minAttemptTimeout = time.Hour
+	// maxRetryDelay limits the wait after a failure, which begins at statusInterval and doubles.
+	maxRetryDelay = 10 * time.Minute
+	// maxClockSkew is how far in the future a backup may be and still count as the last success.
+	maxClockSkew = time.Minute
+)
+
+// A Schedule takes backups while its server leads.
+type Schedule struct {
+	config      Config
+	lastSuccess atomic.Int64 // seconds since 1970; negative: not known yet
+	failures    atomic.Uint64
+
+	listed time.Time // when known was read; zero: it must be read again
+	known  []file
+}
+
+// New returns a schedule that is yet to be run.
+func New(config *Config) *Schedule {
+	s := &Schedule{config: *config}
+	s.lastSuccess.Store(-1)
+	return s
+}
+
+// Run follows the schedule until the context ends.
+func (s *Schedule) Run(ctx context.Context) {
+	_ = os.RemoveAll(s.config.Scratch) // left by a server that was killed; if it stays, the first backup reports that
+	for delay := statusInterval; ; {
+		wait := statusInterval
+		if err := s.step(ctx); err != nil && ctx.Err() == nil {
+			s.failures.Add(1)
+			s.lastSuccess.CompareAndSwap(-1, 0)
+			wait, delay = delay, min(2*delay, s.config.Every, maxRetryDelay)
+			s.config.Logger.Error("a backup has failed", "error", err, "retry", wait)
+		} else {
+			delay = statusInterval
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+	}
+}
+
+// step lists the destination if that is necessary, and takes a backup if one is due and this server leads.
+func (s *Schedule) step(ctx context.Context) error {
+	if s.fresh() && s.config.covered(s.known, time.Now()) {
+		return nil
+	}
+	cluster, leads := s.role(ctx)
+	if cluster == 0 || s.fresh() && !leads {
+		return nil
+	}
+	files, err := s.config.files(ctx, cluster)
+	if err != nil {
+		s.listed = time.Time{}
+		return err
+	}
+	if s.remember(files); !leads || s.config.covered(files, time.Now()) {
+		return nil
+	}
+	err = s.take(ctx, cluster)
+	if _, leads := s.role(ctx); !leads || errors.Is(err, errSuperseded) {
+		return nil // the next leader takes over, and deletes this server's unverified file
+	}
+	return err
+}
+
+// fresh reports whether the last listing is recent.
+func (s *Schedule) fresh() bool { return time.Since(s.listed) < min(listInterval, s.config.Every/4) }
+
+// role returns the server's cluster, 0 if it has none or has stopped, and whether the server is to take backups: it leads, and
+// no restore is under way.
+func (s *Schedule) role(ctx context.Context) (cluster uint64, leads bool) {
+	status, _ := s.config.Source.Status(ctx, &api.StatusRequest{})
+	return status.GetCluster(), status.GetRole() == raft.Leader.String() && !status.GetRestoring()
+}
+
+// remember notes what the destination holds.
+func (s *Schedule) remember(files []file) {
+	s.known, s.listed = files, time.Now()
+	newest := int64(0)
+	for _, f := range files {
+		if f.verified && time.Until(f.taken) < maxClockSkew {
+			newest = max(newest, f.taken.Unix())
+		}
+	}
+	s.lastSuccess.Store(newest)
+}
+
+// take adds a backup, and deletes those that it replaces.
+func (s *Schedule) take(ctx context.Context, cluster uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, max(s.config.Every, minAttemptTimeout))
+	defer cancel()
+	// Leftovers go first, since they may fill the destination. A failure to delete must not prevent backups.
+	s.remove(ctx, slices.DeleteFunc(slices.Clone(s.known), func(f file) bool { return f.verified }))
+	start := time.Now()
+	a := attempt{Config: &s.config, file: file{cluster: cluster, taken: start.Truncate(time.Second)}}
+	if err := a.run(ctx); err != nil {
+		return err
+	}
+	s.remember(append(s.known, a.file))
+	s.config.Logger.Info("took a backup", "file", a.name(), "revision", a.revision, "bytes", a.bytes, "took", time.Since(start))
+	s.remove(ctx, expired(s.known, a.file, s.config.Keep, s.config.KeepFor))
+	return nil
+}
+
+// remove deletes files, and logs the first failure.
+func (s *Schedule) remove(ctx context.Context, files []file) {
+	reported := false
+	for _, f := range files {
+		switch err := s.config.To.remove(ctx, f.name()); {
+		case err == nil:
+			s.config.Logger.Info("deleted a backup", "file", f.name())
+		case !reported && ctx.Err() == nil:
+			reported = true
+			s.failures.Add(1)
+			s.config.Logger.Warn("a backup can't be deleted", "file", f.name(), "error", err)
+		}
+	}
+}
+
+// files returns a cluster's scheduled backups at the destination.
+func (c *Config) files(ctx context.Context, cluster uint64) ([]file, error) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	names, err := c.To.list(ctx, namePrefix(cluster))
+	if err != nil {
+		return nil, fmt.Errorf("the destination can't be listed: %w", err)
+	}
+	var files []file
+	for _, name := range names {
+		if f, is := parseName(name); is && f.cluster == cluster {
+			files = append(files, f)
+		}
+	}
+	return files, nil
+}
+
+// covered reports whether the interval of a moment has a verified backup. Backups of later intervals don't count, so a clock
+// that once ran ahead does not suspend the schedule.
+func (c *Config) covered(files []file, moment time.Time) bool {
+	return slices.ContainsFunc(files, func(f file) bool { return f.verified && f.taken.Truncate(c.Every).Equal(moment.Truncate(c.Every)) })
+}

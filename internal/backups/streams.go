@@ -1,0 +1,59 @@
+package backups
+
+import (
+	"context"
+	"io"
+
+	"google.golang.org/grpc"
+
+	"github.com/driftless-raft/driftless/api"
+)
+
+// These streams call a service within the process, so that backups need neither a port nor an operator's certificate.
+
+// A localStream is the part of a stream that the service uses besides its messages.
+type localStream struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+// Context implements [grpc.ServerStream].
+func (s localStream) Context() context.Context { return s.ctx }
+
+// A backupStream passes the pieces of a backup to a function.
+type backupStream struct {
+	localStream
+	receive func(*api.BackupResponse) error
+}
+
+// Send implements [grpc.ServerStreamingServer].
+func (s backupStream) Send(piece *api.BackupResponse) error {
+	if err := s.ctx.Err(); err != nil {
+		return err
+	}
+	return s.receive(piece)
+}
+
+// export takes a linearizable backup, which includes all acknowledged changes even if the server is behind.
+func export(ctx context.Context, from api.ClusterServer, receive func(*api.BackupResponse) error) error {
+	return from.Backup(&api.BackupRequest{}, backupStream{localStream{ctx: ctx}, receive})
+}
+
+// A restoreStream gives a backup to the service in one piece.
+type restoreStream struct {
+	localStream
+	backup []byte
+}
+
+// Recv implements [grpc.ClientStreamingServer].
+func (s *restoreStream) Recv() (*api.RestoreRequest, error) {
+	if s.backup == nil {
+		return nil, io.EOF
+	}
+	request := &api.RestoreRequest{Piece: s.backup}
+	s.backup = nil
+	return request, nil
+}
+
+// SendAndClose implements [grpc.ClientStreamingServer].
+func (*restoreStream) SendAndClose(*api.RestoreResponse) error { return nil }

@@ -1,0 +1,128 @@
+package backups
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
+
+// cleanupTimeout limits the removal of a backup that has failed.
+const cleanupTimeout = 3 * time.Second
+
+// errSuperseded: a later leader has stored the backup of this interval.
+var errSuperseded = errors.New("another server has taken this backup")
+
+// An attempt is one backup on its way to the destination.
+type attempt struct {
+	*Config
+	file
+	bytes  int64
+	sha256 []byte // of what the source has sent
+}
+
+// run stores and verifies the backup, and only then gives it the name of a good one. After an error it removes the file.
+func (a *attempt) run(ctx context.Context) (err error) {
+	defer func() {
+		if err != nil {
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+			defer cancel()
+			_ = a.To.remove(ctx, a.name()) // the next attempt tries again
+		}
+	}()
+	if err := a.store(ctx); err != nil {
+		return fmt.Errorf("it can't be stored: %w", err)
+	}
+	if err := a.readBack(ctx, func(stored io.Reader) error { return a.restore(ctx, stored) }); err != nil {
+		return err
+	}
+	switch now, err := a.files(ctx, a.cluster); {
+	case err != nil:
+		return err
+	case a.covered(now, a.taken):
+		return errSuperseded
+	}
+	good := a.file
+	good.verified = true
+	if err := a.To.rename(ctx, a.name(), good.name()); err != nil {
+		return fmt.Errorf("it can't be renamed: %w", err)
+	}
+	a.file = good
+	return nil
+}
+
+// store streams the source's state to the destination.
+func (a *attempt) store(ctx context.Context) error {
+	reader, writer := io.Pipe()
+	sum := sha256.New()
+	var written chan error // nil before the first piece, which has the revision for the name
+	err := export(ctx, a.Source, func(piece *api.BackupResponse) error {
+		if written == nil {
+			a.revision, written = piece.GetRevision(), make(chan error, 1)
+			go func() {
+				err := a.To.write(ctx, a.name(), reader)
+				reader.CloseWithError(err)
+				written <- err
+			}()
+		}
+		n, err := io.MultiWriter(sum, writer).Write(piece.GetPiece())
+		a.bytes += int64(n)
+		return err
+	})
+	writer.CloseWithError(err)
+	if written != nil {
+		err = cmp.Or(<-written, err)
+	}
+	a.sha256 = sum.Sum(nil)
+	return err
+}
+
+// readBack passes the stored backup to a function, and returns an error unless it has the bytes that the source has sent.
+func (a *attempt) readBack(ctx context.Context, use func(io.Reader) error) error {
+	stored, err := a.To.read(ctx, a.name())
+	if err != nil {
+		return fmt.Errorf("it can't be read back: %w", err)
+	}
+	defer stored.Close() //nolint:errcheck // it was only read
+	sum, from := sha256.New(), &failureReader{Reader: stored}
+	err = use(io.TeeReader(from, sum))
+	switch {
+	case from.failure != nil:
+		return fmt.Errorf("it can't be read back: %w", from.failure)
+	case err == nil && !bytes.Equal(sum.Sum(nil), a.sha256):
+		return errors.New("what was read back differs from what was stored")
+	}
+	return err
+}
+
+// restore restores a backup into scratch servers, one after the other.
+func (a *attempt) restore(ctx context.Context, stored io.Reader) error {
+	return splitBackup(stored, scratchBytes, func(part kv.View) error {
+		if err := restoreInScratch(ctx, a.Scratch, part); err != nil {
+			return fmt.Errorf("the scratch server in %s has failed: %w", a.Scratch, err)
+		}
+		return nil
+	})
+}
+
+// A failureReader keeps the error of a read, which a parser would report as a truncated backup.
+type failureReader struct {
+	io.Reader
+	failure error
+}
+
+// Read implements [io.Reader].
+func (r *failureReader) Read(into []byte) (int, error) {
+	n, err := r.Reader.Read(into)
+	if err != nil && err != io.EOF {
+		r.failure = err
+	}
+	return n, err
+}
