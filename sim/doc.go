@@ -16,7 +16,7 @@
 // A run has two phases. In the safety phase anything may fail. Then either all faults
 // end, or only those within a surviving quorum while all other servers stay broken. The
 // cluster must elect a leader, keep it, answer all pending requests and come to one log.
-// docs/oracles.md says what else judges a run, and what excuses a cluster.
+// docs/faults.md lists the faults and the other checks.
 //
 // This package is the simulator's front door. Its parts are in sim/internal, each with one
 // job; docs/layers.txt lists which imports which.

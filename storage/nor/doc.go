@@ -34,10 +34,10 @@
 // A record is a header, a body and a commit mark, each in its own blocks. The body is programmed and read back first.
 // The header is:
 //
-//	 0  ordinal 4, without gaps     12  index 8
-//	 4  size of the body 3          20  term 8
-//	 7  kind 1                      28  checksum of the header and its address (4)
-//	 8  checksum of the body 4
+//	0  ordinal 4, without gaps     12  index 8
+//	4  size of the body 3          20  term 8
+//	7  kind 1                      28  checksum of the header and its address (4)
+//	8  checksum of the body 4
 //
 // The kind has 128 added if the record completes a numbered write, and 64 if it was relocated:
 //

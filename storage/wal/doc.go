@@ -31,9 +31,9 @@
 // Numbers are little-endian, checksums are CRC-32C, and sizes are in bytes. The marker stands twice in its file, at 0
 // and at 8,192:
 //
-//	 0  "DWAM"                 12  cluster 8
-//	 4  checksum of the rest   20  member
-//	 8  version 4              28  zero 4
+//	0  "DWAM"                 12  cluster 8
+//	4  checksum of the rest   20  member
+//	8  version 4              28  zero 4
 //
 // A segment has a fixed size and holds batches from offset 0, followed by zeros. A batch is a header with its records,
 // the entries' data (bodies), and the header again, each padded to whole blocks. The header is:
