@@ -9,7 +9,7 @@ import (
 
 // normalize saves the driver's state and removes differences that cannot affect
 // behaviour: absolute times and counters, and leader state in other roles.
-// docs/explorer.md gives the reasons, field by field.
+// The package comment gives the reasons, field by field.
 func (s *server) normalize() {
 	s.save()
 	leads := s.driver.Node().Role() == raft.Leader

@@ -11,7 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 
-// seal forges a valid checksum for a header, as docs/nor.md describes.
+// seal forges a valid checksum for a header, as the package comment describes.
 func seal(content []byte, at uint32) {
 	head := content[at : at+32]
 	binary.LittleEndian.PutUint32(head[28:], at)

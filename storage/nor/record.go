@@ -31,7 +31,7 @@ const (
 	stageBytes  = 64
 )
 
-// A header precedes the body of each record. docs/nor.md in the repository has
+// A header precedes the body of each record. The package comment has
 // the format.
 type header struct {
 	ordinal uint32 // records are numbered without a gap

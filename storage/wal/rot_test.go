@@ -60,7 +60,7 @@ type place struct {
 	sealing            bool
 }
 
-// batchesOf reads the headers of a segment as docs/wal.md describes them, and no more.
+// batchesOf reads the headers of a segment as the package comment describes them, and no more.
 func batchesOf(content []byte) (batches []place) {
 	word := func(at uint64) uint64 {
 		return uint64(content[at]) | uint64(content[at+1])<<8 | uint64(content[at+2])<<16 | uint64(content[at+3])<<24
@@ -175,7 +175,7 @@ func TestNoByteOfASealedLogCanRotWithoutBeingRecoveredOrRepairable(t *testing.T)
 	}
 }
 
-// The hole that docs/wal.md states.
+// The undetectable damage that docs/wal.md states.
 func TestRotInTheBodiesOfTheUnsealedLastBatchAloneIsTakenForATornTail(t *testing.T) {
 	sound := written(t, false)
 	want := sound.describe()

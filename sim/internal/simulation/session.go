@@ -61,7 +61,21 @@ func (s *Session) choose(choices ...uint64) {
 }
 
 // Do makes a move at a true time, which can't be after the next event. The choices are what
-// it is about: docs/playground.md lists them.
+// it is about; those left out are drawn from the seed. Servers count from 0, in stories from 1.
+//
+//	crash, start, pause, resume, isolate   server
+//	wipe, tear, hold, release              server: it loses its disk; loses power in its next write; its disk hangs; works again
+//	skew                                   server; its clock is 0 right, 1 as fast as allowed, 2 as slow
+//	cut, join                              sender, receiver
+//	heal
+//	lose, repeat                           message, by its ID in the trace
+//	delay                                  message; nanoseconds until it arrives
+//	write                                  server; register; 0 for a plain write
+//	read                                   server; 0 linearizable, 1 by lease, 2 stale; register
+//	clients                                1 if they propose by themselves, or 0
+//	members                                for each server: 0 no member, 1 voter, 2 learner
+//	transfer                               the server that is to lead
+//	snapshot                               server; two zeros to compact the whole log
 func (s *Session) Do(at uint64, name string, choices ...uint64) error {
 	number := slices.IndexFunc(moves, func(m move) bool { return m.name == name })
 	if number < firstPlayerMove {

@@ -7,7 +7,7 @@ import (
 )
 
 // A Layout lists the positions of a log's batches on its device, oldest first, parsed from the
-// writes (docs/wal.md has the format). The damage limits need it, because a log can't tell
+// writes (storage/wal/doc.go has the format). The damage limits need it, because a log can't tell
 // whether its last batch was ever durable.
 type Layout struct {
 	Batches []Batch
