@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/platform"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -43,6 +44,8 @@ type diskReport struct {
 	ManyCallers     float64 `json:"writes_per_second_many_callers"` // with 64 such callers
 	Verdict         string  `json:"verdict"`                        // good, slow, unsteady, or not a disk
 	ElectionTimeout string  `json:"election_timeout"`               // the shortest election timeout that this disk allows
+	// The kind of file system, such as NFS, if other machines may have mounted it, too.
+	SharedFileSystem string `json:"shared_file_system,omitempty"`
 }
 
 const (
@@ -79,6 +82,7 @@ func (d *diskCommand) Run(s streams) error {
 	if report.Directory, err = filepath.Abs(d.Directory); err != nil {
 		return s.fail(exitRefused, err)
 	}
+	report.SharedFileSystem = platform.SharedFileSystem(d.Directory)
 	return s.print(d.JSON, report)
 }
 
@@ -179,6 +183,10 @@ func (r *diskReport) writeText(out io.Writer) {
 		"unsteady":   "Unsteady: some writes take so long that peers would consider this server failed. Keep other programs off this disk, or set election-timeout to " + r.ElectionTimeout + " on all servers.",
 		"not a disk": "No disk is this fast: writes stay in memory, or the disk ignores fsync. A power failure may lose them.",
 	}[r.Verdict])
+	if r.SharedFileSystem != "" {
+		fmt.Fprintf(out, "\n  But this is %s, which other machines may have mounted. Only its locks keep a second server out of a data directory,\n"+
+			"  and they can be off or expire. Use a local disk or a block volume.\n", r.SharedFileSystem)
+	}
 }
 
 type portsCommand struct {

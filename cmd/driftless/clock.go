@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"io"
+
+	"github.com/driftless-raft/driftless/internal/platform"
 )
 
 type clockCommand struct {
@@ -11,32 +13,45 @@ type clockCommand struct {
 
 // A clockReport is the output of `check clock`.
 type clockReport struct {
-	// The clock keeps running while the machine is suspended. Otherwise a server that resumes would trust an expired
-	// lease.
-	CountsSuspendedTime bool `json:"counts_suspended_time"`
-	Leases              bool `json:"leases"`       // servers on this machine may hold leases
-	Synchronized        bool `json:"synchronized"` // NTP corrects the clock's rate
-	// The correction of the clock's rate, in parts per million. Without NTP the drift is unknown.
+	// The clock keeps running while the system is suspended. That says nothing about a paused virtual machine.
+	CountsSuspendedTime bool             `json:"counts_suspended_time"`
+	Machine             platform.Machine `json:"machine"`      // physical, virtual, or unknown
+	Leases              bool             `json:"leases"`       // servers on this machine serve reads by lease without trust-vm-clock
+	Synchronized        bool             `json:"synchronized"` // NTP corrects the clock's rate
+	// The correction of the clock's rate by its frequency and tick, in parts per million. Without NTP the drift is unknown.
 	CorrectionPPM float64 `json:"correction_ppm"`
 }
 
 // Run checks the clock.
 func (c *clockCommand) Run(s streams) error {
-	return s.print(c.JSON, checkClock())
+	r := checkClock()
+	r.Machine = platform.ThisMachine()
+	r.Leases = r.CountsSuspendedTime && r.Machine == platform.Physical
+	return s.print(c.JSON, r)
 }
 
 func (r *clockReport) writeText(out io.Writer) {
-	if !r.Leases {
-		fmt.Fprint(out, "No clock here is known to keep running while the machine is suspended: servers hold no leases.\n"+
-			"With lease-reads they still answer, after asking a majority.\n")
+	if !r.CountsSuspendedTime {
+		fmt.Fprint(out, "No: no clock here is known to keep running while the system is suspended.\n"+
+			"Leave lease-reads off. Reads by lease are then answered after asking a majority.\n")
 		return
 	}
-	fmt.Fprint(out, "The clock keeps running while the machine is suspended: servers may hold leases.\n")
+	if r.Leases {
+		fmt.Fprint(out, "Yes: the processor reports no hypervisor, and the clock keeps running while the system is suspended.\n")
+	} else {
+		is := "is"
+		if r.Machine == platform.Unknown {
+			is = "may be"
+		}
+		fmt.Fprintf(out, "No: this %s a virtual machine, whose clock can stop while it is paused or migrated.\n"+
+			"With lease-reads, servers here still ask a majority for each read. Set trust-vm-clock only\n"+
+			"if the machine is never paused or migrated, or its clock is promised to count that time.\n", is)
+	}
 	if r.Synchronized {
-		fmt.Fprintf(out, "NTP corrects its rate by %.1f parts per million; clock-error allows 500.\n", r.CorrectionPPM)
-		return
+		fmt.Fprintf(out, "\nA time service corrects the clock's rate by %.1f parts per million.\n", r.CorrectionPPM)
+	} else {
+		fmt.Fprint(out, "\nNo time service has synchronized the clock, so its drift is unknown. Leases need none.\n")
 	}
-	fmt.Fprint(out, "NTP does not correct its rate. Quartz drifts by less than the 500 parts per million that\n"+
-		"clock-error allows, but that is not monitored here, and virtual machines can be stopped for\n"+
-		"seconds: run a time service (chrony, systemd-timesyncd) before you rely on lease-reads.\n")
+	fmt.Fprintf(out, "Leases allow for clock-error (500 by default), plus the %d parts per million\n"+
+		"by which a time service can slew the clock.\n", platform.MaxSlewPPM)
 }
