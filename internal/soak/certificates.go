@@ -1,0 +1,65 @@
+package soak
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"path/filepath"
+
+	"github.com/driftless-raft/driftless/internal/contexts"
+	"github.com/driftless-raft/driftless/internal/servers"
+)
+
+// serverFile returns a file that `driftless certificates` has made for the servers, which share one host.
+func (r *run) serverFile(name string) string {
+	return filepath.Join(r.path("certificates"), "servers", r.host, name+".pem")
+}
+
+// clientContext returns the present addresses, with the files for clients.
+func (r *run) clientContext() *contexts.Context {
+	folder := filepath.Join(r.path("certificates"), "clients", "operator")
+	known := &contexts.Context{CA: filepath.Join(folder, "ca.pem"), Certificate: filepath.Join(folder, "client.pem")}
+	for _, n := range r.nodes {
+		known.Servers = append(known.Servers, n.clients)
+	}
+	return known
+}
+
+// renew renews all certificates, and checks that each server presents its new one.
+func (r *run) renew(ctx context.Context, _ *node) error {
+	if _, err := r.execute(ctx, r.Program, "certificates", "--dir", r.path("certificates"), "--renew"); err != nil {
+		return err
+	}
+	renewed, err := tls.LoadX509KeyPair(r.serverFile("server"), r.serverFile("server"))
+	if err != nil {
+		return err
+	}
+	security, err := r.clientContext().TLS()
+	if err != nil {
+		return err
+	}
+	for _, n := range r.nodes {
+		if err := r.retry(ctx, func() error { return checkPresents(ctx, n.clients, security, renewed.Certificate[0]) }); err != nil {
+			return err
+		}
+	}
+	return r.connect(ctx)
+}
+
+// checkPresents returns an error unless a server presents a certificate to a new connection.
+func checkPresents(ctx context.Context, address string, security *tls.Config, certificate []byte) error {
+	security = security.Clone()
+	security.VerifyConnection = func(s tls.ConnectionState) error {
+		if !bytes.Equal(s.PeerCertificates[0].Raw, certificate) {
+			return fmt.Errorf("the server at %s does not present its renewed certificate", address)
+		}
+		return nil
+	}
+	connection, err := (&tls.Dialer{NetDialer: &net.Dialer{Timeout: servers.Timeout}, Config: security}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	return connection.Close()
+}

@@ -1,0 +1,251 @@
+package soak
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/servers"
+)
+
+const (
+	writers        = 4 // and as many readers
+	watchers       = 2
+	attemptTimeout = 5 * time.Second // after it a request counts as an error, and is sent again
+	retryPause     = 100 * time.Millisecond
+)
+
+// A store is a [client.Client], or a faulty one in tests.
+type store interface {
+	CompareAndSwap(ctx context.Context, key string, expected uint64, value []byte) (bool, uint64, error)
+	Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error)
+	Range(ctx context.Context, r client.Range) (client.Page, error)
+	WatchAfter(ctx context.Context, prefix string, page client.Page) iter.Seq2[client.Event, error]
+}
+
+// clients are the writers, readers and watchers, with their checks.
+type clients struct {
+	ledger
+	store func() store // the present one: it changes with addresses and certificates
+	tasks sync.WaitGroup
+
+	written, revisions versions     // of each key, owned by its writer unless writers are held
+	latest             atomic.Int32 // the key that was written last
+	held               atomic.Bool  // writers must not begin a write
+	writing            atomic.Int32 // how many are in one
+
+	answers [2 * writers]atomic.Uint64    // of each writer, then each reader
+	copies  [watchers][keys]atomic.Uint64 // the versions that each watcher has seen
+	events  atomic.Uint64
+
+	noticedMutex sync.Mutex
+	noticed      Noticed
+}
+
+// start starts all clients. They write and read at about a rate per second until the context ends, and pass findings to fail.
+func (c *clients) start(ctx context.Context, rate int, fail func(error)) {
+	repeat := func(pause time.Duration, do func() error) {
+		c.tasks.Go(func() {
+			for servers.Pause(ctx, pause/2+rand.N(pause)) == nil {
+				if err := do(); err != nil {
+					fail(err)
+				}
+			}
+		})
+	}
+	pause := writers * time.Second / time.Duration(rate)
+	for i := range writers {
+		repeat(pause, func() error { return c.write(ctx, i) })
+		repeat(pause, func() error { return c.read(ctx, writers+i) })
+	}
+	for i := range watchers {
+		repeat(retryPause, func() error { return c.watch(ctx, i) })
+	}
+}
+
+// persist repeats a request until it succeeds or the context ends, and counts its errors.
+func (c *clients) persist(ctx context.Context, request func(context.Context) error) error {
+	for {
+		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
+		err := request(attempt)
+		if cancel(); err == nil {
+			return nil
+		}
+		c.countError(ctx, "", err)
+		if err := servers.Pause(ctx, retryPause); err != nil {
+			return err
+		}
+	}
+}
+
+// write stores the next version of one of a writer's keys. It uses a compare-and-swap, so that an attempt with an unknown
+// outcome can't overwrite a later version.
+func (c *clients) write(ctx context.Context, writer int) error {
+	began := time.Now()
+	for c.writing.Add(1); c.held.Load(); c.writing.Add(1) {
+		c.writing.Add(-1)
+		if err := servers.Pause(ctx, retryPause); err != nil {
+			return err
+		}
+	}
+	defer c.writing.Add(-1)
+	key := writer + writers*rand.IntN(keys/writers)
+	version, swapped, unsure := c.written[key]+1, false, false
+	item := client.Item{Key: keyName(key), Value: valueOf(key, version)}
+	c.try(key, version)
+	err := c.persist(ctx, func(ctx context.Context) (err error) {
+		swapped, item.Revision, err = c.store().CompareAndSwap(ctx, item.Key, c.revisions[key], item.Value)
+		refusal, refused := errors.AsType[*client.Error](err)
+		unsure = unsure || err != nil && (!refused || refusal.Unknown)
+		return err
+	})
+	if err == nil && !swapped {
+		item.Revision, err = c.explainMismatch(ctx, key, unsure)
+	}
+	if err == nil {
+		_, c.written[key], err = c.confirm(item)
+	}
+	if err != nil {
+		return err
+	}
+	c.revisions[key] = item.Revision
+	c.latest.Store(int32(key))
+	c.answered(writer, began)
+	return nil
+}
+
+// explainMismatch returns the revision of a key's next version, if an attempt with an unknown outcome has stored it. Any
+// other reason for a failed compare-and-swap is a finding.
+func (c *clients) explainMismatch(ctx context.Context, key int, unsure bool) (uint64, error) {
+	var item client.Item
+	var found bool
+	err := c.persist(ctx, func(ctx context.Context) (err error) {
+		item, found, err = c.store().Get(ctx, keyName(key), client.Linearizable)
+		return err
+	})
+	switch {
+	case err != nil:
+		return 0, err
+	case unsure && string(item.Value) == string(valueOf(key, c.written[key]+1)):
+		return item.Revision, nil
+	case !found || item.Revision < c.revisions[key]:
+		return 0, finding("lost: %s is at revision %d after revision %d was acknowledged", keyName(key), item.Revision, c.revisions[key])
+	}
+	return 0, finding("invented: %s is %.40q at revision %d, and its writer was last acknowledged revision %d", keyName(key), item.Value, item.Revision, c.revisions[key])
+}
+
+// read reads the key that was written last, where a stale read is most likely to show.
+func (c *clients) read(ctx context.Context, reader int) error {
+	began, freshness := time.Now(), []client.Freshness{client.Linearizable, client.Lease}[reader%2]
+	var wrong error
+	err := c.persist(ctx, func(ctx context.Context) error {
+		key := int(c.latest.Load())
+		floor := c.floor()[key]
+		item, found, err := c.store().Get(ctx, keyName(key), freshness)
+		if err == nil {
+			wrong = c.checkRead(key, floor, item, found)
+		}
+		return err
+	})
+	if err == nil {
+		c.answered(reader, began)
+	}
+	return cmp.Or(wrong, err)
+}
+
+// readAll reads and checks all keys, and returns their versions and revisions.
+func (c *clients) readAll(ctx context.Context) (page client.Page, found, revisions versions, err error) {
+	floor := c.floor()
+	err = c.persist(ctx, func(ctx context.Context) (err error) {
+		page, err = c.store().Range(ctx, client.Range{})
+		return err
+	})
+	if err == nil {
+		found, revisions, err = c.checkAll("the store", &floor, page.Items)
+	}
+	return page, found, revisions, err
+}
+
+// audit checks all keys, and returns their revisions.
+func (c *clients) audit(ctx context.Context) (versions, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, servers.Timeout, finding("silent: the keys can't be read for %v", servers.Timeout))
+	defer cancel()
+	_, _, revisions, err := c.readAll(ctx)
+	return revisions, err
+}
+
+// awaitProgress waits until each writer and reader has completed a new request, and each watcher has seen those writes.
+func (c *clients) awaitProgress(ctx context.Context) error {
+	var before [len(c.answers)]uint64
+	for i := range before {
+		before[i] = c.answers[i].Load()
+	}
+	for i := range before {
+		silent := "silent: a " + []string{"writer", "reader"}[i/writers] + " has not succeeded for a minute, although a majority is healthy"
+		if err := servers.Until(ctx, silent, func(context.Context) bool { return c.answers[i].Load() >= before[i]+2 }); err != nil {
+			return err
+		}
+	}
+	return c.awaitWatchers(ctx)
+}
+
+// whileHeld calls a function while no write is in flight. Writers then continue with the revisions that the keys have by then.
+func (c *clients) whileHeld(ctx context.Context, do func() error) error {
+	c.held.Store(true)
+	err := servers.Until(ctx, "silent: a write has not succeeded for a minute", func(context.Context) bool { return c.writing.Load() == 0 })
+	if err == nil {
+		err = do()
+	}
+	if err == nil {
+		c.revisions, err = c.audit(ctx)
+	}
+	c.held.Store(err != nil) // after an error the revisions may be wrong, and the run ends
+	return err
+}
+
+// answered counts a request that has succeeded, perhaps after several attempts.
+func (c *clients) answered(caller int, began time.Time) {
+	c.answers[caller].Add(1)
+	c.noticedMutex.Lock()
+	defer c.noticedMutex.Unlock()
+	if waited := time.Since(began).Milliseconds(); caller < writers {
+		c.noticed.add(Noticed{Writes: 1, LongestWriteMs: waited})
+	} else {
+		c.noticed.add(Noticed{Reads: 1, LongestReadMs: waited})
+	}
+}
+
+// countError counts an error by its reason, unless the soak has caused it by closing a client or by ending.
+func (c *clients) countError(ctx context.Context, prefix string, err error) {
+	if ctx.Err() == nil && !errors.Is(err, client.ErrClosed) {
+		c.count(prefix + reasonOf(err))
+	}
+}
+
+func (c *clients) count(reason string) {
+	c.noticedMutex.Lock()
+	defer c.noticedMutex.Unlock()
+	c.noticed.add(Noticed{Errors: map[string]int{reason: 1}})
+}
+
+// takeNoticed returns what clients have noticed since the last call.
+func (c *clients) takeNoticed() Noticed {
+	c.noticedMutex.Lock()
+	defer c.noticedMutex.Unlock()
+	noticed := c.noticed
+	c.noticed, noticed.Events = Noticed{}, c.events.Swap(0)
+	return noticed
+}
+
+func reasonOf(err error) string {
+	if failure, is := errors.AsType[*client.Error](err); is && failure.Reason != "" {
+		return failure.Reason
+	}
+	return "NO_ANSWER"
+}

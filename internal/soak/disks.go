@@ -1,0 +1,99 @@
+package soak
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/servers"
+)
+
+// ballastBytes is the size of the values that use up the space which a server has reserved.
+const ballastBytes = 256 << 10
+
+func (n *node) filler() string { return filepath.Join(n.disk, "filler") }
+
+// fill takes all free space of a small disk.
+func (n *node) fill() error {
+	if !n.small {
+		return fmt.Errorf("%s is not a file system of this run, and is not filled", n.disk)
+	}
+	file, err := os.OpenFile(n.filler(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	for block := make([]byte, 64<<10); err == nil; {
+		_, err = file.Write(block)
+	}
+	if errors.Is(err, syscall.ENOSPC) {
+		err = nil
+	}
+	return errors.Join(err, file.Close())
+}
+
+// whileFull passes a function that fills disks and writes a large value. Afterwards it frees the disks.
+func (r *run) whileFull(ctx context.Context, nodes []*node, do func(put func() error) error) error {
+	key, value := fmt.Sprint(ballastPrefix, r.random.Uint32()), make([]byte, ballastBytes)
+	var unfilled error
+	err := do(func() error {
+		for _, n := range nodes { // each time, since servers free space by cutting their logs
+			if unfilled = n.fill(); unfilled != nil {
+				return unfilled
+			}
+		}
+		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+		defer cancel()
+		_, err := r.client.Load().Put(ctx, key, value)
+		if err != nil {
+			r.clients.count(reasonOf(err))
+		}
+		return err
+	})
+	if unfilled != nil {
+		return unfilled
+	}
+	for _, n := range nodes {
+		err = errors.Join(err, os.RemoveAll(n.filler()))
+	}
+	if err != nil {
+		return err
+	}
+	return r.retry(ctx, func() error {
+		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+		defer cancel()
+		_, _, err := r.client.Load().Delete(ctx, key)
+		return err
+	})
+}
+
+// fillOne writes more than a server with a full disk can have reserved. Clients must succeed all the same.
+func (r *run) fillOne(ctx context.Context, n *node) error {
+	return r.whileFull(ctx, []*node{n}, func(put func() error) error {
+		for range 3 * segmentBytes / ballastBytes {
+			if err := r.retry(ctx, put); err != nil {
+				return err
+			}
+		}
+		return r.clients.awaitProgress(ctx)
+	})
+}
+
+// fillAll keeps all disks full until a write is refused with the reason. Reads must succeed then.
+func (r *run) fillAll(ctx context.Context, _ *node) error {
+	return r.whileFull(ctx, r.nodes, func(put func() error) error {
+		for late := time.Now().Add(3 * servers.Timeout); reasonOf(put()) != "LOG_FULL"; {
+			if time.Now().After(late) {
+				return finding("silent: all disks are full, and no write is refused with LOG_FULL")
+			}
+			if err := servers.Pause(ctx, retryPause/10); err != nil {
+				return err
+			}
+		}
+		_, err := r.clients.audit(ctx)
+		return err
+	})
+}

@@ -1,0 +1,135 @@
+package soak
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/verdict"
+)
+
+// calendarMax bounds the memory of a long run.
+const calendarMax = 1000
+
+// A Report is the result of a run.
+type Report struct {
+	Verdict  string `json:"verdict"`            // passed, failed, interrupted; or broken: this machine could not do a step
+	Finding  string `json:"finding,omitempty"`  // what went wrong
+	Evidence string `json:"evidence,omitempty"` // the folder with the servers' settings, logs and data
+	Seed     uint64 `json:"seed"`               // selects the steps
+	Seconds  int    `json:"seconds"`            // how long it ran
+	Noticed
+
+	Steps    map[string]int    `json:"steps"`    // how often each step was completed
+	Skipped  map[string]string `json:"skipped"`  // the reason for each step or check that was not done
+	Growth   []Growth          `json:"growth"`   // of the server process that has lived longest
+	Calendar []Entry           `json:"calendar"` // the last 1,000 steps
+}
+
+// Noticed is what clients have noticed during some time.
+type Noticed struct {
+	Writes         uint64         `json:"writes"`           // acknowledged writes
+	Reads          uint64         `json:"reads"`            // checked reads
+	Events         uint64         `json:"events"`           // checked events of watches
+	LongestWriteMs int64          `json:"longest_write_ms"` // the longest wait for a write, with all its attempts
+	LongestReadMs  int64          `json:"longest_read_ms"`  // the same for a read
+	Errors         map[string]int `json:"errors,omitempty"` // failed attempts by reason, and commands that had to be repeated
+}
+
+// An Entry is a step in the calendar.
+type Entry struct {
+	Second int    `json:"second"` // when the step began
+	Step   string `json:"step"`   // its name
+	Detail string `json:"detail"` // what was done
+	Noticed
+}
+
+// A Growth is the use of one resource by one server process.
+type Growth struct {
+	Resource string  `json:"resource"` // what was measured
+	Server   int     `json:"server"`   // the server's ID
+	Seconds  int     `json:"seconds"`  // how long the process was observed
+	Lows     []int64 `json:"lows"`     // the lowest value in each quarter of that time
+}
+
+func (n *Noticed) add(more Noticed) {
+	n.Writes, n.Reads, n.Events = n.Writes+more.Writes, n.Reads+more.Reads, n.Events+more.Events
+	n.LongestWriteMs, n.LongestReadMs = max(n.LongestWriteMs, more.LongestWriteMs), max(n.LongestReadMs, more.LongestReadMs)
+	for reason, count := range more.Errors {
+		if n.Errors == nil {
+			n.Errors = map[string]int{}
+		}
+		n.Errors[reason] += count
+	}
+}
+
+// record adds a step to the calendar.
+func (r *Report) record(e *Entry) {
+	r.add(e.Noticed)
+	r.Calendar = append(r.Calendar[max(0, len(r.Calendar)+1-calendarMax):], *e)
+}
+
+const calendarFormat = "%9s  %-16s %8s %8s  %s\n"
+
+func writeHeading(out io.Writer, o *Options) {
+	fmt.Fprintf(out, "Three servers run for %v with seed %d. The columns write and read have the longest wait of a client.\n\n", o.For, o.Seed)
+	fmt.Fprintf(out, calendarFormat, "time", "step", "write", "read", "what was done")
+}
+
+func (e *Entry) writeText(out io.Writer) {
+	detail := e.Detail
+	if len(e.Errors) > 0 {
+		detail += "; errors: " + counts(e.Errors)
+	}
+	at := fmt.Sprintf("%d:%02d:%02d", e.Second/3600, e.Second/60%60, e.Second%60)
+	fmt.Fprintf(out, calendarFormat, at, e.Step, fmt.Sprint(e.LongestWriteMs, " ms"), fmt.Sprint(e.LongestReadMs, " ms"), detail)
+}
+
+func counts(of map[string]int) string {
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(of)) {
+		parts = append(parts, fmt.Sprintf("%s (%d)", name, of[name]))
+	}
+	if parts == nil {
+		return "none"
+	}
+	return strings.Join(parts, ", ")
+}
+
+// WriteText writes what follows the calendar.
+func (r *Report) WriteText(out io.Writer) {
+	fmt.Fprintf(out, "\nSteps: %s.\n", counts(r.Steps))
+	fmt.Fprintf(out, "Checked %d writes, %d reads and %d watch events. The longest write took %d ms, the longest read %d ms.\nErrors: %s.\n",
+		r.Writes, r.Reads, r.Events, r.LongestWriteMs, r.LongestReadMs, counts(r.Errors))
+	if len(r.Growth) > 0 {
+		fmt.Fprintf(out, "\nServer %d ran for %v without a restart. Its lowest use in each quarter of that time:\n", r.Growth[0].Server, seconds(r.Growth[0].Seconds))
+		table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
+		for _, g := range r.Growth {
+			fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t\n", g.Resource, g.Lows[0], g.Lows[1], g.Lows[2], g.Lows[3])
+		}
+		_ = table.Flush() // out keeps the error
+	}
+	fmt.Fprintln(out)
+	skipped := map[string][]string{}
+	for name, reason := range r.Skipped {
+		skipped[reason] = append(skipped[reason], name)
+	}
+	for _, reason := range slices.Sorted(maps.Keys(skipped)) {
+		slices.Sort(skipped[reason])
+		fmt.Fprintf(out, "Skipped %s: %s.\n", strings.Join(skipped[reason], ", "), reason)
+	}
+	if r.Evidence != "" {
+		fmt.Fprintf(out, "The servers' settings, logs and data are in %s.\n", r.Evidence)
+	}
+	summary := r.Finding
+	if r.Verdict == verdict.Passed || r.Verdict == verdict.Interrupted {
+		summary = "no check has failed"
+	}
+	fmt.Fprintf(out, "%s after %v with seed %d: %s\n", r.Verdict, seconds(r.Seconds), r.Seed, summary)
+}
+
+func seconds(count int) time.Duration { return time.Duration(count) * time.Second }

@@ -1,0 +1,265 @@
+// Package soak runs a cluster of real servers through upgrades, failures and restores, and checks what its clients see and
+// what its servers use. docs/soak.md describes it.
+package soak
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/verdict"
+)
+
+// Broken is the verdict of a run that this machine could not complete.
+const Broken = "broken"
+
+// Options describe a run.
+type Options struct {
+	Program     string   // the driftless program
+	From        string   // an older one to begin with, or empty
+	Environment []string // of both
+	For         time.Duration
+	Every       time.Duration // the pause before each step
+	Rate        int           // writes per second, and as many reads
+	Seed        uint64
+	Only        []string  // names of steps; empty: all
+	Keep        bool      // keep the evidence of a run that passes
+	NoDisks     error     // the result of [Isolate]
+	Calendar    io.Writer // receives a line after each step
+}
+
+// A run is a cluster, its operator and its clients. One goroutine owns it.
+type run struct {
+	Options
+	folder, host string
+	began        time.Time
+	random       *rand.Rand
+	nodes        []*node
+	operator     string // the program that runs commands
+	status       status // when last asked
+	client       atomic.Pointer[client.Client]
+	clients      clients
+	longest      *life // of all server processes
+	report       Report
+}
+
+func (r *run) path(name string) string { return filepath.Join(r.folder, name) }
+
+// Run runs a soak until its time is over, a check fails or the context ends. It leaves no process or mount behind.
+func Run(ctx context.Context, o *Options) *Report {
+	r := &run{
+		Options: *o, host: ownHost(), began: time.Now(), random: rand.New(rand.NewPCG(o.Seed, 0)), operator: cmp.Or(o.From, o.Program), longest: &life{},
+		report: Report{Seed: o.Seed, Steps: map[string]int{}, Skipped: map[string]string{}, Growth: []Growth{}, Calendar: []Entry{}},
+	}
+	r.clients.store = func() store { return r.client.Load() }
+	working, end := context.WithCancelCause(ctx)
+	end(r.work(working, end))
+	r.clients.tasks.Wait()
+	err := context.Cause(working) // the first error: later ones follow from it
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.Cause(ctx)) {
+		err = nil
+	}
+	r.conclude(cmp.Or(err, r.judgeGrowth()), ctx.Err() != nil)
+	if err := r.cleanUp(); err != nil && r.report.Finding == "" {
+		r.report.Verdict, r.report.Finding = Broken, err.Error()
+	}
+	return &r.report
+}
+
+// work creates the cluster, starts the clients, and does steps until the time is over.
+func (r *run) work(ctx context.Context, fail func(error)) error {
+	if err := r.prepare(ctx); err != nil {
+		return err
+	}
+	writeHeading(r.Calendar, &r.Options)
+	r.clients.start(ctx, r.Rate, fail)
+	possible := r.possibleSteps()
+	var round []step
+	if r.From != "" {
+		round = append(round, upgrade)
+	}
+	for rounds, early := 0, true; time.Since(r.began)+r.Every < r.For; round = round[1:] {
+		if len(round) == 0 {
+			// After a quarter of the time server 1 is never restarted, so that a leak has time to show.
+			early, rounds = rounds == 0 || time.Since(r.began) < r.For/4, rounds+1
+			round = slices.DeleteFunc(slices.Clone(possible), func(s step) bool { return s.restartsAll && !early })
+			r.random.Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
+		}
+		if len(round) == 0 {
+			round = append(round, idle)
+		}
+		if err := r.perform(ctx, &round[0], r.Every, !early); err != nil {
+			return err
+		}
+	}
+	return r.perform(ctx, &idle, r.For-time.Since(r.began), true)
+}
+
+func (r *run) prepare(ctx context.Context) (err error) {
+	temporary, err := filepath.Abs(os.TempDir())
+	if err != nil {
+		return err
+	}
+	if r.folder, err = os.MkdirTemp(temporary, "driftless-soak-"); err != nil {
+		return err
+	}
+	if err := r.createNodes(); err != nil {
+		return err
+	}
+	if _, err := r.execute(ctx, r.Program, "certificates", "--dir", r.path("certificates"), "--server", r.host, "--client", "operator"); err != nil {
+		return err
+	}
+	if err := r.connect(ctx); err != nil {
+		return err
+	}
+	if err := r.create(ctx, "bootstrap"); err != nil {
+		return err
+	}
+	return r.awaitHealthy(ctx)
+}
+
+// possibleSteps returns the steps that are wanted and that this machine can do, and notes the reason for the others.
+func (r *run) possibleSteps() []step {
+	skipped := r.report.Skipped
+	skipped["wall_clock"] = "it can't be stepped for one process, and the machine's is never changed"
+	if r.From == "" {
+		skipped[upgrade.name] = "--from names no older program"
+	}
+	if r.NoDisks != nil {
+		skipped["disk_full"], skipped["all_disks_full"] = r.NoDisks.Error(), r.NoDisks.Error()
+	}
+	if err := tryClocks(); err != nil {
+		skipped["clocks"] = err.Error()
+	}
+	if pauseSignal == nil {
+		skipped["pause"] = "it needs Linux"
+	}
+	return slices.DeleteFunc(slices.Clone(steps), func(s step) bool {
+		if len(r.Only) > 0 && !slices.Contains(r.Only, s.name) {
+			skipped[s.name] = "--only leaves it out"
+		}
+		return skipped[s.name] != ""
+	})
+}
+
+// perform does a step after a pause, checks the cluster, and writes a line of the calendar.
+func (r *run) perform(ctx context.Context, s *step, pause time.Duration, spareFirst bool) error {
+	if err := servers.Pause(ctx, pause); err != nil {
+		return err
+	}
+	entry := Entry{Second: int(time.Since(r.began).Seconds()), Step: s.name}
+	n, detail, err := r.choose(ctx, s, spareFirst)
+	if err == nil {
+		err = s.do(r, ctx, n)
+	}
+	if err == nil {
+		err = r.check(ctx)
+	}
+	if entry.Detail, entry.Noticed = detail, r.clients.takeNoticed(); err == nil {
+		r.report.Steps[s.name]++
+	} else {
+		entry.Detail = "not completed: " + detail
+	}
+	r.report.record(&entry)
+	entry.writeText(r.Calendar)
+	return err
+}
+
+// check waits until the cluster and its clients have recovered, checks all keys, and measures the servers.
+func (r *run) check(ctx context.Context) error {
+	if err := r.awaitHealthy(ctx); err != nil {
+		return err
+	}
+	if err := r.clients.awaitProgress(ctx); err != nil {
+		return err
+	}
+	if _, err := r.clients.audit(ctx); err != nil {
+		return err
+	}
+	for _, n := range r.nodes {
+		err := r.retry(ctx, func() error {
+			ctx, cancel := context.WithTimeout(ctx, servers.Timeout)
+			defer cancel()
+			s, err := measure(ctx, n.admin, n.directory())
+			if err == nil {
+				n.life.add(s)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		if n.life.length > r.longest.length {
+			r.longest = n.life
+		}
+	}
+	return nil
+}
+
+// judgeGrowth judges the process that has lived longest, once: repeated judgements would find two rises by chance.
+func (r *run) judgeGrowth() error {
+	all, err := r.longest.judge()
+	if all == nil {
+		r.report.Skipped["growth"] = fmt.Sprintf("no server has run for %v and %d steps without a restart", lifeMin, samplesMin)
+	}
+	for _, g := range all {
+		if g.Lows[0] < 0 {
+			r.report.Skipped["growth of "+g.Resource] = "this platform does not report it"
+		} else {
+			r.report.Growth = append(r.report.Growth, g)
+		}
+	}
+	return err
+}
+
+// conclude sets the verdict.
+func (r *run) conclude(err error, interrupted bool) {
+	report := &r.report
+	report.add(r.clients.takeNoticed())
+	report.Seconds = int(time.Since(r.began).Seconds())
+	for _, name := range append(StepNames(), upgrade.name) {
+		if report.Steps[name] == 0 && report.Skipped[name] == "" {
+			report.Skipped[name] = "the run ended first"
+		}
+	}
+	_, found := errors.AsType[verdict.FindingError](err)
+	switch {
+	case found:
+		report.Verdict, report.Finding = verdict.Failed, err.Error()
+	case interrupted:
+		report.Verdict = verdict.Interrupted
+	case err != nil:
+		report.Verdict, report.Finding = Broken, err.Error()
+	default:
+		report.Verdict = verdict.Passed
+	}
+}
+
+// cleanUp ends the servers, and removes their files unless they are evidence.
+func (r *run) cleanUp() (err error) {
+	keep := r.Keep || r.report.Finding != ""
+	if c := r.client.Load(); c != nil {
+		err = c.Close()
+	}
+	for _, n := range r.nodes {
+		err = errors.Join(err, n.Close())
+	}
+	for _, n := range r.nodes {
+		err = errors.Join(err, n.release(keep))
+	}
+	if keep {
+		r.report.Evidence = r.folder
+		return err
+	}
+	return errors.Join(err, os.RemoveAll(r.folder))
+}

@@ -1,0 +1,250 @@
+package soak
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
+
+// A step is something that happens to a cluster, or that its operator does.
+type step struct {
+	name        string
+	description string // SERVER stands for the server that the step is done to
+	restartsAll bool
+	do          func(r *run, ctx context.Context, n *node) error
+}
+
+// upgrade is the first step of a run that begins with an older program. It can't be repeated once it is final.
+var upgrade = step{"upgrade", "upgraded all servers, took one back and forth, finalized", true, (*run).upgrade}
+
+// idle ends a run, and fills the time when no other step is possible.
+var idle = step{"idle", "only checked", false, func(*run, context.Context, *node) error { return nil }}
+
+var steps = []step{
+	{"rolling_restart", "restarted each server with the same program", true, (*run).restartEach},
+	{"restore", "held writers, took a backup, destroyed all servers, restored", true, (*run).restore},
+	{"all_addresses", "stopped all servers, started them at other ports", true, (*run).moveAll},
+	{"address", "restarted SERVER at other ports", false, (*run).move},
+	{"certificates", "renewed all certificates without a restart", false, (*run).renew},
+	{"backup", "took a backup and checked its keys, took snapshots", false, (*run).backUpAndCompact},
+	{"transfer", "transferred leadership to server 1", false, func(r *run, ctx context.Context, _ *node) error { return r.cluster(ctx, "transfer", "1") }},
+	{"replace", "destroyed SERVER with its data, replaced it", false, (*run).replace},
+	{"kill", "killed SERVER, started it again", false, (*run).killAndStart},
+	{"pause", "paused SERVER by SIGSTOP", false, (*run).pause},
+	{"clocks", "restarted SERVER with its monotonic and boot clocks stepped", false, (*run).stepClocks},
+	{"disk_full", "filled the disk of SERVER, freed it", false, (*run).fillOne},
+	{"all_disks_full", "filled all disks until writes were refused, freed them", false, (*run).fillAll},
+}
+
+// StepNames returns the names of the steps that a run repeats.
+func StepNames() (names []string) {
+	for _, s := range steps {
+		names = append(names, s.name)
+	}
+	return names
+}
+
+// restart stops a server, changes its node, and waits until the cluster is healthy again.
+func (r *run) restart(ctx context.Context, n *node, change func()) error {
+	if err := n.stop(ctx); err != nil {
+		return err
+	}
+	change()
+	if err := r.start(n); err != nil {
+		return err
+	}
+	return r.awaitHealthy(ctx)
+}
+
+func (r *run) restartEach(ctx context.Context, _ *node) error {
+	for _, i := range r.random.Perm(len(r.nodes)) {
+		if err := r.restart(ctx, r.nodes[i], func() { r.nodes[i].program = r.Program }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) upgrade(ctx context.Context, n *node) error {
+	r.operator = r.Program
+	for _, program := range []string{r.Program, r.From} {
+		if err := r.restart(ctx, n, func() { n.program = program }); err != nil {
+			return err
+		}
+		if err := r.clients.awaitProgress(ctx); err != nil {
+			return err
+		}
+	}
+	if err := r.restartEach(ctx, n); err != nil {
+		return err
+	}
+	return r.cluster(ctx, "finalize-upgrade")
+}
+
+// backUp takes a backup, and checks that it has all that was acknowledged before.
+func (r *run) backUp(ctx context.Context) (file string, err error) {
+	file, floor := r.path("backup"), r.clients.floor()
+	if err := os.RemoveAll(file); err != nil {
+		return "", err
+	}
+	if err := r.cluster(ctx, "backup", file); err != nil {
+		return "", err
+	}
+	saved, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
+	}
+	return file, r.clients.checkBackup(&floor, saved)
+}
+
+func (l *ledger) checkBackup(floor *versions, saved []byte) error {
+	loaded := kv.New(1)
+	if damage := loaded.Load(saved); damage != statemachine.Intact {
+		return finding("lost: a backup can't be read: %v", damage)
+	}
+	var items []client.Item
+	for key := range keys {
+		if item, found := loaded.View().Get(keyName(key)); found {
+			items = append(items, client.Item{Key: keyName(key), Value: item.Value})
+		}
+	}
+	_, _, err := l.checkAll("a backup", floor, items)
+	return err
+}
+
+func (r *run) backUpAndCompact(ctx context.Context, _ *node) error {
+	if _, err := r.backUp(ctx); err != nil {
+		return err
+	}
+	return r.cluster(ctx, "snapshot")
+}
+
+// restore holds the writers, since their writes after the backup would be lost by design. Readers and watchers continue.
+func (r *run) restore(ctx context.Context, _ *node) error {
+	return r.clients.whileHeld(ctx, func() error {
+		file, err := r.backUp(ctx)
+		for _, n := range r.nodes {
+			if err == nil {
+				err = n.destroy()
+			}
+		}
+		if err != nil {
+			return err
+		}
+		return r.create(ctx, "restore", file)
+	})
+}
+
+func (n *node) move() { n.addresses, n.other = n.other, n.addresses }
+
+// move changes one server's addresses. Clients must succeed before they learn the new one.
+func (r *run) move(ctx context.Context, n *node) error {
+	if err := r.restart(ctx, n, n.move); err != nil {
+		return err
+	}
+	if err := r.clients.awaitProgress(ctx); err != nil {
+		return err
+	}
+	return r.connect(ctx)
+}
+
+func (r *run) moveAll(ctx context.Context, _ *node) error {
+	var peers []string
+	for _, n := range r.nodes {
+		if err := n.stop(ctx); err != nil {
+			return err
+		}
+		n.move()
+		peers = append(peers, fmt.Sprintf("%d=%s", n.Number, n.peers))
+	}
+	for _, n := range r.nodes {
+		if err := r.start(n, "--peers", strings.Join(peers, ",")); err != nil {
+			return err
+		}
+	}
+	return r.connect(ctx)
+}
+
+// startAfterProgress starts a server once clients have succeeded without it.
+func (r *run) startAfterProgress(ctx context.Context, n *node) error {
+	if err := r.clients.awaitProgress(ctx); err != nil {
+		return err
+	}
+	return r.start(n)
+}
+
+func (r *run) killAndStart(ctx context.Context, n *node) error {
+	if err := n.kill(); err != nil {
+		return err
+	}
+	return r.startAfterProgress(ctx, n)
+}
+
+func (r *run) replace(ctx context.Context, n *node) error {
+	if err := n.destroy(); err != nil {
+		return err
+	}
+	if err := r.startAfterProgress(ctx, n); err != nil {
+		return err
+	}
+	return r.cluster(ctx, "replace", n.member())
+}
+
+// stepClocks moves a server's clocks forward or back by up to a year. A time namespace's offsets are fixed while it is in use.
+func (r *run) stepClocks(ctx context.Context, n *node) error {
+	return r.restart(ctx, n, func() { n.ahead = time.Duration(1+r.random.IntN(365*24)) * time.Hour })
+}
+
+// pause stops a server until clients have succeeded without it. When it resumes, a lease read is waiting for it.
+func (r *run) pause(ctx context.Context, n *node) error {
+	connection, err := r.client.Load().At(n.clients)
+	if err := cmp.Or(err, r.awaitListening(ctx, n), n.Signal(pauseSignal)); err != nil {
+		return err
+	}
+	if err := r.clients.awaitProgress(ctx); err != nil {
+		return err
+	}
+	key := int(r.clients.latest.Load())
+	floor := r.clients.floor()[key]
+	var resuming sync.WaitGroup
+	defer resuming.Wait()
+	resuming.Go(func() {
+		time.Sleep(retryPause)     // for the read to be sent
+		_ = n.Signal(resumeSignal) // if that fails, the cluster does not become healthy
+	})
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	read, err := api.NewKeyValueClient(connection).Get(ctx, &api.GetRequest{Key: keyName(key), Freshness: api.Freshness_LEASE})
+	if err != nil {
+		return nil //nolint:nilerr // it may refuse
+	}
+	return r.clients.checkRead(key, floor, client.Item{Value: read.GetItem().GetValue()}, read.GetItem() != nil)
+}
+
+// choose returns the server that a step is done to, and how the calendar names it. Half of the time it is made the leader first.
+func (r *run) choose(ctx context.Context, s *step, spareFirst bool) (*node, string, error) {
+	candidates := r.nodes
+	if spareFirst {
+		candidates = r.nodes[1:]
+	}
+	n, leads := candidates[r.random.IntN(len(candidates))], r.random.IntN(2) == 0
+	name := "server " + strconv.Itoa(n.Number)
+	var err error
+	if leads && n.Number != r.status.Leader && strings.Contains(s.description, "SERVER") {
+		err = r.cluster(ctx, "transfer", strconv.Itoa(n.Number))
+	}
+	if leads || n.Number == r.status.Leader {
+		name += " (the leader)"
+	}
+	return n, strings.Replace(s.description, "SERVER", name, 1), err
+}
