@@ -1835,6 +1835,7 @@ type Member struct {
 	NewestRelease uint32                 `protobuf:"varint,7,opt,name=newest_release,json=newestRelease,proto3" json:"newest_release,omitempty"` // that its program supports, as far as the asked server knows; 0: unknown
 	Version       string                 `protobuf:"bytes,8,opt,name=version,proto3" json:"version,omitempty"`                                   // of its program, as far as the asked server knows
 	Differs       uint64                 `protobuf:"varint,9,opt,name=differs,proto3" json:"differs,omitempty"`                                  // the log index at which its data was found to differ from the asked server's; 0: it is the same, or not known
+	Heard         *bool                  `protobuf:"varint,10,opt,name=heard,proto3,oneof" json:"heard,omitempty"`                               // by the asked server, within two election timeouts; set only by a leader, and not by 0.6.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1932,6 +1933,13 @@ func (x *Member) GetDiffers() uint64 {
 	return 0
 }
 
+func (x *Member) GetHeard() bool {
+	if x != nil && x.Heard != nil {
+		return *x.Heard
+	}
+	return false
+}
+
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1993,8 +2001,9 @@ type StatusResponse struct {
 	NewestRelease uint32                 `protobuf:"varint,21,opt,name=newest_release,json=newestRelease,proto3" json:"newest_release,omitempty"` // that the asked server supports; 0 in 0.6.0
 	Removed       bool                   `protobuf:"varint,22,opt,name=removed,proto3" json:"removed,omitempty"`                                  // the leader has told that the asked server is no longer a member
 	Restoring     bool                   `protobuf:"varint,23,opt,name=restoring,proto3" json:"restoring,omitempty"`                              // the asked server refuses clients, because it has not seen its cluster's restore end
-	StoredBytes   uint64                 `protobuf:"varint,24,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`       // keys and values, and 64 bytes for each item
+	StoredBytes   uint64                 `protobuf:"varint,24,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`       // the size of a backup of the store
 	QuotaBytes    uint64                 `protobuf:"varint,25,opt,name=quota_bytes,json=quotaBytes,proto3" json:"quota_bytes,omitempty"`          // the limit of stored_bytes while the asked server leads; 0: none
+	Warnings      []string               `protobuf:"bytes,26,rep,name=warnings,proto3" json:"warnings,omitempty"`                                 // sentences for operators, such as that a certificate ends soon
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2202,6 +2211,13 @@ func (x *StatusResponse) GetQuotaBytes() uint64 {
 		return x.QuotaBytes
 	}
 	return 0
+}
+
+func (x *StatusResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 type BootstrapRequest struct {
@@ -3333,7 +3349,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\tfreshness\x18\x02 \x01(\x0e2\x17.driftless.v1.FreshnessR\tfreshness\x12(\n" +
 	"\x10staleness_max_ms\x18\x03 \x01(\rR\x0estalenessMaxMs\"'\n" +
 	"\rQueryResponse\x12\x16\n" +
-	"\x06answer\x18\x01 \x01(\fR\x06answer\"\xd2\x02\n" +
+	"\x06answer\x18\x01 \x01(\fR\x06answer\"\xf7\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\rR\vincarnation\x12\x18\n" +
@@ -3343,13 +3359,16 @@ const file_driftless_proto_rawDesc = "" +
 	"\x05match\x18\x06 \x01(\x04R\x05match\x12%\n" +
 	"\x0enewest_release\x18\a \x01(\rR\rnewestRelease\x12\x18\n" +
 	"\aversion\x18\b \x01(\tR\aversion\x12\x18\n" +
-	"\adiffers\x18\t \x01(\x04R\adiffers\"5\n" +
+	"\adiffers\x18\t \x01(\x04R\adiffers\x12\x19\n" +
+	"\x05heard\x18\n" +
+	" \x01(\bH\x00R\x05heard\x88\x01\x01\"5\n" +
 	"\x04Part\x12\b\n" +
 	"\x04NONE\x10\x00\x12\t\n" +
 	"\x05VOTER\x10\x01\x12\v\n" +
 	"\aLEARNER\x10\x02\x12\v\n" +
-	"\aLEAVING\x10\x03\"\x0f\n" +
-	"\rStatusRequest\"\xad\x05\n" +
+	"\aLEAVING\x10\x03B\b\n" +
+	"\x06_heard\"\x0f\n" +
+	"\rStatusRequest\"\xc9\x05\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12 \n" +
@@ -3377,7 +3396,8 @@ const file_driftless_proto_rawDesc = "" +
 	"\trestoring\x18\x17 \x01(\bR\trestoring\x12!\n" +
 	"\fstored_bytes\x18\x18 \x01(\x04R\vstoredBytes\x12\x1f\n" +
 	"\vquota_bytes\x18\x19 \x01(\x04R\n" +
-	"quotaBytes\"\xa3\x01\n" +
+	"quotaBytes\x12\x1a\n" +
+	"\bwarnings\x18\x1a \x03(\tR\bwarnings\"\xa3\x01\n" +
 	"\x10BootstrapRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12.\n" +
@@ -3640,6 +3660,7 @@ func file_driftless_proto_init() {
 		(*Answer_Query)(nil),
 	}
 	file_driftless_proto_msgTypes[18].OneofWrappers = []any{}
+	file_driftless_proto_msgTypes[25].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -18,8 +18,9 @@ type Status struct {
 	First, Last, Durable, Commit, Applied raft.Index
 	// Snapshot is the last entry that the present snapshot contains.
 	Snapshot raft.Index
-	// Release is the release in force: see [Server.FinalizeUpgrade].
-	Release uint32
+	// Release is the release in force: see [Server.FinalizeUpgrade]. NewestRelease is the newest that this
+	// program supports.
+	Release, NewestRelease uint32
 	// FirstLeader: this server is the first leader of a new cluster. It is about to put the first
 	// release in force.
 	FirstLeader bool
@@ -60,7 +61,7 @@ func (s *Server) Status(ctx context.Context) (Status, error) {
 
 func (m *member) status() Status {
 	m.log.Stored(&m.stored)
-	status := Status{Identity: m.stored.Identity, Release: m.state.release}
+	status := Status{Identity: m.stored.Identity, Release: m.state.release, NewestRelease: m.config.environment.release}
 	if !m.running {
 		return status
 	}

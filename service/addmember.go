@@ -18,6 +18,9 @@ func (c *cluster) Add(ctx context.Context, r *api.AddRequest) (*api.AddResponse,
 	if newMember.ID == 0 || newMember.Incarnation == 0 || r.GetAddress() == "" {
 		return nil, refuse(protocol.BadRequest, "a member needs an id, an incarnation and an address; Join fills them in")
 	}
+	if err := c.values.awaitRestored(ctx); err != nil { // a new member would not know of the restore, and serve clients
+		return nil, err
+	}
 	if _, pending := c.additions.LoadOrStore(newMember.ID, nil); pending {
 		return nil, refuse(protocol.ChangePending, fmt.Sprintf("another request is adding server %d", newMember.ID))
 	}

@@ -30,6 +30,9 @@ func (c *cluster) Backup(r *api.BackupRequest, stream grpc.ServerStreamingServer
 	if err := c.values.checkMachine(false); err != nil {
 		return err
 	}
+	if err := c.values.awaitRestored(stream.Context()); err != nil {
+		return err
+	}
 	freshness := api.Freshness_LINEARIZABLE
 	if r.GetStale() {
 		freshness = api.Freshness_STALE
@@ -73,6 +76,7 @@ func (c *cluster) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest, 
 		return notLeaderError(&own)
 	}
 	var backup []byte
+	var whole *api.BackupSummary
 	for {
 		request, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -81,29 +85,39 @@ func (c *cluster) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest, 
 		if err != nil {
 			return err
 		}
-		backup = append(backup, request.GetPiece()...)
+		backup, whole = append(backup, request.GetPiece()...), cmp.Or(whole, request.GetRestore())
 	}
 	store := kv.New(1)
 	if damage := store.Load(backup); damage != statemachine.Intact {
 		return refuse(protocol.BadBackup, fmt.Sprintf("these %d bytes are not an intact backup: %v", len(backup), damage))
 	}
 	backup = nil //nolint:ineffassign,wastedassign // it may be large: free its memory
-	response, err := c.restore(stream, store.View())
+	if err := c.values.checkSource(stream.Context(), whole); err != nil {
+		return err
+	}
+	response, err := c.restore(stream, store.View(), whole)
 	if err != nil {
 		return err
 	}
 	return stream.SendAndClose(response)
 }
 
-// restore puts the items of a view whose keys the store does not have.
-func (c *cluster) restore(stream grpc.ServerStream, view kv.View) (*api.RestoreResponse, error) {
+// restore puts the items of a view whose keys the store does not have. The view may be a part of the backup that the
+// cluster was created for.
+func (c *cluster) restore(stream grpc.ServerStream, view kv.View, whole *api.BackupSummary) (*api.RestoreResponse, error) {
 	items, failed := make(chan kv.Item), make(chan error, restorers)
 	var restored, present atomic.Uint64
 	var unknown atomic.Bool // a put has failed, and may still take effect
 	var tasks sync.WaitGroup
+	// Clients may have deleted keys since the restore ended.
+	ended := func() bool { return whole != nil && c.values.restoreRecord() != nil && c.values.checkRestored() == nil }
 	for range restorers {
 		tasks.Go(func() {
 			for item := range items {
+				if ended() {
+					present.Add(1)
+					continue
+				}
 				r, err := c.restoreItem(stream.Context(), &item)
 				switch {
 				case err != nil:
@@ -141,9 +155,9 @@ func (c *cluster) restore(stream grpc.ServerStream, view kv.View) (*api.RestoreR
 // concurrent puts of long values can exceed the limit by themselves.
 func (c *cluster) restoreItem(ctx context.Context, item *kv.Item) (*api.CompareAndSwapResponse, error) {
 	for {
-		r, err := c.values.CompareAndSwap(ctx, &api.CompareAndSwapRequest{Key: item.Key, Value: item.Value})
+		answer, err := c.values.write(ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}})
 		if reason, _ := reasonOf(err); reason != protocol.Busy || pause(ctx, refusalFor(protocol.Busy).retry) != nil {
-			return r, err
+			return answer.GetCompareAndSwap(), err
 		}
 	}
 }

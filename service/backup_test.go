@@ -34,7 +34,7 @@ func TestARestoreWaitsWhileTooManyCommandsArePending(t *testing.T) {
 	backup.Apply(1, put)
 	values.pending.Add(pendingBytesMax)
 	time.AfterFunc(500*time.Millisecond, func() { values.pending.Add(-pendingBytesMax) })
-	if r, err := s.cluster.restore(upload{ctx: t.Context()}, backup.View()); err != nil || r.GetRestored() != 1 {
+	if r, err := s.cluster.restore(upload{ctx: t.Context()}, backup.View(), nil); err != nil || r.GetRestored() != 1 {
 		t.Errorf("%v, %v", r, err)
 	}
 }

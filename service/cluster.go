@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -26,7 +27,9 @@ type cluster struct {
 	connections *connections
 	config      *Config
 
-	additions sync.Map // the IDs of servers that are being added
+	additions     sync.Map // the IDs of servers that are being added
+	bootstrapping sync.Mutex
+	removed       atomic.Bool // see [Service.isRemoved]
 }
 
 // Status implements [api.ClusterServer].
@@ -41,6 +44,10 @@ func (c *cluster) Status(ctx context.Context, _ *api.StatusRequest) (*api.Status
 		First: uint64(status.First), Last: uint64(status.Last), Durable: uint64(status.Durable),
 		Commit: uint64(status.Commit), Applied: uint64(status.Applied), Members: membersOf(&status), Settled: status.Settled,
 		Core: raft.Fingerprint, Release: status.Release, Address: c.address(), Program: c.values.program != nil,
+		NewestRelease: status.NewestRelease, Removed: c.removed.Load(), QuotaBytes: uint64(c.values.quota),
+	}
+	if c.config.Warnings != nil {
+		response.Warnings = c.config.Warnings()
 	}
 	if build, known := debug.ReadBuildInfo(); known {
 		response.Version = build.Main.Version
@@ -56,6 +63,7 @@ func (c *cluster) Status(ctx context.Context, _ *api.StatusRequest) (*api.Status
 			return nil, err
 		}
 		response.Revision, response.Items = view.Revision(), uint64(view.Items())
+		response.StoredBytes, response.Restoring = view.SnapshotBytes(), c.values.checkRestored() != nil
 	}
 	return response, nil
 }
@@ -75,6 +83,9 @@ func membersOf(status *server.Status) []*api.Member {
 			Id: uint32(m.ID), Incarnation: m.Incarnation, Address: m.Address, ClientAddress: m.ClientAddress, Part: part, Match: uint64(m.Match),
 			NewestRelease: m.NewestRelease, Version: m.Version, Differs: uint64(m.Differs),
 		})
+		if status.Role == raft.Leader {
+			members[i].Heard = &m.Heard
+		}
 	}
 	return members
 }
@@ -96,6 +107,11 @@ func (c *cluster) Bootstrap(ctx context.Context, r *api.BootstrapRequest) (*api.
 	if identity.Self.ID == 0 {
 		return nil, refuse(protocol.BadMembers, fmt.Sprintf("server %d is not among the members", r.GetId()))
 	}
+	c.bootstrapping.Lock()
+	defer c.bootstrapping.Unlock()
+	if err := c.expectRestore(ctx, r); err != nil {
+		return nil, err
+	}
 	err := c.server.Bootstrap(ctx, &identity, &founders)
 	own, unknown := c.server.Status(ctx)
 	if err != nil && unknown == nil && own.Identity == identity {
@@ -107,6 +123,22 @@ func (c *cluster) Bootstrap(ctx context.Context, r *api.BootstrapRequest) (*api.
 		}
 	}
 	return &api.BootstrapResponse{}, clientError(err)
+}
+
+// expectRestore closes the gate of an empty server if the cluster is created for a backup.
+func (c *cluster) expectRestore(ctx context.Context, r *api.BootstrapRequest) error {
+	const digestBytesMax = 64
+	if r.GetRestore() == nil {
+		return nil
+	}
+	if len(r.GetRestore().GetDigest()) > digestBytesMax {
+		return refuse(protocol.BadRequest, fmt.Sprintf("the digest of a backup has at most %d bytes", digestBytesMax))
+	}
+	status, err := c.server.Status(ctx)
+	if err := cmp.Or(clientError(err), c.values.checkMachine(false)); err != nil || status.Identity.Cluster != 0 {
+		return err
+	}
+	return c.values.gate.close(r.GetCluster(), r.GetRestore())
 }
 
 // address returns the address at which peers reach this server.

@@ -20,6 +20,9 @@ func (k *keyValue) commandOf(w write, codec sessionCodec) ([]byte, error) {
 		return nil, awaitingVoters()
 	}
 	bytes, err := w.check()
+	if err == nil {
+		err = k.admit(w, bytes)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -29,6 +32,24 @@ func (k *keyValue) commandOf(w write, codec sessionCodec) ([]byte, error) {
 	}
 	command, err := w.appendCommand(header)
 	return command, clientError(err)
+}
+
+// admit returns an error if the state of the cluster forbids a valid write.
+func (k *keyValue) admit(w write, bytes int) error {
+	if _, restores := w.(restoreOperation); !restores {
+		if err := k.checkRestored(); err != nil {
+			return err
+		}
+	}
+	// A restored cluster assigns no bare numbers. This one is of the original, whose commands may be in the backup.
+	if s := w.GetSession(); s != nil && !isEncoded(s.GetId()) && k.restoreRecord() != nil {
+		return noSuchSession(s)
+	}
+	return k.checkQuota(w, bytes)
+}
+
+func noSuchSession(s *api.Session) error {
+	return refuse(protocol.SessionEnded, fmt.Sprintf("this cluster has no session %d, or no longer", s.GetId()))
 }
 
 // awaitingVoters returns the error of a server with [Config.Members] that is not ready yet. Unlike NO_CLUSTER it passes, so
@@ -75,7 +96,7 @@ func answerOf(w write, response []byte) (*api.Answer, error) {
 		switch status, _, response = session.ParseResponse(response); {
 		case status == session.Done:
 		case status == session.Ended, status == session.Overtaken && !isEncoded(s.GetId()): // a bare number may be another cluster's
-			return nil, refuse(protocol.SessionEnded, fmt.Sprintf("this cluster has no session %d, or no longer", s.GetId()))
+			return nil, noSuchSession(s)
 		case status == session.Overtaken:
 			return nil, refuse(protocol.SessionOvertaken, fmt.Sprintf("session %d already has a later command than %d", s.GetId(), s.GetSequence()))
 		case status == session.TooLong:

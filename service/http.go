@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -78,10 +80,7 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/health" && r.Method == http.MethodGet:
 		answer, err = g.health(ctx)
 	default:
-		if allowed := allowedMethods(r.URL.Path); allowed != "" {
-			w.Header().Set("Allow", allowed)
-		}
-		err = refuse(protocol.NotFound, fmt.Sprintf("%s %s is not served: %s", r.Method, r.URL.Path, usage))
+		err = refuseRoute(w, r)
 	}
 	if err != nil {
 		respondError(w, err)
@@ -90,6 +89,31 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if answer != nil {
 		respondJSON(w, http.StatusOK, answer)
 	}
+}
+
+// refuseRoute returns the error for an unknown path, or a method that its path does not support.
+func refuseRoute(w http.ResponseWriter, r *http.Request) error {
+	reason := protocol.NotFound
+	if allowed := allowedMethods(r.URL.Path); allowed != "" {
+		w.Header().Set("Allow", allowed)
+		reason = protocol.WrongMethod
+	}
+	return refuse(reason, fmt.Sprintf("%s %s is not served: %s", r.Method, r.URL.Path, usage))
+}
+
+// withHostCheck refuses requests for foreign hosts, unless certificates name the host.
+func withHostCheck(next http.Handler, c *Config, listener net.Addr) http.Handler {
+	if c.TLS != nil {
+		return next
+	}
+	allowed := append([]string{c.Address, c.Server.ClientAddress}, c.Hosts...)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := hostcheck.Check(listener, allowed, r.Host); err != nil {
+			respondError(w, refuse(protocol.WrongHost, err.Error()))
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // allowedMethods returns the methods of a path, or an empty string if there is no such path.

@@ -107,8 +107,9 @@ func TestCurlWorksAtAnyServer(t *testing.T) {
 		{"HEAD", "/v1/keys/long", "", nil, 200, ""},
 		{"HEAD", "/v1/keys/none", "", nil, 404, ""},
 		{"HEAD", "/v1/keys", "", nil, 200, ""},
-		{"HEAD", "/v1/watch", "", nil, 404, ""},
-		{"POST", "/v1/keys/long", "", nil, 404, `"reason":"NOT_FOUND"`},
+		{"HEAD", "/v1/watch", "", nil, 405, ""},
+		{"POST", "/v1/keys/long", "", nil, 405, `"reason":"WRONG_METHOD"`},
+		{"GET", "/v1/watch?after=", "", nil, 400, `must be a revision`},
 		{"GET", "/nowhere", "", nil, 404, `/v1/keys/KEY`},
 		{"GET", "/health", "", nil, 200, `{"status":"SERVING"}`},
 	} {

@@ -38,7 +38,7 @@ func serveOrForward[Q, A any](ctx context.Context, g *gateway, request Q, local 
 			logFull++
 		}
 		noMajority := reason == protocol.NoLeader && time.Since(g.started) >= leaderSilence && !g.values.hearsLeader(ctx)
-		if err == nil || logFull == 2 || noMajority || refusalFor(reason).retry == 0 || pause(ctx, refusalFor(reason).retry) != nil {
+		if err == nil || logFull == 2 || reason == protocol.Restoring || noMajority || refusalFor(reason).retry == 0 || pause(ctx, refusalFor(reason).retry) != nil {
 			return answer, err
 		}
 	}

@@ -28,6 +28,8 @@ type keyValue struct {
 	traces     *tracing        // or nil
 	clusterID  atomic.Uint64   // 0: not known yet
 	leader     leaderView
+	gate       restoreGate
+	quota      int64 // of the store, in bytes; 0: none
 	// awaitsVoters: writes are refused, because the cluster starts with one voter, and too few have joined it.
 	awaitsVoters atomic.Bool
 }
@@ -75,6 +77,9 @@ func (k *keyValue) clusterFor(ctx context.Context, requested uint64) (uint64, er
 // write replicates a write, and returns its answer once it is applied.
 func (k *keyValue) write(ctx context.Context, w write) (*api.Answer, error) {
 	cluster, err := k.cluster(ctx)
+	if _, restores := w.(restoreOperation); err == nil && !restores {
+		err = k.awaitRestored(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -148,6 +153,9 @@ func (k *keyValue) read(ctx context.Context, r read) (*api.Answer, error) {
 // viewFor checks a read, and waits for a state of the store that is fresh enough for it.
 func (k *keyValue) viewFor(ctx context.Context, r read) (kv.View, error) {
 	if err := cmp.Or(k.checkMachine(false), r.check()); err != nil {
+		return kv.View{}, err
+	}
+	if err := k.awaitRestored(ctx); err != nil {
 		return kv.View{}, err
 	}
 	return k.view(ctx, r.GetFreshness(), r.GetStalenessMaxMs())

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -33,7 +34,8 @@ const (
 // both.
 type machine struct {
 	session.Machine
-	store *kv.Store
+	store       *kv.Store
+	storedBytes atomic.Int64 // the size of a snapshot of the store
 
 	mutex  sync.Mutex    // locked while the store changes, and while a view of it is taken
 	change chan struct{} // closed by the next change; nil: no goroutine waits for it
@@ -120,6 +122,7 @@ func (s streamedStore) LoadFrom(from io.Reader) statemachine.Damage { return s.L
 
 // changed ends a change: it notifies the goroutines that wait for one, and unlocks the machine.
 func (m *machine) changed() {
+	m.storedBytes.Store(int64(m.store.SnapshotBytes()))
 	if m.change != nil {
 		close(m.change)
 		m.change = nil

@@ -157,7 +157,7 @@ func (p *pipeline) prepareCall(codec sessionCodec, r *pipelinedRequest) bool {
 		r.call.Mode, r.call.Staleness = modeOf(o.GetFreshness(), o.GetStalenessMaxMs())
 		r.call.Look = func() {} // the store is read when the answer is sent
 
-		return p.values.program == nil && o.check() == nil && r.call.Mode != raft.Lease // without a lease, the server has to be asked again
+		return p.values.program == nil && o.check() == nil && p.values.checkRestored() == nil && r.call.Mode != raft.Lease // without a lease, the server has to be asked again
 	case write:
 		command, err := p.values.commandOf(o, codec)
 		if err != nil || !p.values.addPending(command) {

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -59,7 +60,17 @@ type Config struct {
 	// Origins are the web origins, such as "https://example.com", whose pages may use the HTTP routes (CORS).
 	// "*" allows all.
 	Origins []string
+	// Hosts are the names that HTTP requests may have in their Host header if the service listens on the loopback
+	// interface without TLS, for reverse proxies. Its own names, localhost and IP addresses are always allowed. "*"
+	// allows all.
+	Hosts []string
+	// Warnings returns sentences for operators, which are part of each status. Nil: none.
+	Warnings func() []string
 
+	// QuotaBytes limits the store, by the size of its backup: while this server leads, it refuses writes that would
+	// add to more. By default a quarter of the memory of the machine, of its control group or of GOMEMLIMIT,
+	// whichever is least. Negative: no limit. It does not apply to a Machine.
+	QuotaBytes int64
 	// Events is how many changes the service keeps for watchers, by default 10,000.
 	Events int
 
@@ -88,9 +99,10 @@ type Service struct {
 	mux         *protocolMux
 	grpc        *grpc.Server
 	http        *http.Server
+	gateway     *gateway
 	connections *connections
 	autoJoin    *autoJoin          // nil without Config.Members
-	cancel      context.CancelFunc // ends the mux and autoJoin
+	cancel      context.CancelFunc // ends the mux, the monitor and autoJoin
 	tasks       sync.WaitGroup
 	closing     sync.Once
 	closeErr    error
@@ -142,7 +154,7 @@ func (c *Config) prepare() error {
 	if len(c.Operators) > 0 && !verifiesClients(c.TLS) {
 		return errUnverified
 	}
-	if err := cmp.Or(origins(c.Origins).validate(), c.completeMembers()); err != nil {
+	if err := cmp.Or(origins(c.Origins).validate(), hostcheck.Validate(c.Hosts), c.completeMembers()); err != nil {
 		return err
 	}
 	switch {
@@ -161,6 +173,10 @@ func (k *keyValue) startServer(c *Config) (err error) {
 		k.server, err = server.New(&c.Server, k.program)
 		return err
 	}
+	if err := k.gate.open(c.Server.Directory); err != nil {
+		return err
+	}
+	k.quota = quotaOf(c.QuotaBytes)
 	c.Server.StableResponses = true // they change only with a release
 	k.machine = newMachine(c.Events, sessionsMax)
 	k.server, err = server.New(&c.Server, k.machine)
@@ -199,8 +215,9 @@ func (s *Service) serve(c *Config, values *keyValue) {
 	api.RegisterClusterServer(s.grpc, s.cluster)
 	grpc_health_v1.RegisterHealthServer(s.grpc, &health{values: values})
 	reflection.Register(s.grpc)
+	s.gateway = &gateway{values: values, connections: s.connections, origins: c.Origins, started: time.Now()}
 	s.http = &http.Server{
-		Handler:           &gateway{values: values, connections: s.connections, origins: c.Origins, started: time.Now()},
+		Handler:           withHostCheck(s.gateway, c, s.mux.listener.Addr()),
 		ReadHeaderTimeout: detectTimeout, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 		ErrorLog: slog.NewLogLogger(s.logger.Handler(), slog.LevelDebug),
 	}
@@ -211,6 +228,7 @@ func (s *Service) serve(c *Config, values *keyValue) {
 	s.tasks.Go(func() { _ = s.grpc.Serve(s.mux.grpc) }) // Close ends both
 	s.tasks.Go(func() { _ = s.http.Serve(s.mux.http) })
 	s.tasks.Go(func() { s.mux.run(ctx) })
+	s.tasks.Go(func() { s.monitor(ctx) })
 }
 
 // Ready waits until the server is a member and knows a leader; with [Config.Members], until it is a voter and takes
@@ -227,8 +245,8 @@ func (s *Service) Ready(ctx context.Context) error {
 }
 
 // Handler returns the HTTP routes of the service, for a program that offers them on an HTTP server of its own, too.
-// The handler does not authenticate clients.
-func (s *Service) Handler() http.Handler { return s.http.Handler }
+// The handler neither authenticates clients nor checks their Host header.
+func (s *Service) Handler() http.Handler { return s.gateway }
 
 // Server returns the cluster member that the service runs.
 func (s *Service) Server() *server.Server { return s.server }

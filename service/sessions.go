@@ -62,7 +62,7 @@ func (c sessionCodec) decode(s *api.Session) (index, sequence uint64, err error)
 
 // OpenSession implements [api.KeyValueServer].
 func (k *keyValue) OpenSession(ctx context.Context, _ *api.OpenSessionRequest) (*api.OpenSessionResponse, error) {
-	if _, err := k.cluster(ctx); err != nil {
+	if err := k.awaitRestored(ctx); err != nil {
 		return nil, err
 	}
 	command := make([]byte, 1+session.OpenBytes)
@@ -79,6 +79,9 @@ func (k *keyValue) OpenSession(ctx context.Context, _ *api.OpenSessionRequest) (
 	now, err := k.server.Status(ctx)
 	if err != nil {
 		return nil, clientError(err)
+	}
+	if k.restoreRecord() != nil { // all initial members know encoded numbers
+		now.Release = encodingRelease
 	}
 	return &api.OpenSessionResponse{Id: sessionNumber(&now, index)}, nil
 }

@@ -74,6 +74,9 @@ func (k *keyValue) firstRevision(ctx context.Context, r *api.WatchRequest) (uint
 	if err := cmp.Or(err, k.checkMachine(false)); err != nil {
 		return 0, err
 	}
+	if err := k.awaitRestored(ctx); err != nil {
+		return 0, err
+	}
 	view := k.machine.view()
 	if r.GetCluster() != 0 && r.GetCluster() != own {
 		return 0, refuse(protocol.Forgotten, fmt.Sprintf("revision %d belongs to cluster %016x, and this is cluster %016x: read again, and watch from there", r.GetAfter(), r.GetCluster(), own),

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -238,5 +239,34 @@ func TestABackupTakesTheNameOfNoOtherOne(t *testing.T) {
 		if name := freeBackupName(at(c[0]), at(c[1])); name != at(c[2]) {
 			t.Errorf("%s is called %s beside %s, not %s", c[1], name, c[0], c[2])
 		}
+	}
+}
+
+func TestClientsAreRefusedUntilAnInterruptedRestoreIsContinued(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, _ := u.servers(1, 1)
+	u.mustRun("context add new " + address(places[0]))
+	c, err := client.New(&client.Config{Servers: []string{address(places[0])}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	backup, err := (&restoreCommand{File: u.backupOf("a", "counter")}).read(streams{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := createCluster(t.Context(), c, []serverAddress{{1, address(places[0])}}, summaryOf(backup)); err != nil { // as far as the command came
+		t.Fatal(err)
+	}
+	if code, _, said := u.run("cluster restore " + u.backupOf("a", "other") + " " + places[0]); code != exitRefused || !strings.Contains(said, "another backup") {
+		t.Errorf("another backup: exit code %d, %s", code, said)
+	}
+	if code, _, said := u.run("kv put counter 1 --timeout 2s"); code == exitOK {
+		t.Errorf("a client has written first: %s", said)
+	}
+	u.mustRun("cluster restore " + u.backupOf("a", "counter") + " " + places[0])
+	if value := u.mustRun("kv get counter"); value != "saved" {
+		t.Errorf("the counter is %q", value)
 	}
 }

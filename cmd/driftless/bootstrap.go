@@ -18,6 +18,8 @@ import (
 type clusterPlan struct {
 	Cluster uint64          `json:"cluster"`
 	Members []initialMember `json:"members"`
+
+	restore *api.BackupSummary // the backup that the cluster waits for; nil: it serves clients at once
 }
 
 type initialMember struct {
@@ -71,7 +73,7 @@ func (f *clusterPlan) bootstrap(ctx context.Context, c *client.Client, server se
 	if err != nil {
 		return err
 	}
-	request := &api.BootstrapRequest{Cluster: f.Cluster, Id: server.id}
+	request := &api.BootstrapRequest{Cluster: f.Cluster, Id: server.id, Restore: f.restore}
 	for _, m := range f.Members {
 		request.Members = append(request.Members, &api.Member{Id: m.ID, Incarnation: m.Incarnation, Address: m.address})
 	}
@@ -98,7 +100,7 @@ func (b *bootstrapCommand) Run(s streams) error {
 		if err := b.checkNotMembers(ctx); err != nil {
 			return err
 		}
-		f, err := createCluster(ctx, c, b.Servers)
+		f, err := createCluster(ctx, c, b.Servers, nil)
 		if err != nil {
 			return err
 		}
@@ -139,8 +141,9 @@ func sortedByID(initial []serverAddress) []serverAddress {
 	return slices.SortedFunc(slices.Values(initial), func(one, other serverAddress) int { return cmp.Compare(one.id, other.id) })
 }
 
-// createCluster creates a cluster if all servers are empty and can be reached.
-func createCluster(ctx context.Context, c *client.Client, servers []serverAddress) (*clusterPlan, error) {
+// createCluster creates a cluster if all servers are empty and can be reached. If it is for a backup, it serves no
+// clients until that is restored, unless a server of 0.6.0 is among them.
+func createCluster(ctx context.Context, c *client.Client, servers []serverAddress, backup *api.BackupSummary) (*clusterPlan, error) {
 	servers = sortedByID(servers)
 	ids, now := make([]uint32, len(servers)), make([]*api.StatusResponse, len(servers))
 	for i, one := range servers {
@@ -154,6 +157,9 @@ func createCluster(ctx context.Context, c *client.Client, servers []serverAddres
 		}
 	}
 	f := planCluster(ids...)
+	if !slices.ContainsFunc(now, func(s *api.StatusResponse) bool { return s.GetNewestRelease() == 0 }) {
+		f.restore = backup
+	}
 	if err := f.setAddresses(now); err != nil {
 		return nil, err
 	}
@@ -163,6 +169,9 @@ func createCluster(ctx context.Context, c *client.Client, servers []serverAddres
 		case err == nil:
 		case i == 0 && !isOutcomeUnknown(err):
 			return nil, fmt.Errorf("no cluster was created: the server at %s refuses it: %s", one.address, messageOf(err))
+		case f.restore != nil: // no client has used it
+			return nil, partialError{fmt.Errorf("the server at %s failed while the cluster was created: %s; empty the directories of cluster %s and begin again",
+				one.address, messageOf(err), clusterName(f.Cluster))}
 		default:
 			return nil, partialError{fmt.Errorf("%d of %d servers had joined when the one at %s failed: %s; %s",
 				i, len(servers), one.address, messageOf(err), partialBootstrapAdvice(i, len(servers), one, err))}

@@ -31,7 +31,7 @@ change that was reported as failed, and lacks those that only the lost servers h
 servers are left, use the one whose last entry has the highest term, and of those the highest index.
 
 The new cluster has a new number, so it refuses servers of the old one. Keys get new revisions.
-Keep clients away until the command has ended: they would see keys missing, and could create them.
+It refuses clients until it has all keys.
 Run the same command again to continue after an interruption. Before you recover from another
 directory, empty the new servers. Exit code 5 says that only some of the data could be read or stored.`
 }

@@ -18,11 +18,10 @@ type restoreCommand struct {
 // Help returns the long description for `driftless cluster restore --help`.
 func (restoreCommand) Help() string {
 	return `Existing keys are not changed, so the same command continues an interrupted restore. Exit code 5
-says that only some of the keys may be there. If you name no servers, keys that clients deleted
-in between come back. So may a key that a client deletes while the command runs, if the leader
-changes at that moment.
+says that only some of the keys may be there. A cluster that the command creates refuses clients
+until it has all keys. If you name no servers, keep clients away until the command has ended: they
+would see keys missing and could create them, and keys that they delete may come back.
 
-Keep clients away until the command has ended: they would see keys missing, and could create them.
 Keys get new revisions. Clients of the old cluster continue at the same addresses: their watches end
 with FORGOTTEN, and revisions that they have read before are no longer valid.`
 }

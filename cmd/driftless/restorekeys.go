@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"iter"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -18,20 +20,24 @@ import (
 type restoration struct {
 	*target
 	soleSource string // names the source if the new cluster must hold nothing else; empty: existing keys may stay
+
+	awaited *api.BackupSummary // the cluster serves no clients until this backup is restored; nil: it does
 }
 
 // run stores the keys, and passes the result to a function.
 func (r *restoration) run(s streams, backup kv.View, emit func(*restoreResult) error) error {
 	r.timeoutPerStep = true
+	summary := summaryOf(backup)
 	return r.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
-		if len(r.servers) > 0 {
-			if err := r.ensureCluster(ctx, c, backup); err != nil {
-				return err
-			}
+		if err := r.ensureCluster(ctx, c, backup, summary); err != nil {
+			return err
 		}
 		done := &restoreResult{}
 		if err := r.put(ctx, c, backup, done); err != nil {
 			refused, is := errors.AsType[*client.Error](err)
+			if is && refused.Reason == protocol.BadBackup {
+				return fmt.Errorf("nothing was restored: %s", refused.Message)
+			}
 			if there := done.Restored + done.Present; there > 0 || len(r.servers) > 0 || is && refused.Unknown {
 				return s.fail(exitUnknown, fmt.Errorf("%d of %s are there, and perhaps some more: %s; run the same command again to continue",
 					there, plural(uint64(backup.Items()), "key"), r.explainError(ctx, err)))
@@ -43,15 +49,21 @@ func (r *restoration) run(s streams, backup kv.View, emit func(*restoreResult) e
 			return err
 		}
 		done.Cluster = now.Cluster
-		if err := emit(done); err != nil || len(r.servers) == 0 || done.Present == 0 {
+		if err := emit(done); err != nil || len(r.servers) == 0 || r.awaited != nil || done.Present == 0 {
 			return err
 		}
 		return r.checkSkipped(ctx, c, backup)
 	})
 }
 
-// checkSkipped returns an error if a new cluster has other values than the backup. It serves clients from the start, and a
-// key that one of them has created is not restored.
+func summaryOf(backup kv.View) *api.BackupSummary {
+	hash := sha256.New()
+	_, _ = backup.WriteTo(hash) // a hash never fails
+	return &api.BackupSummary{Items: uint64(backup.Items()), Digest: hash.Sum(nil)}
+}
+
+// checkSkipped returns an error if a new cluster has other values than the backup. With servers of 0.6.0 it serves clients
+// from the start, and a key that one of them has created is not restored.
 func (r *restoration) checkSkipped(ctx context.Context, c *client.Client, backup kv.View) error {
 	count, example := uint64(0), ""
 	for page, err := range r.pages(ctx, c) {
@@ -71,20 +83,47 @@ func (r *restoration) checkSkipped(ctx context.Context, c *client.Client, backup
 		"to be sure of all values, stop the clients, empty the servers' directories, and begin again", plural(count, "key"), example)}
 }
 
-// ensureCluster creates a cluster of the servers, unless an interrupted restore already has. Such a cluster has seen only new
-// keys, so continuing there brings no deleted key back.
-func (r *restoration) ensureCluster(ctx context.Context, c *client.Client, backup kv.View) error {
-	if r.hasOnlyNewKeys(ctx, c) {
+// ensureCluster creates a cluster of the servers, if any are named, unless an interrupted restore already has. Such a cluster
+// has seen only new keys, so continuing there brings no deleted key back.
+func (r *restoration) ensureCluster(ctx context.Context, c *client.Client, backup kv.View, summary *api.BackupSummary) error {
+	if len(r.servers) == 0 || r.hasOnlyNewKeys(ctx, c) {
 		// A status may be stale: servers that have just started have applied nothing. After a read, one has applied everything.
-		if _, err := c.Range(ctx, client.Range{Limit: 1, KeysOnly: true}); err != nil {
+		restoring, err := isRestoring(ctx, c)
+		switch {
+		case err != nil:
 			return err
-		}
-		if r.hasOnlyNewKeys(ctx, c) {
+		case restoring:
+			r.awaited = summary // the leader refuses it if the cluster waits for another
+			return nil
+		case len(r.servers) == 0:
+			return nil
+		case r.hasOnlyNewKeys(ctx, c):
 			return r.checkSameSource(ctx, c, backup)
 		}
 	}
-	_, err := createCluster(ctx, c, r.servers)
+	plan, err := createCluster(ctx, c, r.servers, summary)
+	if err == nil {
+		r.awaited = plan.restore
+	}
 	return err
+}
+
+// isRestoring makes a linearizable read, and reports whether the cluster refuses it because its restore has not ended. It
+// reads by a backup: the client would repeat any other read until the restore has ended.
+func isRestoring(ctx context.Context, c *client.Client) (restoring bool, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	err = c.Cluster(ctx, func(server api.ClusterClient) error {
+		stream, err := server.Backup(ctx, &api.BackupRequest{})
+		if err != nil {
+			return err
+		}
+		if _, err = stream.Recv(); err != nil && slices.Contains(stream.Trailer().Get(protocol.ReasonTrailer), protocol.Restoring) {
+			restoring, err = true, nil
+		}
+		return err
+	})
+	return restoring, err
 }
 
 // hasOnlyNewKeys reports whether the servers are one cluster, and none has applied a deletion or overwritten a key.
@@ -153,7 +192,7 @@ func (r *restoration) put(ctx context.Context, c *client.Client, backup kv.View,
 		r.resetTimer()
 		var answer *api.RestoreResponse
 		err := c.Cluster(ctx, func(leader api.ClusterClient) (err error) {
-			answer, err = upload(ctx, leader, part)
+			answer, err = upload(ctx, leader, part, r.awaited)
 			return err
 		})
 		if err != nil {
@@ -192,14 +231,14 @@ func parts(backup kv.View) iter.Seq[[]byte] {
 // pieceBytes is how much of a backup goes into one message.
 const pieceBytes = 64 << 10
 
-// upload sends a backup to the leader.
-func upload(ctx context.Context, leader api.ClusterClient, backup []byte) (*api.RestoreResponse, error) {
+// upload sends a backup to the leader. It may be a part of the one that the cluster waits for.
+func upload(ctx context.Context, leader api.ClusterClient, backup []byte, awaited *api.BackupSummary) (*api.RestoreResponse, error) {
 	stream, err := leader.Restore(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for piece := range slices.Chunk(backup, pieceBytes) {
-		if stream.Send(&api.RestoreRequest{Piece: piece}) != nil {
+		if stream.Send(&api.RestoreRequest{Piece: piece, Restore: awaited}) != nil {
 			break // the answer says why
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/servers"
@@ -101,9 +100,6 @@ func (o *operator) create(ctx context.Context, words ...string) (cluster string,
 	out, err := o.command(ctx, append(words, "--json")...)
 	if refused, is := errors.AsType[*commandError](err); is {
 		err = verdict.FindingError(refused.Error())
-		if strings.Contains(refused.output, "clients have written") { // changes that were in flight: checkInherited compares the other keys
-			err = nil
-		}
 	}
 	if err != nil {
 		return "", 0, err

@@ -1,0 +1,43 @@
+// Package hostcheck protects plaintext HTTP ports on the loopback interface from DNS rebinding: a web site can point its own
+// name to 127.0.0.1, and the browser then lets its pages use the port. Such requests name the site in their Host header.
+package hostcheck
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// Validate returns an error for an allowed name that no request would match.
+func Validate(allowed []string) error {
+	for _, name := range allowed {
+		if name != "*" && (name == "" || strings.ContainsAny(name, "/* ") || strings.Count(name, ":") == 1) {
+			return fmt.Errorf("%q is not a host name: give one without a scheme and a port, as in store.example.com, or * for all", name)
+		}
+	}
+	return nil
+}
+
+// Check returns an error if a request that came to a listener without TLS must be refused because of its Host header. IP
+// addresses and localhost are always allowed, and every name if the listener is not on the loopback interface. An allowed
+// name may have a port, which is ignored.
+func Check(listener net.Addr, allowed []string, host string) error {
+	if at, err := netip.ParseAddrPort(listener.String()); err != nil || !at.Addr().IsLoopback() {
+		return nil
+	}
+	name := nameOf(host)
+	if _, err := netip.ParseAddr(name); err == nil || name == "" || name == "localhost" || strings.HasSuffix(name, ".localhost") ||
+		slices.ContainsFunc(allowed, func(a string) bool { return a == "*" || nameOf(a) == name }) {
+		return nil
+	}
+	return fmt.Errorf("requests for the host %q are refused on a plaintext loopback port: if a reverse proxy sends them, add that name to the setting hosts", name)
+}
+
+func nameOf(host string) string {
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	return strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
+}

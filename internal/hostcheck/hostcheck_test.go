@@ -1,0 +1,34 @@
+package hostcheck
+
+import (
+	"net"
+	"testing"
+)
+
+func TestOnlyLocalAndAllowedNamesReachALoopbackPort(t *testing.T) {
+	for host, allowed := range map[string]bool{
+		"": true, "localhost": true, "LOCALHOST.:7400": true, "a.localhost:1": true, "127.0.0.1:7400": true, "[::1]:7400": true, "[::1]": true,
+		"10.0.0.1": true, "store.example:443": true, "Store.Example": true,
+		"other.example": false, "localhost.example:7400": false, "127.0.0.1.example": false, "notlocalhost": false, "a.store.example": false,
+	} {
+		for _, ip := range []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback} {
+			if err := Check(&net.TCPAddr{IP: ip}, []string{"store.example"}, host); (err == nil) != allowed {
+				t.Errorf("%q at %v: %v", host, ip, err)
+			}
+			if err := Check(&net.TCPAddr{IP: ip}, []string{"*"}, host); err != nil {
+				t.Errorf("with all names allowed: %v", err)
+			}
+		}
+		if err := Check(&net.TCPAddr{IP: net.IPv4zero}, nil, host); err != nil {
+			t.Errorf("on all interfaces: %v", err)
+		}
+	}
+}
+
+func TestNamesThatCannotMatchAreRefused(t *testing.T) {
+	for name, valid := range map[string]bool{"a.example": true, "*": true, "": false, "https://a.example": false, "*.example": false, "a:1": false} {
+		if err := Validate([]string{name}); (err == nil) != valid {
+			t.Errorf("%q: %v", name, err)
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"runtime/debug"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
+)
+
+const (
+	// quotaShare is which part of the memory the default quota is. The rest is for the tree around the items, for garbage, and
+	// for the older state that a snapshot in progress keeps.
+	quotaShare = 4
+	// quotaWarningPercent is from how much of the quota the server warns.
+	quotaWarningPercent = 80
+)
+
+// quotaOf returns the quota for [Config.QuotaBytes], or 0 for none.
+func quotaOf(configured int64) int64 {
+	if configured != 0 {
+		return max(configured, 0)
+	}
+	memory := uint64(debug.SetMemoryLimit(-1)) // GOMEMLIMIT, or the largest number
+	for _, provider := range []memlimit.Provider{memlimit.FromCgroup, memlimit.FromSystem} {
+		if limit, err := provider(); err == nil && limit > 0 {
+			memory = min(memory, limit)
+		}
+	}
+	return int64(memory / quotaShare)
+}
+
+// A storingOperation is a write that stores a value.
+type storingOperation interface {
+	GetKey() string
+	GetValue() []byte
+}
+
+// checkQuota returns an error if a write would make the store grow beyond the quota. The leader decides before it proposes the
+// command, so members may have different quotas, and still apply the same log.
+func (k *keyValue) checkQuota(w write, bytes int) error {
+	stored := k.machine.storedBytes.Load()
+	if k.quota == 0 || stored+k.pending.Load()+int64(bytes) <= k.quota {
+		return nil
+	}
+	storing, is := w.(storingOperation)
+	if !is {
+		return nil
+	}
+	if item, found := k.machine.view().Get(storing.GetKey()); found && len(item.Value) >= len(storing.GetValue()) {
+		return nil
+	}
+	if status, err := k.server.Status(context.Background()); err != nil || status.Role != raft.Leader {
+		return nil // the server refuses it, and names the leader
+	}
+	if stored+int64(bytes) <= k.quota {
+		return refuse(protocol.Busy, "with the commands that are pending, the store may exceed its quota")
+	}
+	return refuse(protocol.QuotaExceeded, fmt.Sprintf("the store holds %d bytes, and its quota is %d: delete keys, or raise the servers' setting quota-bytes", stored, k.quota))
+}

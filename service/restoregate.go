@@ -1,0 +1,125 @@
+package service
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// restoreFile is in the directories of the initial members of a cluster that was created for a backup.
+const restoreFile = "restore.json"
+
+// A restoreRecord is the content of the file.
+type restoreRecord struct {
+	Cluster  uint64 `json:"cluster"`
+	Items    uint64 `json:"items"`
+	Digest   []byte `json:"digest"`
+	Complete bool   `json:"complete"`
+}
+
+// A restoreGate keeps clients from a cluster until its backup is restored: they would find keys missing, and could create
+// them. Until then only the restore changes the store, by one revision for each item. So every member can tell the end from
+// its own store, and no message is needed that one of them could miss.
+type restoreGate struct {
+	directory string
+	record    atomic.Pointer[restoreRecord] // nil: the server was not bootstrapped for a backup
+}
+
+// open reads the file, if there is one.
+func (g *restoreGate) open(directory string) error {
+	g.directory = directory
+	name, record := filepath.Join(directory, restoreFile), &restoreRecord{}
+	text, err := os.ReadFile(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		err = json.Unmarshal(text, record)
+	}
+	if err != nil {
+		return fmt.Errorf("service: %s can't be read: %w; delete it if the restore that created this cluster has ended", name, err)
+	}
+	g.record.Store(record)
+	return nil
+}
+
+// store writes the file.
+func (g *restoreGate) store(record *restoreRecord) error {
+	text, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	return replaceFile(g.directory, restoreFile, text)
+}
+
+// close is called before the server is bootstrapped, which syncs the directory.
+func (g *restoreGate) close(cluster uint64, backup *api.BackupSummary) error {
+	record := &restoreRecord{Cluster: cluster, Items: backup.GetItems(), Digest: backup.GetDigest()}
+	if err := g.store(record); err != nil {
+		return refuse(protocol.Internal, fmt.Sprintf("%s can't be written: %v", restoreFile, err))
+	}
+	g.record.Store(record)
+	return nil
+}
+
+// restoreRecord returns the record of this server's cluster, or nil. A bootstrap that failed may have left another's.
+func (k *keyValue) restoreRecord() *restoreRecord {
+	if record := k.gate.record.Load(); record != nil && record.Cluster == k.clusterID.Load() {
+		return record
+	}
+	return nil
+}
+
+// checkRestored returns an error unless this server has applied all of the restore. The caller has called
+// [keyValue.cluster].
+func (k *keyValue) checkRestored() error {
+	record := k.restoreRecord()
+	if record == nil || record.Complete {
+		return nil
+	}
+	if revision := k.machine.view().Revision(); revision < record.Items {
+		return refuse(protocol.Restoring, fmt.Sprintf("this cluster is being restored, and has %d of %d keys: if the command that restores it has ended, run it again", revision, record.Items))
+	}
+	complete := *record
+	complete.Complete = true
+	if k.gate.record.CompareAndSwap(record, &complete) {
+		_ = k.gate.store(&complete) // otherwise the server finds it out again after a restart
+	}
+	return nil
+}
+
+// awaitRestored is checkRestored for a server that may lag behind.
+func (k *keyValue) awaitRestored(ctx context.Context) error {
+	if _, err := k.cluster(ctx); err != nil || k.checkRestored() == nil {
+		return err
+	}
+	if _, err := k.view(ctx, api.Freshness_LINEARIZABLE, 0); err != nil {
+		return err
+	}
+	return k.checkRestored()
+}
+
+// checkSource returns an error if the cluster waits for another backup than the one that is being restored.
+func (k *keyValue) checkSource(ctx context.Context, backup *api.BackupSummary) error {
+	err := k.awaitRestored(ctx)
+	if reason, _ := reasonOf(err); reason != protocol.Restoring {
+		return err
+	}
+	if record := k.restoreRecord(); backup.GetItems() != record.Items || !bytes.Equal(backup.GetDigest(), record.Digest) {
+		return refuse(protocol.BadBackup, fmt.Sprintf("this cluster was created for another backup, of %d keys: run the command that created it again, "+
+			"or empty the servers' directories", record.Items))
+	}
+	return nil
+}
+
+// A restoreOperation creates an item of a backup. It passes the gate.
+type restoreOperation struct{ swapOperation }

@@ -1,0 +1,120 @@
+package service
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+	"github.com/driftless-raft/driftless/storage/wal"
+)
+
+// startAlone starts a service on a directory, and waits until it leads a cluster of its own.
+func startAlone(t *testing.T, directory string, config Config, backup *api.BackupSummary) *Service {
+	t.Helper()
+	config.Server = server.Config{Directory: directory, Storage: wal.Options{SegmentBytes: 1 << 22}, Logger: config.Server.Logger}
+	s, err := New(&config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = s.Close(context.Background()) })
+	if _, err := s.cluster.Bootstrap(t.Context(), &api.BootstrapRequest{Cluster: 1, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}, Restore: backup}); err != nil {
+		t.Fatal(err)
+	}
+	for {
+		if _, err := s.cluster.values.view(t.Context(), api.Freshness_LINEARIZABLE, 0); err == nil {
+			return s
+		} else if pause(t.Context(), pollInterval) != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func restoreKey(t *testing.T, s *Service, whole *api.BackupSummary, key string) *api.RestoreResponse {
+	t.Helper()
+	part := kv.New(1)
+	command, _ := kv.Put(key, []byte("saved"))
+	part.Apply(1, command)
+	response, err := s.cluster.restore(upload{ctx: t.Context()}, part.View(), whole)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return response
+}
+
+// serveHTTP returns the status and the body of the answer to a request.
+func serveHTTP(t *testing.T, s *Service, method, path, body string) (int, string) {
+	t.Helper()
+	response := httptest.NewRecorder()
+	s.Handler().ServeHTTP(response, httptest.NewRequestWithContext(t.Context(), method, path, strings.NewReader(body)))
+	return response.Code, response.Body.String()
+}
+
+func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
+	t.Parallel()
+	directory, whole := t.TempDir(), &api.BackupSummary{Items: 2, Digest: []byte{1}}
+	s := startAlone(t, directory, Config{}, whole)
+	restoreKey(t, s, whole, "a")
+	if err := s.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s = startAlone(t, directory, Config{}, nil)
+	for _, request := range []string{"GET /v1/keys/b", "GET /v1/keys/b?stale", "GET /v1/keys", "PUT /v1/keys/b", "DELETE /v1/keys/a", "GET /v1/watch", "POST /v1/sessions"} {
+		method, path, _ := strings.Cut(request, " ")
+		if status, body := serveHTTP(t, s, method, path, ""); status != http.StatusServiceUnavailable || !strings.Contains(body, protocol.Restoring) {
+			t.Errorf("%s: %d %s", request, status, body)
+		}
+	}
+	_, err := s.cluster.Add(t.Context(), &api.AddRequest{Id: 2, Incarnation: 1, Address: "127.0.0.1:1"})
+	if reason, _ := reasonOf(err); reason != protocol.Restoring {
+		t.Errorf("a new member: %v", err)
+	}
+	for _, other := range []*api.BackupSummary{nil, {Items: 2, Digest: []byte{2}}} {
+		if reason, _ := reasonOf(s.cluster.values.checkSource(t.Context(), other)); reason != protocol.BadBackup {
+			t.Errorf("the backup %v is refused with %q", other, reason)
+		}
+	}
+
+	c, err := client.New(&client.Config{Servers: []string{s.Address()}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	found := make(chan bool)
+	go func() {
+		_, is, _ := c.Get(t.Context(), "b", client.Linearizable)
+		found <- is
+	}()
+	restoreKey(t, s, whole, "b")
+	if !<-found {
+		t.Error("a client that waited has not found the last key")
+	}
+	if _, _, err := c.Delete(t.Context(), "b"); err != nil {
+		t.Fatal(err)
+	}
+	if again := restoreKey(t, s, whole, "b"); again.GetRestored() != 0 {
+		t.Error("a part that was sent again has brought a deleted key back")
+	}
+}
+
+func TestARestoredClusterRefusesBareSessionNumbers(t *testing.T) {
+	t.Parallel()
+	s := startAlone(t, t.TempDir(), Config{}, &api.BackupSummary{})
+	opened, err := s.cluster.values.OpenSession(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	index, _, _ := sessionCodecOf(1).decode(&api.Session{Id: opened.GetId(), Sequence: 1})
+	if _, why := put(t, s, "foreign", index, 1); why != protocol.SessionEnded {
+		t.Errorf("a command of the original cluster is refused with %q", why)
+	}
+	if _, why := put(t, s, "own", opened.GetId(), 1); why != "" {
+		t.Error(why)
+	}
+}
