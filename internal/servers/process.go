@@ -10,7 +10,7 @@ import (
 // A Process runs a server, which can be started again after it has ended.
 type Process struct {
 	Number  int    // the server's, in the logs
-	Logs    *Logs  // receives its standard error
+	Logs    *Logs  // receives its standard error; nil: only the file does
 	LogPath string // the file with a copy, of all its starts
 
 	command *exec.Cmd
@@ -42,7 +42,11 @@ func (p *Process) Launch(command *exec.Cmd) (err error) {
 	p.command, p.input, p.gone = command, input, gone
 	go func() {
 		defer close(gone)
-		p.Logs.read(p.Number, log, p.copy)
+		if p.Logs != nil {
+			p.Logs.read(p.Number, log, p.copy)
+		} else if _, err := io.Copy(p.copy, log); err != nil {
+			_, _ = io.Copy(io.Discard, log) // the server must not block on its log
+		}
 		_ = command.Wait() // ExitCode has the result
 	}()
 	return nil
