@@ -50,9 +50,13 @@ type Config struct {
 	// always stops.
 	StableResponses bool
 	// LeaseReads allows [raft.Lease] reads, which the leader answers without asking other servers. They are
-	// linearizable only if clocks drift by at most MaxClockErrorPPM parts per million, by default 500.
+	// linearizable only if clocks drift by at most MaxClockErrorPPM parts per million, by default 500. The server
+	// adds what a time service can slew.
 	LeaseReads       bool
 	MaxClockErrorPPM uint32
+	// TrustVMClock says that this machine's clock never stops while it is paused or migrated. Without it, a machine
+	// that may be virtual serves [raft.Lease] reads as linearizable ones.
+	TrustVMClock bool
 	// SnapshotRate is the highest rate at which a snapshot is sent to a peer, in bytes a second. By default
 	// 64 MiB.
 	SnapshotRate int
@@ -158,7 +162,7 @@ func (c *Config) settings() raft.Settings {
 		ChunkBytes:          chunkBytes,
 		Reserve:             reserve,
 		LeaseReads:          c.LeaseReads,
-		MaxClockErrorPPM:    c.MaxClockErrorPPM,
+		MaxClockErrorPPM:    c.clockErrorPPM(),
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/platform"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -15,6 +16,8 @@ type environment struct {
 	clock raft.Clock
 	dial  func(ctx context.Context, address string) (net.Conn, error)
 	disk  func(*osfile.Directory) disk
+	// clockMayStop: it may be that of a virtual machine.
+	clockMayStop bool
 	// release is the newest that this program supports.
 	release uint32
 }
@@ -34,7 +37,7 @@ const maxSilence = 2 * time.Second
 // complete fills in the real parts.
 func (w *environment) complete(leases bool) {
 	if w.clock == nil {
-		w.clock = newClock(leases)
+		w.clock, w.clockMayStop = newClock(leases), leases && platform.ThisMachine() != platform.Physical
 	}
 	if w.dial == nil {
 		dialer := &net.Dialer{

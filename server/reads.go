@@ -18,7 +18,7 @@ func (m *member) startReads() {
 	var point raft.ReadPoint
 	var refused *Error
 	for i, r := range m.reads.arrived {
-		if r.staleness > 0 && !m.isFresh(r.staleness) {
+		if r.staleness > 0 && !m.isFresh(r.staleness) || r.mode == raft.Lease && m.config.distrustsClock() {
 			r.mode = raft.Linearizable
 		}
 		if i == 0 || r.mode != m.reads.arrived[i-1].mode {

@@ -37,6 +37,7 @@ func startServer(directory string, earlier bool, config *Config) (*runningServer
 	s := &runningServer{machine: &recordingMachine{Machine: contract.NewMachine()}}
 	config.Directory = directory
 	config.LeaseReads = hasBootTime || config.environment.clock != nil
+	config.TrustVMClock = config.TrustVMClock || config.environment.clock == nil // processes of tests may run in one
 	config.Storage = wal.Options{SegmentBytes: max(config.Storage.SegmentBytes, 64<<10), Entries: 4096}
 	config.Logger = slog.New(logWatcher{s.machine})
 	config.environment.disk = func(d *osfile.Directory) disk {

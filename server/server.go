@@ -56,6 +56,7 @@ func (s *Server) open(machine statemachine.Machine) error {
 	if err != nil {
 		return err
 	}
+	s.config.warnOfPlatform()
 	s.member = &member{
 		config: &s.config, directory: directory, disk: s.config.environment.disk(directory), state: newReplicatedState(machine), warnings: &s.warnings,
 		traced: tracedCommands{tracer: s.config.Tracer}, sent: sentMessages{snapshots: map[raft.Member]raft.Index{}}, lastContact: map[raft.ID]time.Time{},

@@ -65,7 +65,7 @@ func TestReadsAreServedByLeaseUnlessAVoterHasAShorterElectionTimeout(t *testing.
 			t.Parallel()
 			var log logBuffer
 			c := servicetest.StartCluster(t, nil, func(id raft.ID, config *service.Config) {
-				config.Server.LeaseReads = true
+				config.Server.LeaseReads, config.Server.TrustVMClock = true, true
 				config.Server.Logger = slog.New(slog.NewTextHandler(&log, nil))
 				if shorter && id == 3 {
 					config.Server.ElectionTimeout /= 2

@@ -72,6 +72,7 @@ func (o *serverConfig) serve(logger *slog.Logger) error {
 		Address: o.ClientAddress,
 		Server: server.Config{
 			Directory: o.Directory, Address: o.Address, Advertise: o.Advertise, Peers: o.Peers, ElectionTimeout: o.ElectionTimeout, LeaseReads: true,
+			TrustVMClock: true,
 			Storage: wal.Options{SegmentBytes: o.SegmentBytes, Entries: o.Entries}, JournalBytes: o.JournalBytes, Logger: logger,
 		},
 	})

@@ -1,0 +1,109 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// A slowClock shows the bubble's time until it is slowed down.
+type slowClock struct {
+	bubbleClock
+	mutex sync.Mutex
+	since raft.Instant
+	ppm   raft.Instant
+}
+
+func (c *slowClock) Now() raft.Instant {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	now := c.bubbleClock.Now()
+	return now - (now-c.since)*c.ppm/1_000_000
+}
+
+func (c *slowClock) slowDown(ppm raft.Instant) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.since, c.ppm = c.bubbleClock.Now(), ppm
+}
+
+// isolateSlowLeader makes server 1 the leader, has it serve a lease read, and then slows its clock and cuts it off.
+func (c *testCluster) isolateSlowLeader(ctx context.Context, config *Config, ppm raft.Instant) (err error) {
+	s, clock := c.at(1), &slowClock{bubbleClock: bubbleClock{time.Now()}}
+	s.crash()
+	config.Listener, config.Peers = c.listen("1"), map[raft.ID]string{2: "2", 3: "3"}
+	config.ElectionTimeout = unit * time.Duration(contract.ElectionTimeout)
+	config.environment.clock, config.environment.dial = clock, c.dial
+	if s.runningServer, err = startServer(s.directory(), false, config); err != nil {
+		return err
+	}
+	s.up = true
+	c.makeLeader(ctx, s)
+	if err := errors.Join(c.proposeFor(ctx, time.Second), s.server.Read(ctx, raft.Lease, func() {})); err != nil {
+		return err
+	}
+	for stamp := s.lastHeartbeat(ctx); s.lastHeartbeat(ctx) == stamp; { // so that the lease is as long as it can be
+		time.Sleep(unit / 10)
+	}
+	time.Sleep(unit / 10)
+	clock.slowDown(ppm)
+	return errors.Join(c.Cut(1, 2), c.Cut(1, 3), c.Cut(2, 1), c.Cut(3, 1))
+}
+
+// lastHeartbeat returns when server 2 has last heard from this server.
+func (s *testServer) lastHeartbeat(ctx context.Context) (at time.Time) {
+	_ = s.cluster.at(2).server.inLoop(ctx, func(m *member) { at = m.lastContact[s.member().ID] })
+	return at
+}
+
+// servesLeaseRead reports whether a lease read succeeds within an election timeout.
+func (s *testServer) servesLeaseRead(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, s.server.config.ElectionTimeout)
+	defer cancel()
+	return s.server.Read(ctx, raft.Lease, func() {}) == nil
+}
+
+func TestALeaseEndsBeforeSlewedVotersMayVote(t *testing.T) {
+	const byTheTick = 100_000
+	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+		if err := c.isolateSlowLeader(ctx, &Config{}, byTheTick); err != nil {
+			return err
+		}
+		s := c.at(1)
+		if !s.servesLeaseRead(ctx) {
+			return errors.New("the leader has no lease")
+		}
+		protected := (s.server.config.ElectionTimeout - s.server.config.Heartbeat) * 1_000_000 / (1_000_000 + byTheTick)
+		if time.Sleep(protected); s.servesLeaseRead(ctx) {
+			return fmt.Errorf("the lease lasts after %v, when voters with fast clocks may vote", protected)
+		}
+		return nil
+	})
+}
+
+func TestALeaderWhoseClockMayStopServesNoStaleReadUnlessItIsTrusted(t *testing.T) {
+	for _, trusted := range []bool{false, true} {
+		withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+			config := &Config{TrustVMClock: trusted, environment: environment{clockMayStop: true}}
+			if err := c.isolateSlowLeader(ctx, config, 1_000_000); err != nil {
+				return err
+			}
+			for written := false; !written; time.Sleep(unit) {
+				for _, other := range c.servers[1:] {
+					_, err := other.server.Propose(ctx, []byte{1})
+					written = written || err == nil
+				}
+			}
+			if stale := c.at(1).servesLeaseRead(ctx); stale != trusted {
+				return fmt.Errorf("TrustVMClock is %v; the deposed leader serves a read: %v", trusted, stale)
+			}
+			return nil
+		})
+	}
+}
