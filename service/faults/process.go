@@ -73,7 +73,7 @@ func (o *serverConfig) serve(logger *slog.Logger) error {
 		Server: server.Config{
 			Directory: o.Directory, Address: o.Address, Advertise: o.Advertise, Peers: o.Peers, ElectionTimeout: o.ElectionTimeout, LeaseReads: true,
 			TrustVMClock: true,
-			Storage: wal.Options{SegmentBytes: o.SegmentBytes, Entries: o.Entries}, JournalBytes: o.JournalBytes, Logger: logger,
+			Storage:      wal.Options{SegmentBytes: o.SegmentBytes, Entries: o.Entries}, JournalBytes: o.JournalBytes, Logger: logger,
 		},
 	})
 	if err != nil {
