@@ -2,21 +2,36 @@ package contract_test
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/contract"
 )
 
-var update = flag.Bool("update", false, "write the matrix into docs/contract.md")
+var update = flag.Bool("update", false, "write the summary of the results into docs/contract.md")
 
-// columns are the implementations in the order of the matrix.
+// columns are the implementations in the order of the summary.
 var columns = []string{"sim-blocks", "sim-queue", "sim-log", "sim-flash", "embedded-blocks", "embedded-flash", "boards", "server", "server-processes", "kubernetes", "etcd-raft"}
 
-func TestTheMatrixInTheDocumentationIsCurrent(t *testing.T) {
+// summaryRow counts the scenarios that hold for an implementation, and names the capabilities that it lacks.
+func summaryRow(r contract.Results) string {
+	var lacks []string
+	for line := range strings.Lines(r.String()) {
+		_, reason, lacking := strings.Cut(line, " | n/a: ")
+		if capability, _, _ := strings.Cut(reason, ": "); lacking && !slices.Contains(lacks, capability) {
+			lacks = append(lacks, capability)
+		}
+	}
+	return fmt.Sprintf("| %s | %d | %s |\n", r.Realization, strings.Count(r.String(), " | holds\n"), strings.Join(lacks, ", "))
+}
+
+func TestTheResultsInTheDocumentationAreCurrent(t *testing.T) {
 	var results []contract.Results
+	summary := fmt.Sprintf("| implementation | passed, of %d | not applicable |\n|---|--:|---|\n", len(contract.Scenarios()))
 	for _, name := range columns {
 		text, err := os.ReadFile(filepath.Join("results", name+".txt"))
 		if err != nil {
@@ -27,6 +42,7 @@ func TestTheMatrixInTheDocumentationIsCurrent(t *testing.T) {
 			t.Fatal(err)
 		}
 		results = append(results, r)
+		summary += summaryRow(r)
 	}
 	matrix := contract.Matrix(results...)
 	if strings.Contains(matrix, "FAILS") || strings.Contains(matrix, "not run") {
@@ -37,13 +53,13 @@ func TestTheMatrixInTheDocumentationIsCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const begin, end = "<!-- matrix -->\n", "<!-- end of matrix -->"
+	const begin, end = "<!-- results -->\n", "<!-- /results -->"
 	before, rest, found := strings.Cut(string(page), begin)
 	_, after, ended := strings.Cut(rest, end)
 	if !found || !ended {
-		t.Fatalf("%s has no place for the matrix", path)
+		t.Fatalf("%s has no place for the results", path)
 	}
-	current := before + begin + matrix + end + after
+	current := before + begin + summary + end + after
 	switch {
 	case current == string(page):
 	case *update:

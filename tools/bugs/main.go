@@ -37,7 +37,7 @@ type options struct {
 	Open      bool          `help:"Open that report in a browser."`
 	Output    string        `short:"o" placeholder:"FILE" help:"Where that report or simulator goes; otherwise NAME.html or NAME.wasm."`
 	JSON      bool          `xor:"format" help:"Print one JSON object a bug."`
-	Markdown  bool          `xor:"format" help:"Print the matrix of bugs and oracles for docs/evidence.md."`
+	Markdown  bool          `xor:"format" help:"Print the table of bugs and oracles for tools/bugs/RESULTS.md."`
 	Strict    bool          `help:"Exit with 1 if a bug is missed by the oracles expected to notice, or an alarm is raised where nothing is broken."`
 }
 

@@ -127,9 +127,13 @@ func summary(results []*result) string {
 	return strings.Join(sentences, " ")
 }
 
-// printMarkdown prints the matrix.
+const resultsHeading = "# Seeded bugs: results\n\n" +
+	"Written by `go run ./tools/bugs --markdown > tools/bugs/RESULTS.md`. Each bug is searched for twice from seed 1 on: with all\n" +
+	"oracles, and by outcomes alone. \"none\" means that the search was given up. Steps are those of the shrunk failure."
+
+// printMarkdown prints RESULTS.md.
 func printMarkdown(results []*result) {
-	fmt.Printf("%s\n\n", summary(results))
+	fmt.Printf("%s\n\n%s\n\n", resultsHeading, summary(results))
 	fmt.Println("| bug | kind | noticed by | seeds | CPU s | steps | by its outcome alone | seeds | CPU s |")
 	fmt.Println("|---|---|---|--:|--:|--:|---|--:|--:|")
 	for _, r := range results {
