@@ -14,8 +14,8 @@ import (
 // traceFlushTimeout limits the export of the remaining spans at shutdown.
 const traceFlushTimeout = time.Second
 
-// startService starts a service and, if they are configured, its admin port and tracing. The returned function stops these
-// two.
+// startService starts a service and, if they are configured, its admin port, tracing and backups. The returned function
+// stops these three.
 func (s *settings) startService(configuration *service.Config, level *slog.LevelVar) (*service.Service, func(), error) {
 	ends := func() {}
 	if s.TraceCollector != "" {
@@ -33,22 +33,28 @@ func (s *settings) startService(configuration *service.Config, level *slog.Level
 		}
 	}
 	running, err := service.New(configuration)
-	if err != nil || s.AdminAddress == "" {
-		return running, ends, err
+	if err != nil {
+		return nil, ends, err
+	}
+	backupMetrics, stopBackups := s.startBackups(running.Cluster(), s.Directory, configuration.Server.Logger)
+	if s.AdminAddress == "" {
+		return running, func() { stopBackups(); ends() }, nil
 	}
 	shown, err := admin.New(&admin.Config{
 		Server: running.Server(), Address: s.AdminAddress, Directory: s.Directory, Version: toolVersion(), Level: level,
 		Certificates:     map[string]*tls.Config{"clients": configuration.TLS, "peers": configuration.Server.TLS},
-		MaxClockErrorPPM: s.ClockError, Logger: configuration.Server.Logger, StatusAt: running.StatusAt,
+		MaxClockErrorPPM: s.ClockError, Logger: configuration.Server.Logger, StatusAt: running.StatusAt, Collectors: backupMetrics,
 	})
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	if err != nil {
+		stopBackups()
 		return nil, nil, errors.Join(err, running.Close(ended))
 	}
 	configuration.Server.Logger.Info("showing metrics and health", "at", shown.Address())
 	return running, func() {
 		_ = shown.Close(ended) // no request needs to be finished
+		stopBackups()
 		ends()
 	}, nil
 }

@@ -60,6 +60,8 @@ type settings struct {
 	TraceCollector string  `group:"Observability" placeholder:"URL" help:"Collector that traces are sent to, by OTLP over gRPC, such as http://127.0.0.1:4317. Off unless set."`
 	TraceRate      float64 `group:"Observability" default:"1" placeholder:"N" help:"Maximum number of requests per second to trace of those that their callers do not trace (${default})."`
 
+	backupSettings `embed:""`
+
 	LogFormat string     `group:"Logs" default:"text" enum:"text,json" placeholder:"FORMAT" help:"Format of the log on standard error: text or json (${default})."`
 	LogLevel  slog.Level `group:"Logs" default:"INFO" placeholder:"LEVEL" help:"Lowest level that is logged: debug, info, warn or error (${default})."`
 
@@ -89,7 +91,7 @@ func (s *settings) validate() error {
 		return fmt.Errorf("segment-bytes is %d, and must be a multiple of 65,536 from 4,194,304 to 1,073,741,824", s.SegmentBytes)
 	}
 	return errors.Join(
-		s.checkRanges(), s.checkAddresses(),
+		s.checkRanges(), s.checkAddresses(), s.checkBackups(s.Directory),
 		s.checkListener("address", s.Address, "advertise", s.Advertise, s.Certificate != ""),
 		s.checkListener("peer-address", s.PeerAddress, "peer-advertise", s.PeerAdvertise, s.PeerCertificate != ""),
 	)
