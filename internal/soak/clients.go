@@ -23,6 +23,8 @@ const (
 
 // A store is a [client.Client], or a faulty one in tests.
 type store interface {
+	Put(ctx context.Context, key string, value []byte) (uint64, error)
+	Delete(ctx context.Context, key string) (bool, uint64, error)
 	CompareAndSwap(ctx context.Context, key string, expected uint64, value []byte) (bool, uint64, error)
 	Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error)
 	Range(ctx context.Context, r client.Range) (client.Page, error)
@@ -42,7 +44,6 @@ type clients struct {
 
 	answers [2 * writers]atomic.Uint64    // of each writer, then each reader
 	copies  [watchers][keys]atomic.Uint64 // the versions that each watcher has seen
-	events  atomic.Uint64
 
 	noticedMutex sync.Mutex
 	noticed      Noticed
@@ -212,12 +213,10 @@ func (c *clients) whileHeld(ctx context.Context, do func() error) error {
 // answered counts a request that has succeeded, perhaps after several attempts.
 func (c *clients) answered(caller int, began time.Time) {
 	c.answers[caller].Add(1)
-	c.noticedMutex.Lock()
-	defer c.noticedMutex.Unlock()
 	if waited := time.Since(began).Milliseconds(); caller < writers {
-		c.noticed.add(Noticed{Writes: 1, LongestWriteMs: waited})
+		c.notice(Noticed{Writes: 1, LongestWriteMs: waited})
 	} else {
-		c.noticed.add(Noticed{Reads: 1, LongestReadMs: waited})
+		c.notice(Noticed{Reads: 1, LongestReadMs: waited})
 	}
 }
 
@@ -228,10 +227,12 @@ func (c *clients) countError(ctx context.Context, prefix string, err error) {
 	}
 }
 
-func (c *clients) count(reason string) {
+func (c *clients) count(reason string) { c.notice(Noticed{Errors: map[string]int{reason: 1}}) }
+
+func (c *clients) notice(more Noticed) {
 	c.noticedMutex.Lock()
 	defer c.noticedMutex.Unlock()
-	c.noticed.add(Noticed{Errors: map[string]int{reason: 1}})
+	c.noticed.add(more)
 }
 
 // takeNoticed returns what clients have noticed since the last call.
@@ -239,7 +240,7 @@ func (c *clients) takeNoticed() Noticed {
 	c.noticedMutex.Lock()
 	defer c.noticedMutex.Unlock()
 	noticed := c.noticed
-	c.noticed, noticed.Events = Noticed{}, c.events.Swap(0)
+	c.noticed = Noticed{}
 	return noticed
 }
 

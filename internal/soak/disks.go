@@ -47,7 +47,7 @@ func (r *run) whileFull(ctx context.Context, nodes []*node, do func(put func() e
 		}
 		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 		defer cancel()
-		_, err := r.client.Load().Put(ctx, key, value)
+		_, err := r.clients.store().Put(ctx, key, value)
 		if err != nil {
 			r.clients.count(reasonOf(err))
 		}
@@ -65,7 +65,7 @@ func (r *run) whileFull(ctx context.Context, nodes []*node, do func(put func() e
 	return r.retry(ctx, func() error {
 		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 		defer cancel()
-		_, _, err := r.client.Load().Delete(ctx, key)
+		_, _, err := r.clients.store().Delete(ctx, key)
 		return err
 	})
 }

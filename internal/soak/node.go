@@ -89,6 +89,9 @@ func (r *run) start(n *node, more ...string) error {
 		// Small limits are reached early in a server's life, so that growth after that means a leak.
 		"segment-bytes": segmentBytes, "journal-bytes": segmentBytes, "events": max(500, 30*r.Rate),
 	}
+	if n.program == r.Program { // an older one may not know these
+		settings["backup-to"], settings["backup-every"], settings["backup-keep"] = r.path("backups"), "20s", 2
+	}
 	file := r.path(fmt.Sprintf("node%d.yaml", n.Number))
 	text, err := json.MarshalIndent(settings, "", "  ") // JSON is YAML
 	if err := errors.Join(err, os.WriteFile(file, text, 0o600)); err != nil {

@@ -37,6 +37,7 @@ type Noticed struct {
 	Events         uint64         `json:"events"`           // checked events of watches
 	LongestWriteMs int64          `json:"longest_write_ms"` // the longest wait for a write, with all its attempts
 	LongestReadMs  int64          `json:"longest_read_ms"`  // the same for a read
+	LongestWatchMs int64          `json:"longest_watch_ms"` // the longest wait for watchers to catch up, during and after a step
 	Errors         map[string]int `json:"errors,omitempty"` // failed attempts by reason, and commands that had to be repeated
 }
 
@@ -59,6 +60,7 @@ type Growth struct {
 func (n *Noticed) add(more Noticed) {
 	n.Writes, n.Reads, n.Events = n.Writes+more.Writes, n.Reads+more.Reads, n.Events+more.Events
 	n.LongestWriteMs, n.LongestReadMs = max(n.LongestWriteMs, more.LongestWriteMs), max(n.LongestReadMs, more.LongestReadMs)
+	n.LongestWatchMs = max(n.LongestWatchMs, more.LongestWatchMs)
 	for reason, count := range more.Errors {
 		if n.Errors == nil {
 			n.Errors = map[string]int{}
@@ -73,11 +75,11 @@ func (r *Report) record(e *Entry) {
 	r.Calendar = append(r.Calendar[max(0, len(r.Calendar)+1-calendarMax):], *e)
 }
 
-const calendarFormat = "%9s  %-16s %8s %8s  %s\n"
+const calendarFormat = "%9s  %-16s %8s %8s %8s  %s\n"
 
 func writeHeading(out io.Writer, o *Options) {
-	fmt.Fprintf(out, "Three servers run for %v with seed %d. The columns write and read have the longest wait of a client.\n\n", o.For, o.Seed)
-	fmt.Fprintf(out, calendarFormat, "time", "step", "write", "read", "what was done")
+	fmt.Fprintf(out, "Three servers run for %v with seed %d. The columns write, read and watch have the longest wait of a client.\n\n", o.For, o.Seed)
+	fmt.Fprintf(out, calendarFormat, "time", "step", "write", "read", "watch", "what was done")
 }
 
 func (e *Entry) writeText(out io.Writer) {
@@ -86,7 +88,7 @@ func (e *Entry) writeText(out io.Writer) {
 		detail += "; errors: " + counts(e.Errors)
 	}
 	at := fmt.Sprintf("%d:%02d:%02d", e.Second/3600, e.Second/60%60, e.Second%60)
-	fmt.Fprintf(out, calendarFormat, at, e.Step, fmt.Sprint(e.LongestWriteMs, " ms"), fmt.Sprint(e.LongestReadMs, " ms"), detail)
+	fmt.Fprintf(out, calendarFormat, at, e.Step, fmt.Sprint(e.LongestWriteMs, " ms"), fmt.Sprint(e.LongestReadMs, " ms"), fmt.Sprint(e.LongestWatchMs, " ms"), detail)
 }
 
 func counts(of map[string]int) string {
@@ -103,8 +105,8 @@ func counts(of map[string]int) string {
 // WriteText writes what follows the calendar.
 func (r *Report) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "\nSteps: %s.\n", counts(r.Steps))
-	fmt.Fprintf(out, "Checked %d writes, %d reads and %d watch events. The longest write took %d ms, the longest read %d ms.\nErrors: %s.\n",
-		r.Writes, r.Reads, r.Events, r.LongestWriteMs, r.LongestReadMs, counts(r.Errors))
+	fmt.Fprintf(out, "Checked %d writes, %d reads and %d watch events. Longest waits: %d ms, %d ms and %d ms.\nErrors: %s.\n",
+		r.Writes, r.Reads, r.Events, r.LongestWriteMs, r.LongestReadMs, r.LongestWatchMs, counts(r.Errors))
 	if len(r.Growth) > 0 {
 		fmt.Fprintf(out, "\nServer %d ran for %v without a restart. Its lowest use in each quarter of that time:\n", r.Growth[0].Server, seconds(r.Growth[0].Seconds))
 		table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)

@@ -23,6 +23,8 @@ import (
 // Broken is the verdict of a run that this machine could not complete.
 const Broken = "broken"
 
+var errDone = errors.New("the time is over")
+
 // Options describe a run.
 type Options struct {
 	Program     string   // the driftless program
@@ -49,24 +51,30 @@ type run struct {
 	status       status // when last asked
 	client       atomic.Pointer[client.Client]
 	clients      clients
-	longest      *life // of all server processes
+	backedUp     versions // what was acknowledged at the last step "backup"
+	longest      *life    // of all server processes
 	report       Report
+}
+
+func newRun(o *Options) *run {
+	r := &run{
+		Options: *o, host: ownHost(), began: time.Now(), random: rand.New(rand.NewPCG(o.Seed, 0)), operator: cmp.Or(o.From, o.Program), longest: &life{},
+		report: Report{Seed: o.Seed, Steps: map[string]int{}, Skipped: map[string]string{}, Growth: []Growth{}, Calendar: []Entry{}},
+	}
+	r.clients.store = func() store { return r.client.Load() }
+	return r
 }
 
 func (r *run) path(name string) string { return filepath.Join(r.folder, name) }
 
 // Run runs a soak until its time is over, a check fails or the context ends. It leaves no process or mount behind.
 func Run(ctx context.Context, o *Options) *Report {
-	r := &run{
-		Options: *o, host: ownHost(), began: time.Now(), random: rand.New(rand.NewPCG(o.Seed, 0)), operator: cmp.Or(o.From, o.Program), longest: &life{},
-		report: Report{Seed: o.Seed, Steps: map[string]int{}, Skipped: map[string]string{}, Growth: []Growth{}, Calendar: []Entry{}},
-	}
-	r.clients.store = func() store { return r.client.Load() }
+	r := newRun(o)
 	working, end := context.WithCancelCause(ctx)
-	end(r.work(working, end))
+	end(cmp.Or(r.work(working, end), errDone))
 	r.clients.tasks.Wait()
 	err := context.Cause(working) // the first error: later ones follow from it
-	if errors.Is(err, context.Canceled) || errors.Is(err, context.Cause(ctx)) {
+	if errors.Is(err, errDone) || errors.Is(err, context.Cause(ctx)) {
 		err = nil
 	}
 	r.conclude(cmp.Or(err, r.judgeGrowth()), ctx.Err() != nil)
@@ -90,8 +98,8 @@ func (r *run) work(ctx context.Context, fail func(error)) error {
 	}
 	for rounds, early := 0, true; time.Since(r.began)+r.Every < r.For; round = round[1:] {
 		if len(round) == 0 {
-			// After a quarter of the time server 1 is never restarted, so that a leak has time to show.
-			early, rounds = rounds == 0 || time.Since(r.began) < r.For/4, rounds+1
+			// In rounds after a fifth of the time server 1 is never restarted, so that a leak has time to show.
+			early, rounds = rounds == 0 || time.Since(r.began) < r.For/5, rounds+1
 			round = slices.DeleteFunc(slices.Clone(possible), func(s step) bool { return s.restartsAll && !early })
 			r.random.Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
 		}

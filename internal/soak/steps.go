@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,8 +11,6 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/statemachine"
-	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 // A step is something that happens to a cluster, or that its operator does.
@@ -36,7 +33,7 @@ var steps = []step{
 	{"all_addresses", "stopped all servers, started them at other ports", true, (*run).moveAll},
 	{"address", "restarted SERVER at other ports", false, (*run).move},
 	{"certificates", "renewed all certificates without a restart", false, (*run).renew},
-	{"backup", "took a backup and checked its keys, took snapshots", false, (*run).backUpAndCompact},
+	{"backup", "checked a new backup and a scheduled one, took snapshots", false, (*run).backUpAndCompact},
 	{"transfer", "transferred leadership to server 1", false, func(r *run, ctx context.Context, _ *node) error { return r.cluster(ctx, "transfer", "1") }},
 	{"replace", "destroyed SERVER with its data, replaced it", false, (*run).replace},
 	{"kill", "killed SERVER, started it again", false, (*run).killAndStart},
@@ -89,60 +86,6 @@ func (r *run) upgrade(ctx context.Context, n *node) error {
 		return err
 	}
 	return r.cluster(ctx, "finalize-upgrade")
-}
-
-// backUp takes a backup, and checks that it has all that was acknowledged before.
-func (r *run) backUp(ctx context.Context) (file string, err error) {
-	file, floor := r.path("backup"), r.clients.floor()
-	if err := os.RemoveAll(file); err != nil {
-		return "", err
-	}
-	if err := r.cluster(ctx, "backup", file); err != nil {
-		return "", err
-	}
-	saved, err := os.ReadFile(file)
-	if err != nil {
-		return "", err
-	}
-	return file, r.clients.checkBackup(&floor, saved)
-}
-
-func (l *ledger) checkBackup(floor *versions, saved []byte) error {
-	loaded := kv.New(1)
-	if damage := loaded.Load(saved); damage != statemachine.Intact {
-		return finding("lost: a backup can't be read: %v", damage)
-	}
-	var items []client.Item
-	for key := range keys {
-		if item, found := loaded.View().Get(keyName(key)); found {
-			items = append(items, client.Item{Key: keyName(key), Value: item.Value})
-		}
-	}
-	_, _, err := l.checkAll("a backup", floor, items)
-	return err
-}
-
-func (r *run) backUpAndCompact(ctx context.Context, _ *node) error {
-	if _, err := r.backUp(ctx); err != nil {
-		return err
-	}
-	return r.cluster(ctx, "snapshot")
-}
-
-// restore holds the writers, since their writes after the backup would be lost by design. Readers and watchers continue.
-func (r *run) restore(ctx context.Context, _ *node) error {
-	return r.clients.whileHeld(ctx, func() error {
-		file, err := r.backUp(ctx)
-		for _, n := range r.nodes {
-			if err == nil {
-				err = n.destroy()
-			}
-		}
-		if err != nil {
-			return err
-		}
-		return r.create(ctx, "restore", file)
-	})
 }
 
 func (n *node) move() { n.addresses, n.other = n.other, n.addresses }

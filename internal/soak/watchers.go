@@ -3,6 +3,7 @@ package soak
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/servers"
@@ -27,7 +28,7 @@ func (c *clients) watch(ctx context.Context, watcher int) error {
 			return finding("skipped: a watch went from revision %d to %d without an error", revision, event.Revision)
 		}
 		revision++
-		c.events.Add(1)
+		c.notice(Noticed{Events: 1})
 		if err := c.checkEvent(watcher, &event); err != nil {
 			return err
 		}
@@ -52,7 +53,8 @@ func (c *clients) checkEvent(watcher int, event *client.Event) error {
 
 // awaitWatchers waits until each watcher has seen all that is acknowledged by now.
 func (c *clients) awaitWatchers(ctx context.Context) error {
-	floor := c.floor()
+	floor, began := c.floor(), time.Now()
+	defer func() { c.notice(Noticed{LongestWatchMs: time.Since(began).Milliseconds()}) }()
 	return servers.Until(ctx, "silent: a watcher has not seen an acknowledged write for a minute", func(context.Context) bool {
 		for i := range watchers * keys {
 			if c.copies[i/keys][i%keys].Load() < floor[i%keys] {
