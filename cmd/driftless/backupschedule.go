@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	_ "golang.org/x/crypto/x509roots/fallback" // for S3, where the system has no CA certificates, as in the container image
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/backups"
@@ -56,14 +57,14 @@ func isWithin(folder, directory string) bool {
 }
 
 // startBackups starts the schedule of checked settings, if there is one. It returns its metrics, and a function that stops it.
-func (b *backupSettings) startBackups(source api.ClusterServer, directory string, logger *slog.Logger) ([]prometheus.Collector, func()) {
-	if b.BackupTo == "" {
+func (s *settings) startBackups(source api.ClusterServer, directory string, logger *slog.Logger) ([]prometheus.Collector, func()) {
+	if s.BackupTo == "" {
 		return nil, func() {}
 	}
-	to, _ := backups.ParseDestination(b.BackupTo) // checkBackups has returned the error
+	to, _ := backups.ParseDestination(s.BackupTo) // checkBackups has returned the error
 	schedule := backups.New(&backups.Config{
-		Source: source, To: to, Every: b.BackupEvery, Keep: b.BackupKeep, KeepFor: b.BackupKeepFor,
-		Scratch: filepath.Join(directory, "backup-scratch"), Logger: logger,
+		Source: source, To: to, Every: s.BackupEvery, Keep: s.BackupKeep, KeepFor: s.BackupKeepFor,
+		Scratch: filepath.Join(directory, "backup-scratch"), ElectionTimeout: s.ElectionTimeout, Logger: logger,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})

@@ -20,13 +20,18 @@ type Destination interface {
 	remove(ctx context.Context, name string) error
 }
 
-// ParseDestination returns the folder that a setting names. It does not access it.
+// ParseDestination returns the folder or bucket that a setting names. It does not access it.
 func ParseDestination(text string) (Destination, error) {
+	if location, is := strings.CutPrefix(text, "s3://"); is {
+		return newBucket(location)
+	}
 	if IsURL(text) {
-		return nil, errors.New("it must be a folder")
+		return nil, errors.New("it must be a folder or s3://BUCKET/PREFIX")
 	}
 	return folder(text), nil
 }
 
-// IsURL reports whether a setting names something else than a folder.
-func IsURL(text string) bool { return strings.Contains(text, "://") }
+// IsURL reports whether a setting is meant as a URL, and not as a folder.
+func IsURL(text string) bool {
+	return strings.Contains(text, "://") || strings.HasPrefix(strings.ToLower(text), "s3:")
+}

@@ -18,7 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A Config describes a schedule. All fields but KeepFor are required.
+// A Config describes a schedule. KeepFor and ElectionTimeout may be 0.
 type Config struct {
 	Source  api.ClusterServer // this server
 	To      Destination
@@ -27,6 +27,9 @@ type Config struct {
 	KeepFor time.Duration // and so are all that are younger than this
 	Scratch string        // the directory of scratch servers, which is deleted with all its contents
 	Logger  *slog.Logger
+
+	// ElectionTimeout is that of scratch servers. The source's own is long enough for the disk that they share.
+	ElectionTimeout time.Duration
 }
 
 const (

@@ -18,20 +18,23 @@ import (
 )
 
 // scratchBytes is about how much of a backup one scratch server gets. It bounds the memory and disk space of a verification.
-const scratchBytes = 4 << 20
+const scratchBytes = 16 << 20
 
 // restoreInScratch restores items into a new cluster of one server, and returns an error unless that then has exactly these.
-// The directory is deleted afterwards.
-func restoreInScratch(ctx context.Context, directory string, items kv.View) (err error) {
+// Its directory is deleted afterwards.
+func (c *Config) restoreInScratch(ctx context.Context, items kv.View) (err error) {
 	// The listeners are in memory: a port would show the data to local users without a certificate.
 	scratch, err := service.New(&service.Config{
 		Listener: bufconn.Listen(1), Events: 1,
-		Server: server.Config{Directory: directory, Listener: bufconn.Listen(1), JournalBytes: -1, Storage: wal.Options{SegmentBytes: 4 << 20}},
+		Server: server.Config{
+			Directory: c.Scratch, Listener: bufconn.Listen(1), ElectionTimeout: c.ElectionTimeout,
+			JournalBytes: -1, Storage: wal.Options{SegmentBytes: 4 << 20},
+		},
 	})
 	if err != nil {
-		return errors.Join(err, os.RemoveAll(directory))
+		return errors.Join(err, os.RemoveAll(c.Scratch))
 	}
-	defer func() { err = errors.Join(err, scratch.Close(ctx), os.RemoveAll(directory)) }()
+	defer func() { err = errors.Join(err, scratch.Close(ctx), os.RemoveAll(c.Scratch)) }()
 	if _, err := scratch.Cluster().Bootstrap(ctx, &api.BootstrapRequest{Cluster: 1, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}}); err != nil {
 		return err
 	}

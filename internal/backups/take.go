@@ -55,7 +55,8 @@ func (a *attempt) run(ctx context.Context) (err error) {
 		return fmt.Errorf("it can't be renamed: %w", err)
 	}
 	a.file = good
-	return nil
+	// In S3 the new name is a copy.
+	return a.readBack(ctx, func(stored io.Reader) error { _, err := io.Copy(io.Discard, stored); return err })
 }
 
 // store streams the source's state to the destination.
@@ -105,7 +106,7 @@ func (a *attempt) readBack(ctx context.Context, use func(io.Reader) error) error
 // restore restores a backup into scratch servers, one after the other.
 func (a *attempt) restore(ctx context.Context, stored io.Reader) error {
 	return splitBackup(stored, scratchBytes, func(part kv.View) error {
-		if err := restoreInScratch(ctx, a.Scratch, part); err != nil {
+		if err := a.restoreInScratch(ctx, part); err != nil {
 			return fmt.Errorf("the scratch server in %s has failed: %w", a.Scratch, err)
 		}
 		return nil

@@ -1,0 +1,114 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"path"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+)
+
+const (
+	// uploadPartBytes is the buffer of an upload. S3 takes 10,000 parts, so a backup may have 156 GiB.
+	uploadPartBytes = 16 << 20
+	// singleCopyBytesMax is what S3 copies in one request.
+	singleCopyBytesMax = 5 << 30
+)
+
+// A bucket is a destination in S3-compatible storage.
+type bucket struct {
+	client       *minio.Client
+	name         string
+	prefix       string // empty, or with a slash at its end
+	copyBytesMax int64
+}
+
+// newBucket returns the destination of s3://BUCKET/PREFIX. The variables of Amazon's tools name the service and the credentials.
+// Errors repeat no URL, since it may hold a password.
+func newBucket(location string) (*bucket, error) {
+	name, prefix, _ := strings.Cut(location, "/")
+	if prefix = strings.TrimSuffix(prefix, "/"); prefix != "" {
+		prefix += "/"
+	}
+	switch {
+	case s3utils.CheckValidBucketNameStrict(name) != nil:
+		return nil, errors.New("s3:// must be followed by a bucket's name, as in s3://backups/prod; set the service's address in AWS_ENDPOINT_URL")
+	case s3utils.CheckValidObjectName(prefix+file{}.name()) != nil || strings.ContainsAny(prefix, "?#") || path.Clean("/"+prefix+"x") != "/"+prefix+"x":
+		return nil, errors.New("the prefix must be a plain path, as in s3://backups/prod")
+	}
+	at, err := url.Parse(cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
+	if err != nil || at.Scheme != "https" && at.Scheme != "http" || at.User != nil || strings.Trim(at.Path, "/") != "" {
+		return nil, errors.New("AWS_ENDPOINT_URL must be a URL without user and path, as in https://s3.example.com:9000")
+	}
+	client, err := minio.New(at.Host, &minio.Options{
+		Secure: at.Scheme == "https", Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
+		Creds: newCredentials(), MaxRetries: 3, // the schedule retries, too
+	})
+	if err != nil {
+		return nil, fmt.Errorf("AWS_ENDPOINT_URL: %w", err)
+	}
+	return &bucket{client: client, name: name, prefix: prefix, copyBytesMax: singleCopyBytesMax}, nil
+}
+
+func (b *bucket) list(ctx context.Context, prefix string) ([]string, error) {
+	var names []string
+	for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix}) {
+		if object.Err != nil {
+			return nil, object.Err
+		}
+		names = append(names, strings.TrimPrefix(object.Key, b.prefix))
+	}
+	return names, ctx.Err() // the listing ends silently with its context
+}
+
+func (b *bucket) write(ctx context.Context, name string, from io.Reader) error {
+	if added, is := parseName(name); is {
+		b.abortUploads(ctx, added.cluster)
+	}
+	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, from, -1, minio.PutObjectOptions{PartSize: uploadPartBytes, SendContentMd5: true})
+	return err
+}
+
+// abortUploads frees the parts that killed servers have uploaded: they take space, and no listing of objects shows them. Errors
+// are ignored, because not every service or policy allows this.
+func (b *bucket) abortUploads(ctx context.Context, cluster uint64) {
+	core := minio.Core{Client: b.client}
+	found, _ := core.ListMultipartUploads(ctx, b.name, b.prefix+namePrefix(cluster), "", "", "", 1000)
+	for _, upload := range found.Uploads {
+		if f, is := parseName(strings.TrimPrefix(upload.Key, b.prefix)); is && f.cluster == cluster {
+			_ = core.AbortMultipartUpload(ctx, b.name, upload.Key, upload.UploadID)
+		}
+	}
+}
+
+func (b *bucket) read(ctx context.Context, name string) (io.ReadCloser, error) {
+	return b.client.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
+}
+
+// rename copies within the service, since S3 can't rename.
+func (b *bucket) rename(ctx context.Context, from, to string) error {
+	source, target := minio.CopySrcOptions{Bucket: b.name, Object: b.prefix + from}, minio.CopyDestOptions{Bucket: b.name, Object: b.prefix + to}
+	stored, err := b.client.StatObject(ctx, b.name, source.Object, minio.StatObjectOptions{})
+	switch {
+	case err != nil:
+	case stored.Size > b.copyBytesMax:
+		_, err = b.client.ComposeObject(ctx, target, source)
+	default:
+		_, err = b.client.CopyObject(ctx, target, source)
+	}
+	if err == nil {
+		_ = b.remove(ctx, from) // the next attempt tries again, and reports a failure
+	}
+	return err
+}
+
+func (b *bucket) remove(ctx context.Context, name string) error {
+	return b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
+}

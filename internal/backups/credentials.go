@@ -1,0 +1,50 @@
+package backups
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
+)
+
+// newCredentials returns credentials for S3, which are looked up when they are first needed.
+func newCredentials() *credentials.Credentials { return credentials.New(required{chooseProvider()}) }
+
+// chooseProvider picks one source by the variables that are set. The library's chain would hide why a source has failed, and
+// continue anonymously. Unlike Amazon's tools, this asks the instance metadata service only on request: on other machines, its
+// address may belong to anything.
+func chooseProvider() credentials.Provider {
+	isSet := func(name string) bool { return os.Getenv(name) != "" }
+	switch {
+	case isSet("AWS_ACCESS_KEY_ID"):
+		return &credentials.EnvAWS{}
+	case isSet("AWS_WEB_IDENTITY_TOKEN_FILE"), isSet("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"), isSet("AWS_CONTAINER_CREDENTIALS_FULL_URI"),
+		strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "false"):
+		return &credentials.IAM{}
+	}
+	return &credentials.FileAWSCredentials{}
+}
+
+// required makes a provider fail instead of returning no credentials, and say how to give some.
+type required struct{ credentials.Provider }
+
+// RetrieveWithCredContext implements [credentials.Provider].
+func (r required) RetrieveWithCredContext(ctx *credentials.CredContext) (credentials.Value, error) {
+	value, err := r.Provider.RetrieveWithCredContext(ctx)
+	if err == nil && (value.AccessKeyID == "" || value.SecretAccessKey == "") {
+		err = errors.New("the key or its secret is empty")
+	}
+	if err != nil {
+		return credentials.Value{}, fmt.Errorf("there are no credentials (%w): set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "+
+			"or AWS_EC2_METADATA_DISABLED=false for an instance's role", err)
+	}
+	return value, nil
+}
+
+// IsExpired implements [credentials.Provider]. The shared file is read for each request, so that keys can be rotated without a restart.
+func (r required) IsExpired() bool {
+	_, fromFile := r.Provider.(*credentials.FileAWSCredentials)
+	return fromFile || r.Provider.IsExpired()
+}

@@ -1,0 +1,286 @@
+package backups
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
+
+const testCluster = 7
+
+// A source is a server with a fixed store.
+type source struct {
+	api.UnimplementedClusterServer
+	view             kv.View
+	leads, restoring atomic.Bool
+}
+
+func (s *source) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
+	role := "follower"
+	if s.leads.Load() {
+		role = "leader"
+	}
+	return &api.StatusResponse{Cluster: testCluster, Role: role, Restoring: s.restoring.Load()}, nil
+}
+
+func (s *source) Backup(r *api.BackupRequest, to grpc.ServerStreamingServer[api.BackupResponse]) error {
+	if r.GetStale() {
+		return errors.New("a stale backup may lack acknowledged changes")
+	}
+	for piece := range slices.Chunk(bytesOf(s.view), 64<<10) {
+		if err := to.Send(&api.BackupResponse{Piece: piece, Cluster: testCluster, Revision: s.view.Revision()}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func bytesOf(view kv.View) []byte {
+	var saved bytes.Buffer
+	view.WriteTo(&saved)
+	return saved.Bytes()
+}
+
+// storeOf returns a store of keys and values, given in turn.
+func storeOf(pairs ...string) kv.View {
+	store := kv.New(1)
+	for pair := range slices.Chunk(pairs, 2) {
+		command, _ := kv.Put(pair[0], []byte(pair[1]))
+		store.Apply(0, command)
+	}
+	return store.View()
+}
+
+// leaderConfig returns the settings of a leader. An empty store needs no scratch server, and so runs in virtual time.
+func leaderConfig(t *testing.T, to Destination, view kv.View) (*Config, *source) {
+	from := &source{view: view}
+	from.leads.Store(true)
+	return &Config{
+		Source: from, To: to, Every: time.Hour, Keep: 100, Scratch: filepath.Join(t.TempDir(), "scratch"),
+		Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
+	}, from
+}
+
+// start runs a schedule until the test ends or stop is called.
+func start(t *testing.T, config *Config) (s *Schedule, stop func()) {
+	s = New(config)
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		s.Run(ctx)
+	}()
+	stop = func() { cancel(); <-ended }
+	t.Cleanup(stop)
+	synctest.Wait()
+	return s, stop
+}
+
+// pass lets virtual time pass, which begins at midnight.
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+func namesAt(t *testing.T, to Destination) []string {
+	t.Helper()
+	names, err := to.list(t.Context(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return names
+}
+
+// expectTimes checks that a destination holds only good backups, of these times of day.
+func expectTimes(t *testing.T, to Destination, want ...string) {
+	t.Helper()
+	got := namesAt(t, to)
+	for i, name := range got {
+		if f, is := parseName(name); is && f.verified {
+			got[i] = f.taken.Format("15:04")
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("there are %q, want %q", got, want)
+	}
+}
+
+func TestAClusterGetsOneBackupPerIntervalThroughElectionsAndRestarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		to := folder(t.TempDir())
+		firstConfig, first := leaderConfig(t, to, storeOf())
+		secondConfig, second := leaderConfig(t, to, storeOf())
+		second.leads.Store(false)
+		start(t, firstConfig)
+		follower, stop := start(t, secondConfig)
+		pass(80 * time.Minute)
+		if got := time.Unix(follower.lastSuccess.Load(), 0); time.Since(got) != 20*time.Minute {
+			t.Errorf("a follower reports %v", got)
+		}
+		first.leads.Store(false)
+		second.leads.Store(true)
+		pass(10 * time.Minute)
+		stop()
+		restarted, stop := start(t, secondConfig)
+		if got := time.Unix(restarted.lastSuccess.Load(), 0); time.Since(got) != 30*time.Minute {
+			t.Errorf("right after a restart, a server reports %v", got)
+		}
+		pass(time.Hour)
+		stop()
+		pass(2*time.Hour + 15*time.Minute)
+		start(t, secondConfig)
+		pass(20 * time.Minute)
+		expectTimes(t, to, "00:00", "01:00", "02:00", "04:45", "05:00")
+	})
+}
+
+func TestNoBackupIsTakenDuringARestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config, from := leaderConfig(t, folder(t.TempDir()), storeOf())
+		from.restoring.Store(true)
+		s, _ := start(t, config)
+		pass(10 * time.Minute)
+		if expectTimes(t, config.To); s.lastSuccess.Load() != 0 || s.failures.Load() != 0 {
+			t.Errorf("last success %d, %d failures", s.lastSuccess.Load(), s.failures.Load())
+		}
+		from.restoring.Store(false)
+		pass(time.Second)
+		expectTimes(t, config.To, "00:10")
+	})
+}
+
+func TestBackupsAreKeptByCountOrAge(t *testing.T) {
+	for _, c := range []struct {
+		keep    int
+		keepFor time.Duration
+		want    []string
+	}{
+		{1, 0, []string{"04:00"}},
+		{2, time.Second, []string{"03:00", "04:00"}},
+		{1, 150 * time.Minute, []string{"02:00", "03:00", "04:00"}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			config, _ := leaderConfig(t, folder(t.TempDir()), storeOf())
+			config.Keep, config.KeepFor = c.keep, c.keepFor
+			start(t, config)
+			pass(4*time.Hour + time.Minute)
+			expectTimes(t, config.To, c.want...)
+		})
+	}
+}
+
+func TestOnlyWhatANewBackupReplacesIsDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		to, old := folder(t.TempDir()), time.Now().Add(-48*time.Hour)
+		replaced := file{testCluster, old, 0, true}.name()
+		kept := []string{
+			"notes.txt", "0000000000000007-12.backup", "0000000000000007-12-2.backup", replaced + ".gz",
+			file{8, old, 0, true}.name(), file{8, old, 0, false}.name(),
+			file{testCluster, old, 1, true}.name(),                         // from before a rollback of all disks
+			file{testCluster, time.Now().AddDate(1, 0, 0), 0, true}.name(), // from a wrong clock
+		}
+		for _, name := range append([]string{replaced, file{testCluster, old, 0, false}.name()}, kept...) {
+			if err := os.WriteFile(to.path(name), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		config, _ := leaderConfig(t, to, storeOf())
+		config.Keep = 1
+		s, _ := start(t, config)
+		want := slices.Sorted(slices.Values(append(kept, file{testCluster, time.Now(), 0, true}.name())))
+		if got := namesAt(t, to); !slices.Equal(got, want) || s.lastSuccess.Load() != time.Now().Unix() {
+			t.Errorf("there are %q, want %q; last success %d", got, want, s.lastSuccess.Load())
+		}
+	})
+}
+
+// A faulty destination calls functions that may change or fail what is written and removed.
+type faulty struct {
+	Destination
+	writing  func([]byte) ([]byte, error)
+	removing func() error
+}
+
+func (f faulty) write(ctx context.Context, name string, from io.Reader) error {
+	all, err := io.ReadAll(from)
+	if err == nil && f.writing != nil {
+		all, err = f.writing(all)
+	}
+	return errors.Join(err, f.Destination.write(ctx, name, bytes.NewReader(all)))
+}
+
+func (f faulty) remove(ctx context.Context, name string) error {
+	if f.removing != nil {
+		return f.removing()
+	}
+	return f.Destination.remove(ctx, name)
+}
+
+func TestWhileTheDiskIsFullTheLastBackupStaysAndFailuresAreCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var full atomic.Bool
+		config, _ := leaderConfig(t, faulty{Destination: folder(t.TempDir()), writing: func(all []byte) ([]byte, error) {
+			if full.Load() {
+				return all[:10], syscall.ENOSPC
+			}
+			return all, nil
+		}}, storeOf())
+		config.Keep, config.KeepFor = 1, time.Minute
+		s, _ := start(t, config)
+		first := time.Now().Unix()
+		full.Store(true)
+		pass(2*time.Hour + 30*time.Minute)
+		if expectTimes(t, config.To, "00:00"); s.lastSuccess.Load() != first || s.failures.Load() < 10 || s.failures.Load() > 20 {
+			t.Errorf("last success %d, %d failures", s.lastSuccess.Load(), s.failures.Load())
+		}
+		full.Store(false)
+		pass(maxRetryDelay)
+		expectTimes(t, config.To, "02:37")
+	})
+}
+
+func TestBackupsContinueIfOldOnesCannotBeDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config, _ := leaderConfig(t, faulty{Destination: folder(t.TempDir()), removing: func() error { return os.ErrPermission }}, storeOf())
+		config.Keep = 1
+		s, _ := start(t, config)
+		pass(2 * time.Hour)
+		if expectTimes(t, config.To, "00:00", "01:00", "02:00"); s.failures.Load() != 2 {
+			t.Errorf("%d failures", s.failures.Load())
+		}
+	})
+}
+
+func TestASlowLeaderThatWasReplacedAddsNoSecondBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		to := folder(t.TempDir())
+		slow, first := leaderConfig(t, faulty{Destination: to, writing: func(all []byte) ([]byte, error) {
+			time.Sleep(10 * time.Minute)
+			return all, nil
+		}}, storeOf())
+		replaced, _ := start(t, slow)
+		pass(time.Minute)
+		first.leads.Store(false)
+		next, _ := leaderConfig(t, to, storeOf())
+		start(t, next)
+		pass(20 * time.Minute)
+		if expectTimes(t, to, "00:01"); replaced.failures.Load() != 0 {
+			t.Errorf("%d failures", replaced.failures.Load())
+		}
+	})
+}
