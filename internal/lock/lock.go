@@ -10,9 +10,19 @@ import (
 // Take locks an open file exclusively, until it is closed or the process
 // exits. On Unix the file may be a directory.
 func Take(file *os.File) error {
+	return retry(func() error { return exclusive(file) })
+}
+
+// TakeAcrossMachines is Take for a regular file, with the kind of lock that network file systems pass on. Unless it is
+// for writing, it excludes only writers. It succeeds where the file system has no locks.
+func TakeAcrossMachines(file *os.File, writing bool) error {
+	return retry(func() error { return acrossMachines(file, writing) })
+}
+
+func retry(take func() error) error {
 	err := errors.New("not tried")
 	for range 5 { // IsFree may hold the lock for a moment
-		if err = exclusive(file); err == nil {
+		if err = take(); err == nil {
 			return nil
 		}
 		time.Sleep(10 * time.Millisecond)

@@ -24,7 +24,6 @@ import (
 	"os"
 	"sync"
 
-	"github.com/driftless-raft/driftless/internal/lock"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -35,7 +34,7 @@ type Directory struct {
 	path    string
 	root    *os.Root // by which files can be renamed and removed while they are open, on Windows, too
 	handle  *os.File // the directory's
-	lock    *os.File // keeps other processes away
+	locks   locks
 	waiting []wal.Operation
 
 	reclaimer *reclaimer // of its Worker, or nil
@@ -44,42 +43,28 @@ type Directory struct {
 	open  map[wal.File]*os.File
 }
 
-// LockedError says that a directory is in use.
-type LockedError struct {
-	Path string
-	Err  error
-}
-
-// Error names the directory and the way out.
-func (e *LockedError) Error() string {
-	return fmt.Sprintf("osfile: %s is in use by another process: %v; stop that one, or choose another directory", e.Path, e.Err)
-}
-
-// Unwrap is the cause.
-func (e *LockedError) Unwrap() error { return e.Err }
-
 // Open opens a directory, and makes it if there is none. It returns a *LockedError
 // where another process has it open.
 func Open(path string) (*Directory, error) {
 	if err := os.MkdirAll(path, 0o750); err != nil {
 		return nil, fmt.Errorf("osfile: making the directory of a store: %w", err)
 	}
-	taken, err := openLock(path)
+	taken, err := lockDirectory(path, true)
 	if err != nil {
-		return nil, fmt.Errorf("osfile: opening the directory of a store: %w", err)
+		return nil, err
 	}
-	if err := lock.Take(taken); err != nil {
-		return nil, errors.Join(&LockedError{path, err}, taken.Close())
+	if err := syncParents(path); err != nil {
+		return nil, errors.Join(fmt.Errorf("osfile: making the directory of a store durable: %w", err), taken.release())
 	}
 	d, err := enter(path)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("osfile: opening the directory of a store: %w", err), taken.Close())
+		return nil, errors.Join(fmt.Errorf("osfile: opening the directory of a store: %w", err), taken.release())
 	}
-	d.lock = taken
+	d.locks = taken
 	return d, nil
 }
 
-// enter opens and locks a directory.
+// enter opens a directory.
 func enter(path string) (*Directory, error) {
 	handle, err := openDirectory(path)
 	if err != nil {
@@ -102,7 +87,7 @@ func (d *Directory) Close() error {
 		delete(d.open, file)
 	}
 	d.waiting = nil
-	return errors.Join(err, d.lock.Close())
+	return errors.Join(err, d.locks.release())
 }
 
 // Submit takes an operation, to be carried out by Perform.
@@ -131,7 +116,7 @@ func (d *Directory) carryOut(o *wal.Operation) error {
 func (d *Directory) attempt(o *wal.Operation) error {
 	switch o.Kind {
 	case wal.Create:
-		return d.create(o.File)
+		return retryWhileHeld(logPatience, func() error { return d.create(o.File) })
 	case wal.Rename:
 		return d.rename(o.File, o.Target)
 	case wal.Remove:
@@ -181,7 +166,7 @@ func (d *Directory) rename(file, target wal.File) error {
 	if err := d.shut(target); err != nil {
 		return err
 	}
-	if err := d.root.Rename(file.String(), target.String()); err != nil {
+	if err := retryWhileHeld(logPatience, func() error { return d.root.Rename(file.String(), target.String()) }); err != nil {
 		return err
 	}
 	d.mutex.Lock()
@@ -195,7 +180,7 @@ func (d *Directory) rename(file, target wal.File) error {
 
 // remove removes a file's name. Its space is freed when its handle is closed: now, or by the reclaimer.
 func (d *Directory) remove(file wal.File) error {
-	if err := d.root.Remove(file.String()); err != nil {
+	if err := retryWhileHeld(logPatience, func() error { return d.root.Remove(file.String()) }); err != nil {
 		return errors.Join(err, d.shut(file))
 	}
 	handle := d.takeHandle(file)

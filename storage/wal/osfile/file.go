@@ -8,6 +8,14 @@ import (
 // WriteFile writes a small file beside those of the log, as a whole or not at all, and returns when it is
 // durable. Its name must not be one of a [wal.File].
 func (d *Directory) WriteFile(name string, content []byte) error {
+	if err := retryWhileHeld(filePatience, func() error { return d.replace(name, content) }); err != nil {
+		return err
+	}
+	return d.handle.Sync()
+}
+
+// replace writes a new file, and gives it the name.
+func (d *Directory) replace(name string, content []byte) error {
 	part := name + ".part"
 	file, err := d.root.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
 	if err != nil {
@@ -25,7 +33,7 @@ func (d *Directory) WriteFile(name string, content []byte) error {
 	if err != nil {
 		return errors.Join(err, d.root.Remove(part))
 	}
-	return d.handle.Sync()
+	return nil
 }
 
 // Overwrite replaces a part of a file that [Directory.WriteFile] has made, and returns when that is durable. It

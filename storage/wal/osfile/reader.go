@@ -8,17 +8,16 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/driftless-raft/driftless/internal/lock"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 // Reader reads the files of a store and changes none of them, whatever the log wants done: for looking at what
 // a server has left. It is a [wal.Files] and a [wal.Executor] that carries nothing out.
 type Reader struct {
-	path string
-	lock *os.File
-	cut  wal.File // the last segment that is shown, if Cut has said so
-	end  uint64   // and where it ends
+	path  string
+	locks locks
+	cut   wal.File // the last segment that is shown, if Cut has said so
+	end   uint64   // and where it ends
 }
 
 // Read opens a directory for reading only. It returns a *LockedError where another process has it open.
@@ -28,14 +27,11 @@ func Read(path string) (*Reader, error) {
 	} else if !info.IsDir() {
 		return nil, fmt.Errorf("osfile: %s is no directory", path)
 	}
-	taken, err := openLock(path)
+	taken, err := lockDirectory(path, false)
 	if err != nil {
 		return nil, err
 	}
-	if err := lock.Take(taken); err != nil {
-		return nil, errors.Join(&LockedError{path, err}, taken.Close())
-	}
-	return &Reader{path: path, lock: taken}, nil
+	return &Reader{path: path, locks: taken}, nil
 }
 
 // Cut has the log end at an offset of a segment, as if nothing had been written since: for what is before
@@ -43,7 +39,7 @@ func Read(path string) (*Reader, error) {
 func (r *Reader) Cut(segment wal.File, offset uint64) { r.cut, r.end = segment, offset }
 
 // Close lets others use the directory.
-func (r *Reader) Close() error { return r.lock.Close() }
+func (r *Reader) Close() error { return r.locks.release() }
 
 // Submit implements [wal.Executor], and does nothing.
 func (*Reader) Submit(wal.Operation) {}

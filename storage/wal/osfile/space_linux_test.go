@@ -13,7 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-var mounts = flag.Bool("mounts", false, "test on mounted file systems; needs root, mkfs.ext4 and mkfs.btrfs")
+var mounts = flag.Bool("mounts", false, "test on mounted file systems; needs root, mkfs.ext4, mkfs.btrfs, bindfs and strace")
 
 // openOnFileSystem opens a log on a new file system of the given kind and size.
 func openOnFileSystem(t *testing.T, kind string, bytes int64, segmentBytes uint32) (path string, directory *osfile.Directory, log *wal.Log) {

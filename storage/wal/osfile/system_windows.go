@@ -3,7 +3,6 @@ package osfile
 import (
 	"errors"
 	"os"
-	"path/filepath"
 	"syscall"
 
 	"golang.org/x/sys/windows"
@@ -15,9 +14,11 @@ func openDirectory(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDWR|syscall.FILE_FLAG_BACKUP_SEMANTICS, 0)
 }
 
-// openLock opens what stands for a directory that is locked: Windows locks files only.
-func openLock(path string) (*os.File, error) {
-	return os.OpenFile(filepath.Join(path, "lock"), os.O_RDWR|os.O_CREATE, 0o640)
+// mayBeHeld reports whether an error is what another program causes by having a file open.
+func mayBeHeld(err error) bool {
+	return errors.Is(err, os.ErrPermission) || errors.Is(err, windows.ERROR_SHARING_VIOLATION) ||
+		errors.Is(err, windows.ERROR_LOCK_VIOLATION) || errors.Is(err, windows.ERROR_DELETE_PENDING) ||
+		errors.Is(err, windows.ERROR_USER_MAPPED_FILE)
 }
 
 func outOfSpace(err error) bool {

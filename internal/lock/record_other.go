@@ -1,0 +1,19 @@
+//go:build !linux
+
+package lock
+
+import (
+	"errors"
+	"os"
+)
+
+func acrossMachines(file *os.File, writing bool) error {
+	take := shared
+	if writing {
+		take = exclusive
+	}
+	if err := take(file); !errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	return nil
+}

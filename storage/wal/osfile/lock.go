@@ -1,0 +1,73 @@
+package osfile
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+
+	"github.com/driftless-raft/driftless/internal/lock"
+)
+
+// lockFile is locked as well as its directory, since network file systems pass only the locks of files on to other
+// machines. It is never removed: a second process could then lock a new file of that name.
+const lockFile = "lock"
+
+// LockedError says that a directory is in use.
+type LockedError struct {
+	Path string
+	Err  error
+}
+
+// Error names the directory and the way out.
+func (e *LockedError) Error() string {
+	return fmt.Sprintf("osfile: %s is in use by another process: %v; stop that one, or choose another directory", e.Path, e.Err)
+}
+
+// Unwrap is the cause.
+func (e *LockedError) Unwrap() error { return e.Err }
+
+// locks are the open files that keep other processes out of a directory.
+type locks []*os.File
+
+// lockDirectory takes the locks of a directory. Unless it is for writing, it creates nothing.
+func lockDirectory(path string, writing bool) (locks, error) {
+	var held locks
+	if runtime.GOOS != "windows" { // releases up to 0.6.0 lock the file on Windows, and only the directory elsewhere
+		directory, err := os.Open(path)
+		if err != nil {
+			return nil, fmt.Errorf("osfile: opening the directory of a store: %w", err)
+		}
+		held = append(held, directory)
+		if err := lock.Take(directory); err != nil {
+			return nil, errors.Join(&LockedError{path, err}, held.release())
+		}
+	}
+	flags := os.O_RDONLY
+	if writing {
+		flags = os.O_RDWR | os.O_CREATE
+	}
+	file, err := os.OpenFile(filepath.Join(path, lockFile), flags, 0o640)
+	switch {
+	case !writing && errors.Is(err, fs.ErrNotExist):
+		return held, nil
+	case outOfSpace(err) && len(held) > 0: // a server must start on a full disk, to shorten its log
+		return held, nil
+	case err != nil:
+		return nil, errors.Join(fmt.Errorf("osfile: opening the directory of a store: %w", err), held.release())
+	}
+	held = append(held, file)
+	if err := lock.TakeAcrossMachines(file, writing); err != nil {
+		return nil, errors.Join(&LockedError{path, err}, held.release())
+	}
+	return held, nil
+}
+
+func (l locks) release() (err error) {
+	for _, file := range l {
+		err = errors.Join(err, file.Close())
+	}
+	return err
+}
