@@ -1,0 +1,95 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestInvalidBackupSettingsAreRefusedWithAReason(t *testing.T) {
+	for settings, why := range map[string]string{
+		"--backup-to gs://backups":                  "folder or s3://",
+		"--backup-to s3://":                         "bucket's name",
+		"--backup-to data/backups":                  "in the data directory",
+		"--backup-to backups --backup-every 0s":     "whole seconds",
+		"--backup-to backups --backup-every 1500ms": "whole seconds",
+		"--backup-to backups --backup-keep 0":       "at least 1",
+		"--backup-to backups --backup-keep-for=-1h": "negative",
+	} {
+		checkUsageError(t, "config check "+os.DevNull+" --directory data "+settings, why)
+	}
+}
+
+// serveWithBackups starts a server at a user's ports, offset by id. It runs until the test ends.
+func (u *user) serveWithBackups(id int, settings ...string) *exec.Cmd {
+	u.Helper()
+	server := u.command(append([]string{
+		"serve", "--directory", filepath.Join(u.home, fmt.Sprint("data", id)), "--backup-to", filepath.Join(u.home, "backups"),
+		"--peer-address", localAddress(u.port + id), "--address", localAddress(u.port + 100 + id), "--admin-address", localAddress(u.port + 200 + id),
+	}, settings...)...)
+	server.Stderr = u.Output()
+	if err := server.Start(); err != nil {
+		u.Fatal(err)
+	}
+	u.Cleanup(func() { server.Process.Kill(); server.Wait() })
+	u.until("the admin port is open", func() bool { return !isFree(u.port + 200 + id) })
+	return server
+}
+
+func (u *user) filesLike(pattern string) []string {
+	names, _ := filepath.Glob(filepath.Join(u.home, pattern))
+	return names
+}
+
+func TestAServerThatIsKilledDuringABackupTakesOneThatCanBeRestored(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds: go test without -short")
+	}
+	t.Parallel()
+	u := newUser(t)
+	kill := func(server *exec.Cmd) { server.Process.Kill(); server.Wait() }
+	first, century := localAddress(u.port+101), "--backup-every=876000h"
+	server := u.serveWithBackups(1, "--backup-to=")
+	u.mustRun("context add old " + first)
+	u.mustRun("cluster bootstrap 1=" + first)
+	u.mustRun("kv put key value")
+	kill(server)
+
+	server = u.serveWithBackups(1, century, "--election-timeout=2s") // the scratch server waits as long
+	u.until("the backup is being verified", func() bool { return len(u.filesLike("data1/backup-scratch")) > 0 })
+	kill(server)
+	if left := u.filesLike("backups/*"); len(left) != 1 || !strings.HasSuffix(left[0], "-1.unverified") {
+		t.Fatalf("the killed server has left %q", left)
+	}
+
+	server = u.serveWithBackups(1, century)
+	lastSuccess := func() string {
+		_, after, _ := strings.Cut(page(t, localAddress(u.port+201), "/metrics"), "\ndriftless_backup_last_success_timestamp_seconds ")
+		value, _, _ := strings.Cut(after, "\n")
+		return value
+	}
+	var before string
+	u.until("a backup counts", func() bool { before = lastSuccess(); return before != "" && before != "0" })
+	kill(server)
+	u.serveWithBackups(1, century)
+	u.until("the last success is reported", func() bool { return lastSuccess() != "" })
+	all := u.filesLike("backups/*")
+	if after := lastSuccess(); after != before || len(all) != 1 || len(u.filesLike("data1/backup-scratch")) > 0 {
+		t.Fatalf("the last success was %s, and is %s after a restart; there are %q", before, after, all)
+	}
+
+	second := localAddress(u.port + 102)
+	u.serveWithBackups(2, century, "--backup-keep=1")
+	u.mustRun("context add new " + second)
+	u.mustRun("cluster restore " + all[0] + " 1=" + second + " --context new")
+	if value := u.mustRun("kv get key --context new"); value != "value" {
+		t.Errorf("the restored value is %q", value)
+	}
+	u.until("the new cluster has a backup", func() bool { return len(u.filesLike("backups/*.backup")) == 2 })
+	if empty := u.filesLike("backups/*-0.backup"); len(empty) > 0 {
+		t.Errorf("%q was taken before the restore had ended", empty)
+	}
+}
