@@ -71,12 +71,12 @@ func (c *completeCommand) Run(s streams, k *kong.Kong) error {
 // completions returns what can follow the words so far: commands and flags, or the names of contexts.
 func completions(node *kong.Node, words []string) []string {
 	for _, word := range words {
-		if at := slices.IndexFunc(node.Children, func(n *kong.Node) bool { return n.Name == word }); at >= 0 {
-			node = node.Children[at]
+		if next := subcommand(node, word); next != nil {
+			node = next
 		}
 	}
 	var offered []string
-	if node.Path() == "context use" || len(words) > 0 && words[len(words)-1] == "--context" {
+	if slices.Contains([]string{"context use", "context remove"}, commandPath(node)) || len(words) > 0 && words[len(words)-1] == "--context" {
 		offered, _ = contextList() // after an error none is offered
 	}
 	for _, child := range node.Children {

@@ -34,7 +34,7 @@ func (c *configCheck) Run(s streams) error {
 	if err := c.certificates.check(time.Now(), impaired); err != nil {
 		return s.fail(exitUsage, err)
 	}
-	warnings := c.certificates.warnings()
+	warnings := append(c.certificates.warnings(), c.warnings...)
 	for _, warning := range warnings {
 		fmt.Fprintln(s.err, "driftless: "+warning)
 	}
@@ -95,11 +95,7 @@ func writeField(out io.Writer, flag *kong.Flag) {
 func commandNode(k *kong.Kong, path string) *kong.Node {
 	node := k.Model.Node
 	for name := range strings.FieldsSeq(path) {
-		for _, child := range node.Children {
-			if child.Name == name {
-				node = child
-			}
-		}
+		node = subcommand(node, name)
 	}
 	return node
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,9 +15,10 @@ import (
 
 // contextCommand is `driftless context`.
 type contextCommand struct {
-	List contextListCommand `cmd:"" help:"List the known clusters."`
-	Use  contextUseCommand  `cmd:"" help:"Choose the cluster that commands use by default."`
-	Add  contextAddCommand  `cmd:"" help:"Add a cluster."`
+	List   contextListCommand   `cmd:"" aliases:"ls" help:"List the known clusters."`
+	Use    contextUseCommand    `cmd:"" help:"Choose the cluster that commands use by default."`
+	Add    contextAddCommand    `cmd:"" help:"Add a cluster."`
+	Remove contextRemoveCommand `cmd:"" aliases:"delete,rm" help:"Forget a cluster. Its servers and data stay."`
 }
 
 type contextListCommand struct {
@@ -151,4 +154,32 @@ func (c *contextAddCommand) Run(s streams) error {
 		return s.fail(exitRefused, err)
 	}
 	return s.print(c.JSON, &contextResult{added.Name})
+}
+
+type contextRemoveCommand struct {
+	Name string `arg:"" help:"Name of the context."`
+}
+
+// Run removes a context, even a damaged one. No other takes its place, or commands would change another cluster.
+func (c *contextRemoveCommand) Run(s streams) error {
+	path, err := contexts.Path(c.Name)
+	if err != nil {
+		return s.fail(exitUsage, err)
+	}
+	if err = os.Remove(path); errors.Is(err, fs.ErrNotExist) {
+		return s.fail(exitUsage, fmt.Errorf("there is no context %q: 'driftless context list' lists them", c.Name))
+	}
+	if err == nil {
+		err = (&clusterContext{contexts.Context{Name: c.Name}}).unpinCluster()
+	}
+	message := "Removed " + c.Name + "."
+	if used, _ := contexts.Used(); err == nil && used == c.Name {
+		message += " No context is in use now: 'driftless context use' chooses one."
+		err = useContext("")
+	}
+	if err != nil {
+		return s.fail(exitRefused, err)
+	}
+	_, err = fmt.Fprintln(s.out, message)
+	return err
 }

@@ -23,7 +23,7 @@ var update = flag.Bool("update", false, "write docs/cli.md anew")
 // printed is what each command prints with --json. Its fields are explained where the type
 // is declared.
 var printed = map[string]string{
-	"bench": "benchResult", "certificates": "certificatesResult",
+	"bench": "benchResult", "soak": "Report", "certificates": "certificatesResult",
 	"up": "readyCluster", "version": "versionReport", "sim": "report", "replay": "replayResult", "explain": "explainResult", "explore": "exploration",
 	"kv put": "writeResult", "kv get": "item", "kv del": "writeResult", "kv cas": "writeResult", "kv list": "item", "kv watch": "item",
 	"cluster status": "clusterStatus", "cluster bootstrap": "membershipResult", "cluster add": "membershipResult", "cluster replace": "membershipResult",
@@ -45,7 +45,7 @@ func readSource(t *testing.T) *source {
 		t.Fatal(err)
 	}
 	s := &source{structs: map[string]*ast.StructType{}}
-	for _, name := range append(files, "../../internal/contexts/contexts.go") {
+	for _, name := range append(files, "../../internal/contexts/contexts.go", "../../internal/soak/report.go") {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
@@ -161,7 +161,7 @@ of fields are in what they end with; `+"`_ms`"+` are milliseconds.
 |---|---|
 `+strings.Join(s.codes, "\n")+"\n")
 	for _, leaf := range k.Model.Leaves(true) {
-		path := strings.TrimPrefix(leaf.Path(), k.Model.Name+" ")
+		path := commandPath(leaf)
 		writeCommand(&out, leaf, path)
 		if hasFlag(leaf, "json") != (printed[path] != "") {
 			t.Errorf("driftless %s: --json and the table 'printed' disagree", path)

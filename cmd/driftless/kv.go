@@ -16,11 +16,11 @@ import (
 
 // kvCommand is `driftless kv`.
 type kvCommand struct {
-	Put   putCommand    `cmd:"" help:"Store a value."`
+	Put   putCommand    `cmd:"" aliases:"set" help:"Store a value."`
 	Get   getCommand    `cmd:"" help:"Print a value."`
-	Del   deleteCommand `cmd:"" help:"Remove a key."`
+	Del   deleteCommand `cmd:"" aliases:"delete,rm" help:"Remove a key."`
 	Cas   casCommand    `cmd:"" help:"Store a value if the key has the expected revision."`
-	List  listCommand   `cmd:"" help:"Print keys and values, sorted by key."`
+	List  listCommand   `cmd:"" aliases:"ls" help:"Print keys and values, sorted by key."`
 	Watch watchCommand  `cmd:"" help:"Print each change as it happens, or all since a revision."`
 }
 
@@ -154,6 +154,7 @@ type getCommand struct {
 
 // Run prints a value unchanged. On a terminal it adds a newline.
 func (g *getCommand) Run(s streams) error {
+	g.paged = true
 	return g.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
 		found, there, err := c.Get(ctx, g.Key, g.mode())
 		if err != nil {
@@ -244,6 +245,7 @@ type listCommand struct {
 
 // Run prints items page by page. Concurrent changes may or may not appear.
 func (l *listCommand) Run(s streams) error {
+	l.paged = true
 	return l.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
 		question := client.Range{Prefix: l.Prefix, KeysOnly: l.Keys, Freshness: l.mode()}
 		for {

@@ -72,18 +72,12 @@ func openLocal(directory string) (*localCluster, error) {
 // awaitLocal waits until the cluster in a directory answers, if it is running.
 func awaitLocal(ctx context.Context, directory string) error {
 	for {
-		file, err := os.Open(filepath.Join(directory, "pid"))
-		if err != nil {
-			return contexts.ErrNoCluster
-		}
-		free := lock.IsFree(file)
-		pid, _ := io.ReadAll(file)
-		_ = file.Close()
-		if free {
+		pid, running := localProcess(directory)
+		if !running {
 			return contexts.ErrNoCluster
 		}
 		c := &localCluster{directory: directory}
-		if len(pid) > 0 && c.read() == nil && len(c.Bootstrapped) == len(c.Plan.Members) {
+		if pid > 0 && c.read() == nil && len(c.Bootstrapped) == len(c.Plan.Members) {
 			return nil
 		}
 		if !sleep(ctx, startupPollInterval) {

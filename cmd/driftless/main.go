@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"reflect"
+	"strings"
 
 	"github.com/alecthomas/kong"
 )
@@ -25,6 +26,7 @@ const (
 // commands is the command line.
 type commands struct {
 	Up           upCommand           `cmd:"" help:"Start a cluster on this machine and show its state."`
+	Stop         stopCommand         `cmd:"" aliases:"down" help:"Stop the cluster of 'driftless up'. Its data stays."`
 	KV           kvCommand           `cmd:"" name:"kv" help:"Read and write the cluster's keys."`
 	Cluster      clusterCommand      `cmd:"" help:"Show a cluster's state, change its members, back up and restore."`
 	Context      contextCommand      `cmd:"" help:"Choose the cluster that commands use."`
@@ -33,6 +35,7 @@ type commands struct {
 	Certificates certificatesCommand `cmd:"" help:"Create or renew the certificates of a cluster."`
 	Check        checkCommand        `cmd:"" help:"Check this machine's disk, clock and ports."`
 	Bench        benchCommand        `cmd:"" help:"Measure a cluster's throughput and latency."`
+	Soak         soakCommand         `cmd:"" help:"Run a cluster on this machine through upgrades, failures and restores, and check what clients see."`
 
 	Sim        simCommand        `cmd:"" help:"Run clusters of the real core in an adversarial simulator."`
 	Replay     replayCommand     `cmd:"" help:"Replay a recording, up to any event."`
@@ -72,7 +75,7 @@ func run(arguments []string, s streams) int {
 func commandLine(s streams) (*kong.Kong, error) {
 	return kong.New(&commands{},
 		kong.Name("driftless"),
-		kong.Description("A Raft that doesn't drift."),
+		kong.Description("A Raft that doesn't drift.\n\nThe commands of kv also work without 'kv', and 'status' is 'cluster status'."),
 		kong.Writers(s.out, s.err),
 		kong.Bind(s),
 		kong.Vars{"timeout": "Time to keep trying; 0 sets no limit"}, // commands with a timeout per step override it
@@ -103,15 +106,24 @@ func runCommand(parser *kong.Kong, arguments []string, s streams) (code int) {
 			panic(reason) // a bug must not exit with 0
 		}
 	}()
+	arguments, err := normalize(parser.Model.Node, arguments)
+	if err != nil {
+		fmt.Fprintf(s.err, "driftless: %v\n", err)
+		return exitUsage
+	}
 	context, err := parser.Parse(arguments)
 	var syntax *kong.ParseError
 	var e exit
 	switch {
 	case errors.As(err, &syntax):
-		fmt.Fprintf(s.err, "driftless: %v\nRun `%s --help` for usage.\n", err, recognizedCommand(syntax))
+		command := recognizedCommand(syntax)
+		if strings.HasPrefix(command, "driftless kv ") && strings.HasPrefix(err.Error(), "unknown flag") {
+			err = fmt.Errorf("%w; %s", err, dashAdvice)
+		}
+		fmt.Fprintf(s.err, "driftless: %v\nRun `%s --help` for usage.\n", err, command)
 		return exitUsage
 	case err == nil:
-		err = context.Run()
+		err = runParsed(context, s)
 	}
 	switch {
 	case err == nil:
@@ -123,10 +135,21 @@ func runCommand(parser *kong.Kong, arguments []string, s streams) (code int) {
 	return exitOutput
 }
 
+// runParsed runs a command whose syntax is valid.
+func runParsed(parsed *kong.Context, s streams) error {
+	if err := refuseEmptyFlags(parsed); err != nil {
+		return s.fail(exitUsage, err)
+	}
+	if command := commandPath(parsed.Selected()); command == "explain" || strings.HasPrefix(command, "check ") { // silent until they end
+		defer s.noticeDelay(func() string { return "still working" })()
+	}
+	return parsed.Run()
+}
+
 // recognizedCommand returns the command that was recognized in an invalid command line.
 func recognizedCommand(syntax *kong.ParseError) string {
 	if command := syntax.Context.Selected(); command != nil {
-		return command.FullPath()
+		return "driftless " + commandPath(command)
 	}
 	return syntax.Context.Model.Name
 }

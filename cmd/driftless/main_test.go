@@ -40,7 +40,6 @@ func TestBadUsageExitsWithTwoAndSaysWhy(t *testing.T) {
 		"sim --nodes three":   "--nodes",
 		"sim --bogus":         "driftless sim --help",
 		"simulate":            "driftless --help",
-		"":                    "up",
 		"sim 1-20":            "1-20",
 		"version --seeds 1-2": "--seeds",
 	} {
@@ -76,7 +75,7 @@ func TestTheLastLineOfJSONIsOneObjectWithAllThatIsPromised(t *testing.T) {
 }
 
 func TestHelpIsNoMistake(t *testing.T) {
-	for _, line := range []string{"--help", "sim --help", "version"} {
+	for _, line := range []string{"--help", "sim --help", "version", "", "help", "help kv put", "kv help", "kv put -h", "help status", "--version"} {
 		if code, out, _ := command(t, line); code != exitOK || out == "" {
 			t.Errorf("driftless %s: exit code %d, stdout %q", line, code, out)
 		}

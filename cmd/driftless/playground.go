@@ -40,7 +40,7 @@ Exit codes: 0 stopped, 1 the simulator could not be built, 2 the address can't b
 func (c *playgroundCommand) Run(s streams) error {
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	made, err := simulators(interrupted, c.Plain)
+	made, err := simulators(interrupted, s, c.Plain)
 	if err != nil {
 		return s.fail(exitFailed, err)
 	}

@@ -2,9 +2,11 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -42,7 +44,7 @@ func TestThePlaygroundServesWhateverItsPageAsksFor(t *testing.T) {
 }
 
 func TestThePlaygroundOffersTheBugsThatItCanBuild(t *testing.T) {
-	made, err := simulators(t.Context(), false)
+	made, err := simulators(t.Context(), streams{err: os.Stderr}, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,5 +76,26 @@ func TestAProgramWithoutSimulatorAndSourceNamesTheWayOut(t *testing.T) {
 		if root, err := sourceOf(file); err == nil || !strings.Contains(err.Error(), "released") {
 			t.Errorf("%s: %q, %v", file, root, err)
 		}
+	}
+}
+
+func TestSourceFromTheModuleCacheCanBeBuiltWithABug(t *testing.T) {
+	home := t.TempDir()
+	for _, variable := range []string{"HOME", "XDG_CACHE_HOME", "LocalAppData", "GOMODCACHE"} {
+		t.Setenv(variable, filepath.Join(home, variable))
+	}
+	root := filepath.Join(home, "GOMODCACHE", "example.com", "driftless@v0.7.0")
+	writeText(t, filepath.Join(root, "go.mod"), "module example.com/driftless\n")
+	writeText(t, filepath.Join(root, "a.go"), "package sound\n")
+	writeText(t, filepath.Join(home, "bug.go"), "package buggy\n")
+	source, err := outsideModuleCache(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeText(t, filepath.Join(home, "overlay"), fmt.Sprintf(`{"Replace": {%q: %q}}`, filepath.Join(source, "a.go"), filepath.Join(home, "bug.go")))
+	list := exec.Command("go", "list", "-overlay", filepath.Join(home, "overlay"), "-f", "{{.Name}}")
+	list.Dir = source
+	if out, err := list.CombinedOutput(); err != nil || string(out) != "buggy\n" {
+		t.Errorf("%v: %s", err, out)
 	}
 }

@@ -22,7 +22,10 @@ import (
 // promisedBy lists what can be typed, hidden commands included: scripts that complete a command
 // line may have been stored by an earlier release.
 func promisedBy(command *kong.Node, to surface.Promises) {
-	path, needed := command.FullPath(), []string(nil)
+	path, needed := "driftless "+commandPath(command), []string(nil)
+	for _, alias := range command.Aliases {
+		to.Add(strings.TrimSuffix(path, command.Name)+alias, "same as "+command.Name)
+	}
 	for i, argument := range command.Positional {
 		name := fmt.Sprintf("argument %d", i+1)
 		to.Add(path+" "+name, typeAndDefault(argument), limits(argument)...)
@@ -102,7 +105,7 @@ func limits(value *kong.Value) []string {
 // answers lists the fields of what a command prints with --json.
 func answers(t *testing.T, s *source, command *kong.Node, to surface.Promises) {
 	var rows bytes.Buffer
-	path := strings.TrimPrefix(command.FullPath(), "driftless ")
+	path := commandPath(command)
 	if printed[path] == "" {
 		return
 	}
@@ -114,7 +117,7 @@ func answers(t *testing.T, s *source, command *kong.Node, to surface.Promises) {
 		if missing {
 			restriction = "may be missing"
 		}
-		to.Add(command.FullPath()+" --json prints "+strings.Trim(cells[0], "| `"), kind, restriction)
+		to.Add("driftless "+path+" --json prints "+strings.Trim(cells[0], "| `"), kind, restriction)
 	}
 }
 

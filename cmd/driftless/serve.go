@@ -54,6 +54,9 @@ var errOrphaned = errors.New("standard input has ended")
 // Run serves until a signal arrives or the server fails.
 func (c *serveCommand) Run(s streams) error {
 	logger, level := c.logger(s.err)
+	for _, warning := range c.warnings {
+		logger.Warn("a setting needs attention", "problem", warning)
+	}
 	configuration, err := c.configuration(logger)
 	if err == nil {
 		err = c.certificates.check(time.Now(), unusable)

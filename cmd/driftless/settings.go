@@ -30,6 +30,7 @@ type settings struct {
 	PeerAdvertise string            `group:"Addresses" placeholder:"HOST:PORT" help:"Address that they use to reach this server, if it differs from --peer-address."`
 	Peers         map[uint32]string `group:"Addresses" mapsep:"," placeholder:"ID=HOST:PORT,…" help:"Addresses of other servers until they connect. Needed only when all servers have moved."`
 	Origins       []string          `group:"Addresses" placeholder:"URL,URL" help:"Web origins whose pages may use the HTTP routes (CORS), such as https://example.com, or * for all. None unless set."`
+	Hosts         []string          `group:"Addresses" placeholder:"NAME,NAME" help:"Host names, besides localhost, that HTTP requests to plaintext loopback ports may have, as from a reverse proxy; * for all."`
 
 	CA              string `group:"Certificates" name:"ca" placeholder:"FILE" help:"CA certificate (PEM) that client certificates are checked against. Reloaded when the file changes, like all certificates."`
 	Certificate     string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to clients and, when it forwards requests, to other servers."`
@@ -53,6 +54,7 @@ type settings struct {
 	Learner bool   `group:"Membership" help:"Join as a learner, without a vote."`
 	Wait    bool   `group:"Membership" help:"Keep trying to join instead of exiting while there is no cluster at --join or the ID is in use, and join again after a removal. For programs that start servers."`
 
+	QuotaBytes     int64   `group:"Limits" placeholder:"BYTES" help:"Size of the store beyond which writes that add data are refused (a quarter of the memory). A negative number sets no limit."`
 	SnapshotRate   int     `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum rate at which a snapshot is sent to another server, in bytes per second (${default})."`
 	JournalBytes   int64   `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum size of the recording in the data directory, for 'driftless replay' (${default}). A negative number turns recording off."`
 	Events         int     `group:"Limits" default:"10000" placeholder:"N" help:"Number of recent changes kept for watches that resume (${default})."`
@@ -66,6 +68,7 @@ type settings struct {
 	LogLevel  slog.Level `group:"Logs" default:"INFO" placeholder:"LEVEL" help:"Lowest level that is logged: debug, info, warn or error (${default})."`
 
 	certificates certificatesInUse // set by configuration
+	warnings     []string          // about the settings file
 }
 
 // validate returns an error for invalid settings, with a remedy.
@@ -170,7 +173,7 @@ func (s *settings) logger(out io.Writer) (*slog.Logger, *slog.LevelVar) {
 // configuration converts the settings, and loads the certificates.
 func (s *settings) configuration(logger *slog.Logger) (*service.Config, error) {
 	c := &service.Config{
-		Address: s.Address, Events: s.Events, Operators: s.Operators, Origins: s.Origins,
+		Address: s.Address, Events: s.Events, Operators: s.Operators, Origins: s.Origins, Hosts: s.Hosts, QuotaBytes: s.QuotaBytes,
 		Server: server.Config{
 			Directory: s.Directory, Address: s.PeerAddress, Advertise: s.PeerAdvertise, ClientAddress: s.Advertise, Peers: map[raft.ID]string{},
 			ElectionTimeout: s.ElectionTimeout, Heartbeat: s.Heartbeat, LeaseReads: s.LeaseReads, MaxClockErrorPPM: s.ClockError,
@@ -197,6 +200,7 @@ func (s *settings) configuration(logger *slog.Logger) (*service.Config, error) {
 		c.Server.TLS = k.Between()
 		s.certificates = append(s.certificates, certificateInUse{keeper: k, file: s.PeerCertificate, authorityFile: s.PeerCA, use: forPeers})
 	}
+	c.Warnings = s.certificates.warnings
 	return c, nil
 }
 

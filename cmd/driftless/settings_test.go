@@ -36,7 +36,7 @@ func TestFlagsPrecedeVariablesAndThoseTheFileAndThatTheDefaults(t *testing.T) {
 	t.Setenv("DRIFTLESS_ID", "2")
 	t.Setenv("DRIFTLESS_ELECTION_TIMEOUT", "8s")
 	s := parseServe(t, "--config", file, "--election-timeout", "9s")
-	if s.ElectionTimeout != 9*time.Second || s.ID != 2 || s.Heartbeat != time.Second || s.Directory != "file" || !s.Plaintext || s.Events != 10000 {
+	if s.ElectionTimeout != 9*time.Second || s.ID != 2 || s.Heartbeat != time.Second || filepath.Base(s.Directory) != "file" || !s.Plaintext || s.Events != 10000 {
 		t.Errorf("%+v", s)
 	}
 	if len(s.Peers) != 2 || s.Peers[2] != "b:2" {
@@ -122,7 +122,7 @@ func TestTheNearestWordIsFound(t *testing.T) {
 
 func TestALineOfDashesBesideOneDocumentChangesNothing(t *testing.T) {
 	for _, text := range []string{"---\ndirectory: d\n", "directory: d\n---\n", "directory: d\n...\n# the end\n"} {
-		if s := parseServe(t, "--config", writeSettings(t, text)); s.Directory != "d" {
+		if s := parseServe(t, "--config", writeSettings(t, text)); filepath.Base(s.Directory) != "d" {
 			t.Errorf("%q: %+v", text, s)
 		}
 	}

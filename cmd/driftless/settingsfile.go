@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -23,11 +24,14 @@ const settingsPrefix = "DRIFTLESS_"
 func nameVariables(k *kong.Kong) error {
 	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
 		if flag, is := node.(*kong.Flag); is && isSetting(flag) {
-			name := settingsPrefix + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))
-			flag.Envs, flag.Tag.Envs = []string{name}, []string{name}
+			flag.Envs, flag.Tag.Envs = []string{variableOf(flag)}, []string{variableOf(flag)}
 		}
 		return next(nil)
 	})
+}
+
+func variableOf(flag *kong.Flag) string {
+	return settingsPrefix + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))
 }
 
 // isSetting reports whether a flag is a setting: only settings have a group.
@@ -45,15 +49,31 @@ func (settingsFile) BeforeResolve(ctx *kong.Context, path *kong.Path) error {
 	if err != nil {
 		return err
 	}
-	ctx.AddResolver(kong.ResolverFunc(func(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
-		value, given := fields[flag.Name]
-		if _, overridden := os.LookupEnv(settingsPrefix + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))); !given || overridden {
-			return nil, nil
+	var warnings []string
+	for _, flag := range ctx.Selected().Flags {
+		value, overridden := os.LookupEnv(variableOf(flag))
+		if given := givenFlag(ctx, flag.Name); given != nil {
+			value, overridden = strings.Trim(fmt.Sprint(given), "[]"), true
 		}
-		return value, nil
+		if overridden && value == "" && fields[flag.Name] != "" { // perhaps from a script's unset variable
+			warnings = append(warnings, fmt.Sprintf("%s of %s is not in force: an empty --%[1]s or %[3]s overrides it", flag.Name, name, variableOf(flag)))
+		}
+		if overridden {
+			delete(fields, flag.Name)
+		}
+	}
+	warnings = append(warnings, resolvePaths(name, fields, ctx.Selected())...)
+	ctx.Selected().Target.Addr().Interface().(interface{ setWarnings([]string) }).setWarnings(warnings) //nolint:errcheck // commands with a file embed settings
+	ctx.AddResolver(kong.ResolverFunc(func(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
+		if value, given := fields[flag.Name]; given {
+			return value, nil
+		}
+		return nil, nil
 	}))
 	return nil
 }
+
+func (s *settings) setWarnings(warnings []string) { s.warnings = warnings }
 
 // parseSettings returns the fields of a file, as they would be written as flags of a
 // command, and refuses those it does not have.
@@ -74,6 +94,9 @@ func parseSettings(name string, text []byte, command *kong.Node) (map[string]str
 	for i := 0; i < len(root.Content); i += 2 {
 		field, value := root.Content[i].Value, root.Content[i+1]
 		text, err := flatten(value)
+		if value.Kind == yaml.SequenceNode && slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return f.Name == field && f.IsSlice() }) {
+			text, err = flattenList(value)
+		}
 		if err == nil {
 			err = checkSetting(field, text, command)
 		}
@@ -123,6 +146,18 @@ func flatten(value *yaml.Node) (string, error) {
 		return "", errors.New("it must be text, a number, or 'name: value'")
 	}
 	return strings.Join(pairs, ","), nil
+}
+
+// flattenList formats a list like the value of a flag.
+func flattenList(list *yaml.Node) (string, error) {
+	var items []string
+	for _, item := range list.Content {
+		if item.Kind != yaml.ScalarNode || item.Value == "" {
+			return "", errors.New("each item must be text, and not empty")
+		}
+		items = append(items, item.Value)
+	}
+	return kong.JoinEscaped(items, ','), nil
 }
 
 // checkSetting returns an error if a setting is unknown or its value invalid.

@@ -38,7 +38,7 @@ var playgroundBugs = []playgroundBug{
 
 // simulators returns the playground's simulators by file name. Each is built on its first request from this program's
 // source, if that still exists.
-func simulators(interrupted context.Context, plain bool) (map[string]func() ([]byte, error), error) {
+func simulators(interrupted context.Context, s streams, plain bool) (map[string]func() ([]byte, error), error) {
 	made := map[string]func() ([]byte, error){}
 	if len(releasedSimulator) > 0 {
 		made[plainSimulator] = func() ([]byte, error) { return releasedSimulator, nil }
@@ -50,16 +50,21 @@ func simulators(interrupted context.Context, plain bool) (map[string]func() ([]b
 		return nil, err
 	}
 	made[plainSimulator] = sync.OnceValues(func() ([]byte, error) {
-		return build(interrupted, root, plainSimulator, func(file string) []string {
+		return build(interrupted, s, root, plainSimulator, func(file string) []string {
 			return []string{"build", "-trimpath", "-buildmode=c-shared", "-gcflags=all=-l", "-ldflags=-s -w", "-o", file, "./viewer/playground"}
 		}, "GOOS=wasip1", "GOARCH=wasm")
 	})
 	if plain {
 		return made, nil
 	}
+	editable := sync.OnceValues(func() (string, error) { return outsideModuleCache(root) })
 	for _, bug := range playgroundBugs {
 		made[bug.address()] = sync.OnceValues(func() ([]byte, error) {
-			return build(interrupted, root, bug.address(), func(file string) []string {
+			source, err := editable()
+			if err != nil {
+				return nil, err
+			}
+			return build(interrupted, s, source, bug.address(), func(file string) []string {
 				return []string{"run", "./tools/bugs", "--simulator", bug.name, "-o", file}
 			})
 		})
@@ -76,13 +81,40 @@ func sourceOf(file string) (string, error) {
 	return root, nil
 }
 
-// build builds and compresses a simulator. The file stays in the user's cache, which speeds up the next build.
-func build(interrupted context.Context, root, name string, arguments func(file string) []string, environment ...string) ([]byte, error) {
+func cacheDirectory() string {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		cache = os.TempDir()
 	}
-	file := filepath.Join(cache, "driftless", strings.TrimSuffix(name, ".gz"))
+	return filepath.Join(cache, "driftless")
+}
+
+// outsideModuleCache returns the source, or a copy if it is in the module cache, as after 'go install'. Bugs are built
+// with an overlay, which the go command refuses there. The name of such a directory holds the version.
+func outsideModuleCache(root string) (string, error) {
+	if !strings.Contains(filepath.Base(root), "@v") {
+		return root, nil
+	}
+	copied := filepath.Join(cacheDirectory(), "source-"+strings.ReplaceAll(filepath.Base(root), "@", "-"))
+	if exists(copied) {
+		return copied, nil
+	}
+	part := fmt.Sprintf("%s.part-%d", copied, os.Getpid())
+	defer os.RemoveAll(part) //nolint:errcheck // it is left only after a failure
+	err := os.CopyFS(part, os.DirFS(root))
+	if err == nil {
+		err = os.Rename(part, copied)
+	}
+	if err != nil && !exists(copied) { // else another process was faster
+		return "", fmt.Errorf("the source can't be copied out of the module cache: %w", err)
+	}
+	return copied, nil
+}
+
+// build builds and compresses a simulator. The file stays in the user's cache, which speeds up the next build.
+func build(interrupted context.Context, s streams, root, name string, arguments func(file string) []string, environment ...string) ([]byte, error) {
+	defer s.noticeDelay(func() string { return "building " + name + "; the first build may take minutes" })()
+	file := filepath.Join(cacheDirectory(), strings.TrimSuffix(name, ".gz"))
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return nil, err
 	}

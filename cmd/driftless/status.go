@@ -3,16 +3,13 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
-	"sync"
 	"text/tabwriter"
-	"time"
 
-	"google.golang.org/grpc"
+	"github.com/alecthomas/kong"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
@@ -35,7 +32,8 @@ type serverStatus struct {
 	NewestRelease uint32   `json:"newest_release,omitempty"` // the newest release that its program supports
 	DiffersFrom   []uint32 `json:"differs_from,omitempty"`   // ids of servers that hold other data than this one
 
-	members []*api.Member // as this server knows them
+	members  []*api.Member // as this server knows them
+	warnings []string      // of the server itself
 }
 
 // A clusterStatus is the output of `cluster status`.
@@ -53,6 +51,12 @@ type clusterStatus struct {
 	Supported uint32 `json:"supported_release,omitempty"` // the newest release that the programs of all servers support, if all are known
 	NextStep  string `json:"next_step,omitempty"`         // advice on how to continue an upgrade
 	Unapplied uint64 `json:"unapplied,omitempty"`         // entries not applied because there is no leader: acknowledged changes in them are not counted above
+
+	StoredBytes uint64   `json:"stored_bytes,omitempty"` // the size of the store
+	QuotaBytes  uint64   `json:"quota_bytes,omitempty"`  // its limit
+	Restoring   bool     `json:"restoring,omitempty"`    // clients are refused until a restore has ended
+	Removed     []string `json:"removed,omitempty"`      // addresses in the context whose servers are no longer members
+	Warnings    []string `json:"warnings,omitempty"`     // what needs attention
 }
 
 func (c *clusterStatus) writeText(out io.Writer) {
@@ -66,6 +70,9 @@ func (c *clusterStatus) writeText(out io.Writer) {
 	}
 	fmt.Fprintf(out, "cluster %s: %s, %d of %s answer\n%s at revision %d",
 		c.Cluster, leads, c.Answering, plural(uint64(len(c.Servers)), "server"), plural(c.Items, "key"), c.Revision)
+	if c.QuotaBytes > 0 {
+		fmt.Fprintf(out, ", %.1f of %.1f MiB", float64(c.StoredBytes)/(1<<20), float64(c.QuotaBytes)/(1<<20))
+	}
 	fmt.Fprintf(out, "; release %d is in force", c.Release)
 	if !c.Settled {
 		fmt.Fprint(out, "; a change of the members is under way")
@@ -92,21 +99,27 @@ func (c *clusterStatus) writeText(out io.Writer) {
 	if differences := c.differences(); differences != "" {
 		fmt.Fprintf(out, "\n%s\n", differences)
 	}
+	if len(c.Warnings) > 0 {
+		fmt.Fprintf(out, "\n%s\n", strings.Join(c.Warnings, "\n"))
+	}
 	if c.NextStep != "" {
 		fmt.Fprintf(out, "\n%s\n", c.NextStep)
 	}
 }
 
 type statusCommand struct {
-	target `embed:""`
+	target `embed:"" set:"timeout=Time to wait; unless it is given, a silent server gets 2s once another has answered"`
 }
 
 // Run prints the cluster's status.
-func (c *statusCommand) Run(s streams) error {
+func (c *statusCommand) Run(s streams, parsed *kong.Context) error {
 	return c.withClient(s, func(ctx context.Context, asked *client.Client, known *clusterContext) error {
-		status, err := statusOf(ctx, asked, known.Servers)
+		status, err := takeSurvey(ctx, asked, known.Servers, givenFlag(parsed, "timeout") != nil).status()
 		if err != nil {
 			return err
+		}
+		for _, warning := range known.certificateWarnings() {
+			status.Warnings = append(status.Warnings, "This client: "+warning+".")
 		}
 		if err := s.print(c.JSON, status); err != nil {
 			return err
@@ -118,121 +131,58 @@ func (c *statusCommand) Run(s streams) error {
 	})
 }
 
-// statusTimeout limits the status request to one server.
-const statusTimeout = 2 * time.Second
-
-// statusAt asks one server, by [client.Client.At] or [client.Client.Member].
-func statusAt(ctx context.Context, connect func(string) (grpc.ClientConnInterface, error), address string) (*api.StatusResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
-	defer cancel()
-	connection, err := connect(address)
-	if err != nil {
-		return nil, err
-	}
-	return api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{})
-}
-
-// awaitStatus asks one server, and waits for it if it is just starting.
-func awaitStatus(ctx context.Context, c *client.Client, address string) (*api.StatusResponse, error) {
-	connection, err := c.At(address)
-	if err != nil {
-		return nil, err
-	}
-	return api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{}, grpc.WaitForReady(true))
-}
-
-// statusOf asks the given servers, and then any further members that the most up-to-date answer lists.
+// statusOf returns the status of the cluster that the given servers belong to.
 func statusOf(ctx context.Context, c *client.Client, servers []string) (*clusterStatus, error) {
-	answers, problems := statusOfEach(ctx, c, servers)
-	best := newestStatus(answers)
+	return takeSurvey(ctx, c, servers, false).status()
+}
+
+// status puts the replies together.
+func (s survey) status() (*clusterStatus, error) {
+	best := s.best()
 	if best == nil {
-		return nil, errors.New(messageOf(problems[0]))
+		return nil, fmt.Errorf("%s: %s", s[0].address, messageOf(s[0].err))
 	}
-	s := &clusterStatus{
+	c := &clusterStatus{
 		Cluster: clusterName(best.GetCluster()), Leader: best.GetLeader(), Term: best.GetTerm(), Settled: best.GetSettled(), Release: best.GetRelease(),
 		Revision: best.GetRevision(), Items: best.GetItems(), Servers: []serverStatus{},
+		StoredBytes: best.GetStoredBytes(), QuotaBytes: best.GetQuotaBytes(), Restoring: best.GetRestoring(),
 	}
 	for _, m := range best.GetMembers() {
-		one := serverStatus{
-			ID: m.GetId(), Part: strings.ToLower(m.GetPart().String()), ClientAddress: m.GetClientAddress(), Address: m.GetAddress(),
-			Version: m.GetVersion(), NewestRelease: m.GetNewestRelease(),
-		}
-		at := slices.IndexFunc(answers, func(a *api.StatusResponse) bool { return isFromMember(a, m) })
-		if at >= 0 {
-			one.ClientAddress = cmp.Or(one.ClientAddress, servers[at])
-			one.update(answers[at])
-		} else {
-			one.fetch(ctx, c, m)
-		}
+		one := s.member(m)
 		if one.Role != "" {
-			s.Answering++
+			c.Answering++
 		}
-		s.Servers = append(s.Servers, one)
+		c.Servers = append(c.Servers, one)
 	}
-	slices.SortFunc(s.Servers, func(a, b serverStatus) int { return cmp.Compare(a.ID, b.ID) })
-	s.noteDifferences()
-	s.planUpgrade()
-	s.Unapplied = unapplied(answers)
-	return s, nil
+	slices.SortFunc(c.Servers, func(a, b serverStatus) int { return cmp.Compare(a.ID, b.ID) })
+	c.noteDifferences()
+	c.planUpgrade()
+	c.noteWarnings(s)
+	c.Unapplied = unapplied(s.answers())
+	return c, nil
 }
 
-// newestStatus returns the most up-to-date answer, or nil if there is none. If servers belong to different clusters,
-// such as a replaced one and its successor, it prefers a cluster with a leader.
-func newestStatus(answers []*api.StatusResponse) *api.StatusResponse {
-	var best *api.StatusResponse
-	for _, answer := range answers {
-		switch leads := answer.GetLeader() != 0; {
-		case answer == nil:
-		case best == nil:
-			best = answer
-		case answer.GetCluster() != best.GetCluster() && leads != (best.GetLeader() != 0):
-			if leads {
-				best = answer
-			}
-		case answer.GetTerm() > best.GetTerm(), answer.GetTerm() == best.GetTerm() && answer.GetApplied() > best.GetApplied():
-			best = answer
-		}
+// member returns a member's own status, or why there is none.
+func (s survey) member(m *api.Member) serverStatus {
+	one := serverStatus{
+		ID: m.GetId(), Part: strings.ToLower(m.GetPart().String()), ClientAddress: m.GetClientAddress(), Address: m.GetAddress(),
+		Version: m.GetVersion(), NewestRelease: m.GetNewestRelease(),
 	}
-	return best
-}
-
-// isFromMember reports whether an answer comes from a member, and not from another incarnation of it.
-func isFromMember(answer *api.StatusResponse, m *api.Member) bool {
-	return answer.GetId() == m.GetId() && answer.GetIncarnation() == m.GetIncarnation()
-}
-
-// update copies a server's own status.
-func (s *serverStatus) update(answer *api.StatusResponse) {
-	s.Role, s.Term, s.Applied, s.Last = answer.GetRole(), answer.GetTerm(), answer.GetApplied(), answer.GetLast()
-	s.Version, s.Core, s.NewestRelease = answer.GetVersion(), answer.GetCore(), newestReleaseOf(answer)
-	s.members = answer.GetMembers()
-}
-
-// fetch requests the status of a member that has not answered yet, or records the error.
-func (s *serverStatus) fetch(ctx context.Context, c *client.Client, m *api.Member) {
-	if s.ClientAddress == "" {
-		s.Problem = "its address is not known yet"
-		return
-	}
-	switch answer, err := statusAt(ctx, c.Member, s.ClientAddress); {
-	case err != nil:
-		s.Problem = messageOf(err)
-	case answer.GetId() != 0 && answer.GetId() != m.GetId():
-		s.Problem = fmt.Sprintf("server %d answers there", answer.GetId())
-	case !isFromMember(answer, m):
-		s.Problem = "another server is there, perhaps this one without its disk: see 'driftless cluster replace'"
+	switch own, there := s.from(m), s.ofMemberAt(one.ClientAddress); {
+	case own != nil:
+		answer := own.answer
+		one.ClientAddress = cmp.Or(one.ClientAddress, own.address)
+		one.Role, one.Term, one.Applied, one.Last = answer.GetRole(), answer.GetTerm(), answer.GetApplied(), answer.GetLast()
+		one.Version, one.Core, one.NewestRelease = answer.GetVersion(), answer.GetCore(), newestReleaseOf(answer)
+		one.members, one.warnings = answer.GetMembers(), answer.GetWarnings()
+	case there == nil:
+		one.Problem = "its address is not known yet"
+	case there.err != nil:
+		one.Problem = messageOf(there.err)
+	case there.answer.GetId() != 0 && there.answer.GetId() != m.GetId():
+		one.Problem = fmt.Sprintf("server %d answers there", there.answer.GetId())
 	default:
-		s.update(answer)
+		one.Problem = "another server is there, perhaps this one without its disk: see 'driftless cluster replace'"
 	}
-}
-
-// statusOfEach requests the status of servers concurrently, and returns an answer or an error for each.
-func statusOfEach(ctx context.Context, c *client.Client, addresses []string) ([]*api.StatusResponse, []error) {
-	answers, problems := make([]*api.StatusResponse, len(addresses)), make([]error, len(addresses))
-	var tasks sync.WaitGroup
-	for i, address := range addresses {
-		tasks.Go(func() { answers[i], problems[i] = statusAt(ctx, c.At, address) })
-	}
-	tasks.Wait()
-	return answers, problems
+	return one
 }

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/driftless-raft/driftless/api"
 )
@@ -22,4 +25,75 @@ func TestTheStatusIsThatOfTheClusterThatWorks(t *testing.T) {
 	if best := newestStatus(make([]*api.StatusResponse, 3)); best != nil {
 		t.Errorf("there is no answer, and the best informed is %v", best)
 	}
+}
+
+// awaitStatusText waits until `cluster status` prints all of some texts.
+func (u *user) awaitStatusText(texts ...string) {
+	u.Helper()
+	out := ""
+	defer func() {
+		if u.Failed() {
+			u.Logf("cluster status: %s", out)
+		}
+	}()
+	u.until(fmt.Sprintf("the status has %q", texts), func() bool {
+		_, out, _ = u.run("cluster status")
+		for _, text := range texts {
+			if !strings.Contains(out, text) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+func TestTheStatusThroughARemovedServerSaysSo(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, _ := u.servers(1, 3)
+	u.mustRun("context add third " + address(places[2]))
+	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
+	u.awaitVoters(3)
+	u.mustRun("context add first " + address(places[0]))
+	u.mustRun("cluster remove 3")
+	u.mustRun("context use third")
+	u.awaitStatusText("Server 3 at "+address(places[2])+" was removed", "leads in term", "2 of 2 servers answer")
+}
+
+func TestTheStatusNamesTheWayOutWhenAllAddressesHaveChanged(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, ends := u.servers(1, 2)
+	u.mustRun("context add old " + address(places[0]) + " " + address(places[1]))
+	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
+	u.mustRun("kv put a 1")
+	start := func(more ...string) {
+		ends[0]()
+		ends[1]()
+		for i := range ends {
+			ends[i] = u.serve(append(more, "--directory", u.disk(i+1), "--address", address(places[i]), "--peer-address", localAddress(u.port+11+i))...)
+		}
+	}
+	start()
+	peers := fmt.Sprintf("1=%s,2=%s", localAddress(u.port+11), localAddress(u.port+12))
+	u.awaitStatusText("no leader", "--peers "+peers)
+	start("--peers", peers)
+	u.awaitStatusText("leads in term")
+}
+
+func TestTheStatusWarnsOfTheQuotaAndOfCertificates(t *testing.T) {
+	t.Parallel()
+	u, directory := newUser(t), newCertificates(t)
+	u.serve("--config", u.tlsSettings(directory, 1), "--quota-bytes", "10000")
+	u.useTLS(directory, 1)
+	u.mustRun("kv put a " + strings.Repeat("x", 7000))
+	if now := u.status(); len(now.Warnings) > 0 || now.QuotaBytes != 10000 || now.StoredBytes < 7000 {
+		t.Errorf("below 80%%: %+v", now)
+	}
+	u.mustRun("kv put b " + strings.Repeat("x", 1000))
+	reissue(t, directory, "peer", 10*time.Minute) // it was valid for an hour before
+	if code, _, said := command(t, "certificates --client admin --valid-for 10m --dir "+directory); code != exitOK {
+		t.Fatal(said)
+	}
+	u.awaitStatusText("% of its quota", "Server 1: the certificate", "peer.pem expires at", "client.pem expires at")
 }

@@ -22,6 +22,8 @@ type target struct {
 
 	waitForServers bool            // don't fail if no server can be reached yet
 	timeoutPerStep bool            // the timeout applies to each step, since the total depends on the amount of data
+	endless        bool            // the command runs until it is interrupted, and reports delays itself
+	paged          bool            // a pager may hold the command up, which is no delay to report
 	timer          *time.Timer     // cancels the command when a step times out
 	servers        []serverAddress // if set, these replace the context's servers
 	cluster        uint64          // other clusters are refused; 0: any
@@ -85,7 +87,7 @@ func (t *target) withClient(s streams, do func(context.Context, *client.Client, 
 	defer stop()
 	known, err := loadContext(t.Context)
 	if err != nil {
-		return s.fail(exitUsage, err)
+		return s.fail(exitUsage, withRunningClusters(err, nil))
 	}
 	if len(t.servers) > 0 {
 		known.Name, known.Cluster, known.Servers, known.Directory = "", 0, nil, ""
@@ -96,12 +98,14 @@ func (t *target) withClient(s streams, do func(context.Context, *client.Client, 
 	ctx, end := t.withTimeout(interrupted)
 	defer end()
 	if !t.waitForServers {
+		stop := s.noticeDelay(func() string { return "connecting to " + strings.Join(known.Servers, ", ") })
 		err := known.checkReachable(ctx)
+		stop()
 		if interrupted.Err() != nil {
 			return exit(exitInterrupted)
 		}
 		if err != nil {
-			return s.fail(exitUsage, err)
+			return s.fail(exitUsage, withRunningClusters(err, known))
 		}
 	}
 	c, err := t.client(known)
@@ -120,14 +124,34 @@ func (t *target) withClient(s streams, do func(context.Context, *client.Client, 
 			}
 		}
 	}
-	err = do(ctx, c, known)
+	return t.perform(interrupted, s, known, func() error {
+		err := do(ctx, c, known)
+		if err == nil {
+			known.pinCluster(interrupted, c)
+		}
+		return err
+	})
+}
+
+// perform runs a command's requests and reports their error, with its cause if the cluster is unwell.
+func (t *target) perform(interrupted context.Context, s streams, known *clusterContext, do func() error) error {
+	stop := t.accompany(s, known)
+	err := do()
+	cause := stop()
 	if err != nil && interrupted.Err() != nil {
 		return s.interrupted(err)
 	}
-	if err == nil {
-		known.pinCluster(interrupted, c)
+	_, reported := errors.AsType[exit](err)
+	err = s.reportRequestError(err)
+	if reported || !errors.Is(err, exit(exitRefused)) && !errors.Is(err, exit(exitUnknown)) {
+		return err
 	}
-	return s.reportRequestError(err)
+	for _, line := range append(known.certificateWarnings(), cause) {
+		if line != "" {
+			fmt.Fprintln(s.err, "driftless: "+line)
+		}
+	}
+	return err
 }
 
 // client returns a client of a context's cluster.
@@ -144,20 +168,21 @@ func (c *clusterContext) checkReachable(ctx context.Context) error {
 	if c.Directory != "" {
 		return awaitLocal(ctx, c.Directory)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	reached := make(chan bool, len(c.Servers))
+	reached := make(chan error, len(c.Servers))
 	for _, address := range c.Servers {
 		go func() {
 			connection, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
 			if err == nil {
 				_ = connection.Close()
 			}
-			reached <- err == nil
+			reached <- err
 		}()
 	}
+	var cause error
 	for range c.Servers {
-		if <-reached {
+		if cause = <-reached; cause == nil {
 			return nil
 		}
 	}
@@ -165,5 +190,5 @@ func (c *clusterContext) checkReachable(ctx context.Context) error {
 	if c.Name != "" {
 		whose = "the servers of " + c.Name
 	}
-	return fmt.Errorf("none of %s can be reached: %s", whose, strings.Join(c.Servers, ", "))
+	return fmt.Errorf("none of %s can be reached: %s (%w)", whose, strings.Join(c.Servers, ", "), cause)
 }

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestPathsAreRelativeToTheSettingsFileUnlessTheyExistInTheWorkingDirectory(t *testing.T) {
+	for name, test := range map[string]struct {
+		files         []string
+		directory, ca string
+		warnings      int
+	}{
+		"a new server":                    {[]string{"etc/ca"}, "etc/data", "etc/ca", 0},
+		"one of 0.6.0":                    {[]string{"ca", "data/identity"}, "data", "ca", 2},
+		"one of 0.6.0 that lost its data": {[]string{"ca"}, "data", "ca", 2},
+		"one of 0.6.0 with another store": {[]string{"etc/ca", "data/identity", "etc/data/identity"}, "data", "etc/ca", 1},
+		"an unrelated directory":          {[]string{"etc/ca", "data/notes", "etc/data/identity"}, "etc/data", "etc/ca", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			for _, file := range test.files {
+				writeText(t, file, "")
+			}
+			writeText(t, "etc/f.yaml", "directory: data\nca: ca\ncertificate: ca\n")
+			s := parseServe(t, "--config", "etc/f.yaml", "--certificate", "flag")
+			if s.Directory != filepath.FromSlash(test.directory) || s.CA != filepath.FromSlash(test.ca) || s.Certificate != "flag" || len(s.warnings) != test.warnings {
+				t.Errorf("directory %s, ca %s, certificate %s, warnings %q", s.Directory, s.CA, s.Certificate, s.warnings)
+			}
+		})
+	}
+}
+
+func TestAServerFindsItsFilesFromAnotherWorkingDirectory(t *testing.T) {
+	t.Parallel()
+	u, directory := newUser(t), filepath.Join(newCertificates(t), "servers", "127.0.0.1")
+	writeText(t, filepath.Join(directory, "f.yaml"), "directory: data\nca: ca.pem\ncertificate: server.pem\n")
+	u.expect("config check "+filepath.Join(directory, "f.yaml"), exitOK, "valid")
+}
+
+func TestAnEmptyVariableThatOverridesTheFileIsWarnedOf(t *testing.T) {
+	file := writeSettings(t, "directory: d\nca: a\ncertificate: b\noperators:\n  - Ada\n  - Lovelace, A.\n")
+	if s := parseServe(t, "--config", file); !slices.Equal(s.Operators, []string{"Ada", "Lovelace, A."}) || len(s.warnings) > 0 {
+		t.Errorf("%q, %q", s.Operators, s.warnings)
+	}
+	byFlag := parseServe(t, "--config", file, "--operators", "")
+	t.Setenv("DRIFTLESS_OPERATORS", "")
+	for _, s := range []*settings{byFlag, parseServe(t, "--config", file)} {
+		if len(s.warnings) != 1 || !strings.Contains(s.warnings[0], "DRIFTLESS_OPERATORS") {
+			t.Errorf("%q", s.warnings)
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+)
+
+// quotaWarningPercent is the share of the quota from which the status warns.
+const quotaWarningPercent = 80
+
+// noteWarnings collects what an operator must attend to.
+func (c *clusterStatus) noteWarnings(replies survey) {
+	warn := func(format string, arguments ...any) {
+		c.Warnings = append(c.Warnings, fmt.Sprintf(format, arguments...))
+	}
+	best := replies.best()
+	for _, r := range replies {
+		if !r.given || r.answer.GetCluster() == 0 || r.answer.GetCluster() != best.GetCluster() {
+			continue
+		}
+		listed := slices.ContainsFunc(best.GetMembers(), func(m *api.Member) bool { return isFromMember(r.answer, m) })
+		if r.answer.GetRemoved() || !listed && best.GetRole() == "leader" { // it may have been away when the leader told it
+			c.Removed = append(c.Removed, r.address)
+			warn("Server %d at %s was removed or replaced: stop it, and name the members with 'driftless context add'.", r.answer.GetId(), r.address)
+		}
+	}
+	slices.Sort(c.Removed)
+	slices.Sort(c.Warnings)
+	if c.Leader == 0 && best.GetCluster() != 0 && !best.GetRemoved() {
+		warn("%s", c.leaderlessAdvice(replies))
+	}
+	if c.Restoring {
+		warn("The cluster refuses clients until its restore has ended: if that was interrupted, run the same command again.")
+	}
+	if used := 100 * c.StoredBytes / max(c.QuotaBytes, 1); c.QuotaBytes > 0 && used >= quotaWarningPercent {
+		warn("The store holds %d%% of its quota, beyond which writes are refused: delete keys, or raise quota-bytes.", used)
+	}
+	for i := range c.Servers {
+		for _, warning := range c.Servers[i].warnings {
+			warn("Server %d: %s.", c.Servers[i].ID, warning)
+		}
+	}
+}
+
+// silentVoters returns the voters that don't answer, and whether those that do are a majority.
+func (c *clusterStatus) silentVoters() (silent []uint32, majority bool) {
+	voters := 0
+	for i := range c.Servers {
+		if s := &c.Servers[i]; s.Part != "learner" {
+			if voters++; s.Role == "" {
+				silent = append(silent, s.ID)
+			}
+		}
+	}
+	return silent, 2*len(silent) < voters
+}
+
+// leaderlessAdvice says why there may be no leader, and what to do.
+func (c *clusterStatus) leaderlessAdvice(replies survey) string {
+	if silent, majority := c.silentVoters(); !majority {
+		return fmt.Sprintf("A leader needs a majority of the voters: start %s. If all addresses have changed, restart the servers with --peers ID=HOST:PORT,… for the new ones.", formatServers(silent))
+	}
+	var peers []string
+	for _, answer := range replies.answers() {
+		if answer.GetCluster() == replies.best().GetCluster() && !answer.GetRemoved() {
+			peers = append(peers, fmt.Sprintf("%d=%s", answer.GetId(), answer.GetAddress()))
+		}
+	}
+	slices.Sort(peers)
+	return "If no leader is elected within seconds, the servers can't reach each other: check their peer ports and certificates. " +
+		"If all addresses have changed, restart the servers with --peers " + strings.Join(slices.Compact(peers), ",")
+}
+
+// certificateWarnings returns the problems of the certificate that a context presents.
+func (c *clusterContext) certificateWarnings() []string {
+	keeper, err := certificate.Open(certificate.Files{Authority: c.CA, Certificate: c.Certificate, Key: c.Key}, func(error) {})
+	if err != nil { // there is none, or the client has reported the error
+		return nil
+	}
+	return certificatesInUse{{keeper, c.Certificate, c.CA, ofClient}}.warnings()
+}

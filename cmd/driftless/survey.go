@@ -1,0 +1,191 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
+)
+
+// statusTimeout is how long a silent server is waited for while others answer.
+const statusTimeout = 2 * time.Second
+
+// A connector is [client.Client.At] or [client.Client.Member].
+type connector func(address string) (grpc.ClientConnInterface, error)
+
+// statusAt asks one server, for at most statusTimeout.
+func statusAt(ctx context.Context, connect connector, address string) (*api.StatusResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	return requestStatus(ctx, connect, address)
+}
+
+// awaitStatus asks one server, and waits for it if it is just starting.
+func awaitStatus(ctx context.Context, c *client.Client, address string) (*api.StatusResponse, error) {
+	return requestStatus(ctx, c.At, address, grpc.WaitForReady(true))
+}
+
+func requestStatus(ctx context.Context, connect connector, address string, options ...grpc.CallOption) (*api.StatusResponse, error) {
+	connection, err := connect(address)
+	if err != nil {
+		return nil, err
+	}
+	return api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{}, options...)
+}
+
+// statusOfEach requests the status of servers concurrently, and returns an answer or an error for each.
+func statusOfEach(ctx context.Context, c *client.Client, addresses []string) ([]*api.StatusResponse, []error) {
+	answers, problems := make([]*api.StatusResponse, len(addresses)), make([]error, len(addresses))
+	var tasks sync.WaitGroup
+	for i, address := range addresses {
+		tasks.Go(func() { answers[i], problems[i] = statusAt(ctx, c.At, address) })
+	}
+	tasks.Wait()
+	return answers, problems
+}
+
+// A statusReply is a server's answer, or the error.
+type statusReply struct {
+	address string
+	given   bool // the user has named the address; otherwise an answer lists it as a member's
+	answer  *api.StatusResponse
+	err     error
+}
+
+// askUntilEnd asks a server until the context ends, unless the connection is refused outright.
+func (r *statusReply) askUntilEnd(ctx context.Context, connect connector) {
+	begun := time.Now()
+	r.answer, r.err = requestStatus(ctx, connect, r.address)
+	if r.err != nil && ctx.Err() == nil && time.Since(begun) > statusTimeout/2 { // an attempt to connect has timed out
+		r.answer, r.err = requestStatus(ctx, connect, r.address, grpc.WaitForReady(true))
+	}
+	if r.err != nil && (ctx.Err() != nil || time.Since(begun) > statusTimeout/2) {
+		r.err = errors.New("timed out after " + time.Since(begun).Round(100*time.Millisecond).String())
+	}
+}
+
+// A survey holds the replies of a cluster's servers.
+type survey []statusReply
+
+// takeSurvey asks the given servers, and the members that the most up-to-date answer lists, all concurrently. It waits
+// for a first answer until the context's deadline, and for the others statusTimeout or, if patient, as long.
+func takeSurvey(ctx context.Context, c *client.Client, servers []string, patient bool) (replies survey) {
+	ctx, end := context.WithCancel(ctx)
+	defer end()
+	limit := time.AfterFunc(statusTimeout, end)
+	defer limit.Stop()
+	if _, limited := ctx.Deadline(); limited || patient {
+		limit.Stop()
+	}
+	arrived, open, asked := make(chan statusReply), 0, map[string]bool{}
+	ask := func(r statusReply, connect connector) {
+		open++
+		go func() { r.askUntilEnd(ctx, connect); arrived <- r }()
+	}
+	for _, address := range servers {
+		ask(statusReply{address: address, given: true}, c.At)
+	}
+	for given := len(servers); open > 0; open-- {
+		r := <-arrived
+		if r.answer != nil && replies.best() == nil && !patient {
+			limit.Reset(statusTimeout)
+		}
+		if replies = append(replies, r); r.given {
+			given--
+		}
+		complete := given == 0
+		for _, m := range replies.best().GetMembers() {
+			address := m.GetClientAddress()
+			if replies.from(m) != nil || address == "" {
+				continue
+			}
+			complete = complete && replies.ofMemberAt(address) != nil
+			if !asked[address] {
+				asked[address] = true
+				ask(statusReply{address: address}, c.Member)
+			}
+		}
+		if complete {
+			end()
+		}
+	}
+	return replies
+}
+
+// answers returns the answers of the given servers, and those of their cluster's other members.
+func (s survey) answers() (all []*api.StatusResponse) {
+	for _, r := range s {
+		if r.given && r.answer != nil {
+			all = append(all, r.answer)
+		}
+	}
+	cluster := newestStatus(all).GetCluster()
+	for _, r := range s {
+		if !r.given && r.answer != nil && r.answer.GetCluster() == cluster {
+			all = append(all, r.answer)
+		}
+	}
+	return all
+}
+
+func (s survey) best() *api.StatusResponse { return newestStatus(s.answers()) }
+
+// from returns the reply that a member has answered, or nil.
+func (s survey) from(m *api.Member) *statusReply {
+	return s.find(func(r statusReply) bool { return r.answer != nil && isFromMember(r.answer, m) })
+}
+
+// ofMemberAt returns the reply from an address that an answer has listed, or nil.
+func (s survey) ofMemberAt(address string) *statusReply {
+	return s.find(func(r statusReply) bool { return !r.given && r.address == address })
+}
+
+func (s survey) find(matches func(statusReply) bool) *statusReply {
+	if at := slices.IndexFunc(s, matches); at >= 0 {
+		return &s[at]
+	}
+	return nil
+}
+
+// newestStatus returns the most up-to-date answer, or nil if there is none. If servers belong to different clusters,
+// such as a replaced one and its successor, it prefers a cluster with a leader.
+func newestStatus(answers []*api.StatusResponse) *api.StatusResponse {
+	var best *api.StatusResponse
+	for _, answer := range answers {
+		switch leads := answer.GetLeader() != 0; {
+		case answer == nil:
+		case best == nil:
+			best = answer
+		case answer.GetCluster() != best.GetCluster() && leads != (best.GetLeader() != 0):
+			if leads {
+				best = answer
+			}
+		case slices.Compare(rank(answer), rank(best)) > 0:
+			best = answer
+		}
+	}
+	return best
+}
+
+// rank orders answers: a member's is above a removed server's, and within a term the leader's is above the others.
+func rank(answer *api.StatusResponse) []uint64 {
+	member, leads := uint64(1), uint64(0)
+	if answer.GetRemoved() {
+		member = 0
+	}
+	if answer.GetRole() == "leader" {
+		leads = 1
+	}
+	return []uint64{member, answer.GetTerm(), leads, answer.GetApplied()}
+}
+
+// isFromMember reports whether an answer comes from a member, and not from another incarnation of it.
+func isFromMember(answer *api.StatusResponse, m *api.Member) bool {
+	return answer.GetId() == m.GetId() && answer.GetIncarnation() == m.GetIncarnation()
+}

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	firstNoticeAfter = 2 * time.Second
+	noticeInterval   = 10 * time.Second
+)
+
+// noticeDelay prints what describe returns once work has taken two seconds, and then regularly, until the returned
+// function is called. An empty description is not printed.
+func (s streams) noticeDelay(describe func() string) (stop func()) {
+	ctx, end := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		begun := time.Now()
+		for pause := firstNoticeAfter; sleep(ctx, pause); pause = noticeInterval {
+			if text := describe(); text != "" {
+				fmt.Fprintf(s.err, "driftless: after %v: %s\n", time.Since(begun).Round(time.Second), text)
+			}
+		}
+	})
+	return func() { end(); running.Wait() }
+}
+
+// A diagnosis finds out why a cluster is slow while a command waits for it, so that no time is needed after a timeout.
+type diagnosis struct {
+	mutex sync.Mutex
+	cause string
+}
+
+// latest returns the cause that was found last, or "" if the cluster seems well.
+func (d *diagnosis) latest() string {
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	return d.cause
+}
+
+// run examines the cluster until the context ends. The first result is ready before the first notice and the timeout.
+func (d *diagnosis) run(ctx context.Context, t *target, known *clusterContext) {
+	step := firstNoticeAfter * 2 / 5
+	if t.Timeout > 0 {
+		step = min(step, t.Timeout*2/5)
+	}
+	if !sleep(ctx, step) {
+		return
+	}
+	c, err := t.client(known) // its own, which leaves the command's choice of servers alone
+	if err != nil {
+		return
+	}
+	defer c.Close() //nolint:errcheck // no request is in flight
+	for {
+		asking, end := context.WithTimeout(ctx, step)
+		cause := causeOfDelay(statusOf(asking, c, known.Servers))
+		if end(); ctx.Err() != nil {
+			return
+		}
+		d.mutex.Lock()
+		d.cause = cause
+		d.mutex.Unlock()
+		if step = statusTimeout; !sleep(ctx, step) {
+			return
+		}
+	}
+}
+
+// causeOfDelay returns what in a cluster's status keeps requests waiting, or "".
+func causeOfDelay(now *clusterStatus, err error) string {
+	if err != nil {
+		return "no server answers: " + messageOf(err)
+	}
+	switch silent, majority := now.silentVoters(); {
+	case now.Cluster == clusterName(0):
+		return "the servers belong to no cluster"
+	case now.Leader == 0 && len(now.Removed) > 0:
+		return "the server at " + strings.Join(now.Removed, ", ") + " was removed from the cluster"
+	case !majority:
+		return "the cluster has no majority, with no answer from " + formatServers(silent)
+	case now.Leader == 0:
+		return "the cluster has no leader; see 'driftless cluster status'"
+	}
+	return ""
+}
+
+// accompany prints notices while a command is slow. The returned function ends them, and returns the cause, if known.
+func (t *target) accompany(s streams, known *clusterContext) (stop func() string) {
+	if t.endless {
+		return func() string { return "" }
+	}
+	ctx, end := context.WithCancel(context.Background())
+	var found diagnosis
+	var running sync.WaitGroup
+	copied := *known // commands change theirs
+	running.Go(func() { found.run(ctx, t, &copied) })
+	stopNotices := s.noticeDelay(func() string {
+		if cause := found.latest(); cause != "" || t.paged {
+			return cause
+		}
+		return "still working"
+	})
+	return func() string {
+		stopNotices()
+		end()
+		running.Wait()
+		return found.latest()
+	}
+}
