@@ -46,7 +46,8 @@ type settings struct {
 	ElectionTimeout time.Duration `group:"Time" default:"500ms" placeholder:"TIME" help:"Shortest time without a leader before a server starts an election (${default}). Use the same on all servers."`
 	Heartbeat       time.Duration `group:"Time" placeholder:"TIME" help:"Interval of the leader's heartbeats: at most a third of --election-timeout (a fifth of it). Use the same on all servers."`
 	LeaseReads      bool          `group:"Time" help:"Let the leader answer reads from its lease, without asking the other servers, as long as all have the same --election-timeout and --heartbeat. Relies on clocks: see 'driftless check clock'."`
-	ClockError      uint32        `group:"Time" default:"500" placeholder:"PPM" help:"Largest clock drift to allow for, in parts per million (${default})."`
+	TrustVMClock    bool          `group:"Time" name:"trust-vm-clock" help:"Use --lease-reads in a virtual machine, too. Safe only if its clock never stops while it is paused or migrated."`
+	ClockError      uint32        `group:"Time" default:"500" placeholder:"PPM" help:"Largest clock drift to allow for, in parts per million (${default}). What a time service can slew is added."`
 
 	Join    string `group:"Membership" placeholder:"HOST:PORT" help:"Client address of a member of the cluster to join, as --id, if the data directory is empty."`
 	ID      uint32 `group:"Membership" name:"id" placeholder:"ID" help:"Member ID to join as: a number above 0, unique in the cluster."`
@@ -177,6 +178,7 @@ func (s *settings) configuration(logger *slog.Logger) (*service.Config, error) {
 		Server: server.Config{
 			Directory: s.Directory, Address: s.PeerAddress, Advertise: s.PeerAdvertise, ClientAddress: s.Advertise, Peers: map[raft.ID]string{},
 			ElectionTimeout: s.ElectionTimeout, Heartbeat: s.Heartbeat, LeaseReads: s.LeaseReads, MaxClockErrorPPM: s.ClockError,
+			TrustVMClock: s.TrustVMClock,
 			SnapshotRate: s.SnapshotRate, JournalBytes: s.JournalBytes, Version: toolVersion(), Storage: wal.Options{SegmentBytes: s.SegmentBytes}, Logger: logger,
 		},
 	}
