@@ -19,7 +19,11 @@ type Freezer interface {
 // at once.
 func Freeze(m Machine) State {
 	if f, can := m.(Freezer); can {
-		return f.Freeze()
+		// A machine that embeds another one inherits its Freeze, which leaves out the state around it.
+		state := f.Freeze()
+		if part, tells := state.(interface{ Source() Machine }); !tells || part.Source() == m || state.SnapshotBytes() == m.SnapshotBytes() {
+			return state
+		}
 	}
 	s := saved{bytes: make([]byte, m.SnapshotBytes())}
 	s.count = m.Save(s.bytes)

@@ -56,7 +56,16 @@ func (s *Store) SnapshotBytes() int { return state{s.view}.SnapshotBytes() }
 func (s *Store) Save(into []byte) int { return state{s.view}.Save(into) }
 
 // Freeze implements [statemachine.Freezer].
-func (s *Store) Freeze() statemachine.State { return state{s.View()} }
+func (s *Store) Freeze() statemachine.State { return frozenState{state{s.View()}, s} }
+
+// A frozenState knows its store, so that [statemachine.Freeze] can tell it from the state of a machine around the store.
+type frozenState struct {
+	state
+	store *Store
+}
+
+// Source returns the store.
+func (f frozenState) Source() statemachine.Machine { return f.store }
 
 // A state is a view as machines save theirs.
 type state struct{ view View }
