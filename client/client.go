@@ -27,6 +27,9 @@ type Config struct {
 	Cluster uint64
 	// TLS secures the connections. Nil: plaintext.
 	TLS *tls.Config
+	// Proxy is the URL of an HTTP proxy for all connections, or "none". Empty: the proxy of HTTPS_PROXY and
+	// NO_PROXY, and a direct connection if that fails.
+	Proxy string
 	// Tracing creates a span for each request that belongs to a caller's trace. Untraced requests
 	// are sampled at up to TraceRate per second. Nil: no spans, but servers still receive the
 	// span context of the caller.
@@ -54,7 +57,11 @@ func New(config *Config) (*Client, error) {
 	if len(config.Servers) == 0 {
 		return nil, errNoServers
 	}
-	c := &Client{sessions: sessions{inUse: make(chan struct{}, changesMax)}}
+	dial, err := dialerFor(config.Proxy)
+	if err != nil {
+		return nil, err
+	}
+	c := &Client{servers: servers{dial: dial}, sessions: sessions{inUse: make(chan struct{}, changesMax)}}
 	if config.Tracing != nil {
 		c.sampler = sampling.New(config.TraceRate)
 		c.tracer = config.Tracing.Tracer("github.com/driftless-raft/driftless/client")

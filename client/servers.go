@@ -24,6 +24,7 @@ type servers struct {
 	context  context.Context // ends with the client
 	tasks    *sync.WaitGroup
 	security credentials.TransportCredentials
+	dial     dialer
 
 	cluster      atomic.Uint64 // the client's cluster; 0: unknown
 	pinned       bool          // the configuration names the cluster: it never changes
@@ -84,7 +85,7 @@ func (s *servers) locate(address string) (*server, error) {
 		return nil, ErrClosed
 	}
 	connection, err := grpc.NewClient("passthrough:///"+address,
-		grpc.WithTransportCredentials(s.security), grpc.WithDisableServiceConfig(), grpc.WithDisableRetry(),
+		grpc.WithContextDialer(s.dial), grpc.WithTransportCredentials(s.security), grpc.WithDisableServiceConfig(), grpc.WithDisableRetry(),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.5, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 2 * time.Second,

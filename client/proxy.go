@@ -1,0 +1,105 @@
+package client
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// noProxy is the value of [Config.Proxy] that connects directly.
+const noProxy = "none"
+
+// A dialer connects to the server at an address.
+type dialer func(ctx context.Context, address string) (net.Conn, error)
+
+// dialerFor returns the dialer for [Config.Proxy]. gRPC's own uses the environment's proxy or none, and can't try both.
+func dialerFor(setting string) (dialer, error) {
+	switch setting {
+	case "":
+		return dialByEnvironment, nil
+	case noProxy:
+		return dialDirectly, nil
+	}
+	proxy, err := url.Parse(setting)
+	if err != nil || proxy.Scheme != "http" || proxy.Host == "" {
+		return nil, errors.New("driftless: the proxy must be none, or a URL such as http://proxy.example.com:3128") // the setting may hold a password
+	}
+	return func(ctx context.Context, address string) (net.Conn, error) { return dialThrough(ctx, proxy, address) }, nil
+}
+
+func dialDirectly(ctx context.Context, address string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
+}
+
+// dialByEnvironment uses the proxy of HTTPS_PROXY, and connects directly if that fails or is silent for three quarters of the
+// time: most such proxies are meant for the internet.
+func dialByEnvironment(ctx context.Context, address string) (net.Conn, error) {
+	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: address}})
+	if err != nil || proxy == nil {
+		return dialDirectly(ctx, address)
+	}
+	return dialThroughOrDirectly(ctx, proxy, address)
+}
+
+func dialThroughOrDirectly(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
+	limited := ctx
+	if deadline, is := ctx.Deadline(); is {
+		var cancel context.CancelFunc
+		limited, cancel = context.WithTimeout(ctx, time.Until(deadline)/4*3)
+		defer cancel()
+	}
+	connection, proxyErr := dialThrough(limited, proxy, address)
+	if proxyErr == nil {
+		return connection, nil
+	}
+	connection, err := dialDirectly(ctx, address)
+	if err != nil {
+		return nil, fmt.Errorf("%w; and by HTTPS_PROXY, %w", err, proxyErr)
+	}
+	return connection, nil
+}
+
+// dialThrough opens a tunnel by CONNECT (RFC 9110, section 9.3.6).
+func dialThrough(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
+	connection, err := dialDirectly(ctx, net.JoinHostPort(proxy.Hostname(), cmp.Or(proxy.Port(), "443"))) // gRPC's default port
+	if err != nil {
+		return nil, fmt.Errorf("the proxy %s can't be reached: %w", proxy.Host, err)
+	}
+	stop := context.AfterFunc(ctx, func() { _ = connection.Close() })
+	request := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: address}, Host: address, Header: http.Header{}}
+	if password, _ := proxy.User.Password(); proxy.User != nil {
+		request.Header.Set("Proxy-Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(proxy.User.Username()+":"+password)))
+	}
+	opened := &tunnel{connection, bufio.NewReader(connection)}
+	if err = request.Write(connection); err == nil {
+		var response *http.Response
+		//nolint:bodyclose // the body is the tunnel
+		if response, err = http.ReadResponse(opened.reader, request); err == nil && response.StatusCode != http.StatusOK {
+			err = errors.New(response.Status)
+		}
+	}
+	if !stop() {
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		_ = connection.Close()
+		return nil, fmt.Errorf("the proxy %s does not connect to %s: %w", proxy.Host, address, err)
+	}
+	return opened, nil
+}
+
+// A tunnel is a connection whose first bytes may have been read with the proxy's response.
+type tunnel struct {
+	net.Conn
+	reader *bufio.Reader
+}
+
+// Read implements [io.Reader].
+func (t *tunnel) Read(into []byte) (int, error) { return t.reader.Read(into) }
