@@ -2,9 +2,12 @@ package server
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 
@@ -29,6 +32,8 @@ type Salvaged struct {
 	// Damage is why a part of the log can't be read, or nil. The machine then has what was written before the
 	// damage. If the newest snapshot has more, the machine has that, and all of the above is zero.
 	Damage error
+	// Doubt is why other servers have found this directory to be outdated or wrong, or nil.
+	Doubt error
 }
 
 // ErrNoStore says that a directory has no log of a cluster's member.
@@ -45,7 +50,7 @@ func Salvage(directory string, machine statemachine.Machine, committed func()) (
 	}
 	defer files.Close() //nolint:errcheck // nothing was written
 	committed = sync.OnceFunc(committed)
-	s, to := &Salvaged{}, newReplicatedState(machine)
+	s, to := &Salvaged{Doubt: doubtOf(directory)}, newReplicatedState(machine)
 	log, err := s.open(files)
 	if _, is := errors.AsType[*wal.DamageError](err); is {
 		if !loadNewest(files, to) {
@@ -64,6 +69,18 @@ func Salvage(directory string, machine statemachine.Machine, committed func()) (
 		return nil, fmt.Errorf("server: release %d is in force in %s, and this program supports up to %d: use a newer one", to.release, directory, newestRelease)
 	}
 	return s, nil
+}
+
+// doubtOf returns what other servers have found against a directory.
+func doubtOf(directory string) error {
+	var stored storedHistory
+	if text, err := new(historySlots).read(directory); err == nil && json.Unmarshal(text, &stored) == nil && stored.Refused != "" {
+		return fmt.Errorf("it is an old copy: %s", stored.Refused)
+	}
+	if frame, _ := os.ReadFile(filepath.Join(directory, mismatchFile)); decodeIndexDigest(frame) != nil {
+		return errors.New("its data differed from that of a majority")
+	}
+	return nil
 }
 
 // open opens the log, without the parts that are damaged and later. It returns a *wal.DamageError if nothing is left, or

@@ -53,6 +53,18 @@ func TestSalvageReadsAllDataAndChangesNothing(t *testing.T) {
 	}
 }
 
+func TestSalvageDoubtsADirectoryThatWasRefusedAsOld(t *testing.T) {
+	directory := released.Unpack(t, "0.6.0/server1")
+	for _, refused := range []string{"", "server 2 remembers a later mark"} {
+		if err := os.WriteFile(filepath.Join(directory, "history.json"), []byte(`{"refused":"`+refused+`"}`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if left, err := service.Salvage(directory); err != nil || (left.Doubt != nil) != (refused != "") {
+			t.Errorf("refused %q: %+v, %v", refused, left, err)
+		}
+	}
+}
+
 // releasedLog unpacks a server of 0.6.0. It returns what is salvaged from it, and the path and content of its first segment.
 func releasedLog(t *testing.T) (directory string, whole *service.Salvaged, segment string, log []byte) {
 	t.Helper()

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -56,7 +57,7 @@ type recovery struct {
 	Read      uint64 `json:"read"`               // index of the last entry that could be read
 	Keys      uint64 `json:"keys"`               // the number of keys after all entries
 	Uncertain uint64 `json:"uncertain"`          // keys that were written or deleted by entries that may not be committed
-	Damage    string `json:"damage,omitempty"`   // why not all could be read
+	Damage    string `json:"damage,omitempty"`   // why not all could be read, or the data may be outdated or wrong
 	Backup    string `json:"backup,omitempty"`   // the file that was written
 	Created   string `json:"created,omitempty"`  // the number of the new cluster, in hexadecimal
 	Restored  uint64 `json:"restored,omitempty"` // keys that were put there
@@ -131,6 +132,9 @@ func (r *recoverCommand) report(left *service.Salvaged) *recovery {
 		found.Damage = fmt.Sprintf("the log is damaged, so all entries after %d are left out: %v", left.Last, left.Damage)
 	case left.Applied < left.Last:
 		found.Damage = fmt.Sprintf("entry %d is damaged, so it and all later ones are left out", left.Applied+1)
+	}
+	if left.Doubt != nil {
+		found.Damage = strings.TrimPrefix(fmt.Sprintf("%s; use another directory if one is left, because %v", found.Damage, left.Doubt), "; ")
 	}
 	return found
 }
