@@ -29,6 +29,8 @@ type keyValue struct {
 	clusterID  atomic.Uint64   // 0: not known yet
 	leader     leaderView
 	gate       restoreGate
+	saved      atomic.Pointer[savedEvents] // nil: none
+	quiet      quietPrefixes
 	quota      int64 // of the store, in bytes; 0: none
 	// awaitsVoters: writes are refused, because the cluster starts with one voter, and too few have joined it.
 	awaitsVoters atomic.Bool

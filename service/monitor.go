@@ -13,10 +13,12 @@ import (
 // monitorInterval is how often a service looks for conditions that an operator should know of.
 const monitorInterval = 2 * time.Second
 
-// monitor logs when the store nears its quota, and when the server was removed from its cluster.
+// monitor logs when the store nears its quota, and when the server was removed from its cluster. It also frees saved
+// events that are no longer needed.
 func (s *Service) monitor(ctx context.Context) {
 	values, warned := s.cluster.values, false
 	for pause(ctx, monitorInterval) == nil {
+		values.dropSavedEvents(s.cluster.config.Events)
 		stored := values.machine.storedBytes.Load()
 		near := values.quota > 0 && stored >= values.quota/100*quotaWarningPercent
 		if near && !warned {

@@ -176,6 +176,7 @@ func (k *keyValue) startServer(c *Config) (err error) {
 	if err := k.gate.open(c.Server.Directory); err != nil {
 		return err
 	}
+	k.saved.Store(loadEvents(c.Server.Directory))
 	k.quota = quotaOf(c.QuotaBytes)
 	c.Server.StableResponses = true // they change only with a release
 	k.machine = newMachine(c.Events, sessionsMax)
@@ -272,6 +273,11 @@ func (s *Service) Close(ctx context.Context) error {
 	s.closing.Do(func() {
 		s.closeErr = s.server.Close(ctx)
 		s.cancel()
+		if c := s.cluster.config; ctx.Err() == nil && s.closeErr == nil && s.server.Wait() == nil {
+			if err := s.cluster.values.saveEvents(c.Server.Directory, c.Events); err != nil {
+				s.logger.WarnContext(ctx, "recent changes can't be saved for watchers", "error", err)
+			}
+		}
 		ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 		defer cancel()
 		stop := context.AfterFunc(ctx, func() {

@@ -38,10 +38,11 @@ func (k *keyValue) Watch(r *api.WatchRequest, stream grpc.ServerStreamingServer[
 // A watcher pulls its changes from the store's history, so that a slow watcher costs no more than a fast one.
 type watcher struct {
 	*keyValue
-	prefix string
-	after  uint64 // all changes up to this revision are sent, or of other keys
-	sent   uint64 // the revision of the last response
-	events []kv.Event
+	prefix  string
+	after   uint64 // all changes up to this revision are sent, or of other keys
+	sent    uint64 // the revision of the last response
+	matched uint64 // the revision of the last change with the prefix, or the first one
+	events  []kv.Event
 	// keepAlive: an empty response is sent when there was none for a while, because proxies close idle connections.
 	keepAlive bool
 }
@@ -53,7 +54,7 @@ func (k *keyValue) watch(ctx context.Context, r *api.WatchRequest, keepAlive boo
 	if err != nil {
 		return err
 	}
-	w := watcher{keyValue: k, prefix: r.GetPrefix(), after: after, keepAlive: keepAlive}
+	w := watcher{keyValue: k, prefix: r.GetPrefix(), after: k.quiet.skip(r.GetPrefix(), after), matched: after, keepAlive: keepAlive}
 	responses, failed := make(chan *api.WatchResponse), make(chan error, 1)
 	defer close(responses)
 	go func() {
@@ -159,6 +160,9 @@ func (w *watcher) deliver(ctx context.Context, response *api.WatchResponse, resp
 	for {
 		select {
 		case responses <- response:
+			if len(response.GetEvents()) == 0 {
+				w.quiet.note(w.prefix, quietSpan{w.matched, w.after})
+			}
 			w.sent = response.Revision
 			return nil
 		case err := <-failed:
@@ -193,6 +197,7 @@ func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
 		if strings.HasPrefix(e.Key, w.prefix) {
 			response.Events = append(response.Events, &api.Event{Item: itemOf(&e.Item), Deleted: e.Deleted})
 			bytes += len(e.Key) + len(e.Value)
+			w.matched = e.Revision
 		}
 	}
 	response.Revision = w.after
@@ -204,7 +209,7 @@ func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
 func (w *watcher) pull(ctx context.Context, limit int) ([]kv.Event, error) {
 	var forgotten error
 	err := w.server.Read(ctx, raft.Stale, func() {
-		w.events, forgotten = w.machine.store.Events(w.events[:0], w.after, limit)
+		w.events, forgotten = w.keyValue.events(w.events[:0], w.after, limit)
 	})
 	if err == nil {
 		err = forgotten

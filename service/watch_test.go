@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -109,5 +110,30 @@ func TestARemovedServerRefusesWatches(t *testing.T) {
 	c.Until("the server refuses the watch", func() bool {
 		_, err := watchAt(c.Cluster, removed, &api.WatchRequest{After: &last})
 		return reasonIn(err) == "NO_LEADER"
+	})
+}
+
+func TestAServerThatWasRemovedWhileItWasDownSaysSo(t *testing.T) {
+	t.Parallel()
+	c := cluster{servicetest.StartCluster(t, nil, nil)}
+	askLeader(c.Cluster, &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "key"}}})
+	removed := c.Follower()
+	c.Until("it knows the others' addresses", func() bool {
+		status, err := c.Services[removed].StatusAt(t.Context(), "")
+		return err == nil && !slices.ContainsFunc(status.GetMembers(), func(m *api.Member) bool { return m.GetClientAddress() == "" })
+	})
+	c.Kill(removed)
+	c.atLeader(func(s api.ClusterClient) error {
+		_, err := s.Remove(t.Context(), &api.RemoveRequest{Id: uint32(removed)})
+		return err
+	})
+	c.Restart(removed)
+	c.Until("only that server says that it was removed", func() bool {
+		for id, s := range c.Services {
+			if status, err := s.StatusAt(t.Context(), ""); err != nil || status.GetRemoved() != (id == removed) {
+				return false
+			}
+		}
+		return true
 	})
 }

@@ -1,0 +1,46 @@
+package service
+
+import "sync"
+
+// quietPrefixesMax is how many prefixes are remembered. Beyond it, any one is dropped.
+const quietPrefixesMax = 4096
+
+// quietPrefixes remembers for how long watched prefixes had no change. A watcher over HTTP that does not ask for progress
+// resumes after the last change that it was sent, which the store may have forgotten although nothing was missed.
+type quietPrefixes struct {
+	mutex sync.Mutex
+	spans map[string]quietSpan
+}
+
+// A quietSpan says that no key of a prefix has changed after one revision and up to another.
+type quietSpan struct{ after, until uint64 }
+
+func (q *quietPrefixes) note(prefix string, span quietSpan) {
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	known, is := q.spans[prefix]
+	switch {
+	case q.spans == nil:
+		q.spans = map[string]quietSpan{}
+	case is && span.after <= known.until && known.after <= span.until:
+		span = quietSpan{min(span.after, known.after), max(span.until, known.until)}
+	case is && span.until < known.until:
+		return
+	case !is && len(q.spans) >= quietPrefixesMax:
+		for other := range q.spans {
+			delete(q.spans, other)
+			break
+		}
+	}
+	q.spans[prefix] = span
+}
+
+// skip returns the latest revision after which a watch of a prefix has the same changes as after the given one.
+func (q *quietPrefixes) skip(prefix string, after uint64) uint64 {
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	if span := q.spans[prefix]; span.after <= after {
+		return max(after, span.until)
+	}
+	return after
+}

@@ -1,0 +1,107 @@
+package service
+
+import (
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
+
+// eventsFile holds the changes that a server remembered for watchers when it was closed: an [api.WatchResponse], and its
+// CRC-32, little endian. Snapshots don't hold them, so after a rolling restart no server would. Applied changes never
+// become wrong, and a file that is missing or damaged only makes watchers read again.
+const eventsFile = "events"
+
+// savedEventsBytesMax limits the keys and values in the file.
+const savedEventsBytesMax = 64 << 20
+
+// savedEvents are consecutive changes of a cluster.
+type savedEvents struct {
+	cluster uint64
+	events  []kv.Event
+}
+
+// loadEvents returns the events of the file, or nil.
+func loadEvents(directory string) *savedEvents {
+	content, _ := os.ReadFile(filepath.Join(directory, eventsFile))
+	return decodeEvents(content)
+}
+
+func decodeEvents(content []byte) *savedEvents {
+	var message api.WatchResponse
+	end := len(content) - crc32.Size
+	if end < 0 || crc32.ChecksumIEEE(content[:end]) != binary.LittleEndian.Uint32(content[end:]) ||
+		proto.Unmarshal(content[:end], &message) != nil || len(message.GetEvents()) == 0 {
+		return nil
+	}
+	saved := &savedEvents{cluster: message.GetCluster()}
+	for i, event := range message.GetEvents() {
+		item := event.GetItem()
+		if item.GetRevision() == 0 || i > 0 && item.GetRevision() != saved.events[i-1].Revision+1 {
+			return nil
+		}
+		saved.events = append(saved.events, kv.Event{Item: kv.Item{Key: item.GetKey(), Value: item.GetValue(), Revision: item.GetRevision()}, Deleted: event.GetDeleted()})
+	}
+	return saved
+}
+
+// events is [kv.Store.Events] with the saved events in front of the store's. It runs in the server's goroutine.
+func (k *keyValue) events(into []kv.Event, after uint64, limit int) ([]kv.Event, error) {
+	into, err := k.machine.store.Events(into, after, limit)
+	forgotten, is := errors.AsType[*kv.ForgottenError](err)
+	saved := k.saved.Load()
+	if !is || saved == nil || saved.cluster != k.clusterID.Load() {
+		return into, err
+	}
+	first := saved.events[0].Revision
+	switch {
+	case forgotten.Oldest < first || forgotten.Oldest-first >= uint64(len(saved.events)): // they don't reach the store's
+		return into, err
+	case after+1 < first:
+		return into, &kv.ForgottenError{Since: after, Oldest: first - 1}
+	}
+	missing := saved.events[after+1-first : forgotten.Oldest+1-first]
+	return append(into, missing[:min(limit, len(missing))]...), nil
+}
+
+// dropSavedEvents frees the saved events once the store remembers as many newer ones.
+func (k *keyValue) dropSavedEvents(remembered int) {
+	if saved := k.saved.Load(); saved != nil && k.machine.view().Revision() > saved.events[len(saved.events)-1].Revision+uint64(remembered) {
+		k.saved.Store(nil)
+	}
+}
+
+// saveEvents writes the file after the server has ended.
+func (k *keyValue) saveEvents(directory string, remembered int) error {
+	revision := k.machine.view().Revision()
+	var events []kv.Event
+	for after := revision - min(revision, uint64(remembered)); after < revision; {
+		more, err := k.events(nil, after, remembered)
+		if forgotten, is := errors.AsType[*kv.ForgottenError](err); is {
+			after = forgotten.Oldest
+			continue
+		}
+		events, after = append(events, more...), after+uint64(len(more))
+	}
+	message, bytes := &api.WatchResponse{Cluster: k.clusterID.Load()}, 0
+	for i := len(events) - 1; i >= 0 && bytes < savedEventsBytesMax; i-- {
+		message.Events = append(message.Events, &api.Event{Item: itemOf(&events[i].Item), Deleted: events[i].Deleted})
+		bytes += len(events[i].Key) + len(events[i].Value)
+	}
+	if len(events) == 0 || message.GetCluster() == 0 {
+		return nil // an earlier file may still be of use
+	}
+	slices.Reverse(message.Events)
+	content, err := proto.Marshal(message)
+	if err != nil {
+		return err
+	}
+	return replaceFile(directory, eventsFile, binary.LittleEndian.AppendUint32(content, crc32.ChecksumIEEE(content)))
+}
