@@ -1,11 +1,13 @@
 package cluster
 
+import "cmp"
+
 // ClockError is by how much clocks err at most, in parts per million.
 func (w *Cluster) ClockError() int64 {
 	if w.Healed {
 		return int64(w.Options.ClockErrorPPM)
 	}
-	return int64(w.Options.ClockErrorPPM) + int64(w.Options.ClockExcessPPM)
+	return int64(cmp.Or(w.Options.ClockSlewPPM, w.Options.ClockErrorPPM)) + int64(w.Options.ClockExcessPPM)
 }
 
 // DrawClockRate gives a server's clock a random rate within the error bound, most often an

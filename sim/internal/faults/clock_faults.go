@@ -22,6 +22,10 @@ func (w *Faults) drift() {
 			s.SetClockRate(bound)
 		}
 	}
+	if w.Options.ClockSlewPPM != 0 { // a leader that hears its successor steps down before it can serve a stale read
+		w.cutLeaderLinks(leaderIsolated)
+		return
+	}
 	w.cutLeaderLinks(LeaderMute)
 }
 

@@ -197,10 +197,11 @@ func (w *Faults) partition() {
 
 // Which links around the leader are cut. All others work.
 const (
-	LeaderDeaf   = iota // all to the leader
-	LeaderMute          // all from the leader
-	followerDeaf        // from the leader to one follower; also all higher values
-	DeafKinds    = 5
+	LeaderDeaf     = iota // all to the leader
+	LeaderMute            // all from the leader
+	followerDeaf          // from the leader to one follower; also the higher values that are drawn
+	DeafKinds      = 5
+	leaderIsolated = DeafKinds // all to and from the leader; it is never drawn
 )
 
 // deafenSoon cuts some links around the leader within a heartbeat; most often
@@ -233,6 +234,8 @@ func (w *Faults) cutLeaderLinks(kind uint64) {
 			in.Cut = true
 		case kind == LeaderMute:
 			out.Cut = true
+		case kind == leaderIsolated:
+			in.Cut, out.Cut = true, true
 		case slot == int(other.Slot):
 			out.Cut, in.Cut = true, !oneWay
 		}

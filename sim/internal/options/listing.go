@@ -95,6 +95,7 @@ func (o *Options) check() error {
 		{"CommandMax", uint64(o.CommandMax), 0, 1 << 16},
 		{"LinkCapacity", uint64(o.LinkCapacity), 0, LinkCapacityMax},
 		{"ClockErrorPPM and ClockExcessPPM", uint64(o.ClockErrorPPM) + uint64(o.ClockExcessPPM), 0, decisions.Million - 1},
+		{"ClockSlewPPM and ClockExcessPPM", uint64(o.ClockSlewPPM) + uint64(o.ClockExcessPPM), 0, decisions.Million - 1},
 	} {
 		if limit.value < limit.least || limit.value > limit.most {
 			return fmt.Errorf("the tape has %s=%d, which must be from %d to %d", limit.name, limit.value, limit.least, limit.most)

@@ -82,6 +82,7 @@ type Options struct {
 	// Clocks, in parts per million.
 	ClockErrorPPM  uint32 // the bound on drift that nodes are configured with
 	ClockExcessPPM uint32 // actual drift beyond that bound; lease reads are then checked as stale reads
+	ClockSlewPPM   uint32 // if not 0, the actual drift, whatever nodes are told; Drifts then isolate leaders, and leases must hold
 	UnfitClocks    uint32 // chance that a server's clock stands still while the server is paused
 
 	// Network, per message.

@@ -1,0 +1,48 @@
+package simulation
+
+import (
+	"testing"
+
+	"github.com/driftless-raft/driftless/internal/platform"
+	"github.com/driftless-raft/driftless/sim/internal/decisions"
+	"github.com/driftless-raft/driftless/sim/internal/options"
+)
+
+// slewedOptions have the leader cut off with a slow clock, while those of its voters are fast.
+func slewedOptions(slewPPM, toldPPM uint32) options.Options {
+	o := calmOptions()
+	o.ClockSlewPPM, o.ClockErrorPPM, o.Drifts = slewPPM, toldPPM, 1
+	o.Heartbeat = o.ElectionTimeout / 20 // the shorter it is, the sooner after the end of a lease do elections begin
+	o.DelayMin, o.DelayMax = o.DelayMin/10, o.DelayMax/10
+	o.Clients, o.Sessions, o.ClientEvery, o.Patience = 24, 16, o.ClientEvery/5, o.Patience/4
+	o.Reads, o.ReadDeposed = 300_000, decisions.Million
+	return o
+}
+
+// firstBrokenRule returns the first rule that one of 100 seeds breaks, or "".
+func firstBrokenRule(t *testing.T, o *options.Options) string {
+	t.Helper()
+	for seed := uint64(1); seed <= 100; seed++ {
+		if failure := Run(seed, *o).Failure; failure != nil {
+			t.Logf("slewed by %d ppm, told %d: seed %d: %s", o.ClockSlewPPM, o.ClockErrorPPM, seed, failure.What)
+			return failure.Rule
+		}
+	}
+	return ""
+}
+
+func TestLeasesHoldUnderSlewingOnlyIfItIsAllowedFor(t *testing.T) {
+	skipShort(t)
+	const quartzPPM = 500
+	for by, slewPPM := range map[string]uint32{"chrony": 83_333, "the tick": 100_000, "all means": platform.MaxSlewPPM} {
+		unaware := slewedOptions(slewPPM, quartzPPM)
+		unaware.Outcomes = true
+		if rule := firstBrokenRule(t, &unaware); rule != "real-time" && rule != "read-safety" {
+			t.Errorf("slewing by %s that nodes don't allow for breaks %q, want a stale read", by, rule)
+		}
+		aware := slewedOptions(quartzPPM+slewPPM, quartzPPM+platform.MaxSlewPPM)
+		if rule := firstBrokenRule(t, &aware); rule != "" {
+			t.Errorf("slewing by %s breaks %s", by, rule)
+		}
+	}
+}
