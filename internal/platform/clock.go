@@ -15,6 +15,7 @@ import (
 //   - 125,000 by the phase-locked loop, which systemd-timesyncd and ntpd use: a quarter of an offset of 0.5 s in a second;
 //   - 500 by the frequency, and 500 by adjtime(3).
 //
+// Only a kernel that follows a pulse-per-second signal itself can slew faster.
 // CLOCK_MONOTONIC_RAW is not slewed, but stops during a suspend, and a leader can't know that its voters use it.
 const MaxSlewPPM = 226_000
 
