@@ -20,6 +20,8 @@ import (
 
 	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
 // A receiver takes traces by OTLP, as a collector does.
@@ -34,7 +36,7 @@ type receiver struct {
 // An exportedSpan is a span with the name of its exporter.
 type exportedSpan struct {
 	*otlp.Span
-	by string
+	by, service string
 }
 
 func receive(t testing.TB) *receiver {
@@ -56,15 +58,13 @@ func (r *receiver) Export(_ context.Context, request *collector.ExportTraceServi
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	for _, resource := range request.GetResourceSpans() {
-		by := ""
+		about := map[string]string{}
 		for _, attribute := range resource.GetResource().GetAttributes() {
-			if attribute.GetKey() == "service.instance.id" {
-				by = attribute.GetValue().GetStringValue()
-			}
+			about[attribute.GetKey()] = attribute.GetValue().GetStringValue()
 		}
 		for _, scope := range resource.GetScopeSpans() {
 			for _, span := range scope.GetSpans() {
-				r.spans = append(r.spans, exportedSpan{span, by})
+				r.spans = append(r.spans, exportedSpan{span, about["service.instance.id"], about["service.name"]})
 			}
 		}
 	}
@@ -196,6 +196,8 @@ func TestACallersOwnTraceIsFollowedThroughTheServersHoweverFewOthersAre(t *testi
 			t.Fatal(err)
 		}
 		request.Header.Set("traceparent", "00-"+caller+"-b7ad6b7169203331-01")
+		request.Header.Add("tracestate", "one=1")
+		request.Header.Add("tracestate", "two=2")
 		response, err := http.DefaultClient.Do(request)
 		if err != nil {
 			t.Fatal(err)
@@ -207,6 +209,52 @@ func TestACallersOwnTraceIsFollowedThroughTheServersHoweverFewOthersAre(t *testi
 		hop, told := r.hops(http.MethodPut)[fmt.Sprintf("server %d: driftless.v1.KeyValue/Put > quorum", leader)]
 		return told && hex.EncodeToString(hop.GetTraceId()) == caller
 	})
+	for name, hop := range r.hops(http.MethodPut) {
+		if hop.GetKind() == otlp.Span_SPAN_KIND_SERVER && hop.GetTraceState() != "one=1,two=2" {
+			t.Errorf("%s has the trace state %q", name, hop.GetTraceState())
+		}
+	}
+}
+
+func TestTheEnvironmentNamesTheService(t *testing.T) {
+	for variable, want := range map[string]string{"": "driftless", "locks": "locks"} {
+		t.Setenv("OTEL_SERVICE_NAME", variable)
+		t.Setenv("OTEL_RESOURCE_ATTRIBUTES", "malformed")
+		r := receive(t)
+		provider, err := admin.Traces(t.Context(), &admin.TracesConfig{Collector: r.address, Server: "one"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, span := provider.Tracer("test").Start(t.Context(), "span")
+		span.End()
+		if err := provider.Shutdown(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if got := r.hops("span")["one:  > span"].service; got != want {
+			t.Errorf("with %q the service is %q", variable, got)
+		}
+	}
+}
+
+func TestTheConsolesRequestsAreNotTraced(t *testing.T) {
+	r := receive(t)
+	provider, err := admin.Traces(t.Context(), &admin.TracesConfig{Collector: r.address})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) { config.Tracing, config.TraceRate = provider, sampleAll })
+	c.Leader()
+	for range 10 {
+		if _, err := c.Services[1].StatusAt(t.Context(), c.Services[2].Address()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := provider.Shutdown(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if hops := r.hops("driftless.v1.Cluster/Status"); len(hops) > 0 {
+		t.Errorf("unexpected spans: %v", slices.Collect(maps.Keys(hops)))
+	}
 }
 
 func TestTracesNeedTheURLOfACollector(t *testing.T) {
