@@ -33,20 +33,31 @@ func text(e ast.Expr) string {
 	return value
 }
 
-// logged is the row that a call has in docs/logs.md, without its meaning, if it logs.
-func logged(call *ast.CallExpr) string {
+// An event is a kind of line in the log.
+type event struct {
+	message, level string
+	attributes     []string
+}
+
+// String returns the event's level, and its line in docs/logs.md without the explanation.
+func (e *event) String() string {
+	if len(e.attributes) == 0 {
+		return fmt.Sprintf("%s: - **%s**", e.level, e.message)
+	}
+	return fmt.Sprintf("%s: - **%s** (`%s`)", e.level, e.message, strings.Join(e.attributes, "`, `"))
+}
+
+// logged returns the event that a call logs, or nil.
+func logged(call *ast.CallExpr) *event {
 	method, is := call.Fun.(*ast.SelectorExpr)
 	if !is || len(call.Args) == 0 {
-		return ""
+		return nil
 	}
-	row := func(event, level string, attributes ...string) string {
-		if event == "" {
-			return ""
+	row := func(message, level string, attributes ...string) *event {
+		if message == "" {
+			return nil
 		}
-		for i := range attributes {
-			attributes[i] = "`" + attributes[i] + "`"
-		}
-		return fmt.Sprintf("| %s | %s | %s |", event, level, strings.Join(attributes, ", "))
+		return &event{message, level, attributes}
 	}
 	arguments := call.Args
 	name, withContext := strings.CutSuffix(method.Sel.Name, "Context")
@@ -68,21 +79,21 @@ func logged(call *ast.CallExpr) string {
 			return row(text(arguments[1]), strings.ToLower(strings.TrimPrefix(level.Sel.Name, "Level")), "peer", "address", "reason")
 		}
 	}
-	return ""
+	return nil
 }
 
-// events are the rows of all that servers log.
-func events(t *testing.T) []string {
+// events returns all that servers log.
+func events(t *testing.T) []*event {
 	t.Helper()
 	var files []string
-	for _, pattern := range []string{"../server/*.go", "../service/*.go", "*.go", "../cmd/driftless/*.go"} {
+	for _, pattern := range []string{"../server/*.go", "../service/*.go", "*.go", "../cmd/driftless/*.go", "../internal/backups/*.go"} {
 		some, err := filepath.Glob(pattern)
 		if err != nil || len(some) == 0 {
 			t.Fatal(pattern, err)
 		}
 		files = append(files, some...)
 	}
-	var rows []string
+	var rows []*event
 	for _, name := range files {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
@@ -93,7 +104,7 @@ func events(t *testing.T) []string {
 		}
 		ast.Inspect(file, func(node ast.Node) bool {
 			if call, is := node.(*ast.CallExpr); is {
-				if row := logged(call); row != "" {
+				if row := logged(call); row != nil {
 					rows = append(rows, row)
 				}
 			}
@@ -108,29 +119,34 @@ func TestThePageOfLogsHoldsEveryEvent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := events(t)
-	for _, row := range rows {
-		if !regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(row) + ` \S.* \|$`).Match(page) {
-			t.Errorf("docs/logs.md lacks, or does not explain: %s", row)
+	var listed, inCode []string
+	level, item := "", regexp.MustCompile("^- \\*\\*.*?\\*\\*( \\(`.*?`\\))?")
+	for line := range strings.SplitSeq(string(page), "\n") {
+		if heading, is := strings.CutPrefix(line, "## "); is {
+			level = strings.ToLower(heading)
+		} else if start := item.FindString(line); start != "" {
+			listed = append(listed, level+": "+start)
 		}
 	}
-	for line := range strings.SplitSeq(string(page), "\n") {
-		if columns := strings.Split(line, " | "); len(columns) == 4 && strings.Contains("debug info warn error", columns[1]) &&
-			!slices.Contains(rows, strings.Join(columns[:3], " | ")+" |") {
-			t.Errorf("nothing logs: %s", line)
+	for _, e := range events(t) {
+		if inCode = append(inCode, e.String()); !slices.Contains(listed, e.String()) {
+			t.Errorf("docs/logs.md lacks, under %s", e)
+		}
+	}
+	for _, line := range listed {
+		if !slices.Contains(inCode, line) {
+			t.Errorf("nothing logs, as %s", line)
 		}
 	}
 }
 
 func TestTheLogKeepsItsPromises(t *testing.T) {
 	p := surface.Promises{}
-	for _, row := range events(t) {
-		cells := strings.Split(row, " | ")
-		event := strconv.Quote(strings.TrimPrefix(cells[0], "| "))
-		p.Add(event, "event")
-		for attribute := range strings.SplitSeq(strings.Trim(cells[2], " |"), ", ") {
+	for _, e := range events(t) {
+		p.Add(strconv.Quote(e.message), "event")
+		for _, attribute := range e.attributes {
 			if attribute != "" {
-				p.Add(event+" "+strings.Trim(attribute, "`"), "attribute")
+				p.Add(strconv.Quote(e.message)+" "+attribute, "attribute")
 			}
 		}
 	}
