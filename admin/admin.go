@@ -54,7 +54,9 @@ type Admin struct {
 	config   Config
 	listener net.Listener
 	http     http.Server
-	ended    chan struct{}
+	observer *observer
+	cancel   context.CancelFunc // ends the observer
+	tasks    sync.WaitGroup
 
 	replaying sync.Mutex // held while the flight recorder is replayed
 }
@@ -66,7 +68,8 @@ const (
 
 // New starts to serve the admin port.
 func New(config *Config) (*Admin, error) {
-	a := &Admin{config: *config, listener: config.Listener, ended: make(chan struct{})}
+	a := &Admin{config: *config, listener: config.Listener}
+	a.observer = &observer{config: &a.config, began: make(chan struct{})}
 	if a.config.Logger == nil {
 		a.config.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -90,12 +93,14 @@ func New(config *Config) (*Admin, error) {
 	}
 	a.http.Handler, a.http.ReadHeaderTimeout = a.routes(registry), headerTimeout
 	a.http.ErrorLog = slog.NewLogLogger(a.config.Logger.Handler(), slog.LevelDebug)
-	go func() {
-		defer close(a.ended)
+	var ctx context.Context
+	ctx, a.cancel = context.WithCancel(context.Background())
+	a.tasks.Go(func() { a.observer.run(ctx) })
+	a.tasks.Go(func() {
 		if err := a.http.Serve(a.listener); !errors.Is(err, http.ErrServerClosed) {
 			a.config.Logger.Warn("metrics and health are no longer shown", "error", err)
 		}
-	}()
+	})
 	return a, nil
 }
 
@@ -108,7 +113,8 @@ func (a *Admin) Close(ctx context.Context) error {
 	if err != nil {
 		err = errors.Join(err, a.http.Close())
 	}
-	<-a.ended
+	a.cancel()
+	a.tasks.Wait()
 	return err
 }
 

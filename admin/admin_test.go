@@ -41,7 +41,7 @@ func TestWhatAServerExposesIsWhatThePageOfMetricsSays(t *testing.T) {
 		seen[line[1]] = true
 	}
 	for name := range documented {
-		if !seen[name] && name != "driftless_clock_drift_ratio" && name != "driftless_certificate_expiry_timestamp_seconds" {
+		if !seen[name] && !strings.HasPrefix(name, "driftless_backup_") && name != "driftless_clock_drift_ratio" && name != "driftless_certificate_expiry_timestamp_seconds" {
 			t.Errorf("%s is on the page, and no leader exposes it", name)
 		}
 	}

@@ -40,7 +40,7 @@ func startCluster(t testing.TB, tracing map[raft.ID]trace.TracerProvider, rate f
 	})
 	asking := &client.Config{Tracing: tracing[0], TraceRate: rate}
 	for id, s := range c.Services {
-		a, err := admin.New(&admin.Config{Server: s.Server(), Directory: directories[id], Version: "a test's", Level: &c.level})
+		a, err := admin.New(&admin.Config{Server: s.Server(), Directory: directories[id], Version: "a test's", Level: &c.level, StatusAt: s.StatusAt})
 		if err != nil {
 			t.Fatal(err)
 		}

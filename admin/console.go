@@ -30,8 +30,8 @@ func (a *Admin) console(mux *http.ServeMux) {
 	mux.HandleFunc("GET /console/recording", a.recording)
 }
 
-// A clusterView is a cluster as one of its servers sees it. The page's types name its fields,
-// too: viewer/console/view.js.
+// A clusterView is a cluster as one of its servers sees it. The page's types name the fields
+// that it uses: viewer/console/view.js.
 type clusterView struct {
 	Server  raft.ID   `json:"server"` // the server whose view this is; 0 if it belongs to no cluster
 	Cluster string    `json:"cluster"`
@@ -57,6 +57,9 @@ type clusterView struct {
 	Commits   []bucketView `json:"commits"`   // how long they took
 	Fsyncs    []bucketView `json:"fsyncs"`
 	Recording bool         `json:"recording"` // the flight recorder can be saved
+
+	Verdict *verdict `json:"verdict"` // about the whole cluster, a few seconds old
+	History []period `json:"history"` // of the last hour, the newest last
 }
 
 // A memberView is one of the cluster's members.
@@ -94,9 +97,14 @@ func (a *Admin) cluster(w http.ResponseWriter, r *http.Request) {
 		respond(w, http.StatusServiceUnavailable, "this server is not running: "+err.Error()+"\n")
 		return
 	}
+	view := a.view(current)
+	if view.Verdict, view.History = a.observer.latest(ctx); view.Verdict == nil {
+		respond(w, http.StatusServiceUnavailable, "this server has not asked the other members yet\n")
+		return
+	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
-	_ = json.NewEncoder(w).Encode(a.view(current)) // it fails only if the client is gone
+	_ = json.NewEncoder(w).Encode(view) // it fails only if the client is gone
 }
 
 func (a *Admin) view(f *server.Metrics) *clusterView {

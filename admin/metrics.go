@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -17,7 +18,8 @@ import (
 // A scrape is the data from which one request's metrics are read.
 type scrape struct {
 	*server.Metrics
-	config *Config
+	config  *Config
+	service *api.StatusResponse // nil: there is none
 }
 
 // emit reports a value of a metric, and the value of its label if it has one.
@@ -42,14 +44,14 @@ var roles = []raft.Role{raft.Follower, raft.PreCandidate, raft.Candidate, raft.L
 
 // metrics are Driftless's own, without those of Go and the process.
 var metrics = []metric{
-	{name: "driftless_role", label: "role", help: "1 for the role that the server has, 0 for the others.", read: func(r *scrape, e emit) {
+	{name: "driftless_role", label: "role", help: "1 for the server's role, otherwise 0.", read: func(r *scrape, e emit) {
 		for _, role := range roles {
 			e(oneIf(r.Role == role), role.String())
 		}
 	}},
 	{name: "driftless_has_leader", help: "Whether the server knows the leader.", read: func(r *scrape, e emit) { e(oneIf(r.Leader.ID != 0)) }},
-	{name: "driftless_term", help: "The server's term. Each election raises it.", read: func(r *scrape, e emit) { e(float64(r.Term)) }},
-	{name: "driftless_members", label: "kind", help: "Members of the newest configuration: voters and learners.", read: func(r *scrape, e emit) {
+	{name: "driftless_term", help: "The server's term.", read: func(r *scrape, e emit) { e(float64(r.Term)) }},
+	{name: "driftless_members", label: "kind", help: "Members: voter or learner.", read: func(r *scrape, e emit) {
 		voters, learners := 0, 0
 		for i := range r.Members {
 			if r.Members[i].Learner {
@@ -61,25 +63,25 @@ var metrics = []metric{
 		e(float64(voters), "voter")
 		e(float64(learners), "learner")
 	}},
-	{name: "driftless_spare_voters", help: "At the leader: how many of the voters that it hears from could fail before there is no majority. A cluster of three has 1.", read: func(r *scrape, e emit) {
+	{name: "driftless_spare_voters", help: "At the leader: how many more voters may fail.", read: func(r *scrape, e emit) {
 		if r.Role == raft.Leader {
 			e(float64(r.SpareVoters))
 		}
 	}},
-	{name: "driftless_elections_total", label: "cause", counter: true, help: "Campaigns of this server: because of a timeout, or because the leader has asked it to take over.", read: func(r *scrape, e emit) {
+	{name: "driftless_elections_total", label: "cause", counter: true, help: "Campaigns of this server: timeout or transfer.", read: func(r *scrape, e emit) {
 		e(float64(r.CampaignsByTimeout), "timeout")
 		e(float64(r.CampaignsByTransfer), "transfer")
 	}},
 	{name: "driftless_elections_won_total", counter: true, help: "Elections that this server has won.", read: func(r *scrape, e emit) { e(float64(r.Won)) }},
 	{name: "driftless_leaderless_seconds_total", unit: "s", counter: true, help: "Time during which the server knew no leader.", read: func(r *scrape, e emit) { e(r.Leaderless.Seconds()) }},
 
-	{name: "driftless_log_last_index", help: "The index of the log's last entry.", read: func(r *scrape, e emit) { e(float64(r.Last)) }},
-	{name: "driftless_log_durable_index", help: "The index of the last durable entry.", read: func(r *scrape, e emit) { e(float64(r.Durable)) }},
-	{name: "driftless_commit_index", help: "The highest index that the server knows to be committed.", read: func(r *scrape, e emit) { e(float64(r.Commit)) }},
-	{name: "driftless_applied_index", help: "The index of the last applied entry.", read: func(r *scrape, e emit) { e(float64(r.Applied)) }},
+	{name: "driftless_log_last_index", help: "The log's last index.", read: func(r *scrape, e emit) { e(float64(r.Last)) }},
+	{name: "driftless_log_durable_index", help: "The last durable index.", read: func(r *scrape, e emit) { e(float64(r.Durable)) }},
+	{name: "driftless_commit_index", help: "The last index known to be committed.", read: func(r *scrape, e emit) { e(float64(r.Commit)) }},
+	{name: "driftless_applied_index", help: "The last applied index.", read: func(r *scrape, e emit) { e(float64(r.Applied)) }},
 	{name: "driftless_snapshot_index", help: "The last index that the current snapshot covers.", read: func(r *scrape, e emit) { e(float64(r.Snapshot)) }},
 
-	{name: "driftless_commands_total", label: "outcome", counter: true, help: "Commands by outcome: committed, refused, abandoned by the caller before they were proposed, superseded by another leader's, or unknown.", read: func(r *scrape, e emit) {
+	{name: "driftless_commands_total", label: "outcome", counter: true, help: "Commands: committed, refused, abandoned by the caller, superseded by another leader's, or unknown.", read: func(r *scrape, e emit) {
 		e(float64(r.Committed), "committed")
 		e(float64(r.Refused+r.RefusedRequests), "refused")
 		e(float64(r.Abandoned), "abandoned")
@@ -88,12 +90,12 @@ var metrics = []metric{
 	}},
 	{name: "driftless_waiting_commands", help: "Commands that wait for their outcome.", read: func(r *scrape, e emit) { e(float64(r.WaitingCommands)) }},
 	{name: "driftless_waiting_reads", help: "Reads that wait until they may be served.", read: func(r *scrape, e emit) { e(float64(r.WaitingReads)) }},
-	{name: "driftless_dropped_messages_total", counter: true, help: "Messages of peers for which the server had no room. They are sent again.", read: func(r *scrape, e emit) { e(float64(r.DroppedMessages)) }},
+	{name: "driftless_dropped_messages_total", counter: true, help: "Messages from peers that found the queue full.", read: func(r *scrape, e emit) { e(float64(r.DroppedMessages)) }},
 
-	{name: "driftless_commit_duration_seconds", unit: "s", help: "From the proposal of a command until it was committed.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.CommitTimes) }},
-	{name: "driftless_fsync_duration_seconds", unit: "s", help: "How long the disk took to make data durable.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.FsyncTimes) }},
-	{name: "driftless_apply_duration_seconds", unit: "s", help: "How long the state machine took to apply a batch of committed entries.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.ApplyTimes) }},
-	{name: "driftless_read_duration_seconds", unit: "s", label: "mode", help: "From the call of a read until it was served: linearizable, lease or stale.", durations: func(r *scrape, e func(*server.Durations, ...string)) {
+	{name: "driftless_commit_duration_seconds", unit: "s", help: "Time from proposal to commit.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.CommitTimes) }},
+	{name: "driftless_fsync_duration_seconds", unit: "s", help: "Time to make data durable.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.FsyncTimes) }},
+	{name: "driftless_apply_duration_seconds", unit: "s", help: "Time to apply a batch of entries.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.ApplyTimes) }},
+	{name: "driftless_read_duration_seconds", unit: "s", label: "mode", help: "Time to serve a read: linearizable, lease or stale. Status requests count as stale reads.", durations: func(r *scrape, e func(*server.Durations, ...string)) {
 		for mode, name := range []string{raft.Linearizable: "linearizable", raft.Lease: "lease", raft.Stale: "stale"} {
 			e(&r.ReadTimes[mode], name)
 		}
@@ -102,8 +104,8 @@ var metrics = []metric{
 	{name: "driftless_peer_lag_entries", label: "peer", help: "At the leader: entries that a peer is not known to hold.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Lag) })},
 	{name: "driftless_peer_silence_seconds", unit: "s", label: "peer", help: "At the leader: time since the last message from a peer.", read: peers(func(p *server.PeerMetrics) float64 { return p.Silence.Seconds() })},
 	{name: "driftless_peer_queue_bytes", unit: "B", label: "peer", help: "At the leader: bytes that wait to be sent to a peer.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Waiting) })},
-	{name: "driftless_peer_lost_messages_total", label: "peer", counter: true, help: "At the leader: messages that were not sent to a peer, because its queue was full or there was no connection.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Lost) })},
-	{name: "driftless_peer_data_differs", label: "peer", help: "Whether a peer's data was found to differ from this server's. Peers with which nothing was compared yet are left out.", read: func(r *scrape, e emit) {
+	{name: "driftless_peer_lost_messages_total", label: "peer", counter: true, help: "At the leader: messages dropped for a full queue or a missing connection.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Lost) })},
+	{name: "driftless_peer_data_differs", label: "peer", help: "Whether a peer's data differs from this server's. Missing until compared.", read: func(r *scrape, e emit) {
 		for i := range r.Members {
 			if m := &r.Members[i]; m.Equal != 0 || m.Differs != 0 {
 				e(oneIf(m.Differs != 0), fmt.Sprint(m.ID))
@@ -111,7 +113,7 @@ var metrics = []metric{
 		}
 	}},
 
-	{name: "driftless_snapshots_total", label: "event", counter: true, help: "Snapshots taken here, sent to a peer, or received from a leader and loaded.", read: func(r *scrape, e emit) {
+	{name: "driftless_snapshots_total", label: "event", counter: true, help: "Snapshots: taken, sent or installed.", read: func(r *scrape, e emit) {
 		e(float64(r.SnapshotsTaken), "taken")
 		e(float64(r.SnapshotsSent), "sent")
 		e(float64(r.SnapshotsInstalled), "installed")
@@ -120,6 +122,16 @@ var metrics = []metric{
 	{name: "driftless_log_limit_bytes", unit: "B", help: "Data that may be in the log. A snapshot is taken before it is full.", read: func(r *scrape, e emit) { e(float64(r.LogBytesMost)) }},
 	{name: "driftless_log_segments", help: "Files of the log.", read: func(r *scrape, e emit) { e(float64(r.Segments)) }},
 	{name: "driftless_log_segment_bytes", unit: "B", help: "Disk space of the log's files.", read: func(r *scrape, e emit) { e(float64(r.SegmentBytes)) }},
+	{name: "driftless_stored_bytes", unit: "B", help: "Stored data, as the quota counts it.", read: func(r *scrape, e emit) {
+		if r.service != nil && !r.service.GetProgram() {
+			e(float64(r.service.GetStoredBytes()))
+		}
+	}},
+	{name: "driftless_quota_bytes", unit: "B", help: "The quota while this server leads. Missing without one.", read: func(r *scrape, e emit) {
+		if quota := r.service.GetQuotaBytes(); quota > 0 {
+			e(float64(quota))
+		}
+	}},
 	{name: "driftless_disk_free_bytes", unit: "B", help: "Free space on the disk with the log.", read: func(r *scrape, e emit) {
 		if free, _, known := diskSpace(r.config.Directory); known {
 			e(float64(free))
@@ -138,7 +150,7 @@ var metrics = []metric{
 	}},
 	{name: "driftless_clock_drift_limit_ratio", help: "The largest clock drift that the server's settings allow for. Leases rely on it.", read: func(r *scrape, e emit) { e(float64(r.config.MaxClockErrorPPM) / 1e6) }},
 	{name: "driftless_flight_recorder_active", help: "Whether the flight recorder writes.", read: func(r *scrape, e emit) { e(oneIf(r.Recording)) }},
-	{name: "driftless_certificate_expiry_timestamp_seconds", unit: "s", label: "use", help: "When a certificate expires, in seconds since 1970, by its use.", read: func(r *scrape, e emit) {
+	{name: "driftless_certificate_expiry_timestamp_seconds", unit: "s", label: "use", help: "When a certificate expires, as Unix time.", read: func(r *scrape, e emit) {
 		for use, settings := range r.config.Certificates {
 			if end, known := expiry(settings); known {
 				e(float64(end.Unix()), use)
@@ -188,7 +200,7 @@ var (
 
 const (
 	runningHelp = "Whether the server runs. If not, its other metrics are missing."
-	buildHelp   = "Always 1. Its labels name the program's version, the fingerprint of its Raft core, and Go's version."
+	buildHelp   = "Always 1. The label core is the Raft core's fingerprint."
 )
 
 // scrapeTimeout is how long a server may take to return its metrics.
@@ -223,7 +235,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
-	r := &scrape{current, c.config}
+	r := &scrape{current, c.config, c.config.serviceStatus(ctx)}
 	for i := range metrics {
 		m := &metrics[i]
 		d := m.description()

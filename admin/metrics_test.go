@@ -6,6 +6,10 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/driftless-raft/driftless/internal/backups"
 )
 
 var update = flag.Bool("update", false, "write the table of docs/metrics.md")
@@ -16,9 +20,10 @@ const (
 )
 
 // table is the page's, of all metrics of this project's own.
-func table() string {
+func table(t *testing.T) string {
+	t.Helper()
 	var text strings.Builder
-	text.WriteString("\n| metric | kind | label | what it says |\n|---|---|---|---|\n")
+	text.WriteString("\n| metric | kind | label | meaning |\n|---|---|---|---|\n")
 	line := func(name, kind, label, help string) {
 		if label != "" {
 			label = "`" + label + "`"
@@ -37,6 +42,15 @@ func table() string {
 		}
 		line(m.name, kind, m.label, m.help)
 	}
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(&backups.Schedule{})
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, family := range families {
+		line(family.GetName(), strings.ToLower(family.GetType().String()), "", family.GetHelp())
+	}
 	return text.String()
 }
 
@@ -50,10 +64,10 @@ func TestThePageOfMetricsHoldsThemAll(t *testing.T) {
 		t.Fatalf("%s has no line %s", metricsPage, tableBegins)
 	}
 	if *update {
-		if err := os.WriteFile(metricsPage, []byte(text+tableBegins+table()), 0o644); err != nil {
+		if err := os.WriteFile(metricsPage, []byte(text+tableBegins+table(t)), 0o644); err != nil {
 			t.Fatal(err)
 		}
-	} else if held != table() {
+	} else if held != table(t) {
 		t.Errorf("%s is stale: run `go test ./admin -run Metrics -update`", metricsPage)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 func TestMetricsKeepTheirPromises(t *testing.T) {
 	p := surface.Promises{}
-	for row := range strings.Lines(table()) {
+	for row := range strings.Lines(table(t)) {
 		if cells := strings.Split(row, " | "); strings.HasPrefix(row, "| `") {
 			by := ""
 			if cells[2] != "" {
@@ -21,7 +21,7 @@ func TestMetricsKeepTheirPromises(t *testing.T) {
 			p.Add(strings.Trim(cells[0], "|` "), cells[1]+by)
 		}
 	}
-	leading := &scrape{&server.Metrics{Status: server.Status{Role: raft.Leader}}, &Config{}}
+	leading := &scrape{&server.Metrics{Status: server.Status{Role: raft.Leader}}, &Config{}, nil}
 	for _, m := range metrics {
 		value := func(labels ...string) {
 			if len(labels) > 0 {

@@ -1,56 +1,37 @@
-// A number over the last two minutes.
+// A number over the last hour.
 
-import { make } from "../page/element.js";
-import { fit, paletteOf } from "../page/palette.js";
+import { draw, make } from "../page/element.js";
+import { lastHour, periodsMax, rounded } from "./view.js";
 
-/** The number of values to keep. */
-const maxValues = 120;
+/** @typedef {import("./view.js").View} View */
+
 const height = 44;
 
-export class Chart {
-	/**
-	 * @param {string} title
-	 * @param {string} unit
-	 */
-	constructor(title, unit) {
-		this.unit = unit;
-		/** @type {(number | undefined)[]} */
-		this.values = [];
-		this.now = make("b", {}, "–");
-		this.most = make("span", { class: "most" });
-		this.canvas = /** @type {HTMLCanvasElement} */ (make("canvas", { "aria-hidden": "true" }));
-		this.element = make("div", { class: "chart" }, make("span", { class: "aside" }, title), this.now, make("div", {}, this.canvas, this.most));
-	}
-
-	/**
-	 * Adds a value, or undefined if nothing was measured.
-	 *
-	 * @param {number | undefined} value
-	 * @param {string} summary Text for the recent values.
-	 */
-	add(value, summary) {
-		this.values.push(value);
-		this.values.splice(0, this.values.length - maxValues);
-		this.now.textContent = summary;
-		this.draw();
-	}
-
-	draw() {
-		const width = this.element.clientWidth;
-		const pen = fit(this.canvas, width, height);
-		const { ink, line } = paletteOf(this.element);
-		const most = Math.max(...this.values.map((value) => value ?? 0));
-		this.most.textContent = most > 0 ? `up to ${most.toLocaleString("en", { maximumSignificantDigits: 3 })} ${this.unit}` : "";
-		pen.fillStyle = line;
-		pen.fillRect(0, height - 1, width, 1);
-		pen.fillStyle = ink;
-		const step = width / maxValues;
-		const first = maxValues - this.values.length;
-		for (const [i, value] of this.values.entries()) {
-			if (value) {
-				const high = Math.max(1.5, (value / most) * (height - 2));
-				pen.fillRect((first + i) * step, height - high, Math.max(1, step - 1), high);
-			}
-		}
-	}
+/**
+ * @param {View} view
+ * @param {"rate" | "commit_ms" | "fsync_ms"} field
+ * @param {string} title
+ * @param {string} unit
+ */
+function chart(view, field, title, unit) {
+	const values = lastHour(view).map(({ period, place }) => ({ place, value: period[field] ?? 0 })).filter(({ value }) => value > 0);
+	const most = Math.max(0, ...values.map(({ value }) => value));
+	const bars = values.map(({ place, value }) => `M${place} ${height}v${-Math.max(1.5, (value / most) * height).toFixed(1)}h1V${height}z`);
+	const latest = view.history.at(-1)?.[field];
+	return make(
+		"div", { class: "chart" },
+		make("span", { class: "aside" }, title),
+		make("b", {}, latest === undefined ? "–" : `${rounded(latest)} ${unit}`),
+		draw("svg", { viewBox: `0 0 ${periodsMax} ${height}`, preserveAspectRatio: "none", "aria-hidden": "true" }, draw("path", { d: bars.join("") })),
+		make("span", { class: "most" }, most > 0 ? `up to ${rounded(most)} ${unit} in the last hour` : ""),
+	);
 }
+
+/** @param {View} view */
+export const charts = (view) =>
+	make(
+		"div", { class: "charts" },
+		chart(view, "rate", "entries that the cluster commits", "a second"),
+		chart(view, "commit_ms", "commit latency (p99), while this server leads", "ms"),
+		chart(view, "fsync_ms", "fsync latency (p99) of this server", "ms"),
+	);

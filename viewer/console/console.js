@@ -1,21 +1,23 @@
-// The live console: one server's view of its cluster, polled every second. It is read-only and
-// keeps the last two minutes.
+// The live console: the server's picture of the whole cluster, and its history. It is read-only, and keeps nothing.
 
 import { button, byID, make } from "../page/element.js";
 import { readRecording } from "../page/viewer.js";
-import { Chart } from "./chart.js";
-import { elections, members, standing } from "./tables.js";
+import { charts } from "./chart.js";
+import { findings } from "./findings.js";
+import { history } from "./history.js";
+import { elections, members, quota, standing } from "./tables.js";
 import { topology } from "./topology.js";
-import { quantile, since, summarize } from "./view.js";
 
 /** @typedef {import("./view.js").View} View */
-/** @typedef {import("./view.js").Bucket} Bucket */
+/** @typedef {import("./view.js").Level} Level */
 
 const pauseMs = 1000;
 /** The request timeout. A suspended server never answers. */
 const timeoutMs = 5000;
-/** The number of answers that durations and rates cover. */
-const recent = 10;
+
+/** The parts of the page, by the IDs of their places. */
+const parts = { findings, topology, members, quota, standing, history, charts, elections };
+const marks = { healthy: "✓", unknown: "?", degraded: "!", failing: "✕" };
 
 /**
  * Replaces an element's content only if it has changed, which preserves the user's
@@ -30,70 +32,27 @@ function put(place, shown) {
 	}
 }
 
-/** @param {number} [ms] */
-const inMs = (ms = 0) => ms.toFixed(ms < 10 ? 1 : 0) + " ms";
-
-/**
- * Formats the median and p99.
- *
- * @param {Bucket[]} buckets
- */
-const durations = (buckets) => (buckets.length > 0 ? `${inMs(quantile(buckets, 0.5))}, 99 % within ${inMs(quantile(buckets, 0.99))}` : "–");
-
-const charts = {
-	rate: new Chart("commands committed here", ""),
-	commit: new Chart("commit latency", "ms"),
-	fsync: new Chart("fsync latency", "ms"),
-};
-
-/** @type {View[]} The latest answers, the newest last. */
-const answers = [];
-
 /** @param {View} view */
 function show(view) {
-	const before = answers.at(-1);
-	if (before && before.server === view.server && view.committed >= before.committed) {
-		measure(view, before);
-	} else {
-		answers.length = 0; // the server restarted, which reset its counters
+	const { level, summary } = view.verdict;
+	say(level, summary, `Seen by server ${view.server}, which is ${view.role} in term ${view.term}. Cluster ${view.cluster}, version ${view.version}, core ${view.core}.`);
+	for (const [id, render] of Object.entries(parts)) {
+		put(byID(id), render(view));
 	}
-	answers.push(view);
-	answers.splice(0, answers.length - recent - 1);
-	const { text, healthy } = summarize(view);
-	document.title = (healthy ? "" : "✕ ") + text;
-	say(healthy, text, `Seen by server ${view.server}, which is ${view.role} in term ${view.term}. Cluster ${view.cluster}, version ${view.version}, core ${view.core}.`);
-	put(byID("topology"), topology(view));
-	put(byID("members"), members(view));
-	put(byID("standing"), standing(view));
-	put(byID("elections"), elections(view));
 	byID("save").toggleAttribute("hidden", !view.recording);
 	byID("latest").toggleAttribute("hidden", !view.recording);
 }
 
 /**
- * Updates the charts with the changes since the previous answer.
- *
- * @param {View} view
- * @param {View} before
- */
-function measure(view, before) {
-	const first = answers[0];
-	const seconds = (Date.parse(view.now) - Date.parse(before.now)) / 1000;
-	const all = (Date.parse(view.now) - Date.parse(first.now)) / 1000;
-	charts.rate.add((view.committed - before.committed) / seconds, Math.round((view.committed - first.committed) / all).toLocaleString("en") + " a second");
-	charts.commit.add(quantile(since(view.commits, before.commits), 0.99), durations(since(view.commits, first.commits)));
-	charts.fsync.add(quantile(since(view.fsyncs, before.fsyncs), 0.99), durations(since(view.fsyncs, first.fsyncs)));
-}
-
-/**
- * @param {boolean} healthy
+ * @param {Level} level
  * @param {string} text
  * @param {string} more
  */
-function say(healthy, text, more) {
+function say(level, text, more) {
+	document.title = `${marks[level]} ${text}`;
 	put(byID("verdict"), make(
 		"div", {},
-		make("p", { class: healthy ? "rule held" : "rule broken" }, healthy ? "✓ healthy" : "✕ unhealthy"),
+		make("p", { class: `rule ${level}` }, `${marks[level]} ${level}`),
 		make("h1", {}, text),
 		make("p", { class: "why" }, more),
 	));
@@ -109,8 +68,7 @@ async function follow() {
 			}
 			show(await answer.json());
 		} catch (error) {
-			document.title = "✕ Driftless";
-			say(false, "This server does not answer.", "The data below is stale. " + /** @type {Error} */ (error).message);
+			say("unknown", "This server does not answer.", "The data below is stale: open the console of another server. " + /** @type {Error} */ (error).message);
 		}
 		document.documentElement.dataset.ready = "true";
 	}
@@ -146,8 +104,9 @@ const place = (id) => make("div", { id });
 
 const latest = button("Show its latest steps", { id: "latest" }, showLatest);
 byID("cluster").append(
-	make("div", { class: "overall" }, place("topology"), part("Servers", place("members"), place("standing"))),
-	make("div", { class: "charts" }, ...Object.values(charts).map(({ element }) => element)),
+	place("findings"),
+	make("div", { class: "overall" }, place("topology"), part("Servers", place("members"), place("quota"), place("standing"))),
+	part("The last hour", place("history"), place("charts")),
 	part("Elections", place("elections")),
 	part(
 		"Flight recorder",

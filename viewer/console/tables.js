@@ -1,9 +1,9 @@
 // The console's tables: members, this server's log indexes, and past leaders.
 
 import { make } from "../page/element.js";
+import { dated, isAffected, sinceOf, size } from "./view.js";
 
 /** @typedef {import("./view.js").View} View */
-/** @typedef {import("./view.js").Member} Member */
 
 /**
  * @param {string[]} columns
@@ -12,41 +12,35 @@ import { make } from "../page/element.js";
 const table = (columns, rows) =>
 	make("div", { class: "table" }, make("table", { class: "servers" }, make("thead", {}, make("tr", {}, ...columns.map((name) => make("th", { scope: "col" }, name)))), make("tbody", {}, ...rows)));
 
-/**
- * A member's role, as far as this server knows.
- *
- * @param {View} view
- * @param {Member} member
- */
-export function roleOf({ server, leader, role }, { id, learner, heard }) {
-	if (id === leader) {
-		return "leader";
-	}
-	if (id === server) {
-		return role;
-	}
-	if (server === leader && !heard) {
-		return "not heard";
-	}
-	return learner ? "learner" : server === leader ? "follower" : "voter";
-}
-
 /** @param {View} view */
-export function members(view) {
-	const rows = view.members.map((member) => {
-		const { id, lag, silence, address } = member;
-		const role = roleOf(view, member);
+export function members({ verdict, server: own, now }) {
+	const rows = verdict.servers.map((server) => {
+		const { id, state, voter, lag, version, address } = server;
+		const affected = isAffected(verdict, server);
 		return make(
-			"tr", { class: role === "not heard" ? "silent" : "" },
-			make("th", { scope: "row" }, String(id) + (id === view.server ? " (this one)" : "")),
-			make("td", {}, role),
-			make("td", {}, lag === null ? "–" : lag === 0 ? "nothing" : lag.toLocaleString("en") + (lag === 1 ? " entry" : " entries")),
-			make("td", {}, silence === null ? "–" : silence < 2 ? "just now" : `${Math.round(silence)} s ago`),
+			"tr", { class: affected ? "affected" : "" },
+			make("th", { scope: "row" }, String(id) + (id === own ? " (this one)" : "")),
+			make("td", {}, state + (voter ? "" : ", no vote")),
+			make("td", {}, affected ? sinceOf(server, now) : "–"),
+			make("td", {}, lag === null ? "–" : lag.toLocaleString("en")),
+			make("td", {}, version || "–"),
 			make("td", {}, address),
 		);
 	});
-	const about = view.server === view.leader ? "" : "Only the leader knows the other servers' progress: see its page.";
-	return make("div", {}, table(["server", "role", "lacks", "heard", "peer address"], rows), make("p", { class: "aside" }, about));
+	return table(["server", "state", "since", "entries behind", "version", "address"], rows);
+}
+
+/**
+ * The use of the quota.
+ *
+ * @param {View} view
+ */
+export function quota({ verdict: { stored, quota: limit } }) {
+	if (limit === 0) {
+		return make("p", { class: "aside" }, stored > 0 ? `${size(stored)} stored, without a quota` : "");
+	}
+	const meter = make("meter", { value: String(stored), max: String(limit), "aria-label": "Use of the quota" });
+	return make("p", {}, meter, `${size(stored)} stored, ${Math.floor((100 * stored) / limit)} % of the quota of ${size(limit)}`);
 }
 
 /**
@@ -56,7 +50,7 @@ export function members(view) {
  */
 export function standing({ snapshot, applied, commit, durable, last }) {
 	/** @type {[string, number][]} */
-	const marks = [["snapshot", snapshot], ["applied", applied], ["committed", commit], ["on the disk", durable], ["last", last]];
+	const marks = [["this server's snapshot", snapshot], ["applied", applied], ["committed", commit], ["on the disk", durable], ["last", last]];
 	return make("dl", { class: "marks" }, ...marks.map(([name, index]) => make("div", {}, make("dt", {}, name), make("dd", {}, index.toLocaleString("en")))));
 }
 
@@ -65,7 +59,7 @@ export function elections({ leaderships }) {
 	const rows = leaderships.map(({ leader, term, since, leaderless, why }) =>
 		make(
 			"tr", {},
-			make("td", {}, new Date(since).toLocaleString("sv")), // as 2026-12-31 23:59:59
+			make("td", {}, dated(since)),
 			make("td", {}, `server ${leader}`),
 			make("td", {}, String(term)),
 			make("td", {}, leaderless < 0.001 ? "–" : leaderless.toFixed(leaderless < 10 ? 2 : 0) + " s"),

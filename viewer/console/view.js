@@ -1,13 +1,48 @@
-// The server's cluster.json (admin/console.go), and values derived from it.
+// The server's cluster.json (admin/console.go), and how its times and numbers are written.
+
+/** @typedef {"healthy" | "unknown" | "degraded" | "failing"} Level */
 
 /**
- * @typedef {object} Member
+ * @typedef {object} Server
  * @property {number} id
  * @property {string} address
- * @property {boolean} learner
- * @property {boolean} heard Lately.
- * @property {number | null} lag Entries that it is not known to hold; only a leader knows.
- * @property {number | null} silence Seconds since it was heard; likewise.
+ * @property {boolean} voter
+ * @property {string} state Such as leader, follower, behind or silent.
+ * @property {string} since When the state was first seen.
+ * @property {boolean} earlier The state may have begun before that.
+ * @property {number | null} lag Committed entries that it has not applied.
+ * @property {string} version
+ * @property {string} problem Why it has not answered.
+ */
+
+/**
+ * @typedef {object} Finding
+ * @property {Level} level
+ * @property {string} text
+ * @property {number[]} [servers]
+ * @property {string} advice
+ * @property {string} command
+ */
+
+/**
+ * @typedef {object} Verdict
+ * @property {Level} level
+ * @property {string} summary
+ * @property {Finding[]} findings
+ * @property {Server[]} servers
+ * @property {number} term
+ * @property {number} stored In bytes.
+ * @property {number} quota In bytes; 0: none.
+ */
+
+/**
+ * @typedef {object} Period
+ * @property {string} at Its start.
+ * @property {Level} level
+ * @property {string} [summary]
+ * @property {number} [rate]
+ * @property {number} [commit_ms]
+ * @property {number} [fsync_ms]
  */
 
 /**
@@ -19,8 +54,6 @@
  * @property {string} why
  */
 
-/** @typedef {{ms: number, count: number}} Bucket A histogram bucket with its upper bound. */
-
 /**
  * @typedef {object} View
  * @property {number} server The reporting server; 0 if it belongs to no cluster.
@@ -30,63 +63,68 @@
  * @property {string} now
  * @property {string} role
  * @property {number} term
- * @property {number} leader 0: none is known.
  * @property {number} snapshot
  * @property {number} applied
  * @property {number} commit
  * @property {number} durable
  * @property {number} last
- * @property {Member[]} members
- * @property {boolean} settled
- * @property {number | null} spare Voters that may still fail; only a leader knows.
  * @property {Leadership[]} leaderships The newest first.
- * @property {number} committed
- * @property {Bucket[]} commits
- * @property {Bucket[]} fsyncs
  * @property {boolean} recording
+ * @property {Verdict} verdict
+ * @property {Period[]} history The newest last.
  */
 
-/**
- * The difference between two histograms.
- *
- * @param {Bucket[]} now
- * @param {Bucket[]} before
- * @returns {Bucket[]}
- */
-export function since(now, before) {
-	const counted = new Map(before.map(({ ms, count }) => [ms, count]));
-	return now.map(({ ms, count }) => ({ ms, count: count - (counted.get(ms) ?? 0) })).filter(({ count }) => count > 0);
-}
+/** The length of a period, and how many the server keeps (admin/history.go). */
+export const periodMs = 10000;
+export const periodsMax = 360;
 
 /**
- * A histogram's quantile in milliseconds, or undefined if it is empty.
- *
- * @param {Bucket[]} buckets
- * @param {number} part From 0 to 1.
- */
-export function quantile(buckets, part) {
-	let left = part * buckets.reduce((sum, { count }) => sum + count, 0);
-	return buckets.find(({ count }) => (left -= count) <= 0)?.ms;
-}
-
-/**
- * A one-sentence summary of the cluster, and whether it is healthy.
+ * The periods of the last hour, each with its place from 0 to periodsMax - 1.
  *
  * @param {View} view
- * @returns {{text: string, healthy: boolean}}
  */
-export function summarize({ server, leader, members, spare, settled }) {
-	const silent = members.filter(({ heard }) => !heard).map(({ id }) => id);
-	if (server === 0) {
-		return { text: "This server belongs to no cluster yet.", healthy: false };
-	}
-	if (leader === 0) {
-		return { text: `Server ${server} knows of no leader.`, healthy: false };
-	}
-	const leads = `Server ${leader} leads a cluster of ${members.length}`;
-	if (spare !== null && silent.length > 0) {
-		const rest = spare > 0 ? `${spare} more may fail` : "none of the others may fail";
-		return { text: `${leads}; it does not hear ${silent.join(" and ")}, and ${rest}.`, healthy: false };
-	}
-	return { text: leads + (settled ? "." : "; a change of members is under way."), healthy: true };
+export function lastHour({ history, now }) {
+	return history
+		.map((period) => ({ period, place: periodsMax - 1 - Math.floor((Date.parse(now) - Date.parse(period.at)) / periodMs) }))
+		.filter(({ place }) => place >= 0 && place < periodsMax);
+}
+
+/**
+ * A local time, as 2026-12-31 23:59:59.
+ *
+ * @param {string | number} time
+ */
+export const dated = (time) => new Date(time).toLocaleString("sv");
+
+/**
+ * A local time, without the date if that is today's.
+ *
+ * @param {string | number} time
+ * @param {string} now The server's time.
+ */
+export const clock = (time, now) => dated(time).replace(dated(now).slice(0, "2026-12-31 ".length), "");
+
+/**
+ * Since when a server is in its state.
+ *
+ * @param {Server} server
+ * @param {string} now
+ */
+export const sinceOf = ({ since, earlier }, now) => clock(since, now) + (earlier ? " or earlier" : "");
+
+/**
+ * Whether a server's state needs attention.
+ *
+ * @param {Verdict} verdict
+ * @param {Server} server
+ */
+export const isAffected = ({ findings }, { id }) => findings.some(({ level, servers }) => level !== "unknown" && servers?.includes(id));
+
+/** @param {number} value */
+export const rounded = (value) => value.toLocaleString("en", { maximumSignificantDigits: 3 });
+
+/** @param {number} bytes */
+export function size(bytes) {
+	const power = [1, 2, 3, 4].filter((i) => bytes >= 1024 ** i).length;
+	return `${rounded(bytes / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
 }

@@ -61,6 +61,20 @@ export const byID = (id) => /** @type {HTMLElement} */ (document.getElementById(
 export const copied = (text) => navigator.clipboard?.writeText(text).then(() => true, () => false) ?? Promise.resolve(false);
 
 /**
+ * Text to copy.
+ *
+ * @param {string} text
+ */
+export function copyable(text) {
+	const shown = make("pre", { tabindex: "0" }, text);
+	const copy = button("copy", { class: "copy" }, async () => {
+		getSelection()?.selectAllChildren(shown); // without clipboard access, the user can copy the selection
+		copy.textContent = (await copied(text)) ? "copied" : "selected";
+	});
+	return make("div", { class: "copyable" }, shown, copy);
+}
+
+/**
  * Calls choose when the user clicks a descendant with a data-row attribute.
  *
  * @param {HTMLElement} element The container.

@@ -2,7 +2,7 @@
 
 import { compare } from "./comparison.js";
 import { counterfactualsOf } from "./counterfactuals.js";
-import { button, byID, copied, make, onRowClick } from "./element.js";
+import { button, byID, copyable, make, onRowClick } from "./element.js";
 import { rulesTable } from "./rules.js";
 import { unpack } from "./trace.js";
 import { verdictOf } from "./verdict.js";
@@ -19,20 +19,6 @@ import { readRecording } from "./viewer.js";
  * @param {HTMLElement | undefined} contents
  */
 const part = (title, about, contents) => (contents ? [make("section", { class: "part" }, make("h2", {}, title), make("p", { class: "aside" }, about), contents)] : []);
-
-/**
- * Text to copy.
- *
- * @param {string} text
- */
-function copyable(text) {
-	const shown = make("pre", { tabindex: "0" }, text);
-	const copy = button("copy", { class: "copy" }, async () => {
-		getSelection()?.selectAllChildren(shown); // without clipboard access, the user can copy the selection
-		copy.textContent = (await copied(text)) ? "copied" : "selected";
-	});
-	return make("div", { class: "copyable" }, shown, copy);
-}
 
 /**
  * The run's seed and options.

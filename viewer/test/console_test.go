@@ -2,10 +2,12 @@ package test
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -14,6 +16,7 @@ import (
 // A running cluster is `driftless up` in a process.
 type running struct {
 	program, home string
+	up            *os.Process
 	Leader        int
 	Nodes         []struct {
 		Process int
@@ -40,7 +43,9 @@ func startCluster(t *testing.T) *running {
 	if err := up.Start(); err != nil {
 		t.Fatal(err)
 	}
+	c.up = up.Process
 	t.Cleanup(func() {
+		_ = up.Process.Signal(syscall.SIGCONT)
 		_ = up.Process.Signal(os.Interrupt)
 		_ = up.Wait() // its exit code is for other tests
 	})
@@ -99,4 +104,69 @@ func TestTheConsoleShowsALiveClusterAndWhoLeadsAfterACrash(t *testing.T) {
 	if why := ask[string](follows, `document.querySelector("#elections .reason").textContent`); !strings.Contains(why, "no longer heard server") {
 		t.Errorf("it says that another leads because %q", why)
 	}
+}
+
+// signal sends a signal to a node's process.
+func (c *running) signal(t *testing.T, id int, signal os.Signal) {
+	t.Helper()
+	process, err := os.FindProcess(c.Nodes[id-1].Process)
+	if err == nil {
+		err = process.Signal(signal)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// shows waits until a part of the page holds all the texts.
+func (t *tab) shows(part string, texts ...string) {
+	t.Helper()
+	content := fmt.Sprintf(`(document.querySelector(%q)?.textContent ?? "")`, part)
+	for _, text := range texts {
+		holds := fmt.Sprintf(`%s.includes(%q)`, content, text)
+		if !t.eventually(holds) && !t.eventually(holds) && !t.eventually(holds) { // a timeout and an election may come first
+			t.Fatalf("%s lacks %q: %q", part, text, ask[string](t, "%s", content))
+		}
+	}
+}
+
+func TestAFollowersConsoleShowsADeadMemberAndThenTheLossOfTheMajority(t *testing.T) {
+	c := startCluster(t)
+	follower, dead := c.Leader%3+1, (c.Leader+1)%3+1
+	page := open(t, c.Nodes[follower-1].Console, 1280, 900, "light")
+	page.shows("#verdict", "✓ healthy", "leads a cluster of 3.")
+
+	page.must(c.up.Signal(syscall.SIGSTOP)) // or it would start the node again
+	c.signal(t, dead, os.Kill)
+	silent := fmt.Sprintf("Server %d does not answer. One more failure stops all writes.", dead)
+	page.shows("#verdict", silent, "degraded")
+	page.shows("#findings", fmt.Sprintf("driftless cluster replace %d=HOST:PORT", dead), fmt.Sprintf("Server %d: since ", dead))
+	page.shows("svg .silent", fmt.Sprint(dead))
+	page.picture("console-silent")
+	if found := ask[string](page, "%s", faint); found != "" {
+		t.Errorf("hard to read:\n%s", found)
+	}
+
+	c.signal(t, c.Leader, syscall.SIGSTOP) // its connections stay open
+	t.Cleanup(func() { c.signal(t, c.Leader, os.Kill) })
+	const noMajority = "No majority: no writes. Only 1 of 3 voters answers."
+	page.shows("#verdict", noMajority, "failing")
+	page.shows("#findings", "driftless cluster recover", fmt.Sprintf("Server %d: since ", c.Leader))
+	if advice := ask[string](page, `document.querySelector("#findings").textContent`); strings.Contains(advice, "cluster replace") {
+		t.Errorf("it advises a command that needs a majority: %s", advice)
+	}
+	if count := ask[int](page, `document.querySelectorAll("svg .silent").length`); count != 2 {
+		t.Errorf("%d servers are drawn as silent", count)
+	}
+	page.picture("console-no-majority")
+
+	fresh := open(t, c.Nodes[follower-1].Console, 400, 1100, "dark")
+	fresh.shows("#history ol", noMajority, fmt.Sprintf("Server %d does not answer.", dead))
+	if width := ask[int](fresh, `document.documentElement.scrollWidth`); width > 400 {
+		t.Errorf("on a telephone it is %d pixels wide", width)
+	}
+	if found := ask[string](fresh, "%s", faint); found != "" {
+		t.Errorf("hard to read:\n%s", found)
+	}
+	fresh.picture("console-telephone")
 }

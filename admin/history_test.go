@@ -1,0 +1,40 @@
+package admin
+
+import (
+	"testing"
+	"time"
+)
+
+func TestTheHistoryKeepsAnHourAndTheWorstOfEachPeriod(t *testing.T) {
+	var h history
+	const hour = 3600
+	for second := int64(0); second < 2*hour; second += 2 {
+		v := &verdict{Level: healthy, Summary: "in order"}
+		if second == hour+2 {
+			v = &verdict{Level: failing, Summary: "no leader"}
+		}
+		r := &reading{at: time.Unix(second, 0), commit: 1 + 50*uint64(second)}
+		r.fsyncs.Counts[40], r.fsyncs.Counts[80] = 1000*uint64(second), uint64(second)
+		h.add(r, v)
+	}
+	if len(h.periods) != periodsMax || len(h.readings) > 6 {
+		t.Fatalf("it keeps %d periods and %d readings", len(h.periods), len(h.readings))
+	}
+	first, second := h.periods[0], h.periods[1]
+	if first.At.Unix() != hour || first.Level != failing || first.Summary != "no leader" || second.Level != healthy || second.Summary != "" {
+		t.Errorf("it begins with %+v and %+v", first, second)
+	}
+	if *second.Rate != 50 || *second.FsyncMs != 1000.0/1024 || second.CommitMs != nil {
+		t.Errorf("the rate is %v, fsyncs take %v ms, and commits %v", *second.Rate, *second.FsyncMs, second.CommitMs)
+	}
+}
+
+func TestAnElectionIsNoBurstOfCommits(t *testing.T) {
+	var h history
+	for i, commit := range []uint64{0, 0, 1_000_000, 1_000_000, 0} {
+		h.add(&reading{at: time.Unix(2*int64(i), 0), commit: commit}, &verdict{Level: healthy})
+		if rate := h.periods[0].Rate; rate != nil && *rate != 0 {
+			t.Errorf("reading %d gives a rate of %v", i, *rate)
+		}
+	}
+}

@@ -1,0 +1,86 @@
+package admin
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+)
+
+// surveyPause is the time between surveys. A server that needs longer to apply an entry is behind, as for /readyz.
+const surveyPause = staleness
+
+// An observer surveys the cluster whether or not a console is open, so that it can tell what happened earlier.
+type observer struct {
+	config *Config
+	began  chan struct{} // closed after the first survey
+	commit uint64        // the cluster's commit index at the previous survey
+
+	mutex   sync.Mutex
+	verdict *verdict // nil: there was no survey yet
+	history history
+}
+
+// run surveys the cluster until the context ends.
+func (o *observer) run(ctx context.Context) {
+	o.observe(ctx)
+	close(o.began)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(surveyPause):
+			o.observe(ctx)
+		}
+	}
+}
+
+func (o *observer) observe(ctx context.Context) {
+	metrics, err := o.config.Server.Metrics(ctx)
+	if err != nil {
+		return // the server has ended: the console says so, and the history has a gap
+	}
+	now := time.Now()
+	own := o.config.serviceStatus(ctx)
+	if own == nil {
+		own = statusOf(&metrics.Status, o.config.Version)
+	}
+	s := takeSurvey(ctx, own, o.config.StatusAt)
+	servers := s.servers(o.commit)
+	if o.commit = 0; s.leader() != 0 {
+		o.commit = s.newest.GetCommit()
+	}
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	var previous []serverView
+	if o.verdict != nil {
+		previous = o.verdict.Servers
+	}
+	dateStates(servers, previous, now)
+	o.verdict = judge(s, servers)
+	o.history.add(&reading{now, o.commit, metrics.CommitTimes, metrics.FsyncTimes}, o.verdict)
+}
+
+// latest waits for the first survey, and returns the newest verdict and the history. The verdict is nil if there is none.
+func (o *observer) latest(ctx context.Context) (*verdict, []period) {
+	select {
+	case <-ctx.Done():
+	case <-o.began:
+	}
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	return o.verdict, slices.Clone(o.history.periods)
+}
+
+// serviceStatus returns the status of this server's service, or nil if there is none or it does not answer.
+func (c *Config) serviceStatus(ctx context.Context) *api.StatusResponse {
+	if c.StatusAt == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	own, _ := c.StatusAt(ctx, "") // callers fall back on the server's own status
+	return own
+}

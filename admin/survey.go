@@ -1,0 +1,166 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+)
+
+// statusTimeout limits a status request. A suspended server never answers.
+const statusTimeout = 2 * time.Second
+
+// A statusFunc is [Config.StatusAt].
+type statusFunc = func(ctx context.Context, address string) (*api.StatusResponse, error)
+
+// A survey holds what the members of a cluster have answered at about one time.
+type survey struct {
+	own     *api.StatusResponse
+	newest  *api.StatusResponse // the answer whose members and leader count
+	asked   bool                // false: only own is known
+	replies map[string]reply    // of other servers, by client address
+}
+
+// A reply is a server's status, or the reason why there is none.
+type reply struct {
+	status  *api.StatusResponse
+	problem string
+}
+
+// statusOf converts the parts of a server's status that surveys need. It works without a service.
+func statusOf(s *server.Status, version string) *api.StatusResponse {
+	own := &api.StatusResponse{
+		Cluster: s.Identity.Cluster, Id: uint32(s.Identity.Self.ID), Incarnation: s.Identity.Self.Incarnation, Version: version,
+		Role: s.Role.String(), Term: uint64(s.Term), Leader: uint32(s.Leader.ID), Settled: s.Settled,
+		Last: uint64(s.Last), Commit: uint64(s.Commit), Applied: uint64(s.Applied),
+	}
+	for i := range s.Members {
+		m := &s.Members[i]
+		member := &api.Member{
+			Id: uint32(m.ID), Incarnation: m.Incarnation, Address: m.Address, ClientAddress: m.ClientAddress,
+			Part: api.Member_LEARNER, Match: uint64(m.Match), Differs: uint64(m.Differs),
+		}
+		switch {
+		case m.Voter:
+			member.Part = api.Member_VOTER
+		case m.Outgoing:
+			member.Part = api.Member_LEAVING
+		}
+		if s.Role == raft.Leader {
+			member.Heard = new(m.Heard)
+		}
+		own.Members = append(own.Members, member)
+	}
+	return own
+}
+
+// takeSurvey asks the members that this server knows, and then those that only a newer answer lists.
+func takeSurvey(ctx context.Context, own *api.StatusResponse, statusAt statusFunc) *survey {
+	s := &survey{own: own, newest: own, asked: statusAt != nil, replies: map[string]reply{}}
+	if s.asked {
+		s.askMembers(ctx, statusAt)
+		s.askMembers(ctx, statusAt)
+	}
+	return s
+}
+
+// askMembers concurrently asks the members of the newest answer that were not asked yet.
+func (s *survey) askMembers(ctx context.Context, statusAt statusFunc) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	members := s.newest.GetMembers()
+	replies := make([]*reply, len(members))
+	var tasks sync.WaitGroup
+	for i, m := range members {
+		address := s.addressOf(m)
+		if _, asked := s.replies[address]; asked || address == "" || isFrom(s.own, m) {
+			continue
+		}
+		tasks.Go(func() {
+			switch answer, err := statusAt(ctx, address); {
+			case err == nil:
+				replies[i] = &reply{status: answer}
+			case ctx.Err() != nil:
+				replies[i] = &reply{problem: fmt.Sprintf("no answer within %v", statusTimeout)}
+			default:
+				replies[i] = &reply{problem: status.Convert(err).Message()}
+			}
+		})
+	}
+	tasks.Wait()
+	for i, r := range replies {
+		if r == nil {
+			continue
+		}
+		s.replies[s.addressOf(members[i])] = *r
+		if r.status.GetCluster() == s.own.GetCluster() && len(r.status.GetMembers()) <= raft.MaxMembers && compareAnswers(r.status, s.newest) > 0 {
+			s.newest = r.status
+		}
+	}
+}
+
+// compareAnswers orders answers by how much they know about the cluster. The order is total, so that all servers
+// choose the same one.
+func compareAnswers(a, b *api.StatusResponse) int {
+	return cmp.Or(
+		cmp.Compare(oneIf(a.GetLeader() != 0), oneIf(b.GetLeader() != 0)),
+		cmp.Compare(a.GetTerm(), b.GetTerm()),
+		cmp.Compare(oneIf(leads(a)), oneIf(leads(b))),
+		cmp.Compare(a.GetLast(), b.GetLast()),
+		cmp.Compare(b.GetId(), a.GetId()),
+	)
+}
+
+func leads(answer *api.StatusResponse) bool { return answer.GetRole() == raft.Leader.String() }
+
+// isFrom reports whether an answer comes from a member, and not from another incarnation of it.
+func isFrom(answer *api.StatusResponse, m *api.Member) bool {
+	return answer.GetId() == m.GetId() && answer.GetIncarnation() == m.GetIncarnation()
+}
+
+// addressOf returns a member's client address, which the newest answer may lack.
+func (s *survey) addressOf(m *api.Member) string {
+	own := s.own.GetMembers()
+	if i := slices.IndexFunc(own, func(known *api.Member) bool { return known.GetId() == m.GetId() }); i >= 0 {
+		return cmp.Or(m.GetClientAddress(), own[i].GetClientAddress())
+	}
+	return m.GetClientAddress()
+}
+
+// replyOf returns a member's reply. An answer of another server at its address does not count.
+func (s *survey) replyOf(m *api.Member) reply {
+	r, asked := s.replies[s.addressOf(m)]
+	switch {
+	case isFrom(s.own, m):
+		return reply{status: s.own}
+	case !s.asked:
+		return reply{}
+	case !asked:
+		return reply{problem: "its address is not known yet"}
+	case r.status == nil:
+		return r
+	case r.status.GetCluster() == 0:
+		return reply{problem: "a server with an empty data directory answers at its address"}
+	case r.status.GetCluster() != s.own.GetCluster() || !isFrom(r.status, m):
+		return reply{problem: fmt.Sprintf("another server answers at its address: server %d of cluster %016x", r.status.GetId(), r.status.GetCluster())}
+	}
+	return r
+}
+
+// leader returns the ID of the leader, or 0. A follower may still name a server that says it no longer leads.
+func (s *survey) leader() uint32 {
+	for _, m := range s.newest.GetMembers() {
+		if answer := s.replyOf(m).status; m.GetId() == s.newest.GetLeader() && answer != nil && !leads(answer) {
+			return 0
+		}
+	}
+	return s.newest.GetLeader()
+}

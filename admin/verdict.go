@@ -1,0 +1,244 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/driftless-raft/driftless/api"
+)
+
+// A level says how a cluster is.
+type level string
+
+const (
+	healthy  level = "healthy"
+	unknown  level = "unknown"  // this server can't ask the others
+	degraded level = "degraded" // it takes writes, and needs attention
+	failing  level = "failing"  // it refuses writes, or its data differs
+)
+
+func (l level) severity() int { return slices.Index([]level{healthy, unknown, degraded, failing}, l) }
+
+// A verdict is the picture of the whole cluster. Servers that reach each other come to the same one.
+type verdict struct {
+	Level    level        `json:"level"`
+	Summary  string       `json:"summary"`  // it stays the same as long as the situation does
+	Findings []finding    `json:"findings"` // the worst first
+	Servers  []serverView `json:"servers"`
+	Term     uint64       `json:"term"`
+	Stored   uint64       `json:"stored"` // bytes
+	Quota    uint64       `json:"quota"`  // bytes; 0: there is none, or it is not known
+}
+
+// A finding is a problem, and what helps.
+type finding struct {
+	Level   level    `json:"level"`
+	Text    string   `json:"text"`
+	Servers []uint32 `json:"servers,omitempty"`
+	Advice  string   `json:"advice"`
+	Command string   `json:"command"` // it holds no text that a server has sent
+}
+
+// quotaWarningPercent is the use of the quota from which the console warns.
+const quotaWarningPercent = 80
+
+// judge comes to a verdict about a survey and its servers.
+func judge(s *survey, servers []serverView) *verdict {
+	v := &verdict{
+		Level: healthy, Findings: []finding{}, Servers: servers, Term: s.newest.GetTerm(),
+		Stored: s.newest.GetStoredBytes(), Quota: s.newest.GetQuotaBytes(),
+	}
+	v.checkMembership(s)
+	if s.own.GetCluster() != 0 {
+		v.checkLeader(s)
+		v.checkData(s)
+		v.checkServers(s.leader() != 0)
+		v.checkQuota()
+	}
+	slices.SortStableFunc(v.Findings, func(a, b finding) int { return cmp.Compare(b.Level.severity(), a.Level.severity()) })
+	v.Summary = fmt.Sprintf("Server %d leads a cluster of %d.", s.leader(), len(servers))
+	if len(v.Findings) > 0 {
+		v.Level, v.Summary = v.Findings[0].Level, v.Findings[0].Text
+	}
+	if v.Level == healthy || v.Level == degraded {
+		v.Summary = strings.TrimSpace(v.Summary + " " + v.margin(s))
+	}
+	return v
+}
+
+func (v *verdict) add(f finding) { v.Findings = append(v.Findings, f) }
+
+// in returns the IDs of the servers in a state.
+func (v *verdict) in(s state) (ids []uint32) {
+	for i := range v.Servers {
+		if v.Servers[i].State == s {
+			ids = append(ids, v.Servers[i].ID)
+		}
+	}
+	return ids
+}
+
+// voters returns how many voters count towards a majority, and how many there are.
+func (v *verdict) voters() (counting, all int) {
+	for i := range v.Servers {
+		if s := &v.Servers[i]; s.Voter {
+			all++
+			if s.State.counts() {
+				counting++
+			}
+		}
+	}
+	return counting, all
+}
+
+// margin says how many more failures a cluster with a leader survives.
+func (v *verdict) margin(s *survey) string {
+	counting, all := v.voters()
+	switch spare := counting - (all/2 + 1); {
+	case !s.newest.GetSettled(): // a status does not list both halves of a joint configuration
+		return "A change of members is under way."
+	case len(v.in(notAsked)) > 0:
+		return ""
+	case spare <= 0 && counting == all:
+		return "The failure of any voter stops all writes."
+	case spare <= 0:
+		return "One more failure stops all writes."
+	case spare == 1:
+		return "It survives the failure of 1 voter."
+	default:
+		return fmt.Sprintf("It survives the failure of %d voters.", spare)
+	}
+}
+
+func (v *verdict) checkMembership(s *survey) {
+	listed := slices.ContainsFunc(s.newest.GetMembers(), func(m *api.Member) bool { return isFrom(s.own, m) })
+	switch {
+	case s.own.GetCluster() == 0:
+		v.add(finding{
+			Level: failing, Text: "This server belongs to no cluster yet.",
+			Advice: "Create a cluster with 'driftless cluster bootstrap', or add this server to one:", Command: "driftless cluster add ID=HOST:PORT",
+		})
+	case s.own.GetRemoved() || !listed:
+		v.add(finding{
+			Level: failing, Text: "This server is not a member of the cluster.",
+			Advice: "Unless it is joining, it was removed or replaced: stop it. To join again, it needs an empty data directory.",
+		})
+	}
+}
+
+func (v *verdict) checkLeader(s *survey) {
+	switch counting, all := v.voters(); {
+	case s.leader() != 0 || all == 0:
+	case !s.asked:
+		v.add(finding{Level: failing, Text: "This server knows no leader.", Advice: "Check that a majority of the voters runs, and that this server can reach them."})
+	case counting <= all/2:
+		v.add(finding{
+			Level: failing, Text: fmt.Sprintf("No majority: no writes. Only %d of %d voters %s.", counting, all, plural(counting, "answers", "answer")),
+			Advice: "Start the silent servers with their data: nothing acknowledged is lost then. If they run, look at their consoles: this server may be cut off. " +
+				"If their disks are lost for good, restore a backup, or stop this server and see what it can recover:",
+			Command: "driftless cluster recover DIRECTORY",
+		})
+	default:
+		v.add(finding{
+			Level: failing, Text: "No leader: no writes, although a majority answers.",
+			Advice: "An election takes a few seconds. If this lasts, the servers can't reach each other's peer ports, or their disks hang. " +
+				"Their logs say 'no link' and why. If their addresses have changed, name the new ones in the setting 'peers'.",
+		})
+	}
+}
+
+func (v *verdict) checkData(s *survey) {
+	var different []uint32
+	for _, m := range s.newest.GetMembers() {
+		for _, peer := range s.replyOf(m).status.GetMembers() {
+			if peer.GetDiffers() != 0 {
+				different = append(different, m.GetId(), peer.GetId())
+			}
+		}
+	}
+	if slices.Sort(different); len(different) > 0 {
+		v.add(finding{
+			Level: failing, Text: named(slices.Compact(different)) + " do not all hold the same data.",
+			Advice: "Replace the server that differs from the majority. This command names it:", Command: "driftless cluster status",
+		})
+	}
+	if s.newest.GetRestoring() {
+		v.add(finding{
+			Level: failing, Text: "A restore has not ended: clients are refused.",
+			Advice: "Wait for it. If 'driftless cluster restore' or 'recover' was interrupted, run the same command again.",
+		})
+	}
+}
+
+// stateFindings describe the states that need attention, the most urgent first.
+var stateFindings = []struct {
+	state           state
+	level           level
+	one, many       string
+	advice, command string
+}{
+	{
+		silent, degraded, "does not answer", "do not answer",
+		"Start each silent server again, and restart no other one meanwhile. If a machine or disk is lost for good, start an empty server and run:",
+		"driftless cluster replace ID=HOST:PORT",
+	},
+	{
+		cutOff, degraded, "runs, but has no contact with the leader", "run, but have no contact with the leader",
+		"Check the peer ports and the certificates. The servers' logs say 'no link' and why.", "",
+	},
+	{
+		behind, degraded, "is behind the leader", "are behind the leader",
+		"A server catches up after a restart. If the lag does not shrink, check its network, and measure its disk:", "driftless check disk DIRECTORY",
+	},
+	{
+		unreachable, degraded, "takes part, but does not answer this server", "take part, but do not answer this server",
+		"Requests can't be forwarded there. Check that servers can reach each other's client ports, and accept each other's certificates.", "",
+	},
+	{notAsked, unknown, "can't be asked from here", "can't be asked from here", "Look at the leader's console, or set Config.StatusAt of package admin.", ""},
+}
+
+func (v *verdict) checkServers(hasLeader bool) {
+	for _, about := range stateFindings {
+		ids := v.in(about.state)
+		if len(ids) == 0 {
+			continue
+		}
+		f := finding{Level: about.level, Text: named(ids) + " " + plural(len(ids), about.one, about.many) + ".", Servers: ids}
+		if hasLeader { // without one, members can't be changed, and checkLeader gives the advice
+			f.Advice, f.Command = about.advice, strings.Replace(about.command, "ID=", fmt.Sprintf("%d=", ids[0]), 1)
+		}
+		v.add(f)
+	}
+}
+
+func (v *verdict) checkQuota() {
+	const advice = "Delete keys, or raise the setting 'quota-bytes' on all servers if they have the memory."
+	switch {
+	case v.Quota == 0:
+	case v.Stored >= v.Quota:
+		v.add(finding{Level: failing, Text: "The quota is used up: writes that add data are refused.", Advice: advice})
+	case float64(v.Stored) >= float64(v.Quota)*quotaWarningPercent/100:
+		v.add(finding{Level: degraded, Text: fmt.Sprintf("The data takes %d %% of the quota or more.", quotaWarningPercent), Advice: advice})
+	}
+}
+
+func plural(count int, one, many string) string {
+	if count == 1 {
+		return one
+	}
+	return many
+}
+
+// named returns "Server 1", or "Servers 1, 2 and 3".
+func named(ids []uint32) string {
+	text := plural(len(ids), "Server ", "Servers ")
+	for i, id := range ids {
+		if i > 0 {
+			text += plural(len(ids)-i, " and ", ", ")
+		}
+		text += fmt.Sprint(id)
+	}
+	return text
+}

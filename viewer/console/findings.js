@@ -1,0 +1,19 @@
+// What is wrong, since when, and what helps.
+
+import { copyable, make } from "../page/element.js";
+import { sinceOf } from "./view.js";
+
+/** @typedef {import("./view.js").View} View */
+
+/** @param {View} view */
+export function findings({ verdict, now }) {
+	const items = verdict.findings.map(({ level, text, servers: ids = [], advice, command }) => {
+		const servers = verdict.servers.filter(({ id }) => ids.includes(id)).map((server) =>
+			make("p", {}, `Server ${server.id}: since ${sinceOf(server, now)}. `, make("span", { class: "aside" }, server.problem)));
+		return make(
+			"li", { class: level },
+			make("h3", {}, text), ...servers, ...(advice ? [make("p", {}, advice)] : []), ...(command ? [copyable(command)] : []),
+		);
+	});
+	return make("ul", {}, ...items);
+}
