@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/server"
 )
 
@@ -29,6 +30,9 @@ type Config struct {
 	Address string
 	// Listener replaces the one at Address. The Admin closes it.
 	Listener net.Listener
+	// Hosts are further names that requests may have in their Host header if the port is on the loopback interface,
+	// where only IP addresses and localhost are accepted by default. "*" allows all.
+	Hosts []string
 
 	// Directory is the server's data directory. Empty: no disk metrics and no flight recorder are served.
 	Directory string
@@ -77,6 +81,9 @@ func New(config *Config) (*Admin, error) {
 		a.config.MaxClockErrorPPM = defaultClockErrorPPM
 	}
 	registry, err := a.registry()
+	if invalid := hostcheck.Validate(a.config.Hosts); invalid != nil {
+		err = fmt.Errorf("admin: Config.Hosts: %w", invalid)
+	}
 	if err != nil {
 		if a.listener != nil {
 			err = errors.Join(err, a.listener.Close())
@@ -91,7 +98,7 @@ func New(config *Config) (*Admin, error) {
 			return nil, fmt.Errorf("admin: can't listen: %w", err)
 		}
 	}
-	a.http.Handler, a.http.ReadHeaderTimeout = a.routes(registry), headerTimeout
+	a.http.Handler, a.http.ReadHeaderTimeout = a.checkHost(a.routes(registry)), headerTimeout
 	a.http.ErrorLog = slog.NewLogLogger(a.config.Logger.Handler(), slog.LevelDebug)
 	var ctx context.Context
 	ctx, a.cancel = context.WithCancel(context.Background())
@@ -163,6 +170,17 @@ func (a *Admin) routes(registry *prometheus.Registry) http.Handler {
 		respond(w, http.StatusOK, index)
 	})
 	return mux
+}
+
+// checkHost refuses requests whose Host header names another site.
+func (a *Admin) checkHost(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := hostcheck.Check(a.listener.Addr(), a.config.Hosts, r.Host); err != nil && r.TLS == nil {
+			respond(w, http.StatusForbidden, err.Error()+"\n")
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 func respond(w http.ResponseWriter, status int, text string) {

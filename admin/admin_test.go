@@ -11,6 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	metrics "github.com/prometheus/client_golang/prometheus"
+
+	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/trace"
@@ -137,5 +140,56 @@ func TestProfilesAreServedHereOnly(t *testing.T) {
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusNotFound {
 		t.Errorf("clients get %d", response.StatusCode)
+	}
+}
+
+func TestAForeignHostNameIsRefusedOnTheLoopbackInterface(t *testing.T) {
+	c := startCluster(t, nil, 0)
+	for host, want := range map[string]int{"site.example": http.StatusForbidden, "localhost:7500": http.StatusOK, "proxy.example:443": http.StatusOK} {
+		for _, path := range []string{"/metrics", "/console/", "/debug/pprof/cmdline"} {
+			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+c.admins[1].Address()+path, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			request.Host = host
+			if status, _ := c.do(request); status != want {
+				t.Errorf("%s of %s: %d", path, host, status)
+			}
+		}
+	}
+	if a, err := admin.New(&admin.Config{Server: c.Services[1].Server(), Hosts: []string{"https://proxy.example"}}); err == nil {
+		t.Errorf("a URL is accepted as a host: %v", a.Close(t.Context()))
+	}
+}
+
+func TestHeadIsServedAndAWrongMethodNamesTheRightOnes(t *testing.T) {
+	c := startCluster(t, nil, 0)
+	for path, allowed := range map[string]string{
+		"/": "GET, HEAD", "/livez": "GET, HEAD", "/metrics": "GET, HEAD", "/console/": "GET, HEAD", "/console/cluster.json": "GET, HEAD", "/log/level": "GET, HEAD, PUT",
+	} {
+		if status, _ := c.request(1, http.MethodHead, path, ""); status != http.StatusOK {
+			t.Errorf("HEAD %s: %d", path, status)
+		}
+		response, err := http.Post("http://"+c.admins[1].Address()+path, "", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		response.Body.Close()
+		if response.StatusCode != http.StatusMethodNotAllowed || response.Header.Get("Allow") != allowed {
+			t.Errorf("POST %s: %d, and %q are allowed", path, response.StatusCode, response.Header.Get("Allow"))
+		}
+	}
+}
+
+func TestFurtherMetricsAreServedUnlessTheirNamesAreTaken(t *testing.T) {
+	c := startCluster(t, nil, 0)
+	config := &admin.Config{Server: c.Services[1].Server(), Collectors: []metrics.Collector{metrics.NewGauge(metrics.GaugeOpts{Name: "jobs"})}}
+	c.admins[1] = startAdmin(t, config)
+	if _, exposed := c.request(1, http.MethodGet, "/metrics", ""); !strings.Contains(exposed, "\njobs 0\n") {
+		t.Error("the metric is missing")
+	}
+	config.Collectors = []metrics.Collector{metrics.NewGauge(metrics.GaugeOpts{Name: "driftless_term"})}
+	if a, err := admin.New(config); err == nil {
+		t.Errorf("a name is used twice: %v", a.Close(t.Context()))
 	}
 }

@@ -40,14 +40,8 @@ func startCluster(t testing.TB, tracing map[raft.ID]trace.TracerProvider, rate f
 	})
 	asking := &client.Config{Tracing: tracing[0], TraceRate: rate}
 	for id, s := range c.Services {
-		a, err := admin.New(&admin.Config{Server: s.Server(), Directory: directories[id], Version: "a test's", Level: &c.level, StatusAt: s.StatusAt})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			if err := a.Close(context.Background()); err != nil {
-				t.Error(err)
-			}
+		a := startAdmin(t, &admin.Config{
+			Server: s.Server(), Directory: directories[id], Version: "a test's", Level: &c.level, StatusAt: s.StatusAt, Hosts: []string{"proxy.example"},
 		})
 		c.admins[id], asking.Servers = a, append(asking.Servers, s.Address())
 	}
@@ -57,6 +51,21 @@ func startCluster(t testing.TB, tracing map[raft.ID]trace.TracerProvider, rate f
 	}
 	t.Cleanup(func() { _ = c.Close() })
 	return c
+}
+
+// startAdmin starts an admin port, which ends with the test.
+func startAdmin(t testing.TB, config *admin.Config) *admin.Admin {
+	t.Helper()
+	a, err := admin.New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := a.Close(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	return a
 }
 
 // request sends a request to a server's admin port.

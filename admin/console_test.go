@@ -34,6 +34,16 @@ type consoleView struct {
 		Count uint64
 	}
 	Recording bool
+	Verdict   struct {
+		Level, Summary string
+		Stored, Quota  uint64
+	}
+	History []consolePeriod
+}
+
+type consolePeriod struct {
+	Summary string
+	Rate    float64
 }
 
 func (c *cluster) console(id raft.ID) consoleView {

@@ -41,8 +41,10 @@ type finding struct {
 	Command string   `json:"command"` // it holds no text that a server has sent
 }
 
-// quotaWarningPercent is the use of the quota from which the console warns.
-const quotaWarningPercent = 80
+const (
+	quotaWarningPercent = 80 // as in the log
+	quotaFullPercent    = 99 // the write that would reach 100 is refused
+)
 
 // judge comes to a verdict about a survey and its servers.
 func judge(s *survey, servers []serverView) *verdict {
@@ -215,11 +217,11 @@ func (v *verdict) checkServers(hasLeader bool) {
 
 func (v *verdict) checkQuota() {
 	const advice = "Delete keys, or raise the setting 'quota-bytes' on all servers if they have the memory."
-	switch {
+	switch percent := 100 * float64(v.Stored) / float64(max(v.Quota, 1)); {
 	case v.Quota == 0:
-	case v.Stored >= v.Quota:
-		v.add(finding{Level: failing, Text: "The quota is used up: writes that add data are refused.", Advice: advice})
-	case float64(v.Stored) >= float64(v.Quota)*quotaWarningPercent/100:
+	case percent >= quotaFullPercent:
+		v.add(finding{Level: failing, Text: "The quota is used up: writes that exceed it are refused.", Advice: advice})
+	case percent >= quotaWarningPercent:
 		v.add(finding{Level: degraded, Text: fmt.Sprintf("The data takes %d %% of the quota or more.", quotaWarningPercent), Advice: advice})
 	}
 }

@@ -104,7 +104,7 @@ var situations = []struct {
 	{"changing members", 3, func(a answers) { a[1].Settled = false }, healthy, "Server 1 leads a cluster of 3. A change of members is under way.", ""},
 	{"below the warning", 3, func(a answers) { a[1].StoredBytes, a[1].QuotaBytes = 79, 100 }, healthy, "Server 1 leads a cluster of 3. It survives the failure of 1 voter.", ""},
 	{"near the quota", 3, func(a answers) { a[1].StoredBytes, a[1].QuotaBytes = 80, 100 }, degraded, "The data takes 80 % of the quota or more. It survives the failure of 1 voter.", ""},
-	{"at the quota", 3, func(a answers) { a[1].StoredBytes, a[1].QuotaBytes = 100, 100 }, failing, "The quota is used up: writes that add data are refused.", ""},
+	{"at the quota", 3, func(a answers) { a[1].StoredBytes, a[1].QuotaBytes = 99, 100 }, failing, "The quota is used up: writes that exceed it are refused.", ""},
 }
 
 func TestAllServersThatAnswerComeToTheSameVerdict(t *testing.T) {
