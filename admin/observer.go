@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -60,7 +59,9 @@ func (o *observer) observe(ctx context.Context) {
 	}
 	dateStates(servers, previous, now)
 	o.verdict = judge(s, servers)
-	o.history.add(&reading{now, o.commit, metrics.CommitTimes, metrics.FsyncTimes}, o.verdict)
+	if own.GetCluster() != 0 { // or every new cluster would begin with an incident
+		o.history.add(&reading{now, o.commit, metrics.CommitTimes, metrics.FsyncTimes}, o.verdict)
+	}
 }
 
 // latest waits for the first survey, and returns the newest verdict and the history. The verdict is nil if there is none.
@@ -71,7 +72,7 @@ func (o *observer) latest(ctx context.Context) (*verdict, []period) {
 	}
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
-	return o.verdict, slices.Clone(o.history.periods)
+	return o.verdict, append([]period{}, o.history.periods...)
 }
 
 // serviceStatus returns the status of this server's service, or nil if there is none or it does not answer.

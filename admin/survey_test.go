@@ -52,7 +52,7 @@ func TestEveryConsoleShowsTheWholeClusterOverTLS(t *testing.T) {
 	for id, s := range c.Services {
 		c.admins[id] = startAdmin(t, &admin.Config{Server: s.Server(), StatusAt: s.StatusAt})
 	}
-	c.say("leads a cluster of 3. It survives the failure of 1 voter.", 1, 2, 3)
+	c.say("leads a cluster of 3. Writes survive the failure of 1 voter.", 1, 2, 3)
 
 	leader := c.Leader()
 	follower, dead := leader%3+1, (leader+1)%3+1

@@ -58,6 +58,7 @@ func judge(s *survey, servers []serverView) *verdict {
 		v.checkData(s)
 		v.checkServers(s.leader() != 0)
 		v.checkQuota()
+		v.checkWarnings(s)
 	}
 	slices.SortStableFunc(v.Findings, func(a, b finding) int { return cmp.Compare(b.Level.severity(), a.Level.severity()) })
 	v.Summary = fmt.Sprintf("Server %d leads a cluster of %d.", s.leader(), len(servers))
@@ -108,9 +109,9 @@ func (v *verdict) margin(s *survey) string {
 	case spare <= 0:
 		return "One more failure stops all writes."
 	case spare == 1:
-		return "It survives the failure of 1 voter."
+		return "Writes survive the failure of 1 voter."
 	default:
-		return fmt.Sprintf("It survives the failure of %d voters.", spare)
+		return fmt.Sprintf("Writes survive the failure of %d voters.", spare)
 	}
 }
 
@@ -223,6 +224,15 @@ func (v *verdict) checkQuota() {
 		v.add(finding{Level: failing, Text: "The quota is used up: writes that exceed it are refused.", Advice: advice})
 	case percent >= quotaWarningPercent:
 		v.add(finding{Level: degraded, Text: fmt.Sprintf("The data takes %d %% of the quota or more.", quotaWarningPercent), Advice: advice})
+	}
+}
+
+// checkWarnings passes on what servers say about themselves, such as that a certificate expires soon.
+func (v *verdict) checkWarnings(s *survey) {
+	for _, m := range s.newest.GetMembers() {
+		for _, warning := range s.replyOf(m).status.GetWarnings() {
+			v.add(finding{Level: degraded, Text: fmt.Sprintf("Server %d reports a problem.", m.GetId()), Advice: warning})
+		}
 	}
 }
 

@@ -80,19 +80,19 @@ var situations = []struct {
 	level            level
 	summary, command string
 }{
-	{"in order", 3, func(answers) {}, healthy, "Server 1 leads a cluster of 3. It survives the failure of 1 voter.", ""},
+	{"in order", 3, func(answers) {}, healthy, "Server 1 leads a cluster of 3. Writes survive the failure of 1 voter.", ""},
 	{"alone", 1, func(answers) {}, healthy, "Server 1 leads a cluster of 1. The failure of any voter stops all writes.", ""},
 	{"one of three is dead", 3, func(a answers) { a.kill(3) }, degraded, "Server 3 does not answer. One more failure stops all writes.", "driftless cluster replace 3=HOST:PORT"},
-	{"one of five is dead", 5, func(a answers) { a.kill(2) }, degraded, "Server 2 does not answer. It survives the failure of 1 voter.", "driftless cluster replace 2=HOST:PORT"},
+	{"one of five is dead", 5, func(a answers) { a.kill(2) }, degraded, "Server 2 does not answer. Writes survive the failure of 1 voter.", "driftless cluster replace 2=HOST:PORT"},
 	{"two of five are dead", 5, func(a answers) { a.kill(2, 5) }, degraded, "Servers 2 and 5 do not answer. One more failure stops all writes.", "driftless cluster replace 2=HOST:PORT"},
 	{"a learner is dead", 4, func(a answers) {
 		a.each(func(s *api.StatusResponse) { s.Members[3].Part = api.Member_LEARNER })
 		a.kill(4)
-	}, degraded, "Server 4 does not answer. It survives the failure of 1 voter.", "driftless cluster replace 4=HOST:PORT"},
+	}, degraded, "Server 4 does not answer. Writes survive the failure of 1 voter.", "driftless cluster replace 4=HOST:PORT"},
 	{"dead under a leader of 0.6.0", 3, func(a answers) { a.kill(3); a.each(forgetHeard) }, degraded, "Server 3 does not answer. One more failure stops all writes.", "driftless cluster replace 3=HOST:PORT"},
 	{"dead under a new leader", 3, func(a answers) { delete(a, 3); a[1].Members[2].Match = 0 }, degraded, "Server 3 does not answer. One more failure stops all writes.", "driftless cluster replace 3=HOST:PORT"},
-	{"far behind", 3, func(a answers) { a[2].Applied -= 1313 }, degraded, "Server 2 is behind the leader. It survives the failure of 1 voter.", "driftless check disk DIRECTORY"},
-	{"a moment behind", 3, func(a answers) { a[2].Applied -= 100 }, healthy, "Server 1 leads a cluster of 3. It survives the failure of 1 voter.", ""},
+	{"far behind", 3, func(a answers) { a[2].Applied -= 1313 }, degraded, "Server 2 is behind the leader. Writes survive the failure of 1 voter.", "driftless check disk DIRECTORY"},
+	{"a moment behind", 3, func(a answers) { a[2].Applied -= 100 }, healthy, "Server 1 leads a cluster of 3. Writes survive the failure of 1 voter.", ""},
 	{"hears no leader", 3, func(a answers) { loseLeader(a[2]) }, degraded, "Server 2 runs, but has no contact with the leader. One more failure stops all writes.", ""},
 	{"is not heard", 3, func(a answers) { a[1].Members[1].Heard = new(false) }, degraded, "Server 2 runs, but has no contact with the leader. One more failure stops all writes.", ""},
 	{"no majority", 3, func(a answers) { a.kill(1, 3); a.each(loseLeader) }, failing, "No majority: no writes. Only 1 of 3 voters answers.", "driftless cluster recover DIRECTORY"},
@@ -101,9 +101,10 @@ var situations = []struct {
 	{"the leader has stepped down", 3, func(a answers) { loseLeader(a[1]) }, failing, "No leader: no writes, although a majority answers.", ""},
 	{"data differs", 3, func(a answers) { a[2].Members[2].Differs = 9 }, failing, "Servers 2 and 3 do not all hold the same data.", "driftless cluster status"},
 	{"restoring", 3, func(a answers) { a[1].Restoring = true }, failing, "A restore has not ended: clients are refused.", ""},
+	{"a certificate expires", 3, func(a answers) { a[3].Warnings = []string{"soon"} }, degraded, "Server 3 reports a problem. Writes survive the failure of 1 voter.", ""},
 	{"changing members", 3, func(a answers) { a[1].Settled = false }, healthy, "Server 1 leads a cluster of 3. A change of members is under way.", ""},
-	{"below the warning", 3, func(a answers) { a[1].StoredBytes, a[1].QuotaBytes = 79, 100 }, healthy, "Server 1 leads a cluster of 3. It survives the failure of 1 voter.", ""},
-	{"near the quota", 3, func(a answers) { a[1].StoredBytes, a[1].QuotaBytes = 80, 100 }, degraded, "The data takes 80 % of the quota or more. It survives the failure of 1 voter.", ""},
+	{"below the warning", 3, func(a answers) { a[1].StoredBytes, a[1].QuotaBytes = 79, 100 }, healthy, "Server 1 leads a cluster of 3. Writes survive the failure of 1 voter.", ""},
+	{"near the quota", 3, func(a answers) { a[1].StoredBytes, a[1].QuotaBytes = 80, 100 }, degraded, "The data takes 80 % of the quota or more. Writes survive the failure of 1 voter.", ""},
 	{"at the quota", 3, func(a answers) { a[1].StoredBytes, a[1].QuotaBytes = 99, 100 }, failing, "The quota is used up: writes that exceed it are refused.", ""},
 }
 
@@ -134,7 +135,7 @@ func TestAServerThatReachesNoClientPortDoesNotCallAWorkingClusterLost(t *testing
 	all := inOrder(3)
 	refuse := func(context.Context, string) (*api.StatusResponse, error) { return nil, errors.New("bad certificate") }
 	v := verdictOf(t, all[1], refuse)
-	if v.Summary != "Servers 2 and 3 take part, but do not answer this server. It survives the failure of 1 voter." || v.Servers[1].Problem != "bad certificate" {
+	if v.Summary != "Servers 2 and 3 take part, but do not answer this server. Writes survive the failure of 1 voter." || v.Servers[1].Problem != "bad certificate" {
 		t.Errorf("the leader says %+v", v)
 	}
 	if v := verdictOf(t, all[2], refuse); v.Level != degraded || v.Servers[0].State != unreachable {

@@ -40,7 +40,7 @@ export function history(view) {
 	return make(
 		"div", {},
 		draw("svg", { class: "strip", viewBox: `0 0 ${periodsMax} 3`, preserveAspectRatio: "none", role: "img", "aria-label": "The cluster's state in the last hour" }, ...bars),
-		make("p", { class: "axis" }, make("span", {}, "an hour ago"), make("span", {}, "empty: this server did not run"), make("span", {}, "now")),
+		make("p", { class: "axis" }, make("span", {}, "an hour ago"), make("span", {}, "empty: not observed"), make("span", {}, "now")),
 		make("ol", {}, ...incidents.map(({ level, summary, when }) => make("li", {}, make("span", { class: "aside" }, when), make("span", { class: level }, summary)))),
 	);
 }

@@ -160,8 +160,10 @@ func TestAFollowersConsoleShowsADeadMemberAndThenTheLossOfTheMajority(t *testing
 	}
 	page.picture("console-no-majority")
 
+	c.signal(t, c.Leader, syscall.SIGCONT)
+	page.shows("#verdict", silent)
 	fresh := open(t, c.Nodes[follower-1].Console, 400, 1100, "dark")
-	fresh.shows("#history ol", noMajority, fmt.Sprintf("Server %d does not answer.", dead))
+	fresh.shows("#history ol", noMajority)
 	if width := ask[int](fresh, `document.documentElement.scrollWidth`); width > 400 {
 		t.Errorf("on a telephone it is %d pixels wide", width)
 	}
