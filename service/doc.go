@@ -17,6 +17,13 @@
 //
 // docs/reads.md explains the kinds of reads, docs/errors.md the errors.
 //
+// # Design
+//
+// gRPC and HTTP share one port, so that a firewall needs one rule, and gRPC keeps its own transport, which is faster
+// than net/http. A gRPC call costs more than a replicated write, so the pipeline carries the requests of many callers.
+// Watchers pull from the store's history, and need no queues. Changes of members compare the present members with the
+// wanted ones, and a restore puts only missing keys, so both can be repeated.
+//
 // # Adding an operation
 //
 // An operation is described once, as a type in operations.go. Unary calls and the pipeline take its checks, command,

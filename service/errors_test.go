@@ -21,13 +21,13 @@ const (
 
 func TestThePageOfErrorsIsComplete(t *testing.T) {
 	var table strings.Builder
-	table.WriteString("\n| reason | gRPC | HTTP | again after | meaning | way out |\n|---|---|---|---|---|---|\n")
+	table.WriteString("\n| reason | gRPC code, HTTP status, pause before a retry | meaning |\n|---|---|---|\n")
 	for _, r := range refusals {
-		again := "—"
+		again := ""
 		if r.retry > 0 {
-			again = r.retry.String()
+			again = ", " + r.retry.String()
 		}
-		fmt.Fprintf(&table, "| `%s` | %s | %d | %s | %s | %s |\n", r.reason, r.code, r.status, again, r.means, r.wayOut)
+		fmt.Fprintf(&table, "| `%s` | %s, %d%s | %s |\n", r.reason, r.code, r.status, again, r.means)
 	}
 	page, err := os.ReadFile(errorsPage)
 	if err != nil {
