@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -74,13 +76,19 @@ func one(values []ast.Expr) ast.Expr {
 	return values[0]
 }
 
-// fields writes a row for each field of a type's JSON.
-func (s *source) fields(t *testing.T, out io.Writer, name, prefix string) {
+// A jsonField is a field of a command's output.
+type jsonField struct {
+	path, kind, meaning string
+	optional            bool
+}
+
+// fields lists the fields of a type's JSON, nested ones included.
+func (s *source) fields(t *testing.T, name, prefix string) (all []jsonField) {
 	t.Helper()
 	for _, field := range s.structs[name].Fields.List {
 		kind, inner := s.kind(field.Type)
 		if len(field.Names) == 0 && field.Tag == nil { // embedded: its fields are ours
-			s.fields(t, out, inner, prefix)
+			all = append(all, s.fields(t, inner, prefix)...)
 			continue
 		}
 		if field.Tag == nil {
@@ -95,15 +103,13 @@ func (s *source) fields(t *testing.T, out io.Writer, name, prefix string) {
 		if says == "" {
 			t.Errorf("%s.%s: what is it? A comment behind it will be in docs/cli.md", name, field.Names[0])
 		}
-		if option == "omitempty" {
-			kind += ", if any"
-		}
-		fmt.Fprintf(out, "| `%s%s` | %s | %s |\n", prefix, key, kind, says)
+		all = append(all, jsonField{prefix + key, kind, says, option == "omitempty"})
 		if inner != "" {
 			below := map[bool]string{true: "[].", false: "."}[strings.HasPrefix(kind, "list")]
-			s.fields(t, out, inner, prefix+key+below)
+			all = append(all, s.fields(t, inner, prefix+key+below)...)
 		}
 	}
+	return all
 }
 
 // kind is what a Go type is in JSON, and the type of this package that stands in it.
@@ -139,75 +145,126 @@ func (s *source) kind(of ast.Expr) (kind, inner string) {
 	return "object", ""
 }
 
-// reference writes docs/cli.md.
+const referenceHead = `# The command line
+
+´driftless help COMMAND´ says more about each command, and lists its own exit codes. Defaults are in parentheses.
+´go test ./cmd/driftless -run Reference -update´ generates this page.
+
+The ´kv´ commands also work without ´kv´, and ´status´ is ´cluster status´. Keys and values that look like flags go after ´--´.
+
+Results go to standard output; errors and progress go to standard error. With ´--json´, a command prints one object per line,
+with the fields listed under *JSON*. Those marked ´?´ may be absent, and later versions may add fields.
+A field without a description means the same as the last one of its name.
+
+| Exit code | Meaning |
+|---|---|
+%s
+
+## Common flags
+
+The ´kv´, ´cluster´ and ´bench´ commands accept these, unless noted otherwise.
+
+%s
+Each flag of ´serve´ is also a field of the settings file and a variable: ´--log-level´, ´log-level´, ´DRIFTLESS_LOG_LEVEL´.
+Flags override variables, which override the file. ´config check´ accepts them, too. Contexts are stored under ´XDG_STATE_HOME´.
+`
+
+// A referencePage is docs/cli.md. It describes common flags, and the fields of each type, once.
+type referencePage struct {
+	bytes.Buffer
+	source    *source
+	common    []*kong.Flag
+	described map[string]string // the first command that prints a type
+	meanings  map[string]string // of each field name, as last described
+}
+
+// reference returns docs/cli.md.
 func reference(t *testing.T) []byte {
 	t.Helper()
 	k, err := commandLine(streams{out: io.Discard, err: os.Stderr})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := readSource(t)
-	var out bytes.Buffer
-	fmt.Fprint(&out, `# The command line
-
-Generated from the program by `+"`go test ./cmd/driftless -run Reference -update`"+`, and held to it by
-the same test.
-
-Commands print results to standard output and all else to standard error. With `+"`--json`"+` they
-print one object a line. Its fields stay what they are; new ones may come. Times in the names
-of fields are in what they end with; `+"`_ms`"+` are milliseconds.
-
-| exit code | |
-|---|---|
-`+strings.Join(s.codes, "\n")+"\n")
+	page := &referencePage{source: readSource(t), described: map[string]string{}, meanings: map[string]string{}}
+	page.common = slices.DeleteFunc(slices.Clone(commandNode(k, "kv del").Flags), func(f *kong.Flag) bool { return f.Name == "json" })
+	common := ""
+	for _, flag := range page.common {
+		common += fmt.Sprintf("- `%s` %s", flag.Summary(), flag.Help)
+		for _, variable := range flag.Envs {
+			common += " Also `" + variable + "`."
+		}
+		common += "\n"
+	}
+	fmt.Fprintf(page, strings.ReplaceAll(referenceHead, "´", "`"), strings.Join(page.source.codes, "\n"), common)
 	for _, leaf := range k.Model.Leaves(true) {
-		path := commandPath(leaf)
-		writeCommand(&out, leaf, path)
-		if hasFlag(leaf, "json") != (printed[path] != "") {
+		page.writeCommand(leaf)
+		if path := commandPath(leaf); hasFlag(leaf, "json") != (printed[path] != "") {
 			t.Errorf("driftless %s: --json and the table 'printed' disagree", path)
 		} else if printed[path] != "" {
-			fmt.Fprint(&out, "\n| JSON | | |\n|---|---|---|\n")
-			s.fields(t, &out, printed[path], "")
+			page.writeJSON(t, path)
 		}
 	}
-	return out.Bytes()
+	return page.Bytes()
 }
 
 func hasFlag(leaf *kong.Node, name string) bool {
-	for _, flag := range leaf.Flags {
-		if flag.Name == name {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(leaf.Flags, func(flag *kong.Flag) bool { return flag.Name == name })
 }
 
-// writeCommand writes what there is to say of a command but for its JSON.
-func writeCommand(out io.Writer, leaf *kong.Node, path string) {
-	fmt.Fprintf(out, "\n## `driftless %s`\n\n%s\n", path, leaf.Help)
-	if leaf.Detail != "" {
-		fmt.Fprintf(out, "\n```text\n%s\n```\n", strings.TrimSpace(leaf.Detail))
+// writeCommand writes a command's summary, arguments and flags.
+func (p *referencePage) writeCommand(leaf *kong.Node) {
+	path := commandPath(leaf)
+	fmt.Fprintf(p, "\n## `driftless %s`\n\n%s", path, leaf.Help)
+	if len(leaf.Aliases) > 0 {
+		fmt.Fprintf(p, " Also `%s`.", strings.Join(leaf.Aliases, "`, `"))
 	}
-	var rows strings.Builder
+	for _, flag := range p.common {
+		if regexp.MustCompile(`^(kv|cluster|bench)`).MatchString(path) && !hasFlag(leaf, flag.Name) {
+			fmt.Fprintf(p, " No `--%s`.", flag.Name)
+		}
+	}
+	rows := ""
 	for _, argument := range leaf.Positional {
-		fmt.Fprintf(&rows, "| `%s` | %s |\n", argument.Summary(), cell(argument.Help))
+		rows += fmt.Sprintf("- `%s` %s\n", strings.ReplaceAll(argument.Summary(), " ...", "..."), firstSentence(argument.Help))
 	}
 	for _, flag := range leaf.Flags {
-		if flag.Hidden || flag.Name == "help" || isSetting(flag) && path != "serve" {
-			continue
+		common := slices.ContainsFunc(p.common, func(c *kong.Flag) bool { return c.Name == flag.Name && c.Help == flag.Help })
+		if !common && !flag.Hidden && flag.Name != "json" && (!isSetting(flag) || path == "serve") {
+			rows += fmt.Sprintf("- `%s` %s\n", strings.ReplaceAll(flag.Summary(), ",...", ""), firstSentence(flag.Help))
 		}
-		variable := ""
-		if len(flag.Envs) > 0 && !isSetting(flag) {
-			variable = " Or `" + flag.Envs[0] + "`."
-		}
-		fmt.Fprintf(&rows, "| `%s` | %s%s |\n", flag.Summary(), cell(flag.Help), variable)
 	}
-	if rows.Len() > 0 {
-		fmt.Fprintf(out, "\n| | |\n|---|---|\n%s", rows.String())
+	if p.WriteString("\n"); rows != "" {
+		p.WriteString("\n" + rows)
 	}
 }
 
-func cell(text string) string { return strings.ReplaceAll(text, "|", "\\|") }
+func firstSentence(text string) string {
+	first, _, _ := strings.Cut(text, ". ")
+	return strings.TrimSuffix(first, ".") + "."
+}
+
+var leadingArticle = regexp.MustCompile(`^[Tt]he `)
+
+// writeJSON writes the fields that a command prints, or names the command that has the same.
+func (p *referencePage) writeJSON(t *testing.T, path string) {
+	t.Helper()
+	if first := p.described[printed[path]]; first != "" {
+		fmt.Fprintf(p, "\n*JSON:* as `%s`.\n", first)
+		return
+	}
+	p.described[printed[path]] = path
+	var fields []string
+	for _, field := range p.source.fields(t, printed[path], "") {
+		name := "`" + field.path + map[bool]string{true: "?"}[field.optional] + "`"
+		meaning := strings.TrimSuffix(leadingArticle.ReplaceAllString(field.meaning, ""), ".")
+		if last := field.path[strings.LastIndex(field.path, ".")+1:]; p.meanings[last] != meaning && last != meaning {
+			p.meanings[last] = meaning
+			name += " (" + meaning + ")"
+		}
+		fields = append(fields, name)
+	}
+	fmt.Fprintf(p, "\n*JSON:*\n%s.\n", strings.Join(fields, ",\n"))
+}
 
 func TestTheReferenceSaysWhatTheProgramDoes(t *testing.T) {
 	const path = "../../docs/cli.md"

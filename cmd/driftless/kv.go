@@ -115,6 +115,12 @@ type putCommand struct {
 	target `embed:""`
 }
 
+// Help returns the long description for `driftless kv put --help`.
+func (putCommand) Help() string {
+	return `Empty standard input is refused: '' stores an empty value. In a 'while read' loop, an omitted
+value would be read from the loop's input. A value that looks like a flag goes after --.`
+}
+
 // Run stores a value.
 func (p *putCommand) Run(s streams) error {
 	value, err := s.value(p.Value, true)

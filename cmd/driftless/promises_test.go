@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -104,20 +103,16 @@ func limits(value *kong.Value) []string {
 
 // answers lists the fields of what a command prints with --json.
 func answers(t *testing.T, s *source, command *kong.Node, to surface.Promises) {
-	var rows bytes.Buffer
 	path := commandPath(command)
 	if printed[path] == "" {
 		return
 	}
-	s.fields(t, &rows, printed[path], "")
-	for row := range strings.Lines(rows.String()) {
-		cells := strings.Split(row, " | ")
-		kind, missing := strings.CutSuffix(cells[1], ", if any")
+	for _, field := range s.fields(t, printed[path], "") {
 		restriction := ""
-		if missing {
+		if field.optional {
 			restriction = "may be missing"
 		}
-		to.Add("driftless "+path+" --json prints "+strings.Trim(cells[0], "| `"), kind, restriction)
+		to.Add("driftless "+path+" --json prints "+field.path, field.kind, restriction)
 	}
 }
 

@@ -24,7 +24,7 @@ type report struct {
 	SimulatedSeconds     float64 `json:"simulated_seconds"`                  // simulated time
 	CPUSeconds           float64 `json:"cpu_seconds"`                        // processor time
 	WallSeconds          float64 `json:"wall_seconds"`                       // wall-clock time
-	InvariantsRate       uint64  `json:"invariants_messages_per_cpu_second"` // the same with Raft's invariants alone: see measure
+	InvariantsRate       uint64  `json:"invariants_messages_per_cpu_second"` // messages per CPU second with only Raft's invariants checked
 	IdleSpeedup          float64 `json:"idle_speedup"`                       // simulated seconds of an idle cluster a CPU second
 	Searches             uint64  `json:"searches"`                           // linearizability searches through client histories
 	Unknown              uint64  `json:"unknown"`                            // searches that were given up

@@ -186,7 +186,7 @@ func (c *serveCommand) join(ctx context.Context, running *service.Service, throu
 
 // joinClient returns a client of the cluster that the server is to join.
 func (c *serveCommand) joinClient(security func() *tls.Config) (*client.Client, error) {
-	config := &client.Config{Servers: []string{c.Join}}
+	config := &client.Config{Servers: []string{c.Join}, Proxy: noProxy}
 	if security != nil {
 		config.TLS = security()
 	}

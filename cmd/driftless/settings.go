@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -55,7 +56,7 @@ type settings struct {
 	Learner bool   `group:"Membership" help:"Join as a learner, without a vote."`
 	Wait    bool   `group:"Membership" help:"Keep trying to join instead of exiting while there is no cluster at --join or the ID is in use, and join again after a removal. For programs that start servers."`
 
-	QuotaBytes     int64   `group:"Limits" placeholder:"BYTES" help:"Size of the store beyond which writes that add data are refused (a quarter of the memory). A negative number sets no limit."`
+	QuotaBytes     int64   `group:"Limits" placeholder:"BYTES" help:"Size of the store, as in a backup, beyond which writes that add data are refused (a quarter of the memory). A negative number sets no limit."`
 	SnapshotRate   int     `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum rate at which a snapshot is sent to another server, in bytes per second (${default})."`
 	JournalBytes   int64   `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum size of the recording in the data directory, for 'driftless replay' (${default}). A negative number turns recording off."`
 	Events         int     `group:"Limits" default:"10000" placeholder:"N" help:"Number of recent changes kept for watches that resume (${default})."`
@@ -128,6 +129,9 @@ func (s *settings) checkAddresses() error {
 		if address != "" && !isAddress(address) {
 			return fmt.Errorf("%s is %q, and must be a host and a port, as in 10.0.0.1:7400", field, address)
 		}
+	}
+	if err := hostcheck.Validate(s.Hosts); err != nil {
+		return fmt.Errorf("hosts: %w", err)
 	}
 	if at, err := url.Parse(s.TraceCollector); s.TraceCollector != "" && (err != nil || at.Host == "") {
 		return fmt.Errorf("trace-collector is %q, and must be a URL, as in http://127.0.0.1:4317", s.TraceCollector)

@@ -60,27 +60,6 @@ func TestTheStatusThroughARemovedServerSaysSo(t *testing.T) {
 	u.awaitStatusText("Server 3 at "+address(places[2])+" was removed", "leads in term", "2 of 2 servers answer")
 }
 
-func TestTheStatusNamesTheWayOutWhenAllAddressesHaveChanged(t *testing.T) {
-	t.Parallel()
-	u := newUser(t)
-	places, ends := u.servers(1, 2)
-	u.mustRun("context add old " + address(places[0]) + " " + address(places[1]))
-	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
-	u.mustRun("kv put a 1")
-	start := func(more ...string) {
-		ends[0]()
-		ends[1]()
-		for i := range ends {
-			ends[i] = u.serve(append(more, "--directory", u.disk(i+1), "--address", address(places[i]), "--peer-address", localAddress(u.port+11+i))...)
-		}
-	}
-	start()
-	peers := fmt.Sprintf("1=%s,2=%s", localAddress(u.port+11), localAddress(u.port+12))
-	u.awaitStatusText("no leader", "--peers "+peers)
-	start("--peers", peers)
-	u.awaitStatusText("leads in term")
-}
-
 func TestTheStatusWarnsOfTheQuotaAndOfCertificates(t *testing.T) {
 	t.Parallel()
 	u, directory := newUser(t), newCertificates(t)

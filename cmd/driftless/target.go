@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
+	"net/url"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +20,7 @@ import (
 // A target says which cluster a command is for, and how long it may take.
 type target struct {
 	Context string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context of the cluster to use: see 'driftless context list' (the current one)."`
+	Proxy   string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or none (that of HTTPS_PROXY, then directly)."`
 	Timeout time.Duration `default:"10s" placeholder:"TIME" help:"${timeout} (${default})."`
 	JSON    bool          `help:"Print JSON, one object per line."`
 
@@ -97,7 +101,7 @@ func (t *target) withClient(s streams, do func(context.Context, *client.Client, 
 	}
 	ctx, end := t.withTimeout(interrupted)
 	defer end()
-	if !t.waitForServers {
+	if !t.waitForServers && !t.usesProxy(known) {
 		stop := s.noticeDelay(func() string { return "connecting to " + strings.Join(known.Servers, ", ") })
 		err := known.checkReachable(ctx)
 		stop()
@@ -160,7 +164,29 @@ func (t *target) client(known *clusterContext) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return client.New(&client.Config{Servers: known.Servers, TLS: security, Cluster: cmp.Or(t.cluster, known.Cluster)})
+	return client.New(&client.Config{Servers: known.Servers, TLS: security, Proxy: t.proxyFor(known), Cluster: cmp.Or(t.cluster, known.Cluster)})
+}
+
+// noProxy makes a client connect directly.
+const noProxy = "none"
+
+// proxyFor returns [client.Config.Proxy] for a context.
+func (t *target) proxyFor(known *clusterContext) string {
+	if known.Directory != "" { // the cluster is on this machine
+		return noProxy
+	}
+	return t.Proxy
+}
+
+// usesProxy reports whether connections may go through a proxy, so that a direct one proves nothing.
+func (t *target) usesProxy(known *clusterContext) bool {
+	if proxy := t.proxyFor(known); proxy != "" {
+		return proxy != noProxy
+	}
+	return slices.ContainsFunc(known.Servers, func(address string) bool {
+		proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: address}}) // an invalid one is not used
+		return proxy != nil
+	})
 }
 
 // checkReachable returns an error if nothing listens at any of the servers' addresses.

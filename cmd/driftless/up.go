@@ -115,7 +115,7 @@ func (u *upCommand) supervise(interrupted context.Context, s streams, c *localCl
 	if err != nil {
 		return s.fail(exitRefused, err)
 	}
-	asking, err := client.New(&client.Config{Servers: known.Servers, TLS: security})
+	asking, err := client.New(&client.Config{Servers: known.Servers, TLS: security, Proxy: noProxy})
 	if err != nil {
 		return s.fail(exitRefused, err)
 	}

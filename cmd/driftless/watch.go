@@ -16,6 +16,7 @@ type watchCommand struct {
 	After   *uint64 `placeholder:"REVISION" help:"Start with the changes after this revision, if the cluster still has all of them. 0 starts with the first change."`
 	Cluster string  `placeholder:"NUMBER" help:"Number of the cluster that the revision belongs to, as 'driftless cluster status' prints it. Another cluster is refused."`
 	Context string  `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context of the cluster to use: see 'driftless context list' (the current one)."`
+	Proxy   string  `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or none (that of HTTPS_PROXY, then directly)."`
 	JSON    bool    `help:"Print JSON, one object per line."`
 }
 
@@ -25,7 +26,7 @@ func (w *watchCommand) Run(s streams) error {
 	if w.After != nil {
 		after = *w.After
 	}
-	which := target{Context: w.Context, endless: true, hasRevision: w.After != nil && after != 0}
+	which := target{Context: w.Context, Proxy: w.Proxy, endless: true, hasRevision: w.After != nil && after != 0}
 	if w.Cluster != "" {
 		var err error
 		if which.cluster, err = strconv.ParseUint(w.Cluster, 16, 64); err != nil || which.cluster == 0 {
