@@ -44,7 +44,7 @@ func (c *configCheck) Run(s streams) error {
 // A configCheckResult is the output of `config check` for a valid file. Errors go to standard error.
 type configCheckResult struct {
 	File     string   `json:"file"`               // the valid settings file
-	Warnings []string `json:"warnings,omitempty"` // what needs attention, such as a certificate that expires soon
+	Warnings []string `json:"warnings,omitempty"` // what needs attention
 }
 
 func (g *configCheckResult) writeText(out io.Writer) {

@@ -104,7 +104,7 @@ type contextAddCommand struct {
 	Servers     []string `arg:"" placeholder:"HOST:PORT" help:"Client addresses of the cluster's servers. One is enough; more help when it is down."`
 	CA          string   `name:"ca" placeholder:"FILE" help:"CA certificate (PEM) that the servers' certificates are checked against."`
 	Certificate string   `placeholder:"FILE" help:"Certificate to present to the servers."`
-	Key         string   `placeholder:"FILE" help:"Private key of the certificate, if it is in a file of its own."`
+	Key         string   `placeholder:"FILE" help:"Its private key, if in a separate file."`
 	JSON        bool     `help:"Print one JSON object instead of a sentence."`
 }
 

@@ -229,7 +229,7 @@ func (p *referencePage) writeCommand(leaf *kong.Node) {
 	}
 	for _, flag := range leaf.Flags {
 		common := slices.ContainsFunc(p.common, func(c *kong.Flag) bool { return c.Name == flag.Name && c.Help == flag.Help })
-		if !common && !flag.Hidden && flag.Name != "json" && (!isSetting(flag) || path == "serve") {
+		if !common && !flag.Hidden && flag.Name != "any-core" && flag.Name != "json" && (!isSetting(flag) || path == "serve") {
 			rows += fmt.Sprintf("- `%s` %s\n", strings.ReplaceAll(flag.Summary(), ",...", ""), firstSentence(flag.Help))
 		}
 	}
@@ -238,12 +238,13 @@ func (p *referencePage) writeCommand(leaf *kong.Node) {
 	}
 }
 
+// asides are examples and pointers to other commands, which the help has.
+var asides = regexp.MustCompile(`: see '[^']*'|, such as [^ ]*[^ ,.]`)
+
 func firstSentence(text string) string {
-	first, _, _ := strings.Cut(text, ". ")
+	first, _, _ := strings.Cut(asides.ReplaceAllString(text, ""), ". ")
 	return strings.TrimSuffix(first, ".") + "."
 }
-
-var leadingArticle = regexp.MustCompile(`^[Tt]he `)
 
 // writeJSON writes the fields that a command prints, or names the command that has the same.
 func (p *referencePage) writeJSON(t *testing.T, path string) {
@@ -256,8 +257,8 @@ func (p *referencePage) writeJSON(t *testing.T, path string) {
 	var fields []string
 	for _, field := range p.source.fields(t, printed[path], "") {
 		name := "`" + field.path + map[bool]string{true: "?"}[field.optional] + "`"
-		meaning := strings.TrimSuffix(leadingArticle.ReplaceAllString(field.meaning, ""), ".")
-		if last := field.path[strings.LastIndex(field.path, ".")+1:]; p.meanings[last] != meaning && last != meaning {
+		meaning := strings.TrimSuffix(field.meaning, ".")
+		if last := field.path[strings.LastIndex(field.path, ".")+1:]; p.meanings[last] != meaning && "the "+last != meaning {
 			p.meanings[last] = meaning
 			name += " (" + meaning + ")"
 		}

@@ -44,6 +44,7 @@ func (s *settings) startService(configuration *service.Config, level *slog.Level
 		Server: running.Server(), Address: s.AdminAddress, Directory: s.Directory, Version: toolVersion(), Level: level,
 		Certificates:     map[string]*tls.Config{"clients": configuration.TLS, "peers": configuration.Server.TLS},
 		MaxClockErrorPPM: s.ClockError, Logger: configuration.Server.Logger, StatusAt: running.StatusAt, Collectors: backupMetrics,
+		Hosts: configuration.Hosts,
 	})
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()

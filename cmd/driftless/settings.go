@@ -34,11 +34,11 @@ type settings struct {
 	Hosts         []string          `group:"Addresses" placeholder:"NAME,NAME" help:"Host names, besides localhost, that HTTP requests to plaintext loopback ports may have, as from a reverse proxy; * for all."`
 
 	CA              string `group:"Certificates" name:"ca" placeholder:"FILE" help:"CA certificate (PEM) that client certificates are checked against. Reloaded when the file changes, like all certificates."`
-	Certificate     string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to clients and, when it forwards requests, to other servers."`
-	Key             string `group:"Certificates" placeholder:"FILE" help:"Private key of the certificate, if it is in a file of its own."`
+	Certificate     string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to clients. It also presents it when it forwards requests."`
+	Key             string `group:"Certificates" placeholder:"FILE" help:"Its private key, if in a separate file."`
 	PeerCA          string `group:"Certificates" name:"peer-ca" placeholder:"FILE" help:"CA certificate that the other servers' certificates are checked against. Use another authority than --ca, or set --peer-name."`
 	PeerCertificate string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to the other servers."`
-	PeerKey         string `group:"Certificates" placeholder:"FILE" help:"Private key of the certificate, if it is in a file of its own."`
+	PeerKey         string `group:"Certificates" placeholder:"FILE" help:"Its private key, if in a separate file."`
 	PeerName        string `group:"Certificates" placeholder:"NAME" help:"DNS name that all server certificates contain and no client certificate does."`
 	Plaintext       bool   `group:"Certificates" help:"Serve without certificates on an address that other machines can reach: they can then read and write everything."`
 
@@ -46,15 +46,15 @@ type settings struct {
 
 	ElectionTimeout time.Duration `group:"Time" default:"500ms" placeholder:"TIME" help:"Shortest time without a leader before a server starts an election (${default}). Use the same on all servers."`
 	Heartbeat       time.Duration `group:"Time" placeholder:"TIME" help:"Interval of the leader's heartbeats: at most a third of --election-timeout (a fifth of it). Use the same on all servers."`
-	LeaseReads      bool          `group:"Time" help:"Let the leader answer reads from its lease, without asking the other servers, as long as all have the same --election-timeout and --heartbeat. Relies on clocks: see 'driftless check clock'."`
+	LeaseReads      bool          `group:"Time" help:"Let the leader answer reads from its lease, without asking the other servers. All must have the same --election-timeout and --heartbeat. Relies on clocks: see 'driftless check clock'."`
 	TrustVMClock    bool          `group:"Time" name:"trust-vm-clock" help:"Use --lease-reads in a virtual machine, too. Safe only if its clock never stops while it is paused or migrated."`
 	ClockError      uint32        `group:"Time" default:"500" placeholder:"PPM" help:"Largest clock drift to allow for, in parts per million (${default}). What a time service can slew is added."`
 
 	Join    string `group:"Membership" placeholder:"HOST:PORT" help:"Client address of a member of the cluster to join, as --id, if the data directory is empty."`
 	ID      uint32 `group:"Membership" name:"id" placeholder:"ID" help:"Member ID to join as: a number above 0, unique in the cluster."`
-	Replace bool   `group:"Membership" help:"Replace the member that has this ID: one that is lost for good, or this server before it lost its disk."`
+	Replace bool   `group:"Membership" help:"Replace the member that has this ID. That is one that is lost for good, or this server before it lost its disk."`
 	Learner bool   `group:"Membership" help:"Join as a learner, without a vote."`
-	Wait    bool   `group:"Membership" help:"Keep trying to join instead of exiting while there is no cluster at --join or the ID is in use, and join again after a removal. For programs that start servers."`
+	Wait    bool   `group:"Membership" help:"Keep trying to join, and join again after a removal. For programs that start servers: it waits while there is no cluster at --join or the ID is in use."`
 
 	QuotaBytes     int64   `group:"Limits" placeholder:"BYTES" help:"Size of the store, as in a backup, beyond which writes that add data are refused (a quarter of the memory). A negative number sets no limit."`
 	SnapshotRate   int     `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum rate at which a snapshot is sent to another server, in bytes per second (${default})."`

@@ -53,3 +53,16 @@ func TestAnEmptyVariableThatOverridesTheFileIsWarnedOf(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSettingsOfTheManualAreValid(t *testing.T) {
+	t.Parallel()
+	directory, text := filepath.Join(newCertificates(t), "servers", "127.0.0.1"), ""
+	for _, rest := range strings.Split(readText(t, "../../docs/operating.md"), "```yaml\n")[1:] {
+		block, _, _ := strings.Cut(rest, "```")
+		text += block
+	}
+	writeText(t, filepath.Join(directory, "f.yaml"), text)
+	if code, _, said := command(t, "config check "+filepath.Join(directory, "f.yaml")); code != exitOK || said != "" {
+		t.Errorf("exit code %d, %s", code, said)
+	}
+}

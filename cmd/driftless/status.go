@@ -30,7 +30,7 @@ type serverStatus struct {
 	Problem       string `json:"problem,omitempty"` // why it does not answer
 
 	NewestRelease uint32   `json:"newest_release,omitempty"` // the newest release that its program supports
-	DiffersFrom   []uint32 `json:"differs_from,omitempty"`   // ids of servers that hold other data than this one
+	DiffersFrom   []uint32 `json:"differs_from,omitempty"`   // IDs of servers with other data
 
 	members  []*api.Member // as this server knows them
 	warnings []string      // of the server itself
@@ -42,20 +42,20 @@ type clusterStatus struct {
 	Leader    uint32         `json:"leader"`   // 0: none is known
 	Term      uint64         `json:"term"`     // the current term
 	Settled   bool           `json:"settled"`  // no membership change is in progress
-	Release   uint32         `json:"release"`  // the release in force: programs that support only earlier ones can't take part
-	Revision  uint64         `json:"revision"` // of the store: how many changes it has seen
+	Release   uint32         `json:"release"`  // the release in force
+	Revision  uint64         `json:"revision"` // of the store
 	Items     uint64         `json:"items"`    // keys in the store
 	Answering int            `json:"answer"`   // the number of servers that answer
 	Servers   []serverStatus `json:"servers"`  // all members
 
-	Supported uint32 `json:"supported_release,omitempty"` // the newest release that the programs of all servers support, if all are known
+	Supported uint32 `json:"supported_release,omitempty"` // the newest release that all servers support
 	NextStep  string `json:"next_step,omitempty"`         // advice on how to continue an upgrade
-	Unapplied uint64 `json:"unapplied,omitempty"`         // entries not applied because there is no leader: acknowledged changes in them are not counted above
+	Unapplied uint64 `json:"unapplied,omitempty"`         // entries not applied, and not counted, because there is no leader
 
 	StoredBytes uint64   `json:"stored_bytes,omitempty"` // the size of the store
 	QuotaBytes  uint64   `json:"quota_bytes,omitempty"`  // its limit
 	Restoring   bool     `json:"restoring,omitempty"`    // clients are refused until a restore has ended
-	Removed     []string `json:"removed,omitempty"`      // addresses in the context whose servers are no longer members
+	Removed     []string `json:"removed,omitempty"`      // addresses of former members in the context
 	Warnings    []string `json:"warnings,omitempty"`     // what needs attention
 }
 
@@ -108,7 +108,7 @@ func (c *clusterStatus) writeText(out io.Writer) {
 }
 
 type statusCommand struct {
-	target `embed:"" set:"timeout=Time to wait; unless it is given, a silent server gets 2s once another has answered"`
+	target `embed:"" set:"timeout=Time to wait for every server; if omitted, 2s after the first answer"`
 }
 
 // Run prints the cluster's status.
