@@ -116,7 +116,7 @@ func (d *Directory) carryOut(o *wal.Operation) error {
 func (d *Directory) attempt(o *wal.Operation) error {
 	switch o.Kind {
 	case wal.Create:
-		return retryWhileHeld(logPatience, func() error { return d.create(o.File) })
+		return retryWhileHeld(logRetryTimeout, func() error { return d.create(o.File) })
 	case wal.Rename:
 		return d.rename(o.File, o.Target)
 	case wal.Remove:
@@ -166,7 +166,7 @@ func (d *Directory) rename(file, target wal.File) error {
 	if err := d.shut(target); err != nil {
 		return err
 	}
-	if err := retryWhileHeld(logPatience, func() error { return d.root.Rename(file.String(), target.String()) }); err != nil {
+	if err := retryWhileHeld(logRetryTimeout, func() error { return d.root.Rename(file.String(), target.String()) }); err != nil {
 		return err
 	}
 	d.mutex.Lock()
@@ -180,7 +180,7 @@ func (d *Directory) rename(file, target wal.File) error {
 
 // remove removes a file's name. Its space is freed when its handle is closed: now, or by the reclaimer.
 func (d *Directory) remove(file wal.File) error {
-	if err := retryWhileHeld(logPatience, func() error { return d.root.Remove(file.String()) }); err != nil {
+	if err := retryWhileHeld(logRetryTimeout, func() error { return d.root.Remove(file.String()) }); err != nil {
 		return errors.Join(err, d.shut(file))
 	}
 	handle := d.takeHandle(file)

@@ -8,7 +8,7 @@ import (
 // WriteFile writes a small file beside those of the log, as a whole or not at all, and returns when it is
 // durable. Its name must not be one of a [wal.File].
 func (d *Directory) WriteFile(name string, content []byte) error {
-	if err := retryWhileHeld(filePatience, func() error { return d.replace(name, content) }); err != nil {
+	if err := retryWhileHeld(fileRetryTimeout, func() error { return d.replace(name, content) }); err != nil {
 		return err
 	}
 	return d.handle.Sync()
