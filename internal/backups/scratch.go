@@ -18,7 +18,7 @@ import (
 )
 
 // scratchBytes is about how much of a backup one scratch server gets. It bounds the memory and disk space of a verification.
-const scratchBytes = 16 << 20
+const scratchBytes = 8 << 20
 
 // restoreInScratch restores items into a new cluster of one server, and returns an error unless that then has exactly these.
 // Its directory is deleted afterwards.

@@ -15,10 +15,10 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// largeStore needs two scratch servers, and two parts of an upload.
+// largeStore needs several scratch servers, and two parts of an upload.
 func largeStore() kv.View {
 	pairs := []string{"empty", "", "binary", "\xff\x00"}
-	for i := range scratchBytes/kv.ValueBytesMax + 1 {
+	for i := range uploadPartBytes/kv.ValueBytesMax + 1 {
 		pairs = append(pairs, fmt.Sprint("large", i), strings.Repeat(string(rune('a'+i)), kv.ValueBytesMax))
 	}
 	return storeOf(pairs...)
