@@ -62,16 +62,14 @@ func (l *ledger) checkScheduled(floor *versions, folder string) error {
 	return errors.Join(fmt.Errorf("%s has no recent scheduled backup", folder), err)
 }
 
-// backUpAndCompact expects a scheduled backup that is newer than this step's last turn, so that it seldom has to wait for one.
-func (r *run) backUpAndCompact(ctx context.Context, _ *node) error {
+// checkBackups expects a scheduled backup that is newer than this step's last turn, so that it seldom has to wait for one.
+func (r *run) checkBackups(ctx context.Context, _ *node) error {
 	if err := r.retry(ctx, func() error { return r.clients.checkScheduled(&r.backedUp, r.path("backups")) }); err != nil {
 		return err
 	}
 	r.backedUp = r.clients.floor()
-	if _, err := r.backUp(ctx); err != nil {
-		return err
-	}
-	return r.cluster(ctx, "snapshot")
+	_, err := r.backUp(ctx)
+	return err
 }
 
 // restore holds the writers, since their writes after the backup would be lost by design. Readers and watchers continue.

@@ -23,8 +23,6 @@ const (
 
 // A store is a [client.Client], or a faulty one in tests.
 type store interface {
-	Put(ctx context.Context, key string, value []byte) (uint64, error)
-	Delete(ctx context.Context, key string) (bool, uint64, error)
 	CompareAndSwap(ctx context.Context, key string, expected uint64, value []byte) (bool, uint64, error)
 	Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error)
 	Range(ctx context.Context, r client.Range) (client.Page, error)

@@ -39,18 +39,12 @@ func latest(changes []client.Item) map[string]client.Item {
 	return items
 }
 
-func (s *faultyStore) Put(context.Context, string, []byte) (uint64, error) {
-	if s.fault == "full" {
-		return 0, &client.Error{Reason: "LOG_FULL"}
-	}
-	return 0, &client.Error{Err: context.DeadlineExceeded}
-}
-
-func (s *faultyStore) Delete(context.Context, string) (bool, uint64, error) { return false, 0, nil }
-
 func (s *faultyStore) CompareAndSwap(_ context.Context, key string, expected uint64, value []byte) (bool, uint64, error) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
+	if s.fault == "full" {
+		return false, 0, &client.Error{Reason: "LOG_FULL"}
+	}
 	if now := latest(s.changes)[key].Revision; now != expected {
 		return false, now, nil
 	}

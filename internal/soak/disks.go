@@ -12,8 +12,12 @@ import (
 	"github.com/driftless-raft/driftless/internal/servers"
 )
 
-// ballastBytes is the size of the values that use up the space which a server has reserved.
-const ballastBytes = 256 << 10
+// Ballast uses up the space that a server has reserved for its log. It is a compare-and-swap that fails, so that neither the
+// store nor the events for watchers keep it in memory.
+const (
+	ballastKey   = "ballast"
+	ballastBytes = 256 << 10
+)
 
 func (n *node) filler() string { return filepath.Join(n.disk, "filler") }
 
@@ -35,9 +39,18 @@ func (n *node) fill() error {
 	return errors.Join(err, file.Close())
 }
 
-// whileFull passes a function that fills disks and writes a large value. Afterwards it frees the disks.
+func (r *run) writeBallast(ctx context.Context) error {
+	attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	_, _, err := r.clients.store().CompareAndSwap(attempt, ballastKey, 1, make([]byte, ballastBytes))
+	if err != nil {
+		r.clients.countError(ctx, "", err)
+	}
+	return err
+}
+
+// whileFull passes a function that fills disks and writes ballast. Afterwards it frees the disks.
 func (r *run) whileFull(ctx context.Context, nodes []*node, do func(put func() error) error) error {
-	key, value := fmt.Sprint(ballastPrefix, r.random.Uint32()), make([]byte, ballastBytes)
 	var unfilled error
 	err := do(func() error {
 		for _, n := range nodes { // each time, since servers free space by cutting their logs
@@ -45,13 +58,7 @@ func (r *run) whileFull(ctx context.Context, nodes []*node, do func(put func() e
 				return unfilled
 			}
 		}
-		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
-		defer cancel()
-		_, err := r.clients.store().Put(ctx, key, value)
-		if err != nil {
-			r.clients.count(reasonOf(err))
-		}
-		return err
+		return r.writeBallast(ctx)
 	})
 	if unfilled != nil {
 		return unfilled
@@ -59,15 +66,7 @@ func (r *run) whileFull(ctx context.Context, nodes []*node, do func(put func() e
 	for _, n := range nodes {
 		err = errors.Join(err, os.RemoveAll(n.filler()))
 	}
-	if err != nil {
-		return err
-	}
-	return r.retry(ctx, func() error {
-		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
-		defer cancel()
-		_, _, err := r.clients.store().Delete(ctx, key)
-		return err
-	})
+	return err
 }
 
 // fillOne writes more than a server with a full disk can have reserved. Clients must succeed all the same.

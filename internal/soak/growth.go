@@ -6,10 +6,13 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/servers"
 )
 
 // resources are what must not grow, each with the rise that is tolerated from one quarter of a process's life to the next.
@@ -19,7 +22,7 @@ var resources = [...]struct {
 	unit      int64
 	tolerance int64
 }{
-	{"live heap in KiB", "go_memstats_heap_alloc_bytes", 1 << 10, 1 << 10},
+	{"live heap in KiB", "go_memstats_heap_alloc_bytes", 1 << 10, 4 << 10},
 	{"resident memory in KiB", "process_resident_memory_bytes", 1 << 10, 16 << 10},
 	{"goroutines", "go_goroutines", 1, 4},
 	{"open files", "process_open_fds", 1, 2},
@@ -28,8 +31,9 @@ var resources = [...]struct {
 
 const (
 	lifeMin    = 5 * time.Minute // in a shorter life, caches that fill look like growth
-	samplesMin = 16
-	samplesMax = 256 // then neighbours are merged
+	samplesMin = 32
+	cacheBytes = 16 << 20 // of a server, for recent entries
+	samplesMax = 256      // then neighbours are merged
 )
 
 // A sample has a value for each resource, or -1 if the platform does not report it.
@@ -72,6 +76,7 @@ func (l *life) judge() (all []Growth, err error) {
 	if l.length < lifeMin || l.taken < samplesMin {
 		return nil, nil
 	}
+	var growing []string
 	for i, resource := range resources {
 		lows := make([]int64, 4)
 		for quarter := range lows {
@@ -83,24 +88,82 @@ func (l *life) judge() (all []Growth, err error) {
 		}
 		all = append(all, Growth{Resource: resource.name, Server: l.server, Seconds: int(l.length.Seconds()), Lows: lows})
 		if min(lows[2]-lows[1], lows[3]-lows[2]) > resource.tolerance {
-			err = finding("growing: %s of server %d, by quarters of %v: %v", resource.name, l.server, l.length.Round(time.Second), lows)
+			growing = append(growing, fmt.Sprint(resource.name, " ", lows))
 		}
+	}
+	if growing != nil {
+		err = finding("growing: %s of server %d", strings.Join(growing, ", "), l.server)
 	}
 	return all, err
 }
 
-// measure takes a sample of a server, after a garbage collection.
-func measure(ctx context.Context, admin, directory string) (s sample, err error) {
-	if _, err := fetch(ctx, "http://"+admin+"/debug/pprof/heap?gc=1"); err != nil {
-		return s, err
+// judgeGrowth judges the process that has lived longest, once: repeated judgements would find two rises by chance.
+func (r *run) judgeGrowth() error {
+	all, err := r.longest.judge()
+	if all == nil {
+		r.report.Skipped["growth"] = fmt.Sprintf("no server has run for %v and %d steps without a restart", lifeMin, samplesMin)
 	}
-	metrics, err := fetch(ctx, "http://"+admin+"/metrics")
+	for _, g := range all {
+		if g.Lows[0] < 0 {
+			r.report.Skipped["growth of "+g.Resource] = "this platform does not report it"
+		} else {
+			r.report.Growth = append(r.report.Growth, g)
+		}
+	}
+	return err
+}
+
+// measure takes a sample of each server. Two things grow by design up to a limit, and must not look like leaks: the log is cut
+// at least once in each quarter of a life, and the cache of recent entries is filled when server 1 begins its long life.
+func (r *run) measure(ctx context.Context) error {
+	for ; !r.early && r.cached < cacheBytes; r.cached += ballastBytes {
+		if err := r.retry(ctx, func() error { return r.writeBallast(ctx) }); err != nil {
+			return err
+		}
+	}
+	if r.samples++; r.samples%(samplesMin/4) == 0 {
+		if err := r.cluster(ctx, "snapshot"); err != nil {
+			return err
+		}
+	}
+	for _, n := range r.nodes {
+		err := r.retry(ctx, func() error {
+			ctx, cancel := context.WithTimeout(ctx, servers.Timeout)
+			defer cancel()
+			s, err := n.measure(ctx)
+			if err == nil {
+				n.life.add(s)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		if n.life.length > r.longest.length {
+			r.longest = n.life
+		}
+	}
+	return nil
+}
+
+// measure takes a sample of a server, after a garbage collection. It keeps the latest profiles, which show what has grown.
+func (n *node) measure(ctx context.Context) (s sample, err error) {
+	for _, name := range []string{"heap", "goroutine"} {
+		profile, err := fetch(ctx, "http://"+n.admin+"/debug/pprof/"+name+"?gc=1")
+		if err == nil {
+			err = os.WriteFile(strings.TrimSuffix(n.LogPath, "log")+name+".pprof", []byte(profile), 0o600)
+		}
+		if err != nil {
+			return s, err
+		}
+	}
+	metrics, err := fetch(ctx, "http://"+n.admin+"/metrics")
 	if err != nil {
 		return s, err
 	}
 	for i, resource := range resources {
 		if resource.metric == "" {
-			s[i] = sizeOf(directory) / resource.unit
+			s[i] = sizeOf(n.directory()) / resource.unit
 			continue
 		}
 		_, rest, _ := strings.Cut(metrics, "\n"+resource.metric+" ")

@@ -11,9 +11,8 @@ import (
 )
 
 const (
-	keys          = 64
-	keyPrefix     = "soak/"
-	ballastPrefix = "ballast/" // of large values that fill logs; they are not checked
+	keys      = 64
+	keyPrefix = "soak/"
 )
 
 // versions has a number for each key: how often it was written.
@@ -83,9 +82,6 @@ func (l *ledger) checkRead(key int, floor uint64, item client.Item, found bool) 
 // revisions.
 func (l *ledger) checkAll(source string, floor *versions, items []client.Item) (found, revisions versions, err error) {
 	for _, item := range items {
-		if strings.HasPrefix(item.Key, ballastPrefix) {
-			continue
-		}
 		key, version, err := l.confirm(item)
 		if err != nil {
 			return found, revisions, err

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -52,13 +51,16 @@ type run struct {
 	client       atomic.Pointer[client.Client]
 	clients      clients
 	backedUp     versions // what was acknowledged at the last step "backup"
+	early        bool     // any server may be restarted; later server 1 is spared
+	samples      int      // how often the servers were measured
+	cached       int      // bytes of ballast that were written to fill their caches
 	longest      *life    // of all server processes
 	report       Report
 }
 
 func newRun(o *Options) *run {
 	r := &run{
-		Options: *o, host: ownHost(), began: time.Now(), random: rand.New(rand.NewPCG(o.Seed, 0)), operator: cmp.Or(o.From, o.Program), longest: &life{},
+		Options: *o, host: ownHost(), began: time.Now(), random: rand.New(rand.NewPCG(o.Seed, 0)), operator: cmp.Or(o.From, o.Program), longest: &life{}, early: true,
 		report: Report{Seed: o.Seed, Steps: map[string]int{}, Skipped: map[string]string{}, Growth: []Growth{}, Calendar: []Entry{}},
 	}
 	r.clients.store = func() store { return r.client.Load() }
@@ -96,21 +98,21 @@ func (r *run) work(ctx context.Context, fail func(error)) error {
 	if r.From != "" {
 		round = append(round, upgrade)
 	}
-	for rounds, early := 0, true; time.Since(r.began)+r.Every < r.For; round = round[1:] {
+	for rounds := 0; time.Since(r.began)+r.Every < r.For; round = round[1:] {
 		if len(round) == 0 {
 			// In rounds after a fifth of the time server 1 is never restarted, so that a leak has time to show.
-			early, rounds = rounds == 0 || time.Since(r.began) < r.For/5, rounds+1
-			round = slices.DeleteFunc(slices.Clone(possible), func(s step) bool { return s.restartsAll && !early })
+			r.early, rounds = rounds == 0 || time.Since(r.began) < r.For/5, rounds+1
+			round = slices.DeleteFunc(slices.Clone(possible), func(s step) bool { return s.restartsAll && !r.early })
 			r.random.Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
 		}
 		if len(round) == 0 {
 			round = append(round, idle)
 		}
-		if err := r.perform(ctx, &round[0], r.Every, !early); err != nil {
+		if err := r.perform(ctx, &round[0], r.Every); err != nil {
 			return err
 		}
 	}
-	return r.perform(ctx, &idle, r.For-time.Since(r.began), true)
+	return r.perform(ctx, &idle, r.For-time.Since(r.began))
 }
 
 func (r *run) prepare(ctx context.Context) (err error) {
@@ -161,12 +163,12 @@ func (r *run) possibleSteps() []step {
 }
 
 // perform does a step after a pause, checks the cluster, and writes a line of the calendar.
-func (r *run) perform(ctx context.Context, s *step, pause time.Duration, spareFirst bool) error {
+func (r *run) perform(ctx context.Context, s *step, pause time.Duration) error {
 	if err := servers.Pause(ctx, pause); err != nil {
 		return err
 	}
 	entry := Entry{Second: int(time.Since(r.began).Seconds()), Step: s.name}
-	n, detail, err := r.choose(ctx, s, spareFirst)
+	n, detail, err := r.choose(ctx, s)
 	if err == nil {
 		err = s.do(r, ctx, n)
 	}
@@ -194,40 +196,7 @@ func (r *run) check(ctx context.Context) error {
 	if _, err := r.clients.audit(ctx); err != nil {
 		return err
 	}
-	for _, n := range r.nodes {
-		err := r.retry(ctx, func() error {
-			ctx, cancel := context.WithTimeout(ctx, servers.Timeout)
-			defer cancel()
-			s, err := measure(ctx, n.admin, n.directory())
-			if err == nil {
-				n.life.add(s)
-			}
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		if n.life.length > r.longest.length {
-			r.longest = n.life
-		}
-	}
-	return nil
-}
-
-// judgeGrowth judges the process that has lived longest, once: repeated judgements would find two rises by chance.
-func (r *run) judgeGrowth() error {
-	all, err := r.longest.judge()
-	if all == nil {
-		r.report.Skipped["growth"] = fmt.Sprintf("no server has run for %v and %d steps without a restart", lifeMin, samplesMin)
-	}
-	for _, g := range all {
-		if g.Lows[0] < 0 {
-			r.report.Skipped["growth of "+g.Resource] = "this platform does not report it"
-		} else {
-			r.report.Growth = append(r.report.Growth, g)
-		}
-	}
-	return err
+	return r.measure(ctx)
 }
 
 // conclude sets the verdict.

@@ -33,7 +33,7 @@ var steps = []step{
 	{"all_addresses", "stopped all servers, started them at other ports", true, (*run).moveAll},
 	{"address", "restarted SERVER at other ports", false, (*run).move},
 	{"certificates", "renewed all certificates without a restart", false, (*run).renew},
-	{"backup", "checked a new backup and a scheduled one, took snapshots", false, (*run).backUpAndCompact},
+	{"backup", "checked a new backup and a scheduled one", false, (*run).checkBackups},
 	{"transfer", "transferred leadership to server 1", false, func(r *run, ctx context.Context, _ *node) error { return r.cluster(ctx, "transfer", "1") }},
 	{"replace", "destroyed SERVER with its data, replaced it", false, (*run).replace},
 	{"kill", "killed SERVER, started it again", false, (*run).killAndStart},
@@ -175,9 +175,9 @@ func (r *run) pause(ctx context.Context, n *node) error {
 }
 
 // choose returns the server that a step is done to, and how the calendar names it. Half of the time it is made the leader first.
-func (r *run) choose(ctx context.Context, s *step, spareFirst bool) (*node, string, error) {
+func (r *run) choose(ctx context.Context, s *step) (*node, string, error) {
 	candidates := r.nodes
-	if spareFirst {
+	if !r.early {
 		candidates = r.nodes[1:]
 	}
 	n, leads := candidates[r.random.IntN(len(candidates))], r.random.IntN(2) == 0

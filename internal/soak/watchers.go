@@ -2,7 +2,6 @@ package soak
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
@@ -38,9 +37,6 @@ func (c *clients) watch(ctx context.Context, watcher int) error {
 
 // checkEvent checks that an event brings the next version of its key.
 func (c *clients) checkEvent(watcher int, event *client.Event) error {
-	if strings.HasPrefix(event.Key, ballastPrefix) {
-		return nil
-	}
 	key, version, err := c.confirm(event.Item)
 	if err != nil {
 		return err
