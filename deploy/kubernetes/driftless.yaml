@@ -26,7 +26,6 @@ spec:
               app.kubernetes.io/instance: driftless
               app.kubernetes.io/component: server
     - ports: [{port: clients}]
-
 ---
 # Source: driftless/templates/protection.yaml
 # Nobody connects to the pods of jobs.
@@ -63,7 +62,6 @@ spec:
       app.kubernetes.io/name: driftless
       app.kubernetes.io/instance: driftless
       app.kubernetes.io/component: server
-
 ---
 # Source: driftless/templates/protection.yaml
 apiVersion: v1
@@ -75,7 +73,17 @@ metadata:
     app.kubernetes.io/instance: driftless
     app.kubernetes.io/version: "v0.7.0-dev"
 automountServiceAccountToken: false
-
+---
+# Source: driftless/templates/rollout.yaml
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: driftless-rollout
+  labels:
+    app.kubernetes.io/name: driftless
+    app.kubernetes.io/instance: driftless
+    app.kubernetes.io/version: "v0.7.0-dev"
+automountServiceAccountToken: false
 ---
 # Source: driftless/templates/settings.yaml
 apiVersion: v1
@@ -108,6 +116,58 @@ data:
     {"servers":["driftless-1.driftless-peers.default.svc.cluster.local:7400","driftless-2.driftless-peers.default.svc.cluster.local:7400","driftless-3.driftless-peers.default.svc.cluster.local:7400"]}
 
 ---
+# Source: driftless/templates/rollout.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: driftless-rollout
+  labels:
+    app.kubernetes.io/name: driftless
+    app.kubernetes.io/instance: driftless
+    app.kubernetes.io/version: "v0.7.0-dev"
+rules:
+  - apiGroups:
+    - apps
+    resourceNames:
+    - driftless
+    resources:
+    - statefulsets
+    verbs:
+    - get
+  - apiGroups:
+    - ""
+    resourceNames:
+    - driftless-1
+    - driftless-2
+    - driftless-3
+    resources:
+    - pods
+    verbs:
+    - get
+    - delete
+  - apiGroups:
+    - ""
+    resourceNames:
+    - driftless-1
+    - driftless-2
+    - driftless-3
+    resources:
+    - pods/eviction
+    verbs:
+    - create
+---
+# Source: driftless/templates/rollout.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: driftless-rollout
+  labels:
+    app.kubernetes.io/name: driftless
+    app.kubernetes.io/instance: driftless
+    app.kubernetes.io/version: "v0.7.0-dev"
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: driftless-rollout}
+subjects: [{kind: ServiceAccount, name: driftless-rollout}]
+---
 # Source: driftless/templates/services.yaml
 # For clients: the servers that have a leader and are caught up.
 apiVersion: v1
@@ -125,7 +185,6 @@ spec:
     app.kubernetes.io/component: server
   ports:
     - {name: clients, port: 7400, targetPort: clients}
-
 ---
 # Source: driftless/templates/services.yaml
 # For the servers, who must find each other before there is a leader, and for monitoring.
@@ -151,6 +210,82 @@ spec:
     - {name: admin, port: 7500, targetPort: admin}
 
 ---
+# Source: driftless/templates/rollout.yaml
+# Replaces the servers' outdated pods, each only while no other server is missing. It is ready when all are
+# up to date and ready. The servers don't depend on it.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: driftless-rollout
+  labels:
+    app.kubernetes.io/name: driftless
+    app.kubernetes.io/instance: driftless
+    app.kubernetes.io/version: "v0.7.0-dev"
+spec:
+  replicas: 1
+  progressDeadlineSeconds: 3600
+  # Recreate would wait for ever for a pod on a lost node. Two at once are safe.
+  strategy:
+    type: RollingUpdate
+    rollingUpdate: {maxUnavailable: 1, maxSurge: 0}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: driftless
+      app.kubernetes.io/instance: driftless
+      driftless/task: rollout
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: driftless
+        app.kubernetes.io/instance: driftless
+        app.kubernetes.io/version: "v0.7.0-dev"
+        app.kubernetes.io/component: operator
+        driftless/task: rollout
+      annotations:
+        # A new pod for each change, so that the readiness of before is not taken for the end of the rollout.
+        checksum/values: 9740b769d24da35455435b9666dd22d5ec12b134c06be3846510eadf21ca7ad6
+    spec:
+      serviceAccountName: driftless-rollout
+      automountServiceAccountToken: true
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: rollout
+          image: "driftless:v0.7.0-dev"
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          resources:
+            requests: {cpu: 50m, memory: 32Mi, ephemeral-storage: 1Mi}
+            limits: {memory: 128Mi, ephemeral-storage: 16Mi}
+          volumeMounts:
+            - {name: settings, mountPath: /etc/driftless, readOnly: true}
+          env:
+            - {name: XDG_STATE_HOME, value: /etc}
+          args: [cluster, rollout, driftless]
+          readinessProbe:
+            httpGet: {path: /, port: 7500}
+            periodSeconds: 2
+            timeoutSeconds: 3
+            failureThreshold: 1
+      volumes:
+        - name: settings
+          configMap:
+            name: driftless
+            items:
+              - {key: driftless.yaml, path: driftless.yaml}
+              - {key: context, path: context}
+              - {key: cluster.json, path: contexts/cluster.json}
+
+---
 # Source: driftless/templates/servers.yaml
 apiVersion: apps/v1
 kind: StatefulSet
@@ -165,14 +300,17 @@ spec:
   serviceName: driftless-peers
   # A server's id is its pod's number, and ids begin at 1.
   ordinals: {start: 1}
-  # Founders wait for each other. Updates still go from server to server, and wait for each.
+  # No server is ready without a majority, so they must start together.
   podManagementPolicy: Parallel
+  # Kubernetes' own update would delete a pod while another is missing: the Deployment beside this replaces them.
+  # The null removes the default of a StatefulSet that was created without a strategy.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   selector:
     matchLabels:
       app.kubernetes.io/name: driftless
       app.kubernetes.io/instance: driftless
       app.kubernetes.io/component: server
-  # A volume is deleted by people only: 'kubectl scale --replicas 0' is no farewell.
+  # Only people delete volumes: 'kubectl scale --replicas 0' keeps the data.
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   volumeClaimTemplates:
     - metadata:

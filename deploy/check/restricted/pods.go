@@ -21,6 +21,10 @@ func podOf(text []byte) (string, *corev1.PodTemplateSpec, error) {
 		var set appsv1.StatefulSet
 		err := yaml.Unmarshal(text, &set)
 		return name, &set.Spec.Template, err
+	case "Deployment":
+		var deployment appsv1.Deployment
+		err := yaml.Unmarshal(text, &deployment)
+		return name, &deployment.Spec.Template, err
 	case "Job":
 		var job batchv1.Job
 		err := yaml.Unmarshal(text, &job)

@@ -45,6 +45,8 @@ func run(swagger, directory string) error {
 		}
 	}
 	all["io.k8s.apimachinery.pkg.util.intstr.IntOrString"] = object{"type": []string{"string", "integer"}}
+	// A null removes a field. The chart needs that for this one.
+	all["io.k8s.api.apps.v1.RollingUpdateStatefulSetStrategy"]["type"] = []string{"object", "null"}
 	for name, d := range named.Definitions {
 		if len(d.Kinds) != 1 {
 			continue // options, which all groups have

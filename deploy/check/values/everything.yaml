@@ -1,10 +1,12 @@
 # All that can be switched on, at once.
 replicas: 5
 image: {repository: registry.example/driftless, tag: v1, pullSecrets: [{name: registry}]}
-settings: {election-timeout: 1s, lease-reads: true, log-level: debug, segment-bytes: 4194304}
+settings: {election-timeout: 1s, lease-reads: true, log-level: debug, segment-bytes: 4194304, quota-bytes: 200000000,
+  backup-to: /backups, backup-every: 30m, backup-keep: 48, backup-keep-for: 168h}
+rollout: {keep: 2}
 tls: {source: cert-manager, issuer: {kind: ClusterIssuer, name: ours}}
 storage: {size: 20Gi, className: driftless, createClass: true}
-backup: {schedule: "@daily", carrier: {image: "registry.example/carrier:1", command: [carry, /backup/driftless]}}
+backup: {credentialsSecret: s3, claim: backups, schedule: "@daily", carrier: {image: "registry.example/carrier:1", command: [carry, /backup/driftless]}}
 antiAffinity: preferred
 nodeSelector: {disk: fast}
 tolerations: [{key: only, operator: Equal, value: driftless}]

@@ -1,3 +1,4 @@
 # With certificates that stand in secrets.
 tls: {source: secret, clientSecret: ours, peerSecret: theirs}
 bootstrap: false
+rollout: {enabled: false}

@@ -20,11 +20,23 @@ bootstrap: true
 # Argo CD, which runs the job before there is anything to upgrade.
 scaleDownHook: true
 
+# A pod of the chart replaces the servers' pods in an upgrade, each only while no other server is missing. It
+# needs a Role in the namespace, and an image of 0.7.0 or newer. Without it Kubernetes replaces them, also
+# while another is missing.
+rollout:
+  enabled: true
+  keep: 0                 # so many servers, from the first on, stay as they are
+
 # Settings of 'driftless serve', by the names in docs/cli.md. Addresses, directories,
 # certificates and membership are the chart's own.
 settings:
   election-timeout: 500ms
   log-format: json
+  # quota-bytes: 200000000          # by default a quarter of resources.limits.memory
+  # backup-to: s3://BUCKET/PREFIX   # or /backups, with backup.claim
+  # backup-every: 1h
+  # backup-keep: 48
+  # backup-keep-for: 168h
 
 tls:
   # "": plaintext, which everybody can read and write who can reach the servers.
@@ -43,9 +55,12 @@ storage:
   # An encrypted gp3 class for EBS volumes, by the name above.
   createClass: false
 
-# Backups, as often as the schedule says: Driftless writes /backup/driftless, and a container of
-# yours carries it to where it is safe.
 backup:
+  # For the backups that the servers take and verify themselves, by settings.backup-to:
+  credentialsSecret: ""   # a Secret whose keys become variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION
+  claim: ""               # a ReadWriteMany claim, mounted at /backups
+  # For any other storage, a CronJob writes /backup/driftless, and a container of yours copies it. These
+  # backups are not verified, and no alert watches them.
   schedule: ""            # such as "17 * * * *"; "": no backups
   carrier: {}             # that container's image, command and env
   size: 10Gi              # room for the file

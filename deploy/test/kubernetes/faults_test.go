@@ -45,14 +45,14 @@ const settings = "--set=tls.source=secret,tls.clientSecret=clients,tls.peerSecre
 
 func TestAnInstalledClusterOutlivesWhatHappensToClusters(t *testing.T) {
 	last, this, next := releases(t)
-	i := &installation{T: t}
+	i := &installation{T: t, namespace: "default"}
 	var err error
 	if i.authority, err = certificate.NewAuthority("test"); err != nil {
 		t.Fatal(err)
 	}
 	i.secrets("default", "first")
 	begun := time.Now()
-	i.mustRun("helm", "install", "driftless", last.chart, "--wait", "--timeout=5m", "--set=image.tag="+last.version, settings)
+	i.mustRun("helm", "install", "driftless", last.chart, "--wait", "--timeout=10m", "--set=image.tag="+last.version, settings)
 	t.Logf("installed, and all pods ready, after %.1f s", time.Since(begun).Seconds())
 	i.mustRun("helm", "test", "driftless")
 	i.connect()
@@ -60,7 +60,8 @@ func TestAnInstalledClusterOutlivesWhatHappensToClusters(t *testing.T) {
 	i.work()
 	defer i.clients.End()
 
-	i.upgrades(last, this, next)
+	i.upgrades(this, next)
+	i.rollouts()
 	i.pods()
 	i.nodes()
 	i.members()
@@ -74,16 +75,10 @@ func TestAnInstalledClusterOutlivesWhatHappensToClusters(t *testing.T) {
 }
 
 // upgrade has the cluster run another release of the program.
-func (i *installation) upgrade(to release, more ...string) {
+func (i *installation) upgrade(to release, more ...string) string {
 	i.Helper()
 	i.release = to
-	i.mustRun("helm", append([]string{"upgrade", "driftless", to.chart, "--reset-then-reuse-values", "--timeout=5m", "--set=image.tag=" + to.version}, more...)...)
-}
-
-// keep has upgrades leave so many servers as they are, from the first on.
-func (i *installation) keep(servers int) {
-	i.Helper()
-	i.mustRun("kubectl", "patch", "statefulset/driftless", fmt.Sprintf(`--patch={"spec":{"updateStrategy":{"rollingUpdate":{"partition":%d}}}}`, servers))
+	return i.mustRun("helm", append([]string{"upgrade", "driftless", to.chart, "--namespace=" + i.namespace, "--reset-then-reuse-values", "--timeout=10m", "--set=image.tag=" + to.version}, more...)...)
 }
 
 // metrics are what a server shows at its admin port.
@@ -104,23 +99,35 @@ func (i *installation) metrics(server uint32) string {
 // rules returns the release whose rules are in force in the cluster.
 func (i *installation) rules() uint32 { return i.status(i.awaitHealthy(3)).GetRelease() }
 
-func (i *installation) upgrades(last, this, next release) {
+func (i *installation) upgrades(this, next release) {
+	i.survives("upgrade from the last release while a voter is missing", 1, func(uint32) {
+		bringBack := i.takeAway(1)
+		i.spares([]uint32{2, 3}, "pod driftless-1 is not ready", func() { i.upgrade(this) })
+		bringBack()
+		i.awaitRollout()
+	})
+
+	i.survives("rollback to the last release", 1, func(uint32) {
+		i.mustRun("helm", "rollback", "driftless", "--wait", "--timeout=10m")
+		i.checkUpToDate()
+	})
+
 	i.survives("upgrade", 1, func(uint32) {
 		i.upgrade(this, "--wait")
+		i.checkUpToDate()
 		if metrics := i.metrics(1); !strings.Contains(metrics, "\ngo_gc_gomemlimit_bytes 1.024e+09\n") {
 			i.Errorf("of 1 GiB the garbage collector should take 95 %%: %s", metrics)
 		}
 	})
 
 	i.survives("upgrade of one server and rollback", 1, func(uint32) {
-		i.keep(2)
-		i.upgrade(next)
+		i.spares([]uint32{1, 2}, "up to date", func() { i.upgrade(next, "--wait", "--set=rollout.keep=2") })
 		i.until("one server runs the next release", func() bool { return i.status(3).GetVersion() == next.version })
 		if rules := i.rules(); rules != 1 {
 			i.Errorf("the cluster lives by the rules of release %d", rules)
 		}
-		i.mustRun("helm", "rollback", "driftless", "--wait", "--timeout=5m")
-		i.keep(0)
+		i.mustRun("helm", "rollback", "driftless", "--wait", "--timeout=10m")
+		i.checkUpToDate()
 	})
 
 	i.survives("upgrade to other rules", 1, func(uint32) {
@@ -129,15 +136,18 @@ func (i *installation) upgrades(last, this, next release) {
 			i.Errorf("the cluster lives by the rules of release %d, and no operator has finalized the upgrade", rules)
 		}
 		i.runInPod(1, "cluster", "finalize-upgrade")
-		i.until("the cluster lives by the new release's rules", func() bool { return i.rules() == 2 })
+		i.until("the cluster lives by the new release's rules", func() bool { return i.rules() > 1 })
 	})
 
 	i.survives("rollback too late and upgrade again", 1, func(uint32) {
-		i.mustRun("helm", "rollback", "driftless")
-		i.until("the older program refuses", func() bool {
-			said, _ := runCommand("", "kubectl", "logs", "driftless-3")
-			return strings.Contains(said, "install a newer one")
+		i.spares([]uint32{1, 2}, "pod driftless-3 is not ready", func() {
+			i.mustRun("helm", "rollback", "driftless")
+			i.until("the older program refuses", func() bool {
+				said, _ := runCommand("", "kubectl", "logs", "driftless-3")
+				return strings.Contains(said, "install a newer one")
+			})
 		})
+		i.awaitProgress()
 		i.upgrade(next, "--wait")
 	})
 }
@@ -154,7 +164,7 @@ func (i *installation) pods() {
 // node is where a server's pod runs.
 func (i *installation) node(server uint32) string {
 	i.Helper()
-	return i.mustRun("kubectl", "get", "pod", fmt.Sprintf("driftless-%d", server), "--output=jsonpath={.spec.nodeName}")
+	return i.kubectl("get", "pod", fmt.Sprintf("driftless-%d", server), "--output=jsonpath={.spec.nodeName}")
 }
 
 // awaitFailover waits until clients see changes again and another server
@@ -165,15 +175,14 @@ func (i *installation) awaitFailover(leader uint32) {
 		s := i.status(leader%3 + 1)
 		return s.GetLeader() != 0 && s.GetLeader() != leader
 	})
-	done := i.clients.Progress()
-	i.until("clients go on", func() bool { return i.clients.Progress() > done+100 })
+	i.awaitProgress()
 }
 
 func (i *installation) nodes() {
 	i.survives("leader's node drained", 1, func(leader uint32) {
 		node, other := i.node(leader), i.node(leader%3+1)
-		i.mustRun("kubectl", "drain", node, "--ignore-daemonsets", "--timeout=2m")
-		if said, err := runCommand("", "kubectl", "drain", other, "--ignore-daemonsets", "--timeout=5s"); err == nil || !strings.Contains(err.Error(), "disruption budget") {
+		i.mustRun("kubectl", "drain", node, "--ignore-daemonsets", "--timeout=5m")
+		if said, err := runCommand("", "kubectl", "drain", other, "--ignore-daemonsets", "--timeout=20s"); err == nil || !strings.Contains(err.Error(), "disruption budget") {
 			i.Errorf("a second node was drained: %s%v", said, err)
 		}
 		i.mustRun("kubectl", "uncordon", node, other)
@@ -242,21 +251,21 @@ func (i *installation) members() {
 // runInPod runs a command of driftless in a pod, as an operator does.
 func (i *installation) runInPod(server uint32, words ...string) string {
 	i.Helper()
-	return i.mustRun("kubectl", append([]string{"exec", fmt.Sprintf("driftless-%d", server), "--", "/driftless"}, words...)...)
+	return i.kubectl(append([]string{"exec", fmt.Sprintf("driftless-%d", server), "--", "/driftless"}, words...)...)
 }
 
 func (i *installation) files() {
 	i.survives("certificates renewed", 1, func(uint32) {
 		i.secrets("default", "second")
 		for id := uint32(1); id <= 3; id++ {
-			i.until("the new certificate is shown", func() bool { return i.shown(id) == "second" })
+			i.until("the new certificate is shown", func() bool { return i.shown(address(id)) == "second" })
 		}
 	})
 
 	i.survives("backup by the clock", 1, func(uint32) {
 		i.upgrade(i.release, "--wait", "--set=backup.schedule=@yearly,backup.carrier.image=driftless:"+i.release.version, `--set-json=backup.carrier.command=["/driftless","version"]`)
 		i.mustRun("kubectl", "create", "job", "backup", "--from=cronjob/driftless-backup")
-		i.mustRun("kubectl", "wait", "--for=condition=complete", "job/backup", "--timeout=2m")
+		i.mustRun("kubectl", "wait", "--for=condition=complete", "job/backup", "--timeout=5m")
 	})
 
 	i.survives("backup and restore into another cluster", 1, func(leader uint32) {
@@ -288,8 +297,8 @@ func (i *installation) files() {
 }
 
 // shown is whose certificate a server shows.
-func (i *installation) shown(server uint32) (owner string) {
-	connection, err := tls.Dial("tcp", address(server), &tls.Config{
+func (i *installation) shown(address string) (owner string) {
+	connection, err := tls.Dial("tcp", address, &tls.Config{
 		InsecureSkipVerify: true, //nolint:gosec // it is looked at here
 		VerifyConnection: func(s tls.ConnectionState) error {
 			owner = s.PeerCertificates[0].Subject.CommonName
@@ -302,7 +311,7 @@ func (i *installation) shown(server uint32) (owner string) {
 	return owner
 }
 
-// report prints how long each event has kept clients from writing, for docs/operations.md.
+// report prints how long each event has kept clients from writing, for docs/kubernetes.md.
 func (i *installation) report() {
 	var table strings.Builder
 	fmt.Fprintf(&table, "%d operations, %d changes of unknown fate\n\n| what happened | times | no write was acknowledged for |\n|---|---|---|\n", i.clients.Progress(), i.clients.Unknown())

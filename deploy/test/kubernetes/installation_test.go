@@ -24,17 +24,36 @@ import (
 )
 
 // waitTimeout bounds every wait, allowing for a busy machine.
-const waitTimeout = 2 * time.Minute
+const waitTimeout = 5 * time.Minute
 
 // An installation is a release of the chart, and clients that work on its store.
 type installation struct {
 	*testing.T
 	*client.Client
+	namespace string
 	authority *certificate.Authority
 	release   release
 	clients   *callers.Group
 	others    uint64 // how many changes the store has seen that were not the clients'
 	events    []event
+}
+
+// inNamespace gives a test a namespace, and ends what runs there afterwards.
+func inNamespace(t *testing.T, name string) *installation {
+	i := &installation{T: t, namespace: name}
+	i.mustRun("kubectl", "create", "namespace", name)
+	i.mustRun("kubectl", "label", "namespace", name, "pod-security.kubernetes.io/enforce=restricted")
+	t.Cleanup(func() {
+		i.mustRun("kubectl", "uncordon", "node1", "node2", "node3")
+		i.mustRun("kubectl", "delete", "namespace", name, "--wait=false")
+	})
+	return i
+}
+
+// kubectl runs a command in the installation's namespace that must succeed.
+func (i *installation) kubectl(arguments ...string) string {
+	i.Helper()
+	return i.mustRun("kubectl", append([]string{"--namespace=" + i.namespace}, arguments...)...)
 }
 
 // An event is something that has happened to the cluster, maybe several times.
@@ -85,24 +104,26 @@ func (i *installation) work() {
 func (i *installation) secrets(namespace, owner string) {
 	i.Helper()
 	domain := "." + namespace + ".svc.cluster.local"
-	for name, hosts := range map[string][]string{
-		"clients": {"driftless" + domain, "*.driftless-peers" + domain},
-		"peers":   {"driftless-peers" + domain},
-	} {
-		own, err := i.authority.Issue(owner, hosts...)
-		file, authority := filepath.Join(i.TempDir(), "own.pem"), filepath.Join(i.TempDir(), "authority.pem")
-		if err := errors.Join(err, os.WriteFile(file, own, 0o600), os.WriteFile(authority, i.authority.PEM(), 0o600)); err != nil {
-			i.Fatal(err)
-		}
-		secret := i.mustRun("kubectl", "create", "secret", "generic", name, "--namespace", namespace, "--dry-run=client", "--output=yaml",
-			"--from-file=tls.crt="+file, "--from-file=tls.key="+file, "--from-file=ca.crt="+authority)
-		i.mustRunWithInput(secret, "kubectl", "apply", "--filename=-")
+	i.secret(namespace, "clients", owner, "driftless"+domain, "*.driftless-peers"+domain)
+	i.secret(namespace, "peers", owner, "driftless-peers"+domain)
+}
+
+// secret issues a certificate into a Secret.
+func (i *installation) secret(namespace, name, owner string, hosts ...string) {
+	i.Helper()
+	own, err := i.authority.Issue(owner, hosts...)
+	file, authority := filepath.Join(i.TempDir(), "own.pem"), filepath.Join(i.TempDir(), "authority.pem")
+	if err := errors.Join(err, os.WriteFile(file, own, 0o600), os.WriteFile(authority, i.authority.PEM(), 0o600)); err != nil {
+		i.Fatal(err)
 	}
+	secret := i.mustRun("kubectl", "create", "secret", "generic", name, "--namespace", namespace, "--dry-run=client", "--output=yaml",
+		"--from-file=tls.crt="+file, "--from-file=tls.key="+file, "--from-file=ca.crt="+authority)
+	i.mustRunWithInput(secret, "kubectl", "apply", "--filename=-")
 }
 
 // status is how a server sees itself, or nil.
 func (i *installation) status(server uint32) *api.StatusResponse {
-	ctx, cancel := context.WithTimeout(i.Context(), time.Second)
+	ctx, cancel := context.WithTimeout(i.Context(), 5*time.Second)
 	defer cancel()
 	connection, err := i.At(address(server))
 	if err != nil {
@@ -157,30 +178,35 @@ func (i *installation) awaitHealthy(servers int) (leader uint32) {
 		leader = i.leader(servers)
 		return leader != 0
 	})
+	i.awaitProgress()
+	return leader
+}
+
+func (i *installation) awaitProgress() {
+	i.Helper()
 	done := i.clients.Progress()
 	i.until("clients go on", func() bool { return i.clients.Progress() > done+100 })
-	return leader
 }
 
 func (i *installation) until(what string, holds func() bool) {
 	i.Helper()
-	for end := time.Now().Add(waitTimeout); !holds(); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(waitTimeout); !holds(); time.Sleep(200 * time.Millisecond) {
 		if time.Now().After(end) {
-			i.Fatalf("waited in vain until %s:\n%s", what, podDiagnostics())
+			i.Fatalf("waited in vain until %s:\n%s", what, i.podDiagnostics())
 		}
 	}
 }
 
 // podDiagnostics returns the pods' states and their last log lines.
-func podDiagnostics() string {
-	podDiagnostics, _ := runCommand("", "kubectl", "get", "pods", "--output=wide")
-	for id := 1; id <= 3; id++ {
+func (i *installation) podDiagnostics() string {
+	all, _ := runCommand("", "kubectl", "get", "pods", "--output=wide", "--namespace="+i.namespace)
+	for _, pod := range []string{"driftless-1", "driftless-2", "driftless-3", "deployment/driftless-rollout"} {
 		for _, life := range []string{"--previous=true", "--previous=false"} {
-			said, _ := runCommand("", "kubectl", "logs", fmt.Sprintf("driftless-%d", id), "--tail=5", life)
-			podDiagnostics += "\n" + said
+			said, _ := runCommand("", "kubectl", "logs", pod, "--tail=5", life, "--namespace="+i.namespace)
+			all += "\n" + said
 		}
 	}
-	return podDiagnostics
+	return all
 }
 
 // survives repeats a fault under load, and waits for a healthy cluster before

@@ -7,29 +7,25 @@ import (
 
 func TestUpgradesRepairAFirstInstallationThatHasFailed(t *testing.T) {
 	_, this, _ := releases(t)
-	i := &installation{T: t}
-	i.mustRun("kubectl", "create", "namespace", "repaired")
+	i := inNamespace(t, "repaired")
 	helm := func(what, version string) {
 		i.mustRun("helm", what, "driftless", this.chart, "--namespace=repaired", "--set=storage.size=1Gi,antiAffinity=preferred,image.tag="+version)
 	}
-	kubectl := func(arguments ...string) string {
-		return i.mustRun("kubectl", append(arguments, "--namespace=repaired")...)
-	}
 
 	helm("install", "wrong")
-	i.until("the image can't be had", func() bool { return strings.Contains(kubectl("get", "pods"), "ImagePull") })
-	first := kubectl("get", "job/driftless-bootstrap", "--output=jsonpath={.metadata.uid}")
+	i.until("the image can't be had", func() bool { return strings.Contains(i.kubectl("get", "pods"), "ImagePull") })
+	first := i.kubectl("get", "job/driftless-bootstrap", "--output=jsonpath={.metadata.uid}")
 	helm("upgrade", "wrong-again")
 	helm("upgrade", this.version)
-	kubectl("delete", "pods", "--selector=app.kubernetes.io/component=server")
-	kubectl("wait", "--for=condition=complete", "job/driftless-bootstrap-3", "--timeout=2m")
-	kubectl("rollout", "status", "statefulset/driftless", "--timeout=2m")
-	if got := kubectl("get", "job/driftless-bootstrap-3", "--output=jsonpath={.spec.template.spec.containers[0].env[0].value}"); got != first {
+	i.kubectl("delete", "pods", "--selector=app.kubernetes.io/component=server")
+	i.kubectl("wait", "--for=condition=complete", "job/driftless-bootstrap-3", "--timeout=5m")
+	i.awaitRollout()
+	if got := i.kubectl("get", "job/driftless-bootstrap-3", "--output=jsonpath={.spec.template.spec.containers[0].env[0].value}"); got != first {
 		t.Errorf("the third job continues the bootstrap %q, and the first one's was %q", got, first)
 	}
 
 	helm("upgrade", this.version)
-	if jobs := kubectl("get", "jobs", "--output=name"); jobs != "" {
+	if jobs := i.kubectl("get", "jobs", "--output=name"); jobs != "" {
 		t.Errorf("there is a cluster, and another would be founded if it were lost: %s", jobs)
 	}
 	i.mustRun("helm", "uninstall", "driftless", "--namespace=repaired", "--wait")

@@ -24,6 +24,9 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 
 {{- define "driftless.tag" -}}{{ .Values.image.tag | default .Chart.AppVersion }}{{- end -}}
 
+{{- /* Not empty if the chart replaces pods itself. 'helm upgrade --reuse-values' from 0.6.0 has no such value. */ -}}
+{{- define "driftless.rollout" -}}{{ if ne (.Values.rollout).enabled false }}true{{ end }}{{- end -}}
+
 {{- /* Where the servers are: the domain under which each has its name, and that of them all. */ -}}
 {{- define "driftless.peers" -}}
 {{ include "driftless.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}

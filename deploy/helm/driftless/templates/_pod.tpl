@@ -1,7 +1,7 @@
 {{- /* What all pods have in common: they run as nobody, with no rights and no shell. */ -}}
 {{- define "driftless.pod" -}}
 serviceAccountName: {{ .account | default (include "driftless.name" .) }}
-automountServiceAccountToken: false
+automountServiceAccountToken: {{ .token | default false }}
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
@@ -30,19 +30,25 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end -}}
 
-{{- /* A container that types one command: the cluster is its context. */ -}}
-{{- define "driftless.operator" -}}
-{{ include "driftless.container" . }}
+{{- define "driftless.smallResources" -}}
 resources:
   requests: {cpu: 50m, memory: 32Mi, ephemeral-storage: 1Mi}
   limits: {memory: 128Mi, ephemeral-storage: 16Mi}
+{{- end -}}
+
+{{- /* A container that runs one command: the cluster is its context. */ -}}
+{{- define "driftless.operator" -}}
+{{ include "driftless.container" . }}
+{{ include "driftless.smallResources" . }}
 volumeMounts:
   - {name: settings, mountPath: /etc/driftless, readOnly: true}
-  {{- if .Values.tls.source }}
+  {{- if or .Values.tls.source .hook }}
   - {name: clients, mountPath: /certificates/clients, readOnly: true}
   {{- end }}
 {{- end -}}
 
+{{- /* A .hook runs before the upgrade, with the settings of before. They may name certificates that the upgrade
+turns off, and the upgrade may turn on some that are not issued yet. */ -}}
 {{- define "driftless.volumes" -}}
 - name: settings
   configMap:
@@ -51,8 +57,8 @@ volumeMounts:
       - {key: driftless.yaml, path: driftless.yaml}
       - {key: context, path: context}
       - {key: cluster.json, path: contexts/cluster.json}
-{{- if .Values.tls.source }}
+{{- if or .Values.tls.source .hook }}
 - name: clients
-  secret: {secretName: {{ include "driftless.clientSecret" . }}, defaultMode: 0440}
+  secret: {secretName: {{ include "driftless.clientSecret" . }}, defaultMode: 0440{{ if .hook }}, optional: true{{ end }}}
 {{- end }}
 {{- end -}}

@@ -1,4 +1,5 @@
 {{- if and (ne .Values.scaleDownHook false) (not (include "driftless.unfounded" .)) }}
+{{- $hook := merge (dict "hook" true) . }}
 # Before there are fewer pods, the cluster has fewer members: those that will be gone hand over
 # and leave while they can still be counted. Nothing happens where none is to go.
 apiVersion: batch/v1
@@ -21,9 +22,9 @@ spec:
       restartPolicy: OnFailure
       containers:
         - name: remove
-          {{- include "driftless.operator" . | nindent 10 }}
+          {{- include "driftless.operator" $hook | nindent 10 }}
           env:
             - {name: XDG_STATE_HOME, value: /etc}
           args: [cluster, remove, --above={{ .Values.replicas }}, --timeout=1m]
-      volumes: {{- include "driftless.volumes" . | nindent 8 }}
+      volumes: {{- include "driftless.volumes" $hook | nindent 8 }}
 {{- end }}

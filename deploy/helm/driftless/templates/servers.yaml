@@ -3,16 +3,24 @@ kind: StatefulSet
 metadata:
   name: {{ include "driftless.name" . }}
   labels: {{- include "driftless.labels" . | nindent 4 }}
+  {{- with (.Values.rollout).keep }}
+  annotations: {driftless/keep: {{ quote . }}}
+  {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "driftless.name" . }}-peers
   # A server's id is its pod's number, and ids begin at 1.
   ordinals: {start: 1}
-  # Founders wait for each other. Updates still go from server to server, and wait for each.
+  # No server is ready without a majority, so they must start together.
   podManagementPolicy: Parallel
+  {{- if include "driftless.rollout" . }}
+  # Kubernetes' own update would delete a pod while another is missing: the Deployment beside this replaces them.
+  # The null removes the default of a StatefulSet that was created without a strategy.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  {{- end }}
   selector:
     matchLabels: {{- include "driftless.selector" . | nindent 6 }}
-  # A volume is deleted by people only: 'kubectl scale --replicas 0' is no farewell.
+  # Only people delete volumes: 'kubectl scale --replicas 0' keeps the data.
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   volumeClaimTemplates:
     - metadata:
@@ -77,6 +85,9 @@ spec:
             - name: MEMORY
               valueFrom: {resourceFieldRef: {resource: limits.memory, divisor: 1Mi}}
             - {name: GOMEMLIMIT, value: $(MEMORY)000000}
+          {{- with .Values.backup.credentialsSecret }}
+          envFrom: [{secretRef: {name: {{ quote . }}}}]
+          {{- end }}
           # Until all nodes have heard that this pod goes, the Service sends clients here.
           lifecycle: {preStop: {sleep: {seconds: 3}}}
           ports:
@@ -106,8 +117,15 @@ spec:
             - {name: clients, mountPath: /certificates/clients, readOnly: true}
             - {name: peers, mountPath: /certificates/peers, readOnly: true}
             {{- end }}
+            {{- if .Values.backup.claim }}
+            - {name: backups, mountPath: /backups}
+            {{- end }}
       volumes:
         {{- include "driftless.volumes" . | nindent 8 }}
+        {{- with .Values.backup.claim }}
+        - name: backups
+          persistentVolumeClaim: {claimName: {{ quote . }}}
+        {{- end }}
         {{- if .Values.tls.source }}
         - name: peers
           secret: {secretName: {{ include "driftless.peerSecret" . }}, defaultMode: 0440}

@@ -1,3 +1,7 @@
+{{- $to := get .Values.settings "backup-to" }}
+{{- if and $to (not (hasPrefix "s3://" $to)) (not (and .Values.backup.claim (regexMatch "^/backups(/|$)" (clean $to)))) }}
+{{- fail "settings.backup-to: name a bucket as s3://BUCKET/PREFIX, or set backup.claim and name /backups, where it is mounted" }}
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -1,0 +1,27 @@
+{{- /* A service account with rights in the release's namespace: .account, .rules and, for a hook, .annotations. */ -}}
+{{- define "driftless.account" }}
+apiVersion: v1
+kind: ServiceAccount
+{{ include "driftless.accountMetadata" . }}
+automountServiceAccountToken: false
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+{{ include "driftless.accountMetadata" . }}
+rules: {{- toYaml .rules | nindent 2 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+{{ include "driftless.accountMetadata" . }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ .account }}}
+subjects: [{kind: ServiceAccount, name: {{ .account }}}]
+{{- end -}}
+
+{{- define "driftless.accountMetadata" -}}
+metadata:
+  name: {{ .account }}
+  labels: {{- include "driftless.labels" . | nindent 4 }}
+  {{- with .annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+{{- end -}}

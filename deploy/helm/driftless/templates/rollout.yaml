@@ -1,0 +1,56 @@
+{{- if include "driftless.rollout" . }}
+{{- $servers := include "driftless.name" . }}
+{{- $name := printf "%s-rollout" $servers }}
+{{- $pods := list }}
+{{- range $id := untilStep 1 (int (add1 .Values.replicas)) 1 }}
+{{- $pods = append $pods (printf "%s-%d" $servers $id) }}
+{{- end }}
+{{- $rules := list
+  (dict "apiGroups" (list "apps") "resources" (list "statefulsets") "resourceNames" (list $servers) "verbs" (list "get"))
+  (dict "apiGroups" (list "") "resources" (list "pods") "resourceNames" $pods "verbs" (list "get" "delete"))
+  (dict "apiGroups" (list "") "resources" (list "pods/eviction") "resourceNames" $pods "verbs" (list "create")) }}
+{{- include "driftless.account" (merge (dict "account" $name "rules" $rules) .) }}
+---
+# Replaces the servers' outdated pods, each only while no other server is missing. It is ready when all are
+# up to date and ready. The servers don't depend on it.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  labels: {{- include "driftless.labels" . | nindent 4 }}
+spec:
+  replicas: 1
+  progressDeadlineSeconds: 3600
+  # Recreate would wait for ever for a pod on a lost node. Two at once are safe.
+  strategy:
+    type: RollingUpdate
+    rollingUpdate: {maxUnavailable: 1, maxSurge: 0}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: driftless
+      app.kubernetes.io/instance: {{ .Release.Name }}
+      driftless/task: rollout
+  template:
+    metadata:
+      labels:
+        {{- include "driftless.labels" . | nindent 8 }}
+        app.kubernetes.io/component: operator
+        driftless/task: rollout
+      annotations:
+        # A new pod for each change, so that the readiness of before is not taken for the end of the rollout.
+        checksum/values: {{ toJson .Values | sha256sum }}
+    spec:
+      {{- include "driftless.pod" (merge (dict "account" $name "token" true) .) | nindent 6 }}
+      containers:
+        - name: rollout
+          {{- include "driftless.operator" . | nindent 10 }}
+          env:
+            - {name: XDG_STATE_HOME, value: /etc}
+          args: [cluster, rollout, {{ $servers }}]
+          readinessProbe:
+            httpGet: {path: /, port: 7500}
+            periodSeconds: 2
+            timeoutSeconds: 3
+            failureThreshold: 1
+      volumes: {{- include "driftless.volumes" . | nindent 8 }}
+{{- end }}
