@@ -6,15 +6,19 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/driftless-raft/driftless/client"
 )
 
 const observability = "../deploy/observability/"
@@ -137,6 +141,13 @@ func freeAddress(t *testing.T) string {
 	return free.Addr().String()
 }
 
+// optionalMetrics stand for those of servers with TLS and scheduled backups.
+const optionalMetrics = `driftless_certificate_expiry_timestamp_seconds{use="peers"} 4e9
+driftless_backup_last_success_timestamp_seconds 1e9
+driftless_backup_interval_seconds 3600
+driftless_backup_failures_total 0
+`
+
 // prometheus starts one that scrapes a cluster, and returns its address.
 func prometheus(t *testing.T, c *cluster, more ...string) string {
 	t.Helper()
@@ -145,12 +156,14 @@ func prometheus(t *testing.T, c *cluster, more ...string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var targets []string
+	optional := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, optionalMetrics) }))
+	t.Cleanup(optional.Close)
+	targets := []string{optional.Listener.Addr().String()}
 	for _, a := range c.admins {
 		targets = append(targets, a.Address())
 	}
 	settings, err := yaml.Marshal(map[string]any{
-		"global":         map[string]any{"scrape_interval": "500ms", "scrape_timeout": "500ms", "evaluation_interval": "1s"},
+		"global":         map[string]any{"scrape_interval": "1s", "scrape_timeout": "1s", "evaluation_interval": "1s"},
 		"rule_files":     []string{rules},
 		"scrape_configs": []any{map[string]any{"job_name": "cluster", "static_configs": []any{map[string]any{"targets": targets}}}},
 	})
@@ -187,41 +200,56 @@ func getJSON(t *testing.T, address string, into any) bool {
 }
 
 func TestEveryQueryHasAnAnswerInAPrometheusThatScrapesACluster(t *testing.T) {
-	c := startCluster(t, nil, 0)
-	c.Leader()
-	address := prometheus(t, c)
-	value := func(address, query string) int {
-		if _, err := c.Put(t.Context(), "key", []byte("value")); err != nil {
-			t.Fatal(err)
-		}
-		var found struct{ Data struct{ Result []any } }
-		if !getJSON(t, fmt.Sprintf("http://%s/api/v1/query?query=%s", address, url.QueryEscape(query)), &found) {
-			return 0
-		}
-		return len(found.Data.Result)
-	}
-	for title, queries := range dashboardQueries(t) {
-		for _, query := range queries {
-			c.Until(title+" has data: "+query, func() bool { return value(address, query) > 0 })
-		}
-	}
-	native := prometheus(t, c, "--enable-feature=native-histograms")
-	c.Until("there are native histograms", func() bool {
-		return value(native, `histogram_quantile(0.5, driftless_fsync_duration_seconds) > 0`) == 3
-	})
-	var rules struct {
-		Data struct {
-			Groups []struct {
-				Rules []struct{ Name, Health, LastError, State string }
+	for form, flags := range map[string][]string{"classic": nil, "native": {"--enable-feature=native-histograms"}} {
+		t.Run(form, func(t *testing.T) {
+			c := startCluster(t, nil, 0)
+			c.Leader()
+			address := prometheus(t, c, flags...)
+			answers := func(query string) int {
+				if _, err := c.Put(t.Context(), "key", []byte("value")); err != nil {
+					t.Fatal(err)
+				}
+				if _, _, err := c.Get(t.Context(), "key", client.Linearizable); err != nil {
+					t.Fatal(err)
+				}
+				var found struct{ Data struct{ Result []any } }
+				if !getJSON(t, fmt.Sprintf("http://%s/api/v1/query?query=%s", address, url.QueryEscape(query)), &found) {
+					return 0
+				}
+				return len(found.Data.Result)
 			}
-		}
+			c.Until("histograms are "+form, func() bool {
+				return answers("driftless_fsync_duration_seconds") == 3*len(flags) && answers("driftless_fsync_duration_seconds_count") == 3-3*len(flags)
+			})
+			for title, queries := range dashboardQueries(t) {
+				for _, query := range queries {
+					c.Until(title+" has data: "+query, func() bool { return answers("("+query+") > -Inf") > 0 }) // NaN is none
+				}
+			}
+			for _, a := range alerts(t) {
+				if strings.Contains(a.Expr, "histogram_quantile") {
+					measured := a.Expr[:strings.LastIndex(a.Expr, ">")]
+					c.Until(a.Alert+" measures each server", func() bool { return answers(measured+"> 0") == 3 })
+				}
+			}
+			checkRulesAreHealthy(t, c, address)
+		})
+	}
+}
+
+func checkRulesAreHealthy(t *testing.T, c *cluster, address string) {
+	t.Helper()
+	type rule struct{ Name, Health, LastError string }
+	var rules struct {
+		Data struct{ Groups []struct{ Rules []rule } }
 	}
 	c.Until("all rules were evaluated", func() bool {
-		return getJSON(t, "http://"+address+"/api/v1/rules", &rules) && len(rules.Data.Groups) == 1 && rules.Data.Groups[0].Rules[0].Health != "unknown"
+		return getJSON(t, "http://"+address+"/api/v1/rules", &rules) && len(rules.Data.Groups) == 1 &&
+			!slices.ContainsFunc(rules.Data.Groups[0].Rules, func(r rule) bool { return r.Health == "unknown" })
 	})
-	for _, rule := range rules.Data.Groups[0].Rules {
-		if rule.Health != "ok" {
-			t.Errorf("%s: %s %s", rule.Name, rule.Health, rule.LastError)
+	for _, r := range rules.Data.Groups[0].Rules {
+		if r.Health != "ok" {
+			t.Errorf("%s: %s %s", r.Name, r.Health, r.LastError)
 		}
 	}
 }

@@ -13,7 +13,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: "production/driftless", severity: "critical"}
             exp_annotations:
-              summary: "Nobody leads: nothing can be written."
+              summary: "There is no leader: nothing can be written."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessnoleader
   - name: another release has alerts of its own
     interval: 1m

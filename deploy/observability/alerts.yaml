@@ -10,7 +10,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Nobody leads: nothing can be written."
+          summary: "There is no leader: nothing can be written."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessnoleader
       - alert: DriftlessServerEnded
         expr: 'driftless_running{job=~".+"} == 0'
@@ -18,7 +18,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "A server has stopped, and its process goes on without it."
+          summary: "A server has stopped, and its process continues without it."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessserverended
       - alert: DriftlessDataDiffers
         expr: 'max by (job, peer) (driftless_peer_data_differs{job=~".+"}) == 1'
@@ -53,7 +53,8 @@ groups:
           summary: "Server {{ $labels.peer }} lacks {{ $value | humanize }} entries."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessfollowerlagging
       - alert: DriftlessFsyncSlow
-        expr: 'histogram_quantile(0.99, sum by (job, instance, le) (rate(driftless_fsync_duration_seconds_bucket{job=~".+"}[5m]))) > 0.1'
+        # Prometheus keeps a histogram in native form, in classic form, or in both.
+        expr: '(histogram_quantile(0.99, sum by (job, instance) (rate(driftless_fsync_duration_seconds{job=~".+"}[5m]))) or histogram_quantile(0.99, sum by (job, instance, le) (rate(driftless_fsync_duration_seconds_bucket{job=~".+"}[5m])))) > 0.1'
         for: 10m
         labels:
           severity: warning
@@ -68,13 +69,30 @@ groups:
         annotations:
           summary: "The disk is nearly full, or will be within a day."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessdiskfilling
+      - alert: DriftlessQuotaFilling
+        expr: 'max by (job) (driftless_stored_bytes{job=~".+"} / (driftless_quota_bytes{job=~".+"} > 0)) > 0.8'
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The stored data takes {{ $value | humanizePercentage }} of the quota."
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessquotafilling
+      - alert: DriftlessBackupTooOld
+        # Any server may have taken the last one. A server that can't list the backups reports only the interval.
+        expr: 'time() - max by (job) (driftless_backup_last_success_timestamp_seconds{job=~".+"} or 0 * driftless_backup_interval_seconds{job=~".+"}) > 2 * max by (job) (driftless_backup_interval_seconds{job=~".+"})'
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Backups are scheduled, and none has succeeded for two intervals."
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessbackuptooold
       - alert: DriftlessClockDrift
         expr: 'abs(driftless_clock_drift_ratio{job=~".+"}) > driftless_clock_drift_limit_ratio{job=~".+"}'
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "The clock runs {{ $value | humanizePercentage }} faster or slower than the leader's, more than leases allow."
+          summary: "The clock runs {{ $value | humanizePercentage }} faster or slower than the leader's, more than clock-error allows."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessclockdrift
       - alert: DriftlessCertificateExpiring
         expr: 'driftless_certificate_expiry_timestamp_seconds{job=~".+"} - time() < 7 * 24 * 3600'

@@ -16,7 +16,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: "c", severity: "critical"}
             exp_annotations:
-              summary: "Nobody leads: nothing can be written."
+              summary: "There is no leader: nothing can be written."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessnoleader
   - name: DriftlessNoLeader, beside a cluster that has one
     interval: 1m
@@ -31,7 +31,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: "production/driftless", severity: "critical"}
             exp_annotations:
-              summary: "Nobody leads: nothing can be written."
+              summary: "There is no leader: nothing can be written."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessnoleader
   - name: DriftlessServerEnded
     interval: 1m
@@ -47,7 +47,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: "c", instance: "a", severity: "critical"}
             exp_annotations:
-              summary: "A server has stopped, and its process goes on without it."
+              summary: "A server has stopped, and its process continues without it."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessserverended
   - name: DriftlessDataDiffers
     interval: 1m
@@ -157,6 +157,62 @@ tests:
             exp_annotations:
               summary: "The disk is nearly full, or will be within a day."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessdiskfilling
+  - name: DriftlessQuotaFilling
+    interval: 1m
+    input_series:
+      - series: 'driftless_stored_bytes{job="c",instance="a"}'
+        values: '80x10 90x10'
+      - series: 'driftless_quota_bytes{job="c",instance="a"}'
+        values: '100x21'
+      - series: 'driftless_stored_bytes{job="unlimited",instance="a"}'
+        values: '90x21'
+      - series: 'driftless_quota_bytes{job="unlimited",instance="a"}'
+        values: '0x21'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: DriftlessQuotaFilling
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: DriftlessQuotaFilling
+        exp_alerts:
+          - exp_labels: {job: "c", severity: "warning"}
+            exp_annotations:
+              summary: "The stored data takes 90% of the quota."
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessquotafilling
+  - name: DriftlessBackupTooOld
+    interval: 1m
+    input_series:
+      - series: 'driftless_backup_interval_seconds{job="stopped",instance="a"}'
+        values: '600x60'
+      - series: 'driftless_backup_last_success_timestamp_seconds{job="stopped",instance="a"}'
+        values: '60x60'
+      - series: 'driftless_backup_interval_seconds{job="unlisted",instance="a"}'
+        values: '600x60'
+      - series: 'driftless_backup_interval_seconds{job="handed-over",instance="a"}'
+        values: '600x60'
+      - series: 'driftless_backup_last_success_timestamp_seconds{job="handed-over",instance="a"}'
+        values: '60x60'
+      - series: 'driftless_backup_interval_seconds{job="handed-over",instance="b"}'
+        values: '600x60'
+      - series: 'driftless_backup_last_success_timestamp_seconds{job="handed-over",instance="b"}'
+        values: '0+60x60'
+      - series: 'driftless_running{job="unscheduled",instance="a"}'
+        values: '1x60'
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: DriftlessBackupTooOld
+        exp_alerts: []
+      - eval_time: 50m
+        alertname: DriftlessBackupTooOld
+        exp_alerts:
+          - exp_labels: {job: "stopped", severity: "warning"}
+            exp_annotations:
+              summary: "Backups are scheduled, and none has succeeded for two intervals."
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessbackuptooold
+          - exp_labels: {job: "unlisted", severity: "warning"}
+            exp_annotations:
+              summary: "Backups are scheduled, and none has succeeded for two intervals."
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessbackuptooold
   - name: DriftlessClockDrift
     interval: 1m
     input_series:
@@ -173,7 +229,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: "c", instance: "a", severity: "warning"}
             exp_annotations:
-              summary: "The clock runs 0.2% faster or slower than the leader's, more than leases allow."
+              summary: "The clock runs 0.2% faster or slower than the leader's, more than clock-error allows."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessclockdrift
   - name: DriftlessCertificateExpiring
     interval: 1m
