@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -91,7 +92,7 @@ func (s *survey) askMembers(ctx context.Context, statusAt statusFunc) {
 			case ctx.Err() != nil:
 				replies[i] = &reply{problem: fmt.Sprintf("no answer within %v", statusTimeout)}
 			default:
-				replies[i] = &reply{problem: status.Convert(err).Message()}
+				replies[i] = &reply{problem: causeOf(err)}
 			}
 		})
 	}
@@ -105,6 +106,15 @@ func (s *survey) askMembers(ctx context.Context, statusAt statusFunc) {
 			s.newest = r.status
 		}
 	}
+}
+
+// causeOf returns an error's message without gRPC's wrapping of connection errors.
+func causeOf(err error) string {
+	message := status.Convert(err).Message()
+	if cause, wrapped := strings.CutPrefix(message, `connection error: desc = "`); wrapped {
+		return strings.TrimPrefix(strings.TrimSuffix(cause, `"`), "transport: Error while dialing: ")
+	}
+	return message
 }
 
 // compareAnswers orders answers by how much they know about the cluster. The order is total, so that all servers

@@ -141,6 +141,7 @@ func TestAFollowersConsoleShowsADeadMemberAndThenTheLossOfTheMajority(t *testing
 	silent := fmt.Sprintf("Server %d does not answer. One more failure stops all writes.", dead)
 	page.shows("#verdict", silent, "degraded")
 	page.shows("#findings", fmt.Sprintf("driftless cluster replace %d=HOST:PORT", dead), fmt.Sprintf("Server %d: since ", dead))
+	page.shows("#findings", ". dial tcp 127.0.0.1:")
 	page.shows("svg .silent", fmt.Sprint(dead))
 	page.picture("console-silent")
 	if found := ask[string](page, "%s", faint); found != "" {
