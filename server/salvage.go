@@ -32,7 +32,7 @@ type Salvaged struct {
 	// Damage is why a part of the log can't be read, or nil. The machine then has what was written before the
 	// damage. If the newest snapshot has more, the machine has that, and all of the above is zero.
 	Damage error
-	// Doubt is why other servers have found this directory to be outdated or wrong, or nil.
+	// Doubt is why the directory is known to be outdated, incomplete or wrong, or nil.
 	Doubt error
 }
 

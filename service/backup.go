@@ -110,7 +110,7 @@ func (c *cluster) restore(stream grpc.ServerStream, view kv.View, whole *api.Bac
 	var unknown atomic.Bool // a put has failed, and may still take effect
 	var tasks sync.WaitGroup
 	// Clients may have deleted keys since the restore ended.
-	ended := func() bool { return whole != nil && c.values.restoreRecord() != nil && c.values.checkRestored() == nil }
+	ended := func() bool { return whole != nil && c.values.machine.view().Revision() >= whole.GetItems() }
 	for range restorers {
 		tasks.Go(func() {
 			for item := range items {

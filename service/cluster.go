@@ -200,6 +200,9 @@ func (c *cluster) identify(ctx context.Context, r *api.JoinRequest) (raft.Identi
 	if known.GetCluster() == 0 {
 		return own, refuse(protocol.NoCluster, fmt.Sprintf("the server at %s belongs to no cluster yet", r.GetThrough()))
 	}
+	if known.GetRestoring() {
+		return own, refuse(protocol.Restoring, "the cluster is being restored: add servers when that has ended")
+	}
 	own = raft.Identity{Cluster: known.GetCluster(), Self: raft.Member{ID: raft.ID(r.GetId()), Incarnation: 1 + rand.Uint32N(1<<32-1)}}
 	return own, clientError(c.server.Join(ctx, &own))
 }

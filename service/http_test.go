@@ -109,6 +109,7 @@ func TestCurlWorksAtAnyServer(t *testing.T) {
 		{"HEAD", "/v1/keys", "", nil, 200, ""},
 		{"HEAD", "/v1/watch", "", nil, 405, ""},
 		{"POST", "/v1/keys/long", "", nil, 405, `"reason":"WRONG_METHOD"`},
+		{"PUT", "/v1/keys/part", "b", []string{"Content-Range", "bytes 1-1/2"}, 400, `whole value`},
 		{"GET", "/v1/watch?after=", "", nil, 400, `must be a revision`},
 		{"GET", "/nowhere", "", nil, 404, `/v1/keys/KEY`},
 		{"GET", "/health", "", nil, 200, `{"status":"SERVING"}`},

@@ -37,6 +37,9 @@ func checkParameters(r *http.Request) error {
 
 // bodyOf reads the body of a request: a value, a command or a question.
 func bodyOf(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+	if r.Header.Get("Content-Range") != "" { // RFC 9110, section 14.5
+		return nil, refuse(protocol.BadRequest, "Content-Range is not supported: send the whole value")
+	}
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(gatewayTimeout)) // the context does not end reads
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, protocol.ValueBytesMax))
 	switch {

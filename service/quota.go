@@ -59,5 +59,5 @@ func (k *keyValue) checkQuota(w write, bytes int) error {
 	if stored+int64(bytes) <= k.quota {
 		return refuse(protocol.Busy, "with the commands that are pending, the store may exceed its quota")
 	}
-	return refuse(protocol.QuotaExceeded, fmt.Sprintf("the store holds %d bytes, and its quota is %d: delete keys, or raise the servers' setting quota-bytes", stored, k.quota))
+	return refuse(protocol.QuotaExceeded, fmt.Sprintf("the store holds %d bytes, and its quota is %d: raise the servers' setting quota-bytes, or delete keys unless a restore is in progress", stored, k.quota))
 }

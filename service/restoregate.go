@@ -111,10 +111,10 @@ func (k *keyValue) awaitRestored(ctx context.Context) error {
 // checkSource returns an error if the cluster waits for another backup than the one that is being restored.
 func (k *keyValue) checkSource(ctx context.Context, backup *api.BackupSummary) error {
 	err := k.awaitRestored(ctx)
-	if reason, _ := reasonOf(err); reason != protocol.Restoring {
+	if reason, _ := reasonOf(err); reason != protocol.Restoring && (err != nil || backup == nil) {
 		return err
 	}
-	if record := k.restoreRecord(); backup.GetItems() != record.Items || !bytes.Equal(backup.GetDigest(), record.Digest) {
+	if record := k.restoreRecord(); record != nil && (backup.GetItems() != record.Items || !bytes.Equal(backup.GetDigest(), record.Digest)) {
 		return refuse(protocol.BadBackup, fmt.Sprintf("this cluster was created for another backup, of %d keys: run the command that created it again, "+
 			"or empty the servers' directories", record.Items))
 	}

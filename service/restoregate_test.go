@@ -64,6 +64,9 @@ func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
 	if err := s.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	if left, err := Salvage(directory); err != nil || left.Doubt == nil {
+		t.Errorf("half a restore is salvaged without doubt: %v", err)
+	}
 	s = startAlone(t, directory, Config{}, nil)
 	for _, request := range []string{"GET /v1/keys/b", "GET /v1/keys/b?stale", "GET /v1/keys", "PUT /v1/keys/b", "DELETE /v1/keys/a", "GET /v1/watch", "POST /v1/sessions"} {
 		method, path, _ := strings.Cut(request, " ")

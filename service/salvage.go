@@ -1,6 +1,8 @@
 package service
 
 import (
+	"fmt"
+
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -25,5 +27,12 @@ func Salvage(directory string) (*Salvaged, error) {
 		return nil, err
 	}
 	s.Salvaged, s.All = *found, m.store.View()
+	var gate restoreGate
+	if err := gate.open(directory); err != nil {
+		return nil, err
+	}
+	if record := gate.record.Load(); record != nil && s.All.Revision() < record.Items && (s.Identity.Cluster == record.Cluster || s.Identity.Cluster == 0) {
+		s.Doubt = fmt.Errorf("it has only %d of the %d keys of the backup that its cluster was created for", s.All.Revision(), record.Items)
+	}
 	return s, nil
 }

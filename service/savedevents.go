@@ -3,10 +3,12 @@ package service
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -15,8 +17,8 @@ import (
 )
 
 // eventsFile holds the changes that a server remembered for watchers when it was closed: an [api.WatchResponse], and its
-// CRC-32, little endian. Snapshots don't hold them, so after a rolling restart no server would. Applied changes never
-// become wrong, and a file that is missing or damaged only makes watchers read again.
+// CRC-32, little endian, continued from [directoryChecksum]. Snapshots don't hold them, so after a rolling restart no server
+// would. A file that is missing or damaged only makes watchers read again.
 const eventsFile = "events"
 
 // savedEventsBytesMax limits the keys and values in the file.
@@ -31,13 +33,26 @@ type savedEvents struct {
 // loadEvents returns the events of the file, or nil.
 func loadEvents(directory string) *savedEvents {
 	content, _ := os.ReadFile(filepath.Join(directory, eventsFile))
-	return decodeEvents(content)
+	return decodeEvents(content, directoryChecksum(directory))
 }
 
-func decodeEvents(content []byte) *savedEvents {
+// directoryChecksum covers the names, sizes and times of the directory's other files. If an older copy is written over them,
+// the events are of a history that was abandoned.
+func directoryChecksum(directory string) uint32 {
+	sum := crc32.NewIEEE()
+	files, _ := os.ReadDir(directory) // with fewer files the checksum differs
+	for _, file := range files {
+		if info, err := file.Info(); err == nil && !file.IsDir() && !strings.HasPrefix(file.Name(), eventsFile) {
+			fmt.Fprintln(sum, file.Name(), info.Size(), info.ModTime().UnixNano())
+		}
+	}
+	return sum.Sum32()
+}
+
+func decodeEvents(content []byte, seed uint32) *savedEvents {
 	var message api.WatchResponse
 	end := len(content) - crc32.Size
-	if end < 0 || crc32.ChecksumIEEE(content[:end]) != binary.LittleEndian.Uint32(content[end:]) ||
+	if end < 0 || crc32.Update(seed, crc32.IEEETable, content[:end]) != binary.LittleEndian.Uint32(content[end:]) ||
 		proto.Unmarshal(content[:end], &message) != nil || len(message.GetEvents()) == 0 {
 		return nil
 	}
@@ -96,12 +111,12 @@ func (k *keyValue) saveEvents(directory string, remembered int) error {
 		bytes += len(events[i].Key) + len(events[i].Value)
 	}
 	if len(events) == 0 || message.GetCluster() == 0 {
-		return nil // an earlier file may still be of use
+		return nil
 	}
 	slices.Reverse(message.Events)
 	content, err := proto.Marshal(message)
 	if err != nil {
 		return err
 	}
-	return replaceFile(directory, eventsFile, binary.LittleEndian.AppendUint32(content, crc32.ChecksumIEEE(content)))
+	return replaceFile(directory, eventsFile, binary.LittleEndian.AppendUint32(content, crc32.Update(directoryChecksum(directory), crc32.IEEETable, content)))
 }

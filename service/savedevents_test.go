@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
@@ -86,6 +87,42 @@ func TestSavedEventsThatDoNotFitAreNotServed(t *testing.T) {
 			t.Errorf("with the %s file: %q, %s", name, keys, reason)
 		}
 	}
+}
+
+func TestSavedEventsOfAnAbandonedHistoryAreNotServed(t *testing.T) {
+	t.Parallel()
+	s := startAlone(t, t.TempDir(), Config{}, nil)
+	putKeys(t, s, "abandoned")
+	var abandoned []byte
+	restartAfterSnapshot(t, s, func(file string) { abandoned, _ = os.ReadFile(file) })
+	s = startAlone(t, t.TempDir(), Config{}, nil) // the same cluster, after its disks were put back
+	putKeys(t, s, "real")
+	s = restartAfterSnapshot(t, s, func(file string) { _ = os.WriteFile(file, abandoned, 0o600) })
+	if keys, reason := watchedKeys(t, s, "", 0); len(abandoned) == 0 || reason != protocol.Forgotten {
+		t.Errorf("%q, %s", keys, reason)
+	}
+}
+
+func TestAWatcherCatchesUpWithoutWaitingForFurtherChanges(t *testing.T) {
+	t.Parallel()
+	s := startAlone(t, t.TempDir(), Config{}, nil)
+	var writers sync.WaitGroup
+	for range 2*watchEvents + 1 {
+		writers.Go(func() { _, _ = s.cluster.values.Put(t.Context(), &api.PutRequest{Key: "other"}) })
+	}
+	writers.Wait()
+	putKeys(t, s, "mine")
+	w, responses := watcher{keyValue: s.cluster.values, prefix: "mine"}, make(chan *api.WatchResponse, 2)
+	w.keyValue = &keyValue{server: w.server, machine: w.machine, ended: closedChannel()} // so that the watcher ends once it waits
+	if _ = w.run(t.Context(), responses, nil); w.matched == 0 {
+		t.Errorf("the watcher waits at revision %d", w.after)
+	}
+}
+
+func closedChannel() <-chan struct{} {
+	closed := make(chan struct{})
+	close(closed)
+	return closed
 }
 
 func TestAWatcherOfAQuietPrefixResumesAfterItsLastChange(t *testing.T) {

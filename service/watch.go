@@ -112,6 +112,9 @@ func (w *watcher) run(ctx context.Context, responses chan<- *api.WatchResponse, 
 		}
 		due := sentAt.IsZero() || w.keepAlive && time.Since(sentAt) >= leaderSilence
 		if !due && len(response.Events) == 0 && response.Revision-w.sent < unmatchedMax {
+			if len(w.events) > 0 { // the history may have more
+				continue
+			}
 			quiet.Reset(leaderSilence)
 			if w.keepAlive {
 				quiet.Reset(leaderSilence - time.Since(sentAt))

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -239,6 +240,32 @@ func TestABackupTakesTheNameOfNoOtherOne(t *testing.T) {
 		if name := freeBackupName(at(c[0]), at(c[1])); name != at(c[2]) {
 			t.Errorf("%s is called %s beside %s, not %s", c[1], name, c[0], c[2])
 		}
+	}
+}
+
+func TestARepeatedRestoreLeavesAKeyThatIsDeletedMeanwhile(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, _ := u.servers(1, 1)
+	u.mustRun("context add new " + address(places[0]))
+	file := u.backupOf("a", "b")
+	u.mustRun("cluster restore " + file + " " + places[0])
+	c, err := client.New(&client.Config{Servers: []string{address(places[0])}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	backup, err := (&restoreCommand{File: file}).read(streams{})
+	again := restoration{target: &target{servers: []serverAddress{{1, address(places[0])}}}}
+	if err := cmp.Or(err, again.ensureCluster(t.Context(), c, backup, summaryOf(backup))); err != nil {
+		t.Fatal(err)
+	}
+	u.mustRun("kv del b")
+	if err := again.put(t.Context(), c, backup, &restoreResult{}); err != nil {
+		t.Fatal(err)
+	}
+	if keys := u.mustRun("kv list --keys"); keys != "a" {
+		t.Errorf("the keys are %q", keys)
 	}
 }
 

@@ -134,7 +134,7 @@ func (r *recoverCommand) report(left *service.Salvaged) *recovery {
 		found.Damage = fmt.Sprintf("entry %d is damaged, so it and all later ones are left out", left.Applied+1)
 	}
 	if left.Doubt != nil {
-		found.Damage = strings.TrimPrefix(fmt.Sprintf("%s; use another directory if one is left, because %v", found.Damage, left.Doubt), "; ")
+		found.Damage = strings.TrimPrefix(fmt.Sprintf("%s; use another directory or a backup if you have one, because %v", found.Damage, left.Doubt), "; ")
 	}
 	return found
 }

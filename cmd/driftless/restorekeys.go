@@ -22,6 +22,7 @@ type restoration struct {
 	soleSource string // names the source if the new cluster must hold nothing else; empty: existing keys may stay
 
 	awaited *api.BackupSummary // the cluster serves no clients until this backup is restored; nil: it does
+	present map[string]bool    // keys that are not sent: a client may delete them at any moment
 }
 
 // run stores the keys, and passes the result to a function.
@@ -32,7 +33,7 @@ func (r *restoration) run(s streams, backup kv.View, emit func(*restoreResult) e
 		if err := r.ensureCluster(ctx, c, backup, summary); err != nil {
 			return err
 		}
-		done := &restoreResult{}
+		done := &restoreResult{Present: uint64(len(r.present))}
 		if err := r.put(ctx, c, backup, done); err != nil {
 			refused, is := errors.AsType[*client.Error](err)
 			if is && refused.Reason == protocol.BadBackup {
@@ -98,7 +99,10 @@ func (r *restoration) ensureCluster(ctx context.Context, c *client.Client, backu
 		case len(r.servers) == 0:
 			return nil
 		case r.hasOnlyNewKeys(ctx, c):
-			return r.checkSameSource(ctx, c, backup)
+			// A key that this does not find must not be a deleted one.
+			if err := r.findPresent(ctx, c, backup); err != nil || r.hasOnlyNewKeys(ctx, c) {
+				return err
+			}
 		}
 	}
 	plan, err := createCluster(ctx, c, r.servers, summary)
@@ -139,28 +143,29 @@ func (r *restoration) hasOnlyNewKeys(ctx context.Context, c *client.Client) bool
 	return len(clusters) == 1 && !clusters[0]
 }
 
-// checkSameSource returns an error if the cluster has none of the backup's keys, and so was not created for it. With
-// soleSource, it must have no other keys or values either: adding the missing ones would produce a state that never
-// existed.
-func (r *restoration) checkSameSource(ctx context.Context, c *client.Client, backup kv.View) error {
-	related, after := false, ""
+// findPresent notes which keys of the backup the cluster has. It returns an error if the cluster has only others, and so was not
+// created for the backup. With soleSource, it must have no other keys or values either: adding the missing ones would produce a
+// state that never existed.
+func (r *restoration) findPresent(ctx context.Context, c *client.Client, backup kv.View) error {
+	r.present = map[string]bool{}
+	related, isEmpty := false, true
 	for page, err := range r.pages(ctx, c) {
 		if err != nil {
 			return err
 		}
 		for _, there := range page.Items {
-			after = there.Key
-			item, known := backup.Get(after)
-			same := known && bytes.Equal(item.Value, there.Value)
-			if related = related || same; r.soleSource == "" && related {
-				return nil
+			item, known := backup.Get(there.Key)
+			if known {
+				r.present[there.Key] = true
 			}
+			same := known && bytes.Equal(item.Value, there.Value)
+			related, isEmpty = related || same, false
 			if r.soleSource != "" && !same {
 				return fmt.Errorf("these servers are cluster %s already, and %q is not there as in %s: it was created from something else, or clients have changed it since; "+
-					"nothing was changed; empty the servers' directories to begin again", clusterName(page.Cluster), after, r.soleSource)
+					"nothing was changed; empty the servers' directories to begin again", clusterName(page.Cluster), there.Key, r.soleSource)
 			}
 		}
-		if !page.More && after != "" && !related {
+		if !page.More && !isEmpty && !related {
 			return fmt.Errorf("these servers are cluster %s already, which has nothing of the backup: if it is the right one, restore without naming servers", clusterName(page.Cluster))
 		}
 	}
@@ -188,7 +193,7 @@ const partBytes = 1 << 20
 
 // put sends a backup to the leader part by part.
 func (r *restoration) put(ctx context.Context, c *client.Client, backup kv.View, done *restoreResult) error {
-	for part := range parts(backup) {
+	for part := range parts(backup, r.present) {
 		r.resetTimer()
 		var answer *api.RestoreResponse
 		err := c.Cluster(ctx, func(leader api.ClusterClient) (err error) {
@@ -204,8 +209,8 @@ func (r *restoration) put(ctx context.Context, c *client.Client, backup kv.View,
 	return nil
 }
 
-// parts splits a backup into smaller backups.
-func parts(backup kv.View) iter.Seq[[]byte] {
+// parts splits a backup into smaller backups, without some keys.
+func parts(backup kv.View, without map[string]bool) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		part, length := kv.New(1), 0
 		cut := func() bool {
@@ -215,6 +220,9 @@ func parts(backup kv.View) iter.Seq[[]byte] {
 			return yield(saved)
 		}
 		for item := range backup.Range("", "") {
+			if without[item.Key] {
+				continue
+			}
 			command, err := kv.Put(item.Key, item.Value)
 			if err != nil {
 				panic(err) // the item comes from a store, so it is valid
