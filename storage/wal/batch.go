@@ -237,7 +237,11 @@ func (l *Log) batchDurable() {
 	for l.oldest <= l.started && l.cached > uint64(l.options.CacheBytes) {
 		first := l.at(l.oldest)
 		l.cached -= first.footprint()
-		l.recycled = append(l.recycled, first)
+		// The cache counts lengths. If small batches kept the memory of large ones, each of thousands might in time.
+		if uint64(cap(first.bodies)+cap(first.head)) <= 4*first.footprint() {
+			l.recycled = append(l.recycled, first)
+		}
+		l.ring[l.oldest&uint64(len(l.ring)-1)] = nil
 		l.oldest++
 	}
 }

@@ -1,6 +1,7 @@
 package wal_test
 
 import (
+	"runtime"
 	"strings"
 	"testing"
 
@@ -204,5 +205,33 @@ func BenchmarkAppend(b *testing.B) {
 				round()
 			}
 		})
+	}
+}
+
+func TestRareLargeEntriesDoNotMakeTheCacheExceedItsSize(t *testing.T) {
+	const cacheBytes = 1 << 20
+	e := &endless{}
+	l, _, err := wal.Open(wal.Options{Entries: 1024, SegmentBytes: 1 << 30, CacheBytes: cacheBytes}, e, e)
+	if err != nil {
+		t.Fatal(err)
+	}
+	done, data, choices := e.drain(l, 0), make([]byte, 256<<10), random(1)
+	var before, after runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&before)
+	for i := range uint64(200_000) {
+		size := 10
+		if choices.Draw(1000) == 0 {
+			size = len(data)
+		}
+		l.Write(&raft.Write{Number: 2*i + 1, Kind: raft.WriteEntries, Entries: []raft.Entry{{Index: 1, Term: 1, Data: data[:size]}}})
+		l.Write(&raft.Write{Number: 2*i + 2, Kind: raft.WriteTruncate, Index: 1})
+		l.Flush()
+		done = e.drain(l, done)
+	}
+	runtime.GC()
+	runtime.ReadMemStats(&after)
+	if _, code := l.Durable(); code != raft.OK || after.HeapAlloc > before.HeapAlloc+8*cacheBytes {
+		t.Errorf("the heap has grown from %d to %d bytes: %v", before.HeapAlloc, after.HeapAlloc, code)
 	}
 }
