@@ -18,6 +18,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/released"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -240,6 +241,20 @@ func TestABackupTakesTheNameOfNoOtherOne(t *testing.T) {
 		if name := freeBackupName(at(c[0]), at(c[1])); name != at(c[2]) {
 			t.Errorf("%s is called %s beside %s, not %s", c[1], name, c[0], c[2])
 		}
+	}
+}
+
+func TestARecoveryRefusesServersThatServeClientsAndARestoreWarns(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, _ := u.servers(1, 1)
+	u.mustRun("context add new " + address(places[0]))
+	u.mustRun("cluster bootstrap " + places[0])
+	if code, _, said := u.run("cluster recover " + released.Unpack(t, "0.6.0/server1") + " " + places[0]); code != exitRefused || !strings.Contains(said, "do not bootstrap") {
+		t.Errorf("recover: exit code %d, %s", code, said)
+	}
+	if code, _, said := u.run("cluster restore " + u.backupOf("a") + " " + places[0]); code != exitOK || !strings.Contains(said, "keep them away") {
+		t.Errorf("restore: exit code %d, %s", code, said)
 	}
 }
 

@@ -23,6 +23,7 @@ type restoration struct {
 
 	awaited *api.BackupSummary // the cluster serves no clients until this backup is restored; nil: it does
 	present map[string]bool    // keys that are not sent: a client may delete them at any moment
+	equal   int                // how many of them have the backup's value
 }
 
 // run stores the keys, and passes the result to a function.
@@ -32,6 +33,12 @@ func (r *restoration) run(s streams, backup kv.View, emit func(*restoreResult) e
 	return r.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
 		if err := r.ensureCluster(ctx, c, backup, summary); err != nil {
 			return err
+		}
+		isOpen := len(r.servers) > 0 && r.awaited == nil && r.equal < backup.Items()
+		if isOpen {
+			if err := r.admitOpenCluster(ctx, s, c); err != nil {
+				return err
+			}
 		}
 		done := &restoreResult{Present: uint64(len(r.present))}
 		if err := r.put(ctx, c, backup, done); err != nil {
@@ -50,11 +57,34 @@ func (r *restoration) run(s streams, backup kv.View, emit func(*restoreResult) e
 			return err
 		}
 		done.Cluster = now.Cluster
-		if err := emit(done); err != nil || len(r.servers) == 0 || r.awaited != nil || done.Present == 0 {
+		if err := emit(done); err != nil || !isOpen {
 			return err
+		}
+		if !r.hasOnlyNewKeys(ctx, c) {
+			return partialError{errors.New("a server is silent, or clients have deleted or overwritten keys meanwhile, which the restore may have undone: " + beginAgain)}
 		}
 		return r.checkSkipped(ctx, c, backup)
 	})
+}
+
+const beginAgain = "to be sure of all values, stop the clients, empty the servers' directories, and begin again"
+
+// admitOpenCluster warns that the named servers serve clients while keys are missing. 0.6.0 has restored backups that way, and
+// scripts may rely on it; a recovery is refused, unless the servers are too old to refuse clients.
+func (r *restoration) admitOpenCluster(ctx context.Context, s streams, c *client.Client) error {
+	canRefuse := true
+	for _, one := range r.servers {
+		now, err := awaitStatus(ctx, c, one.address)
+		if err != nil {
+			return err
+		}
+		canRefuse = canRefuse && now.GetNewestRelease() > 0
+	}
+	if canRefuse && r.soleSource != "" {
+		return errors.New("nothing was restored: these servers are a cluster already, and serve clients; empty their directories, and do not bootstrap them")
+	}
+	fmt.Fprintln(s.err, "driftless: this cluster serves clients during the restore: keep them away until it has ended")
+	return nil
 }
 
 func summaryOf(backup kv.View) *api.BackupSummary {
@@ -63,8 +93,8 @@ func summaryOf(backup kv.View) *api.BackupSummary {
 	return &api.BackupSummary{Items: uint64(backup.Items()), Digest: hash.Sum(nil)}
 }
 
-// checkSkipped returns an error if a new cluster has other values than the backup. With servers of 0.6.0 it serves clients
-// from the start, and a key that one of them has created is not restored.
+// checkSkipped returns an error if a cluster that served clients during the restore has other values than the backup: a
+// key that one of them has created is not restored.
 func (r *restoration) checkSkipped(ctx context.Context, c *client.Client, backup kv.View) error {
 	count, example := uint64(0), ""
 	for page, err := range r.pages(ctx, c) {
@@ -80,8 +110,8 @@ func (r *restoration) checkSkipped(ctx context.Context, c *client.Client, backup
 	if count == 0 {
 		return nil
 	}
-	return partialError{fmt.Errorf("clients have written %s meanwhile, such as %q, and may not have seen the earlier values: "+
-		"to be sure of all values, stop the clients, empty the servers' directories, and begin again", plural(count, "key"), example)}
+	return partialError{fmt.Errorf("clients have written %s meanwhile, such as %q, and may not have seen the earlier values: %s",
+		plural(count, "key"), example, beginAgain)}
 }
 
 // ensureCluster creates a cluster of the servers, if any are named, unless an interrupted restore already has. Such a cluster
@@ -148,7 +178,7 @@ func (r *restoration) hasOnlyNewKeys(ctx context.Context, c *client.Client) bool
 // state that never existed.
 func (r *restoration) findPresent(ctx context.Context, c *client.Client, backup kv.View) error {
 	r.present = map[string]bool{}
-	related, isEmpty := false, true
+	isEmpty := true
 	for page, err := range r.pages(ctx, c) {
 		if err != nil {
 			return err
@@ -159,13 +189,15 @@ func (r *restoration) findPresent(ctx context.Context, c *client.Client, backup 
 				r.present[there.Key] = true
 			}
 			same := known && bytes.Equal(item.Value, there.Value)
-			related, isEmpty = related || same, false
+			if isEmpty = false; same {
+				r.equal++
+			}
 			if r.soleSource != "" && !same {
 				return fmt.Errorf("these servers are cluster %s already, and %q is not there as in %s: it was created from something else, or clients have changed it since; "+
 					"nothing was changed; empty the servers' directories to begin again", clusterName(page.Cluster), there.Key, r.soleSource)
 			}
 		}
-		if !page.More && !isEmpty && !related {
+		if !page.More && !isEmpty && r.equal == 0 {
 			return fmt.Errorf("these servers are cluster %s already, which has nothing of the backup: if it is the right one, restore without naming servers", clusterName(page.Cluster))
 		}
 	}
