@@ -191,6 +191,7 @@ func TestOnlyWhatANewBackupReplacesIsDeleted(t *testing.T) {
 		kept := []string{
 			"notes.txt", "0000000000000007-12.backup", "0000000000000007-12-2.backup", replaced + ".gz",
 			file{8, old, 0, true}.name(), file{8, old, 0, false}.name(),
+			file{testCluster, old.Add(time.Hour), 0, true}.name(),          // the second newest
 			file{testCluster, old, 1, true}.name(),                         // from before a rollback of all disks
 			file{testCluster, time.Now().AddDate(1, 0, 0), 0, true}.name(), // from a wrong clock
 		}
@@ -200,7 +201,7 @@ func TestOnlyWhatANewBackupReplacesIsDeleted(t *testing.T) {
 			}
 		}
 		config, _ := leaderConfig(t, to, storeOf())
-		config.Keep = 1
+		config.Keep = 2
 		s, _ := start(t, config)
 		want := slices.Sorted(slices.Values(append(kept, file{testCluster, time.Now(), 0, true}.name())))
 		if got := namesAt(t, to); !slices.Equal(got, want) || s.lastSuccess.Load() != time.Now().Unix() {
