@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -102,6 +103,20 @@ func separateValues(command *kong.Node, words []string) ([]string, error) {
 		return flags, nil
 	}
 	return slices.Concat(flags, []string{"--"}, values), nil
+}
+
+var leadingZeros = regexp.MustCompile(`^([-+]?)0+([0-9])`)
+
+// decimal makes kong read 010 as ten, and not as an octal number, for all types of the same kind as an integer type.
+func decimal(integer reflect.Type) kong.Option {
+	usual := kong.NewRegistry().RegisterDefaults().ForType(integer)
+	return kong.KindMapper(integer.Kind(), kong.MapperFunc(func(c *kong.DecodeContext, target reflect.Value) error {
+		if token := c.Scan.Peek(); leadingZeros.MatchString(token.String()) {
+			c.Scan.Pop()
+			c.Scan.PushTyped(leadingZeros.ReplaceAllString(token.String(), "$1$2"), token.Type)
+		}
+		return usual.Decode(c, target)
+	}))
 }
 
 // givenFlag returns a flag's value if it is on the command line, or nil.

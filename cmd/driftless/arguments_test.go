@@ -91,3 +91,10 @@ func FuzzNormalizingACommandLineLosesNoValue(f *testing.F) {
 		}
 	})
 }
+
+func TestNumbersWithLeadingZerosAreDecimal(t *testing.T) {
+	s := parseServe(t, "--config", writeSettings(t, "directory: d\njoin: a:1\nid: 010\npeers: {09: 'a:1'}"), "--events", "0x10", "--journal-bytes=-010", "--quota-bytes", "00")
+	if s.ID != 10 || s.Peers[9] == "" || s.Events != 16 || s.JournalBytes != -10 || s.QuotaBytes != 0 {
+		t.Errorf("%+v", s)
+	}
+}

@@ -81,6 +81,7 @@ func commandLine(s streams) (*kong.Kong, error) {
 		kong.Vars{"timeout": "Time to keep trying; 0 sets no limit"}, // commands with a timeout per step override it
 		kong.PostBuild(nameVariables),
 		kong.KindMapper(reflect.String, kong.MapperFunc(verbatim)),
+		decimal(reflect.TypeFor[int]()), decimal(reflect.TypeFor[int64]()), decimal(reflect.TypeFor[uint32]()), decimal(reflect.TypeFor[uint64]()),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
 		kong.Exit(func(code int) { panic(exit(code)) }),
 	)

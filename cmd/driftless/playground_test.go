@@ -80,7 +80,7 @@ func TestAProgramWithoutSimulatorAndSourceNamesTheWayOut(t *testing.T) {
 }
 
 func TestSourceFromTheModuleCacheCanBeBuiltWithABug(t *testing.T) {
-	home := t.TempDir()
+	home, usual := t.TempDir(), os.Environ() // the go command writes to its home after it has exited
 	for _, variable := range []string{"HOME", "XDG_CACHE_HOME", "LocalAppData", "GOMODCACHE"} {
 		t.Setenv(variable, filepath.Join(home, variable))
 	}
@@ -94,7 +94,7 @@ func TestSourceFromTheModuleCacheCanBeBuiltWithABug(t *testing.T) {
 	}
 	writeText(t, filepath.Join(home, "overlay"), fmt.Sprintf(`{"Replace": {%q: %q}}`, filepath.Join(source, "a.go"), filepath.Join(home, "bug.go")))
 	list := exec.Command("go", "list", "-overlay", filepath.Join(home, "overlay"), "-f", "{{.Name}}")
-	list.Dir = source
+	list.Dir, list.Env = source, append(usual, "GOMODCACHE="+os.Getenv("GOMODCACHE"))
 	if out, err := list.CombinedOutput(); err != nil || string(out) != "buggy\n" {
 		t.Errorf("%v: %s", err, out)
 	}

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 	"time"
 
@@ -77,7 +78,8 @@ func (c *serveCommand) Run(s streams) error {
 	if err := c.checkPeerCertificate(running); err != nil {
 		return s.fail(exitUsage, err)
 	}
-	logger.Info("serving", "clients", running.Address(), "peers", running.Server().Address(), "version", toolVersion(), "core", raft.Fingerprint)
+	directory, _ := filepath.Abs(c.Directory) // the server has opened it
+	logger.Info("serving", "clients", running.Address(), "peers", running.Server().Address(), "version", toolVersion(), "core", raft.Fingerprint, "directory", directory)
 	return c.serve(s, running, configuration, signals)
 }
 

@@ -74,7 +74,7 @@ func (d *diagnosis) run(ctx context.Context, t *target, known *clusterContext) {
 // causeOfDelay returns what in a cluster's status keeps requests waiting, or "".
 func causeOfDelay(now *clusterStatus, err error) string {
 	if err != nil {
-		return "no server answers: " + messageOf(err)
+		return "no server answers"
 	}
 	switch silent, majority := now.silentVoters(); {
 	case now.Cluster == clusterName(0):
