@@ -18,13 +18,13 @@ import (
 
 // soakCommand is `driftless soak`.
 type soakCommand struct {
-	For   time.Duration `default:"10m" placeholder:"TIME" help:"How long to run (${default}). A step that has begun is completed."`
+	For   time.Duration `default:"15m" placeholder:"TIME" help:"How long to run (${default}). A step that has begun is completed."`
 	Every time.Duration `default:"10s" placeholder:"TIME" help:"Pause before each step (${default})."`
 	Rate  int           `default:"10" placeholder:"N" help:"Writes per second at most, and as many reads: 1 to 10,000 (${default})."`
 	From  string        `type:"existingfile" placeholder:"FILE" help:"Older driftless program that the cluster begins with, and is upgraded from."`
 	Only  []string      `placeholder:"STEP" help:"Do only these steps, after the upgrade."`
 	Seed  *uint64       `placeholder:"N" help:"Seed for the choice of steps and servers (a random one). Timing still depends on the machine."`
-	Keep  bool          `help:"Keep the servers' settings, logs and data even if no check fails."`
+	Keep  bool          `help:"Keep the servers' settings, logs, profiles and data even if no check fails."`
 	JSON  bool          `help:"Print one JSON object at the end, and the calendar on standard error."`
 }
 
