@@ -52,7 +52,7 @@ resource "aws_eks_addon" "this" {
 resource "aws_eks_pod_identity_association" "this" {
   for_each = {
     volumes = { namespace = "kube-system", account = "ebs-csi-controller-sa" }
-    backups = { namespace = var.namespace, account = "driftless-backup" }
+    backups = { namespace = var.namespace, account = "driftless" }
   }
   cluster_name    = aws_eks_cluster.driftless.name
   namespace       = each.value.namespace

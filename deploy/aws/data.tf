@@ -64,14 +64,14 @@ resource "aws_s3_bucket_server_side_encryption_configuration" "backups" {
 resource "aws_s3_bucket_lifecycle_configuration" "backups" {
   bucket = aws_s3_bucket.backups.id
   rule {
-    id     = "35 days"
+    id     = "deleted backups stay for a week"
     status = "Enabled"
     filter {}
     expiration {
-      days = 35
+      expired_object_delete_marker = true
     }
     noncurrent_version_expiration {
-      noncurrent_days = 1
+      noncurrent_days = 7
     }
     abort_incomplete_multipart_upload {
       days_after_initiation = 1

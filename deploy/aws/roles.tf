@@ -1,9 +1,9 @@
-# Who may do what. The service of each role is who takes it; pods take theirs by EKS Pod Identity.
+# The roles, each with the service that assumes it. Pods assume theirs by EKS Pod Identity.
 locals {
   roles = {
     cluster   = { service = "eks", policies = ["AmazonEKSClusterPolicy"] }
     nodes     = { service = "ec2", policies = ["AmazonEKSWorkerNodePolicy", "AmazonEKS_CNI_Policy", "AmazonEC2ContainerRegistryPullOnly"] }
-    volumes   = { service = "pods.eks", policies = ["service-role/AmazonEBSCSIDriverPolicy"] }
+    volumes   = { service = "pods.eks", policies = ["AmazonEBSCSIDriverPolicyV2"] }
     snapshots = { service = "dlm", policies = ["service-role/AWSDataLifecycleManagerServiceRole"] }
     backups   = { service = "pods.eks", policies = [] }
   }
@@ -29,9 +29,10 @@ resource "aws_iam_role_policy_attachment" "of" {
   policy_arn = "arn:aws:iam::aws:policy/${each.value.policy}"
 }
 
-# Volumes are encrypted with our own key.
-resource "aws_iam_role_policy" "volumes" {
-  role = aws_iam_role.of["volumes"].name
+# Volumes and their snapshots are encrypted with our own key, which the managed policies don't cover.
+resource "aws_iam_role_policy" "key" {
+  for_each = toset(["volumes", "snapshots"])
+  role     = aws_iam_role.of[each.key].name
   policy = jsonencode({
     Version = "2012-10-17"
     Statement = [
@@ -44,13 +45,19 @@ resource "aws_iam_role_policy" "volumes" {
   })
 }
 
-# Whoever takes over the pod that makes backups can add some, and can neither read nor delete any.
+moved {
+  from = aws_iam_role_policy.volumes
+  to   = aws_iam_role_policy.key["volumes"]
+}
+
+# Servers read each backup back to verify it, and delete old ones. They can't delete the bucket's earlier versions.
 resource "aws_iam_role_policy" "backups" {
   role = aws_iam_role.of["backups"].name
   policy = jsonencode({
     Version = "2012-10-17"
     Statement = [
-      { Effect = "Allow", Resource = "${aws_s3_bucket.backups.arn}/*", Action = ["s3:PutObject", "s3:AbortMultipartUpload"] },
+      { Effect = "Allow", Resource = aws_s3_bucket.backups.arn, Action = ["s3:ListBucket", "s3:ListBucketMultipartUploads"] },
+      { Effect = "Allow", Resource = "${aws_s3_bucket.backups.arn}/*", Action = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"] },
       { Effect = "Allow", Resource = aws_kms_key.data.arn, Action = ["kms:Decrypt", "kms:GenerateDataKey"] },
     ]
   })
