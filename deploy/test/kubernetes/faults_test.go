@@ -84,7 +84,7 @@ func (i *installation) upgrade(to release, more ...string) string {
 // metrics are what a server shows at its admin port.
 func (i *installation) metrics(server uint32) string {
 	i.Helper()
-	response, err := http.Get(strings.Replace("http://"+address(server), ":7400", ":7500/metrics", 1))
+	response, err := http.Get("http://" + i.kubectl("get", "pod", fmt.Sprintf("driftless-%d", server), "--output=jsonpath={.status.podIP}") + ":7500/metrics")
 	if err != nil {
 		i.Fatal(err)
 	}

@@ -67,7 +67,7 @@ func (i *installation) rollouts() {
 		i.upgrade(i.release, "--wait", "--set=settings.events=9002,rollout.keep=2")
 		pod, node := i.kubectl("get", "pod/driftless-3", "--output=jsonpath={.status.podIP}"), i.node(3)
 		filter := func(what string) {
-			i.mustRun("nsenter", "--net=/run/netns/"+node, "iptables", what, "FORWARD", "--destination", pod, "--protocol=tcp", "--dport=7400", "--jump", "DROP")
+			i.mustRun("nsenter", "--net=/run/netns/"+node, "iptables", what, "FORWARD", "--destination", pod, "--protocol", "tcp", "--dport", "7400", "--jump", "DROP")
 		}
 		i.until("server 1 leads, so that clients don't need server 3", func() bool {
 			_, _ = runCommand("", "kubectl", "exec", "driftless-1", "--", "/driftless", "cluster", "transfer", "1")
