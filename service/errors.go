@@ -69,7 +69,7 @@ var refusals = []refusal{
 	{protocol.WrongCluster, codes.FailedPrecondition, http.StatusMisdirectedRequest, 0, "The request is for another cluster. If yours was replaced, read again: its revisions and sessions are invalid."},
 	{protocol.SnapshotPending, codes.Unavailable, http.StatusServiceUnavailable, later, "A snapshot is being taken."},
 	{protocol.BadBackup, codes.InvalidArgument, http.StatusBadRequest, 0, "The backup is damaged, or the cluster was created for another. Nothing was restored."},
-	{protocol.NotUpgraded, codes.FailedPrecondition, http.StatusConflict, 0, "Start, upgrade or remove the server that the message names, then finalize the upgrade."},
+	{protocol.NotUpgraded, codes.FailedPrecondition, http.StatusConflict, 0, "The upgrade is not final, or can't be until the server that the message names is started, upgraded or removed."},
 	{protocol.NotOperator, codes.PermissionDenied, http.StatusForbidden, 0, "The client's certificate is not in the setting `operators`."},
 	{protocol.NotFound, codes.NotFound, http.StatusNotFound, 0, "There is no such key or path (HTTP only)."},
 	{protocol.Mismatch, codes.FailedPrecondition, http.StatusPreconditionFailed, 0, "The item has another revision than required (HTTP only)."},

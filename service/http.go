@@ -158,6 +158,10 @@ type openedSession struct {
 
 func (g *gateway) openSession(ctx context.Context) (any, error) {
 	opened, err := serveOrForward(ctx, g, &api.OpenSessionRequest{}, g.values.OpenSession, memberClient.OpenSession)
+	// A bare number says that members may run 0.6.0, which ignores a session's parameters and applies a repeated change again.
+	if err == nil && !isEncoded(opened.GetId()) {
+		err = refuse(protocol.NotUpgraded, "sessions over HTTP need a final upgrade: see 'driftless cluster finalize-upgrade'")
+	}
 	return openedSession{opened.GetId()}, err
 }
 

@@ -65,6 +65,11 @@ func TestAClusterOfAnEarlierReleaseKeepsItsData(t *testing.T) {
 	c := servicetest.Open(t, directories, nil, nil)
 	all := compare(c, &before, nil)
 
+	// A member may go back to 0.6.0, which ignores sessions over HTTP.
+	if status, answer := curl(t, "POST", "http://"+c.Services[c.Leader()].Address()+"/v1/sessions", ""); status != 409 {
+		t.Errorf("a session over HTTP: %d %s", status, answer)
+	}
+
 	// A session without a command so far applies its first one once.
 	put := &api.PutRequest{Key: "later", Value: []byte("1"), Session: &api.Session{Id: before.Opened, Sequence: 1}}
 	for range 2 {

@@ -110,7 +110,7 @@ func TestAnInterruptedRestoreContinuesWithTheSameCommand(t *testing.T) {
 	}
 
 	u.mustRun("kv del key00000")
-	if code, _, said := u.run("cluster restore " + file + " " + places[0]); code != exitRefused || !strings.Contains(said, "no cluster was created") {
+	if code, _, said := u.run("cluster restore " + file + " " + places[0]); code != exitRefused || !strings.Contains(said, "no cluster was created") || !strings.Contains(said, "back it up") {
 		t.Errorf("into a cluster in use: exit code %d, %s", code, said)
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -141,6 +142,8 @@ func sortedByID(initial []serverAddress) []serverAddress {
 	return slices.SortedFunc(slices.Values(initial), func(one, other serverAddress) int { return cmp.Compare(one.id, other.id) })
 }
 
+var errHasCluster = errors.New("belongs to cluster")
+
 // createCluster creates a cluster if all servers are empty and can be reached. If it is for a backup, it serves no
 // clients until that is restored, unless a server of 0.6.0 is among them.
 func createCluster(ctx context.Context, c *client.Client, servers []serverAddress, backup *api.BackupSummary) (*clusterPlan, error) {
@@ -153,7 +156,7 @@ func createCluster(ctx context.Context, c *client.Client, servers []serverAddres
 		case err != nil:
 			return nil, fmt.Errorf("no cluster was created: server %d does not answer at %s: %s", one.id, one.address, messageOf(err))
 		case now[i].GetCluster() != 0:
-			return nil, fmt.Errorf("no cluster was created: the server at %s belongs to cluster %s already", one.address, clusterName(now[i].GetCluster()))
+			return nil, fmt.Errorf("no cluster was created: the server at %s %w %s already", one.address, errHasCluster, clusterName(now[i].GetCluster()))
 		}
 	}
 	f := planCluster(ids...)

@@ -67,7 +67,10 @@ func (r *restoration) run(s streams, backup kv.View, emit func(*restoreResult) e
 	})
 }
 
-const beginAgain = "to be sure of all values, stop the clients, empty the servers' directories, and begin again"
+const (
+	beginAgain  = "to be sure of all values, stop the clients, back up what they have written, empty the servers' directories, and begin again"
+	inUseAdvice = "if this command has created it and clients use it, the restore is complete; back it up before you empty its directories"
+)
 
 // admitOpenCluster warns that the named servers serve clients while keys are missing. 0.6.0 has restored backups that way, and
 // scripts may rely on it; a recovery is refused, unless the servers are too old to refuse clients.
@@ -81,7 +84,7 @@ func (r *restoration) admitOpenCluster(ctx context.Context, s streams, c *client
 		canRefuse = canRefuse && now.GetNewestRelease() > 0
 	}
 	if canRefuse && r.soleSource != "" {
-		return errors.New("nothing was restored: these servers are a cluster already, and serve clients; empty their directories, and do not bootstrap them")
+		return errors.New("nothing was restored: these servers are a cluster already, and serve clients; name empty servers, and do not bootstrap them")
 	}
 	fmt.Fprintln(s.err, "driftless: this cluster serves clients during the restore: keep them away until it has ended")
 	return nil
@@ -138,6 +141,8 @@ func (r *restoration) ensureCluster(ctx context.Context, c *client.Client, backu
 	plan, err := createCluster(ctx, c, r.servers, summary)
 	if err == nil {
 		r.awaited = plan.restore
+	} else if errors.Is(err, errHasCluster) {
+		err = fmt.Errorf("%w: %s", err, inUseAdvice)
 	}
 	return err
 }
@@ -194,7 +199,7 @@ func (r *restoration) findPresent(ctx context.Context, c *client.Client, backup 
 			}
 			if r.soleSource != "" && !same {
 				return fmt.Errorf("these servers are cluster %s already, and %q is not there as in %s: it was created from something else, or clients have changed it since; "+
-					"nothing was changed; empty the servers' directories to begin again", clusterName(page.Cluster), there.Key, r.soleSource)
+					"nothing was changed; %s", clusterName(page.Cluster), there.Key, r.soleSource, inUseAdvice)
 			}
 		}
 		if !page.More && !isEmpty && r.equal == 0 {
