@@ -35,7 +35,7 @@ type rolloutCommand struct {
 	Prepare      bool   `help:"Only remove the settings of Kubernetes' own rolling update from the StatefulSet, and exit."`
 }
 
-// Run replaces outdated pods until the process is told to end.
+// Run replaces outdated pods until a signal ends the process.
 func (r *rolloutCommand) Run(s streams) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
