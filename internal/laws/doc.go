@@ -9,6 +9,7 @@
 //   - The two commands at the top of the README are the ones that CI runs.
 //   - The tour of the core in docs/tour.md leaves out none of its files, and names
 //     nothing that is not there.
+//   - The manual keeps to its word budgets, and every link to a file or a heading leads to one.
 //   - Every package that others may import has an example of its first use, and says
 //     what becomes of programs that import it.
 //
