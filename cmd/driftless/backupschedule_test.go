@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,7 +36,10 @@ func (u *user) serveWithBackups(id int, settings ...string) *exec.Cmd {
 		u.Fatal(err)
 	}
 	u.Cleanup(func() { server.Process.Kill(); server.Wait() })
-	u.until("the admin port is open", func() bool { return !isFree(u.port + 200 + id) })
+	u.until("the admin port is open", func() bool { // isFree would take the port from the server
+		connection, err := net.Dial("tcp", localAddress(u.port+200+id))
+		return err == nil && connection.Close() == nil
+	})
 	return server
 }
 
