@@ -133,11 +133,12 @@ func givenFlag(parsed *kong.Context, name string) any {
 var readOnlyCommands = []string{"kv get", "kv list", "kv watch", "cluster status", "cluster backup"}
 
 // refuseEmptyFlags refuses an empty flag, as an unset variable gives it, where the default in its place could cost data.
-func refuseEmptyFlags(parsed *kong.Context) error {
+// Scripts for 0.6.0 may pass an empty context on purpose, so that gets a warning.
+func refuseEmptyFlags(parsed *kong.Context, s streams) error {
 	command := commandPath(parsed.Selected())
 	if givenFlag(parsed, "context") == "" && !slices.Contains(readOnlyCommands, command) {
 		if names, _ := contextList(); len(names) > 1 {
-			return errors.New("--context is empty: name one of " + strings.Join(names, ", ") + ", or leave the flag out to use the current one")
+			fmt.Fprintf(s.err, "driftless: --context is empty, so the current one of %s is used\n", strings.Join(names, ", "))
 		}
 	}
 	switch {

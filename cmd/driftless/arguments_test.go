@@ -38,13 +38,13 @@ func TestTheWordsOfOtherToolsAndValuesWithADashAreUnderstood(t *testing.T) {
 	u.expect("stop", exitUsage, "not started by 'driftless up'")
 }
 
-func TestAnEmptyFlagNeverChoosesWhatIsErased(t *testing.T) {
+func TestAnEmptyFlagNeverSilentlyChoosesWhatIsErased(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
 	u.mustRun("context add other " + localAddress(1))
 	u.startSingleServer()
 	u.mustRun("kv put a 1")
-	u.expect("kv del a --context=", exitUsage, "--context is empty")
+	u.expect("kv put a 1 --context=", exitOK, "--context is empty")
 	u.expect("kv get a --context=", exitOK, "1")
 	u.expect("cluster recover "+u.disk(2)+" --backup=", exitUsage, "--backup is empty")
 	u.expect("cluster restore -", exitUsage, "not a backup")

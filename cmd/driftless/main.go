@@ -138,7 +138,7 @@ func runCommand(parser *kong.Kong, arguments []string, s streams) (code int) {
 
 // runParsed runs a command whose syntax is valid.
 func runParsed(parsed *kong.Context, s streams) error {
-	if err := refuseEmptyFlags(parsed); err != nil {
+	if err := refuseEmptyFlags(parsed, s); err != nil {
 		return s.fail(exitUsage, err)
 	}
 	if command := commandPath(parsed.Selected()); command == "explain" || strings.HasPrefix(command, "check ") { // silent until they end
