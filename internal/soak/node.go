@@ -91,6 +91,7 @@ func (r *run) start(n *node, more ...string) error {
 	}
 	if n.program == r.Program { // an older one may not know these
 		settings["backup-to"], settings["backup-every"], settings["backup-keep"] = r.path("backups"), "20s", 2
+		settings["trust-vm-clock"] = true // the servers share one machine, so none is paused with its clock alone
 	}
 	file := r.path(fmt.Sprintf("node%d.yaml", n.Number))
 	text, err := json.MarshalIndent(settings, "", "  ") // JSON is YAML
