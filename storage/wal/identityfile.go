@@ -40,7 +40,13 @@ func parseMarker(bytes []byte) (version uint32, identity raft.Identity) {
 
 // ensureMarker writes the marker, once a batch waits for it and the first segment is there.
 func (l *Log) ensureMarker() {
-	if l.markerBegun || l.newest == l.started || !l.at(l.started+1).needsMarker || l.segment == 0 && !l.next.finished() {
+	if l.markerBegun || l.newest == l.started || !l.at(l.started+1).needsMarker {
+		return
+	}
+	if l.segment == 0 && !l.next.finished() {
+		if l.full && !l.next.begun() { // an empty store has nothing to delete, and its owner waits for this write
+			l.fail(&OperationError{Allocate, File{SegmentFile, 1}, ErrNoSpace})
+		}
 		return
 	}
 	l.markerBegun = true

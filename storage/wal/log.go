@@ -127,6 +127,7 @@ func (l *Log) Write(w *raft.Write) {
 		b.head = putIdentity(b.head, &w.Identity)
 		b.head = putSnapshot(b.head, w.Snapshot, 0)
 		b.needsMarker = true
+		l.retryReserve = true // there may be space for the first segment by now
 		l.change(w, 0)
 		l.replacePresent(nil)
 	case raft.WriteHardState:

@@ -90,3 +90,19 @@ func TestReservingMoreThanTheDiskCanSpareFailsWithNoSpace(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptyStoreWithoutSpaceFailsInsteadOfWaitingForEver(t *testing.T) {
+	r := newRig(t, disk.New(disk.Options{CapacityBytes: 1 << 10}, always(0)))
+	r.drain()
+	r.give(founded())
+	r.Flush()
+	r.drain()
+	if !errors.Is(r.Cause(), wal.ErrNoSpace) {
+		t.Errorf("the cause is %v", r.Cause())
+	}
+
+	r = newRig(t, disk.New(disk.Options{CapacityBytes: 1 << 10}, always(0)))
+	r.drain()
+	r.disk.Limit(0) // space that has become free since the store was opened is found
+	r.do(founded())
+}
