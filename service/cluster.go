@@ -113,6 +113,9 @@ func (c *cluster) Bootstrap(ctx context.Context, r *api.BootstrapRequest) (*api.
 		return nil, err
 	}
 	err := c.server.Bootstrap(ctx, &identity, &founders)
+	if err == nil {
+		c.values.bootstrapped.Store(new(time.Now()))
+	}
 	own, unknown := c.server.Status(ctx)
 	if err != nil && unknown == nil && own.Identity == identity {
 		err = nil // the request was repeated

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -37,7 +38,7 @@ func serveOrForward[Q, A any](ctx context.Context, g *gateway, request Q, local 
 		if reason == protocol.LogFull {
 			logFull++
 		}
-		noMajority := reason == protocol.NoLeader && time.Since(g.started) >= leaderSilence && !g.values.hearsLeader(ctx)
+		noMajority := reason == protocol.NoLeader && time.Since(*cmp.Or(g.values.bootstrapped.Load(), &g.started)) >= leaderSilence && !g.values.hearsLeader(ctx)
 		if err == nil || logFull == 2 || reason == protocol.Restoring || noMajority || refusalFor(reason).retry == 0 || pause(ctx, refusalFor(reason).retry) != nil {
 			return answer, err
 		}
