@@ -99,6 +99,11 @@ func (l *Log) Room() raft.Room {
 	room.Bytes = l.options.Bytes - uint32(min(uint64(l.options.Bytes), l.slots.bytes))
 	room.Bytes = min(room.Bytes, l.options.SegmentBytes-segmentOverhead)
 	if !l.full {
+		if l.cautious > 0 { // a follower that has found space for one segment is sent all that it has missed
+			if _, inLast := l.queuedEnd(); inLast {
+				room.Bytes = uint32(min(uint64(room.Bytes), l.rest(l.size/2)))
+			}
+		}
 		return room
 	}
 	rest := l.rest(l.size / 2)

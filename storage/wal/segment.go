@@ -19,6 +19,7 @@ type segments struct {
 	next         operationSequence // reserves the one after it
 	full         bool              // there was no space for it, and has not been since
 	retryReserve bool              // there may be space now
+	cautious     uint32            // for so many more segments, because the disk was full, Room counts only on reserved space
 	lent         uint32            // entries that may be written all the same
 	spare        uint64            // bytes of the disk to leave free when space is reserved, 0 if unknown
 
@@ -48,12 +49,16 @@ func (l *Log) reserve() {
 // suffices.
 func (l *Log) handleReserved(err error) {
 	if outOfSpace(l.next.last().Kind, err) {
-		l.full, l.next = true, operationSequence{}
+		l.full, l.next, l.cautious = true, operationSequence{}, cautiousSegments
 		return
 	}
 	l.proceed(&l.next, err)
 	l.full = l.full && !l.next.finished()
 }
+
+// cautiousSegments is more than a compaction usually frees on a disk that stays full. Otherwise Room counts on further
+// segments, so that a burst of writes is not refused while they are being reserved.
+const cautiousSegments = 16
 
 // KeepFree has the log leave so many bytes of the disk free when it reserves space for
 // another segment: what the next snapshot takes. Else the log could fill the disk, and the
@@ -69,13 +74,24 @@ func (l *Log) Lend(entries uint32) { l.lent = entries }
 // rest is how much data fits into the last segment up to an offset, after what waits to be written. The
 // last quarter is never promised: terms, votes and compactions must be written whatever there is.
 func (l *Log) rest(limit uint64) uint64 {
+	end, _ := l.queuedEnd()
+	return limit - min(limit, end+segmentOverhead)
+}
+
+// queuedEnd returns the offset at which the batches that wait will end, and whether that is in the last segment for which
+// space is reserved.
+func (l *Log) queuedEnd() (end uint64, inLast bool) {
 	block := uint64(1) << l.blockShift
-	end := l.end + segmentOverhead
+	end, inLast = l.end, !l.next.finished()
 	for sequence := l.started + 1; sequence <= l.newest; sequence++ {
 		b := l.at(sequence)
-		end += layout(uint64(fixedBytes+len(b.head)), uint64(len(b.bodies)), block)
+		bytes := layout(uint64(fixedBytes+len(b.head)), uint64(len(b.bodies)), block)
+		if !inLast && end+bytes > l.size {
+			end, inLast = 0, true
+		}
+		end += bytes
 	}
-	return limit - min(limit, end)
+	return end, inLast
 }
 
 // place finds place for a batch: in this segment or in the next. It returns false as
@@ -96,6 +112,7 @@ func (l *Log) place(b *batch) bool {
 		l.first = 1
 	}
 	l.segment++
+	l.cautious -= min(l.cautious, 1)
 	l.size, l.previousEnd, l.end, l.prefilled = uint64(l.options.SegmentBytes), l.end, 0, 0
 	l.next = operationSequence{}
 	return true

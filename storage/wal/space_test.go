@@ -106,3 +106,22 @@ func TestAnEmptyStoreWithoutSpaceFailsInsteadOfWaitingForEver(t *testing.T) {
 	r.disk.Limit(0) // space that has become free since the store was opened is found
 	r.do(founded())
 }
+
+func TestABacklogAfterAFullDiskTakesOnlyTheSpaceThatIsReserved(t *testing.T) {
+	r := onASmallDisk(t, 1<<20)
+	r.KeepFree(1)
+	r.fill()
+	r.disk.Limit(1<<20 + 256<<10) // for one more segment
+	r.Seal()
+	r.drain()
+	taken := 0
+	for ; taken < 1000 && r.Room().Bytes >= 5000; taken++ { // faster than the disk
+		r.give(r.entries(1, strings.Repeat("x", 5000)))
+	}
+	r.Flush()
+	r.drain()
+	if taken < 10 || r.Cause() != nil {
+		t.Fatalf("after %d entries: %v", taken, r.Cause())
+	}
+	r.do(raft.Write{Kind: raft.WriteHardState, HardState: raft.HardState{Term: 2}})
+}
