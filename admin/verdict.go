@@ -245,12 +245,13 @@ func plural(count int, one, many string) string {
 
 // named returns "Server 1", or "Servers 1, 2 and 3".
 func named(ids []uint32) string {
-	text := plural(len(ids), "Server ", "Servers ")
+	var text strings.Builder
+	text.WriteString(plural(len(ids), "Server ", "Servers "))
 	for i, id := range ids {
 		if i > 0 {
-			text += plural(len(ids)-i, " and ", ", ")
+			text.WriteString(plural(len(ids)-i, " and ", ", "))
 		}
-		text += fmt.Sprint(id)
+		fmt.Fprint(&text, id)
 	}
-	return text
+	return text.String()
 }

@@ -54,7 +54,7 @@ func (k *keyValue) checkQuota(w write, bytes int) error {
 		return nil
 	}
 	if status, err := k.server.Status(context.Background()); err != nil || status.Role != raft.Leader {
-		return nil // the server refuses it, and names the leader
+		return clientError(err) // a follower refuses the command itself, and names the leader
 	}
 	if stored+int64(bytes) <= k.quota {
 		return refuse(protocol.Busy, "with the commands that are pending, the store may exceed its quota")

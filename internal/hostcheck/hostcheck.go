@@ -24,7 +24,7 @@ func Validate(allowed []string) error {
 // addresses and localhost are always allowed, and every name if the listener is not on the loopback interface. An allowed
 // name may have a port, which is ignored.
 func Check(listener net.Addr, allowed []string, host string) error {
-	if at, err := netip.ParseAddrPort(listener.String()); err != nil || !at.Addr().IsLoopback() {
+	if at, _ := netip.ParseAddrPort(listener.String()); !at.Addr().IsLoopback() { // nor is one that can't be parsed
 		return nil
 	}
 	name := nameOf(host)

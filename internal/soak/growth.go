@@ -30,10 +30,10 @@ var resources = [...]struct {
 }
 
 const (
-	lifeMin    = 5 * time.Minute // in a shorter life, caches that fill look like growth
-	samplesMin = 32
-	cacheBytes = 16 << 20 // of a server, for recent entries
-	samplesMax = 256      // then neighbours are merged
+	shortestLife = 5 * time.Minute // in a shorter life, caches that fill look like growth
+	samplesMin   = 32
+	cacheBytes   = 16 << 20 // of a server, for recent entries
+	samplesMax   = 256      // then neighbours are merged
 )
 
 // A sample has a value for each resource, or -1 if the platform does not report it.
@@ -73,7 +73,7 @@ func (l *life) add(s sample) {
 // judge returns the use of each resource, or nothing if the life is too short. Lowest values ignore what a server holds
 // for a moment. A finding takes two rises in a row after the first quarter, since a buffer that is allocated once is no leak.
 func (l *life) judge() (all []Growth, err error) {
-	if l.length < lifeMin || l.taken < samplesMin {
+	if l.length < shortestLife || l.taken < samplesMin {
 		return nil, nil
 	}
 	var growing []string
@@ -101,7 +101,7 @@ func (l *life) judge() (all []Growth, err error) {
 func (r *run) judgeGrowth() error {
 	all, err := r.longest.judge()
 	if all == nil {
-		r.report.Skipped["growth"] = fmt.Sprintf("no server has run for %v and %d steps without a restart", lifeMin, samplesMin)
+		r.report.Skipped["growth"] = fmt.Sprintf("no server has run for %v and %d steps without a restart", shortestLife, samplesMin)
 	}
 	for _, g := range all {
 		if g.Lows[0] < 0 {

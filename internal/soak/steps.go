@@ -169,7 +169,7 @@ func (r *run) pause(ctx context.Context, n *node) error {
 	defer cancel()
 	read, err := api.NewKeyValueClient(connection).Get(ctx, &api.GetRequest{Key: keyName(key), Freshness: api.Freshness_LEASE})
 	if err != nil {
-		return nil //nolint:nilerr // it may refuse
+		return nil // it may refuse
 	}
 	return r.clients.checkRead(key, floor, client.Item{Value: read.GetItem().GetValue()}, read.GetItem() != nil)
 }

@@ -359,7 +359,9 @@ func (s *shrinker) simplifyOptions() {
 		func(o *options.Options) { o.Spares = 0 },
 		func(o *options.Options) { o.Store, o.DiskDelayMin, o.DiskDelayMax = options.BlockStore, 0, 0 },
 		func(o *options.Options) { o.LeaseReads = false },
-		func(o *options.Options) { o.ClockErrorPPM, o.ClockExcessPPM, o.ClockSlewPPM, o.UnfitClocks = 0, 0, 0, 0 },
+		func(o *options.Options) {
+			o.ClockErrorPPM, o.ClockExcessPPM, o.ClockSlewPPM, o.UnfitClocks = 0, 0, 0, 0
+		},
 		func(o *options.Options) { o.Loss, o.Duplication, o.Corruption, o.Garbling, o.Tail = 0, 0, 0, 0, 0 },
 		func(o *options.Options) { o.LinkCapacity, o.InOrder = 0, false },
 		func(o *options.Options) { o.Partitions, o.OneWay, o.Deafnesses, o.Flaps, o.Clogs = 0, 0, 0, 0, 0 },
