@@ -190,7 +190,8 @@ func (p *pods) Heal(from, to int) error {
 	if !p.cut[[2]int{from, to}] {
 		return nil
 	}
-	return errors.Join(p.network.Heal(from, to), p.setDropped("-", from, to), p.at(from).closeConnections("and", "dst", p.at(to).address))
+	// Connections are closed first, or TCP could deliver what was dropped.
+	return errors.Join(p.network.Heal(from, to), p.at(from).closeConnections("and", "dst", p.at(to).address), p.setDropped("-", from, to))
 }
 
 // setDropped adds a server to those whose packets another server's host drops, or removes it.
