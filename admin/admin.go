@@ -169,7 +169,18 @@ func (a *Admin) routes(registry *prometheus.Registry) http.Handler {
 		}
 		respond(w, http.StatusOK, index)
 	})
-	return mux
+	return listPathsIfUnknown(mux)
+}
+
+// listPathsIfUnknown answers a request for an unknown path with the index. A route for "/" would hide the answers 405.
+func listPathsIfUnknown(mux *http.ServeMux) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, pattern := mux.Handler(&http.Request{Method: http.MethodGet, Host: r.Host, URL: r.URL}); pattern == "" {
+			respond(w, http.StatusNotFound, "There is no such path. These exist:\n\n"+index)
+			return
+		}
+		mux.ServeHTTP(w, r)
+	})
 }
 
 // checkHost refuses requests whose Host header names another site.

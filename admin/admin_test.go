@@ -128,6 +128,15 @@ func TestTheFlightRecorderIsSavedAsJournalsThatReplay(t *testing.T) {
 	})
 }
 
+func TestAnUnknownPathIsAnsweredWithTheKnownOnes(t *testing.T) {
+	c := startCluster(t, nil, 0)
+	for _, method := range []string{http.MethodGet, http.MethodPost} {
+		if status, answer := c.request(1, method, "/health", ""); status != http.StatusNotFound || !strings.Contains(answer, "/readyz") {
+			t.Errorf("%s: %d %s", method, status, answer)
+		}
+	}
+}
+
 func TestProfilesAreServedHereOnly(t *testing.T) {
 	c := startCluster(t, nil, 0)
 	if status, _ := c.request(1, http.MethodGet, "/debug/pprof/goroutine?debug=1", ""); status != http.StatusOK {

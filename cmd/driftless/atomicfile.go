@@ -2,9 +2,23 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 )
+
+// createTemporary creates a file beside a name, for [publish]. Its errors name the directory, which the user has chosen.
+func createTemporary(name string) (*os.File, error) {
+	directory := filepath.Dir(name)
+	file, err := os.CreateTemp(directory, filepath.Base(name)+".part-*")
+	switch failed, is := errors.AsType[*os.PathError](err); {
+	case errors.Is(err, os.ErrNotExist): // it is not created: a volume may be missing there
+		return nil, fmt.Errorf("the directory %s does not exist: create it first", directory)
+	case is:
+		return nil, fmt.Errorf("no file can be created in %s: %w", directory, failed.Err)
+	}
+	return file, err
+}
 
 // publish gives a temporary file its name, and returns when both are durable. If something has failed before, it
 // removes the file instead.

@@ -183,7 +183,7 @@ func (b *backupCommand) callSource(ctx context.Context, c *client.Client, do fun
 
 // download writes a backup to a temporary file, renames that when it is complete, and returns the name.
 func (b *backupCommand) download(name string, piece *api.BackupResponse, more grpc.ServerStreamingClient[api.BackupResponse]) (string, int64, error) {
-	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".part-*")
+	file, err := createTemporary(name)
 	if err != nil {
 		return name, 0, &outputError{err}
 	}

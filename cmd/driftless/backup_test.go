@@ -189,8 +189,11 @@ func TestABackupThatCannotBeWrittenExitsWithThree(t *testing.T) {
 	u := newUser(t)
 	u.startSingleServer()
 	u.mustRun("kv put key value")
-	if code, _, said := u.run("cluster backup /nowhere/at/all"); code != exitOutput || !strings.Contains(said, "no such file") {
-		t.Errorf("into a directory that is missing: exit code %d, %s", code, said)
+	missing := filepath.Join(u.home, "backups")
+	for _, name := range []string{missing + "/", missing + "/monday.backup"} {
+		if code, _, said := u.run("cluster backup " + name); code != exitOutput || !strings.Contains(said, missing+" does not exist: create it") {
+			t.Errorf("into %s: exit code %d, %s", name, code, said)
+		}
 	}
 }
 
@@ -301,6 +304,7 @@ func TestClientsAreRefusedUntilAnInterruptedRestoreIsContinued(t *testing.T) {
 	if _, err := createCluster(t.Context(), c, []serverAddress{{1, address(places[0])}}, summaryOf(backup)); err != nil { // as far as the command came
 		t.Fatal(err)
 	}
+	u.awaitStatusText("refuses clients until its restore has ended")
 	if code, _, said := u.run("cluster restore " + u.backupOf("a", "other") + " " + places[0]); code != exitRefused || !strings.Contains(said, "another backup") {
 		t.Errorf("another backup: exit code %d, %s", code, said)
 	}
@@ -310,5 +314,8 @@ func TestClientsAreRefusedUntilAnInterruptedRestoreIsContinued(t *testing.T) {
 	u.mustRun("cluster restore " + u.backupOf("a", "counter") + " " + places[0])
 	if value := u.mustRun("kv get counter"); value != "saved" {
 		t.Errorf("the counter is %q", value)
+	}
+	if now := u.status(); now.Restoring || len(now.Warnings) > 0 {
+		t.Errorf("after the restore: %+v", now)
 	}
 }

@@ -15,7 +15,7 @@ type clusterCommand struct {
 	Promote   promoteCommand   `cmd:"" help:"Give a learner a vote."`
 	Remove    removeCommand    `cmd:"" help:"Remove a member."`
 	Transfer  transferCommand  `cmd:"" help:"Transfer leadership to another server."`
-	Snapshot  snapshotCommand  `cmd:"" help:"Take a snapshot on every server and compact its log."`
+	Snapshot  snapshotCommand  `cmd:"" help:"Take a snapshot on every server and compact its log. This is not a backup: see 'driftless cluster backup'."`
 	Finalize  finalizeCommand  `cmd:"" name:"finalize-upgrade" help:"Make an upgrade final: servers with older programs can't rejoin the cluster afterwards."`
 	Rollout   rolloutCommand   `cmd:"" help:"Replace outdated pods on Kubernetes, each only while no other server is missing. The Helm chart runs it."`
 	Backup    backupCommand    `cmd:"" help:"Write a consistent backup of all keys to a file."`

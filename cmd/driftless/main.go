@@ -118,10 +118,11 @@ func runCommand(parser *kong.Kong, arguments []string, s streams) (code int) {
 	switch {
 	case errors.As(err, &syntax):
 		command := recognizedCommand(syntax)
-		if strings.HasPrefix(command, "driftless kv ") && strings.HasPrefix(err.Error(), "unknown flag") {
+		hint := hintFor(command, err)
+		if hint == "" && strings.HasPrefix(command, "driftless kv ") && strings.HasPrefix(err.Error(), "unknown flag") {
 			err = fmt.Errorf("%w; %s", err, dashAdvice)
 		}
-		fmt.Fprintf(s.err, "driftless: %v\nRun `%s --help` for usage.\n", err, command)
+		fmt.Fprintf(s.err, "driftless: %v\n%sRun `%s --help` for usage.\n", err, hint, command)
 		return exitUsage
 	case err == nil:
 		err = runParsed(context, s)

@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/driftless-raft/driftless/server"
@@ -93,7 +92,9 @@ func (r *recoverCommand) Run(s streams) error {
 	if _, err := os.Lstat(r.Backup); r.Backup != "" && !errors.Is(err, fs.ErrNotExist) {
 		return s.fail(exitUsage, fmt.Errorf("%s exists already: name a new file for the backup", r.Backup))
 	}
+	stop := s.noticeDelay(func() string { return "reading " + r.Directory })
 	left, err := service.Salvage(r.Directory)
+	stop()
 	switch {
 	case errors.Is(err, server.ErrNoStore), errors.Is(err, fs.ErrNotExist):
 		return s.fail(exitUsage, err)
@@ -168,7 +169,7 @@ func differences(before, after kv.View) uint64 {
 
 // saveView writes a view to a file atomically.
 func saveView(name string, view kv.View) error {
-	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".part-*")
+	file, err := createTemporary(name)
 	if err != nil {
 		return err
 	}

@@ -47,10 +47,13 @@ func (r *restoreResult) writeText(out io.Writer) {
 // read loads and checks the whole backup, so that nothing of a damaged one is restored.
 func (r *restoreCommand) read(s streams) (kv.View, error) {
 	var saved []byte
-	var err error
-	if r.File == "-" {
+	there, err := os.Stat(r.File)
+	switch {
+	case r.File == "-":
 		saved, err = io.ReadAll(s.in)
-	} else {
+	case err == nil && there.IsDir():
+		err = fmt.Errorf("%s is a directory: name one of its .backup files", r.File)
+	default:
 		saved, err = os.ReadFile(r.File)
 	}
 	if err != nil {
@@ -71,7 +74,9 @@ func (r *restoreCommand) read(s streams) (kv.View, error) {
 // Run restores a backup. A cluster created for it gets a new number, so that its servers can't be mixed up with those
 // of the original.
 func (r *restoreCommand) Run(s streams) error {
+	stop := s.noticeDelay(func() string { return "reading the backup" })
 	backup, err := r.read(s)
+	stop()
 	if err != nil {
 		return s.fail(exitUsage, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
@@ -24,11 +25,15 @@ type restoration struct {
 	awaited *api.BackupSummary // the cluster serves no clients until this backup is restored; nil: it does
 	present map[string]bool    // keys that are not sent: a client may delete them at any moment
 	equal   int                // how many of them have the backup's value
+
+	stored atomic.Uint64 // keys that are known to be there, for notices
 }
 
 // run stores the keys, and passes the result to a function.
 func (r *restoration) run(s streams, backup kv.View, emit func(*restoreResult) error) error {
 	r.timeoutPerStep = true
+	keys := plural(uint64(backup.Items()), "key")
+	r.progress = func() string { return fmt.Sprintf("%d of %s stored", r.stored.Load(), keys) }
 	summary := summaryOf(backup)
 	return r.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
 		if err := r.ensureCluster(ctx, c, backup, summary); err != nil {
@@ -48,7 +53,7 @@ func (r *restoration) run(s streams, backup kv.View, emit func(*restoreResult) e
 			}
 			if there := done.Restored + done.Present; there > 0 || len(r.servers) > 0 || is && refused.Unknown {
 				return s.fail(exitUnknown, fmt.Errorf("%d of %s are there, and perhaps some more: %s; run the same command again to continue",
-					there, plural(uint64(backup.Items()), "key"), r.explainError(ctx, err)))
+					there, keys, r.explainError(ctx, err)))
 			}
 			return fmt.Errorf("nothing was restored: %s", r.explainError(ctx, err))
 		}
@@ -124,8 +129,11 @@ func (r *restoration) ensureCluster(ctx context.Context, c *client.Client, backu
 		// A status may be stale: servers that have just started have applied nothing. After a read, one has applied everything.
 		restoring, err := isRestoring(ctx, c)
 		switch {
-		case err != nil:
-			return err
+		case err != nil && len(r.servers) == 0:
+			return fmt.Errorf("nothing was restored: %s\nIf the servers are empty, name them: driftless cluster restore FILE 1=HOST:PORT 2=HOST:PORT 3=HOST:PORT",
+				r.explainError(ctx, err))
+		case err != nil: // a read has no unknown outcome
+			return fmt.Errorf("nothing was restored: %s", r.explainError(ctx, err))
 		case restoring:
 			r.awaited = summary // the leader refuses it if the cluster waits for another
 			return nil
@@ -242,6 +250,7 @@ func (r *restoration) put(ctx context.Context, c *client.Client, backup kv.View,
 		}
 		done.Restored += answer.GetRestored()
 		done.Present += answer.GetPresent()
+		r.stored.Store(done.Restored + done.Present)
 	}
 	return nil
 }

@@ -31,10 +31,11 @@ type serveCommand struct {
 func (serveCommand) Help() string {
 	return `Each setting is a flag, an environment variable (--log-level: DRIFTLESS_LOG_LEVEL) and a field
 of the settings file (log-level), in this order of precedence. A server with an empty data
-directory waits for 'driftless cluster bootstrap' or 'driftless cluster add', unless --join
+directory waits for 'driftless cluster bootstrap', 'restore', 'add' or 'replace', unless --join
 names a cluster.
 
 On SIGTERM or Ctrl-C the server transfers leadership and stops; a second signal stops it at once.
+SIGHUP reloads nothing: it stops a server that was started in a terminal, and others ignore it.
 
 Exit codes: 0 stopped, 1 it could not start or continue, 2 invalid settings,
 130 stopped at once.`
@@ -69,6 +70,7 @@ func (c *serveCommand) Run(s streams) error {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, c.signals()...)
 	defer signal.Stop(signals)
+	defer c.handleHangups(signals, logger)()
 	defer garbage.Limit()()
 	running, stopAdmin, err := c.startService(configuration, level)
 	if err != nil {
@@ -158,7 +160,8 @@ func (c *serveCommand) joinIfNeeded(ctx context.Context, running *service.Servic
 	switch at := c.clientAddress(); {
 	case c.Join == "" && status.Identity.Cluster == 0:
 		logger.Info("this server belongs to no cluster yet, and waits to be told",
-			"to found one", "driftless cluster bootstrap 1="+at+" 2=… 3=…", "to join one", "driftless cluster add 4="+at)
+			"to found one", "driftless cluster bootstrap 1="+at+" 2=… 3=…", "to join one", "driftless cluster add 4="+at,
+			"to restore a backup instead", "driftless cluster restore FILE 1="+at+" 2=… 3=…", "if it has lost its disk", "driftless cluster replace ID="+at)
 		return nil
 	case c.Wait:
 		return c.joinWithRetry(ctx, running, security, logger)

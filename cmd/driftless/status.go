@@ -59,9 +59,17 @@ type clusterStatus struct {
 	Warnings    []string `json:"warnings,omitempty"`     // what needs attention
 }
 
+const noClusterAdvice = `There is no cluster yet. Name the empty servers as ID=HOST:PORT in one of these commands:
+  driftless cluster bootstrap      creates an empty cluster
+  driftless cluster restore FILE   creates one from a backup; do not bootstrap first
+  driftless cluster add            adds a server to an existing cluster
+  driftless cluster replace        brings a member back that has lost its disk
+The last two need the context of the existing cluster.
+`
+
 func (c *clusterStatus) writeText(out io.Writer) {
 	if c.Cluster == clusterName(0) {
-		fmt.Fprintln(out, "There is no cluster yet: 'driftless cluster bootstrap' creates one, 'driftless cluster add' adds the server to another.")
+		fmt.Fprint(out, noClusterAdvice)
 		return
 	}
 	leads := "no leader"
@@ -109,6 +117,12 @@ func (c *clusterStatus) writeText(out io.Writer) {
 
 type statusCommand struct {
 	target `embed:"" set:"timeout=Time to wait for every server; if omitted, 2s after the first answer"`
+}
+
+// Help returns the long description for `driftless cluster status --help`.
+func (statusCommand) Help() string {
+	return `It exits with 0 if there is a leader, even while a minority of the servers is silent, and with 1 if
+there is none. To check all servers in a script, compare 'answer' with 'servers' in the output of --json.`
 }
 
 // Run prints the cluster's status.

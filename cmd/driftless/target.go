@@ -28,6 +28,7 @@ type target struct {
 	timeoutPerStep bool            // the timeout applies to each step, since the total depends on the amount of data
 	endless        bool            // the command runs until it is interrupted, and reports delays itself
 	paged          bool            // a pager may hold the command up, which is no delay to report
+	progress       func() string   // says how far a slow command is; called concurrently
 	timer          *time.Timer     // cancels the command when a step times out
 	servers        []serverAddress // if set, these replace the context's servers
 	cluster        uint64          // other clusters are refused; 0: any

@@ -100,7 +100,10 @@ func (t *target) accompany(s streams, known *clusterContext) (stop func() string
 	copied := *known // commands change theirs
 	running.Go(func() { found.run(ctx, t, &copied) })
 	stopNotices := s.noticeDelay(func() string {
-		if cause := found.latest(); cause != "" || t.paged {
+		switch cause := found.latest(); {
+		case t.progress != nil:
+			return strings.TrimSuffix(t.progress()+"; "+cause, "; ")
+		case cause != "" || t.paged:
 			return cause
 		}
 		return "still working"

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestAHabitFromEtcdGetsAHint(t *testing.T) {
+	for line, hint := range map[string]string{
+		"snapshot save a.db":              "cluster backup FILE",
+		"cluster snapshot a.db":           "cluster backup FILE",
+		"backup":                          "cluster backup FILE",
+		"snapshot restore a.db":           "cluster restore FILE",
+		"restore a.db":                    "cluster restore FILE",
+		"member list":                     "cluster status",
+		"cluster member list":             "cluster status",
+		"endpoint health":                 "cluster status",
+		"move-leader 2":                   "cluster transfer",
+		"--endpoints=a:1 get key":         "context add",
+		"status --cacert ca.pem":          "context add",
+		"get key --cert client.pem":       "context add",
+		"get --prefix a":                  "kv list PREFIX",
+		"get a -w json":                   "--json",
+		"status --write-out=json":         "--json",
+		"serve --data-dir /var/lib/a.dir": "--directory",
+	} {
+		checkUsageError(t, line, hint)
+	}
+	for _, line := range []string{"kv get key backup", "backups", "cluster snapshot --bogus", "serve --cert a.pem", "del --prefix a"} {
+		if code, _, said := command(t, line); code != exitUsage || strings.Count(said, "\n") != 2 {
+			t.Errorf("driftless %s needs no hint: exit code %d, %s", line, code, said)
+		}
+	}
+}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"bufio"
+	"os"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestEmptyServersLeadToARestore(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, _ := u.servers(1, 1)
+	u.mustRun("context add new " + address(places[0]))
+	u.awaitStatusText("cluster restore", "cluster replace")
+	u.until("the log names both", func() bool {
+		log := u.serverLogs()
+		return strings.Contains(log, "cluster restore") && strings.Contains(log, "cluster replace")
+	})
+	code, _, said := u.run("cluster restore --timeout 2s " + u.backupOf("a"))
+	if code != exitRefused || !strings.Contains(said, "nothing was restored") || !strings.Contains(said, "name them") {
+		t.Errorf("without naming the servers: exit code %d, %s", code, said)
+	}
+}
+
+func TestARestoreFromADirectoryAsksForAFile(t *testing.T) {
+	checkUsageError(t, "cluster restore "+t.TempDir(), "name one of its .backup files")
+}
+
+func TestASlowRestoreSaysWhatItDoes(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	slow, release := heldProxy(t, localAddress(u.port+101))
+	u.mustRun("context add slow " + slow)
+	restore := u.command("cluster", "restore", "-", "--timeout", "1m")
+	input, err := restore.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	notices, err := restore.StderrPipe()
+	if err == nil {
+		err = restore.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer time.AfterFunc(testTimeout, func() { _ = restore.Process.Kill() }).Stop()
+	lines := bufio.NewReader(notices)
+	reading, _ := lines.ReadString('\n')
+	backup, _ := os.ReadFile(u.backupOf("a", "b"))
+	_, _ = input.Write(backup) // the exit code tells
+	input.Close()
+	storing, _ := lines.ReadString('\n')
+	release()
+	if err := restore.Wait(); err != nil || !strings.Contains(reading, "reading the backup") || !strings.Contains(storing, "0 of 2 keys stored") {
+		t.Errorf("%v, %s%s", err, reading, storing)
+	}
+}
