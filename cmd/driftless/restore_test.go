@@ -58,3 +58,29 @@ func TestASlowRestoreSaysWhatItDoes(t *testing.T) {
 		t.Errorf("%v, %s%s", err, reading, storing)
 	}
 }
+
+func TestNamedServersWithoutAContextAskForOne(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	code, _, said := u.run("cluster restore " + u.backupOf("a") + " 1=" + localAddress(u.port+101))
+	if code != exitUsage || !strings.Contains(said, "context add NAME "+localAddress(u.port+101)) || strings.Contains(said, "driftless up") {
+		t.Errorf("exit code %d, %s", code, said)
+	}
+}
+
+func TestDeletedKeysAreRestoredWithoutNamingServers(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	for _, line := range []string{"kv put kept new", "kv put deleted saved", "kv del deleted"} {
+		u.mustRun(line)
+	}
+	restore := "cluster restore " + u.backupOf("deleted", "kept")
+	if code, _, said := u.run(restore + " 1=" + localAddress(u.port+101)); code != exitRefused || !strings.Contains(said, "name empty servers, or none") {
+		t.Errorf("exit code %d, %s", code, said)
+	}
+	u.mustRun(restore)
+	if deleted, kept := u.mustRun("kv get deleted"), u.mustRun("kv get kept"); deleted != "saved" || kept != "new" {
+		t.Errorf("the values are %q and %q", deleted, kept)
+	}
+}

@@ -150,7 +150,11 @@ func (r *restoration) ensureCluster(ctx context.Context, c *client.Client, backu
 	if err == nil {
 		r.awaited = plan.restore
 	} else if errors.Is(err, errHasCluster) {
-		err = fmt.Errorf("%w: %s", err, inUseAdvice)
+		advice := "name empty servers"
+		if r.soleSource == "" {
+			advice += ", or none to add the missing keys to the context's cluster"
+		}
+		err = fmt.Errorf("%w: %s; %s", err, advice, inUseAdvice)
 	}
 	return err
 }

@@ -98,7 +98,7 @@ func (c *clusterStatus) writeText(out io.Writer) {
 			role = strings.TrimSpace(s.Part + " " + role)
 		}
 		if s.Problem != "" {
-			fmt.Fprintf(table, "  %d\tno answer\t%s\t%s\n", s.ID, s.ClientAddress, s.Problem)
+			fmt.Fprintf(table, "  %d\tno answer\t%s\t%s\n", s.ID, s.ClientAddress, briefProblem(s.Problem))
 			continue
 		}
 		fmt.Fprintf(table, "  %d\t%s\t%s\t%d of %d\t%s, release %d\n", s.ID, role, s.ClientAddress, s.Applied, s.Last, s.Version, s.NewestRelease)
@@ -113,6 +113,14 @@ func (c *clusterStatus) writeText(out io.Writer) {
 	if c.NextStep != "" {
 		fmt.Fprintf(out, "\n%s\n", c.NextStep)
 	}
+}
+
+// briefProblem reduces gRPC's error for a failed connection to its cause, such as "connection refused".
+func briefProblem(problem string) string {
+	if _, cause, is := strings.Cut(problem, ": connect: "); is {
+		return strings.TrimSuffix(cause, `"`)
+	}
+	return problem
 }
 
 type statusCommand struct {

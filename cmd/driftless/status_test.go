@@ -76,3 +76,34 @@ func TestTheStatusWarnsOfTheQuotaAndOfCertificates(t *testing.T) {
 	}
 	u.awaitStatusText("% of its quota", "Server 1: the certificate", "peer.pem expires at", "client.pem expires at")
 }
+
+func TestTheStatusNamesTheWayOutOfFailures(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, ends := u.servers(1, 3)
+	u.mustRun("context add first " + address(places[0]))
+	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
+	u.awaitVoters(3)
+	ends[1]()
+	u.awaitStatusText(address(places[1])+"  connection refused\n", "driftless cluster replace 2=HOST:PORT")
+	u.mustRun("cluster status") // a silent minority is no failure
+	ends[2]()
+	u.awaitStatusText("no leader", "driftless cluster recover --help")
+	if _, out, _ := u.run("cluster status"); strings.Contains(out, "cluster replace") {
+		t.Errorf("a replacement needs a majority: %s", out)
+	}
+}
+
+func TestAContextWithoutCertificatesIsToldOfTLS(t *testing.T) {
+	t.Parallel()
+	u, directory := newUser(t), newCertificates(t)
+	u.serve("--config", u.tlsSettings(directory, 1))
+	u.useTLS(directory, 1)
+	u.mustRun("context add plain " + localAddress(u.port+101))
+	for _, line := range []string{"cluster status", "kv get a"} {
+		u.until(line+" names the flags", func() bool {
+			_, _, said := u.run(line + " --context plain --timeout 1s")
+			return strings.Contains(said, "--ca and --certificate")
+		})
+	}
+}

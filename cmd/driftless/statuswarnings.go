@@ -33,6 +33,11 @@ func (c *clusterStatus) noteWarnings(replies survey) {
 	if c.Leader == 0 && best.GetCluster() != 0 && !best.GetRemoved() {
 		warn("%s", c.leaderlessAdvice(replies))
 	}
+	if silent, majority := c.silentVoters(); majority && c.Leader != 0 {
+		for _, id := range silent {
+			warn("Server %d does not answer. Start it or, if it is lost for good, start an empty server and run: driftless cluster replace %[1]d=HOST:PORT", id)
+		}
+	}
 	if c.Restoring {
 		warn("The cluster refuses clients until its restore has ended: if that was interrupted, run the same command again.")
 	}
@@ -62,7 +67,8 @@ func (c *clusterStatus) silentVoters() (silent []uint32, majority bool) {
 // leaderlessAdvice says why there may be no leader, and what to do.
 func (c *clusterStatus) leaderlessAdvice(replies survey) string {
 	if silent, majority := c.silentVoters(); !majority {
-		return fmt.Sprintf("A leader needs a majority of the voters: start %s. If all addresses have changed, restart the servers with --peers ID=HOST:PORT,… for the new ones.", formatServers(silent))
+		return fmt.Sprintf("A leader needs a majority of the voters: start %s. If all addresses have changed, restart the servers with --peers ID=HOST:PORT,… for the new ones. "+
+			"If a majority is lost for good, see: driftless cluster recover --help", formatServers(silent))
 	}
 	var peers []string
 	for _, answer := range replies.answers() {

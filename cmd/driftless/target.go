@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/contexts"
 )
 
 // A target says which cluster a command is for, and how long it may take.
@@ -86,19 +87,31 @@ func sleep(ctx context.Context, duration time.Duration) bool {
 	}
 }
 
+// chosenContext returns the command's context. If servers are named, only its certificates apply.
+func (t *target) chosenContext() (*clusterContext, error) {
+	var named []string
+	for _, one := range t.servers {
+		named = append(named, one.address)
+	}
+	known, err := loadContext(t.Context)
+	switch {
+	case len(named) > 0 && errors.Is(err, contexts.ErrNoCluster):
+		return nil, fmt.Errorf("there is no context: run 'driftless context add NAME %s' first, with --ca and --certificate if the servers use TLS", strings.Join(named, " "))
+	case err != nil:
+		return nil, withRunningClusters(err, nil)
+	case len(named) > 0:
+		known.Name, known.Cluster, known.Servers, known.Directory = "", 0, named, ""
+	}
+	return known, nil
+}
+
 // withClient calls a function with a client of the cluster, and converts its error into an exit code.
 func (t *target) withClient(s streams, do func(context.Context, *client.Client, *clusterContext) error) error {
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	known, err := loadContext(t.Context)
+	known, err := t.chosenContext()
 	if err != nil {
-		return s.fail(exitUsage, withRunningClusters(err, nil))
-	}
-	if len(t.servers) > 0 {
-		known.Name, known.Cluster, known.Servers, known.Directory = "", 0, nil, ""
-		for _, one := range t.servers {
-			known.Servers = append(known.Servers, one.address)
-		}
+		return s.fail(exitUsage, err)
 	}
 	ctx, end := t.withTimeout(interrupted)
 	defer end()
@@ -147,6 +160,9 @@ func (t *target) perform(interrupted context.Context, s streams, known *clusterC
 		return s.interrupted(err)
 	}
 	_, reported := errors.AsType[exit](err)
+	if err != nil && known.CA == "" && strings.Contains(messageOf(err), "error reading server preface") { // gRPC has no code for it
+		cause = "if the servers use TLS, repeat 'driftless context add' with --ca and --certificate"
+	}
 	err = s.reportRequestError(err)
 	if reported || !errors.Is(err, exit(exitRefused)) && !errors.Is(err, exit(exitUnknown)) {
 		return err

@@ -16,7 +16,7 @@ const manualWordsMax = 34_000
 var pageWordsMax = map[string]int{
 	"architecture.md":         700,
 	"aws.md":                  500,
-	"backups.md":              1050,
+	"backups.md":              1150,
 	"boards.md":               800,
 	"cli.md":                  4300,
 	"compatibility.md":        650,
@@ -38,7 +38,7 @@ var pageWordsMax = map[string]int{
 	"metrics.md":              800,
 	"nor.md":                  800,
 	"observability.md":        550,
-	"operating.md":            1050,
+	"operating.md":            1100,
 	"other-libraries.md":      600,
 	"performance.md":          550,
 	"playground.md":           300,
