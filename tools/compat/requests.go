@@ -46,7 +46,7 @@ var storeRequests = []request{
 	{method: "GET", path: "/v1/watch?prefix=http/&after=0", lines: 3},
 	{method: "GET", path: "/v1/watch?after=soon"},
 	{method: "GET", path: "/health"},
-	{method: "POST", path: "/v1/keys/http/name"},
+	{method: "POST", path: "/v1/nowhere"}, // not a wrong method: 0.6.0 answered that with 404 too, against RFC 9110
 }
 
 // adminRequests are those of docs/observability.md.
