@@ -61,9 +61,9 @@ func (m *member) hasSpaceFor(in *inboundMessage) bool {
 	return false
 }
 
-// shouldCutLog reports whether a snapshot is worth taking because the disk is filling up: once all entries of the older
+// shouldCompactForSpace reports whether a snapshot is worth taking because the disk is filling up: once all entries of the older
 // segments are applied.
-func (m *member) shouldCutLog() bool {
+func (m *member) shouldCompactForSpace() bool {
 	if !m.diskSpace.tight || m.state.applied < m.diskSpace.last {
 		return false
 	}

@@ -37,10 +37,10 @@ func (m *member) advanceSnapshot() {
 		m.storeState()
 	case s.active:
 		m.completeSnapshot()
-	case (m.driver.WantsSnapshot() || m.isLogHalfFull() || m.shouldCutLog()) && !m.diskSpace.noSnapshotSpace && !time.Now().Before(s.retryAt):
+	case (m.driver.WantsSnapshot() || m.isLogHalfFull() || m.shouldCompactForSpace()) && !m.diskSpace.noSnapshotSpace && !time.Now().Before(s.retryAt):
 		m.log.Stored(&m.stored)
 		cutAt := m.state.applied - min(m.state.applied, keepEntries, (m.stored.Last-m.stored.Base)/4)
-		if m.log.Room().Entries == 0 || m.shouldCutLog() {
+		if m.log.Room().Entries == 0 || m.shouldCompactForSpace() {
 			cutAt = m.state.applied // space matters more than peers that lag
 		}
 		_ = m.startSnapshot(cutAt) // it fails if nothing was applied since the last one

@@ -9,21 +9,21 @@ const quietPrefixesMax = 4096
 // resumes after the last change that it was sent, which the store may have forgotten although nothing was missed.
 type quietPrefixes struct {
 	mutex sync.Mutex
-	spans map[string]quietSpan
+	spans map[string]unchangedRange
 }
 
-// A quietSpan says that no key of a prefix has changed after one revision and up to another.
-type quietSpan struct{ after, until uint64 }
+// An unchangedRange says that no key of a prefix has changed after one revision and up to another.
+type unchangedRange struct{ after, until uint64 }
 
-func (q *quietPrefixes) note(prefix string, span quietSpan) {
+func (q *quietPrefixes) note(prefix string, span unchangedRange) {
 	q.mutex.Lock()
 	defer q.mutex.Unlock()
 	known, is := q.spans[prefix]
 	switch {
 	case q.spans == nil:
-		q.spans = map[string]quietSpan{}
+		q.spans = map[string]unchangedRange{}
 	case is && span.after <= known.until && known.after <= span.until:
-		span = quietSpan{min(span.after, known.after), max(span.until, known.until)}
+		span = unchangedRange{min(span.after, known.after), max(span.until, known.until)}
 	case is && span.until < known.until:
 		return
 	case !is && len(q.spans) >= quietPrefixesMax:

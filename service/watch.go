@@ -164,7 +164,7 @@ func (w *watcher) deliver(ctx context.Context, response *api.WatchResponse, resp
 		select {
 		case responses <- response:
 			if len(response.GetEvents()) == 0 {
-				w.quiet.note(w.prefix, quietSpan{w.matched, w.after})
+				w.quiet.note(w.prefix, unchangedRange{w.matched, w.after})
 			}
 			w.sent = response.Revision
 			return nil
