@@ -3,54 +3,51 @@ package spec
 // AdvanceCommitIndex has a leader commit its log up to an entry of its own term that is durable
 // on a quorum of its configuration (§3.6.2).
 func (s *State) AdvanceCommitIndex(i Server, index Index) *Refusal {
-	v := &s.servers[i]
-	c := s.newest(v)
+	v := s.server(i)
+	c, e := s.configuration(s.newest(v.log)), s.prefix(v.log, index)
 	switch {
 	case v.role != Leader || index <= s.last(v.commit) || index > s.last(v.log):
 		return refuse("AdvanceCommitIndex", i, "it is %v, or %d is not between its commit index, %d, and the end of its log, %d",
 			v.role, index, s.last(v.commit), s.last(v.log))
-	case s.termAt(v.log, index) != v.term:
-		return refuse("AdvanceCommitIndex", i, "entry %d is of term %d, not of its own, %d", index, s.termAt(v.log, index), v.term)
+	case s.termOf(e) != v.term:
+		return refuse("AdvanceCommitIndex", i, "entry %d is of term %d, not of its own, %d", index, s.termOf(e), v.term)
 	}
-	var have Set
-	for rest := c.Voters | c.Outgoing; rest != 0; rest &= rest - 1 {
-		if j := rest.lowest(); j != i && v.match[j] >= index {
-			have |= 1 << j
+	have := c.counted().filter(func(j Server) bool {
+		if j == i {
+			return s.in(e, s.durable(i).log)
 		}
-	}
-	if s.hasPrefix(v.durable.log, s.prefix(v.log, index)) {
-		have |= 1 << i
-	}
+		return s.exchange(v.term, j).match >= index
+	})
 	if !c.isQuorum(have) {
 		return refuse("AdvanceCommitIndex", i, "the %d that have entry %d are no quorum of %d voters and %d outgoing voters",
 			have.count(), index, c.Voters.count(), c.Outgoing.count())
 	}
-	v.commit = s.prefix(v.log, index)
+	s.recordCommit(v.term, e, have)
+	v.commit = e
 	return nil
 }
 
 // Heartbeat sends the leader's commit index, capped at the receiver's match index, because the
 // message carries no consistency check.
 func (s *State) Heartbeat(i, to Server, t Term, commit Index) *Refusal {
-	v := &s.servers[i]
+	v, x := s.server(i), s.exchange(t, to)
 	switch {
 	case v.role != Leader || v.term != t:
 		return refuse("Heartbeat", i, "it is %v of term %d, and the message of term %d", v.role, v.term, t)
-	case commit > min(s.last(v.commit), v.match[to]):
+	case commit > s.last(v.commit) || commit > x.match:
 		return refuse("Heartbeat", i, "it tells %d of commit index %d, but knows only of %d, and that %d has %d entries",
-			to, commit, s.last(v.commit), to, v.match[to])
+			to, commit, s.last(v.commit), to, x.match)
 	}
-	exchanged := s.history(t).exchangeWith(to)
-	exchanged.heartbeat = max(exchanged.heartbeat, commit)
-	return s.Speak(i, t)
+	x.heartbeat = max(x.heartbeat, commit)
+	s.spoke(i, t)
+	return nil
 }
 
 // HandleHeartbeat has a follower adopt the commit index.
 func (s *State) HandleHeartbeat(i, from Server, t Term, commit Index) *Refusal {
-	v := &s.servers[i]
-	e := s.history(t)
+	v := s.server(i)
 	switch {
-	case v.role != Follower || v.term != t || e.leader != from || commit > e.exchangeWith(i).heartbeat:
+	case v.role != Follower || v.term != t || s.election(t).leader != from || commit > s.exchange(t, i).heartbeat:
 		return refuse("HandleHeartbeat", i, "it is %v of term %d, or %d has not told it of commit index %d in term %d",
 			v.role, v.term, from, commit, t)
 	case commit > s.last(v.log):
@@ -63,13 +60,16 @@ func (s *State) HandleHeartbeat(i, from Server, t Term, commit Index) *Refusal {
 // InferCommit has a server conclude from a configuration in its log that the one
 // before it is committed: it would not have been proposed otherwise (§4.1).
 func (s *State) InferCommit(i Server, index Index) *Refusal {
-	v := &s.servers[i]
-	if most := s.configurations[s.newest(v).before].index; v.role == Down || index > most {
+	v := s.server(i)
+	if most := s.proven(v.log); v.role == Down || index > most {
 		return refuse("InferCommit", i, "nothing told it of commit index %d; its log proves %d committed", index, most)
 	}
 	s.raiseCommit(v, index)
 	return nil
 }
+
+// proven is the index up to which a log shows by itself that it is committed.
+func (s *State) proven(log logID) Index { return s.last(s.previous(s.newest(log))) }
 
 // raiseCommit raises a server's commit index to one that its log has.
 func (s *State) raiseCommit(v *server, index Index) {

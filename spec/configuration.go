@@ -1,35 +1,5 @@
 package spec
 
-import "math/bits"
-
-// Server identifies one incarnation of a server, from 1 to ServersMax. A server that loses its
-// disk gets a new number. Zero means none.
-type Server uint8
-
-// Nobody is no server.
-const Nobody Server = 0
-
-// ServersMax bounds the incarnations of servers in one cluster.
-const ServersMax = 63
-
-// A Set is a set of servers.
-type Set uint64
-
-// SetOf returns a set.
-func SetOf(servers ...Server) Set {
-	var set Set
-	for _, i := range servers {
-		set |= 1 << i
-	}
-	return set
-}
-
-func (set Set) has(i Server) bool { return set>>i&1 != 0 }
-
-func (set Set) lowest() Server { return Server(bits.TrailingZeros64(uint64(set))) }
-
-func (set Set) count() int { return bits.OnesCount64(uint64(set)) }
-
 // A Configuration says whose votes and acknowledgements count (§4).
 type Configuration struct {
 	// Voters are counted: the new ones, where a change is under way.
@@ -43,19 +13,25 @@ type Configuration struct {
 // isQuorum reports whether a set may decide: more than half of the voters and, in
 // a joint configuration, of the outgoing ones as well (§4.3).
 func (c *Configuration) isQuorum(set Set) bool {
-	return 2*(set&c.Voters).count() > c.Voters.count() &&
-		(c.Outgoing == 0 || 2*(set&c.Outgoing).count() > c.Outgoing.count())
+	return set.isMajorityOf(c.Voters) && (c.Outgoing == 0 || set.isMajorityOf(c.Outgoing))
 }
 
-// A configEntry is a configuration with its entry's index and its predecessor.
-type configEntry struct {
-	Configuration
-	index  Index
-	before uint32
-}
+// counted returns the servers that a quorum is made of.
+func (c *Configuration) counted() Set { return c.Voters.union(c.Outgoing) }
 
-// newest returns the configuration that a server uses: the last one in its log, committed or not
-// (§4.1).
-func (s *State) newest(v *server) *configEntry {
-	return &s.configurations[s.entries[v.log].configuration]
+// leadsTo reports whether another configuration may follow. Voters change only by
+// way of a joint configuration, in which the old ones count as well: so any two
+// configurations that follow one another share a voter in every two quorums.
+// Learners come and go, but with the end of a joint configuration nothing else
+// changes.
+func (c *Configuration) leadsTo(next *Configuration) bool {
+	switch {
+	case next.Voters == 0 || next.Voters.overlaps(next.Learners):
+		return false
+	case c.Outgoing != 0:
+		return next.Voters == c.Voters && next.Learners == c.Learners && next.Outgoing == 0
+	case next.Outgoing != 0:
+		return next.Outgoing == c.Voters && next.Voters != c.Voters
+	}
+	return next.Voters == c.Voters
 }

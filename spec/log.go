@@ -1,5 +1,7 @@
 package spec
 
+// The proof knows the functions of this file by their axioms only.
+
 // Term is Raft's logical clock (§3.3). Zero is before the first election.
 type Term uint64
 
@@ -11,6 +13,9 @@ type Index uint64
 // log. Two logs agree up to an index if and only if their prefixes up to it have the same ID.
 type logID uint32
 
+// empty is the log without entries.
+const empty logID = 0
+
 // An entry is made once, by the leader of its term, and never changes.
 type entry struct {
 	index  Index
@@ -20,22 +25,48 @@ type entry struct {
 	// jump leads further back, so that an earlier entry is found in a number of
 	// hops that grows with the logarithm of the distance (Myers, "An applicative
 	// random-access stack", 1983).
-	jump          logID
-	configuration uint32 // in force from here on, by its place in State.configurations
+	jump logID
+	// newest is the last configuration entry up to this one, and previous the one before that. The
+	// empty log stands for the founding configuration.
+	newest, previous logID
+	configuration    uint32 // the newest one's place in State.configurations
 }
 
-// extend makes the entry that follows a log.
-func (s *State) extend(log logID, term Term, value uint64) logID {
-	before := &s.entries[log]
+func (s *State) entry(log logID) *entry { return &s.entries[log] }
+
+// configuration returns the newest configuration in a log, committed or not (§4.1).
+func (s *State) configuration(log logID) *Configuration {
+	return &s.configurations[s.entries[log].configuration]
+}
+
+// decides is isQuorum under a name that the solvers need not look behind.
+func (s *State) decides(set Set, c logID) bool { return s.configuration(c).isQuorum(set) }
+
+// extend makes the entry that follows a log: the configuration next, if it changes.
+func (s *State) extend(log logID, term Term, value uint64, changes bool, next Configuration) logID {
+	id, e := logID(len(s.entries)), s.entries[log]
 	jump := log
-	if middle := &s.entries[before.jump]; before.index-middle.index == middle.index-s.entries[middle.jump].index {
+	if middle := &s.entries[e.jump]; e.index-middle.index == middle.index-s.entries[middle.jump].index {
 		jump = middle.jump
 	}
-	s.entries = append(s.entries, entry{
-		index: before.index + 1, term: term, value: value,
-		before: log, jump: jump, configuration: before.configuration,
-	})
-	return logID(len(s.entries) - 1)
+	e.index, e.term, e.value, e.before, e.jump = e.index+1, term, value, log, jump
+	if changes {
+		e.newest, e.previous, e.configuration = id, e.newest, uint32(len(s.configurations))
+		s.configurations = append(s.configurations, next)
+	}
+	s.entries = append(s.entries, e)
+	return id
+}
+
+// logs returns the number of logs that there are, to range over them.
+func (s *State) logs() logID { return logID(len(s.entries)) }
+
+// following returns the first configuration entry after one on the way to a later one.
+func (s *State) following(c, later logID) logID {
+	for later != empty && s.entries[later].previous != c {
+		later = s.entries[later].previous
+	}
+	return later
 }
 
 // prefix returns a log up to an index, or all of a shorter one.
@@ -63,9 +94,3 @@ func (s *State) commonPrefix(a, b logID) logID {
 	}
 	return a
 }
-
-// last is the index of a log's last entry.
-func (s *State) last(log logID) Index { return s.entries[log].index }
-
-// termAt is the term of a log's entry at an index, which it must have, or 0 at 0.
-func (s *State) termAt(log logID, index Index) Term { return s.entries[s.prefix(log, index)].term }

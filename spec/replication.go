@@ -1,15 +1,14 @@
 package spec
 
-import "slices"
-
 // ClientRequest has a leader append an entry of its term: a command, or its initial no-op.
 func (s *State) ClientRequest(i Server, t Term, value uint64) *Refusal {
-	v := &s.servers[i]
+	v := s.server(i)
 	if v.role != Leader || v.term != t {
 		return refuse("ClientRequest", i, "it is %v of term %d, and the entry of term %d", v.role, v.term, t)
 	}
-	v.log = s.extend(v.log, t, value)
-	v.changed()
+	s.recordEntry(t, value, false, Configuration{}, v.commit)
+	v.log = s.leaderLog(t)
+	s.changed(i, false)
 	return nil
 }
 
@@ -31,7 +30,7 @@ func (m *Append) matches(s *State, log logID) bool {
 
 // AppendEntries sends some of a leader's log, or none, to a server.
 func (s *State) AppendEntries(i, to Server, m Append) *Refusal {
-	v := &s.servers[i]
+	v := s.server(i)
 	switch {
 	case v.role != Leader || v.term != m.Term:
 		return refuse("AppendEntries", i, "it is %v of term %d, and the message of term %d", v.role, v.term, m.Term)
@@ -40,42 +39,40 @@ func (s *State) AppendEntries(i, to Server, m Append) *Refusal {
 	case m.Commit > s.last(v.commit):
 		return refuse("AppendEntries", i, "it tells of commit index %d, but knows only of %d", m.Commit, s.last(v.commit))
 	}
-	e := s.history(m.Term)
-	e.log = v.log
-	exchanged := e.exchangeWith(to)
-	exchanged.entries, exchanged.commit = max(exchanged.entries, m.Last), max(exchanged.commit, m.Commit)
-	return s.Speak(i, m.Term)
+	x := s.exchange(m.Term, to)
+	x.entries, x.commit = max(x.entries, m.Last), max(x.commit, m.Commit)
+	s.spoke(i, m.Term)
+	return nil
 }
 
 // HandleAppendEntries has a follower accept a message up to an index: all of it, unless its log
 // is full. Only conflicting entries are removed (§3.5).
 func (s *State) HandleAppendEntries(i, from Server, m Append, upTo Index) *Refusal {
-	v := &s.servers[i]
-	e := s.history(m.Term)
-	exchanged := e.exchangeWith(i)
+	v := s.server(i)
+	e, x := s.election(m.Term), s.exchange(m.Term, i)
 	sent := s.prefix(e.log, m.Last)
 	kept := s.commonPrefix(v.log, sent)
 	conflict := s.last(kept) < m.Last && s.last(kept) < s.last(v.log)
 	switch {
 	case v.role != Follower || v.term != m.Term:
 		return refuse("HandleAppendEntries", i, "it is %v of term %d, and the message of term %d", v.role, v.term, m.Term)
-	case e.leader != from || m.Last > exchanged.entries || m.Commit > exchanged.commit || !m.matches(s, e.log):
+	case e.leader != from || m.Last > x.entries || m.Commit > x.commit || !m.matches(s, e.log):
 		return refuse("HandleAppendEntries", i, "%d has not sent it %+v", from, m)
 	case upTo < m.Prev || upTo > m.Last:
 		return refuse("HandleAppendEntries", i, "index %d is not in the message, from %d to %d", upTo, m.Prev, m.Last)
 	case s.last(kept) < m.Prev:
 		return refuse("HandleAppendEntries", i, "its log, which ends at %d of term %d, does not hold entry %d of term %d",
-			s.last(v.log), s.entries[v.log].term, m.Prev, m.PrevTerm)
+			s.last(v.log), s.termOf(v.log), m.Prev, m.PrevTerm)
 	case conflict && s.last(kept) < s.last(v.commit):
 		return refuse("HandleAppendEntries", i, "it would remove entry %d, though it knows %d to be committed",
 			s.last(kept)+1, s.last(v.commit))
 	case conflict:
 		v.log = kept
-		v.changed()
+		s.changed(i, false)
 	}
 	if upTo > s.last(v.log) {
 		v.log = s.prefix(sent, upTo)
-		v.changed()
+		s.changed(i, false)
 	}
 	v.matched = upTo
 	s.raiseCommit(v, min(m.Commit, upTo))
@@ -87,20 +84,17 @@ func (s *State) HandleAppendEntries(i, from Server, m Append, upTo Index) *Refus
 // (§3.6.3); and, if whole is set, for a whole log that ends with an entry of the leader's term
 // (§3.5, Log Matching).
 func (s *State) Acknowledge(i Server, index Index, whole bool) *Refusal {
-	v := &s.servers[i]
+	v := s.server(i)
 	most := max(v.matched, s.last(v.commit))
-	if whole && s.entries[v.log].term == v.term {
+	if whole && s.termOf(v.log) == v.term {
 		most = s.last(v.log)
 	}
 	if v.role != Follower || index > most || index > s.last(v.log) {
 		return refuse("Acknowledge", i, "it is %v, and its log was found to agree with the leader's of term %d up to %d, not %d",
 			v.role, v.term, most, index)
 	}
-	log := s.prefix(v.log, index)
-	if n := len(v.acks); n == 0 || v.acks[n-1].term != v.term {
-		v.acks = append(v.acks, acknowledgement{v.term, log})
-	} else if index > s.last(v.acks[n-1].log) {
-		v.acks[n-1].log = log
+	if x := s.exchange(v.term, i); !s.remembers(i, v.term) || index > s.last(x.agreed) {
+		x.agreed, x.agreedAt, x.agreedUntil = s.prefix(v.log, index), v.written, v.crashes+1
 	}
 	return nil
 }
@@ -108,27 +102,28 @@ func (s *State) Acknowledge(i Server, index Index, whole bool) *Refusal {
 // SendAcknowledgement tells the leader of a term how far the follower's log agreed
 // with its own, and was durable (§3.8).
 func (s *State) SendAcknowledgement(i, to Server, t Term, index Index) *Refusal {
-	v := &s.servers[i]
-	e := s.history(t)
-	n := slices.IndexFunc(v.acks, func(p acknowledgement) bool { return p.term == t })
+	x, d := s.exchange(t, i), s.durable(i)
 	switch {
-	case e.leader != to || n < 0 || s.last(v.acks[n].log) < index:
+	case !s.led(t) || s.election(t).leader != to || !s.remembers(i, t) || s.last(x.agreed) < index:
 		return refuse("SendAcknowledgement", i, "it has not found to agree with %d, the leader of term %d, up to %d", to, t, index)
-	case v.durable.term == t && !s.hasPrefix(v.durable.log, s.prefix(v.acks[n].log, index)):
+	case d.term == t && !s.in(s.prefix(x.agreed, index), d.log):
 		return refuse("SendAcknowledgement", i, "the entries up to %d are not durable", index)
+	case d.term < t:
+		return s.termNotDurable(i, t)
 	}
-	exchanged := e.exchangeWith(i)
-	exchanged.matches = max(exchanged.matches, index)
-	return s.Speak(i, t)
+	x.matches = max(x.matches, index)
+	s.spoke(i, t)
+	return nil
 }
 
 // HandleAcknowledgement has a leader note how far a follower's log agrees with its
 // own.
 func (s *State) HandleAcknowledgement(i, from Server, index Index) *Refusal {
-	v := &s.servers[i]
-	if v.role != Leader || index > s.history(v.term).exchangeWith(from).matches {
+	v := s.server(i)
+	x := s.exchange(v.term, from)
+	if v.role != Leader || index > x.matches {
 		return refuse("HandleAcknowledgement", i, "it is %v, or %d has not acknowledged %d in term %d", v.role, from, index, v.term)
 	}
-	v.match[from] = max(v.match[from], index)
+	x.match = max(x.match, index)
 	return nil
 }

@@ -27,10 +27,10 @@ type commit struct {
 
 const walkers = 5
 
-func newWalk(seed uint64, taken map[string]int) *walk {
+func newWalk(seed uint64, taken map[string]int, begin func(*State, Configuration)) *walk {
 	w := &walk{random: rand.New(rand.NewPCG(seed, 0)), leaders: map[Term]Server{}, taken: taken}
 	w.lazy = w.below(2) == 0
-	w.Init(Configuration{Voters: SetOf(1, 2, 3)})
+	begin(&w.State, Configuration{Voters: SetOf(1, 2, 3)})
 	for i := Server(1); i <= walkers; i++ {
 		w.Restart(i, 0)
 	}
@@ -150,7 +150,7 @@ func (w *walk) lead(i Server) {
 		w.did("UpdateTerm", w.UpdateTerm(j, i, v.term))
 		w.did("InstallSnapshot", w.InstallSnapshot(j, index, w.below(2) == 0))
 	case 3:
-		commit := w.bold(min(w.last(v.commit), v.match[j]), w.last(v.commit))
+		commit := w.bold(min(w.last(v.commit), w.exchange(v.term, j).match), w.last(v.commit))
 		w.did("Heartbeat", w.Heartbeat(i, j, v.term, commit))
 		w.did("HandleHeartbeat", w.HandleHeartbeat(j, i, v.term, commit))
 	default:
@@ -180,7 +180,7 @@ func (w *walk) replicate(i, j Server) {
 	w.did("UpdateTerm", w.UpdateTerm(j, i, m.Term))
 	if w.often() {
 		w.did("HandleAppendEntries", w.HandleAppendEntries(j, i, m, m.Last))
-		w.did("InferCommit", w.InferCommit(j, w.configurations[w.newest(u).before].index))
+		w.did("InferCommit", w.InferCommit(j, w.proven(u.log)))
 	}
 	index := w.near(w.last(u.log))
 	w.did("Acknowledge", w.Acknowledge(j, index, w.below(2) == 0))
@@ -194,10 +194,10 @@ func (w *walk) replicate(i, j Server) {
 
 // persist makes some of a server's state durable, most often all.
 func (w *walk) persist(i Server) {
-	if v := &w.servers[i]; len(v.pending) > 0 && w.often() && !(w.lazy && w.below(2) == 0) {
-		p := v.pending[len(v.pending)-1]
+	if v := &w.servers[i]; v.synced < v.written && w.often() && !(w.lazy && w.below(2) == 0) {
+		p := w.write(i, v.written)
 		if !w.often() {
-			p = v.pending[w.below(len(v.pending))]
+			p = w.write(i, v.synced+1+serial(w.below(int(v.written-v.synced))))
 		}
 		w.did("Persist", w.Persist(i, p.term, p.vote, w.last(p.log), w.entries[p.log].value))
 	}
@@ -206,7 +206,7 @@ func (w *walk) persist(i Server) {
 // change tries to leave a joint configuration, or to enter one.
 func (w *walk) change(i Server) *Refusal {
 	v := &w.servers[i]
-	now := w.newest(v)
+	now := w.configuration(v.log)
 	next := Configuration{Voters: now.Voters, Learners: now.Learners}
 	if now.Outgoing == 0 {
 		next.Voters = Set(w.below(1<<walkers)) << 1
@@ -234,7 +234,7 @@ func TestNoSequenceOfActionsBreaksAGuarantee(t *testing.T) {
 	}
 	taken := map[string]int{}
 	for seed := range uint64(800) {
-		w := newWalk(seed, taken)
+		w := newWalk(seed, taken, (*State).Init)
 		for step := range 1500 {
 			w.act()
 			w.checkCommits()

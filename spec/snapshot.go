@@ -3,7 +3,7 @@ package spec
 // SendSnapshot sends a server the prefix of a leader's log that ends at an index:
 // one that is committed (§5).
 func (s *State) SendSnapshot(i, to Server, t Term, index Index, indexTerm Term) *Refusal {
-	v := &s.servers[i]
+	v := s.server(i)
 	switch {
 	case v.role != Leader || v.term != t:
 		return refuse("SendSnapshot", i, "it is %v of term %d, and the message of term %d", v.role, v.term, t)
@@ -12,21 +12,19 @@ func (s *State) SendSnapshot(i, to Server, t Term, index Index, indexTerm Term) 
 	case s.termAt(v.log, index) != indexTerm:
 		return refuse("SendSnapshot", i, "entry %d is of term %d, not %d", index, s.termAt(v.log, index), indexTerm)
 	}
-	e := s.history(t)
-	e.log = v.log
-	exchanged := e.exchangeWith(to)
-	exchanged.snapshot = max(exchanged.snapshot, index)
-	return s.Speak(i, t)
+	x := s.exchange(t, to)
+	x.snapshot = max(x.snapshot, index)
+	s.spoke(i, t)
+	return nil
 }
 
 // InstallSnapshot has a follower accept a prefix that the leader of its term has sent. A log that
 // has the prefix is kept; any other is replaced by it (Figure 5.3).
 func (s *State) InstallSnapshot(i Server, index Index, replace bool) *Refusal {
-	v := &s.servers[i]
-	e := s.history(v.term)
-	snapshot := s.prefix(e.log, index)
+	v := s.server(i)
+	snapshot := s.prefix(s.leaderLog(v.term), index)
 	switch {
-	case v.role != Follower || e.leader == Nobody || index > e.exchangeWith(i).snapshot:
+	case v.role != Follower || !s.led(v.term) || index > s.exchange(v.term, i).snapshot:
 		return refuse("InstallSnapshot", i, "it is %v, or was sent no snapshot at %d in term %d", v.role, index, v.term)
 	case replace && index <= s.last(v.commit):
 		return refuse("InstallSnapshot", i, "the snapshot at %d is not above its commit index, %d", index, s.last(v.commit))
@@ -34,7 +32,7 @@ func (s *State) InstallSnapshot(i Server, index Index, replace bool) *Refusal {
 		return refuse("InstallSnapshot", i, "that its log holds the snapshot at %d is %v, and that it is replaced as well", index, replace)
 	case replace:
 		v.log = snapshot
-		v.changed()
+		s.changed(i, false)
 	}
 	v.matched = index
 	s.raiseCommit(v, index)

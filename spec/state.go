@@ -19,72 +19,72 @@ func (r Role) String() string { return [...]string{"down", "follower", "candidat
 // State is the state of a cluster. The zero State must be given Init.
 type State struct {
 	entries        []entry
-	configurations []configEntry
+	configurations []Configuration
 	servers        [ServersMax + 1]server
-	terms          []termHistory
+	writes         [ServersMax + 1]table[write]
+	terms          table[termRows]
+
+	audited   bool // witnesses are kept, and preconditions evaluated
+	witnesses table[witnessRows]
+	audit     audit
 }
 
-// A persistent is the part of a server's state that a crash must not change
-// (§3.8).
-type persistent struct {
-	term Term
-	vote Server // in this term
-	log  logID
-}
-
-// A server is the state of one incarnation.
+// A server is the state of one incarnation, in memory.
 type server struct {
-	persistent            // in memory
-	durable    persistent // as it would be after a crash
-	pending    []persistent
-	role       Role
-	votes      Set   // that a candidate has received
-	commit     logID // the part of the log known to be committed
-	matched    Index // how far a follower's log matches the leader's, by the latest message
-	acks       []acknowledgement
-	sentTerm   Term // the highest term of which it has sent a message
-	match      [ServersMax + 1]Index
+	term     Term
+	vote     Server // in this term
+	log      logID
+	role     Role
+	votes    Set   // that a candidate has received
+	commit   logID // the part of the log known to be committed
+	matched  Index // how far a follower's log matches the leader's, by the latest message
+	sentTerm Term  // the highest term of which it has sent a message
+	crashes  uint64
+	// synced is the last write that is durable. Those after it, up to written, are pending.
+	synced, written serial
 }
 
-// An acknowledgement, sent or not, says that a follower shared a log prefix with the leader of a
-// term.
-type acknowledgement struct {
-	term Term
-	log  logID
+// A serial numbers the writes of a server. Write zero is the empty disk.
+type serial uint64
+
+// A write is the part of a server's state that a crash must not change once it is durable (§3.8).
+type write struct {
+	term  Term
+	log   logID
+	vote  Server
+	casts bool // the vote is new
 }
 
-// A termHistory holds all that was sent in one term. It only grows.
-type termHistory struct {
-	candidacies []candidacy
-	leader      Server
-	start       Index // of the leader's own entries
-	log         logID // of the leader, as far as any of it may have been sent
-	exchanges   []exchange
-}
-
-// A candidacy is a server's attempt to win a term.
-type candidacy struct {
-	candidate Server
-	log       logID
-	asked     Set // the servers that were sent the request
-	voted     Set // whose vote is durable
-	granted   Set // those that have sent their vote
-}
-
-// An exchange holds the highest indexes that a leader and one server have sent each other in the
-// leader's term.
+// An exchange holds what one server has sent and was sent in one term. Messages are never taken out
+// of it.
 type exchange struct {
-	entries, commit     Index // sent to it, one with the other
-	heartbeat, snapshot Index // sent to it: a commit index, and a prefix of the log
-	matches             Index // acknowledged by it
+	asked   Set // the servers that it has asked for their votes
+	granted Set // the servers that have sent it their votes
+
+	entries, commit     Index // the highest that the leader has sent it, one with the other
+	heartbeat, snapshot Index // the same of a commit index alone, and of a prefix of the log
+	matches             Index // the highest that it has acknowledged
+	match               Index // the highest of which the leader has received the acknowledgement
+
+	// agreed is a prefix that it has found to share with the leader, in the state of the write
+	// agreedAt. It remembers that until its crash number agreedUntil.
+	agreed      logID
+	agreedAt    serial
+	agreedUntil uint64
+
+	known logID // its commit when it left the term
 }
 
 // Init resets the state to a new cluster: all servers are down and know only the initial
 // configuration.
 func (s *State) Init(founding Configuration) {
+	writes := s.writes
 	*s = State{
 		entries:        append(s.entries[:0], entry{}),
-		configurations: append(s.configurations[:0], configEntry{Configuration: founding}),
+		configurations: append(s.configurations[:0], founding),
+	}
+	for i, old := range writes {
+		s.writes[i] = old.cleared()
 	}
 }
 
@@ -99,14 +99,14 @@ type View struct {
 
 // View returns a server's view.
 func (s *State) View(i Server) View {
-	v := &s.servers[i]
-	return View{v.term, v.vote, v.role, s.last(v.commit), s.last(v.log), s.newest(v).index}
+	v := s.server(i)
+	return View{v.term, v.vote, v.role, s.last(v.commit), s.last(v.log), s.last(s.newest(v.log))}
 }
 
 // Entry returns the term and the value of an entry of a server's log, and false if
 // the log is not that long.
 func (s *State) Entry(i Server, index Index) (Term, uint64, bool) {
-	e := &s.entries[s.prefix(s.servers[i].log, index)]
+	e := s.entry(s.prefix(s.server(i).log, index))
 	return e.term, e.value, e.index == index
 }
 
@@ -122,31 +122,4 @@ func (r *Refusal) String() string { return fmt.Sprintf("%s(%d): %s", r.Action, r
 
 func refuse(action string, i Server, format string, arguments ...any) *Refusal {
 	return &Refusal{Action: action, Server: i, Why: fmt.Sprintf(format, arguments...)}
-}
-
-// history returns what was sent in a term.
-func (s *State) history(t Term) *termHistory {
-	for Term(len(s.terms)) <= t {
-		s.terms = append(s.terms, termHistory{})
-	}
-	return &s.terms[t]
-}
-
-// exchangeWith returns the exchange between the term's leader and a server.
-func (e *termHistory) exchangeWith(j Server) *exchange {
-	for len(e.exchanges) <= int(j) {
-		e.exchanges = append(e.exchanges, exchange{})
-	}
-	return &e.exchanges[j]
-}
-
-// candidacyOf returns a server's candidacy, or nil. If there are several, crashes undid all but
-// the last before any vote request was sent.
-func (e *termHistory) candidacyOf(i Server) *candidacy {
-	for n := len(e.candidacies) - 1; n >= 0; n-- {
-		if c := &e.candidacies[n]; c.candidate == i {
-			return c
-		}
-	}
-	return nil
 }

@@ -1,0 +1,122 @@
+package spec
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// A lemma holds for all values of its function's parameters, of which the first is the *State.
+type lemma struct {
+	name, says string
+	holds      any
+}
+
+// on names terms that make a solver use the formula in which it stands. It has no meaning.
+func on(...any) {}
+
+// An audit is the state of evaluating formulas.
+type audit struct {
+	random    rand.PCG
+	violation *Refusal // the first
+}
+
+// preconditionSamples is the number of values with which a precondition is evaluated at each event.
+const preconditionSamples = 16
+
+// InitAudited is Init for a state that also keeps what [State.Audit] needs. Its actions take time
+// in proportion to the number of entries.
+func (s *State) InitAudited(founding Configuration) {
+	s.Init(founding)
+	s.audited = true
+}
+
+// Audit evaluates the proof's axioms, lemmas and theorems: each for all values of its variables if
+// there are at most so many combinations, else for a sample of that size that is the same in every
+// run. It returns the first that has ever been false, with the values. After a plain Init it returns nil.
+func (s *State) Audit(samples int) *Refusal {
+	if s.audited {
+		for _, l := range slices.Concat(axioms, historyLemmas, historyTheorems, serverLemmas, theorems) {
+			s.evaluate(l.name, l.holds, samples, reflect.ValueOf(s))
+		}
+	}
+	return s.audit.violation
+}
+
+// require states a formula that the proof has to show wherever it is reached.
+func (s *State) require(name string, holds any) { s.evaluate(name, holds, preconditionSamples) }
+
+// assume states an axiom about a value that has just been made.
+func (s *State) assume(name string, holds any) { s.evaluate(name, holds, preconditionSamples) }
+
+// evaluate notes a violation if a function is false for some values of the parameters after the given ones.
+func (s *State) evaluate(name string, holds any, samples int, given ...reflect.Value) {
+	f := reflect.ValueOf(holds)
+	arguments, combinations := given, 1.0
+	var sizes []uint64
+	for n := len(given); n < f.Type().NumIn(); n++ {
+		v := reflect.New(f.Type().In(n)).Elem()
+		size := s.valuesOf(v.Interface())
+		arguments, sizes, combinations = append(arguments, v), append(sizes, size), combinations*float64(size)
+	}
+	variables := arguments[len(given):]
+	for n := uint64(0); n < uint64(min(combinations, float64(samples))) && s.audit.violation == nil; n++ {
+		rest := n
+		for k, size := range sizes {
+			if combinations > float64(samples) {
+				rest = s.audit.draw(size)
+			}
+			variables[k].SetUint(rest % size)
+			rest /= size
+		}
+		if !f.Call(arguments)[0].Bool() {
+			var values []string
+			for _, v := range variables {
+				values = append(values, s.describe(v))
+			}
+			s.audit.violation = refuse("Audit", Nobody, "%q is false for (%s)", name, strings.Join(values, ", "))
+		}
+	}
+}
+
+// draw returns a number below a size. It prefers the highest, which are the latest terms, entries and writes.
+func (a *audit) draw(size uint64) uint64 {
+	r := rand.New(&a.random)
+	if r.IntN(2) == 0 {
+		return size - 1 - r.Uint64N(min(size, 6))
+	}
+	return r.Uint64N(size)
+}
+
+// valuesOf returns how many values of a type are worth trying, from zero on.
+func (s *State) valuesOf(example any) uint64 {
+	var servers, terms, indexes, writes uint64
+	for i := range s.servers {
+		if v := &s.servers[i]; v.role != Down || v.crashes > 0 {
+			servers, terms = uint64(i), max(terms, uint64(v.term))
+			indexes, writes = max(indexes, uint64(s.last(v.log))), max(writes, uint64(v.written))
+		}
+	}
+	switch example.(type) {
+	case Server:
+		return servers + 1
+	case Set:
+		return 1 << min(servers+1, ServersMax)
+	case Term:
+		return terms + 2
+	case Index:
+		return indexes + 2
+	case serial:
+		return writes + 2
+	}
+	return uint64(s.logs())
+}
+
+func (s *State) describe(v reflect.Value) string {
+	if e, is := v.Interface().(logID); is {
+		return fmt.Sprintf("entry %d of term %d", s.last(e), s.termOf(e))
+	}
+	return fmt.Sprintf("%s %d", strings.ToLower(v.Type().Name()), v.Uint())
+}

@@ -1,0 +1,145 @@
+package spec
+
+// The history is what has happened for good: durable votes, elections, entries and commits. Only the
+// five events of this file change it. The proof shows that each keeps historyLemmas if its
+// preconditions hold, and that they hold wherever an action calls it.
+
+// An election is the outcome of a term.
+type election struct {
+	leader Server
+	quorum Set   // that elected it
+	base   logID // its log then
+	log    logID // with all entries that it has made since
+}
+
+// A ballot is a server's durable vote in a term. A candidate's vote for itself is its candidacy.
+type ballot struct {
+	vote Server
+	log  logID // of the candidate
+}
+
+// A witness records why the lemmas hold of an entry. No guard or effect may read it.
+type witness struct {
+	made         bool
+	supersededIn Term // the term of a later leader that was elected without it, or 0
+
+	committedIn  Term  // the lowest term in which it was committed, or 0
+	commitEntry  logID // the entry of that term with which it was committed
+	commitLog    logID // the leader's log then
+	commitQuorum Set   // that had stored commitEntry
+
+	allowedBy     logID // of a configuration entry: the commit that allowed it
+	allowedQuorum Set   // that had stored allowedBy
+}
+
+// A holding is a witness about an entry and a server.
+type holding struct{ stored bool }
+
+// recordVote makes a server's vote durable, for a candidate with a log.
+func (s *State) recordVote(i Server, t Term, c Server, log logID) {
+	if s.audited {
+		s.require("it is the first vote of its term", func() bool {
+			return i != Nobody && c != Nobody && t > 0 && s.ballot(t, i).vote == Nobody
+		})
+		s.require("the vote is for a candidate", func() bool {
+			return s.made(log) && s.termOf(log) < t && (c == i || s.voted(c, t, c) && s.ballot(t, c).log == log)
+		})
+		s.require("the candidate has what the voter has stored", func(e logID) bool {
+			on(s.stored(i, e))
+			return implies(s.stored(i, e) && s.termOf(e) < t, s.in(e, log) || s.superseded(e))
+		})
+	}
+	b := s.ballot(t, i)
+	b.vote, b.log = c, log
+}
+
+// recordStored notes that a log is durable on a server in a term.
+func (s *State) recordStored(i Server, t Term, log logID) {
+	if s.audited {
+		s.require("the log exists", func() bool { return s.made(log) })
+		s.require("the server has not voted in a later term", func(u Term) bool {
+			on(s.ballot(u, i).vote)
+			return implies(s.ballot(u, i).vote != Nobody, u <= t)
+		})
+		for e := range s.logs() {
+			if s.termOf(e) == t && s.in(e, log) {
+				s.holding(e, i).stored = true
+			}
+		}
+	}
+}
+
+// recordLeader notes that a quorum has elected a candidate with a log.
+func (s *State) recordLeader(i Server, t Term, log logID, q Set) {
+	if s.audited {
+		s.require("a quorum elects it once", func() bool { return s.decides(q, s.newest(log)) && s.election(t).leader != i })
+		s.require("the quorum's votes are durable", func(j Server) bool {
+			on(q.has(j))
+			return implies(q.has(j), s.voted(j, t, i))
+		})
+		s.require("it has campaigned with this log", func() bool { return s.voted(i, t, i) && s.ballot(t, i).log == log })
+		for e := range s.logs() {
+			if s.made(e) && s.termOf(e) < t && !s.in(e, log) && !s.superseded(e) {
+				s.witness(e).supersededIn = t
+			}
+		}
+	}
+	won := s.election(t)
+	won.leader, won.quorum, won.base, won.log = i, q, log, log
+}
+
+// recordEntry has the leader of a term make an entry: the configuration next, if it changes. The
+// leader knows commit to be committed.
+func (s *State) recordEntry(t Term, value uint64, changes bool, next Configuration, commit logID) {
+	log := s.leaderLog(t)
+	if s.audited {
+		s.require("the term has a leader", func() bool { return s.led(t) && t > 0 && s.termOf(log) <= t })
+		s.require("a change follows a commit in this term and configuration", func() bool {
+			return implies(changes, s.committed(commit, t) && s.termOf(commit) == t && s.in(s.newest(log), commit))
+		})
+		s.require("a change keeps quorums overlapping", func() bool {
+			return implies(changes, s.configuration(s.newest(log)).leadsTo(&next))
+		})
+	}
+	e := s.extend(log, t, value, changes, next)
+	s.election(t).log = e
+	if s.audited {
+		s.assume("a new entry is as it was ordered", func() bool {
+			c := s.configuration(e)
+			return !s.made(e) && s.termOf(e) == t && s.last(e) == s.last(log)+1 && s.in(log, e) && (s.newest(e) == e) == changes &&
+				implies(changes, c.Voters == next.Voters && c.Outgoing == next.Outgoing && c.Learners == next.Learners)
+		})
+		s.assume("nothing is between a log and its new entry", func(x logID) bool {
+			on(s.in(x, e))
+			return implies(s.in(x, e), x == e || s.in(x, log))
+		})
+		w := s.witness(e)
+		w.made, w.allowedBy, w.allowedQuorum = true, s.witness(commit).commitEntry, s.witness(commit).commitQuorum
+		// What a deposed leader still makes is superseded from the start.
+		later := s.firstTerm(func(u Term) bool { return u > t && s.led(u) })
+		if later != 0 && s.termOf(log) == t && s.superseded(log) {
+			w.supersededIn = s.supersededIn(log)
+		} else {
+			w.supersededIn = later
+		}
+	}
+}
+
+// recordCommit notes that the leader of a term commits an entry that a quorum has stored.
+func (s *State) recordCommit(t Term, e logID, q Set) {
+	if s.audited {
+		log := s.leaderLog(t)
+		s.require("the entry is the leader's own", func() bool { return s.led(t) && t > 0 && s.termOf(e) == t && s.in(e, log) })
+		s.require("a quorum commits it", func() bool { return s.decides(q, s.newest(log)) })
+		s.require("the quorum has stored it", func(j Server) bool {
+			on(q.has(j))
+			return implies(q.has(j), s.stored(j, e))
+		})
+		for x := range s.logs() {
+			if s.in(x, e) && !s.committed(x, t) {
+				w := s.witness(x)
+				w.committedIn, w.commitEntry, w.commitLog, w.commitQuorum = t, e, log, q
+			}
+		}
+	}
+}

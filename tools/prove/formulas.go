@@ -1,0 +1,109 @@
+package main
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// A formula is a translated lemma, precondition or hint.
+type formula struct {
+	variables []value
+	body      string
+	triggers  []string
+	see       []string // assertions about a predicate that occurs nowhere else
+	cases     []string
+	using     []string
+}
+
+// fact returns the formula as one that holds for all values of its variables.
+func (f *formula) fact() string { return forall(f.variables, f.body, f.triggers...) }
+
+// formula translates a function. Its parameters take the given values by name, and the others are its
+// variables: bound ones in a fact, and constants that nothing is known of in a goal.
+func (t *translator) formula(text *ast.FuncLit, given map[string]value, goal bool) *formula {
+	f := &formula{}
+	t.notes = f
+	defer func() { t.notes = nil }()
+	for _, p := range t.parameters(text.Type.Params) {
+		v, known := given[p.Name()]
+		if !known {
+			v = value{text: p.Name() + "?", sort: t.sortOf(p.Type(), text)}
+			if goal {
+				v = t.declare(p.Name()+"0."+v.sort, v.sort)
+			}
+			f.variables = append(f.variables, v)
+		}
+		t.variables[p] = v
+	}
+	if text.Type.Results != nil {
+		f.body = t.result(text.Body.List, text).text
+		return f
+	}
+	for _, statement := range text.Body.List {
+		if !t.note(statement) {
+			t.fail(statement, "a hint consists of definitions, see, cases and using")
+		}
+	}
+	return f
+}
+
+// note takes in a definition of variables or a hint, and reports whether the statement is one.
+func (t *translator) note(statement ast.Stmt) bool {
+	switch s := statement.(type) {
+	case *ast.AssignStmt:
+		if s.Tok != token.DEFINE || len(s.Lhs) != len(s.Rhs) {
+			return false
+		}
+		for n, left := range s.Lhs {
+			variable := t.info.Defs[as[*ast.Ident](t.source, left)]
+			if variable == nil {
+				t.fail(left, "a definition must not assign to an existing variable")
+			}
+			t.variables[variable] = t.evaluate(s.Rhs[n])
+		}
+		return true
+	case *ast.ExprStmt:
+		call, is := s.X.(*ast.CallExpr)
+		return is && t.notes != nil && t.hint(call)
+	}
+	return false
+}
+
+func (t *translator) hint(call *ast.CallExpr) bool {
+	switch name, _ := t.callee(call); name {
+	case "on":
+		var terms []string
+		for _, v := range t.arguments(call) {
+			terms = append(terms, applications(v.text)...)
+		}
+		// A field that has been written is a macro, which can't be in a trigger.
+		if trigger := strings.Join(terms, " "); trigger != "" && !strings.Contains(trigger, "!") {
+			t.notes.triggers = append(t.notes.triggers, trigger)
+		}
+	case "see":
+		for _, v := range t.arguments(call) {
+			t.notes.see = append(t.notes.see, t.declare("see."+v.sort, "Bool", v).text)
+		}
+	case "cases":
+		for _, v := range t.arguments(call) {
+			t.notes.cases = append(t.notes.cases, v.text)
+		}
+	case "using":
+		t.notes.using = append(t.notes.using, splitNames(t.stringOf(call.Args[0]))...)
+	default:
+		return false
+	}
+	return true
+}
+
+func splitNames(list string) []string {
+	return slices.DeleteFunc(strings.Split(list, "; "), func(name string) bool { return name == "" })
+}
+
+// isWitness reports whether a table exists for the proof only.
+func isWitness(table *types.Named) bool {
+	return table.Obj().Name() == "witness" || table.Obj().Name() == "holding"
+}

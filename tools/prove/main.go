@@ -1,0 +1,179 @@
+// Prove shows that the specification in package spec is safe for any number of servers, terms and
+// entries (docs/spec.md). It translates that package's Go source into obligations in SMT-LIB, and has
+// z3 and cvc5 refute the negation of each.
+//
+//	go run ./tools/prove                                  # everything
+//	go run ./tools/prove -only 'Crash: ' -solvers z3      # obligations by a regular expression
+//	go run ./tools/prove -only 'Crash: ' -scripts /tmp/x  # also write them to files
+//	go run ./tools/prove -guards > spec/GUARDS.md         # leave out each guard in turn
+//	go run ./tools/prove -lemmas > spec/LEMMAS.md
+//
+// The exit code is 0 if each obligation is proven by at least one solver, 1 if not, and 2 if the
+// text can't be translated or a solver can't be run.
+//
+// # What can be translated
+//
+// An action is a method of State. It has definitions, assignments to fields of rows, calls, if and
+// switch, and may refuse before its first effect. Anything else is an error with its position.
+// Functions of log.go, set.go and tables.go are known by the axioms of axioms.go, and integers do
+// not overflow.
+//
+// # When an obligation is open
+//
+// First run `go test ./spec -run Lemma -walks 500` and `driftless sim --lemmas`: if a lemma is false,
+// they give a seed and the values. If it seems true, either the invariant is too weak and needs another
+// lemma, or the solver needs a hint in spec/hints.go. Naming few facts with `using` helps most.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/progress"
+)
+
+// errOpen means that the proof is not complete.
+var errOpen = errors.New("the specification is not proven")
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	err := run(ctx, os.Args[1:], os.Stdout)
+	stop()
+	if err == nil || errors.Is(err, flag.ErrHelp) {
+		return
+	}
+	fmt.Fprintln(os.Stderr, "prove:", err)
+	if errors.Is(err, errOpen) {
+		os.Exit(1)
+	}
+	os.Exit(2)
+}
+
+// A prover has the settings of a run.
+type prover struct {
+	solvers []*solver
+	only    *regexp.Regexp
+	jobs    int
+	out     io.Writer
+}
+
+func run(ctx context.Context, arguments []string, out io.Writer) error {
+	p := &prover{out: out}
+	cache, err := os.UserCacheDir()
+	if err == nil {
+		cache = filepath.Join(cache, "driftless-prove")
+	}
+	flags := flag.NewFlagSet("prove", flag.ContinueOnError)
+	directory := flags.String("spec", "spec", "the `directory` of package spec")
+	solvers := flags.String("solvers", "z3,cvc5", "the solvers, with commas between them")
+	only := flags.String("only", "", "a regular `expression` for the obligations, or the actions whose guards are left out")
+	scripts := flags.String("scripts", "", "also write the obligations to this `directory`")
+	guards := flags.Bool("guards", false, "print what the first solver can't prove without each guard")
+	lemmas := flags.Bool("lemmas", false, "print the axioms, lemmas and theorems in sentences")
+	flags.StringVar(&cache, "cache", cache, "the `directory` of earlier answers; none if it is empty")
+	flags.IntVar(&p.jobs, "jobs", runtime.GOMAXPROCS(0), "the number of solvers that run at once")
+	if err := flags.Parse(arguments); err != nil {
+		return err
+	}
+	if flags.NArg() > 0 || p.jobs < 1 {
+		return errors.New("there are only flags, and -jobs is at least 1: see -help")
+	}
+	if p.only, err = regexp.Compile(*only); err != nil {
+		return err
+	}
+	text, err := load(*directory)
+	if err != nil {
+		return err
+	}
+	if *lemmas {
+		text.writeLemmas(out)
+		return nil
+	}
+	all, err := text.obligations()
+	if err != nil {
+		return err
+	}
+	for name := range strings.SplitSeq(*solvers, ",") {
+		s, err := findSolver(ctx, name, cache)
+		if err != nil {
+			return err
+		}
+		p.solvers = append(p.solvers, s)
+	}
+	if *guards {
+		return p.removeGuards(ctx, text)
+	}
+	all = slices.DeleteFunc(all, func(o obligation) bool { return !p.only.MatchString(o.String()) })
+	if err := writeScripts(*scripts, all); err != nil {
+		return err
+	}
+	return p.prove(ctx, all)
+}
+
+func writeScripts(directory string, all []obligation) error {
+	if directory == "" {
+		return nil
+	}
+	err, punctuation := os.MkdirAll(directory, 0o700), regexp.MustCompile(`\W+`)
+	for n := 0; n < len(all) && err == nil; n++ {
+		name := punctuation.ReplaceAllString(all[n].String(), "-") + ".smt2"
+		err = os.WriteFile(filepath.Join(directory, name), []byte(all[n].script), 0o600)
+	}
+	return err
+}
+
+// prove gives each obligation to each solver, and lists those that not all of them have proven.
+func (p *prover) prove(ctx context.Context, all []obligation) error {
+	if len(all) == 0 {
+		return fmt.Errorf("no obligation matches %q", p.only)
+	}
+	refutedBy := make([][]string, len(all))
+	bar := progress.New(os.Stderr, uint64(len(all)), "obligations")
+	err := inParallel(p.jobs, len(all), bar.Advance, func(n int) error {
+		for _, s := range p.solvers {
+			if refuted, err := s.refutes(ctx, &all[n]); err != nil {
+				return err
+			} else if refuted {
+				refutedBy[n] = append(refutedBy[n], s.name)
+			}
+		}
+		return nil
+	})
+	if bar.Finish(); err != nil {
+		return err
+	}
+	var controls, byAll, bySome, open int
+	for n, o := range all {
+		switch by := refutedBy[n]; {
+		case o.control:
+			if controls++; len(by) > 0 {
+				err = errOpen
+				fmt.Fprintf(p.out, "CONTRADICTORY: %s finds that what is assumed of %s can never hold\n", by[0], o.action)
+			}
+		case len(by) == len(p.solvers):
+			byAll++
+		case len(by) > 0:
+			bySome++
+			fmt.Fprintf(p.out, "only by %s: %v\n", by[0], &o)
+		default:
+			open, err = open+1, errOpen
+			fmt.Fprintf(p.out, "OPEN: %v\n", &o)
+		}
+	}
+	fmt.Fprintf(p.out, "%d obligations: %d proven by every solver, %d by one only, %d open; %d controls\n", len(all)-controls, byAll, bySome, open, controls)
+	for _, s := range p.solvers {
+		fmt.Fprintf(p.out, "%s: %v of processor time\n", s.version, time.Duration(s.spent.Load()).Round(100*time.Millisecond))
+	}
+	return err
+}

@@ -1,0 +1,131 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// edited returns a copy of package spec with a piece of one file replaced.
+func edited(t *testing.T, file, old, instead string) string {
+	t.Helper()
+	directory := t.TempDir()
+	if err := os.CopyFS(directory, os.DirFS("../../spec")); err != nil {
+		t.Fatal(err)
+	}
+	name := filepath.Join(directory, file)
+	text, err := os.ReadFile(name)
+	if err != nil || !strings.Contains(string(text), old) {
+		t.Fatalf("%q is not in %s: %v", old, file, err)
+	}
+	if err := os.WriteFile(name, []byte(strings.Replace(string(text), old, instead, 1)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return directory
+}
+
+func output(t *testing.T, arguments ...string) (string, error) {
+	t.Helper()
+	var out strings.Builder
+	err := run(t.Context(), append([]string{"-cache=", "-solvers=z3"}, arguments...), &out)
+	return out.String(), err
+}
+
+var solve = flag.Bool("solve", false, "also run the tests that need z3")
+
+func needZ3(t *testing.T) {
+	t.Helper()
+	if !*solve {
+		t.Skip("run it with -solve after apt-get install z3, as .ci/proof does")
+	}
+}
+
+func TestEveryActionIsTranslatedAndTheLemmasAreListed(t *testing.T) {
+	s, err := load("../../spec")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.obligations(); err != nil {
+		t.Fatal(err)
+	}
+	var want strings.Builder
+	s.writeLemmas(&want)
+	if got, _ := os.ReadFile("../../spec/LEMMAS.md"); string(got) != want.String() {
+		t.Error("spec/LEMMAS.md is out of date: run go run ./tools/prove -lemmas > spec/LEMMAS.md")
+	}
+}
+
+func TestWhatTheProofWouldNotSeeIsRefused(t *testing.T) {
+	const stepDown = "v.role, v.votes = Follower, 0"
+	for _, c := range []struct{ file, old, instead, want string }{
+		{"election.go", stepDown, "v.term--", "only an integer's increment"},
+		{"election.go", stepDown, "v.term = v.term - 1", "can't be translated"},
+		{"election.go", stepDown, "s.servers[i].term = 0", "can't be translated"},
+		{"election.go", stepDown, "for v.term < 5 { v.term++ }", "can't be translated"},
+		{"election.go", stepDown, "s.election(v.term).leader = i", "must not be written here"},
+		{"election.go", stepDown, "if s.audited { v.term = 0 }", "must not be written here"},
+		{"election.go", stepDown, "if s.superseded(v.log) { v.term = 0 }", "reads a witness"},
+		{"election.go", stepDown, "v.term = 0; if i == Nobody { return nil }", "before its first effect"},
+		{"election.go", stepDown, `s.assume("all", func() bool { return false })`, "only an event may assume"},
+		{"durability.go", "s.syncWrite(i)", "v.synced++", "where the proof does not see it"},
+		{"durability.go", "s.syncWrite(i)", "s.changed(i, true)", "where the proof does not see it"},
+		{"history_lemmas.go", "s.made(b) && s.in(a, b)", "s.server(Nobody).log == a", "reads the state of servers"},
+		{"hints.go", `using("candidates' logs")`, `using("near")`, "not proven yet"},
+		{"hints.go", `{"Timeout", "candidates"`, `{"Timeout", "candidate"`, "has no goal"},
+	} {
+		if _, err := output(t, "-spec", edited(t, c.file, c.old, c.instead)); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("with %s the error is %v, but should say %q", c.instead, err, c.want)
+		}
+	}
+}
+
+func TestAFlawLeavesTheProofOpen(t *testing.T) {
+	needZ3(t)
+	for _, c := range []struct{ name, file, old, instead, only, want string }{
+		{"a guard is weaker", "durability.go", "commit > s.proven(v.log)", "commit > s.last(v.log)", "^Restart: commit indexes", "OPEN"},
+		{"an effect is missing", "durability.go", "v.crashes++", "", "^Crash: agreements", "OPEN"},
+		{"a lemma is false at first", "server_lemmas.go", "v.matched <= s.last", "v.matched < s.last", "^Init: matched is held", "OPEN"},
+		{"a step is false", "hints.go", "return t > 0 &&", "return t > 1 &&", "^recordLeader: step: the candidate's log", "OPEN"},
+		{
+			"the cases leave something out", "hints.go", "return t > 0 &&", "cases(t > 1); return t > 1 &&",
+			"^recordLeader: step: the candidate's log", "OPEN: recordLeader: step: the candidate's log, case 2",
+		},
+		{"axioms contradict", "axioms.go", "s.last(empty) == 0", "s.last(empty) == 0 && !s.in(empty, empty)", "^Init: control", "CONTRADICTORY"},
+		{"an action is never enabled", "election.go", "v.role == Down || v.role == Follower", "v.role >= Down", "^StepDown: control", "CONTRADICTORY"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			if out, err := output(t, "-spec=../../spec", "-only", c.only); err != nil {
+				t.Fatalf("without the flaw: %v\n%s", err, out)
+			}
+			out, err := output(t, "-spec", edited(t, c.file, c.old, c.instead), "-only", c.only)
+			if !errors.Is(err, errOpen) || !strings.Contains(out, c.want) {
+				t.Errorf("%v, but it should say %q:\n%s", err, c.want, out)
+			}
+		})
+	}
+}
+
+func TestAnAnswerIsKeptForItsScriptAloneAndAnErrorIsNoAnswer(t *testing.T) {
+	needZ3(t)
+	s, err := findSolver(t.Context(), "z3", t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	refutes := func(script string) (bool, error) { return s.refutes(t.Context(), &obligation{script: script}) }
+	if refuted, err := refutes("(assert false) (check-sat)"); !refuted {
+		t.Fatal(err)
+	}
+	if refuted, err := refutes("(assert true) (check-sat)"); refuted || err != nil {
+		t.Errorf("true is refuted: %v, %v", refuted, err)
+	}
+	if refuted, err := refutes("(assert unknown) (assert false) (check-sat)"); refuted || err == nil {
+		t.Errorf("a script with an error is refuted: %v, %v", refuted, err)
+	}
+	s.name = "not-installed"
+	if refuted, err := refutes("(assert false) (check-sat)"); !refuted {
+		t.Errorf("the solver is asked again: %v", err)
+	}
+}

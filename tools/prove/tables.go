@@ -1,0 +1,100 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"go/ast"
+	"go/types"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/driftless-raft/driftless/internal/progress"
+)
+
+// writeLemmas lists the formulas by their sentences.
+func (s *source) writeLemmas(out io.Writer) {
+	fmt.Fprint(out, "# The proof in sentences\n\n`go run ./tools/prove -lemmas` writes this file. [The manual](../docs/spec.md) explains the argument.\n")
+	for _, list := range [][2]string{
+		{"theorems", "Theorems"},
+		{"historyLemmas", "The invariant: history"},
+		{"historyTheorems", "What follows from it"},
+		{"serverLemmas", "The invariant: servers and messages"},
+		{"axioms", "Axioms, which are tested and not proven"},
+	} {
+		lemmas := s.lemmas[list[0]]
+		fmt.Fprintf(out, "\n## [%s](%s)\n\n", list[1], s.fileOf(lemmas[0].text.Pos()))
+		for _, l := range lemmas {
+			fmt.Fprintf(out, "- **%s**: %s\n", l.name, l.says)
+		}
+	}
+}
+
+// A removal is an action without one of its guards.
+type removal struct {
+	action      string
+	guard       ast.Expr
+	obligations []obligation
+	open        string // the first of them
+}
+
+func (s *source) removals(wanted func(action string) bool) (all []removal, err error) {
+	defer recoverSourceError(&err)
+	for _, f := range s.actions {
+		if !wanted(f.Name.Name) {
+			continue
+		}
+		_, guards := s.induction(f, nil)
+		for _, guard := range guards {
+			without, _ := s.induction(f, guard)
+			all = append(all, removal{action: f.Name.Name, guard: guard, obligations: without})
+		}
+	}
+	return all, nil
+}
+
+// removeGuards prints what the proof lacks without each guard.
+func (p *prover) removeGuards(ctx context.Context, text *source) error {
+	all, err := text.removals(p.only.MatchString)
+	if err != nil {
+		return err
+	}
+	bar := progress.New(os.Stderr, uint64(len(all)), "guards")
+	err = inParallel(p.jobs, len(all), bar.Advance, func(n int) error {
+		for _, o := range all[n].obligations {
+			if o.control {
+				continue
+			}
+			if proven, err := p.solvers[0].refutes(ctx, &o); !proven {
+				all[n].open = o.name
+				return err
+			}
+		}
+		return nil
+	})
+	if bar.Finish(); err != nil {
+		return err
+	}
+	var rows strings.Builder
+	needed := 0
+	for _, r := range all {
+		if r.open == "" {
+			r.open = "*nothing*"
+		} else {
+			needed++
+		}
+		fmt.Fprintf(&rows, "| %s | `%s` | %s |\n", r.action, strings.ReplaceAll(types.ExprString(r.guard), "|", `\|`), r.open)
+	}
+	fmt.Fprintf(p.out, guardsHeading, len(all), needed, p.solvers[0].name, len(all)-needed, rows.String())
+	return nil
+}
+
+const guardsHeading = "# The proof without each guard\n\n`go run ./tools/prove -guards` writes this file." + `
+
+Each of the %d conditions under which an action is refused was left out by itself. Without %d of them, %s leaves an obligation open: this proof
+needs the guard, which does not show that every proof would. Without any one of the other %d the proof is complete, so safety does not need it.
+Those follow from other guards, serve progress, or hold the core to the protocol more closely.
+
+| action | is refused if | the first open obligation without it |
+|---|---|---|
+%s`
