@@ -22,7 +22,9 @@ type Replayed struct {
 	Unlike uint64
 	Inputs uint64
 	Node   raft.Node // as it was after the last input
-	At     raft.Instant
+	// Began is the node as it was at the beginning of the latest segment.
+	Began raft.Node
+	At    raft.Instant
 	// Cut reports that the journal is truncated, as after a crash. All complete blocks were
 	// replayed.
 	Cut bool
@@ -164,7 +166,7 @@ func (p *replayer) segment() error {
 		return p.r.problem(Malformed, "a segment does not begin with a valid node state. %s", p.otherBuild())
 	}
 	p.Segments++
-	p.At = 0
+	p.At, p.Began = 0, node
 	switch {
 	case how == afterStart:
 		p.Starts++

@@ -34,7 +34,8 @@ type replayCommand struct {
 func (replayCommand) Help() string {
 	return `A tape is run again and its hash compared. A journal's inputs are given to the core again and
 the results compared. A trace is printed. Journals of several servers, or their data
-directories, are merged into one trace. Recordings of other releases are accepted.
+directories, are merged into one trace, and checked against the specification as far as they are
+complete from the founding of the cluster on. Recordings of other releases are accepted.
 
 Exit codes: 0 same result as recorded and no rule broken, 1 a rule was broken or the result
 differs, 2 bad usage or an unreadable file, 3 the result could not be written.`
@@ -71,6 +72,9 @@ type replayResult struct {
 	Seconds  float64          `json:"simulated_seconds,omitempty"` // simulated time
 	Servers  []replayedServer `json:"servers,omitempty"`           // as they were at the end
 	Files    []string         `json:"files,omitempty"`             // the files written
+
+	Specified   *uint64 `json:"specified,omitempty"`   // of a cluster's journals: the number of inputs that the specification explains
+	Unspecified string  `json:"unspecified,omitempty"` // why it could not follow them further
 }
 
 // A replayedServer is a server's state at the end of a replay.
@@ -290,6 +294,7 @@ func (r *replayResult) writeText(out io.Writer) {
 		verdict = "NOT as recorded: " + r.What
 	}
 	fmt.Fprintf(out, "%s of core %s, %d events: %s\n", r.Format, r.Core, r.Events, verdict)
+	r.writeSpecification(out)
 	for _, s := range r.Servers {
 		if s.Up {
 			fmt.Fprintf(out, "  server %d  %v\n", s.Server, s.State)
@@ -297,7 +302,9 @@ func (r *replayResult) writeText(out io.Writer) {
 			fmt.Fprintf(out, "  server %d  down\n", s.Server)
 		}
 	}
-	if r.Rule != "" {
+	if r.Specified != nil && r.Rule != "" { // recordings are not followed in the order of time
+		fmt.Fprintf(out, "\nIt breaks %s:\n  %s\n", r.Rule, r.What)
+	} else if r.Rule != "" {
 		fmt.Fprintf(out, "\nIt breaks %s at %.6f s:\n  %s\n", r.Rule, r.Seconds, r.What)
 	}
 	for _, name := range r.Files {

@@ -49,6 +49,8 @@ type Options struct {
 	Spares uint8 // servers that may be added later
 	Store  StoreKind
 	Spec   bool // follow the run with package spec, too; changes nothing else
+	// Lemmas: with Spec, also evaluate the lemmas of its proof; changes nothing else.
+	Lemmas bool
 	// Histories: check clients' histories, by witness and by search; changes nothing else.
 	Histories bool
 	// Scans: after one event of a hundred, read all stores and check what they hold;

@@ -98,6 +98,9 @@ func (r *Result) Replay(nodes int) string {
 	if r.Options.Spec {
 		command += " --spec"
 	}
+	if r.Options.Lemmas {
+		command += " --lemmas"
+	}
 	if !r.Options.Histories {
 		command += " --no-histories"
 	}

@@ -1,0 +1,62 @@
+package refinement_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/internal/refinement"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/sim"
+	"github.com/driftless-raft/driftless/trace"
+)
+
+// journals returns the journals of a simulated run of three servers without faults.
+func journals(t *testing.T) (names []string) {
+	t.Helper()
+	options, directory := sim.Expand(1, 3), t.TempDir()
+	tape := trace.Tape{Options: options.Listed()}
+	var closers []func() error
+	_, err := sim.Replay(&tape, sim.Playback{Journal: func(id raft.ID) *trace.Journal {
+		file, err := os.Create(filepath.Join(directory, fmt.Sprint(id)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		j := trace.NewJournal(file, "test")
+		names, closers = append(names, file.Name()), append(closers, j.Close, file.Close)
+		return j
+	}})
+	for n := 0; n < len(closers) && err == nil; n++ {
+		err = closers[n]()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return names
+}
+
+func TestWithoutAServersJournalTheVerdictIsIncomplete(t *testing.T) {
+	v, err := refinement.Follow(journals(t)[1:])
+	if err != nil || v.Refused != "" || !strings.Contains(v.Incomplete, "no recording of server 1 shows") {
+		t.Errorf("%+v, %v", v, err)
+	}
+}
+
+// A journal replays only on a core that does the same, so the faults are put into the replayed effects.
+func TestARecordedFaultIsRefused(t *testing.T) {
+	files := journals(t)
+	for early, want := range map[raft.MessageKind]string{raft.VoteReply: "GrantVote", raft.AppendReply: "not durable"} {
+		v := refinement.FollowSpoiled(files, func(out *raft.Effects) {
+			for n := range out.Messages[:out.Count] {
+				if m := &out.Messages[n]; m.Kind == early {
+					m.After = 0
+				}
+			}
+		})
+		if !strings.Contains(v.Refused, want) {
+			t.Errorf("it should be refused with %q: %+v", want, v)
+		}
+	}
+}

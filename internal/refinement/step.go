@@ -1,0 +1,141 @@
+package refinement
+
+import (
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/spec"
+)
+
+// Stepped explains what a step has changed, but for new entries of a leader, which
+// are known when they are written.
+func (r *Checker) Stepped(s Server, n *raft.Node, in *raft.Input, out *raft.Effects) {
+	if n.Role() == raft.Stopped {
+		return
+	}
+	x := explanation{Checker: r, s: s, n: n, i: s.Number}
+	if m := &in.Message; in.Kind == raft.Receive && m.To == s.Member {
+		x.message, x.from = m, r.number(m.From)
+	}
+	x.explainTerm()
+	x.explainVotesAndAcks()
+	x.explainRole()
+	x.explainReplication(in, out)
+	x.explainReplies(in, out)
+}
+
+// An explanation maps one step to actions of the specification.
+type explanation struct {
+	*Checker
+	s       Server
+	n       *raft.Node
+	i       spec.Server
+	message *raft.Message // or nil
+	from    spec.Server   // who sent it
+}
+
+func (x *explanation) view() spec.View { return x.State.View(x.i) }
+
+// is reports whether the message is of a kind and of the server's term.
+func (x *explanation) is(kind raft.MessageKind) bool {
+	return x.message != nil && x.message.Kind == kind && x.message.Term == x.n.Term()
+}
+
+// explainTerm explains a higher term: by the message, by an election, or by both, where a
+// message calls for one.
+func (x *explanation) explainTerm() {
+	term := spec.Term(x.n.Term())
+	if m := x.message; m != nil && carriesTerm(m) && spec.Term(m.Term) > x.view().Term && spec.Term(m.Term) <= term {
+		x.Require(x.s, x.State.UpdateTerm(x.i, x.from, spec.Term(m.Term)))
+	}
+	if term > x.view().Term {
+		x.Require(x.s, x.State.Timeout(x.i))
+	}
+}
+
+// carriesTerm reports whether a message says which term its sender is in. PreVotes
+// are about a future one, and what is stored is the same in every term.
+func carriesTerm(m *raft.Message) bool {
+	switch m.Kind {
+	case raft.PreVote, raft.Fetch, raft.FetchReply:
+		return false
+	case raft.PreVoteReply:
+		return m.Reject
+	}
+	return true
+}
+
+// explainVotesAndAcks explains votes given and received, acknowledgements received, and a
+// leader's commit, which may also follow from its own durable write.
+func (x *explanation) explainVotesAndAcks() {
+	view := x.view()
+	switch m := x.message; {
+	case x.is(raft.Vote) && x.number(x.n.Vote()) != view.Vote:
+		x.Require(x.s, x.State.HandleRequestVote(x.i, x.from))
+	case x.is(raft.VoteReply) && !m.Reject && view.Role == spec.Candidate:
+		x.Require(x.s, x.State.HandleGrantedVote(x.i, x.from))
+	case m != nil && m.Term == x.n.Term() && Acknowledges(m) && view.Role == spec.Leader:
+		x.Require(x.s, x.State.HandleAcknowledgement(x.i, x.from, spec.Index(m.Index)))
+	}
+	if commit := spec.Index(x.n.Commit()); view.Role == spec.Leader && commit > view.Commit {
+		x.Require(x.s, x.State.AdvanceCommitIndex(x.i, commit))
+	}
+}
+
+// explainRole explains becoming leader or stepping down.
+func (x *explanation) explainRole() {
+	switch role := roleOf(x.n.Role()); {
+	case role == x.view().Role:
+	case role == spec.Leader:
+		x.Require(x.s, x.State.BecomeLeader(x.i))
+	case role == spec.Follower:
+		x.Require(x.s, x.State.StepDown(x.i))
+	}
+}
+
+// explainReplication explains what a follower learned from its leader.
+func (x *explanation) explainReplication(in *raft.Input, out *raft.Effects) {
+	commit := spec.Index(x.n.Commit())
+	switch m := x.message; {
+	case x.view().Role != spec.Follower:
+		return
+	case x.is(raft.Append):
+		if upTo, taken := x.acceptedUpTo(m, out); taken {
+			x.Require(x.s, x.State.HandleAppendEntries(x.i, x.from, appendOf(m), spec.Index(upTo)))
+		}
+	case x.is(raft.Heartbeat):
+		x.Require(x.s, x.State.HandleHeartbeat(x.i, x.from, spec.Term(m.Term), spec.Index(m.Commit)))
+	case x.is(raft.SnapshotChunk) && spec.Index(m.Index) <= commit:
+		x.Require(x.s, x.State.InstallSnapshot(x.i, spec.Index(m.Index), false))
+	case in.Kind == raft.Checked && (out.SaveSnapshot == raft.WriteInstall || commit > x.view().Commit):
+		x.Require(x.s, x.State.InstallSnapshot(x.i, spec.Index(in.Snapshot.Index), out.SaveSnapshot == raft.WriteInstall))
+	}
+	if commit > x.view().Commit {
+		x.Require(x.s, x.State.InferCommit(x.i, commit))
+	}
+}
+
+// acceptedUpTo derives from a follower's reply how much of an Append it accepted; false if it
+// rejected it. A full log accepts up to its end.
+func (x *explanation) acceptedUpTo(m *raft.Message, out *raft.Effects) (raft.Index, bool) {
+	for n := range out.Messages[:out.Count] {
+		switch reply := &out.Messages[n]; {
+		case reply.Kind != raft.AppendReply:
+		case reply.Reject:
+			return 0, false
+		case reply.Full:
+			return x.n.Last(), true
+		}
+	}
+	return m.Last, true
+}
+
+// explainReplies explains a follower's acknowledgements and a leader's read index.
+func (x *explanation) explainReplies(in *raft.Input, out *raft.Effects) {
+	for n := range out.Messages[:out.Count] {
+		if reply := &out.Messages[n]; Acknowledges(reply) {
+			x.Require(x.s, x.State.Acknowledge(x.i, spec.Index(reply.Index), reply.Kind == raft.HeartbeatReply))
+		}
+	}
+	if in.Kind == raft.Read && in.Mode != raft.Stale && out.Refusal.Code == raft.OK && x.n.Role() == raft.Leader {
+		x.Require(x.s, x.State.ReadIndex(x.i, spec.Index(out.Point.Index)))
+	}
+}

@@ -1,0 +1,67 @@
+package simulation
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/driftless-raft/driftless/internal/refinement"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/sim/internal/options"
+	"github.com/driftless-raft/driftless/trace"
+)
+
+var followedSeeds = flag.Uint64("followed", 6, "the number of runs whose journals are held to the specification")
+
+// journalsOf writes the journals of a seed's run.
+func journalsOf(t *testing.T, seed uint64, directory string) (names []string) {
+	t.Helper()
+	var closers []func() error
+	_, err := Replay(tapeOf(new(Simulation), seed), Playback{Journal: func(id raft.ID) *trace.Journal {
+		file, err := os.Create(filepath.Join(directory, fmt.Sprint(id)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		j := trace.NewJournal(file, "test")
+		names, closers = append(names, file.Name()), append(closers, j.Close, file.Close)
+		return j
+	}})
+	for n := 0; n < len(closers) && err == nil; n++ {
+		err = closers[n]()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return names
+}
+
+func TestTheJournalsOfARunFollowTheSpecification(t *testing.T) {
+	skipShort(t)
+	var whole, inputs uint64
+	directory := t.TempDir()
+	for seed := uint64(1); seed <= *followedSeeds; seed++ {
+		v, err := refinement.Follow(journalsOf(t, seed, directory))
+		if err != nil || v.Refused != "" {
+			t.Errorf("seed %d: %+v, %v", seed, v, err)
+		}
+		if inputs += v.Explained; v.Incomplete == "" {
+			whole++
+		} else {
+			t.Logf("seed %d: %+v", seed, v)
+		}
+	}
+	t.Logf("%d inputs; %d of %d runs were followed to their end", inputs, whole, *followedSeeds)
+	if 2*whole < *followedSeeds {
+		t.Error("too few were followed to their end")
+	}
+}
+
+func TestTheLemmasHoldInARun(t *testing.T) {
+	o := options.Expand(1, 3)
+	o.Spec, o.Lemmas = true, true
+	if r := Run(1, o); r.Failure != nil {
+		t.Errorf("%s: %s", r.Failure.Rule, r.Failure.What)
+	}
+}
