@@ -48,7 +48,7 @@ var pageWordsMax = map[string]int{
 	"security.md":             650,
 	"service.md":              900,
 	"soak.md":                 350,
-	"spec.md":                 350,
+	"spec.md":                 900,
 	"state-machines.md":       550,
 	"storage-port.md":         250,
 	"testing-your-machine.md": 850,

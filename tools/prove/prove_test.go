@@ -68,11 +68,11 @@ func TestWhatTheProofWouldNotSeeIsRefused(t *testing.T) {
 		{"election.go", stepDown, "s.election(v.term).leader = i", "must not be written here"},
 		{"election.go", stepDown, "if s.audited { v.term = 0 }", "must not be written here"},
 		{"election.go", stepDown, "if s.superseded(v.log) { v.term = 0 }", "reads a witness"},
-		{"election.go", stepDown, "v.term = 0; if i == Nobody { return nil }", "before its first effect"},
+		{"election.go", stepDown, "v.term = 0; if i == 0 { return nil }", "before its first effect"},
 		{"election.go", stepDown, `s.assume("all", func() bool { return false })`, "only an event may assume"},
 		{"durability.go", "s.syncWrite(i)", "v.synced++", "where the proof does not see it"},
 		{"durability.go", "s.syncWrite(i)", "s.changed(i, true)", "where the proof does not see it"},
-		{"history_lemmas.go", "s.made(b) && s.in(a, b)", "s.server(Nobody).log == a", "reads the state of servers"},
+		{"history_lemmas.go", "s.made(b) && s.in(a, b)", "s.server(0).log == a", "reads the state of servers"},
 		{"hints.go", `using("candidates' logs")`, `using("near")`, "not proven yet"},
 		{"hints.go", `{"Timeout", "candidates"`, `{"Timeout", "candidate"`, "has no goal"},
 	} {
