@@ -117,11 +117,14 @@ func (c *replayCommand) merge(s streams, journals []string) error {
 	if r.Events, r.Files = inputs, outputs.names; r.Halted {
 		r.Events = last
 	}
+	if err := r.followSpecification(journals); err != nil {
+		return errors.Join(flush(out), c.refuse(s, err))
+	}
 	slices.SortFunc(r.Servers, func(a, b replayedServer) int { return cmp.Compare(a.Server, b.Server) })
 	if err := showAndFlush(out, c.JSON, r); err != nil {
 		return err
 	}
-	if !r.Equal {
+	if !r.Equal || r.Rule != "" {
 		return exit(exitFailed)
 	}
 	return nil

@@ -24,6 +24,7 @@ type simCommand struct {
 	For       time.Duration `placeholder:"TIME" help:"Run seeds from the first one on for this long, such as 10m, and show how many new abstract states were found over time."`
 	Nodes     int           `default:"0" placeholder:"N" help:"Number of nodes of every cluster, 1 to 16 (chosen by each seed)."`
 	Spec      bool          `help:"Also check every step against the specification (package spec)."`
+	Lemmas    bool          `help:"Like --spec, and also evaluate the lemmas of the specification's proof."`
 	Histories bool          `default:"true" negatable:"" help:"Check that the clients' operations were linearizable; --no-histories checks only Raft's invariants."`
 	Outcomes  bool          `help:"Check only what users can see: the clients' results, the state machines and progress, not Raft's invariants."`
 	Scans     bool          `default:"true" negatable:"" help:"After every hundredth event, read all stores and check their contents."`
@@ -154,8 +155,8 @@ func (c *simCommand) expectAll(sum *sim.Summary) error {
 // expand gives a seed its options.
 func (c *simCommand) expand(seed uint64) sim.Options {
 	options := sim.Expand(seed, c.Nodes)
-	options.Spec, options.Histories, options.Scans, options.States = c.Spec, c.Histories, c.Scans, c.For > 0
-	options.Outcomes = c.Outcomes
+	options.Spec, options.Histories, options.Scans, options.States = c.Spec || c.Lemmas, c.Histories, c.Scans, c.For > 0
+	options.Outcomes, options.Lemmas = c.Outcomes, c.Lemmas
 	return options
 }
 
