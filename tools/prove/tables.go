@@ -93,7 +93,8 @@ const guardsHeading = "# The proof without each guard\n\n`go run ./tools/prove -
 
 Each of the %d conditions under which an action is refused was left out by itself. Without %d of them, %s leaves an obligation open: this proof
 needs the guard, which does not show that every proof would. Without any one of the other %d the proof is complete, so safety does not need it.
-Those follow from other guards, serve progress, or hold the core to the protocol more closely.
+Those follow from other guards, serve progress, or hold the core to the protocol more closely. The check of the previous entry is one of them
+only because the effect here compares whole logs, which a server cannot do.
 
 | action | is refused if | the first open obligation without it |
 |---|---|---|
