@@ -176,7 +176,8 @@ func TestARestoreThatNamesTheServersOfAnotherClusterPutsNothingThere(t *testing.
 	u.mustRun("context add other " + address(places[0]))
 	u.mustRun("cluster bootstrap " + places[0])
 	u.mustRun("kv put theirs 1")
-	if code, _, said := u.run("cluster restore " + u.backupOf("ours") + " " + places[0]); code != exitRefused || !strings.Contains(said, "nothing of the backup") {
+	if code, _, said := u.run("cluster restore " + u.backupOf("ours") + " " + places[0]); code != exitRefused || !strings.Contains(said, "nothing of the backup") ||
+		!strings.Contains(said, "--context NAME") { // without it, the advice would lead to the current context's cluster
 		t.Errorf("exit code %d, %s", code, said)
 	}
 	if keys := u.mustRun("kv list --keys"); keys != "theirs" {

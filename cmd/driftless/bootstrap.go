@@ -109,14 +109,16 @@ func (b *bootstrapCommand) Run(s streams) error {
 	})
 }
 
-// checkNotMembers returns an error if one of the servers is a member of the current context's cluster, and that cluster works.
-// The server has then lost its disk: a new cluster on it would receive the writes of some clients.
-func (b *bootstrapCommand) checkNotMembers(ctx context.Context) error {
-	known, err := loadContext(b.Context)
+// checkNotMembers returns an error if a named server is at the address of a missing member of the context's cluster, and that cluster
+// works. The server has then lost its disk: a new cluster on it would receive the writes of some clients.
+func (t *target) checkNotMembers(ctx context.Context) error {
+	t.stopTimer() // the servers of a lost cluster may be silent
+	defer t.resetTimer()
+	known, err := loadContext(t.Context)
 	if err != nil {
 		return nil // there is no current cluster
 	}
-	c, err := b.client(known)
+	c, err := t.client(known)
 	if err != nil {
 		return nil // the cluster can't be asked
 	}
@@ -128,7 +130,7 @@ func (b *bootstrapCommand) checkNotMembers(ctx context.Context) error {
 		return nil
 	}
 	for _, m := range now.Servers {
-		if slices.ContainsFunc(b.Servers, func(p serverAddress) bool { return p.address == m.ClientAddress }) {
+		if m.Role == "" && slices.ContainsFunc(t.servers, func(p serverAddress) bool { return p.address == m.ClientAddress }) {
 			return fmt.Errorf("no cluster was created: server %d of cluster %s is at %s: if it has lost its disk, run 'driftless cluster replace %d=%s'",
 				m.ID, now.Cluster, m.ClientAddress, m.ID, m.ClientAddress)
 		}

@@ -79,12 +79,16 @@ func (c *clusterContext) unpinCluster() error {
 	return err
 }
 
-// unpinContexts unpins all contexts that list a server of a newly created cluster.
+// unpinContexts unpins all contexts in which most servers are those of a newly created cluster.
 func unpinContexts(servers []serverAddress) {
 	names, _ := contextList() // after an error, contexts switch when they are used
 	for _, name := range names {
 		c, err := loadContext(name)
-		if err == nil && slices.ContainsFunc(servers, func(one serverAddress) bool { return slices.Contains(c.Servers, one.address) }) {
+		if err != nil {
+			continue
+		}
+		listed := slices.DeleteFunc(slices.Clone(servers), func(one serverAddress) bool { return !slices.Contains(c.Servers, one.address) })
+		if len(listed) > len(c.Servers)/2 {
 			_ = c.unpinCluster()
 		}
 	}

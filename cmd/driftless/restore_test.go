@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/released"
 )
 
 func TestEmptyServersLeadToARestore(t *testing.T) {
@@ -76,11 +78,44 @@ func TestDeletedKeysAreRestoredWithoutNamingServers(t *testing.T) {
 		u.mustRun(line)
 	}
 	restore := "cluster restore " + u.backupOf("deleted", "kept")
-	if code, _, said := u.run(restore + " 1=" + localAddress(u.port+101)); code != exitRefused || !strings.Contains(said, "name empty servers, or none") {
+	// An interrupted restore that clients have written to looks the same, so it must not be called complete.
+	code, _, said := u.run(restore + " 1=" + localAddress(u.port+101))
+	if code != exitRefused || !strings.Contains(said, "restore FILE --context NAME") || strings.Contains(said, "is complete") {
 		t.Errorf("exit code %d, %s", code, said)
 	}
 	u.mustRun(restore)
 	if deleted, kept := u.mustRun("kv get deleted"), u.mustRun("kv get kept"); deleted != "saved" || kept != "new" {
 		t.Errorf("the values are %q and %q", deleted, kept)
 	}
+}
+
+func TestNoClusterIsCreatedOnAMemberThatHasLostItsDisk(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, ends := u.servers(1, 3)
+	u.mustRun("context add prod " + address(places[0]) + " " + address(places[1]) + " " + address(places[2]))
+	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
+	u.mustRun("kv put a acknowledged")
+	u.awaitVoters(3)
+	ends[1]()
+	if err := os.RemoveAll(u.disk(2)); err != nil {
+		t.Fatal(err)
+	}
+	u.servers(2, 1)
+	u.mustRun("kv put b 1")
+	restore := "cluster restore " + u.backupOf("a") + " "
+	for _, line := range []string{restore, "cluster recover " + released.Unpack(t, "0.6.0/server1") + " ", "cluster bootstrap --once new "} {
+		if code, out, said := u.run(line + places[1]); code != exitRefused || !strings.Contains(said, "cluster replace "+places[1]) {
+			t.Fatalf("%s: exit code %d, %s%s", line, code, out, said)
+		}
+	}
+
+	// A context that knows no other member can't prevent it, but the first context stays with its cluster.
+	u.mustRun("context add alone " + address(places[1]))
+	u.mustRun(restore + places[1] + " --context alone")
+	u.mustRun("context use prod")
+	if known := u.mustRun("kv get a"); known != "acknowledged" {
+		t.Errorf("the context reads %q", known)
+	}
+	u.awaitStatusText("2 of 3 servers answer", "The server at "+address(places[1])+" belongs to another cluster")
 }

@@ -74,7 +74,7 @@ func (r *restoration) run(s streams, backup kv.View, emit func(*restoreResult) e
 
 const (
 	beginAgain  = "to be sure of all values, stop the clients, back up what they have written, empty the servers' directories, and begin again"
-	inUseAdvice = "if this command has created it and clients use it, the restore is complete; back it up before you empty its directories"
+	inUseAdvice = "clients may have written to that cluster, so back it up before you empty its directories"
 )
 
 // admitOpenCluster warns that the named servers serve clients while keys are missing. 0.6.0 has restored backups that way, and
@@ -146,17 +146,25 @@ func (r *restoration) ensureCluster(ctx context.Context, c *client.Client, backu
 			}
 		}
 	}
+	if err := r.checkNotMembers(ctx); err != nil {
+		return err
+	}
 	plan, err := createCluster(ctx, c, r.servers, summary)
 	if err == nil {
 		r.awaited = plan.restore
 	} else if errors.Is(err, errHasCluster) {
-		advice := "name empty servers"
-		if r.soleSource == "" {
-			advice += ", or none to add the missing keys to the context's cluster"
-		}
-		err = fmt.Errorf("%w: %s; %s", err, advice, inUseAdvice)
+		err = fmt.Errorf("%w: %s; %s", err, r.existingClusterAdvice(), inUseAdvice)
 	}
 	return err
+}
+
+// existingClusterAdvice says what to do if the named servers are a cluster already. It may not be the current context's.
+func (r *restoration) existingClusterAdvice() string {
+	if r.soleSource != "" {
+		return "name empty servers"
+	}
+	return fmt.Sprintf("name empty servers, or add all keys that this cluster lacks, even deleted ones, by 'driftless context add NAME %s' "+
+		"and 'driftless cluster restore FILE --context NAME'", r.servers[0].address)
 }
 
 // isRestoring makes a linearizable read, and reports whether the cluster refuses it because its restore has not ended. It
@@ -215,7 +223,7 @@ func (r *restoration) findPresent(ctx context.Context, c *client.Client, backup 
 			}
 		}
 		if !page.More && !isEmpty && r.equal == 0 {
-			return fmt.Errorf("these servers are cluster %s already, which has nothing of the backup: if it is the right one, restore without naming servers", clusterName(page.Cluster))
+			return fmt.Errorf("these servers are cluster %s already, which has nothing of the backup: %s", clusterName(page.Cluster), r.existingClusterAdvice())
 		}
 	}
 	return nil

@@ -14,7 +14,8 @@ func TestTheStatusIsThatOfTheClusterThatWorks(t *testing.T) {
 	left := &api.StatusResponse{Cluster: 1, Term: 57, Applied: 900} // of a cluster that was replaced
 	fresh := &api.StatusResponse{Cluster: 2, Term: 1, Leader: 1, Applied: 5}
 	behind := &api.StatusResponse{Cluster: 2, Term: 1, Leader: 1, Applied: 4}
-	for _, answers := range [][]*api.StatusResponse{{left, behind, nil, fresh}, {fresh, behind, left}, {behind, left, fresh}} {
+	stray := &api.StatusResponse{Cluster: 3, Term: 9, Leader: 2, Applied: 70} // created on a member that had lost its disk
+	for _, answers := range [][]*api.StatusResponse{{stray, behind, fresh}, {fresh, stray, behind}, {left, behind, nil, fresh}, {fresh, behind, left}, {behind, left, fresh}} {
 		if best := newestStatus(answers); best != fresh {
 			t.Errorf("of %v the best informed is %v", answers, best)
 		}
@@ -94,7 +95,7 @@ func TestTheStatusNamesTheWayOutOfFailures(t *testing.T) {
 	}
 }
 
-func TestAContextWithoutCertificatesIsToldOfTLS(t *testing.T) {
+func TestAContextWithoutCertificatesGetsAdviceOnTLS(t *testing.T) {
 	t.Parallel()
 	u, directory := newUser(t), newCertificates(t)
 	u.serve("--config", u.tlsSettings(directory, 1))

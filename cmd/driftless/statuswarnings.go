@@ -19,7 +19,11 @@ func (c *clusterStatus) noteWarnings(replies survey) {
 	}
 	best := replies.best()
 	for _, r := range replies {
-		if !r.given || r.answer.GetCluster() == 0 || r.answer.GetCluster() != best.GetCluster() {
+		if !r.given || r.answer.GetCluster() == 0 {
+			continue
+		}
+		if other := r.answer.GetCluster(); other != best.GetCluster() {
+			warn("The server at %s belongs to another cluster, %s: clients that list both may write to either.", r.address, clusterName(other))
 			continue
 		}
 		listed := slices.ContainsFunc(best.GetMembers(), func(m *api.Member) bool { return isFromMember(r.answer, m) })

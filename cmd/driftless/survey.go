@@ -154,8 +154,12 @@ func (s survey) find(matches func(statusReply) bool) *statusReply {
 }
 
 // newestStatus returns the most up-to-date answer, or nil if there is none. If servers belong to different clusters,
-// such as a replaced one and its successor, it prefers a cluster with a leader.
+// such as a replaced one and its successor, it prefers a cluster with a leader, and then the one with more answers.
 func newestStatus(answers []*api.StatusResponse) *api.StatusResponse {
+	counts := map[uint64]int{}
+	for _, answer := range answers {
+		counts[answer.GetCluster()]++
+	}
 	var best *api.StatusResponse
 	for _, answer := range answers {
 		switch leads := answer.GetLeader() != 0; {
@@ -164,6 +168,10 @@ func newestStatus(answers []*api.StatusResponse) *api.StatusResponse {
 			best = answer
 		case answer.GetCluster() != best.GetCluster() && leads != (best.GetLeader() != 0):
 			if leads {
+				best = answer
+			}
+		case leads && counts[answer.GetCluster()] != counts[best.GetCluster()]:
+			if counts[answer.GetCluster()] > counts[best.GetCluster()] {
 				best = answer
 			}
 		case slices.Compare(rank(answer), rank(best)) > 0:
