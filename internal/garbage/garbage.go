@@ -10,6 +10,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
 const (
@@ -25,8 +27,11 @@ type limiter struct {
 }
 
 // Limit adapts the collector after each collection to the bytes in use, until stop is called. If GOGC is set, it does
-// nothing: the user has chosen.
-func Limit() (stop func()) { return limit(muchData) }
+// not: the user has chosen. It also tells the collector the limit of the process's control group.
+func Limit() (stop func()) {
+	keepWithin(memlimit.FromCgroup)
+	return limit(muchData)
+}
 
 func limit(muchData uint64) (stop func()) {
 	if _, chosen := os.LookupEnv("GOGC"); chosen {
