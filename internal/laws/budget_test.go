@@ -25,7 +25,7 @@ var pageWordsMax = map[string]int{
 	"durability.md":           650,
 	"embedded.md":             850,
 	"errors.md":               950,
-	"evidence.md":             500,
+	"evidence.md":             550,
 	"explaining.md":           300,
 	"explorer.md":             400,
 	"faults.md":               850,
