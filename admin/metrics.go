@@ -68,7 +68,7 @@ var metrics = []metric{
 			e(float64(r.SpareVoters))
 		}
 	}},
-	{name: "driftless_elections_total", label: "cause", counter: true, help: "Campaigns of this server: timeout or transfer.", read: func(r *scrape, e emit) {
+	{name: "driftless_elections_total", label: "cause", counter: true, help: "Campaigns of this server, without pre-votes: timeout or transfer.", read: func(r *scrape, e emit) {
 		e(float64(r.CampaignsByTimeout), "timeout")
 		e(float64(r.CampaignsByTransfer), "transfer")
 	}},
@@ -127,7 +127,7 @@ var metrics = []metric{
 			e(float64(r.service.GetStoredBytes()))
 		}
 	}},
-	{name: "driftless_quota_bytes", unit: "B", help: "The quota while this server leads. Missing without one.", read: func(r *scrape, e emit) {
+	{name: "driftless_quota_bytes", unit: "B", help: "The quota that applies if this server leads. Missing without one.", read: func(r *scrape, e emit) {
 		if quota := r.service.GetQuotaBytes(); quota > 0 {
 			e(float64(quota))
 		}
@@ -143,14 +143,14 @@ var metrics = []metric{
 		}
 	}},
 
-	{name: "driftless_clock_drift_ratio", help: "How much faster this server's clock runs than its leader's: 0.0001 is 100 ppm. Known two minutes after an election.", read: func(r *scrape, e emit) {
+	{name: "driftless_clock_drift_ratio", help: "How much faster a follower's clock runs than its leader's: 0.0001 is 100 ppm. Known two minutes after an election.", read: func(r *scrape, e emit) {
 		if r.ClockDriftKnown {
 			e(r.ClockDrift)
 		}
 	}},
 	{name: "driftless_clock_drift_limit_ratio", help: "The largest clock drift that the server's settings allow for. Leases rely on it.", read: func(r *scrape, e emit) { e(float64(r.config.MaxClockErrorPPM) / 1e6) }},
 	{name: "driftless_flight_recorder_active", help: "Whether the flight recorder writes.", read: func(r *scrape, e emit) { e(oneIf(r.Recording)) }},
-	{name: "driftless_certificate_expiry_timestamp_seconds", unit: "s", label: "use", help: "When a certificate expires, as Unix time.", read: func(r *scrape, e emit) {
+	{name: "driftless_certificate_expiry_timestamp_seconds", unit: "s", label: "use", help: "When the server's own certificate expires, as Unix time.", read: func(r *scrape, e emit) {
 		for use, settings := range r.config.Certificates {
 			if end, known := expiry(settings); known {
 				e(float64(end.Unix()), use)
@@ -199,7 +199,7 @@ var (
 )
 
 const (
-	runningHelp = "Whether the server runs. If not, its other metrics are missing."
+	runningHelp = "Whether the server runs and answers. If not, most metrics are missing."
 	buildHelp   = "Always 1. The label core is the Raft core's fingerprint."
 )
 
