@@ -70,7 +70,7 @@ func snapshotAt(ctx context.Context, c *client.Client, one *serverStatus) (*snap
 }
 
 type backupCommand struct {
-	File   string `arg:"" help:"New file, or - for standard output. In a directory, the file is named after the cluster and its revision."`
+	File   string `arg:"" help:"New file, a directory, or - for standard output. In a directory, the file is named after the cluster and its revision."`
 	From   string `placeholder:"HOST:PORT" help:"Back up what this server alone has applied, however old. Last resort when there is no leader any more."`
 	target `embed:"" set:"timeout=Time to wait for each step"`
 }

@@ -60,7 +60,7 @@ func (c *certificatesCommand) Validate() error {
 	}
 	for _, name := range c.Client {
 		if !contexts.Names.MatchString(name) || name == serverCommonName {
-			return fmt.Errorf("--client is %q: use up to 64 letters, digits, dots, dashes and underscores, and not %s", name, serverCommonName)
+			return fmt.Errorf("--client is %q: use up to 64 letters, digits, dots, dashes and underscores, beginning with a letter or digit, and not %s", name, serverCommonName)
 		}
 	}
 	return nil

@@ -43,7 +43,7 @@ type diskReport struct {
 	OneCaller       float64 `json:"writes_per_second_one_caller"`   // with one caller that waits for each write
 	ManyCallers     float64 `json:"writes_per_second_many_callers"` // with 64 such callers
 	Verdict         string  `json:"verdict"`                        // good, slow, unsteady, or not a disk
-	ElectionTimeout string  `json:"election_timeout"`               // the shortest election timeout that this disk allows
+	ElectionTimeout string  `json:"election_timeout"`               // the one advised for this disk, 500ms at least
 	// The kind of file system, such as NFS, if other machines may have mounted it, too.
 	SharedFileSystem string `json:"shared_file_system,omitempty"`
 }
@@ -210,7 +210,7 @@ type portsReport struct {
 type portReport struct {
 	Port int    `json:"port"` // its number
 	For  string `json:"for"`  // the program or protocol that uses it
-	Free bool   `json:"free"` // no process listens on it
+	Free bool   `json:"free"` // it is available on 127.0.0.1
 }
 
 // Run tries the ports.

@@ -16,7 +16,7 @@ type clockReport struct {
 	// The clock keeps running while the system is suspended. That says nothing about a paused virtual machine.
 	CountsSuspendedTime bool             `json:"counts_suspended_time"`
 	Machine             platform.Machine `json:"machine"`      // physical, virtual, or unknown
-	Leases              bool             `json:"leases"`       // servers on this machine serve reads by lease without trust-vm-clock
+	Leases              bool             `json:"leases"`       // lease-reads works on this machine without trust-vm-clock
 	Synchronized        bool             `json:"synchronized"` // NTP corrects the clock's rate
 	// The correction of the clock's rate by its frequency and tick, in parts per million. Without NTP the drift is unknown.
 	CorrectionPPM float64 `json:"correction_ppm"`

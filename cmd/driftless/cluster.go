@@ -16,8 +16,8 @@ type clusterCommand struct {
 	Remove    removeCommand    `cmd:"" help:"Remove a member."`
 	Transfer  transferCommand  `cmd:"" help:"Transfer leadership to another server."`
 	Snapshot  snapshotCommand  `cmd:"" help:"Take a snapshot on every server and compact its log. This is not a backup: see 'driftless cluster backup'."`
-	Finalize  finalizeCommand  `cmd:"" name:"finalize-upgrade" help:"Make an upgrade final: servers with older programs can't rejoin the cluster afterwards."`
-	Rollout   rolloutCommand   `cmd:"" help:"Replace outdated pods on Kubernetes, each only while no other server is missing. The Helm chart runs it."`
+	Finalize  finalizeCommand  `cmd:"" name:"finalize-upgrade" help:"Make an upgrade final: programs that don't support the new release can't rejoin afterwards."`
+	Rollout   rolloutCommand   `cmd:"" help:"Replace outdated pods on Kubernetes, a running one only while no other voter is missing. The Helm chart runs it."`
 	Backup    backupCommand    `cmd:"" help:"Write a consistent backup of all keys to a file."`
 	Restore   restoreCommand   `cmd:"" help:"Restore a backup into a new cluster, or create one from it."`
 	Recover   recoverCommand   `cmd:"" help:"Last resort when most disks are lost: read one stopped server's directory, and create a new cluster from it."`

@@ -17,7 +17,7 @@ import (
 type contextCommand struct {
 	List   contextListCommand   `cmd:"" aliases:"ls" help:"List the known clusters."`
 	Use    contextUseCommand    `cmd:"" help:"Choose the cluster that commands use by default."`
-	Add    contextAddCommand    `cmd:"" help:"Add a cluster."`
+	Add    contextAddCommand    `cmd:"" help:"Add or replace a context, and use it."`
 	Remove contextRemoveCommand `cmd:"" aliases:"delete,rm" help:"Forget a cluster. Its servers and data stay."`
 }
 
@@ -100,7 +100,7 @@ func (c *contextUseCommand) Run(s streams) error {
 }
 
 type contextAddCommand struct {
-	Name        string   `arg:"" help:"Name of the context: letters, digits, dots, dashes and underscores."`
+	Name        string   `arg:"" help:"Name of the context: up to 64 letters, digits, dots, dashes and underscores, beginning with a letter or digit."`
 	Servers     []string `arg:"" placeholder:"HOST:PORT" help:"Client addresses of the cluster's servers. One is enough; more help when it is down."`
 	CA          string   `name:"ca" placeholder:"FILE" help:"CA certificate (PEM) that the servers' certificates are checked against."`
 	Certificate string   `placeholder:"FILE" help:"Certificate to present to the servers."`

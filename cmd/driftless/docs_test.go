@@ -147,7 +147,7 @@ func (s *source) kind(of ast.Expr) (kind, inner string) {
 
 const referenceHead = `# The command line
 
-´driftless help COMMAND´ says more about each command, and lists its own exit codes. Defaults are in parentheses.
+´driftless help COMMAND´ says more about each command, including any exit codes of its own. Defaults are in parentheses.
 ´go test ./cmd/driftless -run Reference -update´ generates this page.
 
 The ´kv´ commands also work without ´kv´, and ´status´ is ´cluster status´. Keys and values that look like flags go after ´--´.
@@ -165,8 +165,8 @@ A field without a description means the same as the last one of its name.
 The ´kv´, ´cluster´ and ´bench´ commands accept these, unless noted otherwise.
 
 %s
-Each flag of ´serve´ is also a field of the settings file and a variable: ´--log-level´, ´log-level´, ´DRIFTLESS_LOG_LEVEL´.
-Flags override variables, which override the file. ´config check´ accepts them, too. Contexts are stored under ´XDG_STATE_HOME´.
+Each flag of ´serve´ but ´--config´ is also a field of the settings file and a variable: ´--log-level´, ´log-level´, ´DRIFTLESS_LOG_LEVEL´.
+Flags override variables, which override the file. ´config check´ accepts them, too. Contexts are stored under ´XDG_STATE_HOME´, if set.
 `
 
 // A referencePage is docs/cli.md. It describes common flags, and the fields of each type, once.

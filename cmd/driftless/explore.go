@@ -28,14 +28,14 @@ type exploreCommand struct {
 	Reorder    int  `default:"0" placeholder:"R" help:"Messages delivered out of order (${default})."`
 	Membership bool `help:"Include one configuration change, to any set of voters."`
 	Snapshot   bool `help:"Include one snapshot, taken by any server."`
-	Symmetry   bool `default:"true" negatable:"" help:"Treat states as equal if they differ only in server IDs."`
+	Symmetry   bool `default:"true" negatable:"" help:"Treat states as equal if they differ only in server IDs (on, where that is sound). It is off with --membership, and with both slow writes and --heartbeats."`
 
 	Strategy string `default:"bfs" enum:"bfs,random,swarm,pct,coverage" help:"Visit all states, breadth first (${default}), or walk at random: random, swarm, pct or coverage."`
 	Seed     uint64 `default:"1" help:"Seed of random walks (${default})."`
 	Steps    int    `default:"300" help:"Maximum number of steps of a random walk (${default})."`
-	Walks    uint64 `default:"0" help:"Number of random walks (${default}). 0 continues until a limit or Ctrl-C."`
+	Walks    uint64 `default:"0" help:"Number of random walks; 0 sets no limit (${default})."`
 
-	TimeLimit   time.Duration `default:"0" help:"Stop after this time, such as 15m (${default}). 0 sets no limit."`
+	TimeLimit   time.Duration `default:"0" help:"Time limit, such as 15m, or 0 for none (${default})."`
 	MemoryLimit float64       `default:"8" placeholder:"GIB" help:"Stop when this much memory is used, in GiB (${default}). 0 sets no limit."`
 	JSON        bool          `help:"Print one JSON object instead of a summary."`
 }

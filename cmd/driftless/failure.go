@@ -16,7 +16,7 @@ import (
 
 // failureFlags control what happens after a seed has failed.
 type failureFlags struct {
-	Shrink     bool          `default:"true" negatable:"" help:"Shrink the first failure to the steps it needs, and explain them."`
+	Shrink     bool          `default:"true" negatable:"" help:"Shrink the first failure to the steps it needs, and explain them (on)."`
 	ShrinkTime time.Duration `default:"5s" placeholder:"TIME" help:"Maximum time for shrinking (${default})."`
 	Out        string        `default:"driftless-failures" placeholder:"DIR" help:"Directory for the failure's recordings and regression test (${default}). An empty name writes none."`
 }

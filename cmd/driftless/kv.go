@@ -139,7 +139,7 @@ func (p *putCommand) Run(s streams) error {
 // freshness holds the flags that choose the kind of read.
 type freshness struct {
 	Lease bool           `xor:"freshness" help:"Let the leader answer from its lease, without asking the other servers. Linearizable as long as clock drift stays within its --clock-error."`
-	Stale *time.Duration `xor:"freshness" placeholder:"TIME" help:"Read from any server, accepting data up to TIME old, such as 5s. 0 accepts any age."`
+	Stale *time.Duration `xor:"freshness" placeholder:"TIME" help:"Read from any server, accepting data up to TIME old, such as 5s, or of any age with 0."`
 }
 
 func (f *freshness) mode() client.Freshness {

@@ -15,10 +15,10 @@ import (
 // The exit codes.
 const (
 	exitOK          = 0   // success
-	exitFailed      = 1   // negative result: a rule was broken, or the key does not exist
-	exitUsage       = 2   // bad usage, or no cluster is running
+	exitFailed      = 1   // negative result, such as a broken rule, a missing key or another revision
+	exitUsage       = 2   // bad usage, or no server can be reached
 	exitOutput      = 3   // the result could not be written
-	exitRefused     = 4   // nothing was done: no server answered, or the request was refused
+	exitRefused     = 4   // nothing was done: no answer came in time, or the request was refused
 	exitUnknown     = 5   // the outcome is unknown, or only a part was done
 	exitInterrupted = 130 // interrupted by Ctrl-C; standard error says if a change may have been made
 )

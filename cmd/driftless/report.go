@@ -43,7 +43,7 @@ type report struct {
 
 	Faults           map[string]uint64         `json:"faults"`            // how many there were of each kind
 	Checks           map[string]uint64         `json:"checks"`            // how often each rule was evaluated
-	Sometimes        map[string]rareEventCount `json:"sometimes"`         // how often each rare event occurred
+	Sometimes        map[string]rareEventCount `json:"sometimes"`         // for each rare event, an object with these fields
 	SometimesMissing []string                  `json:"sometimes_missing"` // rare events that never occurred
 	Curve            []curvePoint              `json:"curve,omitempty"`   // abstract states over time, with --for
 

@@ -31,7 +31,7 @@ const (
 
 type rolloutCommand struct {
 	StatefulSet  string `arg:"" help:"Name of the servers' StatefulSet."`
-	ReadyAddress string `default:":7500" placeholder:"HOST:PORT" help:"Address that answers HTTP with 200 while all pods are up to date and ready (${default})."`
+	ReadyAddress string `default:":7500" placeholder:"HOST:PORT" help:"Address that answers HTTP with 200 while all pods are ready and none is left to replace (${default})."`
 	Prepare      bool   `help:"Only remove the settings of Kubernetes' own rolling update from the StatefulSet, and exit."`
 }
 

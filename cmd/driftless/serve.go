@@ -35,7 +35,8 @@ directory waits for 'driftless cluster bootstrap', 'restore', 'add' or 'replace'
 names a cluster.
 
 On SIGTERM or Ctrl-C the server transfers leadership and stops; a second signal stops it at once.
-SIGHUP reloads nothing: it stops a server that was started in a terminal, and others ignore it.
+SIGHUP reloads nothing: it stops a server that was started in a terminal without nohup;
+others ignore it.
 
 Exit codes: 0 stopped, 1 it could not start or continue, 2 invalid settings,
 130 stopped at once.`

@@ -29,9 +29,9 @@ type settings struct {
 	Advertise     string            `group:"Addresses" placeholder:"HOST:PORT" help:"Address that clients use to reach this server, if it differs from --address."`
 	PeerAddress   string            `group:"Addresses" default:"127.0.0.1:7300" placeholder:"HOST:PORT" help:"Address to listen on for the cluster's other servers (${default})."`
 	PeerAdvertise string            `group:"Addresses" placeholder:"HOST:PORT" help:"Address that they use to reach this server, if it differs from --peer-address."`
-	Peers         map[uint32]string `group:"Addresses" mapsep:"," placeholder:"ID=HOST:PORT,…" help:"Addresses of other servers until they connect. Needed only when all servers have moved."`
+	Peers         map[uint32]string `group:"Addresses" mapsep:"," placeholder:"ID=HOST:PORT,…" help:"Peer addresses of other servers until they connect. Needed only when all servers have moved."`
 	Origins       []string          `group:"Addresses" placeholder:"URL,URL" help:"Web origins whose pages may use the HTTP routes (CORS), such as https://example.com, or * for all. None unless set."`
-	Hosts         []string          `group:"Addresses" placeholder:"NAME,NAME" help:"Host names, besides localhost, that HTTP requests to plaintext loopback ports may have, as from a reverse proxy; * for all."`
+	Hosts         []string          `group:"Addresses" placeholder:"NAME,NAME" help:"Further host names that HTTP requests to plaintext loopback ports may have, as from a reverse proxy; * for all."`
 
 	CA              string `group:"Certificates" name:"ca" placeholder:"FILE" help:"CA certificate (PEM) that client certificates are checked against. Reloaded when the file changes, like all certificates."`
 	Certificate     string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to clients. It also presents it when it forwards requests."`
@@ -54,12 +54,12 @@ type settings struct {
 	ID      uint32 `group:"Membership" name:"id" placeholder:"ID" help:"Member ID to join as: a number above 0, unique in the cluster."`
 	Replace bool   `group:"Membership" help:"Replace the member that has this ID. That is one that is lost for good, or this server before it lost its disk."`
 	Learner bool   `group:"Membership" help:"Join as a learner, without a vote."`
-	Wait    bool   `group:"Membership" help:"Keep trying to join, and join again after a removal. For programs that start servers: it waits while there is no cluster at --join or the ID is in use."`
+	Wait    bool   `group:"Membership" help:"Keep trying to join, also when restarted after a removal. For programs that start servers: it waits while there is no cluster at --join or the ID is in use."`
 
-	QuotaBytes     int64   `group:"Limits" placeholder:"BYTES" help:"Size of the store, as in a backup, beyond which writes that add data are refused (a quarter of the memory). A negative number sets no limit."`
+	QuotaBytes     int64   `group:"Limits" placeholder:"BYTES" help:"Size of the store, as in a backup, beyond which writes that add data are refused (about a quarter of the memory). A negative number sets no limit."`
 	SnapshotRate   int     `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum rate at which a snapshot is sent to another server, in bytes per second (${default})."`
 	JournalBytes   int64   `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum size of the recording in the data directory, for 'driftless replay' (${default}). A negative number turns recording off."`
-	Events         int     `group:"Limits" default:"10000" placeholder:"N" help:"Number of recent changes kept for watches that resume (${default})."`
+	Events         int     `group:"Limits" default:"10000" placeholder:"N" help:"Maximum number of recent changes kept for watches that resume (${default})."`
 	AdminAddress   string  `group:"Observability" placeholder:"HOST:PORT" help:"Address for metrics, health checks and profiles. It has no authentication. Off unless set."`
 	TraceCollector string  `group:"Observability" placeholder:"URL" help:"Collector that traces are sent to, by OTLP over gRPC, such as http://127.0.0.1:4317. Off unless set."`
 	TraceRate      float64 `group:"Observability" default:"1" placeholder:"N" help:"Maximum number of requests per second to trace of those that their callers do not trace (${default})."`

@@ -25,9 +25,9 @@ type simCommand struct {
 	Nodes     int           `default:"0" placeholder:"N" help:"Number of nodes of every cluster, 1 to 16 (chosen by each seed)."`
 	Spec      bool          `help:"Also check every step against the specification (package spec)."`
 	Lemmas    bool          `help:"Like --spec, and also evaluate the lemmas of the specification's proof."`
-	Histories bool          `default:"true" negatable:"" help:"Check that the clients' operations were linearizable; --no-histories checks only Raft's invariants."`
+	Histories bool          `default:"true" negatable:"" help:"Check that the clients' operations were linearizable (on)."`
 	Outcomes  bool          `help:"Check only what users can see: the clients' results, the state machines and progress, not Raft's invariants."`
-	Scans     bool          `default:"true" negatable:"" help:"After every hundredth event, read all stores and check their contents."`
+	Scans     bool          `default:"true" negatable:"" help:"After about every hundredth event, read all stores and check their contents (on)."`
 	failureFlags
 
 	JSON    bool `help:"Print one JSON object instead of a summary."`

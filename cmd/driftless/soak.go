@@ -20,7 +20,7 @@ import (
 type soakCommand struct {
 	For   time.Duration `default:"15m" placeholder:"TIME" help:"How long to run (${default}). A step that has begun is completed."`
 	Every time.Duration `default:"10s" placeholder:"TIME" help:"Pause before each step (${default})."`
-	Rate  int           `default:"10" placeholder:"N" help:"Writes per second at most, and as many reads: 1 to 10,000 (${default})."`
+	Rate  int           `default:"10" placeholder:"N" help:"Approximate limit of writes per second, and of reads: 1 to 10,000 (${default})."`
 	From  string        `type:"existingfile" placeholder:"FILE" help:"Older driftless program that the cluster begins with, and is upgraded from."`
 	Only  []string      `placeholder:"STEP" help:"Do only these steps, after the upgrade."`
 	Seed  *uint64       `placeholder:"N" help:"Seed for the choice of steps and servers (a random one). Timing still depends on the machine."`

@@ -26,7 +26,7 @@ const defaultNodes = 3
 type upCommand struct {
 	Nodes int    `placeholder:"N" help:"Number of nodes of a new cluster, 1 to 9 (3)."`
 	Dir   string `placeholder:"DIR" help:"Directory of the cluster (one in the user's state directory)."`
-	Port  int    `default:"7300" placeholder:"PORT" help:"First port (${default}). Node N listens on PORT+N for other nodes, on PORT+100+N for clients and on PORT+200+N for its console."`
+	Port  int    `default:"7300" placeholder:"PORT" help:"Base of the port numbers (${default}). Node N listens on PORT+N for other nodes, on PORT+100+N for clients and on PORT+200+N for its console."`
 	Reset bool   `help:"Delete the existing data and start with an empty cluster."`
 	JSON  bool   `help:"Print only one JSON object, when the cluster is ready."`
 }

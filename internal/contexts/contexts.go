@@ -50,7 +50,7 @@ func StateDirectory() (string, error) {
 // Path returns the file of a context.
 func Path(name string) (string, error) {
 	if !Names.MatchString(name) {
-		return "", fmt.Errorf("%q is not a valid context name: use letters, digits, dots, dashes and underscores", name)
+		return "", fmt.Errorf("%q is not a valid context name: use up to 64 letters, digits, dots, dashes and underscores, beginning with a letter or digit", name)
 	}
 	state, err := StateDirectory()
 	return filepath.Join(state, "contexts", name+".json"), err
