@@ -115,7 +115,7 @@ func (s *State) valuesOf(example any) uint64 {
 }
 
 func (s *State) describe(v reflect.Value) string {
-	if e, is := v.Interface().(logID); is {
+	if e, is := reflect.TypeAssert[logID](v); is {
 		return fmt.Sprintf("entry %d of term %d", s.last(e), s.termOf(e))
 	}
 	return fmt.Sprintf("%s %d", strings.ToLower(v.Type().Name()), v.Uint())

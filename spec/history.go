@@ -97,17 +97,17 @@ func (s *State) recordEntry(t Term, value uint64, changes bool, next Configurati
 		s.require("a change follows a commit in this term and configuration", func() bool {
 			return implies(changes, s.committed(commit, t) && s.termOf(commit) == t && s.in(s.newest(log), commit))
 		})
-		s.require("a change keeps quorums overlapping", func() bool {
-			return implies(changes, s.configuration(s.newest(log)).leadsTo(&next))
-		})
+		follows := s.configuration(s.newest(log)).leadsTo(&next)
+		s.require("a change keeps quorums overlapping", func() bool { return implies(changes, follows) })
 	}
 	e := s.extend(log, t, value, changes, next)
 	s.election(t).log = e
 	if s.audited {
+		c := s.configuration(e)
+		isNext := c.Voters == next.Voters && c.Outgoing == next.Outgoing && c.Learners == next.Learners
 		s.assume("a new entry is as it was ordered", func() bool {
-			c := s.configuration(e)
 			return !s.made(e) && s.termOf(e) == t && s.last(e) == s.last(log)+1 && s.in(log, e) && (s.newest(e) == e) == changes &&
-				implies(changes, c.Voters == next.Voters && c.Outgoing == next.Outgoing && c.Learners == next.Learners)
+				implies(changes, isNext)
 		})
 		s.assume("nothing is between a log and its new entry", func(x logID) bool {
 			on(s.in(x, e))

@@ -44,7 +44,9 @@ func (s *State) decides(set Set, c logID) bool { return s.configuration(c).isQuo
 
 // extend makes the entry that follows a log: the configuration next, if it changes.
 func (s *State) extend(log logID, term Term, value uint64, changes bool, next Configuration) logID {
-	id, e := logID(len(s.entries)), s.entries[log]
+	id := logID(len(s.entries))
+	s.entries = append(s.entries, s.entries[log])
+	e := &s.entries[id]
 	jump := log
 	if middle := &s.entries[e.jump]; e.index-middle.index == middle.index-s.entries[middle.jump].index {
 		jump = middle.jump
@@ -54,7 +56,6 @@ func (s *State) extend(log logID, term Term, value uint64, changes bool, next Co
 		e.newest, e.previous, e.configuration = id, e.newest, uint32(len(s.configurations))
 		s.configurations = append(s.configurations, next)
 	}
-	s.entries = append(s.entries, e)
 	return id
 }
 

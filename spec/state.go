@@ -78,13 +78,12 @@ type exchange struct {
 // Init resets the state to a new cluster: all servers are down and know only the initial
 // configuration.
 func (s *State) Init(founding Configuration) {
-	writes := s.writes
+	s.zeroTables()
 	*s = State{
 		entries:        append(s.entries[:0], entry{}),
 		configurations: append(s.configurations[:0], founding),
-	}
-	for i, old := range writes {
-		s.writes[i] = old.cleared()
+		writes:         s.writes,
+		terms:          s.terms,
 	}
 }
 

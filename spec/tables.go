@@ -4,29 +4,40 @@ package spec
 // a row. All rows begin as zero.
 
 // A table has a row for every number. Rows never move, so a pointer to one stays valid.
-type table[Row any] []*[chunkRows]Row
+type table[Row any] []*Row
 
-const chunkRows = 8
-
+// at is small enough to be inlined, which the checker's speed depends on.
 func (t *table[Row]) at(n uint64) *Row {
-	for n/chunkRows >= uint64(len(*t)) {
-		*t = append(*t, new([chunkRows]Row))
+	for n >= uint64(len(*t)) {
+		*t = append(*t, new(Row))
 	}
-	return &(*t)[n/chunkRows][n%chunkRows]
+	return (*t)[n]
 }
 
-// cleared returns the table with all rows zero, to use its memory again.
-func (t *table[Row]) cleared() table[Row] {
-	for _, chunk := range *t {
-		clear(chunk[:])
+// zero sets all rows to zero, and keeps their memory.
+func (t *table[Row]) zero() {
+	var zero Row
+	for _, row := range *t {
+		*row = zero
 	}
-	return *t
 }
 
 type termRows struct {
 	election  election
 	ballots   table[ballot]
 	exchanges table[exchange]
+}
+
+// zeroTables prepares the tables of writes and terms for another run.
+func (s *State) zeroTables() {
+	for i := range s.writes {
+		s.writes[i].zero()
+	}
+	for _, rows := range s.terms {
+		rows.election = election{}
+		rows.ballots.zero()
+		rows.exchanges.zero()
+	}
 }
 
 type witnessRows struct {
@@ -53,7 +64,7 @@ func (s *State) holding(e logID, i Server) *holding { return &s.witnesses.at(uin
 // firstTerm returns the lowest term above zero that meets a condition, or zero. No term that has
 // never been used may meet it.
 func (s *State) firstTerm(meets func(Term) bool) Term {
-	for t, end := Term(1), Term(len(s.terms)*chunkRows); t < end; t++ {
+	for t, end := Term(1), Term(len(s.terms)); t < end; t++ {
 		if meets(t) {
 			return t
 		}

@@ -11,7 +11,7 @@ func (r *Checker) Stepped(s Server, n *raft.Node, in *raft.Input, out *raft.Effe
 	if n.Role() == raft.Stopped {
 		return
 	}
-	x := explanation{Checker: r, s: s, n: n, i: s.Number}
+	x := explanation{Checker: r, s: s, n: n, i: s.Number, view: r.State.View(s.Number)}
 	if m := &in.Message; in.Kind == raft.Receive && m.To == s.Member {
 		x.message, x.from = m, r.number(m.From)
 	}
@@ -28,11 +28,16 @@ type explanation struct {
 	s       Server
 	n       *raft.Node
 	i       spec.Server
+	view    spec.View     // of the server, after the actions so far
 	message *raft.Message // or nil
 	from    spec.Server   // who sent it
 }
 
-func (x *explanation) view() spec.View { return x.State.View(x.i) }
+// took fails unless an action was enabled, and notes what it has changed.
+func (x *explanation) took(refusal *spec.Refusal) {
+	x.Require(x.s, refusal)
+	x.view = x.State.View(x.i)
+}
 
 // is reports whether the message is of a kind and of the server's term.
 func (x *explanation) is(kind raft.MessageKind) bool {
@@ -43,11 +48,11 @@ func (x *explanation) is(kind raft.MessageKind) bool {
 // message calls for one.
 func (x *explanation) explainTerm() {
 	term := spec.Term(x.n.Term())
-	if m := x.message; m != nil && carriesTerm(m) && spec.Term(m.Term) > x.view().Term && spec.Term(m.Term) <= term {
-		x.Require(x.s, x.State.UpdateTerm(x.i, x.from, spec.Term(m.Term)))
+	if m := x.message; m != nil && carriesTerm(m) && spec.Term(m.Term) > x.view.Term && spec.Term(m.Term) <= term {
+		x.took(x.State.UpdateTerm(x.i, x.from, spec.Term(m.Term)))
 	}
-	if term > x.view().Term {
-		x.Require(x.s, x.State.Timeout(x.i))
+	if term > x.view.Term {
+		x.took(x.State.Timeout(x.i))
 	}
 }
 
@@ -66,28 +71,28 @@ func carriesTerm(m *raft.Message) bool {
 // explainVotesAndAcks explains votes given and received, acknowledgements received, and a
 // leader's commit, which may also follow from its own durable write.
 func (x *explanation) explainVotesAndAcks() {
-	view := x.view()
+	view := x.view
 	switch m := x.message; {
 	case x.is(raft.Vote) && x.number(x.n.Vote()) != view.Vote:
-		x.Require(x.s, x.State.HandleRequestVote(x.i, x.from))
+		x.took(x.State.HandleRequestVote(x.i, x.from))
 	case x.is(raft.VoteReply) && !m.Reject && view.Role == spec.Candidate:
-		x.Require(x.s, x.State.HandleGrantedVote(x.i, x.from))
+		x.took(x.State.HandleGrantedVote(x.i, x.from))
 	case m != nil && m.Term == x.n.Term() && Acknowledges(m) && view.Role == spec.Leader:
 		x.Require(x.s, x.State.HandleAcknowledgement(x.i, x.from, spec.Index(m.Index)))
 	}
 	if commit := spec.Index(x.n.Commit()); view.Role == spec.Leader && commit > view.Commit {
-		x.Require(x.s, x.State.AdvanceCommitIndex(x.i, commit))
+		x.took(x.State.AdvanceCommitIndex(x.i, commit))
 	}
 }
 
 // explainRole explains becoming leader or stepping down.
 func (x *explanation) explainRole() {
 	switch role := roleOf(x.n.Role()); {
-	case role == x.view().Role:
+	case role == x.view.Role:
 	case role == spec.Leader:
-		x.Require(x.s, x.State.BecomeLeader(x.i))
+		x.took(x.State.BecomeLeader(x.i))
 	case role == spec.Follower:
-		x.Require(x.s, x.State.StepDown(x.i))
+		x.took(x.State.StepDown(x.i))
 	}
 }
 
@@ -95,21 +100,21 @@ func (x *explanation) explainRole() {
 func (x *explanation) explainReplication(in *raft.Input, out *raft.Effects) {
 	commit := spec.Index(x.n.Commit())
 	switch m := x.message; {
-	case x.view().Role != spec.Follower:
+	case x.view.Role != spec.Follower:
 		return
 	case x.is(raft.Append):
 		if upTo, taken := x.acceptedUpTo(m, out); taken {
-			x.Require(x.s, x.State.HandleAppendEntries(x.i, x.from, appendOf(m), spec.Index(upTo)))
+			x.took(x.State.HandleAppendEntries(x.i, x.from, appendOf(m), spec.Index(upTo)))
 		}
 	case x.is(raft.Heartbeat):
-		x.Require(x.s, x.State.HandleHeartbeat(x.i, x.from, spec.Term(m.Term), spec.Index(m.Commit)))
+		x.took(x.State.HandleHeartbeat(x.i, x.from, spec.Term(m.Term), spec.Index(m.Commit)))
 	case x.is(raft.SnapshotChunk) && spec.Index(m.Index) <= commit:
-		x.Require(x.s, x.State.InstallSnapshot(x.i, spec.Index(m.Index), false))
-	case in.Kind == raft.Checked && (out.SaveSnapshot == raft.WriteInstall || commit > x.view().Commit):
-		x.Require(x.s, x.State.InstallSnapshot(x.i, spec.Index(in.Snapshot.Index), out.SaveSnapshot == raft.WriteInstall))
+		x.took(x.State.InstallSnapshot(x.i, spec.Index(m.Index), false))
+	case in.Kind == raft.Checked && (out.SaveSnapshot == raft.WriteInstall || commit > x.view.Commit):
+		x.took(x.State.InstallSnapshot(x.i, spec.Index(in.Snapshot.Index), out.SaveSnapshot == raft.WriteInstall))
 	}
-	if commit > x.view().Commit {
-		x.Require(x.s, x.State.InferCommit(x.i, commit))
+	if commit > x.view.Commit {
+		x.took(x.State.InferCommit(x.i, commit))
 	}
 }
 

@@ -172,7 +172,8 @@ func (s *source) checkReadsOnly(code ast.Node, mayAct bool) {
 			changed = []ast.Expr{n.X}
 		case *ast.CallExpr:
 			name, f := s.callee(n)
-			if f != nil && !(mayAct && slices.Contains(s.actions, f)) && (name == "extend" || !s.isPrimitive(f)) {
+			isAction := mayAct && slices.Contains(s.actions, f)
+			if f != nil && !isAction && (name == "extend" || name == "zeroTables" || !s.isPrimitive(f)) {
 				s.checkReadsOnly(f.Body, false)
 			}
 		}
