@@ -37,7 +37,7 @@ func (s *State) InitAudited(founding Configuration) {
 // there are at most so many combinations, else for a sample of that size that is the same in every
 // run. It returns the first that has ever been false, with the values. After a plain Init it returns nil.
 func (s *State) Audit(samples int) *Refusal {
-	if s.audited {
+	if s.audited && samples > 0 {
 		for _, l := range slices.Concat(axioms, historyLemmas, historyTheorems, serverLemmas, theorems) {
 			s.evaluate(l.name, l.holds, samples, reflect.ValueOf(s))
 		}

@@ -1,6 +1,7 @@
 package spec
 
-// axioms are all that the proof knows of log.go and set.go. They are evaluated, not proven.
+// axioms are what the proof knows of log.go and set.go. They are evaluated, not proven. So are the two
+// assumptions of recordEntry; and the translator takes filter and firstTerm to do what their comments say.
 var axioms = []lemma{
 	{"reflexive", "A log begins with itself, and with the empty log.", func(s *State, a logID) bool {
 		on(s.termOf(a))

@@ -101,7 +101,11 @@ func (s *State) BecomeLeader(i Server) *Refusal {
 		return refuse("BecomeLeader", i, "%d votes are no quorum of %d voters and %d outgoing voters in term %d",
 			votes.count(), c.Voters.count(), c.Outgoing.count(), v.term)
 	}
+	earlier := s.led(v.term)
 	s.recordLeader(i, v.term, v.log, votes)
+	if s.audited {
+		s.require("no term is ever won twice", func() bool { return !earlier })
+	}
 	v.role = Leader
 	return nil
 }

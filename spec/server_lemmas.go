@@ -147,8 +147,8 @@ var serverLemmas = []lemma{
 	}},
 }
 
-// theorems are Raft's guarantees (Figure 3.2). They follow from the lemmas. The one about reads is
-// in ReadIndex.
+// theorems are Raft's guarantees (Figure 3.2). They follow from the lemmas. ReadIndex and
+// BecomeLeader each require one more.
 var theorems = []lemma{
 	{"Election Safety", "No two servers lead the same term.", func(s *State, i, j Server) bool {
 		a, b := s.server(i), s.server(j)

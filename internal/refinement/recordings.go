@@ -106,6 +106,7 @@ type recording struct {
 	ended string // why it can't be followed further
 
 	server  Server
+	synced  Durable        // as far as the recording shows
 	latest  Durable        // once all writes are durable
 	pending []pendingWrite // oldest first
 	durable uint64         // the number of the last durable write
@@ -165,7 +166,7 @@ func receives(s *step) bool {
 }
 
 // start explains a crash and a start. A process that is killed loses the end of its recording, so a
-// state that the recording does not lead to is no evidence of a fault.
+// state that the recording does not lead to is evidence of a fault only if it is behind a durable one.
 func (f *follower) start(r *recording, n *raft.Node) {
 	var term lastTerm
 	n.Fields(&term)
@@ -175,9 +176,14 @@ func (f *follower) start(r *recording, n *raft.Node) {
 		f.persist(r, r.pending[k].number)
 		f.release(r)
 	}
+	if was := r.synced; r.server.Member == n.Self() && (stored.Term < was.Term || stored.Term == was.Term && was.Vote.ID != 0 && stored.Vote != was.Vote) {
+		f.Fail("server %d starts in term %d with a vote for %d, but term %d and a vote for %d were durable: its disk is an old one, or its journals are given twice or out of order",
+			r.server.ID, stored.Term, stored.Vote.ID, was.Term, was.Vote.ID)
+	}
 	if f.Refused != "" {
 		return
 	}
+	r.synced = stored
 	r.server, r.latest, r.pending, r.held = Server{n.Self(), f.number(n.Self())}, stored, nil, nil
 	f.Persisted(r.server, r.latest)
 	f.State.Crash(r.server.Number)
@@ -217,7 +223,8 @@ func (f *follower) explain(r *recording, s *step) {
 func (f *follower) persist(r *recording, number uint64) {
 	r.durable = max(r.durable, number)
 	for ; len(r.pending) > 0 && r.pending[0].number <= r.durable; r.pending = r.pending[1:] {
-		f.Persisted(r.server, r.pending[0].Durable)
+		r.synced = r.pending[0].Durable
+		f.Persisted(r.server, r.synced)
 	}
 }
 

@@ -60,3 +60,11 @@ func TestARecordedFaultIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestAStartBehindWhatWasDurableIsRefused(t *testing.T) {
+	files := journals(t)
+	v, err := refinement.Follow(append(files, files[2]))
+	if err != nil || !strings.Contains(v.Refused, "server 3 starts in term 0") {
+		t.Errorf("%+v, %v", v, err)
+	}
+}

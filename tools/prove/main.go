@@ -16,7 +16,7 @@
 // An action is a method of State. It has definitions, assignments to fields of rows, calls, if and
 // switch, and may refuse before its first effect. Anything else is an error with its position.
 // Functions of log.go, set.go and tables.go are known by the axioms of axioms.go, and integers do
-// not overflow.
+// not overflow. That those functions change no row, and that Init leaves all rows zero, is not checked.
 //
 // # When an obligation is open
 //

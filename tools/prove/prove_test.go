@@ -59,6 +59,9 @@ func TestEveryActionIsTranslatedAndTheLemmasAreListed(t *testing.T) {
 }
 
 func TestWhatTheProofWouldNotSeeIsRefused(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it translates the specification many times; run without -short")
+	}
 	const stepDown = "v.role, v.votes = Follower, 0"
 	for _, c := range []struct{ file, old, instead, want string }{
 		{"election.go", stepDown, "v.term--", "only an integer's increment"},
@@ -72,6 +75,10 @@ func TestWhatTheProofWouldNotSeeIsRefused(t *testing.T) {
 		{"election.go", stepDown, `s.assume("all", func() bool { return false })`, "only an event may assume"},
 		{"durability.go", "s.syncWrite(i)", "v.synced++", "where the proof does not see it"},
 		{"durability.go", "s.syncWrite(i)", "s.changed(i, true)", "where the proof does not see it"},
+		{"durability.go", "s.syncWrite(i)", "clear(s.servers[:])", "where the proof does not see it"},
+		{"election.go", "// enterTerm begins", "func Forget(s *State) { s.server(1).vote = 0 }\n//", "where the proof does not see it"},
+		{"election.go", "// enterTerm begins", "var more = []lemma{}\n//", "would not be proven"},
+		{"history.go", `s.require("the log exists"`, `s.assume("the log exists"`, "listed in assumptions"},
 		{"history_lemmas.go", "s.made(b) && s.in(a, b)", "s.server(0).log == a", "reads the state of servers"},
 		{"hints.go", `using("candidates' logs")`, `using("near")`, "not proven yet"},
 		{"hints.go", `{"Timeout", "candidates"`, `{"Timeout", "candidate"`, "has no goal"},

@@ -20,6 +20,18 @@ var primitiveFiles = []string{"log.go", "set.go", "tables.go"}
 // only by calling an action; the two that begin a run set all of it to zero.
 var notActions = []string{"Audit", "Entry", "Init", "InitAudited", "Persist", "View"}
 
+// assumptions name the axioms about a new entry, which stand where it is made.
+var assumptions = []string{"a new entry is as it was ordered", "nothing is between a log and its new entry"}
+
+// lemmaLists are the lists of formulas that the proof knows, with their titles.
+var lemmaLists = [][2]string{
+	{"theorems", "Theorems"},
+	{"historyLemmas", "The invariant: history"},
+	{"historyTheorems", "What follows from it"},
+	{"serverLemmas", "The invariant: servers and messages"},
+	{"axioms", "Axioms, which are tested and not proven"},
+}
+
 // A source is package spec, parsed and type-checked.
 type source struct {
 	positions *token.FileSet
@@ -91,7 +103,7 @@ func load(directory string) (s *source, err error) {
 		return nil, fmt.Errorf("there is no specification in %s: run this in the repository's root, or give -spec", directory)
 	}
 	for _, f := range s.functions {
-		if name := f.Name.Name; slices.Contains(notActions, name) && !strings.HasPrefix(name, "Init") && name != "Audit" {
+		if name := f.Name.Name; f.Name.IsExported() && !slices.Contains(s.actions, f) && !slices.Contains([]string{"Init", "InitAudited", "Audit"}, name) {
 			s.checkReadsOnly(f.Body, true)
 		}
 	}
@@ -105,7 +117,7 @@ func (s *source) collect(node ast.Node) bool {
 		s.functions[s.info.Defs[d.Name]] = d
 		switch name := d.Name.Name; {
 		case d.Recv == nil || types.ExprString(d.Recv.List[0].Type) != "*State":
-		case s.fileOf(d.Pos()) == "history.go":
+		case s.fileOf(d.Pos()) == "history.go" && !d.Name.IsExported():
 			s.events = append(s.events, d)
 		case name == "syncWrite" || d.Name.IsExported() && !slices.Contains(notActions, name):
 			s.actions = append(s.actions, d)
@@ -116,6 +128,9 @@ func (s *source) collect(node ast.Node) bool {
 		kind := s.info.Defs[name].Type().String()
 		if kind != "[]spec.lemma" && kind != "[]spec.hint" {
 			return false
+		}
+		if kind == "[]spec.lemma" && !slices.ContainsFunc(lemmaLists, func(list [2]string) bool { return list[0] == name.Name }) {
+			s.fail(name, "the lemmas of %s would not be proven: add them to an existing list", name.Name)
 		}
 		for _, element := range as[*ast.CompositeLit](s, d.Values[0]).Elts {
 			parts := as[*ast.CompositeLit](s, element).Elts
@@ -172,6 +187,9 @@ func (s *source) checkReadsOnly(code ast.Node, mayAct bool) {
 			changed = []ast.Expr{n.X}
 		case *ast.CallExpr:
 			name, f := s.callee(n)
+			if f == nil && (name == "clear" || name == "copy") {
+				changed = []ast.Expr{n}
+			}
 			isAction := mayAct && slices.Contains(s.actions, f)
 			if f != nil && !isAction && (name == "extend" || name == "zeroTables" || !s.isPrimitive(f)) {
 				s.checkReadsOnly(f.Body, false)

@@ -211,8 +211,8 @@ func (t *translator) perform(call *ast.CallExpr, reached string) {
 		t.fail(call, "this call can't be translated")
 	case name == "require" || name == "assume":
 		text := as[*ast.FuncLit](t.source, call.Args[1])
-		if name == "assume" && !t.inEvent {
-			t.fail(call, "only an event may assume something, of the entry that it makes")
+		if name == "assume" && (!t.inEvent || !slices.Contains(assumptions, t.stringOf(call.Args[0]))) {
+			t.fail(call, "only an event may assume something, and only what is listed in assumptions")
 		}
 		if name == "require" && !slices.Contains(t.events, t.proving) {
 			goal := t.formula(text, nil, true)

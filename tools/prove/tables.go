@@ -15,22 +15,19 @@ import (
 // writeLemmas lists the formulas by their sentences.
 func (s *source) writeLemmas(out io.Writer) {
 	fmt.Fprint(out, "# The proof in sentences\n\n`go run ./tools/prove -lemmas` writes this file. [The manual](../docs/spec.md) explains the argument.\n")
-	for _, list := range [][2]string{
-		{"theorems", "Theorems"},
-		{"historyLemmas", "The invariant: history"},
-		{"historyTheorems", "What follows from it"},
-		{"serverLemmas", "The invariant: servers and messages"},
-		{"axioms", "Axioms, which are tested and not proven"},
-	} {
+	for _, list := range lemmaLists {
 		lemmas := s.lemmas[list[0]]
 		fmt.Fprintf(out, "\n## [%s](%s)\n\n", list[1], s.fileOf(lemmas[0].text.Pos()))
 		for _, l := range lemmas {
 			fmt.Fprintf(out, "- **%s**: %s\n", l.name, l.says)
 		}
 	}
+	for _, name := range assumptions {
+		fmt.Fprintf(out, "- **%s**, in [recordEntry](history.go).\n", name)
+	}
 }
 
-// A removal is an action without one of its guards.
+// A removal is an action without one of its guards, or with all of them for comparison.
 type removal struct {
 	action      string
 	guard       ast.Expr
@@ -44,7 +41,8 @@ func (s *source) removals(wanted func(action string) bool) (all []removal, err e
 		if !wanted(f.Name.Name) {
 			continue
 		}
-		_, guards := s.induction(f, nil)
+		with, guards := s.induction(f, nil)
+		all = append(all, removal{action: f.Name.Name, obligations: with})
 		for _, guard := range guards {
 			without, _ := s.induction(f, guard)
 			all = append(all, removal{action: f.Name.Name, guard: guard, obligations: without})
@@ -76,8 +74,14 @@ func (p *prover) removeGuards(ctx context.Context, text *source) error {
 		return err
 	}
 	var rows strings.Builder
-	needed := 0
+	needed, count := 0, 0
 	for _, r := range all {
+		if r.guard == nil && r.open != "" {
+			return fmt.Errorf("%w by %s even with all guards: %s: %s", errOpen, p.solvers[0].name, r.action, r.open)
+		} else if r.guard == nil {
+			continue
+		}
+		count++
 		if r.open == "" {
 			r.open = "*nothing*"
 		} else {
@@ -85,7 +89,7 @@ func (p *prover) removeGuards(ctx context.Context, text *source) error {
 		}
 		fmt.Fprintf(&rows, "| %s | `%s` | %s |\n", r.action, strings.ReplaceAll(types.ExprString(r.guard), "|", `\|`), r.open)
 	}
-	fmt.Fprintf(p.out, guardsHeading, len(all), needed, p.solvers[0].name, len(all)-needed, rows.String())
+	fmt.Fprintf(p.out, guardsHeading, count, needed, p.solvers[0].name, count-needed, rows.String())
 	return nil
 }
 
@@ -94,7 +98,7 @@ const guardsHeading = "# The proof without each guard\n\n`go run ./tools/prove -
 Each of the %d conditions under which an action is refused was left out by itself. Without %d of them, %s leaves an obligation open: this proof
 needs the guard, which does not show that every proof would. Without any one of the other %d the proof is complete, so safety does not need it.
 Those follow from other guards, serve progress, or hold the core to the protocol more closely. The check of the previous entry is one of them
-only because the effect here compares whole logs, which a server cannot do.
+only because the effect here compares whole logs, which a server cannot do. Parts of a condition, such as the halves of a joint quorum, were not left out singly.
 
 | action | is refused if | the first open obligation without it |
 |---|---|---|

@@ -84,10 +84,11 @@ func (r *Refinement) Settled(s *cluster.Server) {
 // Stepped explains what a step has changed.
 func (r *Refinement) Stepped(s *cluster.Server, in *raft.Input, out *raft.Effects) {
 	r.Checker.Stepped(numbered(s), s.Driver.Node(), in, out)
-	if r.steps++; r.steps%auditEvery != 0 {
-		return
+	samples := 0 // preconditions have been evaluated already
+	if r.steps++; r.steps%auditEvery == 0 {
+		samples = auditSamples
 	}
-	if violation := r.State.Audit(auditSamples); violation != nil {
+	if violation := r.State.Audit(samples); violation != nil {
 		r.Fail("a lemma of the proof does not hold: %s", violation.Why)
 	}
 }

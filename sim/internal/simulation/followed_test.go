@@ -53,8 +53,8 @@ func TestTheJournalsOfARunFollowTheSpecification(t *testing.T) {
 		}
 	}
 	t.Logf("%d inputs; %d of %d runs were followed to their end", inputs, whole, *followedSeeds)
-	if 2*whole < *followedSeeds {
-		t.Error("too few were followed to their end")
+	if whole < *followedSeeds {
+		t.Error("not all were followed to their end")
 	}
 }
 
