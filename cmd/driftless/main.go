@@ -41,7 +41,7 @@ type commands struct {
 	Replay     replayCommand     `cmd:"" help:"Replay a recording, up to any event."`
 	Explain    explainCommand    `cmd:"" help:"Write a report of a recording, or of a simulated run: what happened and why."`
 	Playground playgroundCommand `cmd:"" help:"Experiment with a simulated cluster in a browser."`
-	Explore    exploreCommand    `cmd:"" help:"Visit all states that a small cluster of the real core can reach."`
+	Explore    exploreCommand    `cmd:"" help:"Visit all states that a small cluster of the real core can reach within budgets."`
 	Version    versionCommand    `cmd:"" help:"Print the version and the core's fingerprint."`
 
 	Completion completionCommand `cmd:"" help:"Print the completion script of a shell."`
