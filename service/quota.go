@@ -42,8 +42,11 @@ type storingOperation interface {
 // checkQuota returns an error if a write would make the store grow beyond the quota. The leader decides before it proposes the
 // command, so members may have different quotas, and still apply the same log.
 func (k *keyValue) checkQuota(w write, bytes int) error {
+	if k.quota == 0 {
+		return nil
+	}
 	stored := k.machine.storedBytes.Load()
-	if k.quota == 0 || stored+k.pending.Load()+int64(bytes) <= k.quota {
+	if stored+k.pending.Load()+int64(bytes) <= k.quota {
 		return nil
 	}
 	storing, is := w.(storingOperation)
