@@ -89,7 +89,7 @@ func (r *Refinement) Stepped(s *cluster.Server, in *raft.Input, out *raft.Effect
 		samples = auditSamples
 	}
 	if violation := r.State.Audit(samples); violation != nil {
-		r.Fail("a lemma of the proof does not hold: %s", violation.Why)
+		r.cluster.Fail("refinement", "a lemma of the proof does not hold: %s", violation.Why)
 	}
 }
 
