@@ -29,8 +29,8 @@ type item struct {
 	Key      string  `json:"key"`               // the key
 	Value    *string `json:"value,omitempty"`   // the value, if it is UTF-8
 	Base64   []byte  `json:"base64,omitempty"`  // the value, if it is not
-	Revision uint64  `json:"revision"`          // of the change that stored it, or removed it
-	Deleted  bool    `json:"deleted,omitempty"` // it was removed
+	Revision uint64  `json:"revision"`          // of its last change
+	Deleted  bool    `json:"deleted,omitempty"` // only in a watch: it was removed
 }
 
 func itemOf(from *client.Item, withValue bool) *item {
@@ -70,7 +70,7 @@ func quoteIfNeeded(text string) string {
 // A writeResult is the output of `kv put`, `kv del` and `kv cas`.
 type writeResult struct {
 	Key      string `json:"key"`      // the key
-	Done     bool   `json:"done"`     // false: the key was missing, or had another revision than expected
+	Done     bool   `json:"done"`     // false: del found no key, or cas another revision than expected
 	Revision uint64 `json:"revision"` // of the change or, if there was none, of the key's item; 0: there is none
 	message  string
 }
