@@ -83,7 +83,8 @@ func (k *keyValue) events(into []kv.Event, after uint64, limit int) ([]kv.Event,
 		return into, &kv.ForgottenError{Since: after, Oldest: first - 1}
 	}
 	missing := saved.events[after+1-first : forgotten.Oldest+1-first]
-	return append(into, missing[:min(limit, len(missing))]...), nil
+	missing = missing[:min(limit, len(missing))]
+	return k.machine.store.Events(append(into, missing...), forgotten.Oldest, limit-len(missing))
 }
 
 // dropSavedEvents frees the saved events once the store remembers as many newer ones.
@@ -96,14 +97,9 @@ func (k *keyValue) dropSavedEvents(remembered int) {
 // saveEvents writes the file after the server has ended.
 func (k *keyValue) saveEvents(directory string, remembered int) error {
 	revision := k.machine.view().Revision()
-	var events []kv.Event
-	for after := revision - min(revision, uint64(remembered)); after < revision; {
-		more, err := k.events(nil, after, remembered)
-		if forgotten, is := errors.AsType[*kv.ForgottenError](err); is {
-			after = forgotten.Oldest
-			continue
-		}
-		events, after = append(events, more...), after+uint64(len(more))
+	events, err := k.events(nil, revision-min(revision, uint64(remembered)), remembered)
+	if forgotten, is := errors.AsType[*kv.ForgottenError](err); is {
+		events, _ = k.events(nil, forgotten.Oldest, remembered) // these are remembered
 	}
 	message, bytes := &api.WatchResponse{Cluster: k.clusterID.Load()}, 0
 	for i := len(events) - 1; i >= 0 && bytes < savedEventsBytesMax; i-- {

@@ -112,7 +112,7 @@ func (w *watcher) run(ctx context.Context, responses chan<- *api.WatchResponse, 
 		}
 		due := sentAt.IsZero() || w.keepAlive && time.Since(sentAt) >= leaderSilence
 		if !due && len(response.Events) == 0 && response.Revision-w.sent < unmatchedMax {
-			if len(w.events) > 0 { // the history may have more
+			if len(w.events) == watchEvents { // the history may have more
 				continue
 			}
 			quiet.Reset(leaderSilence)
