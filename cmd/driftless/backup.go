@@ -101,7 +101,7 @@ func (b *backupResult) writeText(out io.Writer) {
 func (b *backupCommand) Run(s streams) error {
 	there, err := os.Stat(b.File)
 	directory := err == nil && there.IsDir()
-	if _, err := os.Lstat(b.File); b.File != "-" && !directory && !errors.Is(err, fs.ErrNotExist) {
+	if b.File != "-" && !directory && exists(b.File) {
 		return s.fail(exitUsage, fmt.Errorf("%s exists already: name a new file for the backup", b.File))
 	}
 	b.timeoutPerStep = true

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"strings"
 
 	"github.com/driftless-raft/driftless/server"
@@ -89,7 +88,7 @@ func (r *recovery) writeText(out io.Writer) {
 
 // Run reads a stopped server's directory and, on request, creates a backup or a new cluster from it.
 func (r *recoverCommand) Run(s streams) error {
-	if _, err := os.Lstat(r.Backup); r.Backup != "" && !errors.Is(err, fs.ErrNotExist) {
+	if r.Backup != "" && exists(r.Backup) {
 		return s.fail(exitUsage, fmt.Errorf("%s exists already: name a new file for the backup", r.Backup))
 	}
 	stop := s.noticeDelay(func() string { return "reading " + r.Directory })

@@ -208,13 +208,14 @@ func (r *restoration) findPresent(ctx context.Context, c *client.Client, backup 
 		if err != nil {
 			return err
 		}
+		isEmpty = isEmpty && len(page.Items) == 0
 		for _, there := range page.Items {
 			item, known := backup.Get(there.Key)
 			if known {
 				r.present[there.Key] = true
 			}
 			same := known && bytes.Equal(item.Value, there.Value)
-			if isEmpty = false; same {
+			if same {
 				r.equal++
 			}
 			if r.soleSource != "" && !same {

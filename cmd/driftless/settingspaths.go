@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/driftless-raft/driftless/internal/backups"
+	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 // resolvePaths makes the relative paths of a settings file relative to that file. Version 0.6.0 took them relative to
@@ -60,5 +61,8 @@ func sameFile(a, b string) bool {
 // holdsStore reports whether a directory holds a server's data.
 func holdsStore(directory string) bool {
 	entries, _ := os.ReadDir(directory) // none if it is missing, or a file
-	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == "identity" || strings.HasPrefix(e.Name(), "log-0") })
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		file, is := wal.ParseFile(e.Name())
+		return is && (file.Kind == wal.MarkerFile || file.Kind == wal.SegmentFile)
+	})
 }
