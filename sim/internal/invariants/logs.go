@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"github.com/driftless-raft/driftless/internal/refinement"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
@@ -196,7 +197,7 @@ func (l *Checker) CheckReplyIndex(s *cluster.Server, m *raft.Message, out *raft.
 	}
 	for i := range out.Messages[:out.Count] {
 		reply := &out.Messages[i]
-		if acknowledges(reply) {
+		if refinement.Acknowledges(reply) {
 			l.checkNoLostBody(s, reply)
 		}
 		if reply.Kind == raft.AppendReply && !reply.Reject && reply.Index > most {

@@ -92,5 +92,3 @@ func (r *Refinement) Stepped(s *cluster.Server, in *raft.Input, out *raft.Effect
 		r.cluster.Fail("refinement", "a lemma of the proof does not hold: %s", violation.Why)
 	}
 }
-
-func acknowledges(m *raft.Message) bool { return refinement.Acknowledges(m) }
