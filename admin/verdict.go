@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // A level says how a cluster is.
@@ -41,10 +42,7 @@ type finding struct {
 	Command string   `json:"command"` // it holds no text that a server has sent
 }
 
-const (
-	quotaWarningPercent = 80 // as in the log
-	quotaFullPercent    = 99 // the write that would reach 100 is refused
-)
+const quotaFullPercent = 99 // the write that would reach 100 is refused
 
 // judge comes to a verdict about a survey and its servers.
 func judge(s *survey, servers []serverView) *verdict {
@@ -222,8 +220,8 @@ func (v *verdict) checkQuota() {
 	case v.Quota == 0:
 	case percent >= quotaFullPercent:
 		v.add(finding{Level: failing, Text: "The quota is used up: writes that exceed it are refused.", Advice: advice})
-	case percent >= quotaWarningPercent:
-		v.add(finding{Level: degraded, Text: fmt.Sprintf("The data takes %d %% of the quota or more.", quotaWarningPercent), Advice: advice})
+	case percent >= protocol.QuotaWarningPercent:
+		v.add(finding{Level: degraded, Text: fmt.Sprintf("The data takes %d %% of the quota or more.", protocol.QuotaWarningPercent), Advice: advice})
 	}
 }
 

@@ -11,10 +11,9 @@ import (
 	"net/http"
 	"net/url"
 	"time"
-)
 
-// noProxy is the value of [Config.Proxy] that connects directly.
-const noProxy = "none"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
 
 // A dialer connects to the server at an address.
 type dialer func(ctx context.Context, address string) (net.Conn, error)
@@ -24,7 +23,7 @@ func dialerFor(setting string) (dialer, error) {
 	switch setting {
 	case "":
 		return dialByEnvironment, nil
-	case noProxy:
+	case protocol.NoProxy:
 		return dialDirectly, nil
 	}
 	proxy, err := url.Parse(setting)
@@ -41,8 +40,8 @@ func dialDirectly(ctx context.Context, address string) (net.Conn, error) {
 // dialByEnvironment uses the proxy of HTTPS_PROXY, and connects directly if that fails or is silent for three quarters of the
 // time: most such proxies are meant for the internet.
 func dialByEnvironment(ctx context.Context, address string) (net.Conn, error) {
-	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: address}})
-	if err != nil || proxy == nil {
+	proxy := protocol.EnvironmentProxy(address)
+	if proxy == nil {
 		return dialDirectly(ctx, address)
 	}
 	return dialThroughOrDirectly(ctx, proxy, address)

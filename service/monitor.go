@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -20,7 +21,7 @@ func (s *Service) monitor(ctx context.Context) {
 	for pause(ctx, monitorInterval) == nil {
 		values.dropSavedEvents(s.cluster.config.Events)
 		stored := values.machine.storedBytes.Load()
-		near := values.quota > 0 && stored >= values.quota/100*quotaWarningPercent
+		near := values.quota > 0 && stored >= values.quota/100*protocol.QuotaWarningPercent
 		if near && !warned {
 			s.logger.WarnContext(ctx, "the store is near its quota", "stored_bytes", stored, "quota_bytes", values.quota)
 		}

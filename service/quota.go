@@ -11,13 +11,9 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-const (
-	// quotaShare is which part of the memory the default quota is. The rest is for the tree around the items, for garbage, and
-	// for the older state that a snapshot in progress keeps.
-	quotaShare = 4
-	// quotaWarningPercent is from how much of the quota the server warns.
-	quotaWarningPercent = 80
-)
+// quotaShare is which part of the memory the default quota is. The rest is for the tree around the items, for garbage, and
+// for the older state that a snapshot in progress keeps.
+const quotaShare = 4
 
 // quotaOf returns the quota for [Config.QuotaBytes], or 0 for none.
 func quotaOf(configured int64) int64 {

@@ -16,6 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/garbage"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 )
@@ -192,7 +193,7 @@ func (c *serveCommand) join(ctx context.Context, running *service.Service, throu
 
 // joinClient returns a client of the cluster that the server is to join.
 func (c *serveCommand) joinClient(security func() *tls.Config) (*client.Client, error) {
-	config := &client.Config{Servers: []string{c.Join}, Proxy: noProxy}
+	config := &client.Config{Servers: []string{c.Join}, Proxy: protocol.NoProxy}
 	if security != nil {
 		config.TLS = security()
 	}

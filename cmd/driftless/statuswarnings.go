@@ -7,10 +7,8 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
-
-// quotaWarningPercent is the share of the quota from which the status warns.
-const quotaWarningPercent = 80
 
 // noteWarnings collects what an operator must attend to.
 func (c *clusterStatus) noteWarnings(replies survey) {
@@ -45,7 +43,7 @@ func (c *clusterStatus) noteWarnings(replies survey) {
 	if c.Restoring {
 		warn("The cluster refuses clients until its restore has ended: if that was interrupted, run the same command again.")
 	}
-	if used := 100 * c.StoredBytes / max(c.QuotaBytes, 1); c.QuotaBytes > 0 && used >= quotaWarningPercent {
+	if used := 100 * c.StoredBytes / max(c.QuotaBytes, 1); c.QuotaBytes > 0 && used >= protocol.QuotaWarningPercent {
 		warn("The store holds %d%% of its quota, beyond which writes are refused: delete keys, or raise quota-bytes.", used)
 	}
 	for i := range c.Servers {

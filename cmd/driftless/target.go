@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
-	"net/url"
 	"os"
 	"os/signal"
 	"slices"
@@ -16,6 +14,7 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/contexts"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // A target says which cluster a command is for, and how long it may take.
@@ -184,13 +183,10 @@ func (t *target) client(known *clusterContext) (*client.Client, error) {
 	return client.New(&client.Config{Servers: known.Servers, TLS: security, Proxy: t.proxyFor(known), Cluster: cmp.Or(t.cluster, known.Cluster)})
 }
 
-// noProxy makes a client connect directly.
-const noProxy = "none"
-
 // proxyFor returns [client.Config.Proxy] for a context.
 func (t *target) proxyFor(known *clusterContext) string {
 	if known.Directory != "" { // the cluster is on this machine
-		return noProxy
+		return protocol.NoProxy
 	}
 	return t.Proxy
 }
@@ -198,12 +194,9 @@ func (t *target) proxyFor(known *clusterContext) string {
 // usesProxy reports whether connections may go through a proxy, so that a direct one proves nothing.
 func (t *target) usesProxy(known *clusterContext) bool {
 	if proxy := t.proxyFor(known); proxy != "" {
-		return proxy != noProxy
+		return proxy != protocol.NoProxy
 	}
-	return slices.ContainsFunc(known.Servers, func(address string) bool {
-		proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: address}}) // an invalid one is not used
-		return proxy != nil
-	})
+	return slices.ContainsFunc(known.Servers, func(address string) bool { return protocol.EnvironmentProxy(address) != nil })
 }
 
 // checkReachable returns an error if nothing listens at any of the servers' addresses.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/contexts"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // defaultNodes is how many nodes a new cluster on this machine has.
@@ -115,7 +116,7 @@ func (u *upCommand) supervise(interrupted context.Context, s streams, c *localCl
 	if err != nil {
 		return s.fail(exitRefused, err)
 	}
-	asking, err := client.New(&client.Config{Servers: known.Servers, TLS: security, Proxy: noProxy})
+	asking, err := client.New(&client.Config{Servers: known.Servers, TLS: security, Proxy: protocol.NoProxy})
 	if err != nil {
 		return s.fail(exitRefused, err)
 	}

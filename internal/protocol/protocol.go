@@ -77,3 +77,6 @@ const (
 	// ResponseBytesMax limits the response of a program's machine to a command: each session keeps its last one.
 	ResponseBytesMax = 8 << 10
 )
+
+// QuotaWarningPercent is the share of the quota from which the log, the status and the console warn.
+const QuotaWarningPercent = 80
