@@ -1,6 +1,8 @@
 package invariants
 
 import (
+	"runtime"
+
 	"github.com/driftless-raft/driftless/internal/refinement"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
@@ -21,6 +23,9 @@ type Refinement struct {
 // With Options.Lemmas, each lemma is evaluated for auditSamples values after one step of auditEvery.
 const auditEvery, auditSamples = 500, 100
 
+// canAudit is false in WebAssembly, so that the linker leaves the lemmas out of the playground's download.
+const canAudit = runtime.GOARCH != "wasm"
+
 // SpecServer returns the specification's number for a server's current incarnation.
 func SpecServer(s *cluster.Server) spec.Server { return spec.Server(s.Incarnation) + 1 }
 
@@ -39,6 +44,9 @@ func (r *Refinement) numberOf(m raft.Member) spec.Server {
 func (r *Refinement) bootstrapped(c *raft.Configuration) {
 	r.steps, r.NumberOf = 0, r.numberOf
 	r.Fail = func(format string, arguments ...any) { r.cluster.Fail("refinement", format, arguments...) }
+	if r.cluster.Options.Lemmas && !canAudit {
+		r.cluster.Fail("refinement", "lemmas can't be evaluated in WebAssembly")
+	}
 	if r.cluster.Options.Lemmas {
 		r.State.InitAudited(r.Configuration(c))
 	} else {
@@ -84,6 +92,9 @@ func (r *Refinement) Settled(s *cluster.Server) {
 // Stepped explains what a step has changed.
 func (r *Refinement) Stepped(s *cluster.Server, in *raft.Input, out *raft.Effects) {
 	r.Checker.Stepped(numbered(s), s.Driver.Node(), in, out)
+	if !canAudit {
+		return
+	}
 	samples := 0 // preconditions have been evaluated already
 	if r.steps++; r.steps%auditEvery == 0 {
 		samples = auditSamples
