@@ -44,7 +44,7 @@ func (n *Node) changeConfiguration(in *Input, out *Effects) {
 		n.refuse(code, out)
 		return
 	}
-	next := Configuration{}
+	next := n.config.Configuration
 	if refusal := n.assignSlots(&in.Configuration, &next); refusal.Code != OK {
 		out.Refusal = refusal
 		return
@@ -68,12 +68,11 @@ func (n *Node) responsive() Slots {
 	return set
 }
 
-// assignSlots builds the next configuration: current members keep their slots, and new
-// ones take free slots. If the voters change it is joint, so that neither C_old nor C_new
+// assignSlots turns a copy of the current configuration into the next: members keep their
+// slots, and new ones take free slots. If the voters change it is joint, so that neither C_old nor C_new
 // can decide alone. A change of learners needs no joint phase (§4.3, §4.2.1).
 func (n *Node) assignSlots(wanted, next *Configuration) Refusal {
 	current := &n.config.Configuration
-	*next = *current
 	next.Voters, next.Learners = 0, 0
 	taken := current.Everybody()
 	for rest := wanted.Everybody(); rest != 0; rest &= rest - 1 {
