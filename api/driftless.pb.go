@@ -2004,6 +2004,9 @@ type StatusResponse struct {
 	StoredBytes   uint64                 `protobuf:"varint,24,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`       // the size of a backup of the store
 	QuotaBytes    uint64                 `protobuf:"varint,25,opt,name=quota_bytes,json=quotaBytes,proto3" json:"quota_bytes,omitempty"`          // the limit of stored_bytes while the asked server leads; 0: none
 	Warnings      []string               `protobuf:"bytes,26,rep,name=warnings,proto3" json:"warnings,omitempty"`                                 // sentences for operators, such as that a certificate ends soon
+	// If the asked server belongs to no cluster: the client addresses of the servers that have dialled it
+	// in the last 8 seconds, and so take it for a member of theirs.
+	DialledBy     []string `protobuf:"bytes,27,rep,name=dialled_by,json=dialledBy,proto3" json:"dialled_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2216,6 +2219,13 @@ func (x *StatusResponse) GetQuotaBytes() uint64 {
 func (x *StatusResponse) GetWarnings() []string {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetDialledBy() []string {
+	if x != nil {
+		return x.DialledBy
 	}
 	return nil
 }
@@ -3368,7 +3378,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\aLEARNER\x10\x02\x12\v\n" +
 	"\aLEAVING\x10\x03B\b\n" +
 	"\x06_heard\"\x0f\n" +
-	"\rStatusRequest\"\xc9\x05\n" +
+	"\rStatusRequest\"\xe8\x05\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12 \n" +
@@ -3397,7 +3407,9 @@ const file_driftless_proto_rawDesc = "" +
 	"\fstored_bytes\x18\x18 \x01(\x04R\vstoredBytes\x12\x1f\n" +
 	"\vquota_bytes\x18\x19 \x01(\x04R\n" +
 	"quotaBytes\x12\x1a\n" +
-	"\bwarnings\x18\x1a \x03(\tR\bwarnings\"\xa3\x01\n" +
+	"\bwarnings\x18\x1a \x03(\tR\bwarnings\x12\x1d\n" +
+	"\n" +
+	"dialled_by\x18\x1b \x03(\tR\tdialledBy\"\xa3\x01\n" +
 	"\x10BootstrapRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12.\n" +

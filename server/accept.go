@@ -188,6 +188,7 @@ func (s *Server) replyToHandshake(to io.Writer, h *handshake) (uint16, error) {
 	switch {
 	case own == nil:
 		own = new(raft.Identity)
+		s.member.dialers.add(h.addresses.client)
 		protocol, rest = 0, "this server belongs to no cluster yet: found one or join one"
 	case h.identity.Cluster != own.Cluster:
 		protocol, rest = 0, fmt.Sprintf("this server belongs to cluster %016x, not to %016x", own.Cluster, h.identity.Cluster)

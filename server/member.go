@@ -16,7 +16,7 @@ import (
 )
 
 // A member is what one goroutine owns: the driver with its log, the state machine, and the requests that wait for them.
-// Only identity, founders, history and linkedProcesses are shared with the goroutines of connections.
+// Only identity, founders, history, linkedProcesses and dialers are shared with the goroutines of connections.
 type member struct {
 	config     *Config
 	directory  *osfile.Directory
@@ -31,6 +31,7 @@ type member struct {
 	founders        founders
 	history         history
 	linkedProcesses linkedProcesses
+	dialers         dialers
 
 	running   bool      // it belongs to a cluster and takes part
 	now       time.Time // when the loop last woke up

@@ -28,6 +28,9 @@ type Status struct {
 	// committed, and not joint.
 	Members []MemberStatus
 	Settled bool
+	// DialledBy are the client addresses of the servers that have dialled this one in the last seconds, if it
+	// belongs to no cluster. They take it for a member of theirs.
+	DialledBy []string
 }
 
 // A MemberStatus is what a server knows about a member, itself included.
@@ -62,6 +65,9 @@ func (s *Server) Status(ctx context.Context) (Status, error) {
 func (m *member) status() Status {
 	m.log.Stored(&m.stored)
 	status := Status{Identity: m.stored.Identity, Release: m.state.release, NewestRelease: m.config.environment.release}
+	if status.Identity.Cluster == 0 {
+		status.DialledBy = m.dialers.recent()
+	}
 	if !m.running {
 		return status
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,6 +46,9 @@ func (c *cluster) Status(ctx context.Context, _ *api.StatusRequest) (*api.Status
 		Commit: uint64(status.Commit), Applied: uint64(status.Applied), Members: membersOf(&status), Settled: status.Settled,
 		Core: raft.Fingerprint, Release: status.Release, Address: c.address(), Program: c.values.program != nil,
 		NewestRelease: status.NewestRelease, Removed: c.removed.Load(), QuotaBytes: uint64(c.values.quota),
+	}
+	for _, address := range status.DialledBy {
+		response.DialledBy = append(response.DialledBy, strings.ToValidUTF8(address, "?")) // or no status could be sent
 	}
 	if c.config.Warnings != nil {
 		response.Warnings = c.config.Warnings()

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"time"
 
 	"google.golang.org/grpc"
 
@@ -98,7 +97,7 @@ func (b *bootstrapCommand) Run(s streams) error {
 		return b.runOnce(s)
 	}
 	return b.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
-		if err := b.checkNotMembers(ctx); err != nil {
+		if err := b.checkNotMembers(ctx, c); err != nil {
 			return err
 		}
 		f, err := createCluster(ctx, c, b.Servers, nil)
@@ -107,35 +106,6 @@ func (b *bootstrapCommand) Run(s streams) error {
 		}
 		return s.print(b.JSON, &membershipResult{Cluster: clusterName(f.Cluster), message: fmt.Sprintf("created cluster %s of %d servers", clusterName(f.Cluster), len(b.Servers))})
 	})
-}
-
-// checkNotMembers returns an error if a named server is at the address of a missing member of the context's cluster, and that cluster
-// works. The server has then lost its disk: a new cluster on it would receive the writes of some clients.
-func (t *target) checkNotMembers(ctx context.Context) error {
-	t.stopTimer() // the servers of a lost cluster may be silent
-	defer t.resetTimer()
-	known, err := loadContext(t.Context)
-	if err != nil {
-		return nil // there is no current cluster
-	}
-	c, err := t.client(known)
-	if err != nil {
-		return nil // the cluster can't be asked
-	}
-	defer c.Close() //nolint:errcheck // no request is in flight
-	ctx, end := context.WithTimeout(ctx, 2*time.Second)
-	defer end()
-	now, err := statusOf(ctx, c, known.Servers)
-	if err != nil || now.Leader == 0 || now.Answering <= len(now.Servers)/2 {
-		return nil
-	}
-	for _, m := range now.Servers {
-		if m.Role == "" && slices.ContainsFunc(t.servers, func(p serverAddress) bool { return p.address == m.ClientAddress }) {
-			return fmt.Errorf("no cluster was created: server %d of cluster %s is at %s: if it has lost its disk, run 'driftless cluster replace %d=%s'",
-				m.ID, now.Cluster, m.ClientAddress, m.ID, m.ClientAddress)
-		}
-	}
-	return nil
 }
 
 // sortedByID sorts initial members by ID. All commands begin with the same server: of two that run at the same time it

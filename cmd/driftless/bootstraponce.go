@@ -28,10 +28,8 @@ func (b *bootstrapCommand) runOnce(s streams) error {
 		if other != 0 {
 			return s.print(b.JSON, &membershipResult{Cluster: clusterName(other), message: fmt.Sprintf("no cluster was created: cluster %s is there already", clusterName(other))})
 		}
-		if !slices.ContainsFunc(now, func(one *api.StatusResponse) bool { return one.GetCluster() != 0 }) {
-			if err := b.checkNotMembers(ctx); err != nil {
-				return err
-			}
+		if err := b.checkNotMembers(ctx, c); err != nil {
+			return err
 		}
 		if err := f.setAddresses(now); err != nil {
 			return err

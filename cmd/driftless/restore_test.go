@@ -110,10 +110,10 @@ func TestNoClusterIsCreatedOnAMemberThatHasLostItsDisk(t *testing.T) {
 		}
 	}
 
-	// A context that knows no other member can't prevent it, but the first context stays with its cluster.
-	u.mustRun("context add alone " + address(places[1]))
-	u.mustRun(restore + places[1] + " --context alone")
-	u.mustRun("context use prod")
+	// A program of 0.6.0 makes no such check, but the context stays with its cluster.
+	if err := planCluster(2).bootstrap(t.Context(), u.clientOf(places[1]), serverAddress{2, address(places[1])}); err != nil {
+		t.Fatal(err)
+	}
 	if known := u.mustRun("kv get a"); known != "acknowledged" {
 		t.Errorf("the context reads %q", known)
 	}

@@ -146,7 +146,7 @@ func (r *restoration) ensureCluster(ctx context.Context, c *client.Client, backu
 			}
 		}
 	}
-	if err := r.checkNotMembers(ctx); err != nil {
+	if err := r.checkNotMembers(ctx, c); err != nil {
 		return err
 	}
 	plan, err := createCluster(ctx, c, r.servers, summary)

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// askOldClusterFor is how long the servers of another cluster may take to answer. Those of a lost one may be silent.
+const askOldClusterFor = 2 * time.Second
+
+// checkNotMembers returns an error if a named server is a member of another cluster that has lost its disk. A new cluster
+// on it would receive the writes of some of that cluster's clients.
+func (t *target) checkNotMembers(ctx context.Context, c *client.Client) error {
+	var addresses []string
+	for _, one := range t.servers {
+		if now, err := awaitStatus(ctx, c, one.address); err != nil || now.GetCluster() != 0 {
+			return nil //nolint:nilerr // no cluster can be created, and the attempt says why
+		}
+		addresses = append(addresses, one.address)
+	}
+	t.stopTimer()
+	defer t.resetTimer()
+	if err := t.checkNotInContext(ctx); err != nil {
+		return err
+	}
+	// A server that can't be asked is either stopped or out of this command's reach. Only in the second case it dials again.
+	for end := time.Now().Add(protocol.DialledWindow); ; {
+		waited := time.Now().After(end)
+		certain, err := checkNotDialled(ctx, c, addresses)
+		if err == nil || certain || waited {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(250 * time.Millisecond):
+		}
+	}
+}
+
+// checkNotInContext asks the context's cluster, which knows its members even before it has dialled them, and if they run 0.6.0.
+func (t *target) checkNotInContext(ctx context.Context) error {
+	known, err := loadContext(t.Context)
+	if err != nil {
+		return nil //nolint:nilerr // there is no current cluster
+	}
+	c, err := t.client(known)
+	if err != nil {
+		return nil //nolint:nilerr // the cluster can't be asked
+	}
+	defer c.Close() //nolint:errcheck // no request is in flight
+	ctx, end := context.WithTimeout(ctx, askOldClusterFor)
+	defer end()
+	now, err := statusOf(ctx, c, known.Servers)
+	if err != nil || now.Leader == 0 || now.Answering <= len(now.Servers)/2 {
+		return nil //nolint:nilerr // the cluster does not work
+	}
+	for _, m := range now.Servers {
+		if m.Role == "" && slices.ContainsFunc(t.servers, func(p serverAddress) bool { return p.address == m.ClientAddress }) {
+			return fmt.Errorf("no cluster was created: server %d of cluster %s is at %s: if it has lost its disk, run 'driftless cluster replace %d=%s'",
+				m.ID, now.Cluster, m.ClientAddress, m.ID, m.ClientAddress)
+		}
+	}
+	return nil
+}
+
+// checkNotDialled returns an error if one of the empty servers was dialled lately by a cluster that may still have a
+// quorum without them. certain: that cluster has confirmed it.
+func checkNotDialled(ctx context.Context, c *client.Client, addresses []string) (certain bool, err error) {
+	ask := func(addresses []string) []*api.StatusResponse {
+		ctx, end := context.WithTimeout(ctx, askOldClusterFor)
+		defer end()
+		answers, _ := statusOfEach(ctx, c, addresses)
+		return answers
+	}
+	empty := ask(addresses)
+	for i, one := range empty {
+		for k, dialer := range ask(one.GetDialledBy()) {
+			if dialer != nil && !hasQuorumWithout(dialer, empty) {
+				continue
+			}
+			advice := fmt.Sprintf("if that cluster is lost for good, stop its server at %s first", one.GetDialledBy()[k])
+			for _, m := range dialer.GetMembers() {
+				if m.GetAddress() == one.GetAddress() {
+					return true, fmt.Errorf("no cluster was created: server %d of cluster %s is at %s: if it has lost its disk, run 'driftless cluster replace %d=%s'; %s",
+						m.GetId(), clusterName(dialer.GetCluster()), addresses[i], m.GetId(), addresses[i], advice)
+				}
+			}
+			err = fmt.Errorf("no cluster was created: another cluster takes the server at %s for a member: if it has lost its disk, see 'driftless cluster replace'; %s",
+				addresses[i], advice)
+		}
+	}
+	return false, err
+}
+
+// hasQuorumWithout reports whether a majority of a server's cluster is not among the empty servers.
+func hasQuorumWithout(server *api.StatusResponse, empty []*api.StatusResponse) bool {
+	voters, left := 0, 0
+	for _, m := range server.GetMembers() {
+		if m.GetPart() == api.Member_LEARNER {
+			continue
+		}
+		voters++
+		if !slices.ContainsFunc(empty, func(one *api.StatusResponse) bool { return one.GetAddress() == m.GetAddress() }) {
+			left++
+		}
+	}
+	return left > voters/2
+}

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/client"
+)
+
+// clientOf returns a client of a server of [user.servers].
+func (u *user) clientOf(place string) *client.Client {
+	u.Helper()
+	c, err := client.New(&client.Config{Servers: []string{address(place)}})
+	if err != nil {
+		u.Fatal(err)
+	}
+	u.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+// restartEmpty starts a stopped server again without its disk, and waits until its peers have dialled it.
+func (u *user) restartEmpty(id int) {
+	u.Helper()
+	if err := os.RemoveAll(u.disk(id)); err != nil {
+		u.Fatal(err)
+	}
+	places, _ := u.servers(id, 1)
+	c := u.clientOf(places[0])
+	u.until("the empty server is dialled", func() bool {
+		now, _ := statusAt(u.Context(), c.At, address(places[0]))
+		return len(now.GetDialledBy()) > 0
+	})
+}
+
+func TestNoClusterIsCreatedOnAMemberWhileItsClusterMayHaveAQuorum(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds: go test without -short")
+	}
+	t.Parallel()
+	u := newUser(t)
+	places, ends := u.servers(1, 3)
+	u.mustRun("context add one " + address(places[1])) // it will know nothing of the cluster
+	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
+	u.awaitVoters(3)
+	backup := u.backupOf("a")
+	ends[1]()
+	u.restartEmpty(2)
+
+	byName := strings.Replace(places[1], "127.0.0.1", "localhost", 1)
+	for _, line := range []string{"cluster bootstrap " + places[1], "cluster bootstrap --once x " + places[1], "cluster restore " + backup + " " + byName} {
+		u.expect(line, exitRefused, "cluster replace 2=")
+	}
+	ends[2]() // it may only be rebooting
+	u.expect("cluster restore "+backup+" "+places[1], exitRefused, "stop its server at "+address(places[0]))
+
+	u.restartEmpty(3) // now the old cluster is lost
+	u.mustRun("cluster restore " + backup + " " + places[1] + " " + places[2])
+}
+
+func TestAClusterIsCreatedOnAMemberOnceItsPeersAreStopped(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds: go test without -short")
+	}
+	t.Parallel()
+	u := newUser(t)
+	places, ends := u.servers(1, 3)
+	u.mustRun("context add one " + address(places[1]))
+	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
+	ends[1]()
+	u.restartEmpty(2)
+	ends[0]()
+	ends[2]()
+	u.mustRun("cluster bootstrap " + places[1])
+}

@@ -1,0 +1,41 @@
+package server
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// dialers are the servers that have dialled this one while it belongs to no cluster. They probably take it for a member,
+// whose disk is lost.
+type dialers struct {
+	mutex  sync.Mutex
+	latest []dialer // oldest first
+}
+
+type dialer struct {
+	clientAddress string
+	at            time.Time
+}
+
+func (d *dialers) add(clientAddress string) {
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	d.latest = slices.DeleteFunc(d.latest, func(one dialer) bool { return one.clientAddress == clientAddress })
+	d.latest = append(d.latest[max(0, len(d.latest)+1-raft.MaxMembers):], dialer{clientAddress, time.Now()})
+}
+
+// recent returns the client addresses of those that may still be dialling.
+func (d *dialers) recent() (addresses []string) {
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	for _, one := range d.latest {
+		if time.Since(one.at) < protocol.DialledWindow {
+			addresses = append(addresses, one.clientAddress)
+		}
+	}
+	return addresses
+}
