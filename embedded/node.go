@@ -201,12 +201,12 @@ func (n *Node) Receive(frame []byte) {
 		return
 	}
 	damage := n.frame.Decode(frame)
-	if damage != wire.Intact && damage != wire.OfStores {
+	if damage != wire.Intact && damage != wire.RollbackCheckFrame {
 		n.counts.Damaged++
 		return
 	}
 	n.counts.Received++
-	if !n.admits(wire.Run(frame), damage == wire.OfStores) {
+	if !n.admits(wire.BootID(frame), damage == wire.RollbackCheckFrame) {
 		return
 	}
 	if refusal := n.driver.Receive(&n.frame.Message, &n.frame.Payload); refusal.Code != raft.OK {
@@ -223,7 +223,7 @@ func (n *Node) Send(m *raft.Message, payload *raft.Payload) {
 		return
 	}
 	n.counts.Sent++
-	n.ports.Link.Send(m.To.ID, n.memory.Frame[:wire.PutRun(n.memory.Frame, size, uint32(n.history.claimed.Mark.Run))])
+	n.ports.Link.Send(m.To.ID, n.memory.Frame[:wire.PutBootID(n.memory.Frame, size, uint32(n.history.claimed.Generation.BootID))])
 }
 
 // Poll implements [Task]. Poll a node after every other call to it, because

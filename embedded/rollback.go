@@ -28,7 +28,7 @@ const NotesBytes = uint32(unsafe.Sizeof(notes{}))
 // on all machines.
 type notes struct {
 	outdated uint64 // not 0: a peer remembers what this store lacks
-	runs     [8]rollback.Run
+	runs     [8]rollback.Boot
 	peers    [raft.MaxMembers]peerStore // by slot
 }
 
@@ -63,10 +63,10 @@ func (n *Node) beginRun() bool {
 		n.stopOutdated()
 		return false
 	}
-	p.own.Runs = n.notes.runs[:]
+	p.own.Boots = n.notes.runs[:]
 	p.own.Count = max(book.Sequence(), n.notes.runs[len(n.notes.runs)-1].From)
 	p.own.Start(uint64(n.ports.Clock.Jitter(1<<32-1)) + 1)
-	p.claimed.Mark = p.own.Mark()
+	p.claimed.Generation = p.own.Generation()
 	n.saveNotes()
 	p.term, p.last = core.Term(), core.Last()
 	p.startupEnds = n.ports.Clock.Now() + raft.Instant(n.settings.ElectionTimeout)
@@ -113,7 +113,7 @@ func (n *Node) renewMark(now raft.Instant) raft.Instant {
 			n.saveNotes()
 		}
 	}
-	p.claimed.Mark.Count, p.claimed.Term, p.claimed.Index = p.own.Count, core.Term(), core.Commit()
+	p.claimed.Generation.Count, p.claimed.Term, p.claimed.Index = p.own.Count, core.Term(), core.Commit()
 	p.claimAt = now + claimInterval
 	if now < p.startupEnds {
 		p.claimAt = now + raft.Instant(n.settings.Heartbeat)
@@ -121,7 +121,7 @@ func (n *Node) renewMark(now raft.Instant) raft.Instant {
 	configuration, _ := core.Configuration()
 	for slot := range configuration.Members {
 		if member := &configuration.Members[slot]; member.ID != 0 && *member != n.stored.Identity.Self {
-			n.sendStore(wire.Claim, *member, &p.claimed, 0)
+			n.sendStore(wire.RollbackCheck, *member, &p.claimed, 0)
 		}
 	}
 	return p.claimAt
@@ -141,7 +141,7 @@ func (n *Node) sendStore(kind raft.MessageKind, to raft.Member, store *rollback.
 	*m = raft.Message{}
 	m.Kind, m.To, m.Offset = kind, to, uint64(remembered)
 	m.Cluster, m.From = n.stored.Identity.Cluster, n.stored.Identity.Self
-	m.Round, m.Stamp, m.Term, m.Commit = store.Mark.Run, raft.Instant(store.Mark.Count), store.Term, store.Index
+	m.Round, m.Stamp, m.Term, m.Commit = store.Generation.BootID, raft.Instant(store.Generation.Count), store.Term, store.Index
 	n.Send(m, &n.frame.Payload)
 }
 
@@ -155,7 +155,7 @@ func (n *Node) admits(run uint32, ofStores bool) bool {
 	if m.Cluster != self.Cluster || m.To != self.Self {
 		return !ofStores // the core refuses it with a reason
 	}
-	if m.Kind == wire.Recall {
+	if m.Kind == wire.RollbackCheckReply {
 		n.checkRecall(m)
 		return false
 	}
@@ -163,16 +163,16 @@ func (n *Node) admits(run uint32, ofStores bool) bool {
 	if p == nil { // its vote does not count here
 		return !ofStores
 	}
-	if run != 0 && uint64(run) != p.Mark.Run {
-		if !ofStores || m.Offset != p.Mark.Count || uint64(m.Stamp) <= p.Mark.Count {
-			n.sendStore(wire.Recall, m.From, &p.PeerRecord, 0)
+	if run != 0 && uint64(run) != p.Generation.BootID {
+		if !ofStores || m.Offset != p.Generation.Count || uint64(m.Stamp) <= p.Generation.Count {
+			n.sendStore(wire.RollbackCheckReply, m.From, &p.PeerRecord, 0)
 			return false
 		}
-		p.Mark = rollback.Mark{Run: uint64(run), Count: uint64(m.Stamp)}
+		p.Generation = rollback.Generation{BootID: uint64(run), Count: uint64(m.Stamp)}
 		n.saveNotes()
 	}
 	if ofStores {
-		p.Mark.Count = max(p.Mark.Count, uint64(m.Stamp))
+		p.Generation.Count = max(p.Generation.Count, uint64(m.Stamp))
 	}
 	if m.Kind != raft.PreVote && m.Kind != raft.PreVoteReply { // rollback.StoredTerm, inlined to save 144 bytes of flash
 		p.Term = max(p.Term, m.Term)
@@ -184,13 +184,13 @@ func (n *Node) admits(run uint32, ofStores bool) bool {
 // checkRecall compares this store with a peer's record of it. The node stops
 // if the store is older, and otherwise confirms with a claim.
 func (n *Node) checkRecall(m *raft.Message) {
-	recalled := rollback.PeerRecord{Mark: rollback.Mark{Run: m.Round, Count: uint64(m.Stamp)}, Term: m.Term, Index: m.Commit}
+	recalled := rollback.PeerRecord{Generation: rollback.Generation{BootID: m.Round, Count: uint64(m.Stamp)}, Term: m.Term, Index: m.Commit}
 	switch {
-	case recalled.Mark.Run == n.history.claimed.Mark.Run: // the peer already knows this run
+	case recalled.Generation.BootID == n.history.claimed.Generation.BootID: // the peer already knows this run
 	case n.history.own.Older(recalled, n.history.term, n.history.last):
 		n.stopOutdated()
 	default:
-		n.sendStore(wire.Claim, m.From, &n.history.claimed, m.Stamp)
+		n.sendStore(wire.RollbackCheck, m.From, &n.history.claimed, m.Stamp)
 	}
 }
 

@@ -339,10 +339,10 @@ func benchReceptions() []benchReception {
 			m.Round = round
 		}},
 		{"ReadIndexReply/late", false, raft.ReadIndexReply, nothing},
-		{"Fetch/an entry that is there", true, raft.Fetch, func(n *benchNode, m *raft.Message, _ *raft.Payload) {
+		{"Fetch/an entry that is there", true, raft.FetchEntry, func(n *benchNode, m *raft.Message, _ *raft.Payload) {
 			m.Index, m.LogTerm = n.driver.Node().Last(), m.Term
 		}},
-		{"FetchReply/late", false, raft.FetchReply, func(_ *benchNode, m *raft.Message, p *raft.Payload) {
+		{"FetchReply/late", false, raft.FetchEntryReply, func(_ *benchNode, m *raft.Message, p *raft.Payload) {
 			m.Index, m.LogTerm = 1, 1
 			p.Entries = fetched[:]
 		}},

@@ -8,9 +8,9 @@ const (
 	// MaxMembers is the number of member slots: voters, leaving voters and
 	// learners together.
 	MaxMembers = 16
-	// MaxRuns is the number of runs of equal term the log of a node may hold
+	// MaxTermRuns is the number of runs of equal term the log of a node may hold
 	// above its base.
-	MaxRuns = 256
+	MaxTermRuns = 256
 	// MaxBatch is the number of entries in one Append and in one proposal.
 	MaxBatch = 128
 

@@ -247,7 +247,7 @@ func withRuns(t *testing.T, fresh func(entries uint32) syncStore, runs int, comm
 	t.Helper()
 	tc := emptyTestCluster(t)
 	tc.settings.Reserve = 2
-	s := newStoreServer(tc, fresh(2*raft.MaxRuns), 1, 3)
+	s := newStoreServer(tc, fresh(2*raft.MaxTermRuns), 1, 3)
 	for i := range raft.Index(runs) {
 		s.addRun(i+1, commit(i+1))
 	}
@@ -268,17 +268,17 @@ func onlyTheFirst(last raft.Index) raft.Index { return min(last, 1) }
 
 func TestAFullTableOfTermRunsForgetsCommittedRuns(t *testing.T) {
 	onBothStores(t, func(t *testing.T, fresh func(uint32) syncStore) {
-		s := withRuns(t, fresh, raft.MaxRuns, everything)
+		s := withRuns(t, fresh, raft.MaxTermRuns, everything)
 		if fate := s.node().Fate(1, 1); fate != raft.Committed {
 			t.Errorf("of a full table the first run is %d, want it committed", fate)
 		}
-		for index := raft.Index(raft.MaxRuns + 1); index <= raft.MaxRuns+5; index++ {
+		for index := raft.Index(raft.MaxTermRuns + 1); index <= raft.MaxTermRuns+5; index++ {
 			s.addRun(index, index)
 			if s.node().Last() != index || s.node().Commit() != index {
 				t.Fatalf("entry %d should be taken: last %d, commit %d", index, s.node().Last(), s.node().Commit())
 			}
 		}
-		for index := raft.Index(1); index <= raft.MaxRuns+5; index++ {
+		for index := raft.Index(1); index <= raft.MaxTermRuns+5; index++ {
 			want := raft.Committed
 			if index < 5 { // of entry 5 the term is still known
 				want = raft.Unknown
@@ -295,33 +295,33 @@ func TestAFullTableOfTermRunsForgetsCommittedRuns(t *testing.T) {
 	})
 }
 
-// The limit: a log with MaxRuns uncommitted runs can take no further term.
+// The limit: a log with MaxTermRuns uncommitted runs can take no further term.
 func TestAFullTableOfUncommittedTermRunsTakesNoFurtherTerm(t *testing.T) {
 	onBothStores(t, func(t *testing.T, fresh func(uint32) syncStore) {
-		s := withRuns(t, fresh, raft.MaxRuns, nothing)
+		s := withRuns(t, fresh, raft.MaxTermRuns, nothing)
 		for range 3 {
 			s.tc.now = s.driver.Deadline()
 			s.driver.Wake()
-			if s.node().Role() != raft.Follower || s.node().Term() != raft.MaxRuns {
+			if s.node().Role() != raft.Follower || s.node().Term() != raft.MaxTermRuns {
 				t.Fatalf("the server is %s in term %d", s.node().Role(), s.node().Term())
 			}
 		}
-		s.receive(raft.Message{Kind: raft.TimeoutNow, From: memberOf(2), Term: raft.MaxRuns})
+		s.receive(raft.Message{Kind: raft.TimeoutNow, From: memberOf(2), Term: raft.MaxTermRuns})
 		if s.node().Role() != raft.Follower {
 			t.Errorf("asked to campaign the server is %s", s.node().Role())
 		}
-		s.addRun(raft.MaxRuns+1, 0)
-		if s.node().Last() != raft.MaxRuns {
+		s.addRun(raft.MaxTermRuns+1, 0)
+		if s.node().Last() != raft.MaxTermRuns {
 			t.Errorf("the log goes up to %d", s.node().Last())
 		}
-		if len(s.tc.inFlight) != 1 || !s.tc.inFlight[0].Full || s.tc.inFlight[0].Index != raft.MaxRuns {
+		if len(s.tc.inFlight) != 1 || !s.tc.inFlight[0].Full || s.tc.inFlight[0].Index != raft.MaxTermRuns {
 			t.Errorf("the answer is %v", s.tc.inFlight)
 		}
 		// The leader's next message commits what is there; then there is room.
-		s.addRun(raft.MaxRuns+1, raft.MaxRuns)
-		s.receive(raft.Message{Kind: raft.Heartbeat, From: memberOf(2), Term: raft.MaxRuns + 1, Commit: raft.MaxRuns})
-		s.addRun(raft.MaxRuns+1, raft.MaxRuns)
-		if s.node().Last() != raft.MaxRuns+1 {
+		s.addRun(raft.MaxTermRuns+1, raft.MaxTermRuns)
+		s.receive(raft.Message{Kind: raft.Heartbeat, From: memberOf(2), Term: raft.MaxTermRuns + 1, Commit: raft.MaxTermRuns})
+		s.addRun(raft.MaxTermRuns+1, raft.MaxTermRuns)
+		if s.node().Last() != raft.MaxTermRuns+1 {
 			t.Errorf("once all is committed the log goes up to %d", s.node().Last())
 		}
 	})
@@ -329,13 +329,13 @@ func TestAFullTableOfUncommittedTermRunsTakesNoFurtherTerm(t *testing.T) {
 
 func TestAFullTableOfTermRunsWhoseFirstIsCommittedTakesOneMore(t *testing.T) {
 	onBothStores(t, func(t *testing.T, fresh func(uint32) syncStore) {
-		s := withRuns(t, fresh, raft.MaxRuns, onlyTheFirst)
-		s.addRun(raft.MaxRuns+1, 1)
-		if s.node().Last() != raft.MaxRuns+1 {
+		s := withRuns(t, fresh, raft.MaxTermRuns, onlyTheFirst)
+		s.addRun(raft.MaxTermRuns+1, 1)
+		if s.node().Last() != raft.MaxTermRuns+1 {
 			t.Errorf("the log goes up to %d", s.node().Last())
 		}
-		s.addRun(raft.MaxRuns+2, 1)
-		if s.node().Last() != raft.MaxRuns+1 {
+		s.addRun(raft.MaxTermRuns+2, 1)
+		if s.node().Last() != raft.MaxTermRuns+1 {
 			t.Errorf("with none committed but the forgotten one the log goes up to %d", s.node().Last())
 		}
 	})
@@ -349,13 +349,13 @@ func TestALeaderRefusesProposalsAtTheReserveOfTermRunsAndIsStillElected(t *testi
 		runs int // before the leader's own
 		want raft.Code
 	}{
-		{"one more run is left than the reserve", raft.MaxRuns - 4, raft.OK},
-		{"the reserve is left", raft.MaxRuns - 3, raft.OK},
-		{"less than the reserve is left", raft.MaxRuns - 2, raft.NoRoom},
-		{"nothing is left", raft.MaxRuns - 1, raft.TooMuchUncommitted},
+		{"one more run is left than the reserve", raft.MaxTermRuns - 4, raft.OK},
+		{"the reserve is left", raft.MaxTermRuns - 3, raft.OK},
+		{"less than the reserve is left", raft.MaxTermRuns - 2, raft.NoRoom},
+		{"nothing is left", raft.MaxTermRuns - 1, raft.TooMuchUncommitted},
 	} {
 		const board = 64
-		if raft.MaxRuns == board {
+		if raft.MaxTermRuns == board {
 			c.want = raft.TooMuchUncommitted
 		}
 		t.Run(c.name, func(t *testing.T) {
@@ -366,7 +366,7 @@ func TestALeaderRefusesProposalsAtTheReserveOfTermRunsAndIsStillElected(t *testi
 				s.driver.Wake()
 				s.receive(raft.Message{Kind: raft.PreVoteReply, From: memberOf(2), Term: term})
 				s.receive(raft.Message{Kind: raft.VoteReply, From: memberOf(2), Term: term})
-				if s.node().Role() == raft.Leader && c.runs == raft.MaxRuns-1 {
+				if s.node().Role() == raft.Leader && c.runs == raft.MaxTermRuns-1 {
 					if s.node().Last() != raft.Index(c.runs) {
 						t.Errorf("its entry of the term should wait for a quorum, and the log goes up to %d", s.node().Last())
 					}
@@ -394,8 +394,8 @@ func TestALeaderRefusesProposalsAtTheReserveOfTermRunsAndIsStillElected(t *testi
 // what is committed is recorded before, also where no term has to be.
 func TestARestartMayForgetTheTermRunsThatWereForgottenBefore(t *testing.T) {
 	onBothStores(t, func(t *testing.T, fresh func(uint32) syncStore) {
-		s := withRuns(t, fresh, raft.MaxRuns, nothing)
-		const last, term = raft.MaxRuns, raft.MaxRuns + 1
+		s := withRuns(t, fresh, raft.MaxTermRuns, nothing)
+		const last, term = raft.MaxTermRuns, raft.MaxTermRuns + 1
 		s.receive(raft.Message{Kind: raft.Heartbeat, From: memberOf(2), Term: term})
 		s.receive(raft.Message{Kind: raft.Append, From: memberOf(2), Term: term, Index: last, LogTerm: last, Commit: last})
 		s.addRun(last+1, last)
@@ -415,7 +415,7 @@ func TestLeadersThatComeAndGoWithoutACommitLeaveRoomForTheNextTerm(t *testing.T)
 	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries = 4096 })
 	tc.server(3).crash()
 	one := tc.server(1)
-	for range raft.MaxRuns + 20 {
+	for range raft.MaxTermRuns + 20 {
 		for passed := 0; one.node().Role() != raft.Leader; passed++ {
 			if passed == 1000 {
 				t.Fatalf("server 1 should be elected: %s", tc.describe())

@@ -41,11 +41,11 @@ type Configuration struct {
 	Learners Slots
 }
 
-// Everybody is the set of all slots in use. Inlining would cost 112 bytes of a board's
+// AllMembers is the set of all slots in use. Inlining would cost 112 bytes of a board's
 // flash.
 //
 //go:noinline
-func (c *Configuration) Everybody() Slots { return c.Voters | c.Outgoing | c.Learners }
+func (c *Configuration) AllMembers() Slots { return c.Voters | c.Outgoing | c.Learners }
 
 // Quorum reports whether set holds a majority of the voters and, in a joint
 // configuration, also of the outgoing voters (§4.3).
@@ -77,7 +77,7 @@ func (c *Configuration) quorumValue(values *[MaxMembers]uint64) uint64 {
 // Find returns the set that holds only the member's slot, or the empty set if it is not a
 // member.
 func (c *Configuration) Find(m Member) Slots {
-	for rest := c.Everybody(); rest != 0; rest &= rest - 1 {
+	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
 		if slot := rest.lowest(); c.Members[slot] == m {
 			return 1 << slot
 		}
@@ -91,10 +91,10 @@ func (c *Configuration) allVoters() Slots { return c.Voters | c.Outgoing }
 // wellFormed reports whether there are voters, every member has an ID, and no ID appears
 // twice among the new voters and the learners.
 func (c *Configuration) wellFormed() bool {
-	if c.Voters == 0 || c.Voters&c.Learners != 0 || c.Everybody()>>(MaxMembers-1)>>1 != 0 {
+	if c.Voters == 0 || c.Voters&c.Learners != 0 || c.AllMembers()>>(MaxMembers-1)>>1 != 0 {
 		return false
 	}
-	for rest := c.Everybody(); rest != 0; rest &= rest - 1 {
+	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
 		slot := rest.lowest()
 		if c.Members[slot].ID == 0 {
 			return false

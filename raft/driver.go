@@ -38,7 +38,7 @@ type Driver struct {
 	heldCount int32
 	held      [maxHeld]Message // waiting for their writes, oldest first
 	sentCount int32
-	sent      [MaxMembers - 1]Message // Unmeasured Appends to report to the node as Sent
+	sent      [MaxMembers - 1]Message // Unmeasured Appends to report to the node as EntriesSent
 	scratch   [MaxBatch]Entry
 	change    Configuration
 }
@@ -199,7 +199,7 @@ func (d *Driver) acceptPayload(payload *Payload) bool {
 			return false
 		}
 		d.input.Snapshot = *payload.Snapshot
-	case FetchReply:
+	case FetchEntryReply:
 		return payload != nil && len(payload.Entries) == 1 && payload.Entries[0].Index == m.Index && payload.Entries[0].Term == m.LogTerm
 	}
 	return true
@@ -342,11 +342,11 @@ func (d *Driver) stepUntilIdle(now Instant) {
 		case d.sentCount > 0:
 			d.sentCount--
 			m := &d.sent[d.sentCount]
-			d.input.Kind, d.input.Peer, d.input.Index, d.input.Bytes = Sent, m.To, m.Last, m.Bytes
+			d.input.Kind, d.input.Peer, d.input.Index, d.input.Bytes = EntriesSent, m.To, m.Last, m.Bytes
 		case d.checkOwed:
 			d.checkOwed = false
 			d.input.Snapshot = d.node.incoming.snapshot
-			d.input.Kind, d.input.Intact = Checked, d.storage.Intact(&d.input.Snapshot)
+			d.input.Kind, d.input.Intact = SnapshotChecked, d.storage.Intact(&d.input.Snapshot)
 		case d.durable > d.node.writes.persisted:
 			d.input.Kind, d.input.Number = Persisted, d.durable
 		case d.node.Deadline() > now:
@@ -505,14 +505,14 @@ func (d *Driver) send(m *Message) {
 			return
 		}
 		d.measure(m)
-	case m.Kind == FetchReply && m.Reject: // a placeholder with term 0, which no real entry has
+	case m.Kind == FetchEntryReply && m.Reject: // a placeholder with term 0, which no real entry has
 		d.scratch[0] = Entry{Index: m.Index, Kind: NoOp}
 		d.payload.Entries = d.scratch[:1]
-	case m.Kind == FetchReply:
+	case m.Kind == FetchEntryReply:
 		if !d.loadEntries(m, m.Index, m.Index) || d.scratch[0].Term != m.LogTerm {
 			return // the entry was removed, or is damaged here too
 		}
-	case m.Kind == Fetch && d.applied >= m.Index:
+	case m.Kind == FetchEntry && d.applied >= m.Index:
 		d.wantsSnapshot, m.Probe = true, true // already applied: a local snapshot can replace the entry
 	case m.Kind == SnapshotChunk:
 		d.payload.Snapshot = &d.node.snapshot
@@ -540,7 +540,7 @@ func (d *Driver) loadEntries(m *Message, first, last Index) bool {
 
 // measure corrects an Append to the entries that were loaded. There are fewer than the
 // node asked for if one is damaged, or if the node did not know their sizes. In the
-// second case the node gets a Sent input.
+// second case the node gets an EntriesSent input.
 func (d *Driver) measure(m *Message) {
 	entries := d.payload.Entries
 	m.Last = m.Index + Index(len(entries))

@@ -4,10 +4,10 @@ package raft
 // the writes. Node.send and Node.acknowledge mark each message with the write that it waits
 // for, and Driver.sendWhenDurable holds it until then.
 
-// writes tracks the node's numbered storage writes and how far they make the log durable.
+// writeProgress tracks the node's numbered storage writes and how far they make the log durable.
 // Completions are matched by write number, never by log index: an entry's write may
 // complete after an entry from another term has replaced it.
-type writes struct {
+type writeProgress struct {
 	issued       uint64  // the last write
 	persisted    uint64  // the last write known to be durable
 	hardState    uint64  // the last write of the term and the vote: every message waits for it
@@ -21,11 +21,11 @@ type writes struct {
 	last   [maxWrites]Index
 }
 
-func (w *writes) position(i uint32) uint32 { return (w.head + i) % maxWrites }
+func (w *writeProgress) position(i uint32) uint32 { return (w.head + i) % maxWrites }
 
 // record notes that a write makes the log durable up to last. If the ring is full it
 // replaces the newest record, whose entries then count as durable a little later.
-func (w *writes) record(number uint64, last Index) {
+func (w *writeProgress) record(number uint64, last Index) {
 	if w.count < maxWrites {
 		w.count++
 	}
@@ -34,7 +34,7 @@ func (w *writes) record(number uint64, last Index) {
 }
 
 // persist notes that all writes up to a number are durable.
-func (w *writes) persist(number uint64) {
+func (w *writeProgress) persist(number uint64) {
 	for w.count > 0 && w.number[w.head] <= number {
 		w.durable = w.last[w.head]
 		w.head = w.position(1)
@@ -43,7 +43,7 @@ func (w *writes) persist(number uint64) {
 }
 
 // truncateAfter notes that the entries above an index have been removed or replaced.
-func (w *writes) truncateAfter(index Index) {
+func (w *writeProgress) truncateAfter(index Index) {
 	w.durable = min(w.durable, index)
 	for i := range w.last {
 		w.last[i] = min(w.last[i], index)
@@ -52,7 +52,7 @@ func (w *writes) truncateAfter(index Index) {
 
 // writeNumberFor returns the write that makes the log durable up to an index, or 0 if it
 // already is.
-func (w *writes) writeNumberFor(index Index) uint64 {
+func (w *writeProgress) writeNumberFor(index Index) uint64 {
 	for i := uint32(0); i < w.count && index > w.durable; i++ {
 		if at := w.position(i); w.last[at] >= index {
 			return w.number[at]
@@ -94,7 +94,7 @@ func (n *Node) canAppendTerm(term Term) bool {
 // saveCommit requests a write of the commit index before a term run is dropped, so that a
 // restart knows it may drop the run too. No message waits for this write.
 func (n *Node) saveCommit(out *Effects) {
-	if n.log.count == MaxRuns && !out.SaveHardState {
+	if n.log.count == MaxTermRuns && !out.SaveHardState {
 		out.SaveHardState = true
 		n.nextWrite()
 	}
@@ -110,7 +110,7 @@ func (n *Node) append(last Index, term Term, kind EntryKind, bytes uint32, out *
 	assert(out.AppendFirst == 0, "a step appends once")
 	if term != n.log.lastTerm() {
 		n.saveCommit(out)
-		out.WantSnapshot = out.WantSnapshot || n.log.count+n.settings.Reserve >= MaxRuns
+		out.WantSnapshot = out.WantSnapshot || n.log.count+n.settings.Reserve >= MaxTermRuns
 	}
 	out.AppendFirst, out.AppendLast, out.AppendKind = n.log.last+1, last, kind
 	n.log.extend(last, term)

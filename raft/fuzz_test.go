@@ -76,7 +76,7 @@ func (d *fuzzInput) payload(m *raft.Message) *raft.Payload {
 		for _, e := range payload.Entries {
 			m.Bytes += uint32(len(e.Data))
 		}
-	case raft.FetchReply:
+	case raft.FetchEntryReply:
 		payload.Entries = []raft.Entry{{Index: m.Index, Term: m.LogTerm, Data: make([]byte, d.below(3))}}
 	case raft.SnapshotChunk:
 		payload.Chunk = make([]byte, d.below(5))

@@ -8,8 +8,8 @@ type termRuns struct {
 	baseTerm Term
 	last     Index
 	count    uint32
-	first    [MaxRuns]Index
-	term     [MaxRuns]Term
+	first    [MaxTermRuns]Index
+	term     [MaxTermRuns]Term
 }
 
 // reset makes the log empty after base.
@@ -63,7 +63,7 @@ func (l *termRuns) runEnd(index Index) Index {
 
 // canAppendTerm reports whether entries of a term could be appended.
 func (l *termRuns) canAppendTerm(term Term, commit Index) bool {
-	return l.count < MaxRuns || l.lastTerm() == term || l.runEnd(l.first[0]) <= commit
+	return l.count < MaxTermRuns || l.lastTerm() == term || l.runEnd(l.first[0]) <= commit
 }
 
 // extend appends entries from one term up to last. If the table is full it drops the
@@ -71,7 +71,7 @@ func (l *termRuns) canAppendTerm(term Term, commit Index) bool {
 func (l *termRuns) extend(last Index, term Term) {
 	assert(last > l.last && term >= l.lastTerm(), "the log's terms would be out of order")
 	if l.count == 0 || l.term[l.count-1] != term {
-		if l.count == MaxRuns {
+		if l.count == MaxTermRuns {
 			l.compact(l.runEnd(l.first[0]))
 		}
 		l.first[l.count], l.term[l.count] = l.last+1, term

@@ -74,8 +74,8 @@ func (n *Node) responsive() Slots {
 func (n *Node) assignSlots(wanted, next *Configuration) Refusal {
 	current := &n.config.Configuration
 	next.Voters, next.Learners = 0, 0
-	taken := current.Everybody()
-	for rest := wanted.Everybody(); rest != 0; rest &= rest - 1 {
+	taken := current.AllMembers()
+	for rest := wanted.AllMembers(); rest != 0; rest &= rest - 1 {
 		slot := rest.lowest()
 		m := wanted.Members[slot]
 		bit := current.Find(m)
@@ -111,10 +111,10 @@ func (n *Node) caughtUp(bit Slots) bool {
 
 // appendConfiguration appends a configuration to the log and uses it from now on.
 func (n *Node) appendConfiguration(next *Configuration, out *Effects) {
-	before := n.config.Everybody()
+	before := n.config.AllMembers()
 	n.useConfiguration(next, n.log.last+1)
 	n.append(n.log.last+1, n.term, ConfigurationChange, 0, out)
-	for added := n.config.Everybody() &^ before; added != 0; added &= added - 1 {
+	for added := n.config.AllMembers() &^ before; added != 0; added &= added - 1 {
 		n.resetPeer(added.lowest())
 	}
 	n.leadership.entriesOwed |= n.peerSlots()
@@ -147,7 +147,7 @@ func (n *Node) configurationCommitted(out *Effects) {
 func (n *Node) leaveJoint(out *Effects) {
 	next := n.config.Configuration
 	next.Outgoing = 0
-	gone := n.config.Everybody() &^ next.Everybody()
+	gone := n.config.AllMembers() &^ next.AllMembers()
 	for ; gone != 0; gone &= gone - 1 {
 		next.Members[gone.lowest()] = Member{}
 	}

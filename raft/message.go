@@ -5,7 +5,7 @@ type MessageKind uint8
 
 // The kinds of messages. [Message] lists the fields that each uses. In the dissertation
 // Vote is RequestVote, Append and Heartbeat are AppendEntries, and SnapshotChunk is
-// InstallSnapshot. Fetch, which repairs a damaged entry, is not in it.
+// InstallSnapshot. FetchEntry, which repairs a damaged entry, is not in it.
 const (
 	PreVote MessageKind = iota + 1
 	PreVoteReply
@@ -20,8 +20,8 @@ const (
 	TimeoutNow
 	ReadIndex
 	ReadIndexReply
-	Fetch
-	FetchReply
+	FetchEntry
+	FetchEntryReply
 )
 
 // Message is one message between two members. Every kind uses Cluster, From, To and Term.
@@ -57,9 +57,9 @@ const (
 //	ReadIndex       Round            the follower's number for the request
 //	ReadIndexReply  Round, Index     that number, and the read index
 //	                Reject           the sender is not this follower's leader
-//	Fetch           Index, LogTerm   the damaged entry
+//	FetchEntry      Index, LogTerm   the damaged entry
 //	                Probe            do not send a snapshot instead
-//	FetchReply      Index, LogTerm   the entry, whose size is Bytes
+//	FetchEntryReply Index, LogTerm   the entry, whose size is Bytes
 //	                Reject           the entry is compacted
 //
 // All kinds share one flat struct, so that messages fit into fixed arrays without a heap.
@@ -73,12 +73,12 @@ type Message struct {
 	Full bool
 	// Force overrides leader stickiness: the leader asked for this election (§3.10).
 	Force bool
-	// Probe changes how an Append or a Fetch is answered.
+	// Probe changes how an Append or a FetchEntry is answered.
 	Probe bool
 	// Configured marks an Append whose last entry is a ConfigurationChange.
 	Configured bool
 	// Unmeasured marks an Append whose entries' sizes the node does not know. The driver
-	// clears it, may send fewer entries, and reports how many with a Sent input.
+	// clears it, may send fewer entries, and reports how many with an EntriesSent input.
 	Unmeasured bool
 
 	// Bytes is the size of the entries' data, or of the snapshot chunk.
@@ -109,7 +109,7 @@ type Message struct {
 // Payload is the data that accompanies a message. It is valid until the call it is passed
 // to returns.
 type Payload struct {
-	Entries  []Entry   // of an Append or a FetchReply
+	Entries  []Entry   // of an Append or a FetchEntryReply
 	Snapshot *Snapshot // of a SnapshotChunk
 	Chunk    []byte    // of a SnapshotChunk
 }

@@ -193,7 +193,7 @@ func TestWhatAQuorumHasReachedIsTheHighestSuchValue(t *testing.T) {
 // below it are; an entry of the same index that was removed says nothing of it.
 func TestWritesKnowOfNoMoreThanIsDurable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var w writes
+		var w writeProgress
 		number, persisted := uint64(0), uint64(0)
 		log := []uint64{0} // of the entry at each index, the write that appended it
 		durable := func() Index {

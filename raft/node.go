@@ -22,7 +22,7 @@ type Node struct {
 
 	election election
 	reads    followerReads
-	writes   writes
+	writes   writeProgress
 
 	config         configEntry // the newest in the log, committed or not (§4.1)
 	previousConfig configEntry // always committed
@@ -131,11 +131,11 @@ func (n *Node) Step(now Instant, in *Input, out *Effects) {
 		n.stop(in.Code)
 	case Persisted:
 		n.handlePersisted(in, out)
-	case Sent:
+	case EntriesSent:
 		n.handleSent(in)
 	case Compact:
 		n.takeSnapshot(in, out)
-	case Checked:
+	case SnapshotChecked:
 		n.handleChecked(in, out)
 	}
 	n.sendOwed(out)

@@ -40,7 +40,7 @@ type peer struct {
 // in contact, so that a new leader has time to reach it.
 func (n *Node) resetPeer(slot int) {
 	member := n.config.Members[slot]
-	if n.config.Everybody()>>slot&1 == 0 {
+	if n.config.AllMembers()>>slot&1 == 0 {
 		member = n.previousConfig.Members[slot]
 	}
 	n.peers[slot] = peer{member: member, next: n.log.last + 1, lastContact: n.now}
@@ -50,9 +50,9 @@ func (n *Node) resetPeer(slot int) {
 // peerSlots is the set of slots that a leader sends to: all other members. It includes
 // removed members until their removal is committed, so that they learn of it.
 func (n *Node) peerSlots() Slots {
-	all := n.config.Everybody()
+	all := n.config.AllMembers()
 	if n.config.index > n.commit {
-		all |= n.previousConfig.Everybody() &^ n.previousConfig.Find(n.self)
+		all |= n.previousConfig.AllMembers() &^ n.previousConfig.Find(n.self)
 	}
 	return all &^ n.selfSlot
 }

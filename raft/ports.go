@@ -49,8 +49,8 @@ const (
 	// WriteInstall makes the received snapshot the current one and removes the whole log:
 	// Snapshot.
 	WriteInstall
-	// WriteAdopt makes the received snapshot the current one: Snapshot. The log is kept.
-	WriteAdopt
+	// WriteInstallKeepLog makes the received snapshot the current one: Snapshot. The log is kept.
+	WriteInstallKeepLog
 	// WriteRepair restores the data of a damaged entry, whose index and term the store
 	// still knows: Entries[0]. The store ignores data that differs from what it lost.
 	WriteRepair

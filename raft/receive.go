@@ -17,7 +17,7 @@ func (n *Node) receive(in *Input, out *Effects) {
 		n.stopDiverged(m.Index, m.Term, out)
 		return
 	}
-	if m.Kind == Fetch || m.Kind == FetchReply { // repair does not depend on terms
+	if m.Kind == FetchEntry || m.Kind == FetchEntryReply { // repair does not depend on terms
 		n.dispatch(in, out)
 		return
 	}
@@ -49,7 +49,7 @@ func (m *Message) wellFormed() bool {
 		return m.Last > m.Index && ordered || m.Last == m.Index && m.LogTerm <= m.Term
 	case SnapshotChunk:
 		return m.LogTerm <= m.Term && m.Index > 0
-	case PreVoteReply, VoteReply, AppendReply, Heartbeat, HeartbeatReply, SnapshotReply, TimeoutNow, ReadIndex, ReadIndexReply, Fetch, FetchReply:
+	case PreVoteReply, VoteReply, AppendReply, Heartbeat, HeartbeatReply, SnapshotReply, TimeoutNow, ReadIndex, ReadIndexReply, FetchEntry, FetchEntryReply:
 		return true
 	}
 	return false
@@ -122,9 +122,9 @@ func (n *Node) dispatch(in *Input, out *Effects) {
 		n.receiveReadIndex(in, out)
 	case ReadIndexReply:
 		n.receiveReadIndexReply(in)
-	case Fetch:
+	case FetchEntry:
 		n.receiveFetch(in, out)
-	case FetchReply:
+	case FetchEntryReply:
 		n.receiveFetchReply(in, out)
 	}
 }

@@ -62,9 +62,9 @@ const (
 	TermBelowLog
 	// TermsOutOfOrder: the entry at Index has a lower term than the one before.
 	TermsOutOfOrder
-	// TooManyRuns: the log needs more term runs than MaxRuns; a snapshot at
+	// TooManyTermRuns: the log needs more term runs than MaxTermRuns; a snapshot at
 	// Index or above was lost.
-	TooManyRuns
+	TooManyTermRuns
 	// StorageFailed: a write or sync failed; what the store holds is known only
 	// after a restart.
 	StorageFailed
@@ -91,7 +91,7 @@ var codeNames = [...]string{
 	EmptyStore: "the store is empty: bootstrap it or join a cluster", NotEmpty: "the store is not empty",
 	CommitBeyondLog: "the recorded commit index is beyond the log", LogGap: "the log has a gap",
 	TermBelowLog: "the recorded term is below the log's", TermsOutOfOrder: "the log's terms are out of order",
-	TooManyRuns: "the log has more term runs than fit", StorageFailed: "the storage failed",
+	TooManyTermRuns: "the log has more term runs than fit", StorageFailed: "the storage failed",
 	Diverged: "input that no correct peer can have sent", HasStopped: "the node has stopped",
 	NoQuorum: "the change would leave too few voters in contact",
 }

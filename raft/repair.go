@@ -11,7 +11,7 @@ func (n *Node) fetchDamaged(in *Input, out *Effects) {
 		n.compact(n.snapshot.Index, out) // the snapshot covers the entry
 		return
 	}
-	others := n.config.Everybody() &^ n.selfSlot
+	others := n.config.AllMembers() &^ n.selfSlot
 	term, known := n.log.termAt(in.Room.Damaged)
 	if in.Room.Damaged <= n.log.base || !known || others == 0 || int(out.Count) == len(out.Messages) {
 		return
@@ -20,7 +20,7 @@ func (n *Node) fetchDamaged(in *Input, out *Effects) {
 		others &= others - 1
 	}
 	out.JitterUsed = true
-	m := n.send(Fetch, n.config.Members[others.lowest()], out)
+	m := n.send(FetchEntry, n.config.Members[others.lowest()], out)
 	m.Index, m.LogTerm = in.Room.Damaged, term
 }
 
@@ -42,7 +42,7 @@ func (n *Node) receiveFetch(in *Input, out *Effects) {
 	if m.Index <= n.log.base {
 		switch bit := n.findPeer(m.From); {
 		case n.role != Leader:
-			reply := n.send(FetchReply, m.From, out)
+			reply := n.send(FetchEntryReply, m.From, out)
 			reply.Reject, reply.Index = true, m.Index
 		case bit != 0 && !m.Probe && n.peers[bit.lowest()].mode != sendingSnapshot:
 			n.sendSnapshot(bit.lowest(), out)
@@ -50,7 +50,7 @@ func (n *Node) receiveFetch(in *Input, out *Effects) {
 		return
 	}
 	if term, known := n.log.termAt(m.Index); known && term == m.LogTerm {
-		reply := n.send(FetchReply, m.From, out)
+		reply := n.send(FetchEntryReply, m.From, out)
 		reply.Index, reply.LogTerm = m.Index, m.LogTerm
 	}
 }
@@ -87,7 +87,7 @@ func (n *Node) adoptSnapshot(out *Effects) {
 	s := &n.incoming.snapshot
 	if _, known := n.log.termAt(s.Index); known && s.Index > n.snapshot.Index && n.compaction.write == 0 {
 		n.snapshot = *s
-		out.SaveSnapshot = WriteAdopt
+		out.SaveSnapshot = WriteInstallKeepLog
 		n.compaction = pendingCompaction{n.nextWrite(), s.Index}
 	}
 }

@@ -29,7 +29,7 @@ func TestALostBodyIsFetchedFromAPeerAndOnlyThenApplied(t *testing.T) {
 	tc, s := damagedCluster(t)
 	applied := false
 	for range 20 {
-		tc.runWhere(heartbeat, func(p *packet) bool { return p.Kind != raft.FetchReply })
+		tc.runWhere(heartbeat, func(p *packet) bool { return p.Kind != raft.FetchEntryReply })
 		applied = applied || s.applied >= 3
 	}
 	tc.check(!applied && s.applied == 2, "server 3 should apply up to the lost body and no further: %d", s.applied)
@@ -51,13 +51,13 @@ func TestWhoIsAskedForALostBodyIsDrawnAmongAllOthersAlike(t *testing.T) {
 	tc.start(s)
 	var asked []raft.ID
 	tc.sent = func(p *packet) {
-		if p.Kind == raft.Fetch {
+		if p.Kind == raft.FetchEntry {
 			asked = append(asked, p.To.ID)
 		}
 	}
 	for len(asked) < 8 { // with as many draws
 		s.jitter++
-		tc.runWhere(heartbeat, func(p *packet) bool { return p.Kind != raft.FetchReply })
+		tc.runWhere(heartbeat, func(p *packet) bool { return p.Kind != raft.FetchEntryReply })
 	}
 	for id := raft.ID(1); id <= 4; id++ {
 		tc.check(slices.Contains(asked[4:], id), "server %d was not asked in four draws of %v", id, asked)
@@ -69,14 +69,14 @@ func TestALostBodyIsFetchedWithoutALeader(t *testing.T) {
 	tc.server(1).crash()
 	var asked []raft.ID
 	tc.sent = func(p *packet) {
-		if p.Kind == raft.Fetch {
+		if p.Kind == raft.FetchEntry {
 			asked = append(asked, p.To.ID)
 		}
 	}
 	for range 40 { // the random choice is the test's to make
 		s.jitter = (s.jitter + 1) % 2
 		tc.runWhere(timeout/2, func(p *packet) bool {
-			return p.Kind == raft.Fetch || p.Kind == raft.FetchReply
+			return p.Kind == raft.FetchEntry || p.Kind == raft.FetchEntryReply
 		})
 	}
 	tc.check(slices.Contains(asked, 1) && slices.Contains(asked, 2), "it should ask all others: %v", asked)
@@ -87,10 +87,10 @@ func TestALostBodyIsFetchedWithoutALeader(t *testing.T) {
 func TestABodyOfAnotherTermIsNeitherSentNorPutBack(t *testing.T) {
 	tc, s := damagedCluster(t)
 	tc.inFlight = nil
-	tc.server(2).receive(raft.Message{Kind: raft.Fetch, From: memberOf(3), Term: 1, Index: 3, LogTerm: 2})
-	tc.server(2).expectNone(raft.FetchReply)
+	tc.server(2).receive(raft.Message{Kind: raft.FetchEntry, From: memberOf(3), Term: 1, Index: 3, LogTerm: 2})
+	tc.server(2).expectNone(raft.FetchEntryReply)
 	p := &packet{
-		Message: raft.Message{Kind: raft.FetchReply, Cluster: clusterID, From: memberOf(2), To: memberOf(3), Term: 2, Index: 3, LogTerm: 2, Bytes: 1},
+		Message: raft.Message{Kind: raft.FetchEntryReply, Cluster: clusterID, From: memberOf(2), To: memberOf(3), Term: 2, Index: 3, LogTerm: 2, Bytes: 1},
 		entries: commands(3, 2, "x"),
 	}
 	tc.deliverTo(s, p)
@@ -131,7 +131,7 @@ func TestALeaderThatLostABodyHandsOver(t *testing.T) {
 	leader.propose("a")
 	tc.run(heartbeat)
 	leader.damaged = 2
-	tc.runWhere(2*timeout, func(p *packet) bool { return p.Kind != raft.FetchReply })
+	tc.runWhere(2*timeout, func(p *packet) bool { return p.Kind != raft.FetchEntryReply })
 	tc.check(leader.node().Role() != raft.Leader, "server 1 should have handed over")
 }
 
@@ -171,7 +171,7 @@ func TestALostBodyIsNotCountedOnUntilItIsBack(t *testing.T) {
 	s.crash()
 	s.damaged = 2
 	tc.start(s)
-	tc.runWhere(3*heartbeat, func(p *packet) bool { return p.Kind != raft.FetchReply && cutOff(2)(p) })
+	tc.runWhere(3*heartbeat, func(p *packet) bool { return p.Kind != raft.FetchEntryReply && cutOff(2)(p) })
 	tc.check(leader.node().Commit() == 1, "entry 2 is on server 1 only, and must not be committed")
 	s.jitter = 0 // by which server 1 is the one that is asked
 	tc.runWhere(6*heartbeat, cutOff(2))

@@ -49,7 +49,7 @@ func (n *Node) hasRoom(in *Input, entries, bytes uint32) bool {
 // hasSpareRuns reports whether the table of term runs can take a new term without using
 // its reserve.
 func (n *Node) hasSpareRuns() bool {
-	return n.log.count+n.settings.Reserve <= MaxRuns || n.log.runEnd(n.log.first[0]) <= n.commit
+	return n.log.count+n.settings.Reserve <= MaxTermRuns || n.log.runEnd(n.log.first[0]) <= n.commit
 }
 
 // sendToPeers sends each peer one message that the leader owes it. Short, urgent messages

@@ -24,7 +24,7 @@ func (n *Node) restoreState(settings *Settings, stored *Stored, durable uint64) 
 	case stored.Base == stored.Snapshot.Index && stored.BaseTerm != stored.Snapshot.Term:
 		return Refusal{Code: TermsOutOfOrder, Index: stored.Base, Term: stored.BaseTerm}
 	case stored.Snapshot.ConfigurationIndex > stored.Snapshot.Index,
-		n.config.Everybody() != 0 && !n.config.wellFormed():
+		n.config.AllMembers() != 0 && !n.config.wellFormed():
 		return Refusal{Code: BadConfiguration, Index: stored.Snapshot.ConfigurationIndex}
 	}
 	return Refusal{}
@@ -36,7 +36,7 @@ func (n *Node) restoreEntry(index Index, term Term, kind EntryKind, bytes uint32
 	case term == 0 || term < n.log.lastTerm(), index == n.snapshot.Index && term != n.snapshot.Term:
 		return Refusal{Code: TermsOutOfOrder, Index: index, Term: term}
 	case !n.log.canAppendTerm(term, n.commit):
-		return Refusal{Code: TooManyRuns, Index: index, Term: term}
+		return Refusal{Code: TooManyTermRuns, Index: index, Term: term}
 	}
 	n.log.extend(index, term)
 	if index > n.commit {

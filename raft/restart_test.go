@@ -143,11 +143,11 @@ func TestAServerWhoseStoreWasWipedDoesNotVote(t *testing.T) {
 }
 
 // A running node forgets committed runs of terms, and a restart must be able to.
-// Found in review: after MaxRuns elections without a snapshot no server started.
+// Found in review: after MaxTermRuns elections without a snapshot no server started.
 func TestManyElectionsDoNotPreventARestart(t *testing.T) {
 	tc := newTestCluster(t, 3, func(l *testCluster) { l.entries = 1024 })
 	tc.elect(1)
-	for i := range raft.MaxRuns + 1 {
+	for i := range raft.MaxTermRuns + 1 {
 		from, to := tc.server(raft.ID(1+i%2)), memberOf(raft.ID(2-i%2))
 		refusal := from.driver.Transfer(to)
 		tc.check(refusal.Code == raft.OK, "transfer %d: %v", i, refusal)

@@ -47,7 +47,7 @@ func from(s *server, m raft.Message) {
 	case raft.SnapshotChunk:
 		p.Index, p.LogTerm, p.Bytes, p.chunk = 3, 4, 1, []byte{1}
 		p.snapshot = &raft.Snapshot{Index: 3, Term: 4, Size: 2, Configuration: configurationOf(3)}
-	case raft.FetchReply:
+	case raft.FetchEntryReply:
 		p.Index, p.LogTerm, p.Bytes, p.entries = 3, 4, 1, commands(3, 4, "x")
 	}
 	s.tc.deliverTo(s, p)
@@ -133,12 +133,12 @@ var transitions = []transition{
 	{"ReadIndexReply of a lower term", receiving(raft.Message{Kind: raft.ReadIndexReply, Term: 4}), "F5 P5 C5 L5 S5"},
 	{"ReadIndexReply of the same term", receiving(raft.Message{Kind: raft.ReadIndexReply, Term: 5}), "F5 P5 C5 L5 S5"},
 	{"ReadIndexReply of a higher term", receiving(raft.Message{Kind: raft.ReadIndexReply, Term: 6}), "F6 F6 F6 F6 S5"},
-	{"Fetch of a lower term", receiving(raft.Message{Kind: raft.Fetch, Term: 4}), "F5 P5 C5 L5 S5"},
-	{"Fetch of the same term", receiving(raft.Message{Kind: raft.Fetch, Term: 5}), "F5 P5 C5 L5 S5"},
-	{"Fetch of a higher term", receiving(raft.Message{Kind: raft.Fetch, Term: 6}), "F5 P5 C5 L5 S5"},
-	{"FetchReply of a lower term", receiving(raft.Message{Kind: raft.FetchReply, Term: 4}), "F5 P5 C5 L5 S5"},
-	{"FetchReply of the same term", receiving(raft.Message{Kind: raft.FetchReply, Term: 5}), "F5 P5 C5 L5 S5"},
-	{"FetchReply of a higher term", receiving(raft.Message{Kind: raft.FetchReply, Term: 6}), "F5 P5 C5 L5 S5"},
+	{"Fetch of a lower term", receiving(raft.Message{Kind: raft.FetchEntry, Term: 4}), "F5 P5 C5 L5 S5"},
+	{"Fetch of the same term", receiving(raft.Message{Kind: raft.FetchEntry, Term: 5}), "F5 P5 C5 L5 S5"},
+	{"Fetch of a higher term", receiving(raft.Message{Kind: raft.FetchEntry, Term: 6}), "F5 P5 C5 L5 S5"},
+	{"FetchReply of a lower term", receiving(raft.Message{Kind: raft.FetchEntryReply, Term: 4}), "F5 P5 C5 L5 S5"},
+	{"FetchReply of the same term", receiving(raft.Message{Kind: raft.FetchEntryReply, Term: 5}), "F5 P5 C5 L5 S5"},
+	{"FetchReply of a higher term", receiving(raft.Message{Kind: raft.FetchEntryReply, Term: 6}), "F5 P5 C5 L5 S5"},
 
 	{"Append of a second leader in the same term", receiving(raft.Message{Kind: raft.Append, Term: 5}), "S5 F5 F5 S5 S5"},
 	{"Heartbeat of a second leader in the same term", receiving(raft.Message{Kind: raft.Heartbeat, Term: 5}), "S5 F5 F5 S5 S5"},
@@ -152,9 +152,9 @@ var transitions = []transition{
 	{"Compact", func(s *server) { s.driver.Compact(&raft.Snapshot{}, 0) }, "F5 P5 C5 L5 S5"},
 	{"Failed", func(s *server) { s.Fail(raft.StorageFailed); s.driver.Wake() }, "S5 S5 S5 S5 S5"},
 	{"Persisted", stepNode(raft.Input{Kind: raft.Persisted}), "F5 P5 C5 L5 S5"},
-	{"Sent", stepNode(raft.Input{Kind: raft.Sent, Peer: memberOf(2)}), "F5 P5 C5 L5 S5"},
-	{"Checked, intact", stepNode(raft.Input{Kind: raft.Checked, Intact: true}), "F5 P5 C5 L5 S5"},
-	{"Checked, damaged", stepNode(raft.Input{Kind: raft.Checked}), "F5 P5 C5 L5 S5"},
+	{"Sent", stepNode(raft.Input{Kind: raft.EntriesSent, Peer: memberOf(2)}), "F5 P5 C5 L5 S5"},
+	{"Checked, intact", stepNode(raft.Input{Kind: raft.SnapshotChecked, Intact: true}), "F5 P5 C5 L5 S5"},
+	{"Checked, damaged", stepNode(raft.Input{Kind: raft.SnapshotChecked}), "F5 P5 C5 L5 S5"},
 }
 
 func TestEveryInputInEveryRoleLeadsToTheRoleOfFigure31(t *testing.T) {

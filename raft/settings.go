@@ -6,7 +6,7 @@ func (s *Settings) check() Code {
 	case s.Heartbeat == 0 || s.ElectionTimeout/3 < s.Heartbeat || s.ElectionTimeout > 1<<50,
 		s.MaxMessageBytes == 0 || s.MaxInflightBytes < s.MaxMessageBytes,
 		s.MaxUncommittedBytes < s.MaxMessageBytes || s.MaxUncommittedBytes >= 1<<31,
-		s.ChunkBytes == 0 || s.Reserve == 0 || s.Reserve >= MaxRuns,
+		s.ChunkBytes == 0 || s.Reserve == 0 || s.Reserve >= MaxTermRuns,
 		s.MaxClockErrorPPM >= 1_000_000:
 		return BadSettings
 	}

@@ -181,7 +181,7 @@ func TestEntriesThatArriveWhileASnapshotIsCheckedStay(t *testing.T) {
 	follower.receive(raft.Message{Kind: raft.Append, From: memberOf(1), Term: 1, Last: 3, EntryTerm: 1, Bytes: 3})
 	acknowledged := follower.sent(raft.AppendReply)
 	tc.check(len(acknowledged) == 1 && acknowledged[0].Index == 3, "entry 3 should be acknowledged")
-	follower.step(raft.Input{Kind: raft.Checked, Intact: true, Snapshot: snapshot})
+	follower.step(raft.Input{Kind: raft.SnapshotChecked, Intact: true, Snapshot: snapshot})
 	tc.check(follower.Last() == 3 && follower.out.SaveSnapshot != raft.WriteInstall, "and stay in the log, which ends at %d", follower.Last())
 	tc.check(follower.Commit() == 2, "the snapshot tells that entry 2 is committed")
 }

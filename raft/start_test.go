@@ -89,11 +89,11 @@ func TestAStorageThatContradictsItselfIsRefusedWithTheContradiction(t *testing.T
 		}}, raft.Refusal{Code: raft.TermsOutOfOrder, Index: 1}},
 		{"a snapshot of another term than its entry", inconsistentStore{stored: func(s *raft.Stored) { s.Snapshot.Index, s.Snapshot.Term = 2, 2 }}, raft.Refusal{Code: raft.TermsOutOfOrder, Index: 2, Term: 1}},
 		{"more runs of terms than fit", inconsistentStore{
-			stored: func(s *raft.Stored) { s.Last, s.HardState.Term = raft.MaxRuns+1, raft.MaxRuns+1 },
+			stored: func(s *raft.Stored) { s.Last, s.HardState.Term = raft.MaxTermRuns+1, raft.MaxTermRuns+1 },
 			header: func(i raft.Index, term *raft.Term, kind *raft.EntryKind, ok *bool) {
 				*term, *kind, *ok = raft.Term(i), raft.Command, true
 			},
-		}, raft.Refusal{Code: raft.TooManyRuns, Index: raft.MaxRuns + 1, Term: raft.MaxRuns + 1}},
+		}, raft.Refusal{Code: raft.TooManyTermRuns, Index: raft.MaxTermRuns + 1, Term: raft.MaxTermRuns + 1}},
 		{"a failed storage", inconsistentStore{failure: raft.StorageFailed}, raft.Refusal{Code: raft.StorageFailed}},
 		{"no contradiction", inconsistentStore{}, raft.Refusal{}},
 	} {
@@ -137,8 +137,8 @@ func TestASettingOutOfItsRangeIsRefused(t *testing.T) {
 		{"too much uncommitted to be counted", func(s *raft.Settings) { s.MaxUncommittedBytes = 1 << 31 }, raft.BadSettings},
 		{"chunks of nothing", func(s *raft.Settings) { s.ChunkBytes = 0 }, raft.BadSettings},
 		{"no reserve", func(s *raft.Settings) { s.Reserve = 0 }, raft.BadSettings},
-		{"a reserve of nearly all runs", func(s *raft.Settings) { s.Reserve = raft.MaxRuns - 1 }, raft.OK},
-		{"a reserve of all runs", func(s *raft.Settings) { s.Reserve = raft.MaxRuns }, raft.BadSettings},
+		{"a reserve of nearly all runs", func(s *raft.Settings) { s.Reserve = raft.MaxTermRuns - 1 }, raft.OK},
+		{"a reserve of all runs", func(s *raft.Settings) { s.Reserve = raft.MaxTermRuns }, raft.BadSettings},
 		{"a clock that errs by all", func(s *raft.Settings) { s.MaxClockErrorPPM = 1_000_000 }, raft.BadSettings},
 		{"a clock that errs by nearly all", func(s *raft.Settings) { s.MaxClockErrorPPM = 999_999 }, raft.OK},
 	} {

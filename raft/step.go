@@ -23,14 +23,14 @@ const (
 	Failed
 	// Persisted: all writes up to Number are durable.
 	Persisted
-	// Sent: an Unmeasured Append to Peer carried the entries up to Index, with a total
+	// EntriesSent: an Unmeasured Append to Peer carried the entries up to Index, with a total
 	// size of Bytes.
-	Sent
+	EntriesSent
 	// Compact: the application has taken Snapshot (only Index, Digest and Size are used).
 	// Once it is durable, discard the log up to Index.
 	Compact
-	// Checked: the received snapshot, Snapshot, is Intact or not.
-	Checked
+	// SnapshotChecked: the received snapshot, Snapshot, is Intact or not.
+	SnapshotChecked
 )
 
 // Input is one thing that happened to a node.
@@ -79,10 +79,10 @@ type Effects struct {
 	AppendKind    EntryKind
 	// StoreChunk: store the chunk that came with the input at its offset.
 	StoreChunk bool
-	// Check: the received snapshot is complete; answer with Checked.
+	// Check: the received snapshot is complete; answer with SnapshotChecked.
 	Check bool
 	// SaveSnapshot, if not zero, is how the newest snapshot is to be written:
-	// WriteInstall, WriteAdopt or WriteSnapshot.
+	// WriteInstall, WriteInstallKeepLog or WriteSnapshot.
 	SaveSnapshot WriteKind
 	// Repair: restore a damaged entry from the input's payload.
 	Repair bool
@@ -94,7 +94,7 @@ type Effects struct {
 	// Point answers a Read.
 	Point ReadPoint
 
-	// Messages holds Count messages: at most one per peer, and one Fetch.
+	// Messages holds Count messages: at most one per peer, and one FetchEntry.
 	Count    int32
 	_        int32
 	Messages [MaxMembers - 1]Message

@@ -304,7 +304,7 @@ var kindNames = map[raft.MessageKind]string{
 	raft.Append: "Append", raft.AppendReply: "AppendReply", raft.Heartbeat: "Heartbeat", raft.HeartbeatReply: "HeartbeatReply",
 	raft.SnapshotChunk: "SnapshotChunk", raft.SnapshotReply: "SnapshotReply", raft.TimeoutNow: "TimeoutNow",
 	raft.ReadIndex: "ReadIndex", raft.ReadIndexReply: "ReadIndexReply",
-	raft.Fetch: "Fetch", raft.FetchReply: "FetchReply",
+	raft.FetchEntry: "Fetch", raft.FetchEntryReply: "FetchReply",
 }
 
 // String says what matters of a message, for its kind.
@@ -332,7 +332,7 @@ func (p *packet) String() string {
 		text += fmt.Sprintf(" snapshot %d/%d offset %d bytes %d", p.Index, p.LogTerm, p.Offset, p.Bytes)
 	case raft.SnapshotReply:
 		text += fmt.Sprintf(" snapshot %d/%d offset %d", p.Index, p.LogTerm, p.Offset)
-	case raft.Fetch, raft.FetchReply:
+	case raft.FetchEntry, raft.FetchEntryReply:
 		text += fmt.Sprintf(" entry %d/%d", p.Index, p.LogTerm)
 	case raft.ReadIndex:
 		text += fmt.Sprintf(" round %d", p.Round)

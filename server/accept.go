@@ -89,14 +89,14 @@ func (s *Server) acceptHandshake(in *bufio.Reader, out io.Writer) (*handshake, e
 		return nil, err
 	}
 	protocol, err := s.replyToHandshake(out, h)
-	if err != nil || protocol < detailsProtocol {
+	if err != nil || protocol < peerInfoProtocol {
 		return h, err
 	}
 	var first inboundMessage
 	if err := first.read(in, s.config.frameBytes()); err != nil {
 		return nil, err
 	}
-	if h.details, err = decodeDetails(first.bytes); err != nil {
+	if h.info, err = decodePeerInfo(first.bytes); err != nil {
 		return nil, err
 	}
 	isLater, err := s.member.history.acceptHandshake(h)
@@ -122,8 +122,8 @@ func (s *Server) handleFrame(from *handshake, in *inboundMessage) error {
 		inboundMessages.Put(in)
 		return nil
 	}
-	if in.bytes[0] == detailsMagic {
-		err := s.updateDetails(from, in.bytes)
+	if in.bytes[0] == peerInfoMagic {
+		err := s.updatePeerInfo(from, in.bytes)
 		inboundMessages.Put(in)
 		return err
 	}
@@ -141,10 +141,10 @@ func (s *Server) handleFrame(from *handshake, in *inboundMessage) error {
 	return nil
 }
 
-// updateDetails takes in what a peer reports about its data directory after the handshake. A later mark is stored in the
+// updatePeerInfo takes in what a peer reports about its data directory after the handshake. A later generation is stored in the
 // background: an earlier one is on disk, and a disk that hangs must not keep this server from receiving.
-func (s *Server) updateDetails(from *handshake, frame []byte) error {
-	now, err := decodeDetails(frame)
+func (s *Server) updatePeerInfo(from *handshake, frame []byte) error {
+	now, err := decodePeerInfo(frame)
 	if err != nil {
 		return err
 	}

@@ -12,11 +12,11 @@ import (
 //  2. Config.Peers, for the address for peers
 //  3. logged: entries that were not known to be committed when this server started
 //  4. the replicated state
-//  5. the file of founders
+//  5. the file of initial members
 type addressBook struct {
-	config   *Config
-	state    *replicatedState
-	founders *founders
+	config         *Config
+	state          *replicatedState
+	initialMembers *initialMembers
 
 	latest     map[raft.ID]addresses
 	logged     map[raft.ID]loggedAddresses
@@ -30,9 +30,9 @@ type loggedAddresses struct {
 	index raft.Index
 }
 
-func newAddressBook(c *Config, state *replicatedState, f *founders) addressBook {
+func newAddressBook(c *Config, state *replicatedState, f *initialMembers) addressBook {
 	return addressBook{
-		config: c, state: state, founders: f,
+		config: c, state: state, initialMembers: f,
 		latest: map[raft.ID]addresses{}, logged: map[raft.ID]loggedAddresses{}, handshakes: map[raft.ID]*handshake{},
 	}
 }
@@ -57,7 +57,7 @@ func (b *addressBook) stored(id raft.ID) addresses {
 	if replicated, known := b.state.addresses[id]; known {
 		return replicated
 	}
-	return b.founders.addressesOf(id)
+	return b.initialMembers.addressesOf(id)
 }
 
 // number gives a new handshake its number.

@@ -22,14 +22,14 @@ import (
 // own history, and what this server remembers of its peers' directories.
 const historyFile = "history.json"
 
-// maxRuns is how many starts of a server its history holds.
-const maxRuns = 256
+// maxBoots is how many starts of a server its history holds.
+const maxBoots = 256
 
-// A history is the contents of the file, and what is not written yet.
-type history struct {
+// A directoryHistory is the contents of the file, and what is not written yet.
+type directoryHistory struct {
 	logger   *slog.Logger
 	identity raft.Identity
-	begun    bool // the present run is in the file
+	begun    bool // the present boot is in the file
 
 	writing sync.Mutex // locked while the file is written
 	file    historySlots
@@ -44,10 +44,10 @@ type history struct {
 
 // A peerDirectory is what this server remembers of a peer's data directory.
 type peerDirectory struct {
-	mark  rollback.Mark // guarded by history.mutex
-	run   atomic.Uint64 // of the mark
-	term  atomic.Uint64
-	index atomic.Uint64
+	generation rollback.Generation // guarded by history.mutex
+	bootID     atomic.Uint64       // of the generation
+	term       atomic.Uint64
+	index      atomic.Uint64
 }
 
 // storedHistory is the format of a history in the file.
@@ -56,12 +56,12 @@ type storedHistory struct {
 	ID          raft.ID      `json:"id"`
 	Incarnation uint32       `json:"incarnation"`
 	Count       uint64       `json:"count"`
-	Runs        []storedRun  `json:"runs"`
+	Boots       []storedBoot `json:"runs"`
 	Refused     string       `json:"refused,omitempty"`
 	Peers       []storedPeer `json:"peers,omitempty"`
 }
 
-type storedRun struct {
+type storedBoot struct {
 	Number uint64 `json:"number"`
 	From   uint64 `json:"from"`
 }
@@ -69,7 +69,7 @@ type storedRun struct {
 type storedPeer struct {
 	ID          raft.ID    `json:"id"`
 	Incarnation uint32     `json:"incarnation"`
-	Run         uint64     `json:"run,omitempty"`
+	BootID      uint64     `json:"run,omitempty"`
 	Count       uint64     `json:"count,omitempty"`
 	Term        raft.Term  `json:"term,omitempty"`
 	Index       raft.Index `json:"index,omitempty"`
@@ -77,9 +77,9 @@ type storedPeer struct {
 
 // open reads the file, if there is one for this identity. Directories of programs up to 0.6.0 have none. Peers that are
 // no longer members are dropped.
-func (h *history) open(directory *osfile.Directory, c *Config, identity *raft.Identity, members *raft.Configuration) {
+func (h *directoryHistory) open(directory *osfile.Directory, c *Config, identity *raft.Identity, members *raft.Configuration) {
 	h.file, h.logger, h.identity = historySlots{directory: directory}, c.Logger, *identity
-	h.own, h.peers = rollback.History{Runs: make([]rollback.Run, 0, maxRuns)}, map[raft.Member]*peerDirectory{}
+	h.own, h.peers = rollback.History{Boots: make([]rollback.Boot, 0, maxBoots)}, map[raft.Member]*peerDirectory{}
 	text, err := h.file.read(c.Directory)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
@@ -96,14 +96,14 @@ func (h *history) open(directory *osfile.Directory, c *Config, identity *raft.Id
 		return // it was left by an earlier member
 	}
 	h.refused, h.own.Count = stored.Refused, stored.Count
-	for _, run := range stored.Runs[max(0, len(stored.Runs)-maxRuns):] {
-		h.own.Runs = append(h.own.Runs, rollback.Run(run))
+	for _, run := range stored.Boots[max(0, len(stored.Boots)-maxBoots):] {
+		h.own.Boots = append(h.own.Boots, rollback.Boot(run))
 	}
 	for _, p := range stored.Peers {
 		if member := (raft.Member{ID: p.ID, Incarnation: p.Incarnation}); members.Find(member) != 0 {
 			peer := h.peer(member)
-			peer.mark = rollback.Mark{Run: p.Run, Count: p.Count}
-			peer.run.Store(p.Run)
+			peer.generation = rollback.Generation{BootID: p.BootID, Count: p.Count}
+			peer.bootID.Store(p.BootID)
 			peer.term.Store(uint64(p.Term))
 			peer.index.Store(uint64(p.Index))
 		}
@@ -111,7 +111,7 @@ func (h *history) open(directory *osfile.Directory, c *Config, identity *raft.Id
 }
 
 // peer returns what is remembered of a peer's directory.
-func (h *history) peer(member raft.Member) *peerDirectory {
+func (h *directoryHistory) peer(member raft.Member) *peerDirectory {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	peer := h.peers[member]
@@ -123,35 +123,35 @@ func (h *history) peer(member raft.Member) *peerDirectory {
 }
 
 // recordOf returns what a peer learns about its directory from the reply to its handshake.
-func (h *history) recordOf(peer *peerDirectory) rollback.PeerRecord {
+func (h *directoryHistory) recordOf(peer *peerDirectory) rollback.PeerRecord {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
-	return rollback.PeerRecord{Mark: peer.mark, Term: raft.Term(peer.term.Load()), Index: raft.Index(peer.index.Load())}
+	return rollback.PeerRecord{Generation: peer.generation, Term: raft.Term(peer.term.Load()), Index: raft.Index(peer.index.Load())}
 }
 
-// mark returns the present mark, which is in the file.
-func (h *history) mark() rollback.Mark {
+// generation returns the present generation, which is in the file.
+func (h *directoryHistory) generation() rollback.Generation {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
-	return h.own.Mark()
+	return h.own.Generation()
 }
 
 // older reports whether this directory is in an older state than a peer remembers.
-func (h *history) older(m rollback.PeerRecord, term raft.Term, last raft.Index) bool {
+func (h *directoryHistory) older(m rollback.PeerRecord, term raft.Term, last raft.Index) bool {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	return h.own.Older(m, term, last)
 }
 
-// advance replaces the mark by a later one. If that can't be written, nothing changes.
-func (h *history) advance() error {
+// advance replaces the generation by a later one. If that can't be written, nothing changes.
+func (h *directoryHistory) advance() error {
 	h.writing.Lock()
 	defer h.writing.Unlock()
 	h.mutex.Lock()
-	next := rollback.History{Runs: append(make([]rollback.Run, 0, maxRuns), h.own.Runs...), Count: h.own.Count}
+	next := rollback.History{Boots: append(make([]rollback.Boot, 0, maxBoots), h.own.Boots...), Count: h.own.Count}
 	h.mutex.Unlock()
 	if h.begun {
-		next.Renew()
+		next.Advance()
 	} else {
 		next.Start(rand.Uint64() | 1)
 	}
@@ -166,7 +166,7 @@ func (h *history) advance() error {
 }
 
 // refuse stores why this directory is refused, so that every later start fails as well.
-func (h *history) refuse(why string) {
+func (h *directoryHistory) refuse(why string) {
 	h.mutex.Lock()
 	h.refused = why
 	h.mutex.Unlock()
@@ -174,7 +174,7 @@ func (h *history) refuse(why string) {
 }
 
 // save writes the file if anything has changed.
-func (h *history) save() error {
+func (h *directoryHistory) save() error {
 	h.writing.Lock()
 	defer h.writing.Unlock()
 	h.mutex.Lock()
@@ -184,7 +184,7 @@ func (h *history) save() error {
 }
 
 // write stores the history. If that fails, the server continues.
-func (h *history) write(own *rollback.History) error {
+func (h *directoryHistory) write(own *rollback.History) error {
 	text, err := json.Marshal(h.stored(own))
 	if err == nil && bytes.Equal(text, h.written) {
 		return nil
@@ -204,17 +204,17 @@ func (h *history) write(own *rollback.History) error {
 }
 
 // stored returns what the file is to hold.
-func (h *history) stored(own *rollback.History) *storedHistory {
+func (h *directoryHistory) stored(own *rollback.History) *storedHistory {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	self := h.identity.Self
 	s := &storedHistory{Cluster: h.identity.Cluster, ID: self.ID, Incarnation: self.Incarnation, Count: own.Count, Refused: h.refused}
-	for _, run := range own.Runs {
-		s.Runs = append(s.Runs, storedRun(run))
+	for _, run := range own.Boots {
+		s.Boots = append(s.Boots, storedBoot(run))
 	}
 	for member, peer := range h.peers {
 		s.Peers = append(s.Peers, storedPeer{
-			ID: member.ID, Incarnation: member.Incarnation, Run: peer.mark.Run, Count: peer.mark.Count,
+			ID: member.ID, Incarnation: member.Incarnation, BootID: peer.generation.BootID, Count: peer.generation.Count,
 			Term: raft.Term(peer.term.Load()), Index: raft.Index(peer.index.Load()),
 		})
 	}
@@ -226,29 +226,29 @@ func (h *history) stored(own *rollback.History) *storedHistory {
 
 // acceptHandshake is updatePeer for a new connection. If another copy of the peer's directory has acknowledged something
 // since the peer was told what is remembered, the peer may lack that, and must repeat the handshake.
-func (h *history) acceptHandshake(from *handshake) (isLater bool, err error) {
-	now, run := h.recordOf(from.directory), from.details.mark.Run
-	if run != 0 && run != now.Mark.Run && (now.Term > from.reportedRecord.Term || now.Index > from.reportedRecord.Index) {
+func (h *directoryHistory) acceptHandshake(from *handshake) (isLater bool, err error) {
+	now, run := h.recordOf(from.directory), from.info.generation.BootID
+	if run != 0 && run != now.Generation.BootID && (now.Term > from.reportedRecord.Term || now.Index > from.reportedRecord.Index) {
 		return false, errSuperseded
 	}
-	return h.updatePeer(from.directory, &from.details)
+	return h.updatePeer(from.directory, &from.info)
 }
 
-// updatePeer takes in what a peer says about its directory, and reports whether the directory has a later mark now. It
+// updatePeer takes in what a peer says about its directory, and reports whether the directory has a later generation now. It
 // returns an error if another copy of the directory was heard from since the peer's handshake.
-func (h *history) updatePeer(peer *peerDirectory, reported *details) (isLater bool, err error) {
+func (h *directoryHistory) updatePeer(peer *peerDirectory, reported *peerInfo) (isLater bool, err error) {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
-	isLater, refused := peer.mark.Meet(reported.mark)
+	isLater, refused := peer.generation.Observe(reported.generation)
 	if refused {
 		return false, errSuperseded
 	}
 	peer.acknowledge(reported.index)
-	peer.run.Store(peer.mark.Run)
+	peer.bootID.Store(peer.generation.BootID)
 	return isLater, nil
 }
 
-// errSuperseded: only the latest run of a server counts, be it a restart or a copy.
+// errSuperseded: only the latest boot of a server counts, be it a restart or a copy.
 var errSuperseded = errors.New("this server has been started again since, from the same data directory or a copy of it")
 
 // acknowledge notes a committed entry that the peer has.

@@ -14,23 +14,23 @@ func TestACopyMustRepeatItsHandshakeIfTheOriginalHasAcknowledgedSomething(t *tes
 		"an entry": func(p *peerDirectory) { p.acknowledge(11) },
 		"a term":   func(p *peerDirectory) { p.observeTerm(&raft.Message{Kind: raft.VoteReply, Term: 3}) },
 	} {
-		h := history{peers: map[raft.Member]*peerDirectory{}}
+		h := directoryHistory{peers: map[raft.Member]*peerDirectory{}}
 		peer := h.peer(raft.Member{ID: 2, Incarnation: 7})
-		connect := func(mark rollback.Mark, meanwhile func(*peerDirectory)) (*handshake, error) {
-			from := &handshake{directory: peer, reportedRecord: h.recordOf(peer), details: details{mark: mark}}
+		connect := func(generation rollback.Generation, meanwhile func(*peerDirectory)) (*handshake, error) {
+			from := &handshake{directory: peer, reportedRecord: h.recordOf(peer), info: peerInfo{generation: generation}}
 			meanwhile(peer)
 			_, err := h.acceptHandshake(from)
 			return from, err
 		}
 		nothing := func(*peerDirectory) {}
-		original, err := connect(rollback.Mark{Run: 1, Count: 5}, nothing)
+		original, err := connect(rollback.Generation{BootID: 1, Count: 5}, nothing)
 		if err != nil || original.superseded() {
 			t.Fatalf("the original is refused: %v", err)
 		}
-		if _, err := connect(rollback.Mark{Run: 2, Count: 6}, acknowledge); !errors.Is(err, errSuperseded) || original.superseded() {
+		if _, err := connect(rollback.Generation{BootID: 2, Count: 6}, acknowledge); !errors.Is(err, errSuperseded) || original.superseded() {
 			t.Errorf("%s that the original has acknowledged is unknown to its copy, which is heard: %v", name, err)
 		}
-		if _, err := connect(rollback.Mark{Run: 2, Count: 6}, nothing); err != nil || !original.superseded() {
+		if _, err := connect(rollback.Generation{BootID: 2, Count: 6}, nothing); err != nil || !original.superseded() {
 			t.Errorf("a copy that was told of %s is refused: %v", name, err)
 		}
 	}

@@ -71,16 +71,16 @@ func (m *member) shouldCompactForSpace() bool {
 	return m.stored.Snapshot.Index < m.diskSpace.last
 }
 
-// lendReserve lets the core use the last entries of a full log when the cluster needs them to have a leader: one must be
+// allowReserve lets the core use the last entries of a full log when the cluster needs them to have a leader: one must be
 // elected, and commit an entry of its own, before reads are served and the log can be cut. Commands are still refused.
 // Servers with space get the first chance.
-func (m *member) lendReserve() {
+func (m *member) allowReserve() {
 	n := m.driver.Node()
 	switch {
 	case m.lastRole.leader == 0 && m.now.Sub(m.lastRoleAt) >= 3*m.config.ElectionTimeout,
 		m.lastRole.leader != 0 && n.Fate(n.Commit(), n.Term()) != raft.Committed:
-		m.log.Lend(reserve)
+		m.log.AllowReserve(reserve)
 	case m.lastRole.leader != 0:
-		m.log.Lend(0)
+		m.log.AllowReserve(0)
 	}
 }

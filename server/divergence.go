@@ -18,10 +18,10 @@ var ErrDiffers = errors.New("the data of this server differs from that of a majo
 // since the last one, none is sent.
 const sendDigestInterval = time.Second
 
-// A comparison finds out whether this server's state machine is in the same state as the others'. Each server sends its
+// A divergenceCheck finds out whether this server's state machine is in the same state as the others'. Each server sends its
 // peers the digest of an index now and then, and compares theirs with its own. When two servers find a difference, both
 // send all peers their digests of that index, so that each server learns what a majority has.
-type comparison struct {
+type divergenceCheck struct {
 	history     digestHistory
 	lastSent    raft.Index
 	lastSentAt  time.Time
@@ -99,7 +99,7 @@ func (m *member) compareDigests() {
 }
 
 // pause returns how long there is no digest to send.
-func (c *comparison) pause(now time.Time) time.Duration {
+func (c *divergenceCheck) pause(now time.Time) time.Duration {
 	if c.history.last > c.lastSent {
 		return max(0, sendDigestInterval-now.Sub(c.lastSentAt))
 	}
@@ -181,7 +181,7 @@ func (c *Config) incompatible(a, b *digest) bool {
 	return a.commands != b.commands || a.state != b.state || c.StableResponses && a.responses != b.responses
 }
 
-// Digests are sent in frames of this package's own, to peers that speak [detailsProtocol]. Numbers are little
+// Digests are sent in frames of this package's own, to peers that speak [peerInfoProtocol]. Numbers are little
 // endian:
 //
 //	0  'C', 1, and the length in three bytes, as frames of package wire have it
@@ -228,7 +228,7 @@ func (l *link) sendDigest(c indexDigest) {
 
 // takeDigest appends the queued digest to the frames that are sent now. The caller holds the mutex.
 func (l *link) takeDigest(into net.Buffers) net.Buffers {
-	if !l.digest.queued || l.protocol < detailsProtocol {
+	if !l.digest.queued || l.protocol < peerInfoProtocol {
 		return into
 	}
 	l.digest.queued = false

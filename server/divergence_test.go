@@ -152,7 +152,7 @@ func TestNothingIsComparedBeforeTheReleaseIsInForce(t *testing.T) {
 		leader := c.leader(ctx)
 		time.Sleep(time.Second)
 		for _, s := range c.servers { // as if they had been created by 0.6.0
-			err := s.server.inLoop(ctx, func(m *member) { m.state.release, m.state.hasDigest, m.comparison = 1, false, comparison{} })
+			err := s.server.inLoop(ctx, func(m *member) { m.state.release, m.state.hasDigest, m.comparison = 1, false, divergenceCheck{} })
 			if err != nil {
 				return err
 			}

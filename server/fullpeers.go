@@ -62,7 +62,7 @@ func (m *member) blockedByFullPeers() bool {
 	heard, withSpace := raft.Slots(0), raft.Slots(0)
 	for slot, peer := range configuration.Members {
 		bit := raft.Slots(1) << slot
-		if configuration.Everybody()&bit == 0 || peer != n.Self() && m.silence(peer.ID) >= 2*m.config.ElectionTimeout {
+		if configuration.AllMembers()&bit == 0 || peer != n.Self() && m.silence(peer.ID) >= 2*m.config.ElectionTimeout {
 			continue
 		}
 		heard |= bit

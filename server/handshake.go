@@ -11,8 +11,8 @@ import (
 )
 
 // The server that dials sends a handshake, and the other one a reply. After that only the dialling server
-// sends: its details, then frames of package wire, and between them frames that name sampled commands
-// (tracing.go) and, since [detailsProtocol], digests (divergence.go). Numbers are little endian.
+// sends: its peerInfo, then frames of package wire, and between them frames that name sampled commands
+// (tracing.go) and, since [peerInfoProtocol], digests (divergence.go). Numbers are little endian.
 //
 //	handshake                               reply
 //	4   "DRFT"                              4  "DRFT"
@@ -23,11 +23,11 @@ import (
 //	2+2 lengths of the addresses            8  its election timeout, in nanoseconds
 //	…   address for peers, and for clients  8  its heartbeat interval, in nanoseconds
 //	                                        32 what it remembers of the other server's data directory:
-//	                                           mark (run, count), term, index; zero: nothing
+//	                                           generation (boot ID, count), term, index; zero: nothing
 //	                                        16 the number of its process, and of the process to which it has a
 //	                                           link under the other server's ID; zero: none
 //
-// New fields of the dialling server go to the end of its [details], new fields of the other one to the end of
+// New fields of the dialling server go to the end of its [peerInfo], new fields of the other one to the end of
 // the reply, which may have 1,024 bytes after the ID. A program ignores bytes after the fields that it knows,
 // and reads missing fields as zero.
 const (
@@ -39,9 +39,9 @@ const (
 	// oldestProtocol stays 1: each program supports all protocols since the first, so that servers
 	// can be upgraded one by one from any release.
 	oldestProtocol = 1
-	// detailsProtocol is the first with details.
-	detailsProtocol = 2
-	newestProtocol  = detailsProtocol
+	// peerInfoProtocol is the first with peerInfo.
+	peerInfoProtocol = 2
+	newestProtocol   = peerInfoProtocol
 )
 
 // A handshake is what a server says about itself when it opens a link.
@@ -50,7 +50,7 @@ type handshake struct {
 	identity       raft.Identity
 	release        uint32
 	addresses      addresses
-	details        details
+	info           peerInfo
 	directory      *peerDirectory      // what this server remembers of the sender's data directory
 	reportedRecord rollback.PeerRecord // the part of that which the sender was told
 	sequence       uint64              // counts the handshakes that this server has received
@@ -100,11 +100,11 @@ func readHandshake(from io.Reader) (*handshake, error) {
 	return h, nil
 }
 
-// superseded reports whether the sender was restarted since, perhaps from a copy of its directory. Only its latest run
+// superseded reports whether the sender was restarted since, perhaps from a copy of its directory. Only its latest boot
 // counts.
 func (h *handshake) superseded() bool {
-	run := h.details.mark.Run
-	return run != 0 && run != h.directory.run.Load()
+	run := h.info.generation.BootID
+	return run != 0 && run != h.directory.bootID.Load()
 }
 
 // commonProtocol returns the newest protocol that both sides support, or 0.
@@ -128,15 +128,15 @@ const memoryBytes = 32
 
 // encodePeerRecord encodes what follows the timeouts in a reply. Programs up to 0.6.0 ignore it.
 func encodePeerRecord(m *rollback.PeerRecord) string {
-	into := binary.LittleEndian.AppendUint64(nil, m.Mark.Run)
-	into = binary.LittleEndian.AppendUint64(into, m.Mark.Count)
+	into := binary.LittleEndian.AppendUint64(nil, m.Generation.BootID)
+	into = binary.LittleEndian.AppendUint64(into, m.Generation.Count)
 	into = binary.LittleEndian.AppendUint64(into, uint64(m.Term))
 	return string(binary.LittleEndian.AppendUint64(into, uint64(m.Index)))
 }
 
 func decodePeerRecord(from []byte) (m rollback.PeerRecord) {
 	if len(from) >= memoryBytes {
-		m.Mark = rollback.Mark{Run: binary.LittleEndian.Uint64(from), Count: binary.LittleEndian.Uint64(from[8:])}
+		m.Generation = rollback.Generation{BootID: binary.LittleEndian.Uint64(from), Count: binary.LittleEndian.Uint64(from[8:])}
 		m.Term, m.Index = raft.Term(binary.LittleEndian.Uint64(from[16:])), raft.Index(binary.LittleEndian.Uint64(from[24:]))
 	}
 	return m

@@ -65,7 +65,7 @@ func TestTheFieldsOfProtocol2StayWhereTheyAre(t *testing.T) {
 	)
 	said := handshakeReply{
 		protocol: 2, timeouts: timeouts{500 * time.Millisecond, 100 * time.Millisecond},
-		remembered: rollback.PeerRecord{Mark: rollback.Mark{Run: 0x1122334455667788, Count: 5}, Term: 7, Index: 300},
+		remembered: rollback.PeerRecord{Generation: rollback.Generation{BootID: 0x1122334455667788, Count: 5}, Term: 7, Index: 300},
 	}
 	var put bytes.Buffer
 	if err := writeHandshakeReply(&put, 2, said.protocol, said.timeouts.encode()+encodePeerRecord(&said.remembered)); err != nil {
@@ -78,12 +78,12 @@ func TestTheFieldsOfProtocol2StayWhereTheyAre(t *testing.T) {
 		t.Errorf("a reply is understood as %+v (%v)", understood, err)
 	}
 
-	own := details{version: "v0.7.0", mark: said.remembered.Mark, index: 300}
+	own := peerInfo{version: "v0.7.0", generation: said.remembered.Generation, index: 300}
 	frame := own.encode()
 	if now := hex.EncodeToString(frame); now != sampleDetails {
 		t.Errorf("details are %s now, and were %s", now, sampleDetails)
 	}
-	if understood, err := decodeDetails(frame); understood != own || err != nil {
+	if understood, err := decodePeerInfo(frame); understood != own || err != nil {
 		t.Errorf("details are understood as %+v (%v)", understood, err)
 	}
 }
@@ -92,7 +92,7 @@ func TestFieldsOfNewerProgramsAreIgnored(t *testing.T) {
 	const news = "\x01\x02\x03"
 	said := handshakeReply{
 		protocol: newestProtocol, timeouts: timeouts{time.Second, 100 * time.Millisecond},
-		remembered: rollback.PeerRecord{Mark: rollback.Mark{Run: 1, Count: 2}, Term: 3, Index: 4}, process: 5, linkedProcess: 6,
+		remembered: rollback.PeerRecord{Generation: rollback.Generation{BootID: 1, Count: 2}, Term: 3, Index: 4}, process: 5, linkedProcess: 6,
 	}
 	var longer bytes.Buffer
 	if err := writeHandshakeReply(&longer, 2, said.protocol, said.timeouts.encode()+encodePeerRecord(&said.remembered)+encodeProcesses(5, 6)+news); err != nil {
@@ -102,15 +102,15 @@ func TestFieldsOfNewerProgramsAreIgnored(t *testing.T) {
 		t.Errorf("a longer reply is understood as %+v, and leaves %d bytes (%v)", understood, longer.Len(), err)
 	}
 
-	own := details{version: "v0.7.0"}
-	if told, err := decodeDetails(append(own.encode(), news...)); err != nil || told != own {
+	own := peerInfo{version: "v0.7.0"}
+	if told, err := decodePeerInfo(append(own.encode(), news...)); err != nil || told != own {
 		t.Errorf("longer details are understood as %+v (%v)", told, err)
 	}
-	if told, err := decodeDetails(own.encode()[:frameHeadBytes]); err != nil || told != (details{}) {
+	if told, err := decodePeerInfo(own.encode()[:frameHeadBytes]); err != nil || told != (peerInfo{}) {
 		t.Errorf("details without fields are understood as %+v (%v)", told, err)
 	}
 	own.version = strings.Repeat("ö", 200) // the last one is cut in two
-	if told, err := decodeDetails(own.encode()); err != nil || told.version != own.version[:maxVersionBytes-1] {
+	if told, err := decodePeerInfo(own.encode()); err != nil || told.version != own.version[:maxVersionBytes-1] {
 		t.Errorf("a version of %d bytes is understood as %q (%v)", len(own.version), told.version, err)
 	}
 }

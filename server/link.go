@@ -25,9 +25,9 @@ type link struct {
 	maxQueuedBytes int
 
 	timeouts atomic.Pointer[timeouts] // the peer's, of the latest handshake; nil: there was none
-	// checkAdmission is called with the reply to a handshake, before anything else is sent. It returns the
-	// details to send next, or an error if nothing may be sent.
-	checkAdmission func(context.Context, raft.ID, *handshakeReply) (details, error)
+	// checkPeerRecord is called with the reply to a handshake, before anything else is sent. It returns the
+	// peerInfo to send next, or an error if nothing may be sent.
+	checkPeerRecord func(context.Context, raft.ID, *handshakeReply) (peerInfo, error)
 	// reportProcess is called with the process at the other end of a connection, and with 0 when the connection
 	// has ended.
 	reportProcess func(raft.ID, uint64)
@@ -106,12 +106,12 @@ func (l *link) sendTraced(one *tracedCommand) {
 	l.frames = append(l.frames, frame)
 }
 
-// sendDetails queues new details, if the peer's program supports them. They need so little space that they are never
+// sendPeerInfo queues a new peerInfo, if the peer's program supports it. It needs so little space that it is never
 // dropped.
-func (l *link) sendDetails(d *details) {
+func (l *link) sendPeerInfo(d *peerInfo) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if l.protocol < detailsProtocol {
+	if l.protocol < peerInfoProtocol {
 		return
 	}
 	frame := d.encode()
@@ -333,7 +333,7 @@ func (l *link) connect(parent context.Context) (net.Conn, error) {
 	return connection, nil
 }
 
-// startProtocol notes which protocol a new connection uses. From now on later details are sent on it.
+// startProtocol notes which protocol a new connection uses. From now on a changed peerInfo is sent on it.
 func (l *link) startProtocol(protocol uint16) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -356,12 +356,12 @@ func (l *link) performHandshake(ctx context.Context, connection net.Conn) error 
 	}
 	l.timeouts.Store(&answered.timeouts)
 	l.startProtocol(answered.protocol)
-	details, err := l.checkAdmission(ctx, l.peer, &answered)
+	details, err := l.checkPeerRecord(ctx, l.peer, &answered)
 	if err != nil {
 		return err
 	}
 	l.reportProcess(l.peer, answered.process)
-	if answered.protocol >= detailsProtocol {
+	if answered.protocol >= peerInfoProtocol {
 		_, err = connection.Write(details.encode())
 	}
 	return err

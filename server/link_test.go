@@ -62,7 +62,7 @@ func TestAPeerThatClosesEachConnectionIsDialledLessOften(t *testing.T) {
 		}
 		h := handshake{identity: raft.Identity{Self: raft.Member{ID: 1}}}
 		l := newLink(2, config, &h, "2")
-		l.checkAdmission = func(context.Context, raft.ID, *handshakeReply) (details, error) { return details{}, nil }
+		l.checkPeerRecord = func(context.Context, raft.ID, *handshakeReply) (peerInfo, error) { return peerInfo{}, nil }
 		l.reportProcess = func(raft.ID, uint64) {}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()

@@ -15,8 +15,8 @@ type links struct {
 	connected bool               // all of them, as far as their addresses are known
 
 	// See the fields of link.
-	checkAdmission func(context.Context, raft.ID, *handshakeReply) (details, error)
-	reportProcess  func(raft.ID, uint64)
+	checkPeerRecord func(context.Context, raft.ID, *handshakeReply) (peerInfo, error)
+	reportProcess   func(raft.ID, uint64)
 }
 
 // setIdentity has the server present itself to peers from now on.
@@ -25,7 +25,7 @@ func (m *member) setIdentity(identity *raft.Identity) {
 	at := addresses{m.config.Advertise, m.config.ClientAddress}
 	m.links.handshake = &handshake{
 		oldest: oldestProtocol, newest: newestProtocol, identity: own, release: m.config.environment.release, addresses: at,
-		details: details{version: m.config.Version},
+		info: peerInfo{version: m.config.Version},
 	}
 	m.addresses.handshakes[own.Self.ID], m.addresses.latest[own.Self.ID] = m.links.handshake, at
 	m.identity.Store(&own)
@@ -34,7 +34,7 @@ func (m *member) setIdentity(identity *raft.Identity) {
 // Send implements [raft.Transport].
 func (m *member) Send(message *raft.Message, payload *raft.Payload) {
 	peer := m.linkTo(message.To.ID)
-	if peer == nil || m.admission.pending() {
+	if peer == nil || m.rollbackCheck.pending() {
 		return
 	}
 	if message.Kind == raft.Append {
@@ -49,7 +49,7 @@ func (m *member) linkTo(id raft.ID) *link {
 	peer := m.links.byPeer[id]
 	if address := m.addresses.of(id).peer; peer == nil && address != "" {
 		peer = newLink(id, m.config, m.links.handshake, address)
-		peer.checkAdmission, peer.reportProcess = m.links.checkAdmission, m.links.reportProcess
+		peer.checkPeerRecord, peer.reportProcess = m.links.checkPeerRecord, m.links.reportProcess
 		if _, known := m.addresses.latest[id]; !known {
 			peer.fallbackAddress = m.addresses.stored(id).peer
 		}
@@ -70,7 +70,7 @@ func (m *member) connectMembers() {
 	l.members, l.connected = *members, true
 	wanted := map[raft.ID]bool{}
 	for slot, member := range members.Members {
-		if members.Everybody()>>slot&1 == 1 && member != n.Self() {
+		if members.AllMembers()>>slot&1 == 1 && member != n.Self() {
 			m.linkTo(member.ID)
 			wanted[member.ID] = true
 		}
@@ -105,18 +105,18 @@ func (m *member) countSent(message *raft.Message, payload *raft.Payload) {
 	}
 }
 
-// ownDetails returns what this server reports to its peers now.
-func (m *member) ownDetails() details {
-	d := m.links.handshake.details
-	d.mark, d.index = m.history.mark(), m.durableCommit()
+// ownPeerInfo returns what this server reports to its peers now.
+func (m *member) ownPeerInfo() peerInfo {
+	d := m.links.handshake.info
+	d.generation, d.index = m.history.generation(), m.durableCommit()
 	return d
 }
 
-// sendDetails tells all peers what has changed about this server.
-func (m *member) sendDetails() {
-	details := m.ownDetails()
+// sendPeerInfo tells all peers what has changed about this server.
+func (m *member) sendPeerInfo() {
+	details := m.ownPeerInfo()
 	for _, peer := range m.links.byPeer {
-		peer.sendDetails(&details)
+		peer.sendPeerInfo(&details)
 	}
 }
 
@@ -124,11 +124,11 @@ func (m *member) sendDetails() {
 // instead, it is an outdated program's part in an election, or there is no space for what the message brings.
 func (m *member) receive(in *inboundMessage) {
 	message, n := &in.frame.Message, m.driver.Node()
-	if m.admission.pending() {
+	if m.rollbackCheck.pending() {
 		members, _ := n.Configuration()
-		m.admission.Hear(message, members.Find(message.From), n.Term())
+		m.rollbackCheck.ObserveMessage(message, members.Find(message.From), n.Term())
 	}
-	if !m.admission.pending() && !in.sender.superseded() && !m.isOutdatedVoter(in) && m.hasSpaceFor(in) {
+	if !m.rollbackCheck.pending() && !in.sender.superseded() && !m.isOutdatedVoter(in) && m.hasSpaceFor(in) {
 		m.observe(in)
 		m.driver.Receive(message, &in.frame.Payload)
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // A member is what one goroutine owns: the driver with its log, the state machine, and the requests that wait for them.
-// Only identity, founders, history, linkedProcesses and dialers are shared with the goroutines of connections.
+// Only identity, initialMembers, history, linkedProcesses and dialers are shared with the goroutines of connections.
 type member struct {
 	config     *Config
 	directory  *osfile.Directory
@@ -24,21 +24,21 @@ type member struct {
 	log        *wal.Log
 	driver     raft.Driver
 	state      *replicatedState
-	background background
+	background backgroundTasks
 	warnings   *ratelog.Logger
 
 	identity        atomic.Pointer[raft.Identity] // nil: the server belongs to no cluster
-	founders        founders
-	history         history
+	initialMembers  initialMembers
+	history         directoryHistory
 	linkedProcesses linkedProcesses
 	dialers         dialers
 
-	running   bool      // it belongs to a cluster and takes part
-	now       time.Time // when the loop last woke up
-	stored    raft.Stored
-	entries   [raft.MaxBatch]raft.Entry
-	admission admission
-	mark      directoryMark
+	running       bool      // it belongs to a cluster and takes part
+	now           time.Time // when the loop last woke up
+	stored        raft.Stored
+	entries       [raft.MaxBatch]raft.Entry
+	rollbackCheck rollbackCheck
+	generation    generationSchedule
 
 	// Requests.
 	proposals     proposals
@@ -50,16 +50,16 @@ type member struct {
 	addresses     addressBook
 	loggedRelease loggedRelease
 	metadata      proposedMetadata
-	comparison    comparison
+	comparison    divergenceCheck
 	fullPeers     fullPeers
 	lastContact   map[raft.ID]time.Time
 
 	// The log.
-	snapshot      snapshotTask
-	fullLog       fullLog
-	diskSpace     diskSpace
-	sealPending   bool
-	unsealedSince time.Time
+	snapshot         snapshotTask
+	fullLog          fullLog
+	diskSpace        diskSpace
+	endMarkerPending bool
+	endUnmarkedSince time.Time
 
 	// What is reported about the server.
 	lastRole     role
@@ -74,8 +74,8 @@ type member struct {
 	recorder     *recorder // or nil
 }
 
-// Background runs what would block the member's goroutine. The server waits for it when it ends.
-type background struct {
+// backgroundTasks runs what would block the member's goroutine. The server waits for it when it ends.
+type backgroundTasks struct {
 	context context.Context // ends with the server
 	tasks   *sync.WaitGroup
 	events  *eventQueue // takes the results
@@ -116,7 +116,7 @@ func (m *member) start(isNew bool) error {
 	if err := m.openHistory(); err != nil {
 		return err
 	}
-	m.startAdmission(isNew)
+	m.startRollbackCheck(isNew)
 	m.setIdentity(&m.stored.Identity)
 	m.readLoggedMetadata()
 	m.loadMismatch()
@@ -180,8 +180,8 @@ func (m *member) handle(e *event) {
 		m.traced.addFromLeader(e.traced)
 	case e.digest != nil:
 		m.receiveDigest(e.digest)
-	case e.renewed != nil:
-		m.markRenewed(e.renewed)
+	case e.generation != nil:
+		m.generationAdvanced(e.generation)
 	case e.action != nil:
 		m.submitProposals()
 		if e.action.claim() {
@@ -218,8 +218,8 @@ func (m *member) enqueue(r *request) {
 //  4. maintain does what no caller waits for.
 //  5. finish notifies callers last: it is the only phase that runs code of theirs.
 func (m *member) settle() {
-	if m.running && m.admission.pending() {
-		if m.waitForAdmission(); m.admission.pending() {
+	if m.running && m.rollbackCheck.pending() {
+		if m.awaitRollbackCheck(); m.rollbackCheck.pending() {
 			return // requests wait until it is known that this directory is no old copy
 		}
 	}
@@ -260,9 +260,9 @@ func (m *member) maintain() {
 	m.connectMembers()
 	m.proposeMetadata()
 	m.updateRole()
-	m.lendReserve()
+	m.allowReserve()
 	m.recordAcknowledged()
-	m.renewMark()
+	m.advanceGeneration()
 	if m.recorder != nil {
 		m.recorder.flush()
 	}
@@ -271,31 +271,31 @@ func (m *member) maintain() {
 // finish notifies callers, and starts the writes that the other phases have left.
 func (m *member) finish() {
 	m.notifyCallers()
-	m.seal()
+	m.markLogEnd()
 	m.log.Flush()
 }
 
-// sealAfter is how long the log must be idle before its end is sealed. Damage in a sealed part is not mistaken for a
+// endMarkerAfter is how long the log must be idle before it gets an end marker. Damage before that marker is not mistaken for a
 // torn write.
-const sealAfter = 100 * time.Millisecond
+const endMarkerAfter = 100 * time.Millisecond
 
-func (m *member) seal() {
-	switch unsealed := m.log.Unsealed() || m.running && m.log.Room().Entries == 0; {
+func (m *member) markLogEnd() {
+	switch unsealed := m.log.NeedsEndMarker() || m.running && m.log.Room().Entries == 0; {
 	case !unsealed:
-		m.sealPending = false
-	case !m.sealPending:
-		m.sealPending, m.unsealedSince = true, time.Now()
-	case time.Since(m.unsealedSince) >= sealAfter:
-		m.log.Seal()
-		m.unsealedSince = time.Now()
+		m.endMarkerPending = false
+	case !m.endMarkerPending:
+		m.endMarkerPending, m.endUnmarkedSince = true, time.Now()
+	case time.Since(m.endUnmarkedSince) >= endMarkerAfter:
+		m.log.WriteEndMarker()
+		m.endUnmarkedSince = time.Now()
 	}
 }
 
 // pause returns how long the loop may sleep if there are no events.
 func (m *member) pause() time.Duration {
 	pause := time.Hour
-	if m.running && m.admission.pending() {
-		return max(0, time.Duration(m.admission.until-m.config.environment.clock.Now()))
+	if m.running && m.rollbackCheck.pending() {
+		return max(0, time.Duration(m.rollbackCheck.until-m.config.environment.clock.Now()))
 	}
 	if m.running {
 		if deadline, now := m.driver.Deadline(), m.config.environment.clock.Now(); deadline <= now {
@@ -303,10 +303,10 @@ func (m *member) pause() time.Duration {
 		} else if until := time.Duration(deadline - now); until > 0 && until < pause {
 			pause = until
 		}
-		pause = min(pause, m.pauseOfMark())
+		pause = min(pause, m.generationPause())
 	}
-	if m.sealPending {
-		pause = min(pause, max(0, sealAfter-time.Since(m.unsealedSince)))
+	if m.endMarkerPending {
+		pause = min(pause, max(0, endMarkerAfter-time.Since(m.endUnmarkedSince)))
 	}
 	pause = min(pause, m.comparison.pause(m.now))
 	// The core of a server without a vote has no deadline by which these would be answered.
@@ -329,11 +329,11 @@ func (m *member) failure() error {
 		m.config.Logger.Error("this server refuses to go on", "error", m.comparison.mismatch)
 		return m.comparison.mismatch
 	}
-	if oldCopy := m.admission.oldCopy; oldCopy != nil {
+	if oldCopy := m.rollbackCheck.oldCopy; oldCopy != nil {
 		m.config.Logger.Error("the data directory is an older copy", "error", oldCopy)
 		return oldCopy
 	}
-	if removed := m.admission.removed; removed != nil {
+	if removed := m.rollbackCheck.removed; removed != nil {
 		m.config.Logger.Error("this server can store nothing any more, and stops", "error", removed)
 		return removed
 	}

@@ -16,7 +16,7 @@ func (s *Server) Bootstrap(ctx context.Context, identity *raft.Identity, founder
 // Locate tells this server alone the addresses of a member. It is for initial members, which have no other way to find
 // each other if Config.Peers does not say. The address is durable when Locate returns.
 func (s *Server) Locate(ctx context.Context, id raft.ID, address, clientAddress string) error {
-	if err := s.member.founders.add(id, addresses{address, clientAddress}); err != nil {
+	if err := s.member.initialMembers.add(id, addresses{address, clientAddress}); err != nil {
 		return &Error{Err: err}
 	}
 	return s.inLoop(ctx, func(m *member) { m.setAddresses(id, addresses{address, clientAddress}) })

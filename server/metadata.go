@@ -26,7 +26,7 @@ func (m *member) proposeMetadata() {
 	}
 	configuration, _ := n.Configuration()
 	for slot, member := range configuration.Members {
-		if configuration.Everybody()>>slot&1 == 0 {
+		if configuration.AllMembers()>>slot&1 == 0 {
 			continue
 		}
 		latest, known := m.addresses.latest[member.ID]

@@ -116,7 +116,7 @@ func (m *member) addPeerMetrics(f *Metrics) {
 	for slot := range configuration.Members {
 		bit, id := raft.Slots(1)<<slot, configuration.Members[slot].ID
 		switch {
-		case configuration.Everybody()&bit == 0:
+		case configuration.AllMembers()&bit == 0:
 			continue
 		case configuration.Members[slot] == f.Identity.Self:
 			heard |= bit

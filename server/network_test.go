@@ -126,7 +126,7 @@ func (n *network) forwardMessages(from, to net.Conn, receiver int) {
 	if _, err := to.Write(h.encode(nil)); err != nil {
 		return
 	}
-	if h.commonProtocol() >= detailsProtocol {
+	if h.commonProtocol() >= peerInfoProtocol {
 		var details inboundMessage
 		if details.read(in, 1<<24) != nil {
 			return

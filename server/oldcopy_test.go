@@ -59,7 +59,7 @@ func TestAnOldCopyOfADirectoryIsRefused(t *testing.T) {
 			if err := s.copyDisk(); err != nil {
 				return err
 			}
-			return c.proposeFor(ctx, renewInterval+time.Second)
+			return c.proposeFor(ctx, generationInterval+time.Second)
 		},
 		"taken a moment before the last write": func(ctx context.Context, c *testCluster, s *testServer) error {
 			if err := s.copyDisk(); err != nil {
@@ -141,7 +141,7 @@ func TestCopiesOfAllServersFromOneMomentAreAccepted(t *testing.T) {
 				return err
 			}
 		}
-		if err := c.proposeFor(ctx, 2*renewInterval); err != nil {
+		if err := c.proposeFor(ctx, 2*generationInterval); err != nil {
 			return err
 		}
 		for _, s := range c.servers {
@@ -152,7 +152,7 @@ func TestCopiesOfAllServersFromOneMomentAreAccepted(t *testing.T) {
 				return err
 			}
 		}
-		return c.proposeFor(ctx, renewInterval)
+		return c.proposeFor(ctx, generationInterval)
 	})
 }
 
@@ -234,15 +234,15 @@ func TestAServerStartsWhereItsHistoryCanNotBeWritten(t *testing.T) {
 			if err := os.MkdirAll(filepath.Join(s.directory(), historyFile+".part", "full"), 0o700); err != nil {
 				return err
 			}
-			if err := errors.Join(s.start(nil), c.proposeFor(ctx, renewInterval+time.Second)); err != nil {
+			if err := errors.Join(s.start(nil), c.proposeFor(ctx, generationInterval+time.Second)); err != nil {
 				return err
 			}
 		}
-		before := s.server.member.history.mark()
-		if err := errors.Join(os.RemoveAll(filepath.Join(s.directory(), historyFile+".part")), c.proposeFor(ctx, 2*renewInterval)); err != nil {
+		before := s.server.member.history.generation()
+		if err := errors.Join(os.RemoveAll(filepath.Join(s.directory(), historyFile+".part")), c.proposeFor(ctx, 2*generationInterval)); err != nil {
 			return err
 		}
-		if s.server.member.history.mark() == before {
+		if s.server.member.history.generation() == before {
 			return errors.New("the mark is not renewed when there is space again")
 		}
 		return nil
@@ -273,7 +273,7 @@ func TestAPeerThatIsDownDelaysAStartByAtMostAnElectionTimeout(t *testing.T) {
 			}
 			begun := time.Now()
 			for pending := true; pending; time.Sleep(unit / 10) {
-				if err := s.server.inLoop(ctx, func(m *member) { pending = m.admission.pending() }); err != nil {
+				if err := s.server.inLoop(ctx, func(m *member) { pending = m.rollbackCheck.pending() }); err != nil {
 					return err
 				}
 			}

@@ -29,8 +29,8 @@ type recorder struct {
 
 	node     *raft.Node
 	journal  *trace.Journal
-	spool    *spool
-	writers  sync.WaitGroup // the goroutines of spools
+	spool    *journalWriter
+	writers  sync.WaitGroup // the goroutines of journalWriters
 	failing  atomic.Bool    // the last failure is logged, and nothing was written since
 	lowSpace atomic.Bool    // the log needs the space of earlier files
 	number   uint64
@@ -91,15 +91,15 @@ func (r *recorder) rotate(begin func(*trace.Journal, *raft.Node)) {
 		return
 	}
 	r.number++
-	r.spool = &spool{blocks: make(chan []byte, spoolBlocks), maxBytes: r.maxBytes / journalShare}
+	r.spool = &journalWriter{blocks: make(chan []byte, spoolBlocks), maxBytes: r.maxBytes / journalShare}
 	s, number := r.spool, r.number
 	r.writers.Go(func() { r.write(s, number) })
 	r.journal = trace.NewJournal(r.spool, r.version)
 	begin(r.journal, r.node)
 }
 
-// write writes a spool to its file, and marks the spool as failed if it can't.
-func (r *recorder) write(s *spool, number uint64) {
+// write writes a journalWriter to its file, and marks the journalWriter as failed if it can't.
+func (r *recorder) write(s *journalWriter, number uint64) {
 	err := r.save(s, number)
 	if err == nil {
 		return
@@ -113,8 +113,8 @@ func (r *recorder) write(s *spool, number uint64) {
 	}
 }
 
-// save writes blocks to a file of its own until the spool is closed.
-func (r *recorder) save(s *spool, number uint64) error {
+// save writes blocks to a file of its own until the journalWriter is closed.
+func (r *recorder) save(s *journalWriter, number uint64) error {
 	file, err := r.create(number)
 	if err != nil {
 		return err
@@ -212,8 +212,8 @@ func Journals(directory string) []string {
 
 var errSpool = errors.New("the disk is too slow for the journal, or full")
 
-// A spool passes blocks to a goroutine that creates a journal file and writes them.
-type spool struct {
+// A journalWriter passes blocks to a goroutine that creates a journal file and writes them.
+type journalWriter struct {
 	blocks   chan []byte
 	failed   atomic.Bool // the file could not be created or written
 	written  int64
@@ -221,7 +221,7 @@ type spool struct {
 }
 
 // Write implements [io.Writer]. It never blocks.
-func (s *spool) Write(p []byte) (int, error) {
+func (s *journalWriter) Write(p []byte) (int, error) {
 	if s.failed.Load() {
 		return 0, errSpool
 	}
@@ -234,7 +234,7 @@ func (s *spool) Write(p []byte) (int, error) {
 	}
 }
 
-func (s *spool) full() bool { return s.written >= s.maxBytes }
+func (s *journalWriter) full() bool { return s.written >= s.maxBytes }
 
 // close has the goroutine end once it has written all blocks.
-func (s *spool) close() { close(s.blocks) }
+func (s *journalWriter) close() { close(s.blocks) }

@@ -86,7 +86,7 @@ func (m *member) chooseFirstRelease() {
 	release, complete := m.config.environment.release, true
 	configuration, _ := m.driver.Node().Configuration()
 	for slot, member := range configuration.Members {
-		if configuration.Everybody()>>slot&1 == 0 {
+		if configuration.AllMembers()>>slot&1 == 0 {
 			continue
 		}
 		if h := m.addresses.handshakeOf(member); h != nil {

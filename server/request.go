@@ -31,8 +31,8 @@ func (c *caller) claim() bool {
 // cancel returns false if the member has claimed the request before.
 func (c *caller) cancel() bool { return c.claimed.CompareAndSwap(unclaimed, claimedByCaller) }
 
-// An action is a function that the member's goroutine calls.
-type action struct {
+// A loopCall is a function that the member's goroutine calls.
+type loopCall struct {
 	caller
 	run func(*member)
 }
@@ -122,7 +122,7 @@ func (s *Server) submit(ctx context.Context, r *request) error {
 
 // inLoop has the member's goroutine call a function, and waits until it has returned.
 func (s *Server) inLoop(ctx context.Context, do func(*member)) error {
-	a := &action{newCaller(), do}
+	a := &loopCall{newCaller(), do}
 	return s.wait(ctx, event{action: a}, &a.caller, false)
 }
 

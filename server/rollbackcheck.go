@@ -13,51 +13,51 @@ import (
 // acknowledged entries that the others rely on (§3.8), and must not take part any more.
 var ErrOldCopy = errors.New("the data directory of this server is an older copy")
 
-// An admission keeps a server out of the cluster until its peers have confirmed that its data directory is no older
+// A rollbackCheck keeps a server out of the cluster until its peers have confirmed that its data directory is no older
 // copy.
-type admission struct {
+type rollbackCheck struct {
 	rollback.Admission
 	until   raft.Instant // when the server stops waiting for peers
 	oldCopy error        // the directory is an older copy
 	removed error        // the directory was removed
 }
 
-// startAdmission has a restarted server wait for its peers. A new one has nothing to forget.
-func (m *member) startAdmission(isNew bool) {
+// startRollbackCheck has a restarted server wait for its peers. A new one has nothing to forget.
+func (m *member) startRollbackCheck(isNew bool) {
 	n := m.driver.Node()
-	m.admission = admission{}
-	m.mark = directoryMark{renewedFor: position{n.Term(), n.Last()}, renewedAt: m.now}
+	m.rollbackCheck = rollbackCheck{}
+	m.generation = generationSchedule{advancedFor: logEnd{n.Term(), n.Last()}, advancedAt: m.now}
 	if members, _ := n.Configuration(); !isNew {
-		m.admission.Begin(members.Everybody() &^ members.Find(n.Self()))
+		m.rollbackCheck.Begin(members.AllMembers() &^ members.Find(n.Self()))
 	}
 }
 
 // pending reports whether the server must not take part yet, or at all.
-func (a *admission) pending() bool { return a.oldCopy != nil || a.Pending() }
+func (a *rollbackCheck) pending() bool { return a.oldCopy != nil || a.Pending() }
 
-// waitForAdmission does what a server may do before it takes part.
-func (m *member) waitForAdmission() {
+// awaitRollbackCheck does what a server may do before it takes part.
+func (m *member) awaitRollbackCheck() {
 	m.apply() // first, since it may take long, and the wait for peers has a limit
 	m.connectMembers()
-	m.admission.until = m.admission.Wait(m.config.environment.clock.Now(), raft.Duration(m.config.ElectionTimeout))
+	m.rollbackCheck.until = m.rollbackCheck.Wait(m.config.environment.clock.Now(), raft.Duration(m.config.ElectionTimeout))
 	m.log.Flush()
 }
 
-// checkAdmission is called by a link with what its peer remembers of this server's directory. It returns the details
+// checkPeerRecord is called by a link with what its peer remembers of this server's directory. It returns the peerInfo
 // to send to the peer, or an error if nothing may be sent.
-func (s *Server) checkAdmission(ctx context.Context, peer raft.ID, reply *handshakeReply) (own details, err error) {
+func (s *Server) checkPeerRecord(ctx context.Context, peer raft.ID, reply *handshakeReply) (own peerInfo, err error) {
 	if reply.linkedProcess != 0 && reply.linkedProcess != s.member.linkedProcesses.process {
 		return own, errAlreadyRunning
 	}
 	var oldCopy error
-	err = s.inLoop(ctx, func(m *member) { oldCopy, own = m.checkNotRolledBack(peer, reply.remembered), m.ownDetails() })
+	err = s.inLoop(ctx, func(m *member) { oldCopy, own = m.checkNotRolledBack(peer, reply.remembered), m.ownPeerInfo() })
 	return own, errors.Join(err, oldCopy)
 }
 
 // checkNotRolledBack returns an error, and ends this server, if its directory lacks what a peer remembers of it.
 func (m *member) checkNotRolledBack(peer raft.ID, remembered rollback.PeerRecord) error {
 	n := m.driver.Node()
-	if m.admission.oldCopy == nil && m.history.older(remembered, n.Term(), n.Last()) {
+	if m.rollbackCheck.oldCopy == nil && m.history.older(remembered, n.Term(), n.Last()) {
 		why := fmt.Sprintf("server %d remembers a later state of it", peer)
 		switch {
 		case remembered.Index > n.Last():
@@ -66,11 +66,11 @@ func (m *member) checkNotRolledBack(peer raft.ID, remembered rollback.PeerRecord
 			why = fmt.Sprintf("server %d remembers term %d, and this directory knows terms up to %d", peer, remembered.Term, n.Term())
 		}
 		m.history.refuse(why)
-		m.admission.oldCopy = oldCopyError(why, n.Self().ID)
+		m.rollbackCheck.oldCopy = oldCopyError(why, n.Self().ID)
 	}
 	members, _ := n.Configuration()
-	m.admission.Answered(slotsOf(members, peer))
-	return m.admission.oldCopy
+	m.rollbackCheck.Answered(slotsOf(members, peer))
+	return m.rollbackCheck.oldCopy
 }
 
 // slotsOf returns the slots of a server. It has two while it is replaced.
@@ -92,7 +92,7 @@ func (m *member) openHistory() error {
 	if m.history.refused != "" {
 		return oldCopyError(m.history.refused, n.Self().ID)
 	}
-	_ = m.history.advance() // on a full disk the earlier mark serves as well, and the next renewal tries again
+	_ = m.history.advance() // on a full disk the earlier generation serves as well, and the next advance tries again
 	return nil
 }
 
@@ -104,7 +104,7 @@ func (m *member) recordAcknowledged() {
 	}
 	configuration, _ := n.Configuration()
 	for slot, peer := range configuration.Members {
-		if configuration.Everybody()>>slot&1 == 0 {
+		if configuration.AllMembers()>>slot&1 == 0 {
 			continue
 		}
 		if h := m.addresses.handshakeOf(peer); h != nil && h.directory != nil {

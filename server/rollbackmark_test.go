@@ -29,7 +29,7 @@ func TestAServerWhoseDirectoryWasEmptiedStops(t *testing.T) {
 func TestAServerWhoseDirectoryWasRenamedContinues(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		s := c.follower(ctx)
-		if err := errors.Join(os.Rename(s.directory(), s.directory()+".moved"), c.proposeFor(ctx, 2*renewInterval)); err != nil {
+		if err := errors.Join(os.Rename(s.directory(), s.directory()+".moved"), c.proposeFor(ctx, 2*generationInterval)); err != nil {
 			return err
 		}
 		_, err := s.server.Status(ctx)
@@ -50,7 +50,7 @@ func expectStopAfter(t *testing.T, remove func(directory string) error) {
 		}
 		select {
 		case <-s.server.ended:
-		case <-time.After(3 * renewInterval):
+		case <-time.After(3 * generationInterval):
 			return errors.New("the server still runs, and can store nothing")
 		}
 		s.up = false

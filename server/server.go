@@ -64,9 +64,9 @@ func (s *Server) open(machine statemachine.Machine) error {
 	m := s.member
 	m.linkedProcesses.process = rand.Uint64() | 1
 	m.proposals.counters = &m.counters
-	m.founders.open(directory, &s.config)
-	m.addresses = newAddressBook(&s.config, m.state, &m.founders)
-	m.links = links{byPeer: map[raft.ID]*link{}, checkAdmission: s.checkAdmission, reportProcess: m.linkedProcesses.set}
+	m.initialMembers.open(directory, &s.config)
+	m.addresses = newAddressBook(&s.config, m.state, &m.initialMembers)
+	m.links = links{byPeer: map[raft.ID]*link{}, checkPeerRecord: s.checkPeerRecord, reportProcess: m.linkedProcesses.set}
 	if err := s.start(); err != nil {
 		return errors.Join(err, m.close())
 	}
@@ -83,7 +83,7 @@ func (s *Server) start() error {
 	}
 	var ctx context.Context
 	ctx, s.cancel = context.WithCancel(context.Background())
-	s.member.background = background{ctx, &s.tasks, s.events}
+	s.member.background = backgroundTasks{ctx, &s.tasks, s.events}
 	if err := s.member.start(false); err != nil {
 		s.cancel()
 		s.tasks.Wait()

@@ -27,13 +27,13 @@ type stateStream struct {
 const pieceBytes = 256 << 10
 
 // streamState starts to encode a state of the given length.
-func (b *background) streamState(length uint64, write func(io.Writer) error) *stateStream {
+func (b *backgroundTasks) streamState(length uint64, write func(io.Writer) error) *stateStream {
 	pieces, taken := make(chan []byte, 1), make(chan time.Duration, 1)
 	ctx, stop := context.WithCancel(b.context)
 	b.tasks.Go(func() {
 		defer b.events.signal()
 		defer close(pieces)
-		to := bufio.NewWriterSize(pieceWriter{ctx, b.events, pieces, taken}, pieceBytes)
+		to := bufio.NewWriterSize(chunkWriter{ctx, b.events, pieces, taken}, pieceBytes)
 		if write(to) == nil {
 			_ = to.Flush() // it fails only when the server ends
 		}
@@ -70,9 +70,9 @@ func (s *stateStream) writeTo(log *wal.Log, result *raft.Snapshot, pause time.Du
 	return true, true
 }
 
-// A pieceWriter is the writer's end of a stateStream. Write returns when the log has taken all of its bytes, since the
+// A chunkWriter is the writer's end of a stateStream. Write returns when the log has taken all of its bytes, since the
 // memory is reused.
-type pieceWriter struct {
+type chunkWriter struct {
 	context context.Context
 	events  *eventQueue
 	pieces  chan<- []byte
@@ -80,7 +80,7 @@ type pieceWriter struct {
 }
 
 // Write implements [io.Writer].
-func (w pieceWriter) Write(b []byte) (int, error) {
+func (w chunkWriter) Write(b []byte) (int, error) {
 	for rest := b; len(rest) > 0; {
 		piece := rest[:min(len(rest), pieceBytes)]
 		rest = rest[len(piece):]

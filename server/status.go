@@ -83,7 +83,7 @@ func (m *member) status() Status {
 	status.Settled = index <= n.Commit() && configuration.Outgoing == 0
 	for slot := range configuration.Members {
 		bit := raft.Slots(1) << slot
-		if configuration.Everybody()&bit == 0 {
+		if configuration.AllMembers()&bit == 0 {
 			continue
 		}
 		member := configuration.Members[slot]
@@ -94,7 +94,7 @@ func (m *member) status() Status {
 			Voter: configuration.Voters&bit != 0, Outgoing: configuration.Outgoing&bit != 0, Learner: configuration.Learners&bit != 0,
 		}
 		if h := m.addresses.handshakeOf(member); h != nil {
-			one.NewestRelease, one.Version = h.release, h.details.version
+			one.NewestRelease, one.Version = h.release, h.info.version
 		}
 		result := m.comparison.results[member]
 		one.Equal, one.Differs = result.equal, result.differs

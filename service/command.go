@@ -95,9 +95,9 @@ func answerOf(w write, response []byte) (*api.Answer, error) {
 		var status session.Status
 		switch status, _, response = session.ParseResponse(response); {
 		case status == session.Done:
-		case status == session.Ended, status == session.Overtaken && !isEncoded(s.GetId()): // a bare number may be another cluster's
+		case status == session.Ended, status == session.StaleSequence && !isEncoded(s.GetId()): // a bare number may be another cluster's
 			return nil, noSuchSession(s)
-		case status == session.Overtaken:
+		case status == session.StaleSequence:
 			return nil, refuse(protocol.SessionOvertaken, fmt.Sprintf("session %d already has a later command than %d", s.GetId(), s.GetSequence()))
 		case status == session.TooLong:
 			return nil, responseTooLong()

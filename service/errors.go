@@ -124,7 +124,7 @@ func clientError(err error) error {
 	var refused *server.Error
 	var key *kv.KeySizeError
 	var value *kv.ValueSizeError
-	var old *kv.ForgottenError
+	var old *kv.CompactedError
 	switch {
 	case errors.As(err, &refused):
 		return clientErrorOfServer(refused)

@@ -70,7 +70,7 @@ func decodeEvents(content []byte, seed uint32) *savedEvents {
 // events is [kv.Store.Events] with the saved events in front of the store's. It runs in the server's goroutine.
 func (k *keyValue) events(into []kv.Event, after uint64, limit int) ([]kv.Event, error) {
 	into, err := k.machine.store.Events(into, after, limit)
-	forgotten, is := errors.AsType[*kv.ForgottenError](err)
+	forgotten, is := errors.AsType[*kv.CompactedError](err)
 	saved := k.saved.Load()
 	if !is || saved == nil || saved.cluster != k.clusterID.Load() {
 		return into, err
@@ -80,7 +80,7 @@ func (k *keyValue) events(into []kv.Event, after uint64, limit int) ([]kv.Event,
 	case forgotten.Oldest < first || forgotten.Oldest-first >= uint64(len(saved.events)): // they don't reach the store's
 		return into, err
 	case after+1 < first:
-		return into, &kv.ForgottenError{Since: after, Oldest: first - 1}
+		return into, &kv.CompactedError{Since: after, Oldest: first - 1}
 	}
 	missing := saved.events[after+1-first : forgotten.Oldest+1-first]
 	missing = missing[:min(limit, len(missing))]
@@ -98,7 +98,7 @@ func (k *keyValue) dropSavedEvents(remembered int) {
 func (k *keyValue) saveEvents(directory string, remembered int) error {
 	revision := k.machine.view().Revision()
 	events, err := k.events(nil, revision-min(revision, uint64(remembered)), remembered)
-	if forgotten, is := errors.AsType[*kv.ForgottenError](err); is {
+	if forgotten, is := errors.AsType[*kv.CompactedError](err); is {
 		events, _ = k.events(nil, forgotten.Oldest, remembered) // these are remembered
 	}
 	message, bytes := &api.WatchResponse{Cluster: k.clusterID.Load()}, 0

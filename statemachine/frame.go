@@ -59,7 +59,7 @@ func (f *Format) Open(from []byte) ([]byte, Damage) {
 	case len(from) < FrameBytes:
 		return nil, Truncated
 	case [4]byte(from) != f.Name:
-		return nil, Foreign
+		return nil, WrongFormat
 	case VersionOf(from) > f.Version || VersionOf(from) == 0:
 		return nil, UnknownVersion
 	case binary.LittleEndian.Uint64(from[8:]) != uint64(len(from)-FrameBytes):

@@ -55,7 +55,7 @@ func TestEachDamageHasADescription(t *testing.T) {
 	for damage, bytes := range map[statemachine.Damage][]byte{
 		statemachine.Intact:         sealed(""),
 		statemachine.Truncated:      append(sealed(""), 0),
-		statemachine.Foreign:        reseal(other),
+		statemachine.WrongFormat:    reseal(other),
 		statemachine.UnknownVersion: reseal(newer),
 		statemachine.WrongChecksum:  flipped,
 	} {

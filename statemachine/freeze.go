@@ -25,23 +25,23 @@ func Freeze(m Machine) State {
 			return state
 		}
 	}
-	s := saved{bytes: make([]byte, m.SnapshotBytes())}
+	s := savedState{bytes: make([]byte, m.SnapshotBytes())}
 	s.count = m.Save(s.bytes)
 	return &s
 }
 
-// saved is a state in memory. If the machine has not saved as many bytes as it said, neither
+// savedState is a state in memory. If the machine has not saved as many bytes as it said, neither
 // does this.
-type saved struct {
+type savedState struct {
 	bytes []byte
 	count int
 }
 
 // SnapshotBytes implements [State].
-func (s *saved) SnapshotBytes() int { return len(s.bytes) }
+func (s *savedState) SnapshotBytes() int { return len(s.bytes) }
 
 // Save implements [State].
-func (s *saved) Save(into []byte) int {
+func (s *savedState) Save(into []byte) int {
 	if len(into) < len(s.bytes) {
 		return 0
 	}

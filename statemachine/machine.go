@@ -55,8 +55,8 @@ const (
 	Intact Damage = iota
 	// Truncated: there are fewer bytes than the snapshot's own lengths say, or more.
 	Truncated
-	// Foreign: this is a snapshot of another kind of machine, or none at all.
-	Foreign
+	// WrongFormat: this is a snapshot of another kind of machine, or none at all.
+	WrongFormat
 	// UnknownVersion: the format is newer than this code.
 	UnknownVersion
 	// WrongChecksum: the bytes are not those that were saved.
@@ -75,7 +75,7 @@ func (d Damage) String() string {
 		return "the snapshot is intact"
 	case Truncated:
 		return "the snapshot is shorter or longer than it says"
-	case Foreign:
+	case WrongFormat:
 		return "the bytes are no snapshot of this kind of machine"
 	case UnknownVersion:
 		return "the snapshot's format is newer than this program: use the one that wrote it, or a newer one"

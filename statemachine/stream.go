@@ -40,7 +40,7 @@ func LoadState(m Machine, from io.Reader) Damage {
 
 // Write writes a frame around a body of the given length, which write writes. It returns how many bytes were written.
 func (f *Format) Write(to io.Writer, body uint64, write func(io.Writer) error) (int64, error) {
-	out := &summed{Writer: to}
+	out := &checksumStream{Writer: to}
 	var head [headerBytes]byte
 	f.PutHeader(head[:], body)
 	if _, err := out.Write(head[:]); err != nil {
@@ -56,7 +56,7 @@ func (f *Format) Write(to io.Writer, body uint64, write func(io.Writer) error) (
 // Read reads a frame, which is all that a stream holds, and has load read the body. The checksum is compared after
 // that: what load returns as intact may not be.
 func (f *Format) Read(from io.Reader, load func(version uint32, body io.Reader) Damage) Damage {
-	in := &summed{Reader: from}
+	in := &checksumStream{Reader: from}
 	var head [headerBytes]byte
 	if _, err := io.ReadFull(in, head[:]); err != nil {
 		return Truncated
@@ -64,7 +64,7 @@ func (f *Format) Read(from io.Reader, load func(version uint32, body io.Reader) 
 	version := binary.LittleEndian.Uint32(head[4:])
 	switch {
 	case [4]byte(head[:]) != f.Name:
-		return Foreign
+		return WrongFormat
 	case version > f.Version || version == 0:
 		return UnknownVersion
 	case binary.LittleEndian.Uint64(head[8:]) >= 1<<63:
@@ -84,8 +84,8 @@ func (f *Format) Read(from io.Reader, load func(version uint32, body io.Reader) 
 	return Intact
 }
 
-// A summed stream keeps the checksum of what was written or read.
-type summed struct {
+// A checksumStream stream keeps the checksum of what was written or read.
+type checksumStream struct {
 	io.Writer
 	io.Reader
 	checksum uint32
@@ -93,7 +93,7 @@ type summed struct {
 }
 
 // Write implements [io.Writer].
-func (s *summed) Write(b []byte) (int, error) {
+func (s *checksumStream) Write(b []byte) (int, error) {
 	n, err := s.Writer.Write(b)
 	s.written += int64(n)
 	s.checksum = Checksum(s.checksum, b[:n])
@@ -101,7 +101,7 @@ func (s *summed) Write(b []byte) (int, error) {
 }
 
 // Read implements [io.Reader].
-func (s *summed) Read(b []byte) (int, error) {
+func (s *checksumStream) Read(b []byte) (int, error) {
 	n, err := s.Reader.Read(b)
 	s.checksum = Checksum(s.checksum, b[:n])
 	return n, err

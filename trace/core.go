@@ -11,19 +11,19 @@ var messageNames = [...]string{
 	raft.PreVote: "PreVote", raft.PreVoteReply: "PreVoteReply", raft.Vote: "Vote", raft.VoteReply: "VoteReply",
 	raft.Append: "Append", raft.AppendReply: "AppendReply", raft.Heartbeat: "Heartbeat",
 	raft.HeartbeatReply: "HeartbeatReply", raft.SnapshotChunk: "SnapshotChunk", raft.SnapshotReply: "SnapshotReply",
-	raft.TimeoutNow: "TimeoutNow", raft.ReadIndex: "ReadIndex", raft.ReadIndexReply: "ReadIndexReply", raft.Fetch: "Fetch", raft.FetchReply: "FetchReply",
+	raft.TimeoutNow: "TimeoutNow", raft.ReadIndex: "ReadIndex", raft.ReadIndexReply: "ReadIndexReply", raft.FetchEntry: "Fetch", raft.FetchEntryReply: "FetchReply",
 }
 
 var inputNames = [...]string{
 	raft.Tick: "Tick", raft.Receive: "Receive", raft.Propose: "Propose", raft.Change: "Change",
 	raft.Transfer: "Transfer", raft.Read: "Read", raft.Failed: "Failed", raft.Persisted: "Persisted",
-	raft.Sent: "Sent", raft.Compact: "Compact", raft.Checked: "Checked",
+	raft.EntriesSent: "Sent", raft.Compact: "Compact", raft.SnapshotChecked: "Checked",
 }
 
 var writeNames = [...]string{
 	raft.WriteIdentity: "identity", raft.WriteHardState: "hard state", raft.WriteTruncate: "truncate",
 	raft.WriteEntries: "entries", raft.WriteSnapshot: "snapshot", raft.WriteCompact: "compact",
-	raft.WriteChunk: "chunk", raft.WriteInstall: "install", raft.WriteAdopt: "adopt", raft.WriteRepair: "repair",
+	raft.WriteChunk: "chunk", raft.WriteInstall: "install", raft.WriteInstallKeepLog: "adopt", raft.WriteRepair: "repair",
 }
 
 var entryNames = [...]string{raft.Command: "command", raft.NoOp: "no-op", raft.ConfigurationChange: "configuration"}
@@ -98,7 +98,7 @@ func WriteOf(w *raft.Write) StoredWrite {
 		shown.First = uint64(w.Index)
 	case raft.WriteCompact:
 		shown.Last, shown.Term = uint64(w.Index), uint64(w.Term)
-	case raft.WriteIdentity, raft.WriteSnapshot, raft.WriteChunk, raft.WriteInstall, raft.WriteAdopt:
+	case raft.WriteIdentity, raft.WriteSnapshot, raft.WriteChunk, raft.WriteInstall, raft.WriteInstallKeepLog:
 		if w.Snapshot != nil {
 			shown.Last, shown.Term = uint64(w.Snapshot.Index), uint64(w.Snapshot.Term)
 		}

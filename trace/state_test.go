@@ -45,7 +45,7 @@ func TestAnUnknownFieldIsLeftOut(t *testing.T) {
 func TestAStateThatNoNodeCanHaveIsRefused(t *testing.T) {
 	for name, state := range map[string][]byte{
 		"half a pair":                  pairs(88),
-		"a term of the log too many":   pairs(fieldRuns, raft.MaxRuns+1),
+		"a term of the log too many":   pairs(fieldRuns, raft.MaxTermRuns+1),
 		"terms of the log in disorder": pairs(fieldLast, 9, fieldRuns, 2, fieldRuns+1, 5, fieldRuns+1|1<<8, 4),
 		"a log beyond its end":         pairs(fieldLast, 3, fieldRuns, 1, fieldRuns+1, 5),
 		"a leader without voters":      pairs(fieldRole, uint64(raft.Leader)),

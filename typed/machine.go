@@ -123,7 +123,7 @@ func (m *Machine) SnapshotBytes() int { return m.Freeze().SnapshotBytes() }
 func (m *Machine) Save(into []byte) int { return m.Freeze().Save(into) }
 
 // Load implements [statemachine.Machine]. A field that the snapshot lacks gets its zero value. A snapshot with a field
-// that the state lacks is refused as [statemachine.Foreign].
+// that the state lacks is refused as [statemachine.WrongFormat].
 func (m *Machine) Load(from []byte) statemachine.Damage {
 	body, damage := format.Open(from)
 	if damage != statemachine.Intact {
@@ -132,7 +132,7 @@ func (m *Machine) Load(from []byte) statemachine.Damage {
 	state := reflect.ValueOf(m.state).Elem()
 	loaded := reflect.New(state.Type())
 	if decodeStrictly(body, loaded.Interface()) != nil {
-		return statemachine.Foreign
+		return statemachine.WrongFormat
 	}
 	state.Set(loaded.Elem())
 	return statemachine.Intact

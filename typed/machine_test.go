@@ -70,7 +70,7 @@ func TestLoadReplacesTheWholeState(t *testing.T) {
 
 func TestASnapshotWithAnUnknownFieldIsRefused(t *testing.T) {
 	state := &Stock{Items: 3}
-	if damage := typed.New(state).Load(save(typed.New(&Box[int]{1}))); damage != statemachine.Foreign || state.Items != 3 {
+	if damage := typed.New(state).Load(save(typed.New(&Box[int]{1}))); damage != statemachine.WrongFormat || state.Items != 3 {
 		t.Errorf("%v, and %d items", damage, state.Items)
 	}
 }

@@ -15,7 +15,7 @@
 // the bytes.
 //
 // A frame has less than 16 MiB. [Fit] returns the message limits for a network's frame size, such as 256 bytes on a
-// radio or a serial line, or 1,500 on Ethernet. Serial lines also need frame delimiters: see [Line].
+// radio or a serial line, or 1,500 on Ethernet. Serial lines also need frame delimiters: see [SerialDecoder].
 //
 // Nothing here allocates, and the package links without a heap.
 //

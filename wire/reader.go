@@ -15,8 +15,8 @@ const (
 	Intact Damage = iota
 	// Truncated: there are fewer bytes than the frame says.
 	Truncated
-	// Foreign: the magic byte is wrong.
-	Foreign
+	// WrongMagic: the magic byte is wrong.
+	WrongMagic
 	// UnknownVersion: the frame is of a later version than this program.
 	UnknownVersion
 	// WrongChecksum: the bytes are not those that were sent.
@@ -26,8 +26,8 @@ const (
 	// TooLarge: the peer was built for more entries in a message, or for more
 	// members, than fit here.
 	TooLarge
-	// OfStores: the frame is a [Claim] or a [Recall], which the core does not handle.
-	OfStores
+	// RollbackCheckFrame: the frame is a [RollbackCheck] or a [RollbackCheckReply], which the core does not handle.
+	RollbackCheckFrame
 )
 
 // String returns a sentence about the damage.
@@ -37,7 +37,7 @@ func (d Damage) String() string {
 		return "the frame is intact"
 	case Truncated:
 		return "the frame is shorter than it says"
-	case Foreign:
+	case WrongMagic:
 		return "the bytes are no frame"
 	case UnknownVersion:
 		return "the frame's format is newer than this program"
@@ -47,7 +47,7 @@ func (d Damage) String() string {
 		return "the frame holds no message"
 	case TooLarge:
 		return "the frame has more entries or members than fit here"
-	case OfStores:
+	case RollbackCheckFrame:
 		return "the frame is about stores, and no message for a core"
 	}
 	return "unknown damage"
@@ -86,11 +86,11 @@ func (f *Frame) Decode(from []byte) Damage {
 		value := r.number()
 		r.require(value != 0 && setNumber(m, i, value))
 	}
-	r.require(m.Kind >= raft.PreVote && m.Kind <= Recall && used < flagsEnd)
+	r.require(m.Kind >= raft.PreVote && m.Kind <= RollbackCheckReply && used < flagsEnd)
 	f.payload(&r)
 	r.require(r.at == len(body))
-	if m.Kind > raft.FetchReply {
-		r.fail(OfStores)
+	if m.Kind > raft.FetchEntryReply {
+		r.fail(RollbackCheckFrame)
 	}
 	return r.damage
 }
@@ -101,7 +101,7 @@ func unwrap(from []byte) ([]byte, Damage) {
 	case len(from) < headBytes+checksumBytes:
 		return nil, Truncated
 	case from[0] != magic:
-		return nil, Foreign
+		return nil, WrongMagic
 	case from[1] < oldestVersion || from[1] > newestVersion:
 		return nil, UnknownVersion
 	}
@@ -128,7 +128,7 @@ func (f *Frame) payload(r *reader) {
 		if m.Last > m.Index {
 			f.batch(r, m.Index+1, m.EntryTerm, uint64(m.Last-m.Index))
 		}
-	case raft.FetchReply:
+	case raft.FetchEntryReply:
 		f.batch(r, m.Index, m.LogTerm, 1)
 	case raft.SnapshotChunk:
 		s := &f.snapshot

@@ -14,7 +14,7 @@ import (
 func TestFramesOfAnEarlierReleaseMeanWhatTheyMeantAndAreStillWritten(t *testing.T) {
 	var frames []released.Frame
 	released.Expect(t, "0.6.0/frames", &frames)
-	if len(frames) != int(raft.FetchReply) {
+	if len(frames) != int(raft.FetchEntryReply) {
 		t.Fatalf("there are %d frames", len(frames))
 	}
 	for _, f := range frames {

@@ -29,7 +29,7 @@ func anyMessage(t *rapid.T) (*raft.Message, *raft.Payload) {
 	}
 	truth := func(name string) bool { return rapid.Bool().Draw(t, name) }
 	m := &raft.Message{
-		Kind:   raft.MessageKind(rapid.IntRange(int(raft.PreVote), int(raft.FetchReply)).Draw(t, "kind")),
+		Kind:   raft.MessageKind(rapid.IntRange(int(raft.PreVote), int(raft.FetchEntryReply)).Draw(t, "kind")),
 		Reject: truth("reject"), Full: truth("full"), Force: truth("force"), Probe: truth("probe"), Configured: truth("configured"),
 		Cluster: number("cluster"), From: member("from"), To: member("to"), Term: raft.Term(number("term")),
 		Index: raft.Index(number("index")), LogTerm: raft.Term(number("log term")), Last: raft.Index(number("last")),
@@ -43,7 +43,7 @@ func anyMessage(t *rapid.T) (*raft.Message, *raft.Payload) {
 		count := rapid.IntRange(0, raft.MaxBatch).Draw(t, "entries")
 		m.Last = m.Index + raft.Index(count)
 		payload.Entries = anyEntries(t, m.Index+1, m.EntryTerm, count)
-	case raft.FetchReply:
+	case raft.FetchEntryReply:
 		payload.Entries = anyEntries(t, m.Index, m.LogTerm, 1)
 	case raft.SnapshotChunk:
 		payload.Snapshot = &raft.Snapshot{
@@ -171,12 +171,12 @@ func TestDamageIsReportedByItsKind(t *testing.T) {
 		{"a frame", frame(&vote), wire.Intact},
 		{"no bytes", nil, wire.Truncated},
 		{"half a frame", frame(&vote)[:36], wire.Truncated},
-		{"other bytes", make([]byte, 60), wire.Foreign},
+		{"other bytes", make([]byte, 60), wire.WrongMagic},
 		{"a later version", changed(1, 2), wire.UnknownVersion},
 		{"another byte", changed(20, 1), wire.WrongChecksum},
 		{"no kind", sealed(changed(5, 0)), wire.Malformed},
-		{"an unknown kind", sealed(changed(5, byte(wire.Recall)+1)), wire.Malformed},
-		{"a claim", sealed(changed(5, byte(wire.Claim))), wire.OfStores},
+		{"an unknown kind", sealed(changed(5, byte(wire.RollbackCheckReply)+1)), wire.Malformed},
+		{"a claim", sealed(changed(5, byte(wire.RollbackCheck))), wire.RollbackCheckFrame},
 		{"an unknown flag", sealed(changed(7, 0x80)), wire.Malformed},
 		{"too many entries", frame(&batch), wire.TooLarge},
 	} {
@@ -192,7 +192,7 @@ func TestDamageIsReportedByItsKind(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	for kind := raft.PreVote; kind <= raft.FetchReply; kind++ {
+	for kind := raft.PreVote; kind <= raft.FetchEntryReply; kind++ {
 		m := raft.Message{Kind: kind, Cluster: 1, Term: 2, Index: 3, LogTerm: 2, Last: 4, EntryTerm: 2, Bytes: 1}
 		p := raft.Payload{Entries: []raft.Entry{{Index: 4, Term: 2, Data: []byte{5}}}, Snapshot: &raft.Snapshot{Configuration: withGap}, Chunk: []byte{6}}
 		buffer := make([]byte, 512)
@@ -284,7 +284,7 @@ func TestWhatFitAllowsAlwaysFits(t *testing.T) {
 
 func TestFramesArriveOverASerialLine(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		line := wire.Line{Buffer: make([]byte, 700)}
+		line := wire.SerialDecoder{Buffer: make([]byte, 700)}
 		for _, b := range rapid.SliceOfN(rapid.ByteRange(1, 255), 0, 300).Draw(t, "noise") {
 			if line.Take(b) != nil {
 				t.Fatal("a frame came of noise")
@@ -294,8 +294,8 @@ func TestFramesArriveOverASerialLine(t *testing.T) {
 		data := rapid.SliceOfN(rapid.OneOf(rapid.Byte(), rapid.Just(byte(0)), rapid.Just(byte(1))), 1, 700)
 		for range rapid.IntRange(1, 3).Draw(t, "frames") {
 			frame := data.Draw(t, "frame")
-			sent := make([]byte, wire.LineBytes(len(frame)))
-			sent = sent[:wire.PutLine(frame, sent)]
+			sent := make([]byte, wire.SerialBytes(len(frame)))
+			sent = sent[:wire.EncodeSerial(frame, sent)]
 			var got []byte
 			for i, b := range sent {
 				if got = line.Take(b); got != nil && i != len(sent)-1 {
@@ -310,19 +310,19 @@ func TestFramesArriveOverASerialLine(t *testing.T) {
 }
 
 func TestAFrameTooLongForALineIsLeftOut(t *testing.T) {
-	line := wire.Line{Buffer: make([]byte, 8)}
+	line := wire.SerialDecoder{Buffer: make([]byte, 8)}
 	long, short := make([]byte, 9), []byte{1, 2, 3}
 	buffer := make([]byte, 64)
 	for _, test := range []struct{ frame, want []byte }{{long, nil}, {short, short}} {
 		var got []byte
-		for _, b := range buffer[:wire.PutLine(test.frame, buffer)] {
+		for _, b := range buffer[:wire.EncodeSerial(test.frame, buffer)] {
 			got = line.Take(b)
 		}
 		if !bytes.Equal(got, test.want) {
 			t.Errorf("%x arrived as %x", test.frame, got)
 		}
 	}
-	if wire.PutLine(short, buffer[:4]) != 0 {
+	if wire.EncodeSerial(short, buffer[:4]) != 0 {
 		t.Error("a frame was written where it does not fit")
 	}
 }

@@ -43,7 +43,7 @@ func (w *writer) bytes(data []byte) { copy(w.reserve(len(data)), data) }
 // payload writes a message's entries or snapshot chunk.
 func (w *writer) payload(m *raft.Message, payload *raft.Payload) {
 	switch m.Kind {
-	case raft.Append, raft.FetchReply:
+	case raft.Append, raft.FetchEntryReply:
 		for i := range payload.Entries {
 			w.entry(&payload.Entries[i])
 		}

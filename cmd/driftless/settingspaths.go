@@ -63,6 +63,6 @@ func holdsStore(directory string) bool {
 	entries, _ := os.ReadDir(directory) // none if it is missing, or a file
 	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
 		file, is := wal.ParseFile(e.Name())
-		return is && (file.Kind == wal.MarkerFile || file.Kind == wal.SegmentFile)
+		return is && (file.Kind == wal.IdentityFile || file.Kind == wal.SegmentFile)
 	})
 }

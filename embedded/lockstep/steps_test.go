@@ -32,7 +32,7 @@ func (s steps) add(input raft.InputKind, message raft.MessageKind, instructions 
 var (
 	inputs = [...]string{
 		raft.Tick: "tick", raft.Propose: "propose", raft.Change: "change", raft.Transfer: "transfer", raft.Read: "read",
-		raft.Failed: "failed", raft.Persisted: "persisted", raft.Sent: "sent", raft.Compact: "compact", raft.Checked: "checked",
+		raft.Failed: "failed", raft.Persisted: "persisted", raft.EntriesSent: "sent", raft.Compact: "compact", raft.SnapshotChecked: "checked",
 	}
 	messages = [...]string{
 		raft.PreVote: "receive PreVote", raft.PreVoteReply: "receive PreVoteReply", raft.Vote: "receive Vote", raft.VoteReply: "receive VoteReply",
@@ -40,7 +40,7 @@ var (
 		raft.Heartbeat: "receive Heartbeat", raft.HeartbeatReply: "receive HeartbeatReply",
 		raft.SnapshotChunk: "receive SnapshotChunk", raft.SnapshotReply: "receive SnapshotReply", raft.TimeoutNow: "receive TimeoutNow",
 		raft.ReadIndex: "receive ReadIndex", raft.ReadIndexReply: "receive ReadIndexReply",
-		raft.Fetch: "receive Fetch", raft.FetchReply: "receive FetchReply",
+		raft.FetchEntry: "receive Fetch", raft.FetchEntryReply: "receive FetchReply",
 	}
 )
 

@@ -78,7 +78,7 @@ func change() {
 	run(500)
 	configuration, at := leader().driver.Node().Configuration()
 	trace.add(uint64(at))
-	trace.add(uint64(configuration.Everybody()))
+	trace.add(uint64(configuration.AllMembers()))
 	trace.add(uint64(configuration.Find(initial.Members[2])))
 	if configuration.Quorum(3) {
 		trace.add(1)

@@ -27,7 +27,7 @@ type serverState struct {
 	output   embedded.Output
 	store    memory.Blocks
 	values   bank.Machine
-	line     wire.Line
+	line     wire.SerialDecoder
 	now      raft.Instant
 	until    raft.Instant // when the processor wants to be woken
 	random   random
@@ -118,7 +118,7 @@ func (serverMachine) Load(from []byte) statemachine.Damage { return server.value
 func (serverLink) Send(to raft.ID, frame []byte) {
 	s := &server
 	s.trace.add(uint64(to))
-	for _, b := range s.stuffed[:wire.PutLine(frame, s.stuffed[:])] {
+	for _, b := range s.stuffed[:wire.EncodeSerial(frame, s.stuffed[:])] {
 		if arrived := s.line.Take(b); arrived != nil {
 			s.trace.addFrame(arrived)
 		}

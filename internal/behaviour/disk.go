@@ -41,7 +41,7 @@ func (c *contents) apply(w *raft.Write) {
 		c.entries = c.entries[:w.Index-s.Base-1]
 	case raft.WriteEntries:
 		c.entries = append(c.entries, w.Entries...)
-	case raft.WriteSnapshot, raft.WriteAdopt:
+	case raft.WriteSnapshot, raft.WriteInstallKeepLog:
 		s.Snapshot = *w.Snapshot
 	case raft.WriteCompact:
 		c.entries = slices.Clone(c.entries[w.Index-s.Base:])

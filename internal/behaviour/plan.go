@@ -94,7 +94,7 @@ var plans = []plan{
 	{name: "slow disks", voters: 3, runs: 8, steps: 4000, entries: 600, snapshotOdds: 20, weights: with(map[event]int{
 		proposal: 200, completion: 4, slowness: 4, burst: 1, change: 2, failure: 1, duplication: 150,
 	})},
-	{name: "many terms", voters: 3, runs: 6, steps: 4000, entries: 2000, terms: raft.MaxRuns - 3, snapshotOdds: 500, weights: with(map[event]int{
+	{name: "many terms", voters: 3, runs: 6, steps: 4000, entries: 2000, terms: raft.MaxTermRuns - 3, snapshotOdds: 500, weights: with(map[event]int{
 		proposal: 20, transfer: 30, snapshot: 0, crash: 1, partition: 2,
 	})},
 }

@@ -62,7 +62,7 @@ func (s *server) input(n *raft.Node, now raft.Instant) *raft.Input {
 		ConfigurationIndex: raft.Index(s.below(3)), Configuration: *configuration,
 	}
 	kinds := [...]raft.InputKind{
-		raft.Tick, raft.Propose, raft.Change, raft.Transfer, raft.Read, raft.Sent, raft.Compact, raft.Checked, raft.Failed,
+		raft.Tick, raft.Propose, raft.Change, raft.Transfer, raft.Read, raft.EntriesSent, raft.Compact, raft.SnapshotChecked, raft.Failed,
 	}
 	if at := s.below(3 * len(kinds)); at < len(kinds) {
 		in.Kind, in.Count, in.Bytes = kinds[at], uint32(s.below(4)), uint32(s.below(30))

@@ -85,10 +85,10 @@ var diskFaults = []func(*contents){
 	func(c *contents) { c.entries[3].Configuration = &raft.Configuration{} },
 	func(c *contents) { c.stored.Last = 11 },
 	func(c *contents) {
-		for term := range raft.Term(raft.MaxRuns + 4) { // more terms than a node remembers
+		for term := range raft.Term(raft.MaxTermRuns + 4) { // more terms than a node remembers
 			c.entries = append(c.entries, raft.Entry{Index: 10 + raft.Index(term), Term: 5 + term})
 		}
-		c.stored.Last, c.stored.HardState.Term = c.stored.Last+raft.MaxRuns+4, 1000
+		c.stored.Last, c.stored.HardState.Term = c.stored.Last+raft.MaxTermRuns+4, 1000
 	},
 }
 
@@ -108,8 +108,8 @@ var edgeSettings = []func(*raft.Settings){
 	func(s *raft.Settings) { s.MaxUncommittedBytes = 1 << 31 },
 	func(s *raft.Settings) { s.ChunkBytes = 0 },
 	func(s *raft.Settings) { s.Reserve = 0 },
-	func(s *raft.Settings) { s.Reserve = raft.MaxRuns - 1 },
-	func(s *raft.Settings) { s.Reserve = raft.MaxRuns },
+	func(s *raft.Settings) { s.Reserve = raft.MaxTermRuns - 1 },
+	func(s *raft.Settings) { s.Reserve = raft.MaxTermRuns },
 	func(s *raft.Settings) { s.MaxClockErrorPPM = 999_999 },
 	func(s *raft.Settings) { s.MaxClockErrorPPM = 1_000_000 },
 }

@@ -55,7 +55,7 @@ func tourViolations(root, page string) []string {
 	}
 	core, _ := filepath.Glob(filepath.Join(root, "raft", "*.go"))
 	for _, file := range core {
-		if !strings.HasSuffix(file, "_test.go") && !slices.Contains(seen, file) {
+		if !strings.HasSuffix(file, "_test.go") && filepath.Base(file) != "deprecated.go" && !slices.Contains(seen, file) {
 			found = append(found, fmt.Sprintf("the tour passes by raft/%s", filepath.Base(file)))
 		}
 	}

@@ -60,7 +60,7 @@ func (x *explanation) explainTerm() {
 // are about a future one, and what is stored is the same in every term.
 func carriesTerm(m *raft.Message) bool {
 	switch m.Kind {
-	case raft.PreVote, raft.Fetch, raft.FetchReply:
+	case raft.PreVote, raft.FetchEntry, raft.FetchEntryReply:
 		return false
 	case raft.PreVoteReply:
 		return m.Reject
@@ -110,7 +110,7 @@ func (x *explanation) explainReplication(in *raft.Input, out *raft.Effects) {
 		x.took(x.State.HandleHeartbeat(x.i, x.from, spec.Term(m.Term), spec.Index(m.Commit)))
 	case x.is(raft.SnapshotChunk) && spec.Index(m.Index) <= commit:
 		x.took(x.State.InstallSnapshot(x.i, spec.Index(m.Index), false))
-	case in.Kind == raft.Checked && (out.SaveSnapshot == raft.WriteInstall || commit > x.view.Commit):
+	case in.Kind == raft.SnapshotChecked && (out.SaveSnapshot == raft.WriteInstall || commit > x.view.Commit):
 		x.took(x.State.InstallSnapshot(x.i, spec.Index(in.Snapshot.Index), out.SaveSnapshot == raft.WriteInstall))
 	}
 	if commit > x.view.Commit {

@@ -38,10 +38,10 @@ func (a *Admission) Answered(peer raft.Slots) {
 	a.answered |= peer
 }
 
-// Hear ends the wait early on a message from a leader that has reported,
+// ObserveMessage ends the wait early on a message from a leader that has reported,
 // because a leader has all committed entries (§3.6.3). The other peers still
 // report, and the caller stops the server if one of them reveals a rollback.
-func (a *Admission) Hear(m *raft.Message, from raft.Slots, term raft.Term) {
+func (a *Admission) ObserveMessage(m *raft.Message, from raft.Slots, term raft.Term) {
 	leads := m.Kind == raft.Heartbeat || m.Kind == raft.Append || m.Kind == raft.SnapshotChunk
 	if leads && m.Term >= term && a.answered&from != 0 {
 		a.silent = 0

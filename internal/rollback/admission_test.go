@@ -19,12 +19,12 @@ func TestAServerTakesPartWhenItsPeersOrTheLeaderHaveAnsweredOrAnElectionTimeoutH
 		"all answers":            {func(a *rollback.Admission) { a.Answered(first); a.Answered(second) }, false},
 		"the timeout":            {func(a *rollback.Admission) { a.Wait(110, 10) }, false},
 		"less than the timeout":  {func(a *rollback.Admission) { a.Wait(109, 10) }, true},
-		"a leader that answered": {func(a *rollback.Admission) { a.Answered(first); a.Hear(&heartbeat, first, 7) }, false},
-		"a leader that did not":  {func(a *rollback.Admission) { a.Answered(second); a.Hear(&heartbeat, first, 7) }, true},
-		"a leader of before":     {func(a *rollback.Admission) { a.Answered(first); a.Hear(&heartbeat, first, 8) }, true},
+		"a leader that answered": {func(a *rollback.Admission) { a.Answered(first); a.ObserveMessage(&heartbeat, first, 7) }, false},
+		"a leader that did not":  {func(a *rollback.Admission) { a.Answered(second); a.ObserveMessage(&heartbeat, first, 7) }, true},
+		"a leader of before":     {func(a *rollback.Admission) { a.Answered(first); a.ObserveMessage(&heartbeat, first, 8) }, true},
 		"a candidate": {func(a *rollback.Admission) {
 			a.Answered(first)
-			a.Hear(&raft.Message{Kind: raft.Vote, Term: 8}, first, 7)
+			a.ObserveMessage(&raft.Message{Kind: raft.Vote, Term: 8}, first, 7)
 		}, true},
 	} {
 		var a rollback.Admission
@@ -39,20 +39,20 @@ func TestAServerTakesPartWhenItsPeersOrTheLeaderHaveAnsweredOrAnElectionTimeoutH
 }
 
 func TestAPeerIsHeardInItsLatestRunOnly(t *testing.T) {
-	remembered := rollback.Mark{Run: 1, Count: 5}
+	remembered := rollback.Generation{BootID: 1, Count: 5}
 	for _, c := range []struct {
-		told           rollback.Mark
+		told           rollback.Generation
 		later, refused bool
 	}{
-		{rollback.Mark{}, false, false}, // of a program that has none
-		{rollback.Mark{Run: 1, Count: 5}, false, false},
-		{rollback.Mark{Run: 1, Count: 4}, false, false}, // it was overtaken
-		{rollback.Mark{Run: 1, Count: 6}, true, false},
-		{rollback.Mark{Run: 2, Count: 6}, true, false},
-		{rollback.Mark{Run: 2, Count: 5}, false, true},
+		{rollback.Generation{}, false, false}, // of a program that has none
+		{rollback.Generation{BootID: 1, Count: 5}, false, false},
+		{rollback.Generation{BootID: 1, Count: 4}, false, false}, // it was overtaken
+		{rollback.Generation{BootID: 1, Count: 6}, true, false},
+		{rollback.Generation{BootID: 2, Count: 6}, true, false},
+		{rollback.Generation{BootID: 2, Count: 5}, false, true},
 	} {
 		mark := remembered
-		later, refused := mark.Meet(c.told)
+		later, refused := mark.Observe(c.told)
 		if later != c.later || refused != c.refused || later != (mark == c.told) && c.told != remembered {
 			t.Errorf("%+v: later %v, refused %v, and then %+v is remembered", c.told, later, refused, mark)
 		}

@@ -12,67 +12,67 @@ package rollback
 
 import "github.com/driftless-raft/driftless/raft"
 
-// A Mark stands for a moment in the history of a store.
-type Mark struct {
-	Run   uint64 // a random number, drawn at each start of the server; 0: there is no mark
-	Count uint64 // rises at each start, and regularly while the server runs
+// A Generation identifies a state of a store. A copy taken earlier has a lower one.
+type Generation struct {
+	BootID uint64 // a random number, drawn at each start of the server; 0: there is no generation
+	Count  uint64 // rises at each start, and regularly while the server boots
 }
 
-// Meet updates the remembered mark m with a peer's current one. If that is
+// Observe updates the remembered generation m with a peer's current one. If that is
 // later, the caller must make it durable before relying on the peer. The peer
-// is refused if another of its runs, perhaps on a copy of its store, has been
+// is refused if another of its boots, perhaps on a copy of its store, has been
 // seen since.
-func (m *Mark) Meet(now Mark) (later, refused bool) {
+func (m *Generation) Observe(now Generation) (later, refused bool) {
 	switch {
-	case now.Run == 0:
+	case now.BootID == 0:
 		return false, false
 	case now.Count > m.Count:
 		*m = now
 		return true, false
 	}
-	return false, now.Run != m.Run
+	return false, now.BootID != m.BootID
 }
 
-// A Run is the time from a start of the server until the next one.
-type Run struct {
+// A Boot is one run of the server, from its start until the next one.
+type Boot struct {
 	Number uint64 // random
 	From   uint64 // its first count
 }
 
-// A History lists the recent runs of a store.
+// A History lists the recent boots of a store.
 type History struct {
-	// Runs are the latest, the newest last. The capacity bounds how many are kept, and must not be zero.
-	Runs  []Run
+	// Boots are the latest, the newest last. The capacity bounds how many are kept, and must not be zero.
+	Boots []Boot
 	Count uint64
 }
 
-// Start begins a run with a random number that is not zero.
+// Start begins a boot with a random number that is not zero.
 func (h *History) Start(number uint64) {
 	h.Count++
-	if len(h.Runs) == cap(h.Runs) {
-		copy(h.Runs, h.Runs[1:])
+	if len(h.Boots) == cap(h.Boots) {
+		copy(h.Boots, h.Boots[1:])
 	} else {
-		h.Runs = h.Runs[:len(h.Runs)+1]
+		h.Boots = h.Boots[:len(h.Boots)+1]
 	}
-	h.Runs[len(h.Runs)-1] = Run{Number: number, From: h.Count}
+	h.Boots[len(h.Boots)-1] = Boot{Number: number, From: h.Count}
 }
 
-// Renew makes later states of the store differ from copies that were taken before.
-func (h *History) Renew() { h.Count++ }
+// Advance makes later states of the store differ from copies that were taken before.
+func (h *History) Advance() { h.Count++ }
 
-// Mark returns the current mark.
-func (h *History) Mark() Mark {
-	if len(h.Runs) == 0 {
-		return Mark{}
+// Generation returns the current generation.
+func (h *History) Generation() Generation {
+	if len(h.Boots) == 0 {
+		return Generation{}
 	}
-	return Mark{Run: h.Runs[len(h.Runs)-1].Number, Count: h.Count}
+	return Generation{BootID: h.Boots[len(h.Boots)-1].Number, Count: h.Count}
 }
 
 // A PeerRecord is what a server knows of a peer's store.
 type PeerRecord struct {
-	Mark  Mark
-	Term  raft.Term  // the highest term that the peer has sent
-	Index raft.Index // the last committed entry that the peer has acknowledged
+	Generation Generation
+	Term       raft.Term  // the highest term that the peer has sent
+	Index      raft.Index // the last committed entry that the peer has acknowledged
 }
 
 // StoredTerm returns a term that a message's sender has made durable. It is 0
@@ -87,19 +87,19 @@ func StoredTerm(m *raft.Message) raft.Term {
 // Older reports whether the store is in an older state than a peer remembers. Term and last are those of
 // the store: terms never fall, and committed entries stay.
 func (h *History) Older(m PeerRecord, term raft.Term, last raft.Index) bool {
-	return m.Term > term || m.Index > last || m.Mark.Run != 0 && !h.includes(m.Mark)
+	return m.Term > term || m.Index > last || m.Generation.BootID != 0 && !h.includes(m.Generation)
 }
 
-// includes reports whether a mark was this store's. A copy that was started has a run of its own, and so lacks
-// the later marks of the original, however often it is renewed.
-func (h *History) includes(m Mark) bool {
+// includes reports whether a generation was this store's. A copy that was started has a boot of its own, and so lacks
+// the later generations of the original, however far it advances.
+func (h *History) includes(m Generation) bool {
 	until := h.Count
-	for i := len(h.Runs) - 1; i >= 0; i-- {
-		run := &h.Runs[i]
-		if run.Number == m.Run {
+	for i := len(h.Boots) - 1; i >= 0; i-- {
+		run := &h.Boots[i]
+		if run.Number == m.BootID {
 			return m.Count <= until
 		}
-		until = min(until, run.From-1) // an element that holds no run yet changes nothing
+		until = min(until, run.From-1) // an element that holds no boot yet changes nothing
 	}
-	return len(h.Runs) == cap(h.Runs) && m.Count <= until // of a run that is no longer kept
+	return len(h.Boots) == cap(h.Boots) && m.Count <= until // of a boot that is no longer kept
 }

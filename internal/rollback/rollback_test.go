@@ -15,7 +15,7 @@ func TestAStoreIsOlderWhereItLacksWhatAPeerRemembers(t *testing.T) {
 	random := rand.New(rand.NewPCG(18, 4))
 	found := 0
 	for range 2000 {
-		store := image{history: rollback.History{Runs: make([]rollback.Run, 0, 64)}}
+		store := image{history: rollback.History{Boots: make([]rollback.Boot, 0, 64)}}
 		var memory rollback.PeerRecord
 		remembered := 0 // the state that the memory is of
 		states := 0
@@ -32,7 +32,7 @@ func TestAStoreIsOlderWhereItLacksWhatAPeerRemembers(t *testing.T) {
 				store.history.Start(random.Uint64() | 1)
 				advance()
 			case 1:
-				store.history.Renew()
+				store.history.Advance()
 				advance()
 			case 2:
 				copied = store.clone()
@@ -47,13 +47,13 @@ func TestAStoreIsOlderWhereItLacksWhatAPeerRemembers(t *testing.T) {
 				}
 				if older {
 					found++
-					store = image{history: rollback.History{Runs: make([]rollback.Run, 0, 64)}}
+					store = image{history: rollback.History{Boots: make([]rollback.Boot, 0, 64)}}
 					store.history.Start(random.Uint64() | 1)
 					advance()
 					memory = rollback.PeerRecord{}
 				}
-				if mark := store.history.Mark(); mark.Count > memory.Mark.Count {
-					memory.Mark = mark
+				if mark := store.history.Generation(); mark.Count > memory.Generation.Count {
+					memory.Generation = mark
 				}
 				remembered = states
 			}
@@ -71,14 +71,14 @@ type image struct {
 }
 
 func (i image) clone() image {
-	runs := append(make([]rollback.Run, 0, cap(i.history.Runs)), i.history.Runs...)
-	return image{rollback.History{Runs: runs, Count: i.history.Count}, slices.Clone(i.past)}
+	runs := append(make([]rollback.Boot, 0, cap(i.history.Boots)), i.history.Boots...)
+	return image{rollback.History{Boots: runs, Count: i.history.Count}, slices.Clone(i.past)}
 }
 
 func TestAStoreIsOlderThatLacksATermOrAnEntry(t *testing.T) {
-	history := rollback.History{Runs: make([]rollback.Run, 0, 1)}
+	history := rollback.History{Boots: make([]rollback.Boot, 0, 1)}
 	history.Start(7)
-	memory := rollback.PeerRecord{Mark: history.Mark(), Term: 4, Index: 100}
+	memory := rollback.PeerRecord{Generation: history.Generation(), Term: 4, Index: 100}
 	for _, c := range []struct {
 		term, last uint64
 		older      bool
@@ -90,16 +90,16 @@ func TestAStoreIsOlderThatLacksATermOrAnEntry(t *testing.T) {
 }
 
 func TestARunThatIsNoLongerKeptIsNotHeldAgainstAStore(t *testing.T) {
-	history := rollback.History{Runs: make([]rollback.Run, 0, 3)}
+	history := rollback.History{Boots: make([]rollback.Boot, 0, 3)}
 	history.Start(1)
-	first := history.Mark()
+	first := history.Generation()
 	for number := uint64(2); number < 9; number++ {
 		history.Start(number)
 	}
-	if history.Older(rollback.PeerRecord{Mark: first}, 0, 0) {
+	if history.Older(rollback.PeerRecord{Generation: first}, 0, 0) {
 		t.Error("the first run of this very store makes it older")
 	}
-	if !history.Older(rollback.PeerRecord{Mark: rollback.Mark{Run: 99, Count: history.Count}}, 0, 0) {
+	if !history.Older(rollback.PeerRecord{Generation: rollback.Generation{BootID: 99, Count: history.Count}}, 0, 0) {
 		t.Error("an unknown run within those that are kept does not make the store older")
 	}
 }

@@ -7,7 +7,7 @@ var kindNames = [...]string{
 	raft.Append: "Append", raft.AppendReply: "AppendReply", raft.Heartbeat: "Heartbeat", raft.HeartbeatReply: "HeartbeatReply",
 	raft.SnapshotChunk: "SnapshotChunk", raft.SnapshotReply: "SnapshotReply", raft.TimeoutNow: "TimeoutNow",
 	raft.ReadIndex: "ReadIndex", raft.ReadIndexReply: "ReadIndexReply",
-	raft.Fetch: "Fetch", raft.FetchReply: "FetchReply",
+	raft.FetchEntry: "Fetch", raft.FetchEntryReply: "FetchReply",
 }
 
 // message prints the fields that a message's kind uses.
@@ -35,7 +35,7 @@ func (p *Player) message(m *raft.Message) {
 		p.position(" snapshot ", m.Index, m.LogTerm).field(" offset ", m.Offset).field(" bytes ", uint64(m.Bytes))
 	case raft.SnapshotReply:
 		p.position(" snapshot ", m.Index, m.LogTerm).field(" offset ", m.Offset)
-	case raft.Fetch, raft.FetchReply:
+	case raft.FetchEntry, raft.FetchEntryReply:
 		p.position(" entry ", m.Index, m.LogTerm)
 	case raft.ReadIndex:
 		p.field(" round ", m.Round)

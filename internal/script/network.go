@@ -115,7 +115,7 @@ func (mc *manualCluster) unpack(p *packet) *raft.Payload {
 	switch p.Kind {
 	case raft.Append:
 		mc.payload.Entries = mc.unpackEntries(p, int(p.Last-p.Index), p.Index+1, p.EntryTerm)
-	case raft.FetchReply:
+	case raft.FetchEntryReply:
 		mc.payload.Entries = mc.unpackEntries(p, 1, p.Index, p.LogTerm)
 	case raft.SnapshotChunk:
 		mc.payload.Snapshot, mc.payload.Chunk = &p.snapshot, p.chunk[:p.Bytes]

@@ -195,7 +195,7 @@ func (s *server) applyWrite(m *image, w *raft.Write) {
 	case raft.WriteInstall:
 		s.adopt(m, &s.received, w.Snapshot)
 		m.base, m.baseTerm, m.last = w.Snapshot.Index, w.Snapshot.Term, w.Snapshot.Index
-	case raft.WriteAdopt:
+	case raft.WriteInstallKeepLog:
 		s.adopt(m, &s.received, w.Snapshot)
 	case raft.WriteRepair:
 		if e := &w.Entries[0]; e.Index == m.damaged && e.Term == m.at(e.Index).term && len(e.Data) <= commandBytesMax {

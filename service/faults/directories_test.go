@@ -32,7 +32,7 @@ func TestAServerWithoutItsLogRefusesToStart(t *testing.T) {
 		for _, name := range segments {
 			t.must(os.Rename(filepath.Join(aside, filepath.Base(name)), name))
 		}
-		marker := filepath.Join(victim.Directory, wal.File{Kind: wal.MarkerFile}.String())
+		marker := filepath.Join(victim.Directory, wal.File{Kind: wal.IdentityFile}.String())
 		t.must(os.Remove(marker)) // which is written again
 		t.must(victim.start(t.Context()))
 		t.follows()

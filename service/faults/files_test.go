@@ -51,7 +51,7 @@ func newStore(t *testing.T) *store {
 		s.entries = append(s.entries, data)
 		write(raft.Write{Kind: raft.WriteEntries, Entries: []raft.Entry{{Index: raft.Index(index + 1), Term: 1, Data: data}}})
 	}
-	log.Seal()
+	log.WriteEndMarker()
 	directory.Perform(log)
 	if err := directory.Close(); err != nil {
 		t.Fatal(err)

@@ -30,7 +30,7 @@ func memberOf(slot int) raft.Member { return raft.Member{ID: raft.ID(slot + 1), 
 func (m membership) expand(into *raft.Configuration) {
 	*into = raft.Configuration{Voters: m.voters, Outgoing: m.outgoing, Learners: m.learners}
 	for slot := range nodesMax {
-		if into.Everybody()>>slot&1 != 0 {
+		if into.AllMembers()>>slot&1 != 0 {
 			into.Members[slot] = memberOf(slot)
 		}
 	}
@@ -276,7 +276,7 @@ func (c *contents) apply(w *raft.Write, prefixes *logPrefixes) {
 		clear(c.entries[c.base:c.last])
 		c.snapshot, c.staged = storedSnapshotOf(w.Snapshot), storedSnapshot{}
 		c.base, c.last, c.baseTerm, c.basePrefix = w.Snapshot.Index, w.Snapshot.Index, w.Snapshot.Term, c.snapshot.state
-	case raft.WriteAdopt:
+	case raft.WriteInstallKeepLog:
 		c.snapshot, c.staged = storedSnapshotOf(w.Snapshot), storedSnapshot{}
 	default:
 		panic("explore: a kind of write that the explorer's disk does not know")

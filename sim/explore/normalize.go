@@ -62,7 +62,7 @@ func (s *server) normalizeInstants(leads bool) {
 // peers are the slots of all members but the server itself.
 func (s *server) peers() raft.Slots {
 	c, _ := s.driver.Node().Configuration()
-	return c.Everybody() &^ c.Find(s.driver.Node().Self())
+	return c.AllMembers() &^ c.Find(s.driver.Node().Self())
 }
 
 // normalizeRounds resets a follower's heartbeat rounds, which are never compared across

@@ -94,7 +94,7 @@ var messageNames = [...]string{
 	raft.Append: "Append", raft.AppendReply: "AppendReply", raft.Heartbeat: "Heartbeat",
 	raft.HeartbeatReply: "HeartbeatReply", raft.SnapshotChunk: "SnapshotChunk", raft.SnapshotReply: "SnapshotReply",
 	raft.TimeoutNow: "TimeoutNow", raft.ReadIndex: "ReadIndex", raft.ReadIndexReply: "ReadIndexReply",
-	raft.Fetch: "Fetch", raft.FetchReply: "FetchReply",
+	raft.FetchEntry: "Fetch", raft.FetchEntryReply: "FetchReply",
 }
 
 // describe formats a packet.

@@ -143,7 +143,7 @@ func (s *server) restart(keep uint32) {
 func (s *server) change(voters raft.Slots) {
 	now, _ := s.driver.Node().Configuration()
 	wanted := new(raft.Configuration)
-	membership{voters: voters, learners: now.Everybody() &^ voters}.expand(wanted)
+	membership{voters: voters, learners: now.AllMembers() &^ voters}.expand(wanted)
 	s.driver.Change(wanted) // it may well be refused
 }
 

@@ -139,16 +139,16 @@ func encode(to []byte, what byte, expected uint64, key string, value []byte) ([]
 	return append(command, value...), nil
 }
 
-// parsed is a decoded command.
-type parsed struct {
+// parsedCommand is a decoded command.
+type parsedCommand struct {
 	what     byte
 	key      string
 	value    []byte
 	expected uint64
 }
 
-func parse(command []byte) (parsed, Outcome) {
-	var c parsed
+func parse(command []byte) (parsedCommand, Outcome) {
+	var c parsedCommand
 	if len(command) < 3 {
 		return c, Malformed
 	}

@@ -22,7 +22,7 @@
 //
 // A watcher asks for the events after the last revision it has seen, whenever entries
 // have been applied. The store remembers a bounded number of events, and none from
-// before a snapshot it has loaded: a watcher that asks for those gets a [ForgottenError] and has
+// before a snapshot it has loaded: a watcher that asks for those gets a [CompactedError] and has
 // to read again. What is remembered is no part of the replicated state.
 //
 // # How it is kept

@@ -162,7 +162,7 @@ func (c *comparison) checkEvents(t *rapid.T) {
 	most := rapid.IntRange(0, remembered+1).Draw(t, "most events")
 	oldest := max(c.forgotten, c.naive.revision-min(c.naive.revision, remembered))
 	got, err := c.store.Events(nil, since, most)
-	var forgotten *kv.ForgottenError
+	var forgotten *kv.CompactedError
 	if since < oldest {
 		if !errors.As(err, &forgotten) || forgotten.Since != since || forgotten.Oldest != oldest || len(got) != 0 {
 			t.Fatalf("events after %d, oldest %d: %v, %v", since, oldest, got, err)

@@ -66,7 +66,7 @@ func TestLongValuesAreForgottenSooner(t *testing.T) {
 		command, _ := kv.Put("key", make([]byte, kv.ValueBytesMax))
 		store.Apply(1, command)
 	}
-	var forgotten *kv.ForgottenError
+	var forgotten *kv.CompactedError
 	if _, err := store.Events(nil, 0, 1); !errors.As(err, &forgotten) || forgotten.Oldest != fit {
 		t.Fatalf("of %d events: %v, want those after %d", 2*fit, err, fit)
 	}

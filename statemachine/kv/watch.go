@@ -9,16 +9,16 @@ type Event struct {
 	Deleted bool
 }
 
-// ForgottenError is returned to a watcher that asks for events the store no longer
+// CompactedError is returned to a watcher that asks for events the store no longer
 // remembers. It has to read what it watches again, and to continue from the revision of
 // what it has read.
-type ForgottenError struct {
+type CompactedError struct {
 	Since  uint64 // what was asked for
 	Oldest uint64 // events after this revision are remembered
 }
 
 // Error implements error.
-func (e *ForgottenError) Error() string {
+func (e *CompactedError) Error() string {
 	return fmt.Sprintf("kv: the events after revision %d are forgotten, those after %d are not: read again and continue from there", e.Since, e.Oldest)
 }
 
@@ -62,13 +62,13 @@ func (h *history) forget(revision uint64) {
 }
 
 // Events appends the events after a revision, in their order and without a gap, but
-// at most so many, and returns the extended slice. It returns a [ForgottenError] if
+// at most so many, and returns the extended slice. It returns a [CompactedError] if
 // the first of them is no longer remembered. A revision the store has not reached has
 // no events after it.
 func (s *Store) Events(into []Event, since uint64, most int) ([]Event, error) {
 	h := &s.history
 	if since < h.oldest {
-		return into, &ForgottenError{Since: since, Oldest: h.oldest}
+		return into, &CompactedError{Since: since, Oldest: h.oldest}
 	}
 	for revision := since + 1; revision > since && revision <= h.last && most > 0; revision++ {
 		into = append(into, h.ring[revision%uint64(len(h.ring))])

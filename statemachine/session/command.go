@@ -34,9 +34,9 @@ const (
 	// TooLong: the command was carried out, but its response was longer than this
 	// table keeps.
 	TooLong
-	// Overtaken: the session has gone on to a later command. Whether this one was
+	// StaleSequence: the session has gone on to a later command. Whether this one was
 	// carried out before is no longer known; it was not now, and never will be.
-	Overtaken
+	StaleSequence
 	// Ended: there is no such session, or no longer. Whether the command was carried
 	// out before is not known; it was not now, and never will be.
 	Ended
@@ -53,7 +53,7 @@ func (s Status) String() string {
 		return "done"
 	case TooLong:
 		return "response too long"
-	case Overtaken:
+	case StaleSequence:
 		return "overtaken"
 	case Ended:
 		return "session ended"

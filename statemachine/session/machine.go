@@ -76,7 +76,7 @@ func (m *Machine) Apply(index raft.Index, command []byte) []byte {
 	slot.used = uint64(index)
 	switch {
 	case sequence < slot.sequence:
-		return m.refuse(Overtaken)
+		return m.refuse(StaleSequence)
 	case sequence > slot.sequence:
 		m.perform(slot, index, sequence, wrapped)
 	}

@@ -91,7 +91,7 @@ func TestACommandThatWasGivenUpNeverRunsAfterTheNext(t *testing.T) {
 	s := newSubject(t)
 	id := s.open(t)
 	s.expect(t, id, 2, session.Done, 1)
-	s.expect(t, id, 1, session.Overtaken, 0)
+	s.expect(t, id, 1, session.StaleSequence, 0)
 	if s.value() != 1 {
 		t.Errorf("an overtaken command ran: %d", s.value())
 	}

@@ -42,7 +42,7 @@ func (n *naive) add(id, sequence uint64) (session.Status, uint64) {
 		return session.Ended, 0
 	}
 	if sequence < n.last[id] {
-		return session.Overtaken, 0
+		return session.StaleSequence, 0
 	}
 	if _, ran := n.responses[id][sequence]; !ran {
 		n.value++

@@ -9,7 +9,7 @@ import (
 )
 
 // WriteTo implements [io.WriterTo].
-func (f *frozen) WriteTo(to io.Writer) (int64, error) {
+func (f *frozenTable) WriteTo(to io.Writer) (int64, error) {
 	table := make([]byte, f.table.ownBytes())
 	f.table.putTable(table)
 	body := len(table) + f.wrapped.SnapshotBytes()

@@ -51,10 +51,10 @@ type Memory struct {
 type Blocks struct {
 	contents
 	memory Memory
-	images [2]image
-	staged *image     // a snapshot being taken or received
-	origin raft.Index // slot 0 was first used for entry origin+1
-	end    uint64     // logical offset of the next entry's data
+	images [2]snapshotBuffer
+	staged *snapshotBuffer // a snapshot being taken or received
+	origin raft.Index      // slot 0 was first used for entry origin+1
+	end    uint64          // logical offset of the next entry's data
 
 	// Derived values, cached so that no access needs a division.
 	firstSlot  uint64 // of the entry after base
@@ -132,7 +132,7 @@ func (b *Blocks) Write(w *raft.Write) {
 		for i := range w.Entries {
 			b.put(&w.Entries[i])
 		}
-	case raft.WriteSnapshot, raft.WriteAdopt:
+	case raft.WriteSnapshot, raft.WriteInstallKeepLog:
 		b.adopt(w.Snapshot)
 	case raft.WriteCompact:
 		b.base, b.baseTerm = w.Index, w.Term

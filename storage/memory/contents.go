@@ -7,7 +7,7 @@ import "github.com/driftless-raft/driftless/raft"
 type contents struct {
 	identity  raft.Identity
 	hardState raft.HardState
-	present   *image
+	present   *snapshotBuffer
 	base      raft.Index
 	baseTerm  raft.Term
 	last      raft.Index
@@ -51,7 +51,7 @@ func (c *contents) admit(w *raft.Write) {
 		}
 	case raft.WriteCompact:
 		assert(c.holds(w.Index) && w.Index <= c.present.snapshot.Index, "a compaction must be within the log and the snapshot")
-	case raft.WriteHardState, raft.WriteSnapshot, raft.WriteChunk, raft.WriteInstall, raft.WriteAdopt, raft.WriteRepair:
+	case raft.WriteHardState, raft.WriteSnapshot, raft.WriteChunk, raft.WriteInstall, raft.WriteInstallKeepLog, raft.WriteRepair:
 	default:
 		assert(false, "a write must be of a known kind")
 	}
@@ -59,7 +59,7 @@ func (c *contents) admit(w *raft.Write) {
 }
 
 // replace makes a staged snapshot the current one.
-func (c *contents) replace(staged *image, s *raft.Snapshot) {
+func (c *contents) replace(staged *snapshotBuffer, s *raft.Snapshot) {
 	assert(staged.is(s), "a snapshot must be taken or received before it can be the store's")
 	staged.snapshot = *s
 	c.present = staged
@@ -70,29 +70,29 @@ func (c *contents) reset(base raft.Index, term raft.Term) {
 	c.base, c.baseTerm, c.last = base, term, base
 }
 
-// An image is a snapshot's metadata and the bytes received so far. The zero
-// image means no snapshot.
-type image struct {
+// A snapshotBuffer is a snapshot's metadata and the bytes received so far. The zero
+// buffer means no snapshot.
+type snapshotBuffer struct {
 	snapshot raft.Snapshot
 	bytes    []byte
 }
 
-// describe starts an empty image of a snapshot.
-func (m *image) describe(s *raft.Snapshot) {
+// describe starts an empty buffer for a snapshot.
+func (m *snapshotBuffer) describe(s *raft.Snapshot) {
 	m.snapshot = *s
 	m.bytes = m.bytes[:0]
 }
 
-// drop forgets the image but keeps its memory.
-func (m *image) drop() {
+// drop forgets the buffer but keeps its memory.
+func (m *snapshotBuffer) drop() {
 	m.snapshot = raft.Snapshot{}
 	m.bytes = m.bytes[:0]
 }
 
 // put stores a chunk within the capacity of bytes. One that would leave a gap, or
-// does not fit, is ignored: the image stays incomplete, and the check of the whole
+// does not fit, is ignored: the buffer stays incomplete, and the check of the whole
 // fails.
-func (m *image) put(offset uint64, chunk []byte) {
+func (m *snapshotBuffer) put(offset uint64, chunk []byte) {
 	if offset > uint64(len(m.bytes)) || uint64(len(chunk)) > uint64(cap(m.bytes))-offset {
 		return
 	}
@@ -100,9 +100,9 @@ func (m *image) put(offset uint64, chunk []byte) {
 	copy(m.bytes[offset:], chunk)
 }
 
-// take fills the image with the state at an index, and returns its metadata in
+// take fills the buffer with the state at an index, and returns its metadata in
 // taken.
-func (m *image) take(index raft.Index, state []byte, taken *raft.Snapshot) {
+func (m *snapshotBuffer) take(index raft.Index, state []byte, taken *raft.Snapshot) {
 	m.drop()
 	m.snapshot.Index = index
 	m.put(0, state)
@@ -110,14 +110,14 @@ func (m *image) take(index raft.Index, state []byte, taken *raft.Snapshot) {
 	*taken = m.snapshot
 }
 
-// is reports whether the image is complete and has a snapshot's metadata.
-func (m *image) is(s *raft.Snapshot) bool {
+// is reports whether the buffer is complete and has a snapshot's metadata.
+func (m *snapshotBuffer) is(s *raft.Snapshot) bool {
 	return m.snapshot.Index == s.Index && m.snapshot.Digest == s.Digest &&
 		m.snapshot.Size == s.Size && uint64(len(m.bytes)) == s.Size
 }
 
 // intact is like is, but also verifies the digest of the bytes.
-func (m *image) intact(s *raft.Snapshot) bool { return m.is(s) && digest(m.bytes) == s.Digest }
+func (m *snapshotBuffer) intact(s *raft.Snapshot) bool { return m.is(s) && digest(m.bytes) == s.Digest }
 
 // digest is the 64-bit FNV-1a hash. It finds accidents, not forgeries.
 func digest(bytes []byte) uint64 {

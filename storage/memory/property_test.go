@@ -258,7 +258,7 @@ func (c *comparison) perform(t *rapid.T) {
 }
 
 // seal marks the end of the log.
-func (c *comparison) seal(*rapid.T) { c.log.Seal() }
+func (c *comparison) seal(*rapid.T) { c.log.WriteEndMarker() }
 
 func (c *comparison) fail(*rapid.T) {
 	c.queue.Fail(raft.StorageFailed)

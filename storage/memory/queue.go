@@ -25,11 +25,11 @@ type Queue struct {
 	undos   []undo // ring, indexed by write number
 	listed  []uint64
 
-	staged *image // being received
-	taken  *image // put aside by TakeSnapshot
+	staged *snapshotBuffer // being received
+	taken  *snapshotBuffer // put aside by TakeSnapshot
 
 	spareRecords *record
-	spareImages  []*image
+	spareImages  []*snapshotBuffer
 }
 
 // A record is an entry of the log, or a spare one, or one that a write removed.
@@ -51,12 +51,12 @@ type undo struct {
 func NewQueue(entries, bytes uint32) *Queue {
 	assert(entries > 0, "there must be place for an entry")
 	return &Queue{
-		contents: contents{present: &image{}},
+		contents: contents{present: &snapshotBuffer{}},
 		capacity: raft.Room{Entries: entries, Bytes: bytes},
 		entries:  make([]*record, entries),
 		undos:    make([]undo, 16),
-		staged:   &image{},
-		taken:    &image{},
+		staged:   &snapshotBuffer{},
+		taken:    &snapshotBuffer{},
 	}
 }
 
@@ -141,7 +141,7 @@ func (q *Queue) Write(w *raft.Write) {
 	switch w.Kind {
 	case raft.WriteIdentity:
 		q.identity = w.Identity
-		q.present = q.spareImage()
+		q.present = q.spareSnapshotBuffer()
 		q.present.describe(w.Snapshot)
 	case raft.WriteHardState:
 		q.hardState = w.HardState
@@ -154,10 +154,10 @@ func (q *Queue) Write(w *raft.Write) {
 		}
 	case raft.WriteSnapshot:
 		q.replace(q.taken, w.Snapshot)
-		q.taken = q.spareImage()
-	case raft.WriteAdopt:
+		q.taken = q.spareSnapshotBuffer()
+	case raft.WriteInstallKeepLog:
 		q.replace(q.staged, w.Snapshot)
-		q.staged = q.spareImage()
+		q.staged = q.spareSnapshotBuffer()
 	case raft.WriteCompact:
 		q.displace(u, q.base+1, w.Index)
 		q.base, q.baseTerm = w.Index, w.Term
@@ -170,7 +170,7 @@ func (q *Queue) Write(w *raft.Write) {
 	case raft.WriteInstall:
 		q.displace(u, q.base+1, q.last)
 		q.replace(q.staged, w.Snapshot)
-		q.staged = q.spareImage()
+		q.staged = q.spareSnapshotBuffer()
 		q.reset(w.Snapshot.Index, w.Snapshot.Term)
 	}
 }
@@ -286,9 +286,9 @@ func (q *Queue) rollBack() {
 }
 
 // replaces reports whether a kind of write replaces the current snapshot
-// image.
+// buffer.
 func replaces(kind raft.WriteKind) bool {
-	return kind == raft.WriteIdentity || kind == raft.WriteSnapshot || kind == raft.WriteInstall || kind == raft.WriteAdopt
+	return kind == raft.WriteIdentity || kind == raft.WriteSnapshot || kind == raft.WriteInstall || kind == raft.WriteInstallKeepLog
 }
 
 // put appends an entry.
@@ -343,11 +343,11 @@ func (q *Queue) recycle(r *record) {
 	q.spareRecords = r
 }
 
-// spareImage returns an image without bytes.
-func (q *Queue) spareImage() *image {
+// spareSnapshotBuffer returns a snapshot without bytes.
+func (q *Queue) spareSnapshotBuffer() *snapshotBuffer {
 	n := len(q.spareImages)
 	if n == 0 {
-		return &image{}
+		return &snapshotBuffer{}
 	}
 	m := q.spareImages[n-1]
 	q.spareImages = q.spareImages[:n-1]
@@ -356,4 +356,4 @@ func (q *Queue) spareImage() *image {
 }
 
 // grow reserves capacity for n more bytes.
-func (m *image) grow(n int) { m.bytes = slices.Grow(m.bytes, n) }
+func (m *snapshotBuffer) grow(n int) { m.bytes = slices.Grow(m.bytes, n) }

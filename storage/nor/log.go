@@ -178,7 +178,7 @@ func (l *Log) applyMetadata(w *raft.Write) {
 		assert(l.holds(w.Index) && w.Index <= l.stored.Snapshot.Index, "a compaction must be within the log and the snapshot")
 		l.releaseEntries(l.stored.Base+1, w.Index)
 		l.stored.Base, l.stored.BaseTerm = w.Index, w.Term
-	case raft.WriteSnapshot, raft.WriteAdopt, raft.WriteInstall:
+	case raft.WriteSnapshot, raft.WriteInstallKeepLog, raft.WriteInstall:
 		assert(l.isStaged(w.Snapshot), "a snapshot must be taken or received before it can be the store's")
 		l.stored.Snapshot = *w.Snapshot
 		l.image = l.images[l.side^1].number

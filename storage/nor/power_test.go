@@ -32,7 +32,7 @@ func script(r *testLog) []func() bool {
 		w(func() raft.Write { return r.entries(3, "h", "i", "j", "k", "l") }),
 		plain(raft.Write{Kind: raft.WriteChunk, Snapshot: adopted, Chunk: []byte("ado")}),
 		plain(raft.Write{Kind: raft.WriteChunk, Snapshot: adopted, Offset: 3, Chunk: []byte("pted")}),
-		plain(raft.Write{Kind: raft.WriteAdopt, Snapshot: adopted}),
+		plain(raft.Write{Kind: raft.WriteInstallKeepLog, Snapshot: adopted}),
 		plain(raft.Write{Kind: raft.WriteChunk, Snapshot: received, Chunk: []byte("received")}),
 		plain(raft.Write{Kind: raft.WriteInstall, Snapshot: received}),
 		w(func() raft.Write { return r.entries(5, "m", "n") }),

@@ -19,18 +19,18 @@ const (
 // A batch is what one sync makes durable: writes in their order, as records, and
 // the bodies that they bring.
 type batch struct {
-	sequence    uint64 // of the batches since Open, from 2: 1 is the last one before
-	head        []byte // its records
-	bodies      []byte
-	records     uint32
-	seals       bool // it has no records: it only says that what is before is durable
-	before      contents
-	last        uint64     // the number of its last write
-	low         raft.Index // it may bring the bodies of the entries from low to high
-	high        raft.Index
-	origin      uint32 // where its bodies begin in the segment, once it is placed
-	waitsFor    *image // that must be durable first
-	needsMarker bool   // the marker must be durable first
+	sequence          uint64 // of the batches since Open, from 2: 1 is the last one before
+	head              []byte // its records
+	bodies            []byte
+	records           uint32
+	isEndMarker       bool // it has no records: it only says that what is before is durable
+	before            contents
+	last              uint64     // the number of its last write
+	low               raft.Index // it may bring the bodies of the entries from low to high
+	high              raft.Index
+	origin            uint32        // where its bodies begin in the segment, once it is placed
+	waitsFor          *snapshotFile // that must be durable first
+	needsIdentityFile bool          // the identity file must be durable first
 
 	// Set when the batch is closed, and nothing can be added any more.
 	closed bool
@@ -49,15 +49,15 @@ type batches struct {
 	wanted   uint64   // the writes up to this number may be written
 	recycled []*batch // whose memory is used again
 
-	inFlight bool
-	writing  uint64 // the operation that writes the batch
-	syncing  uint64 // the one that makes it durable
-	buffer   []byte // the batch as it is on disk
-	previous uint32 // the checksum of the last header
-	unsealed bool   // no later batch on the disk proves that the last one was durable
+	inFlight    bool
+	writing     uint64 // the operation that writes the batch
+	syncing     uint64 // the one that makes it durable
+	buffer      []byte // the batch as it is on disk
+	previous    uint32 // the checksum of the last header
+	endUnmarked bool   // no later batch on the disk proves that the last one was durable
 
-	// What may be removed once the next batch is durable: only then is the last one
-	// sealed, and recovery from corruption never needs a removed file.
+	// What may be removed once the next batch is durable: only then is the last one known to be
+	// complete, and recovery from corruption never needs a removed file.
 	firstNeededSegment uint32
 }
 
@@ -68,12 +68,12 @@ func (b *batches) at(sequence uint64) *batch { return b.ring[sequence&uint64(len
 func (l *Log) batchFor(w *raft.Write) *batch {
 	if l.newest > l.started {
 		b := l.at(l.newest)
-		waits := w.Kind == raft.WriteIdentity || w.Kind == raft.WriteSnapshot || w.Kind == raft.WriteInstall || w.Kind == raft.WriteAdopt
+		waits := w.Kind == raft.WriteIdentity || w.Kind == raft.WriteSnapshot || w.Kind == raft.WriteInstall || w.Kind == raft.WriteInstallKeepLog
 		bytes := uint64(bytesOf(w.Entries))
 		heads := uint64(len(b.head)) + uint64(len(w.Entries))*entryBytes + configurationBytes
 		fits := layout(segmentHeadBytes+heads, uint64(len(b.bodies))+bytes, blockBytesMax) <= uint64(l.options.SegmentBytes) &&
 			uint64(len(b.bodies))+bytes <= uint64(l.options.BatchBytes) && heads <= headBytesMax
-		if !b.seals && !waits && fits {
+		if !b.isEndMarker && !waits && fits {
 			return b
 		}
 		l.closeBatch(b)
@@ -129,20 +129,20 @@ func (l *Log) Flush() {
 	l.advance()
 }
 
-// Unsealed reports whether [Log.Seal] has something to do: no later batch proves that the last one
+// NeedsEndMarker reports whether [Log.WriteEndMarker] has something to do: no later batch proves that the last one
 // was durable, so that damage in it would pass for a torn write; or there was no space for another segment.
-func (l *Log) Unsealed() bool { return l.failure == raft.OK && (l.full || l.open()) }
+func (l *Log) NeedsEndMarker() bool { return l.failure == raft.OK && (l.full || l.lacksEndMarker()) }
 
-// open reports whether the last batch is durable and not yet sealed by another one.
-func (l *Log) open() bool { return l.unsealed && !l.inFlight && l.newest == l.started }
+// lacksEndMarker reports whether the last batch is durable and not yet followed by another one.
+func (l *Log) lacksEndMarker() bool { return l.endUnmarked && !l.inFlight && l.newest == l.started }
 
-// Seal writes an empty batch, which proves that the last one was durable, if there is none yet. Call it when
+// WriteEndMarker writes an empty batch, which proves that the last one was durable, if there is none yet. Call it when
 // nothing was written for a while, such as 100 ms. It also tries again to reserve space, if there was none:
-// call it at this interval while [Log.Unsealed] returns true.
-func (l *Log) Seal() {
+// call it at this interval while [Log.NeedsEndMarker] returns true.
+func (l *Log) WriteEndMarker() {
 	l.retryReserve = true
-	if l.open() && l.failure == raft.OK {
-		l.beginBatch().seals = true
+	if l.lacksEndMarker() && l.failure == raft.OK {
+		l.beginBatch().isEndMarker = true
 	}
 	l.advance()
 }
@@ -153,7 +153,7 @@ func (l *Log) startBatch() {
 		return
 	}
 	b := l.at(l.started + 1)
-	if !b.seals && b.before.written >= l.wanted || b.needsMarker && !l.markerSteps.finished() {
+	if !b.isEndMarker && b.before.written >= l.wanted || b.needsIdentityFile && !l.identitySteps.finished() {
 		return
 	}
 	if b.waitsFor != nil && b.waitsFor.err != nil {
@@ -210,7 +210,7 @@ func pad(to []byte, block uint64) []byte {
 	return append(to, padding[:roundUp(uint64(len(to)), block)-uint64(len(to))]...)
 }
 
-// locate notes in the slots of a batch's entries where their bodies are on disk.
+// locate notes in the locations of a batch's entries where their bodies are on disk.
 func (l *Log) locate(b *batch, h header) {
 	b.origin = h.offset + uint32(h.body())
 	for index := max(b.low, l.slots.first); index <= min(b.high, l.slots.last); index++ {
@@ -231,7 +231,7 @@ func (l *Log) batchDurable() {
 	l.inFlight = false
 	l.finished = l.started
 	l.durable = b.last
-	l.unsealed = !b.seals
+	l.endUnmarked = !b.isEndMarker
 	l.queueObsoleteFiles()
 	l.firstNeededSegment = b.keep
 	for l.oldest <= l.started && l.cached > uint64(l.options.CacheBytes) {

@@ -42,7 +42,7 @@ var paces = []pace{
 			for len(r.disk.Waiting()) > 0 {
 				perform()
 			}
-			r.Seal()
+			r.WriteEndMarker()
 		}
 	}},
 }

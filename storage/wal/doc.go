@@ -1,5 +1,5 @@
 // Package wal keeps a Raft store in files: a log in segments, snapshots, and a
-// marker with the identity of its member. docs/wal.md in the repository describes the
+// file with the identity of its member. docs/wal.md in the repository describes the
 // assumptions about disks, and the results of crashes, corruption and a full disk.
 //
 // A [Log] is a state machine. It has no goroutines, no clock and no randomness, and
@@ -20,7 +20,7 @@
 //	driver.Wake()
 //
 // Writes that are given while a sync is under way share the next one. When nothing
-// was written for a while, [Log.Seal] marks the end of the log, so that damage in
+// was written for a while, [Log.WriteEndMarker] marks the end of the log, so that damage in
 // its last batch is not taken for a batch that a crash has torn.
 //
 // A Log is not safe for concurrent use. A call that a correct driver cannot make,
@@ -28,7 +28,7 @@
 //
 // # Format
 //
-// Numbers are little-endian, checksums are CRC-32C, and sizes are in bytes. The marker stands twice in its file, at 0
+// Numbers are little-endian, checksums are CRC-32C, and sizes are in bytes. The identity file stands twice in its file, at 0
 // and at 8,192:
 //
 //	0  "DWAM"                 12  cluster 8
@@ -72,7 +72,7 @@
 // Records are numbered consecutively from the header's first write. The first record of each segment is a checkpoint,
 // without a number: the store's state before the segment, so that earlier segments can be removed.
 //
-// A new version must keep the first 16 bytes of a header, and the first 12 bytes and the size of the marker, so that
+// A new version must keep the first 16 bytes of a header, and the first 12 bytes and the size of the identity file, so that
 // earlier programs recognize and refuse it. One log may hold batches of several versions.
 //
 // # Design

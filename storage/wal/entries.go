@@ -46,7 +46,7 @@ func (l *Log) Body(index raft.Index) (file File, offset uint64, size uint32, pla
 	return File{SegmentFile, uint64(s.segment)}, uint64(s.offset), s.size, s.segment != 0 && s.batch <= l.finished
 }
 
-func (l *Log) inMemory(s *slot) bool { return s.batch >= l.oldest }
+func (l *Log) inMemory(s *entryLocation) bool { return s.batch >= l.oldest }
 
 // run is how many of the entries have their bodies next to each other on disk, and
 // how many bytes these are.

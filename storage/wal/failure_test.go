@@ -34,7 +34,7 @@ func TestAfterAFailedSyncNothingIsBelieved(t *testing.T) {
 	}
 	r.give(r.entries(1, "c"))
 	r.Flush()
-	r.Seal()
+	r.WriteEndMarker()
 	r.taken(1, "state")
 	r.give(raft.Write{Kind: raft.WriteChunk, Snapshot: foreign(9, 2, "received"), Chunk: []byte("rec")})
 	equal(t, "operations submitted after the failure", len(r.disk.Waiting()), 0)
@@ -131,7 +131,7 @@ func TestWithoutSpaceForAnotherSegmentThereIsNoRoomUntilACompactionMakesSome(t *
 	r.do(raft.Write{Kind: raft.WriteHardState, HardState: raft.HardState{Term: 2}})
 	r.do(r.taken(last, "a small state"))
 	r.do(r.compaction(last))
-	r.Seal()
+	r.WriteEndMarker()
 	r.drain()
 	if room := r.Room(); room.Entries == 0 {
 		t.Fatalf("a compaction should have made room: %+v, %v", room, r.Cause())
@@ -152,7 +152,7 @@ func TestWhoAsksForSpaceIsNotPromisedAnyBeforeItIsThere(t *testing.T) {
 		r.do(r.entries(1, strings.Repeat("x", 5000)))
 	}
 	for range 100 { // what came in meanwhile would fill the last segment, and end the store
-		r.Seal()
+		r.WriteEndMarker()
 		equal(t, "room while it is asked for", r.Room(), raft.Room{})
 		r.drain()
 		equal(t, "room when there is none", r.Room(), raft.Room{})
@@ -420,7 +420,7 @@ func TestANewerVersionOfTheFormatIsRefusedByName(t *testing.T) {
 		seal func([]byte)
 	}{
 		{firstSegment, seal},
-		{wal.File{Kind: wal.MarkerFile}, func(marker []byte) {
+		{wal.File{Kind: wal.IdentityFile}, func(marker []byte) {
 			binary.LittleEndian.PutUint32(marker[4:], crc32.Checksum(marker[8:32], crc32.MakeTable(crc32.Castagnoli)))
 		}},
 	} {

@@ -61,17 +61,17 @@ func (h *header) put(into []byte) {
 	order.PutUint32(into[4:], h.checksum)
 }
 
-// A verdict says whether bytes are a header.
-type verdict uint8
+// A headerStatus says whether bytes are a header.
+type headerStatus uint8
 
 const (
-	noHeader verdict = iota
+	noHeader headerStatus = iota
 	otherVersion
 	goodHeader
 )
 
 // parse reads a header, if the bytes begin with one, and its records.
-func (h *header) parse(bytes []byte) (verdict, []byte) {
+func (h *header) parse(bytes []byte) (headerStatus, []byte) {
 	order := binary.LittleEndian
 	if len(bytes) < fixedBytes || order.Uint32(bytes) != magic {
 		return noHeader, nil

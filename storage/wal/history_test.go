@@ -91,10 +91,10 @@ func (h *history) act() {
 			h.performAny()
 		}
 	case 6:
-		if h.Unsealed() {
+		if h.NeedsEndMarker() {
 			h.sealed++
 		}
-		h.Seal()
+		h.WriteEndMarker()
 	case 7:
 		if h.draw(4) == 0 {
 			h.crash()
@@ -161,7 +161,7 @@ func TestALongHistoryWithCrashesKeepsAPrefixOfItsWritesAcrossSegments(t *testing
 			h.act()
 		}
 		h.drain()
-		h.Seal()
+		h.WriteEndMarker()
 		h.drain()
 		h.crash()
 		h.leavesNothingBehind()
@@ -180,7 +180,7 @@ func (h *history) leavesNothingBehind() {
 	h.do(h.entries(1000, "x"))
 	h.do(h.taken(h.stored().Last, "state"))
 	h.do(h.compaction(h.stored().Last))
-	h.Seal()
+	h.WriteEndMarker()
 	h.drain()
 	files, _ := h.disk.List()
 	count := map[wal.FileKind]int{}

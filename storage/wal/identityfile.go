@@ -2,35 +2,35 @@ package wal
 
 import "github.com/driftless-raft/driftless/raft"
 
-// The marker holds the identity of the store's member. It is durable before anything
+// The identity file holds the identity of the store's member. It is durable before anything
 // that the member does, and after the first segment's file. So a store that lost its log
 // differs from one that never had any: the latter has no member and never votes.
 
 const (
-	markerMagic = 0x4d415744 // "DWAM"
-	markerBytes = 32
+	identityMagic = 0x4d415744 // "DWAM"
+	identityBytes = 32
 )
 
-// putMarker is the marker's content, twice, each in a block of its own.
-func putMarker(i *raft.Identity) []byte {
-	content := make([]byte, 0, markerBytes)
-	content = little.AppendUint32(content, markerMagic)
+// putIdentityFile is the identity file's content, twice, each in a block of its own.
+func putIdentityFile(i *raft.Identity) []byte {
+	content := make([]byte, 0, identityBytes)
+	content = little.AppendUint32(content, identityMagic)
 	content = little.AppendUint32(content, 0)
 	content = little.AppendUint32(content, newestVersion)
 	content = putIdentity(content, i)
 	content = little.AppendUint32(content, 0)
 	little.PutUint32(content[4:], checksum(content[8:]))
-	both := make([]byte, blockBytesMax+markerBytes)
+	both := make([]byte, blockBytesMax+identityBytes)
 	copy(both, content)
 	copy(both[blockBytesMax:], content)
 	return both
 }
 
-// parseMarker reads the marker from whichever copy is good. The version is 0 if none is.
-func parseMarker(bytes []byte) (version uint32, identity raft.Identity) {
-	for at := 0; at+markerBytes <= len(bytes); at += blockBytesMax {
-		content := bytes[at : at+markerBytes]
-		if little.Uint32(content) == markerMagic && little.Uint32(content[4:]) == checksum(content[8:]) {
+// parseIdentityFile reads the identity file from whichever copy is good. The version is 0 if none is.
+func parseIdentityFile(bytes []byte) (version uint32, identity raft.Identity) {
+	for at := 0; at+identityBytes <= len(bytes); at += blockBytesMax {
+		content := bytes[at : at+identityBytes]
+		if little.Uint32(content) == identityMagic && little.Uint32(content[4:]) == checksum(content[8:]) {
 			r := reader{rest: content[8:]}
 			return r.uint32(), r.identity()
 		}
@@ -38,9 +38,9 @@ func parseMarker(bytes []byte) (version uint32, identity raft.Identity) {
 	return 0, raft.Identity{}
 }
 
-// ensureMarker writes the marker, once a batch waits for it and the first segment is there.
-func (l *Log) ensureMarker() {
-	if l.markerBegun || l.newest == l.started || !l.at(l.started+1).needsMarker {
+// ensureIdentityFile writes the identity file, once a batch waits for it and the first segment is there.
+func (l *Log) ensureIdentityFile() {
+	if l.identityBegun || l.newest == l.started || !l.at(l.started+1).needsIdentityFile {
 		return
 	}
 	if l.segment == 0 && !l.next.finished() {
@@ -49,17 +49,17 @@ func (l *Log) ensureMarker() {
 		}
 		return
 	}
-	l.markerBegun = true
-	l.writeMarker()
+	l.identityBegun = true
+	l.writeIdentityFile()
 }
 
-// writeMarker writes the marker to a temporary file and puts it in its place.
-func (l *Log) writeMarker() {
+// writeIdentityFile writes the identity file to a temporary file and puts it in its place.
+func (l *Log) writeIdentityFile() {
 	file := File{TemporaryFile, l.newFile()}
-	l.begin(&l.markerSteps,
+	l.begin(&l.identitySteps,
 		Operation{Kind: Create, File: file},
-		Operation{Kind: Write, File: file, Bytes: putMarker(&l.identity)},
+		Operation{Kind: Write, File: file, Bytes: putIdentityFile(&l.identity)},
 		Operation{Kind: Sync, File: file},
-		Operation{Kind: Rename, File: file, Target: File{Kind: MarkerFile}},
+		Operation{Kind: Rename, File: file, Target: File{Kind: IdentityFile}},
 		Operation{Kind: SyncDirectory})
 }

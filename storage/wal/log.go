@@ -14,7 +14,7 @@ type Log struct {
 	files    Files
 	executor Executor
 
-	slots          slots
+	slots          entryLocations
 	configurations []configuration // of the entries that bring one, in order
 
 	submitted uint64 // the number of the last operation
@@ -24,10 +24,10 @@ type Log struct {
 
 	batches
 	segments
-	images
-	markerSteps operationSequence
-	markerBegun bool              // the marker is being written, or is there
-	repairSteps operationSequence // of damage that recovery found
+	snapshotFiles
+	identitySteps operationSequence
+	identityBegun bool              // the identity file is being written, or is there
+	repairSteps   operationSequence // of damage that recovery found
 
 	listed []byte // what the last Entries has read
 	piece  []byte // what the last Chunk has read
@@ -89,7 +89,7 @@ func (l *Log) configurationAt(index raft.Index) *raft.Configuration {
 // Room is what still fits: the options' Entries and Bytes without what the log
 // holds, and in one write no more bytes than a segment takes. When no space can be
 // reserved for another segment, half of the last one is filled. Then nothing fits, until a
-// compaction has freed space or [Log.Seal] has found some; see also [Log.Lend].
+// compaction has freed space or [Log.WriteEndMarker] has found some; see also [Log.AllowReserve].
 func (l *Log) Room() raft.Room {
 	room := raft.Room{Damaged: l.slots.firstLost}
 	if l.failure != raft.OK {
@@ -107,8 +107,8 @@ func (l *Log) Room() raft.Room {
 		return room
 	}
 	rest := l.rest(l.size / 2)
-	if l.lent > 0 {
-		rest, room.Entries = l.rest(l.size-l.size/4), min(room.Entries, l.lent)
+	if l.allowedReserve > 0 {
+		rest, room.Entries = l.rest(l.size-l.size/4), min(room.Entries, l.allowedReserve)
 	}
 	if room.Bytes = uint32(min(uint64(room.Bytes), rest)); rest == 0 {
 		room.Entries = 0
@@ -131,7 +131,7 @@ func (l *Log) Write(w *raft.Write) {
 	case raft.WriteIdentity:
 		b.head = putIdentity(b.head, &w.Identity)
 		b.head = putSnapshot(b.head, w.Snapshot, 0)
-		b.needsMarker = true
+		b.needsIdentityFile = true
 		l.retryReserve = true // there may be space for the first segment by now
 		l.change(w, 0)
 		l.replacePresent(nil)
@@ -149,7 +149,7 @@ func (l *Log) Write(w *raft.Write) {
 		l.change(w, 0)
 	case raft.WriteSnapshot:
 		l.publish(b, w, &l.taken)
-	case raft.WriteInstall, raft.WriteAdopt:
+	case raft.WriteInstall, raft.WriteInstallKeepLog:
 		l.publish(b, w, &l.received)
 	case raft.WriteChunk:
 		l.receive(w)
@@ -178,7 +178,7 @@ func (l *Log) invalidWrite(w *raft.Write) string {
 		if w.Index <= l.base || w.Index > l.last || w.Index > l.snapshot.Index {
 			return "a compaction must be within the log and the snapshot"
 		}
-	case raft.WriteHardState, raft.WriteSnapshot, raft.WriteChunk, raft.WriteInstall, raft.WriteAdopt, raft.WriteRepair:
+	case raft.WriteHardState, raft.WriteSnapshot, raft.WriteChunk, raft.WriteInstall, raft.WriteInstallKeepLog, raft.WriteRepair:
 	default:
 		return "a write must be of a known kind"
 	}
@@ -223,7 +223,7 @@ func (l *Log) change(w *raft.Write, file uint64) {
 	case raft.WriteCompact:
 		l.base, l.baseTerm = w.Index, w.Term
 		l.slots.compact(l.base)
-	case raft.WriteSnapshot, raft.WriteAdopt:
+	case raft.WriteSnapshot, raft.WriteInstallKeepLog:
 		l.snapshot, l.snapshotFile = *w.Snapshot, file
 	case raft.WriteInstall:
 		l.snapshot, l.snapshotFile = *w.Snapshot, file
@@ -253,7 +253,7 @@ func (l *Log) append(b *batch, entries []raft.Entry) {
 		e := &entries[i]
 		h := entryHeader{term: e.Term, kind: e.Kind, size: uint32(len(e.Data)), checksum: checksum(e.Data)}
 		b.head = putEntry(b.head, e, h.checksum)
-		s := slot{entryHeader: h, offset: uint32(len(b.bodies)), batch: b.sequence}
+		s := entryLocation{entryHeader: h, offset: uint32(len(b.bodies)), batch: b.sequence}
 		b.bodies = append(b.bodies, e.Data...)
 		l.push(s, e.Configuration)
 	}
@@ -272,7 +272,7 @@ func bytesOf(entries []raft.Entry) int {
 }
 
 // push adds an entry to the log.
-func (l *Log) push(s slot, c *raft.Configuration) {
+func (l *Log) push(s entryLocation, c *raft.Configuration) {
 	l.last++
 	l.slots.push(s)
 	if s.kind == raft.ConfigurationChange {

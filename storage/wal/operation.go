@@ -12,8 +12,8 @@ type FileKind uint8
 
 // The kinds of files.
 const (
-	// MarkerFile says whose store this is. There is one, number 0.
-	MarkerFile FileKind = iota + 1
+	// IdentityFile says whose store this is. There is one, number 0.
+	IdentityFile FileKind = iota + 1
 	// SegmentFile is a piece of the log.
 	SegmentFile
 	// SnapshotFile is the bytes of a snapshot, and nothing else.
@@ -25,7 +25,7 @@ const (
 
 var prefixes = [...]string{SegmentFile: "log-", SnapshotFile: "snapshot-", TemporaryFile: "temporary-"}
 
-const marker = "identity"
+const identityFileName = "identity"
 
 // File names a file of a store.
 type File struct {
@@ -35,16 +35,16 @@ type File struct {
 
 // String is the file's name in its directory.
 func (f File) String() string {
-	if f.Kind == MarkerFile {
-		return marker
+	if f.Kind == IdentityFile {
+		return identityFileName
 	}
 	return fmt.Sprintf("%s%016x", prefixes[f.Kind], f.Number)
 }
 
 // ParseFile is the file of a name, and false if the name is of no file of a store.
 func ParseFile(name string) (File, bool) {
-	if name == marker {
-		return File{Kind: MarkerFile}, true
+	if name == identityFileName {
+		return File{Kind: IdentityFile}, true
 	}
 	for kind, prefix := range prefixes {
 		digits, found := strings.CutPrefix(name, prefix)

@@ -200,7 +200,7 @@ func (w *record) parse(from []byte) ([]byte, bool) {
 		w.Index = r.index()
 	case raft.WriteCompact:
 		w.Index, w.Term = r.index(), r.term()
-	case raft.WriteSnapshot, raft.WriteInstall, raft.WriteAdopt:
+	case raft.WriteSnapshot, raft.WriteInstall, raft.WriteInstallKeepLog:
 		w.snapshot(&r)
 	case raft.WriteEntries:
 		w.Index = r.index()

@@ -36,7 +36,7 @@ func Open(options Options, files Files, executor Executor) (*Log, *Report, error
 	if err := r.checkMissingSegments(); err != nil {
 		return nil, nil, err
 	}
-	if err := r.readMarker(); err != nil {
+	if err := r.readIdentityFile(); err != nil {
 		return nil, nil, err
 	}
 	if err := r.readSnapshot(); err != nil {
@@ -55,14 +55,14 @@ type recovery struct {
 	segments  []uint64
 	snapshots []uint64
 	hasMarker bool
-	identity  raft.Identity // that the marker names
+	identity  raft.Identity // that the identity file names
 
 	saltKnown        bool // a header was read, so the salt and the size of blocks are known
 	checkpointRead   bool
 	pending          *parsedBatch // the last batch read: whether it is the last of all decides how it is judged
 	lastBatchCorrupt bool         // the batch replayed last has lost a body
 	overwrites       []Operation
-	rewriteMarker    bool // the marker is to be written again
+	rewriteIdentity  bool // the identity file is to be written again
 }
 
 // list sorts the files there are.
@@ -74,7 +74,7 @@ func (r *recovery) list() error {
 	slices.SortFunc(files, func(a, b File) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Number, b.Number)) })
 	for _, file := range files {
 		switch file.Kind {
-		case MarkerFile:
+		case IdentityFile:
 			r.hasMarker = true
 		case SegmentFile:
 			r.segments = append(r.segments, file.Number)
@@ -139,17 +139,17 @@ func (r *recovery) load(file File) (s loadedFile, _ error) {
 
 const fileBytesMax = 1 << 31
 
-// readMarker compares the marker with the log. One that is lost is written again.
-func (r *recovery) readMarker() error {
+// readIdentityFile compares the identity file with the log. One that is lost is written again.
+func (r *recovery) readIdentityFile() error {
 	l := r.log
-	file := File{Kind: MarkerFile}
+	file := File{Kind: IdentityFile}
 	good := false
 	if r.hasMarker {
 		s, err := r.load(file)
 		if err != nil {
 			return err
 		}
-		version, identity := parseMarker(s.content)
+		version, identity := parseIdentityFile(s.content)
 		if good = version != 0; good && (version < oldestVersion || version > newestVersion) {
 			return &VersionError{file, uint16(version)}
 		}
@@ -157,27 +157,27 @@ func (r *recovery) readMarker() error {
 	}
 	switch {
 	case l.identity == raft.Identity{}:
-		return nil // there is no identity yet: the marker is written again
+		return nil // there is no identity yet: the identity file is written again
 	case good && r.identity != l.identity:
 		return &DamageError{
 			file, 0, fmt.Sprintf("the identity of the log's owner, member %d of cluster %d", l.identity.Self.ID, l.identity.Cluster),
 			fmt.Sprintf("that of member %d of cluster %d: files of two stores", r.identity.Self.ID, r.identity.Cluster),
 		}
 	case good:
-		l.markerBegun = true
+		l.identityBegun = true
 	default:
-		r.rewriteMarker = true
+		r.rewriteIdentity = true
 	}
 	return nil
 }
 
 // readSnapshot checks the bytes of the store's snapshot. What was taken before, or
-// after what the log tells of, goes once the last batch is sealed.
+// after what the log tells of, goes once the last batch has its end marker.
 func (r *recovery) readSnapshot() error {
 	l := r.log
 	for _, number := range r.snapshots {
-		m := &image{number: number, named: true, durable: true, retired: number != l.snapshotFile}
-		if l.unsealed {
+		m := &snapshotFile{number: number, named: true, durable: true, retired: number != l.snapshotFile}
+		if l.endUnmarked {
 			m.retiredBy = 1
 		}
 		l.all = append(l.all, m)
@@ -237,9 +237,9 @@ func (r *recovery) finish() {
 	if len(r.overwrites) > 0 {
 		l.begin(&l.repairSteps, r.overwrites...)
 	}
-	if r.rewriteMarker {
-		l.markerBegun = true
-		l.writeMarker()
+	if r.rewriteIdentity {
+		l.identityBegun = true
+		l.writeIdentityFile()
 	}
 	l.advance()
 }

@@ -84,7 +84,7 @@ func (r *recovery) readSalt(s *loadedFile) error {
 }
 
 // checkFileSize returns an error if the last segment's file was truncated. A segment has its full size before
-// its first batch is written, and the first segment before the marker is.
+// its first batch is written, and the first segment before the identity file is.
 func (r *recovery) checkFileSize(s *loadedFile, first bool) error {
 	if size := len(s.content); size%segmentUnit != 0 && (r.log.end > 0 || first && r.hasMarker) {
 		return &DamageError{s.file, uint64(size), "a multiple of 65,536 bytes", "the end of the file"}
@@ -236,7 +236,7 @@ func (r *recovery) checkTail(s, next *loadedFile) error {
 func (r *recovery) keepOrDropLastBatch(s *loadedFile) error {
 	l, f := r.log, r.pending
 	if f != nil && r.hasAllBodies(s, f) {
-		l.unsealed = f.header.records > 0
+		l.endUnmarked = f.header.records > 0
 		r.erase(s, l.end)
 		return r.replay(f)
 	}
@@ -245,7 +245,7 @@ func (r *recovery) keepOrDropLastBatch(s *loadedFile) error {
 		r.report.Batches--
 		r.reportTornTail(s, l.end)
 	}
-	l.unsealed = r.checkpointRead
+	l.endUnmarked = r.checkpointRead
 	switch {
 	case !r.checkpointRead && s.file.Number != 1:
 		return &DamageError{s.file, 0, "the batch that the log begins with", "a corrupt batch, and no earlier segment"}
@@ -444,7 +444,7 @@ func (r *recovery) replayAppend(w *record, f *parsedBatch, body *uint64) {
 			c = &w.configurations[brought]
 			brought++
 		}
-		r.log.push(slot{entryHeader: e, lost: !good, headerSegment: f.segment, segment: f.segment, offset: uint32(offset)}, c)
+		r.log.push(entryLocation{entryHeader: e, lost: !good, headerSegment: f.segment, segment: f.segment, offset: uint32(offset)}, c)
 	}
 }
 

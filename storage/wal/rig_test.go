@@ -196,7 +196,7 @@ func (r *rig) script() []func() {
 		func() { r.give(r.entries(3, "h", "i", "j", "k", "l")) },
 		func() { r.give(raft.Write{Kind: raft.WriteChunk, Snapshot: adopted, Chunk: []byte("ado")}) },
 		func() { r.give(raft.Write{Kind: raft.WriteChunk, Snapshot: adopted, Offset: 3, Chunk: []byte("pted")}) },
-		func() { r.give(raft.Write{Kind: raft.WriteAdopt, Snapshot: adopted}) },
+		func() { r.give(raft.Write{Kind: raft.WriteInstallKeepLog, Snapshot: adopted}) },
 		func() { r.give(raft.Write{Kind: raft.WriteChunk, Snapshot: received, Chunk: []byte("received")}) },
 		func() { r.give(raft.Write{Kind: raft.WriteInstall, Snapshot: received}) },
 		func() { r.give(r.entries(5, "m", "n")) },

@@ -13,7 +13,7 @@ import (
 
 var (
 	firstSegment = wal.File{Kind: wal.SegmentFile, Number: 1}
-	markerFile   = wal.File{Kind: wal.MarkerFile}
+	markerFile   = wal.File{Kind: wal.IdentityFile}
 )
 
 // written is a rig on which a small history is durable. The last batch, of one
@@ -30,7 +30,7 @@ func written(tb testing.TB, sealed bool) *rig {
 	r.do(r.compaction(1))
 	r.do(r.entries(2, "gamma"))
 	if sealed {
-		r.Seal()
+		r.WriteEndMarker()
 		r.drain()
 	}
 	return r
@@ -434,7 +434,7 @@ func TestAMisdirectedWriteIsNeverTakenForWhatItIsNot(t *testing.T) {
 		choices := random(seed)
 		r := newRig(t, newMisdirecting(&choices))
 		r.runUntil(paces[2], 1<<30)
-		r.Seal()
+		r.WriteEndMarker()
 		r.drain()
 		durable, _ := r.Durable()
 		err := r.tryOpen()

@@ -10,18 +10,18 @@ import (
 // is being written, and one more for which space is reserved ahead, so that Room
 // never promises space that is not there and a sync need not grow a file.
 type segments struct {
-	first        uint32            // the oldest that there is, 0 if there is none
-	segment      uint32            // the one being written, 0 if there is none
-	size         uint64            // its size in bytes
-	end          uint64            // where the next batch begins in it
-	prefilled    uint64            // up to where something was written to it, if only zeros
-	previousEnd  uint64            // where the batches of the one before end
-	next         operationSequence // reserves the one after it
-	full         bool              // there was no space for it, and has not been since
-	retryReserve bool              // there may be space now
-	cautious     uint32            // for so many more segments, because the disk was full, Room counts only on reserved space
-	lent         uint32            // entries that may be written all the same
-	spare        uint64            // bytes of the disk to leave free when space is reserved, 0 if unknown
+	first          uint32            // the oldest that there is, 0 if there is none
+	segment        uint32            // the one being written, 0 if there is none
+	size           uint64            // its size in bytes
+	end            uint64            // where the next batch begins in it
+	prefilled      uint64            // up to where something was written to it, if only zeros
+	previousEnd    uint64            // where the batches of the one before end
+	next           operationSequence // reserves the one after it
+	full           bool              // there was no space for it, and has not been since
+	retryReserve   bool              // there may be space now
+	cautious       uint32            // for so many more segments, because the disk was full, Room counts only on reserved space
+	allowedReserve uint32            // entries that may be written all the same
+	spare          uint64            // bytes of the disk to leave free when space is reserved, 0 if unknown
 
 	salt       uint64
 	blockShift uint8
@@ -66,10 +66,10 @@ const cautiousSegments = 16
 // snapshot and the entries take, of which the next one is made.
 func (l *Log) KeepFree(bytes uint64) { l.spare = bytes }
 
-// Lend has [Log.Room] promise so many entries, and no more, in a part of the last segment that else is not
+// AllowReserve has [Log.Room] promise so many entries, and no more, in a part of the last segment that else is not
 // filled while there is no space for another one; 0 ends that. When the disks of a majority are full, it takes
 // some entries to elect a leader, and for others to have what it has.
-func (l *Log) Lend(entries uint32) { l.lent = entries }
+func (l *Log) AllowReserve(entries uint32) { l.allowedReserve = entries }
 
 // rest is how much data fits into the last segment up to an offset, after what waits to be written. The
 // last quarter is never promised: terms, votes and compactions must be written whatever there is.

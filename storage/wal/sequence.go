@@ -65,8 +65,8 @@ func (l *Log) Complete(number uint64, err error) {
 		}
 	case number == l.next.waiting:
 		l.handleReserved(err)
-	case number == l.markerSteps.waiting:
-		l.proceed(&l.markerSteps, err)
+	case number == l.identitySteps.waiting:
+		l.proceed(&l.identitySteps, err)
 	case number == l.repairSteps.waiting:
 		l.proceed(&l.repairSteps, err)
 	case number == l.removing:
@@ -99,7 +99,7 @@ func (l *Log) advance() {
 		return
 	}
 	l.reserve()
-	l.ensureMarker()
+	l.ensureIdentityFile()
 	l.startBatch()
 	l.remove()
 }

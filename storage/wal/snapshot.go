@@ -6,15 +6,15 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// An image is a snapshot with its file: one that was taken here, or comes from the
+// A snapshotFile is a snapshot with its file: one that was taken here, or comes from the
 // leader, or is the store's. Its bytes are in the file, or, as long as they are not
-// known to be there, in pieces.
-type image struct {
+// known to be there, in pending chunks.
+type snapshotFile struct {
 	snapshot raft.Snapshot
 	number   uint64 // of its file
 	arrived  uint64 // bytes
 	digest   uint64 // of them
-	pieces   []piece
+	pending  []pendingChunk
 	storing  operationSequence // makes it durable and gives it its name
 	named    bool
 	durable  bool
@@ -27,20 +27,20 @@ type image struct {
 	retiredBy uint64 // the batch that replaces it, 0 if it never was the store's
 }
 
-// A piece is bytes that an operation under way writes.
-type piece struct {
+// A pendingChunk is bytes that an operation under way writes.
+type pendingChunk struct {
 	operation uint64
 	offset    uint64
 	bytes     []byte
 }
 
-// images are the snapshots of a log.
-type images struct {
-	all      []*image
-	present  *image // the store's, nil if it has no bytes
-	taken    *image // put aside by TakeSnapshot
-	received *image // being received
-	lastFile uint64 // the highest number of a file that is no segment
+// snapshotFiles are the snapshots of a log.
+type snapshotFiles struct {
+	all      []*snapshotFile
+	present  *snapshotFile // the store's, nil if it has no bytes
+	taken    *snapshotFile // put aside by TakeSnapshot
+	received *snapshotFile // being received
+	lastFile uint64        // the highest number of a file that is no segment
 	pool     [][]byte
 }
 
@@ -49,37 +49,37 @@ func (l *Log) newFile() uint64 {
 	return l.lastFile
 }
 
-func (m *image) file() File {
+func (m *snapshotFile) file() File {
 	if m.named {
 		return File{SnapshotFile, m.number}
 	}
 	return File{TemporaryFile, m.number}
 }
 
-// beginImage begins an image in a temporary file.
-func (l *Log) beginImage(s *raft.Snapshot) *image {
-	m := &image{snapshot: *s, number: l.newFile(), digest: digestBasis}
+// beginSnapshotFile begins a snapshot in a temporary file.
+func (l *Log) beginSnapshotFile(s *raft.Snapshot) *snapshotFile {
+	m := &snapshotFile{snapshot: *s, number: l.newFile(), digest: digestBasis}
 	l.all = append(l.all, m)
 	number := l.submit(Operation{Kind: Create, File: m.file()})
-	m.pieces = append(m.pieces, piece{operation: number})
+	m.pending = append(m.pending, pendingChunk{operation: number})
 	return m
 }
 
-// add adds bytes at the end of an image.
-func (l *Log) add(m *image, bytes []byte) {
+// add adds bytes at the end of a snapshot.
+func (l *Log) add(m *snapshotFile, bytes []byte) {
 	var kept []byte
 	if n := len(l.pool); n > 0 {
 		kept, l.pool = l.pool[n-1], l.pool[:n-1]
 	}
 	kept = append(kept[:0], bytes...)
 	number := l.submit(Operation{Kind: Write, File: m.file(), Offset: m.arrived, Bytes: kept})
-	m.pieces = append(m.pieces, piece{number, m.arrived, kept})
+	m.pending = append(m.pending, pendingChunk{number, m.arrived, kept})
 	m.digest = digest(m.digest, bytes)
 	m.arrived += uint64(len(bytes))
 }
 
-// complete makes an image durable.
-func (l *Log) complete(m *image) {
+// complete makes a snapshot durable.
+func (l *Log) complete(m *snapshotFile) {
 	l.begin(&m.storing,
 		Operation{Kind: Sync, File: m.file()},
 		Operation{Kind: Rename, File: m.file(), Target: File{SnapshotFile, m.number}},
@@ -102,7 +102,7 @@ func (l *Log) TakeSnapshot(index raft.Index, state []byte, taken *raft.Snapshot)
 // as much memory again, too long.
 func (l *Log) BeginSnapshot(index raft.Index, size uint64) {
 	l.abandon(l.taken)
-	l.taken = l.beginImage(&raft.Snapshot{Index: index, Size: size})
+	l.taken = l.beginSnapshotFile(&raft.Snapshot{Index: index, Size: size})
 }
 
 // Bounds of a snapshot that comes in pieces.
@@ -115,7 +115,7 @@ const (
 // returns what is left of the bytes it was given. With the last of the state the snapshot is
 // described.
 func (l *Log) AddSnapshot(state []byte, taken *raft.Snapshot) []byte {
-	if len(l.taken.pieces) > piecesMost {
+	if len(l.taken.pending) > piecesMost {
 		return state
 	}
 	piece := state[:min(len(state), pieceBytes)]
@@ -143,12 +143,12 @@ func (l *Log) Taken() (bool, error) {
 }
 
 // receive stores a chunk of a snapshot from the leader. A chunk that would leave a gap
-// is ignored, and the first chunk starts again: the image then stays incomplete, and
+// is ignored, and the first chunk starts again: the snapshot then stays incomplete, and
 // the check of the whole fails.
 func (l *Log) receive(w *raft.Write) {
 	if w.Offset == 0 {
 		l.abandon(l.received)
-		l.received = l.beginImage(w.Snapshot)
+		l.received = l.beginSnapshotFile(w.Snapshot)
 	}
 	if m := l.received; m != nil && m.arrived == w.Offset && w.Offset+uint64(len(w.Chunk)) <= m.snapshot.Size {
 		l.add(m, w.Chunk)
@@ -159,7 +159,7 @@ func (l *Log) receive(w *raft.Write) {
 }
 
 // is reports whether this is the whole of a snapshot, down to its bytes.
-func (m *image) is(s *raft.Snapshot) bool {
+func (m *snapshotFile) is(s *raft.Snapshot) bool {
 	return m != nil && m.snapshot.Index == s.Index && m.snapshot.Digest == s.Digest &&
 		m.snapshot.Size == s.Size && m.arrived == s.Size && m.digest == s.Digest
 }
@@ -168,9 +168,9 @@ func (m *image) is(s *raft.Snapshot) bool {
 // should have.
 func (l *Log) Intact(s *raft.Snapshot) bool { return l.received.is(s) && l.received.err == nil }
 
-// publish makes an image the store's by a batch, which waits until the image is
+// publish makes a snapshot the store's by a batch, which waits until the snapshot is
 // durable.
-func (l *Log) publish(b *batch, w *raft.Write, from **image) {
+func (l *Log) publish(b *batch, w *raft.Write, from **snapshotFile) {
 	m := *from
 	assert(m.is(w.Snapshot), "a snapshot must be taken or received before it can be the store's")
 	*from = nil
@@ -184,16 +184,16 @@ func (l *Log) publish(b *batch, w *raft.Write, from **image) {
 	l.replacePresent(m)
 }
 
-// replacePresent makes an image the store's, or none.
-func (l *Log) replacePresent(m *image) {
+// replacePresent makes a snapshot the store's, or none.
+func (l *Log) replacePresent(m *snapshotFile) {
 	if before := l.present; before != nil {
 		before.retired, before.retiredBy = true, l.newest
 	}
 	l.present = m
 }
 
-// abandon gives up an image that never was the store's.
-func (l *Log) abandon(m *image) {
+// abandon gives up a snapshot that never was the store's.
+func (l *Log) abandon(m *snapshotFile) {
 	if m != nil {
 		m.retired = true
 		m.storing.stop()
@@ -201,12 +201,12 @@ func (l *Log) abandon(m *image) {
 	}
 }
 
-// queueObsoleteSnapshots removes the files of images that nothing needs: not even the log without its
+// queueObsoleteSnapshots removes the files of snapshots that nothing needs: not even the log without its
 // last batch.
 func (l *Log) queueObsoleteSnapshots() {
 	kept := l.all[:0]
 	for _, m := range l.all {
-		if m.retired && m.retiredBy < l.finished && m.storing.idle() && len(m.pieces) == 0 {
+		if m.retired && m.retiredBy < l.finished && m.storing.idle() && len(m.pending) == 0 {
 			l.obsolete = append(l.obsolete, m.file())
 			continue
 		}
@@ -216,28 +216,28 @@ func (l *Log) queueObsoleteSnapshots() {
 	l.all = kept
 }
 
-// stored handles the result of an operation on an image.
+// stored handles the result of an operation on a snapshot.
 func (l *Log) stored(number uint64, err error) {
 	for _, m := range l.all {
 		if number == m.storing.waiting && !m.storing.idle() {
-			l.handleImageStep(m, err)
+			l.handleSnapshotStep(m, err)
 			return
 		}
-		for i := range m.pieces {
-			if m.pieces[i].operation != number {
+		for i := range m.pending {
+			if m.pending[i].operation != number {
 				continue
 			}
 			switch kind := Write; {
-			case err == nil || m.err != nil: // without space for its file, writes to an image fail in any way
+			case err == nil || m.err != nil: // without space for its file, writes to a snapshot fail in any way
 			case outOfSpace(kind, err):
 				m.err = &OperationError{kind, m.file(), err}
 			default:
 				l.fail(&OperationError{kind, m.file(), err})
 			}
-			if m.pieces[i].bytes != nil {
-				l.pool = append(l.pool, m.pieces[i].bytes)
+			if m.pending[i].bytes != nil {
+				l.pool = append(l.pool, m.pending[i].bytes)
 			}
-			m.pieces = m.pieces[:i+copy(m.pieces[i:], m.pieces[i+1:])]
+			m.pending = m.pending[:i+copy(m.pending[i:], m.pending[i+1:])]
 			l.queueObsoleteSnapshots()
 			return
 		}
@@ -245,12 +245,12 @@ func (l *Log) stored(number uint64, err error) {
 	assert(false, "an operation was completed that is not under way")
 }
 
-// handleImageStep handles the result of a step that makes an image durable.
-func (l *Log) handleImageStep(m *image, err error) {
+// handleSnapshotStep handles the result of a step that makes a snapshot durable.
+func (l *Log) handleSnapshotStep(m *snapshotFile, err error) {
 	last := m.storing.last()
 	switch {
 	case m.err != nil:
-		err = nil // the image is discarded
+		err = nil // the snapshot is discarded
 	case outOfSpace(last.Kind, err):
 		m.err, err = &OperationError{last.Kind, last.File, err}, nil
 	case err == nil && last.Kind == Rename:
@@ -286,8 +286,8 @@ func (l *Log) Chunk(offset uint64, length uint32) []byte {
 	return bytes
 }
 
-// verify hashes the bytes that are read in order, and reports corruption at the end of the image.
-func (m *image) verify(bytes []byte, offset uint64) *DamageError {
+// verify hashes the bytes that are read in order, and reports corruption at the end of the snapshot.
+func (m *snapshotFile) verify(bytes []byte, offset uint64) *DamageError {
 	s := &m.snapshot
 	switch {
 	case offset > m.verified || offset+uint64(len(bytes)) <= m.verified:
@@ -307,8 +307,8 @@ func (m *image) verify(bytes []byte, offset uint64) *DamageError {
 	return nil
 }
 
-// damage says that an image is not what it should be.
-func (m *image) damage(found string) *DamageError {
+// damage says that a snapshot is not what it should be.
+func (m *snapshotFile) damage(found string) *DamageError {
 	return &DamageError{m.file(), 0, fmt.Sprintf("bytes of digest %016x, the snapshot at index %d", m.snapshot.Digest, m.snapshot.Index), found}
 }
 
@@ -324,17 +324,17 @@ func (l *Log) chunk(offset uint64, length uint32) ([]byte, bool) {
 	return into, l.present.read(l.files, into, from)
 }
 
-// read reads bytes of an image: from the file, and over that from the pieces that
+// read reads bytes of a snapshot: from the file, and over that from the pending chunks that
 // may not be there yet, which are the last ones. It reports whether all of them could
 // be read.
-func (m *image) read(files Files, into []byte, offset uint64) bool {
+func (m *snapshotFile) read(files Files, into []byte, offset uint64) bool {
 	n, err := files.ReadAt(m.file(), into, offset)
 	if err != nil && !m.named && n == 0 {
 		n, err = files.ReadAt(File{SnapshotFile, m.number}, into, offset)
 	}
 	whole := err == nil || len(into) == 0
-	for i := range m.pieces {
-		p := &m.pieces[i]
+	for i := range m.pending {
+		p := &m.pending[i]
 		whole = whole || p.bytes != nil && p.offset <= offset+uint64(n)
 		from, to := max(offset, p.offset), min(offset+uint64(len(into)), p.offset+uint64(len(p.bytes)))
 		if from < to {

@@ -40,7 +40,7 @@ func TestALogLeavesAsMuchOfTheDiskFreeAsASnapshotTakes(t *testing.T) {
 	last := r.stored().Last
 	r.do(r.taken(last, strings.Repeat("s", bytes)))
 	r.do(r.compaction(last))
-	r.Seal()
+	r.WriteEndMarker()
 	r.drain()
 	if room := r.Room(); room.Bytes < 100<<10 {
 		t.Errorf("after a snapshot there is room for %+v", room)
@@ -58,7 +58,7 @@ func TestWithoutSpaceForAnotherSegmentHalfOfTheLastOneIsFilledAndMoreOnlyIfItIsL
 		t.Errorf("%d bytes of data are in %d segments", data, count)
 	}
 	before := r.stored().Last
-	r.Lend(32)
+	r.AllowReserve(32)
 	r.fill()
 	if lent := r.stored().Last - before; lent < 2 {
 		t.Errorf("%d entries were lent", lent)
@@ -66,11 +66,11 @@ func TestWithoutSpaceForAnotherSegmentHalfOfTheLastOneIsFilledAndMoreOnlyIfItIsL
 	for term := range raft.Term(20) { // which must be written all the same
 		r.do(raft.Write{Kind: raft.WriteHardState, HardState: raft.HardState{Term: 2 + term}})
 	}
-	r.Lend(0)
+	r.AllowReserve(0)
 	equal(t, "room without a loan", r.Room(), raft.Room{})
 	r.disk.Limit(0)
-	equal(t, "asks for space again", r.Unsealed(), true)
-	r.Seal()
+	equal(t, "asks for space again", r.NeedsEndMarker(), true)
+	r.WriteEndMarker()
 	r.drain()
 	r.do(r.entries(1, strings.Repeat("x", 100<<10)))
 }
@@ -112,7 +112,7 @@ func TestABacklogAfterAFullDiskTakesOnlyTheSpaceThatIsReserved(t *testing.T) {
 	r.KeepFree(1)
 	r.fill()
 	r.disk.Limit(1<<20 + 256<<10) // for one more segment
-	r.Seal()
+	r.WriteEndMarker()
 	r.drain()
 	taken := 0
 	for ; taken < 1000 && r.Room().Bytes >= 5000; taken++ { // faster than the disk

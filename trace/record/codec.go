@@ -156,14 +156,14 @@ func (c *codec) input(in *raft.Input) {
 		number(c, &in.Code)
 	case raft.Persisted:
 		number(c, &in.Number)
-	case raft.Sent:
+	case raft.EntriesSent:
 		c.member(&in.Peer)
 		number(c, &in.Index)
 		number(c, &in.Bytes)
 	case raft.Compact:
 		number(c, &in.Index)
 		c.snapshot(&in.Snapshot)
-	case raft.Checked:
+	case raft.SnapshotChecked:
 		c.flags([8]*bool{&in.Intact})
 		c.snapshot(&in.Snapshot)
 	case raft.Tick:

@@ -120,7 +120,7 @@ func keep(part []byte) {
 	write = raft.Write{Kind: raft.WriteChunk, Snapshot: s, Offset: offset, Chunk: chunk}
 	submit()
 	if offset+uint64(len(chunk)) == s.Size {
-		write = raft.Write{Kind: raft.WriteAdopt, Snapshot: s}
+		write = raft.Write{Kind: raft.WriteInstallKeepLog, Snapshot: s}
 		submit()
 	}
 }

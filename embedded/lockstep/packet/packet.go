@@ -81,7 +81,7 @@ func (w *Writer) send(l Line, mark byte) {
 	end := 1 + w.length
 	w.sum = statemachine.Checksum(w.sum, w.packet[:end])
 	binary.LittleEndian.PutUint32(w.packet[end:], w.sum)
-	l.Write(w.stuffed[:wire.PutLine(w.packet[:end+checksumBytes], w.stuffed[:])])
+	l.Write(w.stuffed[:wire.EncodeSerial(w.packet[:end+checksumBytes], w.stuffed[:])])
 	w.length = 0
 }
 
@@ -93,7 +93,7 @@ type Listener struct {
 
 	sum    uint32
 	length int
-	line   wire.Line
+	line   wire.SerialDecoder
 	packet [packetMax]byte
 }
 

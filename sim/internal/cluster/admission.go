@@ -60,7 +60,7 @@ func (w *Cluster) detectsOldDisks() bool { return w.Options.OldDisks > 0 }
 func (a *admission) reset(w *Cluster) {
 	*a = admission{answers: a.answers}
 	if w.detectsOldDisks() {
-		a.history.Runs = make([]rollback.Run, 0, runsKept)
+		a.history.Boots = make([]rollback.Boot, 0, runsKept)
 		a.history.Start(w.Decisions.Between(1, 1<<40))
 	}
 }
@@ -131,7 +131,7 @@ func (s *Server) HandleHistoryEvent(value uint64) {
 		a.stored = a.peers
 	case renewMark:
 		if s.Disk.HungUntil <= w.Now {
-			a.history.Renew()
+			a.history.Advance()
 		}
 		s.mayTakeImage()
 		s.historyEvent(w.Now+renewEvery*w.Options.ElectionTimeout, renewMark)
@@ -242,11 +242,11 @@ func (s *Server) awaitsMark(k *network.Packet, e *events.Event) bool {
 	if p != &a.peers[k.Message.From.ID-1] {
 		return false // the core ignores it
 	}
-	if later, _ := p.Mark.Meet(k.Mark); later { // what an earlier run has sent may still arrive
+	if later, _ := p.Generation.Observe(k.Mark); later { // what an earlier run has sent may still arrive
 		a.savedBy = s.fileSynced()
 		s.historyEvent(a.savedBy, memoriesSaved)
 	}
-	if stored := &a.stored[k.Message.From.ID-1]; stored.member == p.member && (stored.Mark.Run == k.Mark.Run || stored.Mark.Count >= k.Mark.Count) {
+	if stored := &a.stored[k.Message.From.ID-1]; stored.member == p.member && (stored.Generation.BootID == k.Mark.BootID || stored.Generation.Count >= k.Mark.Count) {
 		return false
 	}
 	e.At, e.Value = max(a.savedBy, w.Now)+1, e.Value&(1<<network.TicketShift-1)

@@ -71,7 +71,7 @@ func (w *Cluster) pack(m *raft.Message, payload *raft.Payload) uint32 {
 	handle := w.Network.Packets.Copy(m, payload)
 	w.Network.Packets.All[handle].Number = w.Sends
 	if w.detectsOldDisks() {
-		w.Network.Packets.All[handle].Mark = w.Find(m.From.ID).Admission.history.Mark()
+		w.Network.Packets.All[handle].Mark = w.Find(m.From.ID).Admission.history.Generation()
 	}
 	return handle
 }

@@ -52,12 +52,12 @@ func (s *Server) EmptyImage() *Image {
 
 // cloneHistory returns a deep copy.
 func cloneHistory(h *rollback.History) rollback.History {
-	return rollback.History{Runs: append(make([]rollback.Run, 0, runsKept), h.Runs...), Count: h.Count}
+	return rollback.History{Boots: append(make([]rollback.Boot, 0, runsKept), h.Boots...), Count: h.Count}
 }
 
 // slotsOf are the slots of the servers that are members of a configuration.
 func (w *Cluster) slotsOf(c *raft.Configuration) (set raft.Slots) {
-	for rest := c.Everybody(); rest != 0; rest &= rest - 1 {
+	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
 		set |= 1 << (c.Members[membership.FirstSlot(rest)].ID - 1)
 	}
 	return set
@@ -66,7 +66,7 @@ func (w *Cluster) slotsOf(c *raft.Configuration) (set raft.Slots) {
 // outdatedBy reports whether a peer has heard from a newer state of the store.
 func (i *Image) outdatedBy(peer *Server) bool {
 	p := &peer.Admission.peers[i.member.ID-1]
-	return p.member == i.member && p.Mark.Count > i.history.Count
+	return p.member == i.member && p.Generation.Count > i.history.Count
 }
 
 // mayTakeImage has the operator copy a server's disk now and then, instead of the copy before.

@@ -73,7 +73,7 @@ func (w *Cluster) SpareFollower(leader *Server) *Server {
 // MatchOf returns the leader's match index for a member.
 func (s *Server) MatchOf(m raft.Member) raft.Index {
 	configuration, _ := s.Driver.Node().Configuration()
-	for rest := configuration.Everybody(); rest != 0; rest &= rest - 1 {
+	for rest := configuration.AllMembers(); rest != 0; rest &= rest - 1 {
 		if slot := membership.FirstSlot(rest); configuration.Members[slot] == m {
 			return s.Driver.Node().Match(slot)
 		}

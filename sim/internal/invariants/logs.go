@@ -58,7 +58,7 @@ func (l *Checker) Wrote(d *storage.Disk, w *raft.Write, c *referencelog.Write) {
 	case raft.WriteRepair:
 		l.checkRepair(d, &w.Entries[0])
 		c.Count = 0
-	case raft.WriteAdopt:
+	case raft.WriteInstallKeepLog:
 		l.Coverage[coverage.Adoptions]++
 	case raft.WriteIdentity, raft.WriteSnapshot, raft.WriteChunk:
 	}

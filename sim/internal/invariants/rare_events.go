@@ -92,7 +92,7 @@ var (
 )
 
 // inMessage has the rare events of each kind of message.
-var inMessage = [raft.FetchReply + 1][]rareEvent{
+var inMessage = [raft.FetchEntryReply + 1][]rareEvent{
 	raft.Append: inAppend, raft.AppendReply: inAppendReply, raft.SnapshotChunk: inSnapshotChunk,
 	raft.TimeoutNow: inTimeoutNow, raft.PreVote: inPreVote, raft.Vote: inVote,
 }
@@ -129,7 +129,7 @@ func (l *Checker) detect() {
 	case raft.Compact:
 		l.Evaluated[rules.AtRequest]++
 		l.countIn(inCompaction)
-	case raft.Tick, raft.Failed, raft.Persisted, raft.Sent, raft.Checked:
+	case raft.Tick, raft.Failed, raft.Persisted, raft.EntriesSent, raft.SnapshotChecked:
 	}
 }
 
@@ -175,7 +175,7 @@ func (v *stepView) bringsEntries() bool {
 
 // fromOutside reports whether the sender is no member.
 func (v *stepView) fromOutside() bool {
-	return v.before.Configuration.Find(v.in.Message.From) == 0 && v.before.Configuration.Everybody() != 0
+	return v.before.Configuration.Find(v.in.Message.From) == 0 && v.before.Configuration.AllMembers() != 0
 }
 
 // refuses reports whether a vote is refused, and grants whether one is given in a term that is not
@@ -282,7 +282,7 @@ func (l *Checker) detectInChange(s *cluster.Server, old, next *raft.Configuratio
 	if changed := old.Voters ^ next.Voters; changed&(changed-1) != 0 {
 		w.CountRare(coverage.SeveralVoters)
 	}
-	for added := next.Everybody() &^ old.Everybody(); added != 0; added &= added - 1 {
+	for added := next.AllMembers() &^ old.AllMembers(); added != 0; added &= added - 1 {
 		if other := w.Find(next.Members[membership.FirstSlot(added)].ID); other != nil && int(other.Incarnation) >= w.Count {
 			w.CountRare(coverage.WipedReadmitted)
 		}

@@ -336,7 +336,7 @@ func (l *scannedLog) has(other *scannedLog, index raft.Index) bool {
 
 // wipedSlot returns the slot of an earlier incarnation of the server, whose log is unknown.
 func wipedSlot(c *raft.Configuration, s *cluster.Server) raft.Slots {
-	for rest := c.Everybody(); rest != 0; rest &= rest - 1 {
+	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
 		if m := c.Members[membership.FirstSlot(rest)]; m.ID == s.ID && m != s.Member {
 			return c.Find(m)
 		}

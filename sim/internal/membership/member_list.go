@@ -18,7 +18,7 @@ type MemberList struct {
 // List lists a configuration's members.
 func List(c *raft.Configuration) MemberList {
 	var r MemberList
-	for rest := c.Everybody(); rest != 0; rest &= rest - 1 {
+	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
 		slot := FirstSlot(rest)
 		if c.Voters>>slot&1 != 0 {
 			r.AddVoter(c.Members[slot])

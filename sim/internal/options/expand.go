@@ -19,7 +19,7 @@ func Expand(seed uint64, nodes int) Options {
 // fitCapacities keeps to what the core can hold, which is less when it is built for boards.
 func (o *Options) fitCapacities() {
 	o.Spares, o.BatchMax = min(o.Spares, ServersMax-o.Nodes), min(o.BatchMax, raft.MaxBatch)
-	if o.Reserve >= raft.MaxRuns {
+	if o.Reserve >= raft.MaxTermRuns {
 		o.StoreEntries = 192
 		o.Reserve = ReserveMin + o.StoreEntries/StoreBlocks
 	}

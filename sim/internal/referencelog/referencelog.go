@@ -91,7 +91,7 @@ func (w *Write) Apply(l *Log, entries []Entry) {
 	case raft.WriteInstall:
 		l.install(w.Index, w.Entry)
 		l.Snapshot = w.Snapshot
-	case raft.WriteSnapshot, raft.WriteAdopt:
+	case raft.WriteSnapshot, raft.WriteInstallKeepLog:
 		l.Snapshot = w.Snapshot
 	case raft.WriteIdentity, raft.WriteChunk, raft.WriteRepair:
 	}

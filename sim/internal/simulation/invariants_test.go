@@ -207,7 +207,7 @@ var violations = []struct {
 	}},
 	{"an answer that makes no sense", "session", func(w *Simulation, _, _ *cluster.Server) {
 		c, _ := busyClient(w)
-		w.Workload.Answered(c, c.Serial, []byte{byte(session.Overtaken)})
+		w.Workload.Answered(c, c.Serial, []byte{byte(session.StaleSequence)})
 	}},
 	{"an acknowledged command that a machine does not hold", "durability", func(w *Simulation, leader, follower *cluster.Server) {
 		w.Invariants.RecordAck(leader, leader.Machine.Index, leader.Machine.Result())

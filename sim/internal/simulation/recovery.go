@@ -222,7 +222,7 @@ func (w *Simulation) converged() bool {
 		return false
 	}
 	c := &leader.LastState.Configuration
-	for rest := c.Everybody(); rest != 0; rest &= rest - 1 {
+	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
 		s := w.Find(c.Members[membership.FirstSlot(rest)].ID)
 		if s != nil && (!w.Survives(s) || s.Member != c.Members[membership.FirstSlot(rest)] && w.Surviving != 0) {
 			continue
@@ -313,7 +313,7 @@ func (w *Simulation) highestTerm() raft.Term {
 		return 0
 	}
 	c := &w.Leader.LastState.Configuration
-	for rest := c.Everybody(); rest != 0; rest &= rest - 1 {
+	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
 		if s := w.Find(c.Members[membership.FirstSlot(rest)].ID); s != nil && s.Up && w.Survives(s) {
 			highest = max(highest, s.LastState.Term)
 		}

@@ -69,7 +69,7 @@ func (l *LogStore) Corrupt(file wal.File, offset uint64) {
 
 // CorruptMarker damages the file that marks the store as one that was in use.
 func (l *LogStore) CorruptMarker() {
-	file := wal.File{Kind: wal.MarkerFile}
+	file := wal.File{Kind: wal.IdentityFile}
 	if size, err := l.Device.Size(file); err == nil && size > 0 {
 		l.run.Coverage[coverage.RottenMarkers]++
 		l.Corrupt(file, l.Draw(size))

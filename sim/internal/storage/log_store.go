@@ -282,15 +282,15 @@ func (l *LogStore) Seal() {
 	w := l.run
 	l.sealing = false
 	if w.Now >= l.wroteAt+sealAfter {
-		if l.Log.Unsealed() {
+		if l.Log.NeedsEndMarker() {
 			w.Coverage[coverage.Seals]++
 		}
-		l.Log.Seal()
+		l.Log.WriteEndMarker()
 		l.wroteAt = w.Now
 	}
 	var stored raft.Stored
 	l.Log.Stored(&stored)
-	if durable, _ := l.Log.Durable(); durable < stored.Written || l.Log.Unsealed() || l.Log.Room().Entries == 0 {
+	if durable, _ := l.Log.Durable(); durable < stored.Written || l.Log.NeedsEndMarker() || l.Log.Room().Entries == 0 {
 		l.sealSoon()
 	}
 }

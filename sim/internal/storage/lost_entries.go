@@ -57,7 +57,7 @@ func (d *Disk) updateLostBodies(w *raft.Write) {
 		gone = func(index raft.Index) bool { return index <= w.Index }
 	case raft.WriteInstall:
 		gone = func(raft.Index) bool { return true }
-	case raft.WriteIdentity, raft.WriteHardState, raft.WriteEntries, raft.WriteSnapshot, raft.WriteChunk, raft.WriteAdopt:
+	case raft.WriteIdentity, raft.WriteHardState, raft.WriteEntries, raft.WriteSnapshot, raft.WriteChunk, raft.WriteInstallKeepLog:
 		return
 	}
 	d.LostBodies = slices.DeleteFunc(d.LostBodies, gone)

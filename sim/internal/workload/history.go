@@ -112,7 +112,7 @@ func (w *Workload) Executed(s *cluster.Server, e *raft.Entry) {
 	}
 	status, _, wrapped := session.ParseResponse(s.Machine.Answer(e.Index))
 	switch {
-	case status == session.Overtaken:
+	case status == session.StaleSequence:
 		w.Coverage[coverage.OvertakenCommands]++
 	case status == session.Done && !s.Machine.Registers.Ran:
 		w.Coverage[coverage.RepeatedCommands]++

@@ -50,7 +50,7 @@ func (w *Workload) TransferToAny(s *cluster.Server) {
 	configuration, _ := s.Driver.Node().Configuration()
 	to := raft.Member{}
 	if w.Decisions.Draw(8) != 7 {
-		members := configuration.Everybody()
+		members := configuration.AllMembers()
 		for skip := w.Decisions.Draw(uint64(w.Count)); skip > 0 && members&(members-1) != 0; skip-- {
 			members &= members - 1
 		}

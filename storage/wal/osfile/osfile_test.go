@@ -118,7 +118,7 @@ func TestWhatIsWrittenIsThereWhenTheDirectoryIsOpenedAgain(t *testing.T) {
 		m.write(raft.Write{Kind: raft.WriteSnapshot, Snapshot: &taken})
 		m.write(raft.Write{Kind: raft.WriteCompact, Index: 28, Term: 1})
 		m.settle(t)
-		m.Seal()
+		m.WriteEndMarker()
 		m.write(raft.Write{Kind: raft.WriteHardState, HardState: raft.HardState{Term: 2}})
 		m.settle(t)
 		want := m.describe()

@@ -9,40 +9,40 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// details are what a server tells a peer about itself besides its handshake. They are the first frame on a
-// link since [detailsProtocol]:
+// A peerInfo is what a server tells a peer about itself besides its handshake. It is the first frame on a
+// link since [peerInfoProtocol]:
 //
 //	0  'D', 1, and the length in three bytes, as frames of package wire have it
 //	5  length of the version (1 byte), the version
-//	…  the mark of the server's data directory: run (8), count (8); zero: it has none
+//	…  the generation of the server's data directory: boot ID (8), count (8); zero: it has none
 //	…  the last committed entry that is durable there (8)
 //	…  fields of newer programs
 //
-// They are sent again when the last two have changed.
-type details struct {
-	version string // of the program, as text
-	mark    rollback.Mark
-	index   raft.Index
+// It is sent again when its generation or index has changed.
+type peerInfo struct {
+	version    string // of the program, as text
+	generation rollback.Generation
+	index      raft.Index
 }
 
 const (
-	detailsMagic    = 'D'
+	peerInfoMagic   = 'D'
 	maxVersionBytes = 1<<8 - 1
 )
 
-func (d *details) encode() []byte {
+func (d *peerInfo) encode() []byte {
 	version := d.version[:min(len(d.version), maxVersionBytes)]
-	into := append([]byte{detailsMagic, 1, 0, 0, 0, byte(len(version))}, version...)
-	into = binary.LittleEndian.AppendUint64(into, d.mark.Run)
-	into = binary.LittleEndian.AppendUint64(into, d.mark.Count)
+	into := append([]byte{peerInfoMagic, 1, 0, 0, 0, byte(len(version))}, version...)
+	into = binary.LittleEndian.AppendUint64(into, d.generation.BootID)
+	into = binary.LittleEndian.AppendUint64(into, d.generation.Count)
 	into = binary.LittleEndian.AppendUint64(into, uint64(d.index))
 	binary.LittleEndian.PutUint16(into[2:], uint16(len(into)))
 	return into
 }
 
-func decodeDetails(frame []byte) (d details, err error) {
-	if frame[0] != detailsMagic {
-		return d, fmt.Errorf("the first frame begins with %#x, and details with %#x", frame[0], detailsMagic)
+func decodePeerInfo(frame []byte) (d peerInfo, err error) {
+	if frame[0] != peerInfoMagic {
+		return d, fmt.Errorf("the first frame begins with %#x, and details with %#x", frame[0], peerInfoMagic)
 	}
 	fields := frame[frameHeadBytes:]
 	if len(fields) == 0 {
@@ -54,7 +54,7 @@ func decodeDetails(frame []byte) (d details, err error) {
 	}
 	d.version = strings.ToValidUTF8(string(fields[1:1+length]), "") // clients get it as text
 	if rest := fields[1+length:]; len(rest) >= 24 {
-		d.mark = rollback.Mark{Run: binary.LittleEndian.Uint64(rest), Count: binary.LittleEndian.Uint64(rest[8:])}
+		d.generation = rollback.Generation{BootID: binary.LittleEndian.Uint64(rest), Count: binary.LittleEndian.Uint64(rest[8:])}
 		d.index = raft.Index(binary.LittleEndian.Uint64(rest[16:]))
 	}
 	return d, nil

@@ -17,21 +17,21 @@ import (
 // from then on the log counts. Servers that all restart before need the file to find each other.
 const foundersFile = "founders.json"
 
-// founders are the contents of the file.
-type founders struct {
+// initialMembers are the contents of the file.
+type initialMembers struct {
 	directory *osfile.Directory
 	mutex     sync.Mutex
-	addresses map[raft.ID]founderAddresses
+	addresses map[raft.ID]initialMemberAddresses
 }
 
-type founderAddresses struct {
+type initialMemberAddresses struct {
 	Peers   string `json:"peers"`
 	Clients string `json:"clients,omitempty"`
 }
 
 // open reads the file, if there is one. The server also starts without it.
-func (f *founders) open(directory *osfile.Directory, c *Config) {
-	f.directory, f.addresses = directory, map[raft.ID]founderAddresses{}
+func (f *initialMembers) open(directory *osfile.Directory, c *Config) {
+	f.directory, f.addresses = directory, map[raft.ID]initialMemberAddresses{}
 	text, err := os.ReadFile(filepath.Join(c.Directory, foundersFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return
@@ -45,10 +45,10 @@ func (f *founders) open(directory *osfile.Directory, c *Config) {
 }
 
 // add stores addresses. They are durable when it returns.
-func (f *founders) add(id raft.ID, a addresses) error {
+func (f *initialMembers) add(id raft.ID, a addresses) error {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	f.addresses[id] = founderAddresses{a.peer, a.client}
+	f.addresses[id] = initialMemberAddresses{a.peer, a.client}
 	text, err := json.Marshal(f.addresses)
 	if err == nil {
 		err = f.directory.WriteFile(foundersFile, text)
@@ -60,7 +60,7 @@ func (f *founders) add(id raft.ID, a addresses) error {
 }
 
 // addressesOf returns the addresses of an initial member, empty if the file has none.
-func (f *founders) addressesOf(id raft.ID) addresses {
+func (f *initialMembers) addressesOf(id raft.ID) addresses {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	return addresses{f.addresses[id].Peers, f.addresses[id].Clients}

@@ -7,32 +7,32 @@ import (
 )
 
 // Messages that detect a store which was rolled back to an older state: see package internal/rollback. Programs up to
-// 0.6.0 ignore them as [Malformed]. Round and Stamp hold the run and the count of a mark, and Commit an index.
+// 0.6.0 ignore them as [Malformed]. Round and Stamp hold the boot ID and the count of a generation, and Commit an index.
 const (
-	// Claim carries the mark of the sender's store, its Term, and its commit index. Offset is the count that the
+	// RollbackCheck carries the generation of the sender's store, its Term, and its commit index. Offset is the count that the
 	// receiver has reported to remember.
-	Claim = raft.FetchReply + 1 + iota
-	// Recall carries what the sender remembers of the receiver's store.
-	Recall
+	RollbackCheck = raft.FetchEntryReply + 1 + iota
+	// RollbackCheckReply carries what the sender remembers of the receiver's store.
+	RollbackCheckReply
 )
 
-const runBytes = 8
+const bootIDBytes = 8
 
-// PutRun appends the run of the sender's store to a frame if there is room, and returns the new length. Older receivers
+// PutBootID appends the boot ID of the sender's store to a frame if there is room, and returns the new length. Older receivers
 // ignore it as padding.
-func PutRun(into []byte, length int, run uint32) int {
-	if run == 0 || length+runBytes > len(into) {
+func PutBootID(into []byte, length int, run uint32) int {
+	if run == 0 || length+bootIDBytes > len(into) {
 		return length
 	}
 	binary.LittleEndian.PutUint32(into[length:], run)
 	binary.LittleEndian.PutUint32(into[length+4:], run^sumOf(into[:length]))
-	return length + runBytes
+	return length + bootIDBytes
 }
 
-// Run returns the run that [PutRun] has appended to an intact frame, or 0 if there is none.
-func Run(frame []byte) uint32 {
+// BootID returns the boot ID that [PutBootID] has appended to an intact frame, or 0 if there is none.
+func BootID(frame []byte) uint32 {
 	length := lengthOf(frame)
-	if length+runBytes > len(frame) {
+	if length+bootIDBytes > len(frame) {
 		return 0
 	}
 	run := binary.LittleEndian.Uint32(frame[length:])

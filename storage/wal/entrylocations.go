@@ -2,8 +2,8 @@ package wal
 
 import "github.com/driftless-raft/driftless/raft"
 
-// A slot is what is kept in memory of an entry: its header, and where its body is.
-type slot struct {
+// An entryLocation is what is kept in memory of an entry: its header, and where its body is.
+type entryLocation struct {
 	entryHeader
 	lost          bool   // the body is not what it should be
 	headerSegment uint32 // the segment that holds the header, 0 until it is chosen
@@ -12,9 +12,9 @@ type slot struct {
 	batch         uint64 // that brought the body since Open, 0 if it was stored earlier
 }
 
-// slots are those of the entries from first to last, in a ring.
-type slots struct {
-	ring      []slot // its length is a power of two
+// entryLocations are those of the entries from first to last, in a ring.
+type entryLocations struct {
+	ring      []entryLocation // its length is a power of two
 	first     raft.Index
 	last      raft.Index
 	bytes     uint64     // of the bodies
@@ -22,20 +22,22 @@ type slots struct {
 	firstLost raft.Index // the first of them, 0 if there is none
 }
 
-// at is the slot of an index from first to last.
-func (s *slots) at(index raft.Index) *slot { return &s.ring[uint64(index)&uint64(len(s.ring)-1)] }
+// at is the location of an index from first to last.
+func (s *entryLocations) at(index raft.Index) *entryLocation {
+	return &s.ring[uint64(index)&uint64(len(s.ring)-1)]
+}
 
-func (s *slots) holds(index raft.Index) bool { return s.first <= index && index <= s.last }
+func (s *entryLocations) holds(index raft.Index) bool { return s.first <= index && index <= s.last }
 
-// restart empties the slots; the next one is of the entry after an index.
-func (s *slots) restart(last raft.Index) {
+// restart empties the locations; the next one is of the entry after an index.
+func (s *entryLocations) restart(last raft.Index) {
 	s.first, s.last, s.bytes, s.lost, s.firstLost = last+1, last, 0, 0, 0
 }
 
-// push adds a slot after the last.
-func (s *slots) push(e slot) {
+// push adds a location after the last.
+func (s *entryLocations) push(e entryLocation) {
 	if uint64(s.last+1-s.first) == uint64(len(s.ring)) {
-		longer := slots{ring: make([]slot, max(64, 2*len(s.ring)))}
+		longer := entryLocations{ring: make([]entryLocation, max(64, 2*len(s.ring)))}
 		for index := s.first; index <= s.last; index++ {
 			*longer.at(index) = *s.at(index)
 		}
@@ -50,8 +52,8 @@ func (s *slots) push(e slot) {
 }
 
 // truncate removes the entries after an index. An earlier process may have had some
-// of which no slot is known: then the next is of the entry after that index.
-func (s *slots) truncate(last raft.Index) {
+// of which no location is known: then the next is of the entry after that index.
+func (s *entryLocations) truncate(last raft.Index) {
 	for ; s.last > last && s.last >= s.first; s.last-- {
 		s.drop(s.last)
 	}
@@ -61,14 +63,14 @@ func (s *slots) truncate(last raft.Index) {
 }
 
 // compact removes the entries up to an index.
-func (s *slots) compact(base raft.Index) {
+func (s *entryLocations) compact(base raft.Index) {
 	for ; s.first <= base && s.first <= s.last; s.first++ {
 		s.drop(s.first)
 	}
 	s.findFirstLost()
 }
 
-func (s *slots) drop(index raft.Index) {
+func (s *entryLocations) drop(index raft.Index) {
 	e := s.at(index)
 	s.bytes -= uint64(e.size)
 	if e.lost {
@@ -77,7 +79,7 @@ func (s *slots) drop(index raft.Index) {
 }
 
 // markLost notes that the body of an entry is lost.
-func (s *slots) markLost(index raft.Index) {
+func (s *entryLocations) markLost(index raft.Index) {
 	s.at(index).lost = true
 	s.lost++
 	if s.firstLost == 0 || index < s.firstLost {
@@ -86,14 +88,14 @@ func (s *slots) markLost(index raft.Index) {
 }
 
 // markRepaired notes that a lost body was written again.
-func (s *slots) markRepaired(index raft.Index) {
+func (s *entryLocations) markRepaired(index raft.Index) {
 	s.at(index).lost = false
 	s.lost--
 	s.findFirstLost()
 }
 
 // findFirstLost finds the first lost body.
-func (s *slots) findFirstLost() {
+func (s *entryLocations) findFirstLost() {
 	if s.lost == 0 {
 		s.firstLost = 0
 		return

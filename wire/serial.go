@@ -1,9 +1,9 @@
 package wire
 
-// A Line reassembles frames from the bytes of a serial line. [PutLine] encodes a frame by consistent overhead byte
+// A SerialDecoder reassembles frames from the bytes of a serial line. [EncodeSerial] encodes a frame by consistent overhead byte
 // stuffing (Cheshire and Baker 1999): it contains no zero, and a zero ends it. So a receiver that has lost bytes, or
 // was switched on in the middle, resynchronizes at the next frame.
-type Line struct {
+type SerialDecoder struct {
 	// Buffer holds the frame being received. Longer frames are dropped.
 	Buffer []byte
 
@@ -14,7 +14,7 @@ type Line struct {
 }
 
 // Take consumes a byte, and returns the frame that it completes, or nil. The frame is valid until the next call.
-func (l *Line) Take(b byte) []byte {
+func (l *SerialDecoder) Take(b byte) []byte {
 	if b == 0 {
 		frame, whole := l.Buffer[:l.length], l.block == 0 && !l.broken && l.length > 0
 		l.length, l.block, l.zero, l.broken = 0, 0, false, false
@@ -35,7 +35,7 @@ func (l *Line) Take(b byte) []byte {
 	return nil
 }
 
-func (l *Line) put(b byte) {
+func (l *SerialDecoder) put(b byte) {
 	if l.length == len(l.Buffer) {
 		l.broken = true
 		return
@@ -44,13 +44,13 @@ func (l *Line) put(b byte) {
 	l.length++
 }
 
-// LineBytes returns the maximum length of a frame after [PutLine].
-func LineBytes(frame int) int { return frame + frame/254 + 2 }
+// SerialBytes returns the maximum length of a frame after [EncodeSerial].
+func SerialBytes(frame int) int { return frame + frame/254 + 2 }
 
-// PutLine writes a frame for a serial line and returns its length, or 0 if it doesn't
+// EncodeSerial writes a frame for a serial line and returns its length, or 0 if it doesn't
 // fit.
-func PutLine(frame, into []byte) int {
-	if len(into) < LineBytes(len(frame)) {
+func EncodeSerial(frame, into []byte) int {
+	if len(into) < SerialBytes(len(frame)) {
 		return 0
 	}
 	head, at := 0, 1

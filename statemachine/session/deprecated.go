@@ -1,0 +1,6 @@
+package session
+
+// Overtaken is the name of [StaleSequence] in release 0.6.0.
+//
+// Deprecated: use StaleSequence.
+const Overtaken = StaleSequence
