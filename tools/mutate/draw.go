@@ -1,0 +1,77 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// draw returns the mutations that the options ask about, in the order of the seed. A
+// mutation's rank depends on its name alone, so a change of the code moves no other.
+func (o *options) draw(ctx context.Context, root string, all []*mutation) ([]*mutation, error) {
+	drawn, err := slices.Clone(all), error(nil)
+	if o.Changed != "" {
+		if drawn, err = changedSince(ctx, root, o.Changed, drawn); err != nil {
+			return nil, err
+		}
+	}
+	if o.Only != "" {
+		listed, err := readList(o.Only)
+		if err != nil {
+			return nil, err
+		}
+		drawn = slices.DeleteFunc(drawn, func(m *mutation) bool { _, is := listed[m.name]; return !is })
+		if o.Changed == "" && 2*len(drawn) <= len(listed) {
+			return nil, fmt.Errorf("only %d of the %d mutations in %s exist in these packages: renew the list", len(drawn), len(listed), o.Only)
+		}
+	}
+	ranks := map[*mutation]string{}
+	for _, m := range drawn {
+		rank := sha256.Sum256(fmt.Appendf(nil, "%d %s", o.Seed, m.name))
+		ranks[m] = string(rank[:])
+	}
+	slices.SortFunc(drawn, func(a, b *mutation) int { return strings.Compare(ranks[a], ranks[b]) })
+	if o.Sample > 0 {
+		drawn = drawn[:min(o.Sample, len(drawn))]
+	}
+	return drawn, nil
+}
+
+// changedSince keeps the mutations of functions that their file did not hold at a commit.
+func changedSince(ctx context.Context, root, commit string, all []*mutation) (changed []*mutation, err error) {
+	files, err := output(ctx, root, "git", "ls-tree", "-r", "--name-only", "--end-of-options", commit)
+	if err != nil {
+		return nil, err
+	}
+	before := map[*sourceFile]string{}
+	for _, m := range all {
+		path := m.file.folder + "/" + filepath.Base(m.file.path)
+		if before[m.file] == "" && strings.Contains("\n"+files, "\n"+path+"\n") {
+			if before[m.file], err = output(ctx, root, "git", "show", "--end-of-options", commit+":./"+path); err != nil {
+				return nil, err
+			}
+		}
+		if !strings.Contains(before[m.file], m.function) {
+			changed = append(changed, m)
+		}
+	}
+	return changed, nil
+}
+
+// readList reads names of mutations, one a line, each with the remark that follows a tab.
+func readList(file string) (map[string]string, error) {
+	text, err := os.ReadFile(file)
+	listed := map[string]string{}
+	for line := range strings.Lines(string(text)) {
+		if name, remark, _ := strings.Cut(strings.TrimSpace(line), "\t"); name != "" && name[0] != '#' {
+			listed[name] = remark
+		}
+	}
+	return listed, err
+}

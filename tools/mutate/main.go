@@ -1,0 +1,130 @@
+//go:build linux
+
+// Command mutate changes the code in many small ways, one at a time, and reports the
+// changes that no test notices. docs/mutations.md explains its use.
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/alecthomas/kong"
+)
+
+// options is the command line.
+type options struct {
+	Packages  []string       `arg:"" default:"./service,./server,./client,./wire,./statemachine/...,./storage/...,./raft" help:"Packages to mutate (${default})."`
+	Sample    int            `placeholder:"N" help:"Draw this many mutations; otherwise all are tried."`
+	Seed      uint64         `default:"1" help:"Seed of the draw (${default})."`
+	Changed   string         `placeholder:"COMMIT" help:"Mutate only the functions that have changed since this commit."`
+	Only      string         `placeholder:"FILE" help:"Try only the mutations that this file lists."`
+	Judges    []string       `placeholder:"NAME" help:"After the mutated package's tests, ask only these judges of judges.go; 'none' asks none."`
+	Tests     *regexp.Regexp `default:"." placeholder:"REGEXP" help:"Run only the tests that match."`
+	Budget    time.Duration  `default:"1m" help:"For each mutation and judge, run tests that take this much processor time unmutated (${default})."`
+	Jobs      int            `default:"2" help:"Mutations tried at the same time (${default})."`
+	State     string         `type:"path" placeholder:"DIRECTORY" help:"Keep verdicts here, and resume from them. Use a new directory when code or tests have changed."`
+	Survivors string         `default:"tools/mutate/survivors.txt" help:"The list of known survivors (${default})."`
+	List      bool           `help:"Print the mutations that are drawn, and try none."`
+}
+
+// Validate is called by kong.
+func (o *options) Validate() error {
+	if o.Jobs < 1 || o.Sample < 0 || o.Budget <= 0 {
+		return errors.New("--jobs, --sample and --budget have to be positive")
+	}
+	for _, name := range o.Judges {
+		if name != "none" && name != "race" && !slices.ContainsFunc(judges(), func(j judge) bool { return j.name == name }) {
+			return fmt.Errorf("there is no judge %q: see tools/mutate/judges.go", name)
+		}
+	}
+	return nil
+}
+
+var errSurvivors = errors.New("mutations survive that are not listed: add a test for each, or a line to the list of survivors")
+
+func main() {
+	enterSandbox()
+	var o options
+	parsed := kong.Parse(&o, kong.Name("mutate"), kong.Description("Change the code in small ways, and report the changes that no test notices."))
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := o.run(ctx, judges(), os.Stdout)
+	stop()
+	parsed.FatalIfErrorf(err)
+}
+
+func (o *options) run(ctx context.Context, judges []judge, out io.Writer) error {
+	module, err := findModule(ctx)
+	if err != nil {
+		return err
+	}
+	remarks, err := readList(o.Survivors)
+	if err != nil {
+		return err
+	}
+	all, err := module.mutations(ctx, o.Packages)
+	if err != nil {
+		return err
+	}
+	drawn, err := o.draw(ctx, module.root, all)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "# Seed %d draws %d of %d mutations.\n", o.Seed, len(drawn), len(all))
+	if o.List {
+		for _, m := range drawn {
+			fmt.Fprintf(out, "%s\t%s:%d\n", m.name, filepath.Join(m.file.folder, filepath.Base(m.file.path)), m.line)
+		}
+		return nil
+	}
+	t := &trial{options: o, module: module, judges: judges, out: out, suites: map[string]*suite{}}
+	verdicts, err := t.tryAll(ctx, all, drawn)
+	if report(out, drawn, verdicts, remarks) > 0 && err == nil {
+		return errSurvivors
+	}
+	return err
+}
+
+// tryAll judges the drawn mutations that have no verdict yet, and returns all verdicts.
+func (t *trial) tryAll(ctx context.Context, all, drawn []*mutation) (verdicts map[string]verdict, err error) {
+	scratch, err := os.MkdirTemp("", "mutate")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
+	t.State, t.temporary = cmp.Or(t.State, scratch), filepath.Join(scratch, "t")
+	if err := errors.Join(os.MkdirAll(t.State, 0o700), os.Mkdir(t.temporary, 0o700)); err != nil {
+		return nil, err
+	}
+	inBuild := slices.DeleteFunc(slices.Clone(all), func(m *mutation) bool { return !slices.Contains(drawn, m) })
+	if t.overlay, err = t.module.writeOverlay(t.State, inBuild); err != nil {
+		return nil, err
+	}
+	file := filepath.Join(t.State, "verdicts.jsonl")
+	if verdicts, err = readVerdicts(file); err != nil {
+		return nil, err
+	}
+	pending := slices.DeleteFunc(slices.Clone(drawn), func(m *mutation) bool { _, judged := verdicts[m.name]; return judged })
+	err = inParallel(t.Jobs, len(pending), func(i int) error {
+		v, err := t.try(ctx, pending[i])
+		if err != nil {
+			return err
+		}
+		t.mutex.Lock()
+		defer t.mutex.Unlock()
+		if verdicts[v.Mutation] = v; len(verdicts)%100 == 0 {
+			fmt.Fprintf(t.out, "# %d are judged.\n", len(verdicts))
+		}
+		return appendVerdict(file, v)
+	})
+	return verdicts, err
+}

@@ -1,0 +1,150 @@
+//go:build linux
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/tools/mutate/switches"
+)
+
+// unmutatedLimit is what one test may take without a mutation.
+var unmutatedLimit = cost{2 * time.Minute, 10 * time.Minute}
+
+// A test is what its run without a mutation showed.
+type test struct {
+	Name    string
+	Cost    cost
+	Reaches []int // numbers of mutations, ascending
+	Fails   bool
+}
+
+// weight orders tests. Waiting counts for little, because other jobs run meanwhile.
+func (t *test) weight() time.Duration { return t.Cost.Processor + t.Cost.Elapsed/20 }
+
+// A suite is a judge's tests, built with the mutations. It is built when first needed.
+type suite struct {
+	judge
+	*trial
+	imports func() ([]string, error)
+	tests   func() ([]*test, error) // quickest first
+	program string
+}
+
+func (t *trial) suiteOf(ctx context.Context, j judge) *suite {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	key := strings.ReplaceAll(j.name+"@"+j.folder, "/", "+")
+	if t.suites[key] == nil {
+		s := &suite{judge: j, trial: t, program: filepath.Join(t.State, key+".test")}
+		s.imports = sync.OnceValues(func() ([]string, error) {
+			out, err := output(ctx, t.module.root, "go", "list", "-deps", "-test", "-f", "{{.ImportPath}}", "./"+j.folder)
+			return strings.Fields(out), err
+		})
+		s.tests = sync.OnceValues(func() ([]*test, error) { return s.prepare(ctx) })
+		t.suites[key] = s
+	}
+	return t.suites[key]
+}
+
+// prepare builds the tests, and runs each without a mutation.
+func (s *suite) prepare(ctx context.Context) ([]*test, error) {
+	_, err := output(ctx, s.module.root, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-race="+strconv.FormatBool(s.race),
+		"-overlay="+s.overlay, "-o="+s.program, "./"+s.folder)
+	if err != nil {
+		return nil, err
+	}
+	program, err := os.ReadFile(s.program)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil // the package has no tests
+	}
+	names, listErr := s.list(ctx)
+	if err := errors.Join(err, listErr); err != nil {
+		return nil, err
+	}
+	build := sha256.Sum256(program)
+	tests := make([]*test, len(names))
+	err = inParallel(s.Jobs, len(names), func(i int) (err error) {
+		tests[i], err = s.measure(ctx, names[i], filepath.Join(s.State, fmt.Sprintf("%x-%s.json", build[:8], names[i])))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	slices.SortStableFunc(tests, func(a, b *test) int { return cmp.Compare(a.weight(), b.weight()) })
+	return tests, nil
+}
+
+// list returns the names of the judge's tests that --tests allows.
+func (s *suite) list(ctx context.Context) ([]string, error) {
+	out, err := output(ctx, filepath.Join(s.module.root, s.folder), s.program, "-test.list="+cmp.Or(s.pattern, "^(Test|Fuzz|Example)"))
+	names := slices.DeleteFunc(strings.Fields(out), func(name string) bool {
+		return !s.Tests.MatchString(name) ||
+			s.pattern == "" && slices.ContainsFunc(s.judges, func(j judge) bool { return j.folder == s.folder && j.pattern == name })
+	})
+	if err == nil && out == "" && s.pattern != "" {
+		err = fmt.Errorf("%s has no %s: correct the list of judges", s.folder, s.pattern)
+	}
+	if len(names) > 0 && s.parts != nil {
+		names = s.parts
+	}
+	return names, err
+}
+
+// measure runs a test without a mutation, unless a file has the result for this build.
+func (s *suite) measure(ctx context.Context, name, file string) (*test, error) {
+	t := &test{Name: name}
+	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, t) == nil && !t.Fails {
+		return t, nil
+	}
+	record, err := os.Create(file)
+	if err != nil {
+		return nil, err
+	}
+	p := s.process(0, []string{name}, unmutatedLimit)
+	p.record, p.environment = record, append(p.environment, switches.ReachedVariable+"="+recordInSandbox)
+	result, err := p.run(ctx)
+	reached, readErr := io.ReadAll(record)
+	if err := errors.Join(err, readErr, record.Close()); err != nil {
+		return nil, err
+	}
+	t = &test{Name: name, Cost: result.cost, Fails: result.failed}
+	for number, set := range reached {
+		if set != 0 {
+			t.Reaches = append(t.Reaches, number)
+		}
+	}
+	if t.Fails {
+		s.printf("%s %s fails without a mutation, and is left out: %.300q\n", s.name, name, result.output)
+	}
+	return t, writeJSON(file, t)
+}
+
+// process describes a run of some tests with the mutation of a number.
+func (s *suite) process(number int, names []string, limit cost) *process {
+	pattern := "^(" + strings.Join(names, "|") + ")$"
+	if s.parts != nil {
+		pattern = "^" + s.pattern + "$/" + pattern
+	}
+	return &process{
+		arguments: []string{s.program, "-test.failfast", "-test.paniconexit0", "-test.parallel=4", "-test.run=" + pattern},
+		directory: filepath.Join(s.module.root, s.folder),
+		temporary: s.temporary,
+		// Properties get the same inputs in each run, and a failing input is not shrunk.
+		environment: []string{switches.ChosenVariable + "=" + strconv.Itoa(number), "RAPID_SEED=1", "RAPID_SHRINKTIME=0s", "RAPID_NOFAILFILE=true", "GORACE=atexit_sleep_ms=0"},
+		limit:       limit,
+	}
+}

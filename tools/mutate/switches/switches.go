@@ -1,0 +1,89 @@
+// Package switches is what mutated code calls to learn whether a mutation is chosen.
+// Each call is made only where the mutation would change a value or skip a statement, so
+// a run without a mutation can record which ones could make a difference to it.
+package switches
+
+import (
+	"cmp"
+	"os"
+	"strconv"
+	"sync/atomic"
+)
+
+// The environment variables, which child processes of a test inherit.
+const (
+	// ChosenVariable is the number of the chosen mutation; 0 chooses none.
+	ChosenVariable = "DRIFTLESS_MUTATION"
+	// ReachedVariable names a file in which byte N is set once mutation N is reached.
+	ReachedVariable = "DRIFTLESS_MUTATIONS_REACHED"
+)
+
+// NumberMax is the highest number of a mutation.
+const NumberMax = 1<<16 - 1
+
+var (
+	chosen, _ = strconv.Atoi(os.Getenv(ChosenVariable))
+	record, _ = os.OpenFile(os.Getenv(ReachedVariable), os.O_WRONLY, 0)
+	reached   [NumberMax + 1]atomic.Bool
+	set       = []byte{1}
+)
+
+// On reports whether a mutation is the chosen one.
+func On(number int) bool {
+	if record != nil {
+		reach(number)
+	}
+	return number == chosen
+}
+
+func reach(number int) {
+	if !reached[number].Load() && !reached[number].Swap(true) {
+		if _, err := record.WriteAt(set, int64(number)); err != nil {
+			panic(err)
+		}
+	}
+}
+
+// Less is a < b, or a <= b if mutated.
+func Less[T cmp.Ordered](number int, a, b T) bool { return a < b || a == b && On(number) }
+
+// Greater is a > b, or a >= b if mutated.
+func Greater[T cmp.Ordered](number int, a, b T) bool { return a > b || a == b && On(number) }
+
+// AtMost is a <= b, or a < b if mutated.
+func AtMost[T cmp.Ordered](number int, a, b T) bool { return a < b || a == b && !On(number) }
+
+// AtLeast is a >= b, or a > b if mutated.
+func AtLeast[T cmp.Ordered](number int, a, b T) bool { return a > b || a == b && !On(number) }
+
+// Equal is a == b, or a >= b if mutated.
+func Equal[T cmp.Ordered](number int, a, b T) bool { return a == b || a > b && On(number) }
+
+// Unequal is a != b, or a > b if mutated.
+func Unequal[T cmp.Ordered](number int, a, b T) bool { return a > b || a < b && !On(number) }
+
+// Min is min, or max if mutated.
+func Min[T cmp.Ordered](number int, first T, others ...T) T {
+	least, greatest := extremes(first, others)
+	if least != greatest && On(number) {
+		return greatest
+	}
+	return least
+}
+
+// Max is max, or min if mutated.
+func Max[T cmp.Ordered](number int, first T, others ...T) T {
+	least, greatest := extremes(first, others)
+	if least != greatest && On(number) {
+		return least
+	}
+	return greatest
+}
+
+func extremes[T cmp.Ordered](first T, others []T) (least, greatest T) {
+	least, greatest = first, first
+	for _, other := range others {
+		least, greatest = min(least, other), max(greatest, other)
+	}
+	return least, greatest
+}

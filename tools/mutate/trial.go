@@ -1,0 +1,180 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Tests hang if they take hangFactor times their unmutated cost and hangMargin more.
+const hangFactor = 10
+
+var hangMargin = cost{time.Second, 30 * time.Second}
+
+// firstGroupWeight is how much of the quickest tests shares one process. Later groups
+// weigh as much as all before them.
+const firstGroupWeight = 60 * time.Millisecond
+
+// A verdict is what became of a mutation.
+type verdict struct {
+	Mutation string
+	Judge    string `json:",omitempty"` // empty: it survived
+	Test     string `json:",omitempty"`
+	Hung     bool   `json:",omitempty"`
+	Passed   int    // tests that reach it and noticed nothing
+	Skipped  int    // tests that reach it and were beyond the budget
+}
+
+// A trial judges the mutations of one build.
+type trial struct {
+	*options
+	module             module
+	judges             []judge
+	overlay, temporary string
+	out                io.Writer
+
+	mutex      sync.Mutex
+	suites     map[string]*suite
+	unreliable sync.Map // of *test: it has failed without a mutation
+}
+
+func (t *trial) printf(format string, arguments ...any) {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	fmt.Fprintf(t.out, format, arguments...)
+}
+
+// try puts a mutation before one judge after another, until one catches it.
+func (t *trial) try(ctx context.Context, m *mutation) (verdict, error) {
+	v := verdict{Mutation: m.name}
+	for _, j := range judgesOf(m, t.judges) {
+		if j.name != m.file.folder && len(t.Judges) > 0 && !slices.Contains(t.Judges, j.name) {
+			continue
+		}
+		s := t.suiteOf(ctx, j)
+		imports, err := s.imports()
+		if err == nil && slices.Contains(imports, t.module.path+"/"+m.file.folder) {
+			err = s.try(ctx, m, &v)
+		}
+		if err != nil || v.Judge != "" {
+			return v, err
+		}
+	}
+	return v, nil
+}
+
+// try runs the tests that reach a mutation, quickest first and within the budget.
+func (s *suite) try(ctx context.Context, m *mutation, v *verdict) error {
+	tests, err := s.tests()
+	if err != nil {
+		return err
+	}
+	tests = slices.DeleteFunc(slices.Clone(tests), func(t *test) bool {
+		_, reaches := slices.BinarySearch(t.Reaches, m.number)
+		_, unreliable := s.unreliable.Load(t)
+		return !reaches || t.Fails || unreliable
+	})
+	var spent time.Duration
+	for len(tests) > 0 && spent+tests[0].weight() <= s.Budget {
+		count, weight := 1, tests[0].weight()
+		for count < len(tests) && weight+tests[count].weight() <= min(max(firstGroupWeight, spent), s.Budget-spent) {
+			count, weight = count+1, weight+tests[count].weight()
+		}
+		group := tests[:count]
+		result, err := s.run(ctx, m.number, group)
+		if err != nil {
+			return err
+		}
+		if !result.failed {
+			tests, spent, v.Passed = tests[count:], spent+weight, v.Passed+count
+			continue
+		}
+		suspects := s.suspects(group, result.output)
+		caught, err := s.confirm(ctx, m, suspects, result.hung)
+		if caught || err != nil {
+			v.Judge, v.Test, v.Hung = s.name, strings.Join(namesOf(suspects), "|"), result.hung
+			return err
+		}
+		tests = slices.DeleteFunc(tests, func(t *test) bool { return slices.Contains(suspects, t) })
+	}
+	v.Skipped += len(tests)
+	return nil
+}
+
+var failedTest = regexp.MustCompile(`--- FAIL: (?:\w+/)?(\w+) `)
+
+// suspects returns the test of a group that has failed, or all if the output names none.
+func (s *suite) suspects(group []*test, output string) []*test {
+	for _, match := range failedTest.FindAllStringSubmatch(output, -1) {
+		if i := slices.IndexFunc(group, func(t *test) bool { return t.Name == match[1] }); i >= 0 {
+			return []*test{group[i]}
+		}
+	}
+	return slices.Clone(group)
+}
+
+// confirm reports whether tests that failed did so because of the mutation: they have to
+// pass without it, and then fail twice more with it. A hang is slow, and is repeated once.
+func (s *suite) confirm(ctx context.Context, m *mutation, tests []*test, hung bool) (bool, error) {
+	control, err := s.run(ctx, 0, tests)
+	if err != nil {
+		return false, err
+	}
+	if control.failed {
+		for _, t := range s.suspects(tests, control.output) {
+			s.unreliable.Store(t, true)
+			s.printf("%s %s is unreliable, and is left out from now on\n", s.name, t.Name)
+		}
+		return false, nil
+	}
+	again, err := s.run(ctx, m.number, tests)
+	if again.failed && (!hung || !again.hung) {
+		again, err = s.run(ctx, m.number, tests)
+	}
+	return again.failed, err
+}
+
+func (s *suite) run(ctx context.Context, number int, tests []*test) (outcome, error) {
+	limit := hangMargin
+	for _, t := range tests {
+		limit.Processor += hangFactor * t.Cost.Processor
+		limit.Elapsed += hangFactor * t.Cost.Elapsed
+	}
+	return s.process(number, namesOf(tests), limit).run(ctx)
+}
+
+func namesOf(tests []*test) (names []string) {
+	for _, t := range tests {
+		names = append(names, t.Name)
+	}
+	return names
+}
+
+// inParallel calls do with the numbers below count, in order, until a call fails.
+func inParallel(jobs, count int, do func(int) error) error {
+	var next atomic.Int64
+	var failure atomic.Pointer[error]
+	var workers sync.WaitGroup
+	for range jobs {
+		workers.Go(func() {
+			for i := int(next.Add(1)) - 1; i < count && failure.Load() == nil; i = int(next.Add(1)) - 1 {
+				if err := do(i); err != nil {
+					failure.CompareAndSwap(nil, &err)
+				}
+			}
+		})
+	}
+	workers.Wait()
+	if err := failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+//go:build linux
+
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+)
+
+// readVerdicts returns those of earlier runs, by mutation.
+func readVerdicts(file string) (map[string]verdict, error) {
+	text, err := os.ReadFile(file)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, err
+	}
+	verdicts := map[string]verdict{}
+	for line := range strings.Lines(string(text)) {
+		var v verdict
+		if json.Unmarshal([]byte(line), &v) == nil { // a run that was killed may leave half a line
+			verdicts[v.Mutation] = v
+		}
+	}
+	return verdicts, nil
+}
+
+func appendVerdict(file string, v verdict) error {
+	out, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(json.NewEncoder(out).Encode(v), out.Close())
+}
+
+// report prints the survivors that have no remark, as lines for the list of survivors, and
+// the rate. It returns their number. It stops at the first mutation without a verdict:
+// catches are quicker than survivals, so later verdicts would flatter the rate.
+func report(out io.Writer, drawn []*mutation, verdicts map[string]verdict, remarks map[string]string) int {
+	var caught, harmless, open int
+	var unlisted []string
+	byJudge := map[string]int{}
+	for _, m := range drawn {
+		v, judged := verdicts[m.name]
+		if !judged {
+			break
+		}
+		switch remark := remarks[m.name]; {
+		case v.Judge != "":
+			caught++
+			byJudge[v.Judge]++
+		case remark == "":
+			unlisted = append(unlisted, fmt.Sprintf("%s\topen: line %d; %d tests passed, %d were beyond the budget", m.name, m.line, v.Passed, v.Skipped))
+		case strings.HasPrefix(remark, "open"):
+			open++
+		default:
+			harmless++
+		}
+	}
+	slices.Sort(unlisted)
+	for _, line := range unlisted {
+		fmt.Fprintln(out, line)
+	}
+	for _, name := range slices.Sorted(maps.Keys(byJudge)) {
+		fmt.Fprintf(out, "%6d caught by %s\n", byJudge[name], name)
+	}
+	counted := caught + open + len(unlisted)
+	fmt.Fprintf(out, "Of %d mutations judged, %d are caught, %d change nothing, %d are open and %d are new survivors.\n", counted+harmless, caught, harmless, open, len(unlisted))
+	if counted > 0 {
+		fmt.Fprintf(out, "That is %.1f %% of those that may change behaviour.\n", 100*float64(caught)/float64(counted))
+	}
+	return len(unlisted)
+}
