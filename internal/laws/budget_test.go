@@ -36,6 +36,7 @@ var pageWordsMax = map[string]int{
 	"limits.md":               250,
 	"logs.md":                 1100,
 	"metrics.md":              800,
+	"mutations.md":            350,
 	"nor.md":                  800,
 	"observability.md":        550,
 	"operating.md":            1100,

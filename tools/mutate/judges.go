@@ -30,7 +30,7 @@ func judges() []judge {
 	}
 	return slices.Concat(
 		packages("statemachine/session", "statemachine/register", "statemachine/kv", "wire", "storage/memory", "storage/wal/osfile", "embedded"),
-		[]judge{{name: "simulator", folder: "tools/mutate/seeds", pattern: "TestEveryRuleHolds", parts: blocks}},
+		[]judge{{name: "simulator", folder: "tools/mutate/internal/seeds", pattern: "TestEveryRuleHolds", parts: blocks}},
 		packages("server", "client", "service", "admin"),
 		[]judge{
 			{name: "contract", folder: "server", pattern: "TestTheContractHoldsForServersInOneProcess"},

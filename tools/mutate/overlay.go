@@ -15,15 +15,15 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/driftless-raft/driftless/tools/mutate/switches"
+	"github.com/driftless-raft/driftless/tools/mutate/internal/switches"
 )
 
-// The overlay brings package switches along, so that a module need not contain it.
+// The overlay adds a copy of package switches that every package of a module may import.
 //
-//go:embed switches/switches.go
+//go:embed internal/switches/switches.go
 var switchesSource string
 
-const switchesFolder, switchesName = "tools/mutate/switches", "_switches"
+const switchesFolder, switchesName = "internal/switches", "_switches"
 
 // An edit replaces a range of a file, which may be empty. It adds no line, so that
 // failures name the lines of the checkout.

@@ -18,7 +18,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/driftless-raft/driftless/tools/mutate/switches"
+	"github.com/driftless-raft/driftless/tools/mutate/internal/switches"
 )
 
 // unmutatedLimit is what one test may take without a mutation.

@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/sim"
-	"github.com/driftless-raft/driftless/tools/mutate/switches"
+	"github.com/driftless-raft/driftless/tools/mutate/internal/switches"
 )
 
-// The subtests are numbered as the simulator's entry in ../judges.go expects.
+// The subtests are numbered as the simulator's entry in tools/mutate/judges.go expects.
 const blocks, seedsPerBlock = 40, 20
 
 func TestEveryRuleHolds(t *testing.T) {
