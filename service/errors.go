@@ -37,15 +37,15 @@ const (
 // refusals are all reasons, in the order of docs/errors.md.
 var refusals = []refusal{
 	{protocol.NotLeader, codes.Unavailable, http.StatusServiceUnavailable, soon, "Another server leads: the metadata `leader` and `address` name it."},
-	{protocol.NoLeader, codes.Unavailable, http.StatusServiceUnavailable, soon, "An election is in progress, or a majority or the requested member is unreachable."},
+	{protocol.NoLeader, codes.Unavailable, http.StatusServiceUnavailable, soon, "An election is in progress, a majority or the requested member is unreachable, or this server is not ready."},
 	{protocol.LeaderChanged, codes.Unavailable, http.StatusServiceUnavailable, soon, "The leader changed, and the request had no effect."},
 	{protocol.Busy, codes.Unavailable, http.StatusServiceUnavailable, soon, "The server is overloaded. Back off."},
 	{protocol.LogFull, codes.ResourceExhausted, http.StatusInsufficientStorage, later, "The log is full until the next snapshot. If that persists, check the disks."},
 	{protocol.Stopped, codes.Unavailable, http.StatusServiceUnavailable, soon, "This server is stopping. Ask another."},
 	{protocol.NoCluster, codes.FailedPrecondition, http.StatusServiceUnavailable, 0, "This server has no cluster yet. Bootstrap one, or add the server to one."},
 	{protocol.OutcomeUnknown, codes.Unknown, http.StatusGatewayTimeout, 0, "The command may have been applied, or may still be. Repeat it in its session, or read to find out."},
-	{protocol.TimedOut, codes.DeadlineExceeded, http.StatusGatewayTimeout, 0, "The deadline passed, and the request had no effect."},
-	{protocol.Cancelled, codes.Canceled, 499, 0, "The client cancelled the request, and it had no effect."},
+	{protocol.TimedOut, codes.DeadlineExceeded, http.StatusGatewayTimeout, 0, "The deadline passed."},
+	{protocol.Cancelled, codes.Canceled, 499, 0, "The client cancelled the request."},
 	{protocol.Restoring, codes.Unavailable, http.StatusServiceUnavailable, later, "The cluster's restore has not ended. If the command was interrupted, run it again."},
 	{protocol.QuotaExceeded, codes.ResourceExhausted, http.StatusInsufficientStorage, 0, "The store would exceed its quota. Delete keys, or raise `quota-bytes`."},
 	{protocol.WrongHost, codes.PermissionDenied, http.StatusForbidden, 0, "This `Host` is not in the setting `hosts`."},
