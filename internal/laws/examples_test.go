@@ -21,6 +21,7 @@ var withoutExample = map[string]string{
 	"embedded/bank":                  "the state machine of that program",
 	"embedded/drivers/frame":         "a part of the drivers",
 	"embedded/drivers/lm3s6965":      "drivers, which run on their board only",
+	"embedded/drivers/pico":          "drivers, which run on their board only",
 	"embedded/drivers/smartfusion2":  "drivers, which run on their board only",
 	"embedded/emulator":              "runs boards for tests",
 	"embedded/emulator/emulatortest": "runs boards for tests",

@@ -113,7 +113,8 @@ RUNTIME static i64 divide_signed(i64 n, i64 d, i64 *remainder) {
 	        "add  r4, sp, #8\n\t"                 \
 	        "str  r4, [sp]\n\t"                   \
 	        "bl   %c0\n\t"                        \
-	        "ldrd r2, r3, [sp, #8]\n\t"           \
+	        "ldr  r2, [sp, #8]\n\t"               \
+	        "ldr  r3, [sp, #12]\n\t"              \
 	        "add  sp, #16\n\t"                    \
 	        "pop  {r4, pc}" : : "i"(function))
 

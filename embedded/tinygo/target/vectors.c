@@ -26,7 +26,7 @@ __attribute__((used)) static void end(void) {
 // The stack, which may have overflowed, is not needed any more and begins anew.
 __attribute__((naked, used)) static void unhandled(void) {
 	__asm__("mov sp, %0\n\t"
-	        "b   %c1" : : "r"(_stack_top), "i"(end));
+	        "bl  %c1" : : "r"(_stack_top), "i"(end));
 }
 
 #define WEAK(name) __attribute__((weak, alias("unhandled"))) void name(void);
