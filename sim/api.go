@@ -15,8 +15,8 @@ import (
 )
 
 type (
-	// Options configure a run.
-	Options = options.Options
+	// Options configure a run. sim/internal/options/options.go explains them.
+	Options = options.Released
 	// A StoreKind is one of the stores that nodes keep their logs in.
 	StoreKind = options.StoreKind
 )
@@ -31,15 +31,15 @@ const (
 
 // Expand derives options from a seed. nodes is the initial number of voters; if it is 0, the seed
 // chooses.
-func Expand(seed uint64, nodes int) Options { return options.Expand(seed, nodes) }
+func Expand(seed uint64, nodes int) Options { return new(options.Expand(seed, nodes)).Released() }
 
 type (
 	// A Result is the outcome of a run.
 	Result = simulation.Result
 	// A Summary is the outcome of a range of seeds.
 	Summary = simulation.Summary
-	// A Survey is the set of abstract states that runs have gone through.
-	Survey = simulation.Survey
+	// A StateCoverage is the set of abstract states that runs have gone through.
+	StateCoverage = simulation.StateCoverage
 	// A Failure is a rule that a run has shown to be broken.
 	Failure = rules.Failure
 	// A Class says how a broken rule can be observed.
@@ -48,8 +48,8 @@ type (
 	Coverage = coverage.Counts
 	// Milestones count the events that stress a cluster most.
 	Milestones = coverage.Milestones
-	// A Meeting counts the occurrences of a rare event in a sweep.
-	Meeting = coverage.Meeting
+	// A RareEventCount counts the occurrences of a rare event in a sweep.
+	RareEventCount = coverage.RareCount
 )
 
 // The classes of rules.
@@ -67,11 +67,11 @@ var (
 )
 
 // Run runs one seed with the given options, usually those of [Expand].
-func Run(seed uint64, o Options) Result { return simulation.Run(seed, o) }
+func Run(seed uint64, o Options) Result { return simulation.Run(seed, *options.Internal(&o)) }
 
 // Trace is like [Run], and passes every event to emit. An event is valid only during that call.
 func Trace(seed uint64, o Options, emit func(*trace.Event)) Result {
-	return simulation.Trace(seed, o, emit)
+	return simulation.Trace(seed, *options.Internal(&o), emit)
 }
 
 // Idle runs five nodes that only exchange heartbeats, for a number of simulated seconds. Its
@@ -83,53 +83,56 @@ func Idle(seconds uint64) Result { return simulation.Idle(seconds) }
 // is given to watch, if that is not nil, in the order of the seeds; watch returns false to stop, as
 // does the end of the context.
 func Sweep(c context.Context, first, last uint64, expand func(seed uint64) Options, watch func(*Result) bool) Summary {
-	return simulation.Sweep(c, first, last, expand, watch)
+	internal := func(seed uint64) options.Options { return *options.Internal(new(expand(seed))) }
+	return simulation.Sweep(c, first, last, internal, watch)
 }
 
 type (
-	// A Guest is a test's own state machine with its clients.
-	Guest = workload.Custom
-	// A Host is the run that a guest takes part in.
-	Host = workload.Run
+	// A Workload is a test's own state machine with its clients.
+	Workload = workload.Custom
+	// A WorkloadRun is the run that a Workload takes part in.
+	WorkloadRun = workload.Run
 )
 
-// RunGuest runs one seed with a state machine and clients of a test's own. Options.Clients is the
+// RunWorkload runs one seed with a state machine and clients of a test's own. Options.Clients is the
 // number of its clients, and Options.SnapshotBytes must be enough for its state.
-func RunGuest(seed uint64, o Options, guest Guest) Result {
-	return simulation.RunCustom(seed, o, guest)
+func RunWorkload(seed uint64, o Options, custom Workload) Result {
+	return simulation.RunCustom(seed, *options.Internal(&o), custom)
 }
 
 type (
-	// A Session is a run that is played by hand.
-	Session = simulation.Session
-	// A Flight is a message that is under way.
-	Flight = simulation.Flight
-	// A Playback sets where a replay stops and what it reports.
-	Playback = simulation.Playback
+	// An InteractiveRun is a run that is played by hand.
+	InteractiveRun = simulation.InteractiveRun
+	// An InFlightMessage is a message that is under way.
+	InFlightMessage = simulation.InFlightMessage
+	// A ReplayOptions sets where a replay stops and what it reports.
+	ReplayOptions = simulation.ReplayOptions
 	// A Replayed recording is one that was run again.
 	Replayed = simulation.Replayed
-	// An Observed server is one as it was when a replay ended.
-	Observed = simulation.Observed
+	// A ReplayedServer server is one as it was when a replay ended.
+	ReplayedServer = simulation.ReplayedServer
 )
 
 // Play begins a session, and passes every event to emit. An event is valid only during that call.
-func Play(seed uint64, o Options, emit func(*trace.Event)) *Session {
-	return simulation.Play(seed, o, emit)
+func Play(seed uint64, o Options, emit func(*trace.Event)) *InteractiveRun {
+	return simulation.Play(seed, *options.Internal(&o), emit)
 }
 
 // Replay runs a recording again. An invalid recording is an error, not a panic.
-func Replay(t *trace.Tape, p Playback) (*Replayed, error) { return simulation.Replay(t, p) }
+func Replay(t *trace.Tape, p ReplayOptions) (*Replayed, error) { return simulation.Replay(t, p) }
 
 // Perform runs a list of actions, such as Shrink has found, with the given options.
-func Perform(o Options, actions []trace.Action) Result { return simulation.Perform(o, actions) }
+func Perform(o Options, actions []trace.Action) Result {
+	return simulation.Perform(*options.Internal(&o), actions)
+}
 
 // Heading is the first line of a trace of a recording; the tool is the version of the program that
 // writes it.
 func Heading(t *trace.Tape, tool string) trace.Heading { return simulation.Heading(t, tool) }
 
 type (
-	// A Shrunk failure is a short list of actions that breaks the same rule as a run that failed.
-	Shrunk = shrinking.Shrunk
+	// A ShrunkFailure failure is a short list of actions that breaks the same rule as a run that failed.
+	ShrunkFailure = shrinking.ShrunkFailure
 	// A Counterfactual is a short failure performed again with one thing changed.
 	Counterfactual = shrinking.Counterfactual
 )
@@ -137,12 +140,12 @@ type (
 // Shrink reruns a failed seed and removes the actions that the failure does not need, until limit
 // has passed or the context ends. It returns an error if the seed does not fail again in exactly
 // the same way.
-func Shrink(c context.Context, failed *Result, limit time.Duration) (*Shrunk, error) {
+func Shrink(c context.Context, failed *Result, limit time.Duration) (*ShrunkFailure, error) {
 	return shrinking.Shrink(c, failed, limit)
 }
 
 // Reopen restores a result of Shrink from its recording.
-func Reopen(t *trace.Tape) (*Shrunk, error) { return shrinking.Reopen(t) }
+func Reopen(t *trace.Tape) (*ShrunkFailure, error) { return shrinking.Reopen(t) }
 
 // A Runner runs the contract's scenarios on the real core and driver, on simulated machines.
 type Runner = scenarios.Runner

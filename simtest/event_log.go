@@ -31,7 +31,7 @@ const (
 	answered                  // an operation, to its client
 )
 
-func (s *eventLog) add(host *sim.Host, server int, kind eventKind, what *Operation) {
+func (s *eventLog) add(host *sim.WorkloadRun, server int, kind eventKind, what *Operation) {
 	h := &s.events[s.count%eventsMax]
 	*h = event{at: host.Now(), server: server, kind: kind}
 	if what != nil {

@@ -6,7 +6,7 @@ import (
 	"sort"
 )
 
-// End implements [sim.Guest].
+// End implements [sim.Workload].
 func (v *subjectRun) End() {
 	if v.subject.History == nil || v.failed {
 		return

@@ -146,7 +146,7 @@ type seedResult struct {
 // run runs a seed with given options.
 func (s *Subject) run(seed uint64, options *sim.Options) seedResult {
 	v := &subjectRun{subject: s, options: options}
-	r := seedResult{Result: sim.RunGuest(seed, *options, v)}
+	r := seedResult{Result: sim.RunWorkload(seed, *options, v)}
 	for i := range v.applied {
 		if v.applied[i].server != 0 {
 			r.commands++

@@ -80,7 +80,7 @@ type Client struct {
 	Last   Operation // its last one and what came of it; empty before the first
 	Memory any       // whatever Next wants to remember; nil in the beginning
 
-	host      *sim.Host
+	host      *sim.WorkloadRun
 	current   int   // its operation in the history, or -1
 	abandoned []int // its commands with unknown outcome
 }

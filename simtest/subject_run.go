@@ -29,10 +29,10 @@ const (
 	garbageInterval = 4 // and garbage is tried
 )
 
-// A subjectRun runs the subject under one seed. It implements [sim.Guest].
+// A subjectRun runs the subject under one seed. It implements [sim.Workload].
 type subjectRun struct {
 	subject    *Subject
-	host       *sim.Host
+	host       *sim.WorkloadRun
 	options    *sim.Options
 	clients    []Client
 	history    []Operation
@@ -52,8 +52,8 @@ type step struct {
 	command, response, state []byte
 }
 
-// Begin implements [sim.Guest].
-func (v *subjectRun) Begin(host *sim.Host) {
+// Begin implements [sim.Workload].
+func (v *subjectRun) Begin(host *sim.WorkloadRun) {
 	v.host = host
 	v.clients = make([]Client, v.options.Clients)
 	for i := range v.clients {
@@ -62,7 +62,7 @@ func (v *subjectRun) Begin(host *sim.Host) {
 	v.guard("New", func() { v.shadow = v.subject.New() })
 }
 
-// Machine implements [sim.Guest].
+// Machine implements [sim.Workload].
 func (v *subjectRun) Machine(server int) statemachine.Machine {
 	v.recent.add(v.host, server, started, nil)
 	r := &replica{run: v, server: server}
@@ -79,7 +79,7 @@ func (v *subjectRun) Machine(server int) statemachine.Machine {
 	return wrapped
 }
 
-// Next implements [sim.Guest].
+// Next implements [sim.Workload].
 func (v *subjectRun) Next(client int) (body []byte, question bool) {
 	c := &v.clients[client]
 	var o Operation
@@ -120,7 +120,7 @@ func (v *subjectRun) stamp() int64 {
 	return v.stamps
 }
 
-// Answered implements [sim.Guest].
+// Answered implements [sim.Workload].
 func (v *subjectRun) Answered(client int, response []byte, fresh bool) {
 	c := &v.clients[client]
 	o := &v.history[c.current]
@@ -141,7 +141,7 @@ func (v *subjectRun) Answered(client int, response []byte, fresh bool) {
 	}
 }
 
-// Lost implements [sim.Guest].
+// Lost implements [sim.Workload].
 func (v *subjectRun) Lost(client int) {
 	c := &v.clients[client]
 	o := &v.history[c.current]
@@ -150,7 +150,7 @@ func (v *subjectRun) Lost(client int) {
 	c.Last, c.current = *o, -1
 }
 
-// Over implements [sim.Guest].
+// Over implements [sim.Workload].
 func (v *subjectRun) Over(client int) {
 	c := &v.clients[client]
 	for _, at := range c.abandoned {

@@ -24,7 +24,7 @@ func TestTapesAndTracesOfAnEarlierReleaseAreReadWhole(t *testing.T) {
 		if !bytes.Equal(again.Bytes(), saved) {
 			t.Errorf("%s: the tape of %d bytes was read as %+v", name, len(saved), tape)
 		}
-		if replayed, err := sim.Replay(tape, sim.Playback{}); err != nil || replayed.Events == 0 {
+		if replayed, err := sim.Replay(tape, sim.ReplayOptions{}); err != nil || replayed.Events == 0 {
 			t.Errorf("%s: it can't be replayed: %v", name, err)
 		}
 	}

@@ -14,7 +14,7 @@ const curvePoints = 60
 
 // A curve is the number of abstract states that a long sweep has found, over time.
 type curve struct {
-	survey sim.Survey
+	survey sim.StateCoverage
 	start  time.Time
 	every  time.Duration
 	points []curvePoint

@@ -52,7 +52,7 @@ func (f *failureFlags) explain(c context.Context, failed *sim.Result) *failure {
 }
 
 // save writes the files of a failure. Write errors are only collected, so that they don't hide the failure.
-func (f *failure) save(directory string, s *sim.Shrunk) {
+func (f *failure) save(directory string, s *sim.ShrunkFailure) {
 	if err := os.MkdirAll(directory, 0o755); err != nil {
 		f.problems = append(f.problems, err.Error())
 		return

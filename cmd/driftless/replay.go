@@ -161,7 +161,7 @@ func (c *replayCommand) tape(in io.Reader, out io.Writer, r *replayResult) error
 	}
 	var outputs outputFiles
 	defer outputs.abandon()
-	p := sim.Playback{UntilTime: c.time, UntilEvent: c.event, Journal: c.journals(&outputs), Tell: c.eventWriter(sim.Heading(t, toolVersion()), out, &outputs)}
+	p := sim.ReplayOptions{UntilTime: c.time, UntilEvent: c.event, Journal: c.journals(&outputs), Tell: c.eventWriter(sim.Heading(t, toolVersion()), out, &outputs)}
 	if outputs.err != nil {
 		return &outputError{outputs.err}
 	}

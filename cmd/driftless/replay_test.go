@@ -26,7 +26,7 @@ func aTape(t *testing.T, core string) string {
 		name, value, _ := strings.Cut(option, "=")
 		tape.Options = append(tape.Options, trace.Option{Name: name, Value: value})
 	}
-	replayed, err := sim.Replay(tape, sim.Playback{})
+	replayed, err := sim.Replay(tape, sim.ReplayOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

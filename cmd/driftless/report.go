@@ -106,7 +106,7 @@ func (c *simCommand) report(sum *sim.Summary, watch stopwatch) *report {
 // addRareEvents adds how often each rare event occurred.
 func (r *report) addRareEvents(sum *sim.Summary) {
 	r.Sometimes = map[string]rareEventCount{}
-	for name, met := range sum.Sometimes() {
+	for name, met := range sum.RareEvents() {
 		rare := rareEventCount{Count: met.Count, Seeds: met.Seeds}
 		if met.Seeds > 0 {
 			rare.SeedsEach, rare.First = float64(sum.Seeds)/float64(met.Seeds), &met.First
@@ -114,7 +114,7 @@ func (r *report) addRareEvents(sum *sim.Summary) {
 		r.Sometimes[jsonKey(name)] = rare
 	}
 	r.SometimesMissing = []string{}
-	for _, name := range sum.SometimesMissing() {
+	for _, name := range sum.MissingRareEvents() {
 		r.SometimesMissing = append(r.SometimesMissing, jsonKey(name))
 	}
 }
@@ -234,11 +234,11 @@ const rarest = 8
 
 // writeRareEvents shows the rarest of the rare events, and those that are missing.
 func (r *report) writeRareEvents(out io.Writer, sum *sim.Summary) {
-	all := sum.Sometimes()
+	all := sum.RareEvents()
 	names := slices.SortedFunc(maps.Keys(all), func(a, b string) int {
 		return cmp.Or(cmp.Compare(all[a].Seeds, all[b].Seeds), strings.Compare(a, b))
 	})
-	missing := sum.SometimesMissing()
+	missing := sum.MissingRareEvents()
 	fmt.Fprintf(out, "  %d of %d rare events occurred; the rarest:\n", len(names)-len(missing), len(names))
 	for _, name := range names[len(missing):min(len(missing)+rarest, len(names))] {
 		fmt.Fprintf(out, "  %10d in %d seeds, first in %d: %s\n", all[name].Count, all[name].Seeds, all[name].First, name)

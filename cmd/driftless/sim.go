@@ -144,7 +144,7 @@ const manySeeds = 10_000
 // expectAll returns an error if a long sweep of the default swarm has missed a rare event: the checks for it were not
 // exercised.
 func (c *simCommand) expectAll(sum *sim.Summary) error {
-	missing := sum.SometimesMissing()
+	missing := sum.MissingRareEvents()
 	if len(missing) == 0 || sum.Seeds < manySeeds || c.Nodes != 0 || !c.Histories {
 		return nil
 	}

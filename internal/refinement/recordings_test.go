@@ -19,7 +19,7 @@ func journals(t *testing.T) (names []string) {
 	options, directory := sim.Expand(1, 3), t.TempDir()
 	tape := trace.Tape{Options: options.Listed()}
 	var closers []func() error
-	_, err := sim.Replay(&tape, sim.Playback{Journal: func(id raft.ID) *trace.Journal {
+	_, err := sim.Replay(&tape, sim.ReplayOptions{Journal: func(id raft.ID) *trace.Journal {
 		file, err := os.Create(filepath.Join(directory, fmt.Sprint(id)))
 		if err != nil {
 			t.Fatal(err)

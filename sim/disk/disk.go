@@ -324,14 +324,14 @@ func (d *Disk) chance(ppm uint32) bool {
 // Crash simulates a power failure. Some waiting operations complete, and some unsynced data is
 // durable.
 func (d *Disk) Crash() {
-	d.Abandon()
+	d.CrashProcess()
 	d.loseChanges()
 	d.dropCache(d.syncPartly)
 }
 
-// Tear simulates a power failure in the middle of a write. No waiting operation completes, and
+// CrashMidWrite simulates a power failure in the middle of a write. No waiting operation completes, and
 // half of each sector's unsynced changes is durable.
-func (d *Disk) Tear() {
+func (d *Disk) CrashMidWrite() {
 	d.failing, d.queue = 0, d.queue[:0]
 	for len(d.changes) > 0 {
 		d.resolveChange(true)
@@ -339,9 +339,9 @@ func (d *Disk) Tear() {
 	d.dropCache(d.halve)
 }
 
-// Abandon simulates a crash of the process only. Some waiting operations complete, and the page
+// CrashProcess simulates a crash of the process only. Some waiting operations complete, and the page
 // cache survives.
-func (d *Disk) Abandon() {
+func (d *Disk) CrashProcess() {
 	d.failing = 0
 	for i := range d.queue {
 		o := &d.queue[i]

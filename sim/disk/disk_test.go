@@ -142,7 +142,7 @@ func TestOfATornWriteHalfIsThere(t *testing.T) {
 	b := newTestDisk(t, disk.Options{}, &seed)
 	b.do(create(one), write(one, 0, "abcdefghijkl"), sync(one), write(one, 2, "CDEFGH"))
 	b.Submit(wal.Operation{Kind: wal.Sync, File: one, Number: b.number + 1})
-	b.Tear()
+	b.CrashMidWrite()
 	b.expect(one, "abCdEFghijkl")
 }
 
@@ -209,11 +209,11 @@ func TestAFullDiskSaysSoAndGivesSpaceBackForWhatIsRemoved(t *testing.T) {
 func TestRotLiesOverTheTrueBytesUntilTheSectorIsWritten(t *testing.T) {
 	b := newTestDisk(t, disk.Options{}, &tape{})
 	b.do(create(one), write(one, 0, "abcdefgh"), sync(one), syncDirectory())
-	b.Rot(one, 1, 0x20)
+	b.FlipBits(one, 1, 0x20)
 	b.expect(one, "aBcdefgh")
 	b.Crash()
 	b.expect(one, "aBcdefgh")
-	b.Spoil(one, 5)
+	b.FailReads(one, 5)
 	b.expect(one, "unreadable")
 	into := make([]byte, 4)
 	if n, err := b.ReadAt(one, into, 0); n != 4 || err != nil {
@@ -235,23 +235,23 @@ func TestAMisdirectedWriteLeavesItsPlaceAsItWasAndSpoilsAnother(t *testing.T) {
 
 func TestASectorThatGoesAstrayIsOnAnotherPlaceOrNowhere(t *testing.T) {
 	for _, c := range []struct {
-		to   *disk.Place
+		to   *disk.Location
 		want string
 	}{
 		{nil, "ABCDefghIJKL"},
-		{&disk.Place{File: one, Offset: 1}, "EFGHefghIJKL"},
+		{&disk.Location{File: one, Offset: 1}, "EFGHefghIJKL"},
 	} {
 		b := newTestDisk(t, disk.Options{}, &tape{})
 		b.do(create(one), write(one, 0, "abcdefghijkl"))
 		b.Submit(wal.Operation{Number: 77, Kind: wal.Write, File: one, Bytes: []byte("ABCDEFGHIJKL")})
-		if number, err := b.Stray(77, 5, c.to); number != 77 || err != nil {
+		if number, err := b.Misdirect(77, 5, c.to); number != 77 || err != nil {
 			t.Fatal(number, err)
 		}
 		b.expect(one, c.want)
-		if !b.Spoilt(one, 3, 2) || b.Spoilt(one, 8, 4) || b.Spoilt(two, 0, 1) {
+		if !b.IsCorrupt(one, 3, 2) || b.IsCorrupt(one, 8, 4) || b.IsCorrupt(two, 0, 1) {
 			t.Error("another sector is spoilt than the one that went astray")
 		}
-		b.Mend(one, 4)
+		b.ClearCorruption(one, 4)
 		b.expect(one, strings.Replace(c.want, "efgh", "EFGH", 1))
 	}
 }
@@ -259,7 +259,7 @@ func TestASectorThatGoesAstrayIsOnAnotherPlaceOrNowhere(t *testing.T) {
 func TestAStaleReadFindsZerosOnce(t *testing.T) {
 	b := newTestDisk(t, disk.Options{}, &tape{})
 	b.do(create(one), write(one, 0, "abcdefgh"))
-	b.SpoilOnce(one, 5)
+	b.ReadZerosOnce(one, 5)
 	into := make([]byte, 4)
 	for _, want := range []string{"abcd", "abcd"} { // which is beside it
 		if _, err := b.ReadAt(one, into, 0); err != nil || string(into) != want {
@@ -268,9 +268,9 @@ func TestAStaleReadFindsZerosOnce(t *testing.T) {
 	}
 	b.expect(one, "abcd\x00\x00\x00\x00")
 	b.expect(one, "abcdefgh")
-	b.Spoil(one, 5)
-	b.SpoilOnce(one, 5)
-	b.Rot(one, 5, 1) // of what can't be read anyway
+	b.FailReads(one, 5)
+	b.ReadZerosOnce(one, 5)
+	b.FlipBits(one, 5, 1) // of what can't be read anyway
 	b.expect(one, "unreadable")
 }
 
@@ -298,7 +298,7 @@ func TestTheEndOfAProcessLeavesTheCacheAndSomeOfWhatWaits(t *testing.T) {
 		for i, text := range []string{"A", "B"} {
 			b.Submit(wal.Operation{Number: uint64(100 + i), Kind: wal.Write, File: one, Offset: uint64(i), Bytes: []byte(text)})
 		}
-		b.Abandon()
+		b.CrashProcess()
 		if len(b.Waiting()) != 0 {
 			t.Fatal("operations still wait")
 		}
@@ -313,7 +313,7 @@ func TestADiskThatWasResetIsLikeANewOne(t *testing.T) {
 	seed := random(1)
 	b := newTestDisk(t, disk.Options{Fates: disk.AnyFate}, &seed)
 	b.do(create(one), write(one, 0, "abcdefgh"), sync(one), syncDirectory(), create(two), write(two, 0, "x"))
-	b.Spoil(one, 0)
+	b.FailReads(one, 0)
 	b.Fail(wal.Sync)
 	before := seed
 	b.Reset(disk.Options{SectorBytes: sector, CapacityBytes: 8})

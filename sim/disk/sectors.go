@@ -205,8 +205,8 @@ func (d *Disk) drawFate(f *inode, s int) {
 	}
 }
 
-// Rot flips the bits of mask in a byte of a file, until its sector is written again.
-func (d *Disk) Rot(file wal.File, offset uint64, mask byte) {
+// FlipBits flips the bits of mask in a byte of a file, until its sector is written again.
+func (d *Disk) FlipBits(file wal.File, offset uint64, mask byte) {
 	f, s := d.sectorOf(file, offset)
 	if bytes := f.readSector(s, d.options.SectorBytes); bytes != nil {
 		bytes[int(offset)-s*d.options.SectorBytes] ^= mask
@@ -214,15 +214,15 @@ func (d *Disk) Rot(file wal.File, offset uint64, mask byte) {
 	}
 }
 
-// Spoil makes reads of the sector at an offset fail until it is written again.
-func (d *Disk) Spoil(file wal.File, offset uint64) {
+// FailReads makes reads of the sector at an offset fail until it is written again.
+func (d *Disk) FailReads(file wal.File, offset uint64) {
 	f, s := d.sectorOf(file, offset)
 	f.corruptSector(s, nil)
 }
 
-// SpoilOnce makes the next read of the sector at an offset return zeros, as if it had never been
+// ReadZerosOnce makes the next read of the sector at an offset return zeros, as if it had never been
 // written. It leaves a corrupt sector unchanged.
-func (d *Disk) SpoilOnce(file wal.File, offset uint64) {
+func (d *Disk) ReadZerosOnce(file wal.File, offset uint64) {
 	f, s := d.sectorOf(file, offset)
 	if _, is := f.corrupt[s]; is {
 		return
@@ -232,7 +232,7 @@ func (d *Disk) SpoilOnce(file wal.File, offset uint64) {
 	d.transientFile, d.transientSector = f, s
 }
 
-// clearTransient ends what SpoilOnce has begun.
+// clearTransient ends what ReadZerosOnce has begun.
 func (d *Disk) clearTransient() {
 	if d.transientFile != nil {
 		delete(d.transientFile.corrupt, d.transientSector)
@@ -240,8 +240,8 @@ func (d *Disk) clearTransient() {
 	d.transientFile = nil
 }
 
-// Mend removes the corruption of a file's sectors from an offset on.
-func (d *Disk) Mend(file wal.File, offset uint64) {
+// ClearCorruption removes the corruption of a file's sectors from an offset on.
+func (d *Disk) ClearCorruption(file wal.File, offset uint64) {
 	if f := d.names.find(file); f != nil {
 		for s := range f.corrupt {
 			if uint64(s*d.options.SectorBytes) >= offset {
@@ -251,8 +251,8 @@ func (d *Disk) Mend(file wal.File, offset uint64) {
 	}
 }
 
-// Spoilt reports whether a range of a file touches a corrupt sector.
-func (d *Disk) Spoilt(file wal.File, offset, bytes uint64) bool {
+// IsCorrupt reports whether a range of a file touches a corrupt sector.
+func (d *Disk) IsCorrupt(file wal.File, offset, bytes uint64) bool {
 	f := d.names.find(file)
 	if f == nil || len(f.corrupt) == 0 || bytes == 0 {
 		return false
@@ -265,9 +265,9 @@ func (d *Disk) Spoilt(file wal.File, offset, bytes uint64) bool {
 	return false
 }
 
-// Stray performs a waiting write, but misdirects the sector at an offset: its place keeps the old
+// Misdirect performs a waiting write, but misdirects the sector at an offset: its place keeps the old
 // data, and the new data goes to another place, or is lost if that is nil.
-func (d *Disk) Stray(number, offset uint64, to *Place) (uint64, error) {
+func (d *Disk) Misdirect(number, offset uint64, to *Location) (uint64, error) {
 	i := slices.IndexFunc(d.queue, func(o wal.Operation) bool { return o.Number == number })
 	f, s := d.sectorOf(d.queue[i].File, offset)
 	old := slices.Clone(f.readSector(s, d.options.SectorBytes))
@@ -284,8 +284,8 @@ func (d *Disk) Stray(number, offset uint64, to *Place) (uint64, error) {
 	return number, nil
 }
 
-// A Place is a byte of a file.
-type Place struct {
+// A Location is a byte of a file.
+type Location struct {
 	File   wal.File
 	Offset uint64
 }

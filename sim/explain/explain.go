@@ -67,7 +67,7 @@ func (r *Report) Tape(c context.Context, t *trace.Tape) error {
 		if shrunk, err := sim.Reopen(t); err == nil {
 			return r.explainShrunk(c, shrunk)
 		}
-	} else if replayed, err := sim.Replay(t, sim.Playback{}); err == nil && replayed.Failure != nil && r.explainFailure(c, &replayed.Result) {
+	} else if replayed, err := sim.Replay(t, sim.ReplayOptions{}); err == nil && replayed.Failure != nil && r.explainFailure(c, &replayed.Result) {
 		return nil
 	}
 	_, err := r.replay("", "What the tape holds", t)
@@ -115,7 +115,7 @@ func (r *Report) replay(role, title string, t *trace.Tape) (*viewer.Recording, e
 	h.Title, h.Hash, h.Replay = title, fmt.Sprintf("%016x", t.Hash), r.command()
 	var failure error
 	recording := r.record(role, h, func(tell func(*trace.Event)) sim.Result {
-		replayed, err := sim.Replay(t, sim.Playback{Tell: tell})
+		replayed, err := sim.Replay(t, sim.ReplayOptions{Tell: tell})
 		if err != nil {
 			failure = err
 			return sim.Result{}
@@ -158,7 +158,7 @@ func shrunkTitle(count int) string {
 func (r *Report) addMissing(what string) { r.Missing = append(r.Missing, what) }
 
 // explainShrunk adds a shrunk failure with its counterfactuals and a regression test.
-func (r *Report) explainShrunk(c context.Context, s *sim.Shrunk) error {
+func (r *Report) explainShrunk(c context.Context, s *sim.ShrunkFailure) error {
 	r.Steps = s.Steps
 	recording, err := r.replay("", shrunkTitle(s.Steps), s.Tape())
 	if err != nil {

@@ -159,7 +159,7 @@ func TestATornBatchThatBeganASegmentNeverComesBack(t *testing.T) {
 	torn.do(torn.entries(1, strings.Repeat("x", 40_000)))
 	want := torn.describe()
 	torn.do(torn.entries(1, strings.Repeat("y", 30_000)))
-	torn.disk.Rot(second, 5000, 1)
+	torn.disk.FlipBits(second, 5000, 1)
 	for operations := 0; ; operations++ {
 		performed := 0
 		for seed := range random(20) {
@@ -217,8 +217,8 @@ func TestNothingIsRemovedThatTheLogNeedsWithoutItsLastBatch(t *testing.T) {
 		r.disk.ReadAt(segment, content, 0)
 		batches := batchesOf(content)
 		b := batches[len(batches)-1]
-		r.disk.Rot(segment, b.begin+20, 1)
-		r.disk.Rot(segment, b.second+20, 1)
+		r.disk.FlipBits(segment, b.begin+20, 1)
+		r.disk.FlipBits(segment, b.second+20, 1)
 		r.open()
 		equal(t, "without the last batch", r.describe() == want, true)
 	}

@@ -121,7 +121,7 @@ func TestAHeaderThatFellUponACopyOfAnotherLeavesTheOtherCopyGood(t *testing.T) {
 			r.give(r.entries(2, "delta"))
 			r.Flush()
 			write := r.disk.Waiting()[0]
-			r.Complete(r.disk.Stray(write.Number, write.Offset, &disk.Place{File: firstSegment, Offset: upon}))
+			r.Complete(r.disk.Misdirect(write.Number, write.Offset, &disk.Location{File: firstSegment, Offset: upon}))
 			r.drain()
 			want := r.describe()
 			r.open()
@@ -143,7 +143,7 @@ func TestNoByteOfASealedLogCanRotWithoutBeingRecoveredOrRepairable(t *testing.T)
 	var same, fromCopy, damaged int
 	for offset := uint64(0); offset < size; offset += 1 + offset/(end+2048)*61 {
 		r := r.copied()
-		r.disk.Rot(firstSegment, offset, 1<<(offset%8))
+		r.disk.FlipBits(firstSegment, offset, 1<<(offset%8))
 		r.open()
 		switch {
 		case len(r.report.Damaged) > 0:
@@ -183,7 +183,7 @@ func TestRotInTheBodiesOfTheUnsealedLastBatchAloneIsTakenForATornTail(t *testing
 	before := func() string {
 		r := written(t, false)
 		for offset := begin; offset < end; offset++ { // as if it had never been written
-			r.disk.Rot(firstSegment, offset, 0xff)
+			r.disk.FlipBits(firstSegment, offset, 0xff)
 		}
 		r.open()
 		return r.describe()
@@ -191,7 +191,7 @@ func TestRotInTheBodiesOfTheUnsealedLastBatchAloneIsTakenForATornTail(t *testing
 	cut := 0
 	for offset := begin - 1024; offset < end; offset++ {
 		r := sound.copied()
-		r.disk.Rot(firstSegment, offset, 1<<(offset%8))
+		r.disk.FlipBits(firstSegment, offset, 1<<(offset%8))
 		r.open()
 		if r.report.TornBytes > 0 {
 			cut++
@@ -216,8 +216,8 @@ func TestAHeaderThatIsLostInBothPlacesIsRefusedWithAnError(t *testing.T) {
 	batches := batchesOf(content)
 	for _, b := range batches[:len(batches)-1] {
 		for _, destroy := range []func(*rig, uint64){
-			func(r *rig, at uint64) { r.disk.Rot(firstSegment, at+20, 1) },
-			func(r *rig, at uint64) { r.disk.Spoil(firstSegment, at) },
+			func(r *rig, at uint64) { r.disk.FlipBits(firstSegment, at+20, 1) },
+			func(r *rig, at uint64) { r.disk.FailReads(firstSegment, at) },
 		} {
 			r := written(t, true)
 			destroy(r, b.begin)
@@ -243,8 +243,8 @@ func TestDamageBeforeATornBatchStaysDamageThroughFurtherCrashes(t *testing.T) {
 	r.do(r.entries(2, "torn"))
 	content := make([]byte, 64<<10)
 	r.disk.ReadAt(firstSegment, content, 0)
-	r.disk.Rot(firstSegment, uint64(strings.Index(string(content), "torn")), 1)
-	r.disk.Rot(firstSegment, uint64(strings.Index(string(content), "gamma")), 1)
+	r.disk.FlipBits(firstSegment, uint64(strings.Index(string(content), "torn")), 1)
+	r.disk.FlipBits(firstSegment, uint64(strings.Index(string(content), "gamma")), 1)
 	for crashes := range 4 {
 		r.open()
 		equal(t, fmt.Sprintf("damaged after %d crashes", crashes), r.Room().Damaged, 5)
@@ -269,7 +269,7 @@ func TestABlockThatCannotBeReadIsLikeRot(t *testing.T) {
 	_, end := written(t, true).lastBatch()
 	for offset := uint64(0); offset < end; offset += 512 {
 		r := written(t, true)
-		r.disk.Spoil(firstSegment, offset)
+		r.disk.FailReads(firstSegment, offset)
 		r.open()
 		if len(r.report.Damaged) > 0 {
 			r.repairAll(bodies)
@@ -284,7 +284,7 @@ func TestABlockThatCannotBeReadIsLikeRot(t *testing.T) {
 func TestABlockThatCannotBeReadAfterTheEndOfTheLogIsRefused(t *testing.T) {
 	r := written(t, false)
 	_, end := r.lastBatch()
-	r.disk.Spoil(firstSegment, end+512)
+	r.disk.FailReads(firstSegment, end+512)
 	equal(t, "offset", damage(t, r.tryOpen()).Offset, end+512)
 }
 
@@ -301,7 +301,7 @@ func TestARottenSnapshotIsRefused(t *testing.T) {
 	size, _ := written(t, true).disk.Size(file(written(t, true)))
 	for offset := range size {
 		r := written(t, true)
-		r.disk.Rot(file(r), offset, 4)
+		r.disk.FlipBits(file(r), offset, 4)
 		equal(t, "file", damage(t, r.tryOpen()).File, file(r))
 	}
 }
@@ -309,8 +309,8 @@ func TestARottenSnapshotIsRefused(t *testing.T) {
 // Else a leader would send it, and be told that it is not what it should be, for ever.
 func TestASnapshotThatRotsIsNoticedWhenAllOfItWasRead(t *testing.T) {
 	spoil := map[string]func(r *rig, file wal.File){
-		"a byte":               func(r *rig, file wal.File) { r.disk.Rot(file, 3, 4) },
-		"bytes not to be read": func(r *rig, file wal.File) { r.disk.Spoil(file, 3) },
+		"a byte":               func(r *rig, file wal.File) { r.disk.FlipBits(file, 3, 4) },
+		"bytes not to be read": func(r *rig, file wal.File) { r.disk.FailReads(file, 3) },
 	}
 	for name, rot := range spoil {
 		r := written(t, true)
@@ -346,13 +346,13 @@ func TestARottenMarkerIsWrittenAgainFromTheLog(t *testing.T) {
 	size, _ := sound.disk.Size(markerFile)
 	for offset := uint64(0); offset < size; offset += 3 {
 		r := sound.copied()
-		r.disk.Rot(markerFile, offset, 4)
+		r.disk.FlipBits(markerFile, offset, 4)
 		r.open()
 		equal(t, "with one rotten byte", r.describe(), want)
 	}
 	r := written(t, true)
-	r.disk.Rot(markerFile, 9, 4)
-	r.disk.Rot(markerFile, size-9, 4)
+	r.disk.FlipBits(markerFile, 9, 4)
+	r.disk.FlipBits(markerFile, size-9, 4)
 	r.open()
 	equal(t, "with both copies rotten", r.describe(), want)
 	r.drain()
@@ -372,7 +372,7 @@ func TestRotThatIsFoundByReadingIsReportedFromThenOn(t *testing.T) {
 	content := make([]byte, 64<<10)
 	r.disk.ReadAt(firstSegment, content, 0)
 	at := strings.Index(string(content), "betabeta")
-	r.disk.Rot(firstSegment, uint64(at), 1)
+	r.disk.FlipBits(firstSegment, uint64(at), 1)
 	equal(t, "damaged before it is read", r.Room().Damaged, 0)
 	into := make([]raft.Entry, 8)
 	equal(t, "entries read", r.Entries(2, 5, 1<<20, into), 1)
@@ -388,7 +388,7 @@ func TestABodyThatIsNotTheLostOneIsLeftOut(t *testing.T) {
 	r := written(t, true)
 	content := make([]byte, 64<<10)
 	r.disk.ReadAt(firstSegment, content, 0)
-	r.disk.Rot(firstSegment, uint64(strings.Index(string(content), "gamma")), 1)
+	r.disk.FlipBits(firstSegment, uint64(strings.Index(string(content), "gamma")), 1)
 	r.open()
 	equal(t, "damaged", r.Room().Damaged, 5)
 	for _, e := range []raft.Entry{
@@ -417,7 +417,7 @@ func TestDamageGoesWithTheEntry(t *testing.T) {
 		r := written(t, true)
 		content := make([]byte, 64<<10)
 		r.disk.ReadAt(firstSegment, content, 0)
-		r.disk.Rot(firstSegment, uint64(strings.Index(string(content), "beta")), 1)
+		r.disk.FlipBits(firstSegment, uint64(strings.Index(string(content), "beta")), 1)
 		r.open()
 		equal(t, "damaged", r.Room().Damaged, 3)
 		remove(r)
@@ -489,8 +489,8 @@ func TestABatchIsMissedThoughOnlyALaterSegmentTellsOfIt(t *testing.T) {
 			content := make([]byte, 64<<10)
 			r.disk.ReadAt(second, content, 0)
 			b := batchesOf(content)[0]
-			r.disk.Rot(second, b.begin+20, 1)
-			r.disk.Rot(second, b.second+20, 1)
+			r.disk.FlipBits(second, b.begin+20, 1)
+			r.disk.FlipBits(second, b.second+20, 1)
 		},
 		"its segment is emptied": func(r *rig) {
 			r.disk.Submit(wal.Operation{Number: 1 << 60, Kind: wal.Create, File: second})
@@ -514,7 +514,7 @@ func TestABlockOfTheLastBatchThatCannotBeReadIsNotTakenForATornOne(t *testing.T)
 	want, bodies := withoutNumbers(r), r.bodies()
 	content := make([]byte, 64<<10)
 	r.disk.ReadAt(firstSegment, content, 0)
-	r.disk.Spoil(firstSegment, uint64(strings.Index(string(content), "gamma")))
+	r.disk.FailReads(firstSegment, uint64(strings.Index(string(content), "gamma")))
 	r.open()
 	equal(t, "damaged", r.Room().Damaged, 5)
 	r.repairAll(bodies)

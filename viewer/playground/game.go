@@ -70,7 +70,7 @@ type annotation struct {
 
 // A game is a session and the state last reported to the page.
 type game struct {
-	session  *sim.Session
+	session  *sim.InteractiveRun
 	out      bytes.Buffer
 	lines    *trace.Lines
 	narrator trace.Narrator
@@ -78,7 +78,7 @@ type game struct {
 	servers  int
 	moved    bool // arrival times may have changed since the last report
 	timers   []uint64
-	flights  []sim.Flight
+	flights  []sim.InFlightMessage
 }
 
 func errorLine(err error) []byte { return jsonLine(annotation{Kind: "error", Text: err.Error()}) }
@@ -225,7 +225,7 @@ func (g *game) makeMove(m *move) error {
 // reportChanges reports changed election timers and messages in flight.
 func (g *game) reportChanges() {
 	for i, before := range g.timers {
-		if now := g.session.Patience(i + 1); now != before {
+		if now := g.session.ElectionDeadline(i + 1); now != before {
 			g.timers[i] = now
 			g.emit(annotation{Kind: "timer", Server: i + 1, Until: now})
 		}
@@ -239,14 +239,14 @@ func (g *game) reportChanges() {
 // reportFlights reports new or changed arrival times.
 func (g *game) reportFlights() {
 	before := g.flights
-	now := g.session.Flights(nil)
-	slices.SortFunc(now, func(a, b sim.Flight) int {
+	now := g.session.InFlight(nil)
+	slices.SortFunc(now, func(a, b sim.InFlightMessage) int {
 		return cmp.Or(cmp.Compare(a.Number, b.Number), cmp.Compare(a.Arrives, b.Arrives))
 	})
 	g.flights = now
 	for len(before) > 0 || len(now) > 0 {
 		number := ^uint64(0)
-		for _, list := range [...][]sim.Flight{before, now} {
+		for _, list := range [...][]sim.InFlightMessage{before, now} {
 			if len(list) > 0 {
 				number = min(number, list[0].Number)
 			}
@@ -262,7 +262,7 @@ func (g *game) reportFlights() {
 
 // arrivals removes a message's flights from the front of a list, and returns
 // their arrival times later than after.
-func arrivals(list []sim.Flight, number, after uint64) (at []uint64, rest []sim.Flight) {
+func arrivals(list []sim.InFlightMessage, number, after uint64) (at []uint64, rest []sim.InFlightMessage) {
 	for len(list) > 0 && list[0].Number == number {
 		if list[0].Arrives > after {
 			at = append(at, list[0].Arrives)

@@ -77,7 +77,7 @@ func TestEveryStoryComesToItsEndAndReplaysToTheSameHash(t *testing.T) {
 				t.Errorf("it %s", all.ends)
 			}
 			tape := all.game.session.Tape()
-			replayed, err := sim.Replay(tape, sim.Playback{})
+			replayed, err := sim.Replay(tape, sim.ReplayOptions{})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -26,7 +26,7 @@ func simulate(seed uint64, command func(*rand.Rand) []byte) (script, error) {
 	options.Clients, options.Sessions, options.SnapshotBytes = clients, sessions, snapshotBytes
 	options.ChunkBytes = max(options.ChunkBytes, snapshotBytes/chunksMax)
 	c := &cluster{random: rand.New(rand.NewPCG(seed, 0)), disks: map[int]int{}, commands: map[int]bool{}, snapshots: map[int]int{}}
-	if f := sim.RunGuest(seed, options, c).Failure; f != nil {
+	if f := sim.RunWorkload(seed, options, c).Failure; f != nil {
 		return script{}, fmt.Errorf("seed %d breaks the rule %s, which is a rule of Raft and not of the machine. Please report it: %s", seed, f.Rule, f.What)
 	}
 	s := script{steps: c.steps}
@@ -41,7 +41,7 @@ func simulate(seed uint64, command func(*rand.Rand) []byte) (script, error) {
 	return s, nil
 }
 
-// A cluster records the steps of a simulated run. It implements [sim.Guest].
+// A cluster records the steps of a simulated run. It implements [sim.Workload].
 type cluster struct {
 	random    *rand.Rand
 	steps     []step
@@ -53,7 +53,7 @@ type cluster struct {
 	diskCount int
 }
 
-// Machine implements [sim.Guest].
+// Machine implements [sim.Workload].
 func (c *cluster) Machine(server int) statemachine.Machine {
 	if c.disks[server] != 0 {
 		c.steps = append(c.steps, step{kind: crashStep, server: c.disks[server]})
@@ -68,22 +68,22 @@ func (c *cluster) Machine(server int) statemachine.Machine {
 	return wrapped
 }
 
-// Next implements [sim.Guest]. The command is a placeholder.
+// Next implements [sim.Workload]. The command is a placeholder.
 func (*cluster) Next(int) (body []byte, question bool) { return []byte{0}, false }
 
-// Begin implements [sim.Guest].
-func (*cluster) Begin(*sim.Host) {}
+// Begin implements [sim.Workload].
+func (*cluster) Begin(*sim.WorkloadRun) {}
 
-// Answered implements [sim.Guest].
+// Answered implements [sim.Workload].
 func (*cluster) Answered(int, []byte, bool) {}
 
-// Lost implements [sim.Guest].
+// Lost implements [sim.Workload].
 func (*cluster) Lost(int) {}
 
-// Over implements [sim.Guest].
+// Over implements [sim.Workload].
 func (*cluster) Over(int) {}
 
-// End implements [sim.Guest].
+// End implements [sim.Workload].
 func (*cluster) End() {}
 
 // A recorder stands in for the machine of one server. Its state is the index of its last command.

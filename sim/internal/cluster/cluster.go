@@ -56,11 +56,11 @@ type Cluster struct {
 	// Custom makes the state machine of a scenario or a custom workload for a server; or nil.
 	Custom func(server int) statemachine.Machine
 
-	Sends    uint64 // messages sent
-	Messages uint64 // and delivered
-	Steps    uint64 // of nodes in the present event
-	Traced   traced
-	Image    []byte
+	Sends          uint64 // messages sent
+	Messages       uint64 // and delivered
+	Steps          uint64 // of nodes in the present event
+	Traced         tracedState
+	SnapshotBuffer []byte
 
 	// For what is tried on a copy of a node.
 	copied  raft.Node
@@ -98,11 +98,11 @@ func (w *Cluster) resetServer(i int) {
 	s.Cluster, s.Slot, s.ID, s.Incarnation = w, uint8(i), raft.ID(i+1), uint8(i)
 	s.Member = raft.Member{ID: s.ID, Incarnation: uint32(w.Decisions.Between(1, 1<<30))}
 	s.Up, s.Boot, s.Lag, s.CrashAfter, s.PausedUntil = false, 0, 0, -1, 0
-	s.Clock = clock.Clock{Time: &w.Now, Decisions: &w.Decisions, JitterOffset: uint64(i), Unfit: w.Decisions.Chance(w.Options.UnfitClocks)}
+	s.Clock = clock.Clock{Time: &w.Now, Decisions: &w.Decisions, JitterOffset: uint64(i), Unfit: w.Decisions.Chance(w.Options.ClocksStopInPause)}
 	s.DrawClockRate()
 	s.Custom, s.Earlier, s.Dead = nil, false, false
 	s.chooseTimeout()
-	s.Admission.reset(w)
+	s.RollbackCheck.reset(w)
 	s.Disk.Run, s.Disk.Owner, s.Disk.Host = &w.Engine, &s.Process, w.observer
 	s.Disk.Format(&w.Options)
 	w.Users.DropRequests(s)
@@ -120,13 +120,13 @@ func (w *Cluster) Bootstrap() {
 	for i := range w.Count {
 		if s := w.Servers[i]; i < int(w.Options.Nodes) {
 			s.bootstrap(&initial)
-			s.Admission.members = w.slotsOf(&initial)
+			s.RollbackCheck.members = w.slotsOf(&initial)
 		} else {
 			s.join()
 		}
 	}
 	for i := range w.Count {
-		w.Servers[i].StartWithAdmission()
+		w.Servers[i].StartWithRollbackCheck()
 	}
 }
 
@@ -157,7 +157,7 @@ func (w *Cluster) RecoverPanic() {
 		w.Coverage[coverage.CrashesInStep]++
 		w.Servers[cause.Slot].Crash()
 	default:
-		if w.Options.Outcomes {
+		if w.Options.BlackBoxOnly {
 			w.crashActing()
 			return
 		}

@@ -3,7 +3,7 @@ package cluster
 import "github.com/driftless-raft/driftless/sim/internal/coverage"
 
 // handleRefusedStore is called when a server's log can't be opened. The operator wipes the disk
-// and has the server admitted again. With Options.BeyondAtlas the server stays down, and the
+// and has the server admitted again. With Options.UnsurvivableDamage the server stays down, and the
 // result is false.
 func (s *Server) handleRefusedStore() bool {
 	w := s.Cluster
@@ -13,7 +13,7 @@ func (s *Server) handleRefusedStore() bool {
 	case !s.Disk.Unrecoverable:
 		w.Fail("store", "the store of server %d is refused although nothing is lost: %v", s.ID, s.Disk.Wal.Refusal)
 		return false
-	case w.Options.BeyondAtlas:
+	case w.Options.UnsurvivableDamage:
 		return false
 	}
 	s.Wipe()
@@ -21,10 +21,10 @@ func (s *Server) handleRefusedStore() bool {
 	return true
 }
 
-// Outage cuts the power of all servers at once, which exposes any acknowledgement of data that is
+// PowerFailure cuts the power of all servers at once, which exposes any acknowledgement of data that is
 // not durable on a quorum.
-func (w *Cluster) Outage() {
-	w.Coverage[coverage.Outages]++
+func (w *Cluster) PowerFailure() {
+	w.Coverage[coverage.PowerFailures]++
 	for _, s := range w.Servers[:w.Count] {
 		if s.Up {
 			s.Crash()

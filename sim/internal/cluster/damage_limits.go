@@ -8,12 +8,12 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/membership"
 )
 
-// The damage limits (the fault atlas of docs/faults.md) say which disk damage the cluster must
+// The damage limits (see docs/faults.md) say which disk damage the cluster must
 // survive. Such damage is repaired by the store or from peers, or the store is refused at the
 // next restart and the server is admitted again with an empty disk. Beyond the limits, nodes must
 // still refuse to run rather than return wrong data.
 //
-//  1. Redundant data may always be damaged: one copy of a batch's header, the marker,
+//  1. Redundant data may always be damaged: one copy of a batch's header, the identity file,
 //     unused bytes.
 //  2. A body may be lost if its entry is committed and intact on two other servers, or
 //     if it is neither committed nor acknowledged. Fewer than half of the voters may
@@ -27,13 +27,13 @@ import (
 // DiskLossPending reports whether a server has lost its disk, or is going to, and is not yet
 // replaced.
 func (w *Cluster) DiskLossPending() bool {
-	return w.Unreplaced || slices.ContainsFunc(w.Servers[:w.Count], func(s *Server) bool { return s.Disk.Unrecoverable || s.Admission.restored != nil })
+	return w.Unreplaced || slices.ContainsFunc(w.Servers[:w.Count], func(s *Server) bool { return s.Disk.Unrecoverable || s.RollbackCheck.restored != nil })
 }
 
 // CopiesRequired is how many other servers must have a body that one loses. Where one is enough
 // nothing else is damaged until the body is repaired.
 func (w *Cluster) CopiesRequired() int {
-	if w.Options.LastCopies {
+	if w.Options.LoseAllButOneCopy {
 		return 1
 	}
 	return 2
@@ -43,7 +43,7 @@ func (w *Cluster) CopiesRequired() int {
 // use, fewer than half of the voters may lack some, and none may be joint. The others can then
 // elect a leader with a complete log.
 func (w *Cluster) ToleratesDamage() bool {
-	if w.DiskLossPending() || w.Leader == nil || w.Options.LastCopies && w.DamagedServers() > 0 {
+	if w.DiskLossPending() || w.Leader == nil || w.Options.LoseAllButOneCopy && w.DamagedServers() > 0 {
 		return false
 	}
 	damaged := w.DamagedServers() + 1

@@ -71,7 +71,7 @@ func (w *Cluster) pack(m *raft.Message, payload *raft.Payload) uint32 {
 	handle := w.Network.Packets.Copy(m, payload)
 	w.Network.Packets.All[handle].Number = w.Sends
 	if w.detectsOldDisks() {
-		w.Network.Packets.All[handle].Mark = w.Find(m.From.ID).Admission.history.Generation()
+		w.Network.Packets.All[handle].Generation = w.Find(m.From.ID).RollbackCheck.history.Generation()
 	}
 	return handle
 }
@@ -101,10 +101,10 @@ func (w *Cluster) arrival(l *network.Link, to *Server, earliest uint64) uint64 {
 		return w.Now + w.Decisions.Between(o.DelayMin, o.DelayMin+o.ElectionTimeout/200)
 	}
 	delay := w.Decisions.Between(o.DelayMin, o.DelayMax)
-	for delay < 2*o.ElectionTimeout && w.Decisions.Chance(o.Tail) {
+	for delay < 2*o.ElectionTimeout && w.Decisions.Chance(o.LongDelays) {
 		delay *= 4
 	}
-	at := max(earliest, l.Clogged) + delay + to.Lag
+	at := max(earliest, l.StalledUntil) + delay + to.Lag
 	if o.InOrder {
 		at = max(at, l.Latest+1)
 		l.Latest = at
@@ -119,9 +119,9 @@ func (w *Cluster) Deliver(s *Server, e *events.Event) {
 	m := &k.Message
 	switch {
 	case !w.Network.Links[m.From.ID-1][s.Slot].Buffer.Remove(e.Value >> network.TicketShift):
-		w.Coverage[coverage.Evictions]++
+		w.Coverage[coverage.LinkOverflows]++
 	case !s.Up:
-	case s.awaitsMark(k, e):
+	case s.awaitsGeneration(k, e):
 		return
 	case w.Healed:
 		w.receive(s, k)
@@ -131,7 +131,7 @@ func (w *Cluster) Deliver(s *Server, e *events.Event) {
 		w.restartBefore(s, e)
 		return
 	default:
-		if w.Decisions.Chance(w.Options.Garbling) && !w.Options.Outcomes {
+		if w.Decisions.Chance(w.Options.UndetectedCorruption) && !w.Options.BlackBoxOnly {
 			w.garble(s, k)
 		}
 		w.receive(s, k)

@@ -37,7 +37,7 @@ type users interface {
 	Executed(*Server, *raft.Entry)
 	// Elected is called for a new leader, and ReadElected when it can serve a read.
 	Elected(*Server)
-	ReadElected(*Server)
+	ReadAtNewLeader(*Server)
 	// Transferring is called when a leader sends TimeoutNow. TransferToAny requests a transfer.
 	Transferring(*Server)
 	TransferToAny(*Server)

@@ -12,8 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/storage"
 )
 
-// An Image is all that the disk of a server held at some time, with its reference logs.
-type Image struct {
+// A DiskCopy is all that the disk of a server held at some time, with its reference logs.
+type DiskCopy struct {
 	member  raft.Member
 	history rollback.History
 	Members raft.Slots
@@ -27,10 +27,10 @@ type Image struct {
 	acknowledged     raft.Index
 }
 
-// TakeImage copies the disk of a server, whether it runs or not.
-func (s *Server) TakeImage() *Image {
-	d, l, a := &s.Disk, s.Disk.Wal, &s.Admission
-	i := &Image{
+// CopyDisk copies the disk of a server, whether it runs or not.
+func (s *Server) CopyDisk() *DiskCopy {
+	d, l, a := &s.Disk, s.Disk.Wal, &s.RollbackCheck
+	i := &DiskCopy{
 		member: s.Member, history: cloneHistory(&a.history), Members: a.members,
 		device: l.Device.Clone(l), layout: l.Layout,
 		pending: slices.Clone(d.Pending.Waiting()), pendingEntries: slices.Clone(d.PendingEntries.Waiting()), number: d.Number, acknowledged: d.Acknowledged,
@@ -44,15 +44,15 @@ func (s *Server) TakeImage() *Image {
 	return i
 }
 
-// EmptyImage is an empty disk on which the server joins with the incarnation that it had, and
+// EmptyDiskCopy is an empty disk on which the server joins with the incarnation that it had, and
 // asks the members that the operator names.
-func (s *Server) EmptyImage() *Image {
-	return &Image{member: s.Member, Members: s.Cluster.slotsOf(&s.LastState.Configuration)}
+func (s *Server) EmptyDiskCopy() *DiskCopy {
+	return &DiskCopy{member: s.Member, Members: s.Cluster.slotsOf(&s.LastState.Configuration)}
 }
 
 // cloneHistory returns a deep copy.
 func cloneHistory(h *rollback.History) rollback.History {
-	return rollback.History{Boots: append(make([]rollback.Boot, 0, runsKept), h.Boots...), Count: h.Count}
+	return rollback.History{Boots: append(make([]rollback.Boot, 0, bootsKept), h.Boots...), Count: h.Count}
 }
 
 // slotsOf are the slots of the servers that are members of a configuration.
@@ -64,39 +64,39 @@ func (w *Cluster) slotsOf(c *raft.Configuration) (set raft.Slots) {
 }
 
 // outdatedBy reports whether a peer has heard from a newer state of the store.
-func (i *Image) outdatedBy(peer *Server) bool {
-	p := &peer.Admission.peers[i.member.ID-1]
+func (i *DiskCopy) outdatedBy(peer *Server) bool {
+	p := &peer.RollbackCheck.peers[i.member.ID-1]
 	return p.member == i.member && p.Generation.Count > i.history.Count
 }
 
-// mayTakeImage has the operator copy a server's disk now and then, instead of the copy before.
-func (s *Server) mayTakeImage() {
-	if l := s.Disk.Wal; !s.Cluster.Healed && s.Intact() && !l.MisdirectNext && l.Misdirected == (device.Place{}) && s.Cluster.Decisions.Draw(3) == 2 {
-		s.Admission.Image = s.TakeImage()
+// mayCopyDisk has the operator copy a server's disk now and then, instead of the copy before.
+func (s *Server) mayCopyDisk() {
+	if l := s.Disk.Wal; !s.Cluster.Healed && s.Intact() && !l.MisdirectNext && l.Misdirected == (device.Location{}) && s.Cluster.Decisions.Draw(3) == 2 {
+		s.RollbackCheck.DiskCopy = s.CopyDisk()
 	}
 }
 
-// RestartFromImage ends a server's process, if there is one, and has it start with an earlier
-// image of its disk. What is there now stays until it is known whether the server notices: until
+// RestartFromDiskCopy ends a server's process, if there is one, and has it start with an earlier
+// copy of its disk. What is there now stays until it is known whether the server notices: until
 // then the checks treat the disk as lost.
-func (s *Server) RestartFromImage(i *Image) {
-	a := &s.Admission
+func (s *Server) RestartFromDiskCopy(i *DiskCopy) {
+	a := &s.RollbackCheck
 	s.Halt()
 	s.Disk.Crash()
 	a.restored, a.history, a.members = i, cloneHistory(&i.history), i.Members
 }
 
-// RestoreImage replaces the disk's contents by an image.
-func (s *Server) RestoreImage(i *Image) {
+// RestoreDiskCopy replaces the disk's contents by a copy.
+func (s *Server) RestoreDiskCopy(i *DiskCopy) {
 	d, l := &s.Disk, s.Disk.Wal
 	s.Cluster.Tracef(&s.Process, "starts on an old disk, although a peer knows a newer state")
-	s.Admission.restored, s.Admission.Image = nil, nil
+	s.RollbackCheck.restored, s.RollbackCheck.DiskCopy = nil, nil
 	if i.device == nil {
 		d.Wipe()
 		s.join()
 		return
 	}
-	l.Device, l.Layout, l.Misdirected, l.Stale = i.device, i.layout, device.Place{}, device.Place{}
+	l.Device, l.Layout, l.Misdirected, l.Stale = i.device, i.layout, device.Location{}, device.Location{}
 	d.WrittenLog.CopyFrom(&i.written)
 	d.DurableLog.CopyFrom(&i.durable)
 	d.Pending = fifo.Queue[referencelog.Write]{Items: i.pending}

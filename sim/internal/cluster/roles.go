@@ -84,7 +84,7 @@ func (s *Server) MatchOf(m raft.Member) raft.Index {
 // Fresh reports whether a read of a mode promises to see all that was acknowledged
 // before it began.
 func (w *Cluster) Fresh(mode raft.ReadMode) bool {
-	return mode == raft.Linearizable || mode == raft.Lease && w.Options.Trusted()
+	return mode == raft.Linearizable || mode == raft.Lease && w.Options.ClocksWithinBound()
 }
 
 // activity is what a server has done since its start, as far as rare events depend on it.

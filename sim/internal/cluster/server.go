@@ -37,13 +37,13 @@ type Server struct {
 	ReadSoon    bool   // it has just been elected and is to be asked
 	snapshotAt  uint64 // no snapshot before
 
-	LastState LastState
-	Activity  activity
-	Custom    *machine.Applied // the state machine of a scenario or a custom workload, or nil
-	Earlier   bool             // runs the release before
-	Dead      bool             // it has ended for good
-	Timeout   uint64           // its election timeout
-	Admission admission
+	LastState     LastState
+	Activity      activity
+	Custom        *machine.RecordingMachine // the state machine of a scenario or a custom workload, or nil
+	Earlier       bool                      // runs the release before
+	Dead          bool                      // it has ended for good
+	Timeout       uint64                    // its election timeout
+	RollbackCheck rollbackCheck
 }
 
 // LastState is the node's state after its last step.
@@ -72,7 +72,7 @@ func (s *Server) Start() {
 	s.Up, s.Applies, s.ReadSoon, s.WakeAt, s.snapshotAt = true, false, false, 0, 0
 	s.Machine.Format(w.Options.Sessions)
 	if w.Custom != nil {
-		s.Custom = &machine.Applied{Machine: w.Custom(int(s.ID))}
+		s.Custom = &machine.RecordingMachine{Machine: w.Custom(int(s.ID))}
 	}
 	s.Driver = raft.Driver{}
 	if w.Decisions.Draw(2) == 1 { // the machine, not only the process
@@ -94,7 +94,7 @@ func (s *Server) Start() {
 		s.Disk.Wal.SchedulePending()
 	}
 	if w.detectsOldDisks() {
-		s.historyEvent(w.Now+renewEvery*w.Options.ElectionTimeout, renewMark)
+		s.rollbackCheckEvent(w.Now+generationEvery*w.Options.ElectionTimeout, advanceGeneration)
 	}
 	w.AddToHash(uint64(s.Slot)|1<<32, w.Now)
 	if w.Emit != nil {
@@ -115,7 +115,7 @@ func (s *Server) startDriver() raft.Refusal {
 	}
 	refusal := s.Driver.Start(&settings, &s.Clock, &s.Disk, s)
 	if settings.LeaseReads && s.Clock.Unfit {
-		w.Coverage[coverage.UnfitClocks]++
+		w.Coverage[coverage.ClocksStopInPause]++
 		if refusal.Code != raft.ClockUnfit {
 			w.Fail("lease", "server %d may hold leases by a clock that does not count suspended time", s.ID)
 		}
@@ -160,7 +160,7 @@ func (s *Server) EndProcess() {
 		s.Cluster.Emit(&e)
 	}
 	if s.Cluster.detectsOldDisks() {
-		s.Admission.members, s.Admission.peers = s.Cluster.slotsOf(&s.LastState.Configuration), s.Admission.stored
+		s.RollbackCheck.members, s.RollbackCheck.peers = s.Cluster.slotsOf(&s.LastState.Configuration), s.RollbackCheck.stored
 	}
 	s.Up = false
 	s.Boot++
@@ -179,7 +179,7 @@ func (s *Server) Wipe() {
 	s.Incarnation = w.Incarnations
 	w.Incarnations++
 	s.Disk.Wipe()
-	s.Admission.reset(w)
+	s.RollbackCheck.reset(w)
 	s.Member.Incarnation += uint32(w.Decisions.Between(1, 1000))
 	s.join()
 }
@@ -224,7 +224,7 @@ func (s *Server) AfterDriverCall() {
 	s.Schedule()
 	if s.ReadSoon {
 		s.ReadSoon = false
-		w.Users.ReadElected(s)
+		w.Users.ReadAtNewLeader(s)
 	}
 }
 
@@ -316,7 +316,7 @@ func (s *Server) Apply() {
 			if s.Custom != nil {
 				s.Custom.Apply(e)
 			}
-			if w.observer.Applied(s) && w.Options.Histories {
+			if w.observer.Applied(s) && w.Options.CheckHistories {
 				w.Users.Executed(s, e)
 			}
 		}
@@ -333,19 +333,19 @@ func (s *Server) Apply() {
 func (s *Server) load(snapshot *raft.Snapshot) bool {
 	w := s.Cluster
 	w.Coverage[coverage.Loads]++
-	image := s.Disk.Chunk(0, uint32(snapshot.Size))
+	state := s.Disk.Chunk(0, uint32(snapshot.Size))
 	if _, code := s.Disk.Durable(); code != raft.OK {
 		s.Driver.Wake()
 		return false
 	}
-	damage := s.Machine.Load(image)
+	damage := s.Machine.Load(state)
 	if damage == statemachine.Intact && s.Custom != nil {
-		damage = s.Custom.Load(image)
+		damage = s.Custom.Load(state)
 	}
 	if damage != statemachine.Intact || s.Machine.Index != snapshot.Index {
 		w.Fail("state-machine-safety", "server %d could not load the snapshot at %d: it is one at %d, and %v",
 			s.ID, snapshot.Index, s.Machine.Index, damage)
-		if w.Options.Outcomes {
+		if w.Options.BlackBoxOnly {
 			panic(&s.Process) // it can't go on
 		}
 		return false
@@ -376,10 +376,10 @@ func (s *Server) TakeSnapshot() {
 		return
 	}
 	var taken raft.Snapshot
-	w.Image = s.Save(w.Image[:0])
-	w.observer.SnapshotSaved(s, runhash.MixBytes(0, w.Image))
-	if !s.Disk.TakeSnapshot(s.Machine.Index, w.Image, &taken) {
-		w.Fail("store", "server %d: a snapshot of %d bytes does not fit", s.ID, len(w.Image))
+	w.SnapshotBuffer = s.Save(w.SnapshotBuffer[:0])
+	w.observer.SnapshotSaved(s, runhash.MixBytes(0, w.SnapshotBuffer))
+	if !s.Disk.TakeSnapshot(s.Machine.Index, w.SnapshotBuffer, &taken) {
+		w.Fail("store", "server %d: a snapshot of %d bytes does not fit", s.ID, len(w.SnapshotBuffer))
 		return
 	}
 	through := s.Machine.Index - min(s.Machine.Index, raft.Index(w.Decisions.Draw(4)*w.Decisions.Draw(8)))

@@ -12,8 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// traced is the state last emitted, so that only changes are emitted.
-type traced struct {
+// tracedState is the state last emitted, so that only changes are emitted.
+type tracedState struct {
 	carried  uint64 // the number of the message that is being delivered
 	states   [options.ServersMax]trace.State
 	Coverage coverage.Counts // before a fault
@@ -80,12 +80,12 @@ func (w *Cluster) TraceFault() {
 
 // faultTexts describe the start of a fault, by coverage counter.
 var faultTexts = map[int]string{
-	coverage.Partitions: "the network falls apart", coverage.Deafnesses: "links around the leader are cut", coverage.Flaps: "some links come and go",
-	coverage.Clogs: "messages around a server are held up", coverage.Swizzles: "server after server is clogged", coverage.Filters: "messages of some kinds are lost or held up",
-	coverage.SlowNodes: "messages to a server take longer", coverage.Drifts: "a clock goes at another rate", coverage.Jumps: "a clock jumps ahead",
+	coverage.Partitions: "the network falls apart", coverage.OneWayLeaderCuts: "links around the leader are cut", coverage.FlappingLinks: "some links come and go",
+	coverage.LinkStalls: "messages around a server are held up", coverage.StaggeredStalls: "server after server is clogged", coverage.MessageFilters: "messages of some kinds are lost or held up",
+	coverage.SlowNodes: "messages to a server take longer", coverage.ClockDrifts: "a clock goes at another rate", coverage.ClockJumps: "a clock jumps ahead",
 	coverage.DiskFailures: "a disk fails", coverage.HungDisks: "a disk hangs", coverage.SlowDisks: "a disk is slow", coverage.FullDisks: "a disk is full",
 	coverage.FailedSyncs: "a disk fails when it is opened", coverage.Wipes: "a server loses its disk",
-	coverage.Lulls: "clients fall silent", coverage.Outages: "the power fails", coverage.Rotten: "a body rots on a disk", coverage.CrashesInStep: "a server crashes in the middle of a step",
+	coverage.IdlePeriods: "clients fall silent", coverage.PowerFailures: "the power fails", coverage.CorruptEntries: "a body rots on a disk", coverage.CrashesInStep: "a server crashes in the middle of a step",
 }
 
 // TraceNetwork emits a fault with the links that are cut now.

@@ -3,7 +3,7 @@
 package coverage
 
 // The counters. Their number, order and names are part of package sim's released API, so a new
-// counter is a [Rare] event.
+// counter is a [RareEvent] event.
 const (
 	Elections = iota
 	Restarts
@@ -12,23 +12,23 @@ const (
 	Wipes
 	RestartsOnVote
 	Partitions
-	Deafnesses
-	Flaps
-	Clogs
-	Swizzles
-	Filters
+	OneWayLeaderCuts
+	FlappingLinks
+	LinkStalls
+	StaggeredStalls
+	MessageFilters
 	LostMessages
 	HeldMessages
 	Duplicates
 	Corruptions
 	GarbledMessages
-	Evictions
+	LinkOverflows
 	Pauses
-	Suspensions
+	StoppedClocks
 	SlowNodes
-	UnfitClocks
-	Drifts
-	Jumps
+	ClocksStopInPause
+	ClockDrifts
+	ClockJumps
 	DiskFailures
 	HungDisks
 	SlowDisks
@@ -38,26 +38,26 @@ const (
 	LostSectors
 	TornSectors
 	GarbageSectors
-	FlashCuts
+	FlashPowerFailures
 	MisdirectedWrites
 	LostWrites
-	StaleReads
-	RottenHeaders
-	RottenMarkers
-	RottenUnused
+	TransientCorruptions
+	CorruptHeaders
+	CorruptIdentityFiles
+	CorruptUnusedSpace
 	LostHeaders
-	RottenSnapshots
-	Lulls
-	Outages
-	Rotten // the last of the faults
+	CorruptSnapshots
+	IdlePeriods
+	PowerFailures
+	CorruptEntries // the last of the faults
 	Repairs
-	Seals
+	EndMarkers
 	OperationsWithoutSpace
 	SnapshotsGivenUp
 	TornBatches
 	RepairedHeaders
 	RefusedStores
-	Adoptions
+	InstallsKeepingLog
 	Proposals
 	RefusedProposals
 	FullLogs
@@ -69,15 +69,15 @@ const (
 	LostResponses
 	LateRequests
 	RepeatedCommands
-	OvertakenCommands
+	StaleSequences
 	OpenedSessions
 	EndedSessions
 	Reads
 	LeaseReads
 	BrokenLeases
 	LostReads
-	ElectedReads
-	DeposedReads
+	ReadsAtNewLeader
+	ReadsAtDeposedLeader
 	Truncations
 	Compactions
 	Installs
@@ -88,13 +88,13 @@ const (
 	Transfers
 	AbortedTransfers
 	Isolations
-	Deafenings
+	OneWayFollowerCuts
 	SurvivingQuorums
-	BrokenForGood
+	PermanentlyBroken
 	NoSurvivingQuorum
-	Exhausted
-	Stalemates
-	Outvoted
+	ExemptFullLogs
+	ExemptNoneElectable
+	ExemptQuorumReplaced
 	Kinds
 )
 
@@ -104,7 +104,7 @@ type Counts [Kinds]uint64
 // Faults returns the counters of faults, by name.
 func (c *Counts) Faults() map[string]uint64 {
 	faults := map[string]uint64{}
-	for kind := Crashes; kind <= Rotten; kind++ {
+	for kind := Crashes; kind <= CorruptEntries; kind++ {
 		faults[Names[kind]] = c[kind]
 	}
 	return faults
@@ -136,23 +136,23 @@ var Names = [Kinds]string{
 	Wipes:                  "wiped disks",
 	RestartsOnVote:         "restarts before a vote",
 	Partitions:             "partitions",
-	Deafnesses:             "deafnesses",
-	Flaps:                  "flapping links",
-	Clogs:                  "clogs",
-	Swizzles:               "swizzles",
-	Filters:                "filters",
+	OneWayLeaderCuts:       "deafnesses",
+	FlappingLinks:          "flapping links",
+	LinkStalls:             "clogs",
+	StaggeredStalls:        "swizzles",
+	MessageFilters:         "filters",
 	LostMessages:           "lost messages",
 	HeldMessages:           "messages held up",
 	Duplicates:             "duplicated messages",
 	Corruptions:            "corrupted messages",
 	GarbledMessages:        "garbled messages",
-	Evictions:              "messages driven out",
+	LinkOverflows:          "messages driven out",
 	Pauses:                 "pauses",
-	Suspensions:            "clocks that stood",
+	StoppedClocks:          "clocks that stood",
 	SlowNodes:              "slow nodes",
-	UnfitClocks:            "unfit clocks",
-	Drifts:                 "clocks that drifted",
-	Jumps:                  "clocks that jumped",
+	ClocksStopInPause:      "unfit clocks",
+	ClockDrifts:            "clocks that drifted",
+	ClockJumps:             "clocks that jumped",
 	DiskFailures:           "disk failures",
 	HungDisks:              "hung disks",
 	SlowDisks:              "slow disks",
@@ -162,26 +162,26 @@ var Names = [Kinds]string{
 	LostSectors:            "sectors lost in a crash",
 	TornSectors:            "sectors torn in a crash",
 	GarbageSectors:         "sectors garbled in a crash",
-	FlashCuts:              "power failures within a program or erase",
+	FlashPowerFailures:     "power failures within a program or erase",
 	MisdirectedWrites:      "misdirected writes",
 	LostWrites:             "lost writes",
-	StaleReads:             "stale reads",
-	RottenHeaders:          "rotten headers",
-	RottenMarkers:          "rotten markers",
-	RottenUnused:           "rotten unused space",
+	TransientCorruptions:   "stale reads",
+	CorruptHeaders:         "rotten headers",
+	CorruptIdentityFiles:   "rotten markers",
+	CorruptUnusedSpace:     "rotten unused space",
 	LostHeaders:            "headers lost in both copies",
-	RottenSnapshots:        "rotten snapshots",
-	Lulls:                  "lulls",
-	Outages:                "power failures",
-	Rotten:                 "rotten bodies",
+	CorruptSnapshots:       "rotten snapshots",
+	IdlePeriods:            "lulls",
+	PowerFailures:          "power failures",
+	CorruptEntries:         "rotten bodies",
 	Repairs:                "repaired bodies",
-	Seals:                  "seals",
+	EndMarkers:             "seals",
 	OperationsWithoutSpace: "operations without space",
 	SnapshotsGivenUp:       "snapshots without space",
 	TornBatches:            "torn batches",
 	RepairedHeaders:        "mended headers",
 	RefusedStores:          "refused stores",
-	Adoptions:              "adopted snapshots",
+	InstallsKeepingLog:     "adopted snapshots",
 	Proposals:              "proposals",
 	RefusedProposals:       "refused proposals",
 	FullLogs:               "full logs",
@@ -193,15 +193,15 @@ var Names = [Kinds]string{
 	LostResponses:          "lost responses",
 	LateRequests:           "late requests",
 	RepeatedCommands:       "repeated commands",
-	OvertakenCommands:      "overtaken commands",
+	StaleSequences:         "overtaken commands",
 	OpenedSessions:         "opened sessions",
 	EndedSessions:          "ended sessions",
 	Reads:                  "reads",
 	LeaseReads:             "lease reads",
 	BrokenLeases:           "broken leases",
 	LostReads:              "lost reads",
-	ElectedReads:           "reads of a new leader",
-	DeposedReads:           "reads of a deposed one",
+	ReadsAtNewLeader:       "reads of a new leader",
+	ReadsAtDeposedLeader:   "reads of a deposed one",
 	Truncations:            "truncations",
 	Compactions:            "compactions",
 	Installs:               "snapshots installed",
@@ -212,11 +212,11 @@ var Names = [Kinds]string{
 	Transfers:              "transfers",
 	AbortedTransfers:       "aborted transfers",
 	Isolations:             "isolated followers",
-	Deafenings:             "deaf followers",
+	OneWayFollowerCuts:     "deaf followers",
 	SurvivingQuorums:       "frozen cores",
-	BrokenForGood:          "servers broken for good",
+	PermanentlyBroken:      "servers broken for good",
 	NoSurvivingQuorum:      "cores that could not be",
-	Exhausted:              "exhausted reserves",
-	Stalemates:             "stalemates",
-	Outvoted:               "outvoted cores",
+	ExemptFullLogs:         "exhausted reserves",
+	ExemptNoneElectable:    "stalemates",
+	ExemptQuorumReplaced:   "outvoted cores",
 }

@@ -1,24 +1,24 @@
 package coverage
 
-// A Rare event is an interleaving that a long sweep must reach, or the rules about it were never
+// A RareEvent event is an interleaving that a long sweep must reach, or the rules about it were never
 // tested.
-type Rare uint8
+type RareEvent uint8
 
-// RareMax bounds the number of rare events, so that their counts are arrays and a sweep's summary
+// RareEventsMax bounds the number of rare events, so that their counts are arrays and a sweep's summary
 // stays comparable.
-const RareMax = 96
+const RareEventsMax = 96
 
 // RareNames are the names of the rare events, by number.
 var RareNames []string
 
 // NewRare registers a rare event under its name in reports. It is called while packages are
 // initialized.
-func NewRare(name string) Rare {
-	if len(RareNames) == RareMax {
+func NewRare(name string) RareEvent {
+	if len(RareNames) == RareEventsMax {
 		panic("too many rare events: raise coverage.RareMax")
 	}
 	RareNames = append(RareNames, name)
-	return Rare(len(RareNames) - 1)
+	return RareEvent(len(RareNames) - 1)
 }
 
 // The rare events that are counted where they happen. Those that a single step shows are defined
@@ -68,20 +68,20 @@ var Counted = [...]struct {
 }{
 	{"truncation after a conflict", Truncations},
 	{"snapshot installed", Installs},
-	{"snapshot adopted, log kept", Adoptions},
+	{"snapshot adopted, log kept", InstallsKeepingLog},
 	{"body repaired by a fetch", Repairs},
 	{"restart before a vote", RestartsOnVote},
 	{"session evicted", EndedSessions},
 	{"duplicate suppressed", RepeatedCommands},
-	{"overtaken command", OvertakenCommands},
+	{"overtaken command", StaleSequences},
 	{"proposal superseded", Superseded},
 	{"fate no longer known", UnknownFates},
 	{"log full to its reserve", FullLogs},
 	{"read lost", LostReads},
-	{"read of a deposed leader", DeposedReads},
+	{"read of a deposed leader", ReadsAtDeposedLeader},
 	{"lease broken by wrong clocks", BrokenLeases},
 	{"transfer given up", AbortedTransfers},
-	{"message driven out of a full link", Evictions},
+	{"message driven out of a full link", LinkOverflows},
 	{"disk failure stops a node", DiskFailures},
 	{"torn tail cut", TornBatches},
 	{"header mended from its copy", RepairedHeaders},
@@ -90,18 +90,18 @@ var Counted = [...]struct {
 	{"disk full in the middle of a write", OperationsWithoutSpace},
 	{"snapshot given up for want of space", SnapshotsGivenUp},
 	{"write gone astray", MisdirectedWrites},
-	{"sector read wrong once", StaleReads},
+	{"sector read wrong once", TransientCorruptions},
 	{"core goes on without those outside", SurvivingQuorums},
 }
 
-// A Meeting counts the occurrences of a rare event in a sweep.
-type Meeting struct {
+// A RareCount counts the occurrences of a rare event in a sweep.
+type RareCount struct {
 	Count uint64
 	Seeds uint64 // in which it occurred
 	First uint64 // the lowest such seed, if Seeds is not 0
 }
 
-func (m *Meeting) add(seed, count uint64) {
+func (m *RareCount) add(seed, count uint64) {
 	if count == 0 {
 		return
 	}
@@ -112,27 +112,27 @@ func (m *Meeting) add(seed, count uint64) {
 	m.Seeds++
 }
 
-// RareTotals are a sweep's counts of all rare events: first those of type [Rare], then [Counted].
-type RareTotals [RareMax + len(Counted)]Meeting
+// RareTotals are a sweep's counts of all rare events: first those of type [RareEvent], then [Counted].
+type RareTotals [RareEventsMax + len(Counted)]RareCount
 
 // Add adds the counts of one seed.
-func (m *RareTotals) Add(seed uint64, rare *[RareMax]uint64, c *Counts) {
+func (m *RareTotals) Add(seed uint64, rare *[RareEventsMax]uint64, c *Counts) {
 	for i, count := range rare {
 		m[i].add(seed, count)
 	}
 	for i := range Counted {
-		m[RareMax+i].add(seed, c[Counted[i].kind])
+		m[RareEventsMax+i].add(seed, c[Counted[i].kind])
 	}
 }
 
 // ByName lists them by their names.
-func (m *RareTotals) ByName() map[string]Meeting {
-	all := make(map[string]Meeting, len(m))
+func (m *RareTotals) ByName() map[string]RareCount {
+	all := make(map[string]RareCount, len(m))
 	for i, name := range RareNames {
 		all[name] = m[i]
 	}
 	for i := range Counted {
-		all[Counted[i].name] = m[RareMax+i]
+		all[Counted[i].name] = m[RareEventsMax+i]
 	}
 	return all
 }

@@ -25,7 +25,7 @@ type Engine struct {
 	Events    uint64
 	Hash      uint64 // of everything that happened
 	Coverage  coverage.Counts
-	Rare      [coverage.RareMax]uint64
+	Rare      [coverage.RareEventsMax]uint64
 	Evaluated rules.Evaluations
 	Failure   *rules.Failure // the first rule that was broken, or nil
 	Emit      func(*trace.Event)
@@ -59,18 +59,18 @@ func (p *Process) CrashPoint() {
 // Start prepares the engine for a run.
 func (e *Engine) Start(o *options.Options, t decisions.Source) {
 	e.Options, e.Decisions, e.Now, e.Healed = *o, t, 1, false
-	if o.Outcomes {
-		e.Options.Spec, e.Options.Scans = false, false
+	if o.BlackBoxOnly {
+		e.Options.Spec, e.Options.ScanStores = false, false
 	}
 	e.Queue.Reset()
 	e.Events, e.Hash, e.Acting = 0, 0, nil
-	e.Coverage, e.Rare, e.Evaluated, e.Failure = coverage.Counts{}, [coverage.RareMax]uint64{}, rules.Evaluations{}, nil
+	e.Coverage, e.Rare, e.Evaluated, e.Failure = coverage.Counts{}, [coverage.RareEventsMax]uint64{}, rules.Evaluations{}, nil
 }
 
 // Fail records that a rule is broken. The first failure counts: others follow
 // from it. Where only outcomes count, an invariant may be broken.
 func (e *Engine) Fail(rule, format string, arguments ...any) {
-	if e.Failure != nil || e.Options.Outcomes && rules.Classes[rule] == rules.Invariant {
+	if e.Failure != nil || e.Options.BlackBoxOnly && rules.Classes[rule] == rules.Invariant {
 		return
 	}
 	e.Failure = &rules.Failure{Rule: rule, What: fmt.Sprintf(format, arguments...), At: e.Now}
@@ -85,7 +85,7 @@ func (e *Engine) Fail(rule, format string, arguments ...any) {
 func (e *Engine) AddToHash(a, b uint64) { e.Hash = runhash.Mix(runhash.Mix(e.Hash, a), b) }
 
 // CountRare counts a rare event.
-func (e *Engine) CountRare(r coverage.Rare) { e.Rare[r]++ }
+func (e *Engine) CountRare(r coverage.RareEvent) { e.Rare[r]++ }
 
 // Event returns a trace event for Emit. Callers check first that Emit is set, because tracing is
 // expensive.

@@ -9,7 +9,7 @@ import (
 // a lease: the leader's is slow, the others' are fast, and the leader's messages are lost
 // (§6.4.1).
 func (w *Faults) drift() {
-	w.Coverage[coverage.Drifts]++
+	w.Coverage[coverage.ClockDrifts]++
 	if w.Decisions.Draw(2) == 0 {
 		w.AnyServer().DrawClockRate()
 		return
@@ -26,14 +26,14 @@ func (w *Faults) drift() {
 		w.cutLeaderLinks(leaderIsolated)
 		return
 	}
-	w.cutLeaderLinks(LeaderMute)
+	w.cutLeaderLinks(LeaderSendsNothing)
 }
 
 // jump moves a server's clock ahead, or all clocks but the leader's while its
 // messages are lost: a machine was frozen as a whole, or its clock was set. That is
 // an error beyond any bound.
 func (w *Faults) jump() {
-	w.Coverage[coverage.Jumps]++
+	w.Coverage[coverage.ClockJumps]++
 	length := w.Decisions.Between(1, 2*w.Options.ElectionTimeout)
 	one, all := w.victim(), w.Decisions.Draw(2) == 1
 	for i := range w.Count {
@@ -50,6 +50,6 @@ func (w *Faults) jump() {
 		}
 	}
 	if all {
-		w.cutLeaderLinks(LeaderMute)
+		w.cutLeaderLinks(LeaderSendsNothing)
 	}
 }

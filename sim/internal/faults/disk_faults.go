@@ -29,7 +29,7 @@ func (w *Faults) MayLoseBody(s *cluster.Server, index raft.Index) bool {
 func (w *Faults) corruptBody() {
 	s := w.AnyServer()
 	d := &s.Disk
-	if s.Dead || !w.Options.BeyondAtlas && (!w.ToleratesDamage() || len(d.LostBodies) > 1) || d.DurableLog.Last <= d.DurableLog.Base {
+	if s.Dead || !w.Options.UnsurvivableDamage && (!w.ToleratesDamage() || len(d.LostBodies) > 1) || d.DurableLog.Last <= d.DurableLog.Base {
 		return
 	}
 	index := d.DurableLog.Base + 1 + raft.Index(w.Decisions.Draw(uint64(d.DurableLog.Last-d.DurableLog.Base)))
@@ -55,7 +55,7 @@ func (w *Faults) corruptBodyAt(s *cluster.Server, index raft.Index) bool {
 	default:
 		return false
 	}
-	w.Coverage[coverage.Rotten]++
+	w.Coverage[coverage.CorruptEntries]++
 	return true
 }
 
@@ -78,7 +78,7 @@ func (w *Faults) CorruptCompacted() {
 	for ; lost > longest.Disk.DurableLog.Base; lost-- {
 		if w.corruptBodyAt(longest, lost) {
 			w.CountRare(coverage.LastCopyInSnapshot)
-			w.Outage() // so that one must be elected
+			w.PowerFailure() // so that one must be elected
 			return
 		}
 	}
@@ -94,16 +94,16 @@ func (w *Faults) corruptMetadata() {
 	}
 	switch l.Draw(8) {
 	case 0:
-		l.CorruptMarker()
+		l.CorruptIdentityFile()
 	case 1, 2:
 		if b := l.AnyProven(); b != nil {
-			w.Coverage[coverage.RottenHeaders]++
+			w.Coverage[coverage.CorruptHeaders]++
 			l.Corrupt(b.File, b.RedundantHeader()+l.Draw(b.HeaderBytes))
 		}
 	case 3:
 		if place := l.Unused(); place != nil {
-			w.Coverage[coverage.RottenUnused]++
-			l.Device.Rot(place.File, place.Offset, byte(1+l.Draw(255)))
+			w.Coverage[coverage.CorruptUnusedSpace]++
+			l.Device.FlipBits(place.File, place.Offset, byte(1+l.Draw(255)))
 			l.Touched = true
 		}
 	case 4, 5:

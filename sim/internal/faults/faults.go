@@ -25,13 +25,13 @@ type Faults struct {
 
 // What a fault event is for.
 const (
-	nextFault = iota
-	oneFault  // beside those that come in turn
+	nextFault  = iota
+	extraFault // beside those that come in turn
 	healPartition
 	EndSlowness
-	EndFullness // of a disk
-	deafenSome  // the rest of the value says which links
-	ClogServer  // until the time that is the rest of the value
+	EndFullness     // of a disk
+	cutLeaderOneWay // the rest of the value says which links
+	StallServer     // until the time that is the rest of the value
 	powerFails
 )
 
@@ -54,14 +54,14 @@ func (w *Faults) Handle(e *events.Event) {
 		return
 	}
 	switch e.Value & 0xff {
-	case ClogServer:
-		w.clogAround(e.Server, e.Value>>8)
+	case StallServer:
+		w.stallAround(e.Server, e.Value>>8)
 		return
-	case deafenSome:
+	case cutLeaderOneWay:
 		w.cutLeaderLinks(e.Value >> 8)
 		return
 	case powerFails:
-		w.Outage()
+		w.PowerFailure()
 		return
 	case nextFault:
 		o := &w.Options
@@ -75,13 +75,13 @@ func (w *Faults) Handle(e *events.Event) {
 
 // FaultOnEvent may schedule a fault right after an election, transfer or membership change: a
 // random one, or the given cut around the leader.
-func (w *Faults) FaultOnEvent(deaf uint64) {
+func (w *Faults) FaultOnEvent(cut uint64) {
 	if w.Healed || !w.Decisions.Chance(w.Options.FaultOnEvent) {
 		return
 	}
-	e := events.Event{At: w.Soon(), Kind: events.Fault, Value: oneFault}
-	if w.Options.Deafnesses > 0 && w.Decisions.Draw(2) == 1 {
-		e.Value = deafenSome | deaf<<8
+	e := events.Event{At: w.Soon(), Kind: events.Fault, Value: extraFault}
+	if w.Options.OneWayLeaderCuts > 0 && w.Decisions.Draw(2) == 1 {
+		e.Value = cutLeaderOneWay | cut<<8
 	}
 	w.Queue.Push(e)
 }
@@ -104,30 +104,30 @@ type fault struct {
 // the end.
 var faultTable = []fault{
 	{func(o *options.Options) uint32 { return o.Partitions }, (*Faults).partition},
-	{func(o *options.Options) uint32 { return o.Deafnesses }, (*Faults).deafenSoon},
-	{func(o *options.Options) uint32 { return o.Flaps }, (*Faults).flap},
-	{func(o *options.Options) uint32 { return o.Clogs }, (*Faults).stallLinks},
-	{func(o *options.Options) uint32 { return o.Swizzles }, (*Faults).staggerStalls},
-	{func(o *options.Options) uint32 { return o.Filters }, (*Faults).filterSome},
+	{func(o *options.Options) uint32 { return o.OneWayLeaderCuts }, (*Faults).cutLeaderSoon},
+	{func(o *options.Options) uint32 { return o.FlappingLinks }, (*Faults).flap},
+	{func(o *options.Options) uint32 { return o.LinkStalls }, (*Faults).stallLinks},
+	{func(o *options.Options) uint32 { return o.StaggeredStalls }, (*Faults).staggerStalls},
+	{func(o *options.Options) uint32 { return o.MessageFilters }, (*Faults).filterSome},
 	{func(o *options.Options) uint32 { return o.Crashes }, (*Faults).crashOne},
 	{func(o *options.Options) uint32 { return o.Pauses }, (*Faults).pause},
 	{func(o *options.Options) uint32 { return o.SlowNodes }, (*Faults).slow},
-	{func(o *options.Options) uint32 { return o.Drifts }, (*Faults).drift},
-	{func(o *options.Options) uint32 { return o.Jumps }, (*Faults).jump},
+	{func(o *options.Options) uint32 { return o.ClockDrifts }, (*Faults).drift},
+	{func(o *options.Options) uint32 { return o.ClockJumps }, (*Faults).jump},
 	{func(o *options.Options) uint32 { return o.DiskFailures }, (*Faults).failDisk},
 	{func(o *options.Options) uint32 { return o.HungDisks }, (*Faults).hangDisk},
 	{func(o *options.Options) uint32 { return o.Wipes }, (*Faults).wipeOne},
-	{func(o *options.Options) uint32 { return o.Rot }, (*Faults).corruptBody},
-	{func(o *options.Options) uint32 { return o.Lulls }, (*Faults).pauseWorkload},
-	{func(o *options.Options) uint32 { return o.Outages }, (*Faults).Outage},
+	{func(o *options.Options) uint32 { return o.EntryCorruptions }, (*Faults).corruptBody},
+	{func(o *options.Options) uint32 { return o.IdlePeriods }, (*Faults).pauseWorkload},
+	{func(o *options.Options) uint32 { return o.PowerFailures }, (*Faults).PowerFailure},
 	{func(o *options.Options) uint32 { return o.FailedSyncs }, (*Faults).failSync},
 	{func(o *options.Options) uint32 { return o.FailedWrites }, (*Faults).failWrite},
 	{func(o *options.Options) uint32 { return o.FullDisks }, (*Faults).fillDisk},
 	{func(o *options.Options) uint32 { return o.SlowDisks }, (*Faults).slowDisk},
-	{func(o *options.Options) uint32 { return o.StraySectors }, (*Faults).misdirectWrite},
-	{func(o *options.Options) uint32 { return o.Decay }, (*Faults).corruptMetadata},
+	{func(o *options.Options) uint32 { return o.MisdirectedWrites }, (*Faults).misdirectWrite},
+	{func(o *options.Options) uint32 { return o.MetadataCorruptions }, (*Faults).corruptMetadata},
 	{func(o *options.Options) uint32 { return o.OldDisks }, (*Faults).restoreOldDisk},
-	{func(o *options.Options) uint32 { return o.Deaths }, (*Faults).loseServer},
+	{func(o *options.Options) uint32 { return o.PermanentFailures }, (*Faults).loseServer},
 }
 
 // beginFault chooses a fault.
@@ -197,22 +197,22 @@ func (w *Faults) partition() {
 
 // Which links around the leader are cut. All others work.
 const (
-	LeaderDeaf     = iota // all to the leader
-	LeaderMute            // all from the leader
-	followerDeaf          // from the leader to one follower; also the higher values that are drawn
-	DeafKinds      = 5
-	leaderIsolated = DeafKinds // all to and from the leader; it is never drawn
+	LeaderReceivesNothing = iota // all to the leader
+	LeaderSendsNothing           // all from the leader
+	followerMissesLeader         // from the leader to one follower; also the higher values that are drawn
+	OneWayKinds           = 5
+	leaderIsolated        = OneWayKinds // all to and from the leader; it is never drawn
 )
 
-// deafenSoon cuts some links around the leader within a heartbeat; most often
+// cutLeaderSoon cuts some links around the leader within a heartbeat; most often
 // clients have stopped proposing by then, so that all logs are equal, and a server that
 // hears nothing of the leader could be elected.
-func (w *Faults) deafenSoon() {
+func (w *Faults) cutLeaderSoon() {
 	if w.Decisions.Draw(4) != 3 {
 		w.pauseWorkload()
 	}
 	w.Queue.Push(events.Event{
-		At: w.Now + w.Decisions.Between(0, w.Options.Heartbeat), Kind: events.Fault, Value: deafenSome | w.Decisions.Draw(DeafKinds)<<8,
+		At: w.Now + w.Decisions.Between(0, w.Options.Heartbeat), Kind: events.Fault, Value: cutLeaderOneWay | w.Decisions.Draw(OneWayKinds)<<8,
 	})
 }
 
@@ -223,16 +223,16 @@ func (w *Faults) cutLeaderLinks(kind uint64) {
 	if other == nil {
 		return
 	}
-	w.Coverage[coverage.Deafnesses]++
+	w.Coverage[coverage.OneWayLeaderCuts]++
 	w.Network.Heal()
 	w.Cuts++
 	oneWay := w.Decisions.Chance(w.Options.OneWay)
 	for slot := range w.Count {
 		in, out := &w.Network.Links[slot][s.Slot], &w.Network.Links[s.Slot][slot]
 		switch {
-		case kind == LeaderDeaf:
+		case kind == LeaderReceivesNothing:
 			in.Cut = true
-		case kind == LeaderMute:
+		case kind == LeaderSendsNothing:
 			out.Cut = true
 		case kind == leaderIsolated:
 			in.Cut, out.Cut = true, true
@@ -250,25 +250,25 @@ func (w *Faults) cutLeaderLinks(kind uint64) {
 // pauseWorkload lets clients and operators do nothing for a while, so that logs stay equal whatever
 // happens to the network.
 func (w *Faults) pauseWorkload() {
-	w.Coverage[coverage.Lulls]++
+	w.Coverage[coverage.IdlePeriods]++
 	w.QuietUntil = w.Now + 2*w.Options.ElectionTimeout + w.FaultLength()
 }
 
 // stallLinks holds up everything to, from or between servers.
 func (w *Faults) stallLinks() {
-	w.Coverage[coverage.Clogs]++
+	w.Coverage[coverage.LinkStalls]++
 	until := w.Now + w.FaultLength()
 	one := w.AnyServer().Slot
 	kind := w.Decisions.Draw(3)
 	for other := range w.Count {
 		switch kind {
 		case 0:
-			w.Network.Links[one][other].Clogged = until
+			w.Network.Links[one][other].StalledUntil = until
 		case 1:
-			w.Network.Links[other][one].Clogged = until
+			w.Network.Links[other][one].StalledUntil = until
 		case 2:
 			if w.Decisions.Draw(4) == 3 {
-				w.Network.Links[one][other].Clogged = until
+				w.Network.Links[one][other].StalledUntil = until
 			}
 		}
 	}
@@ -313,14 +313,14 @@ func (w *Faults) pause() {
 	w.Coverage[coverage.Pauses]++
 	s.PausedUntil = w.Now + w.FaultLength()
 	if s.Clock.Unfit {
-		w.Coverage[coverage.Suspensions]++
+		w.Coverage[coverage.StoppedClocks]++
 		s.Clock.StopUntil(s.PausedUntil)
 	}
 	if w.Emit != nil {
 		w.TracePause(s)
 	}
-	if w.Decisions.Chance(w.Options.ReadDeposed) {
-		w.Queue.Push(events.Event{At: s.PausedUntil, Kind: events.AskDeposed})
+	if w.Decisions.Chance(w.Options.ReadAtDeposedLeader) {
+		w.Queue.Push(events.Event{At: s.PausedUntil, Kind: events.ReadAtDeposedLeader})
 	}
 }
 

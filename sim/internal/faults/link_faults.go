@@ -23,7 +23,7 @@ var filterKinds = [...]uint32{
 // filterSome begins a filter, which takes the place of the one before: of kinds
 // that belong together or of any, on all links or on those to or from one server.
 func (w *Faults) filterSome() {
-	w.Coverage[coverage.Filters]++
+	w.Coverage[coverage.MessageFilters]++
 	f := &w.Network.Filter
 	*f = network.Filter{From: 1<<options.ServersMax - 1, To: 1<<options.ServersMax - 1, Until: w.Now + w.FaultLength(), Hold: w.Decisions.Draw(2) == 1}
 	if choice := w.Decisions.Draw(uint64(len(filterKinds)) + 2); choice < uint64(len(filterKinds)) {
@@ -41,7 +41,7 @@ func (w *Faults) filterSome() {
 
 // flap makes links come and go: one, or all of one server.
 func (w *Faults) flap() {
-	w.Coverage[coverage.Flaps]++
+	w.Coverage[coverage.FlappingLinks]++
 	length := w.FaultLength()
 	f := network.Flapping{Until: w.Now + length, Period: w.Decisions.Between(length/16, length/3) + 1}
 	one, other := w.AnyServer().Slot, w.AnyServer().Slot
@@ -56,10 +56,10 @@ func (w *Faults) flap() {
 	}
 }
 
-// staggerStalls clogs a random set of servers one by one, and frees them in another
+// staggerStalls stalls the links of a random set of servers one by one, and frees them in another
 // order.
 func (w *Faults) staggerStalls() {
-	w.Coverage[coverage.Swizzles]++
+	w.Coverage[coverage.StaggeredStalls]++
 	length := w.FaultLength()
 	for slot := range uint8(w.Count) {
 		if w.Decisions.Draw(2) == 1 {
@@ -67,16 +67,16 @@ func (w *Faults) staggerStalls() {
 		}
 		until := w.Now + length + w.Decisions.Draw(length+1)
 		w.Queue.Push(events.Event{
-			At: w.Now + w.Decisions.Draw(length+1), Kind: events.Fault, Server: slot, Value: ClogServer | until<<8,
+			At: w.Now + w.Decisions.Draw(length+1), Kind: events.Fault, Server: slot, Value: StallServer | until<<8,
 		})
 	}
 }
 
-// clogAround holds up everything to and from a server until a time.
-func (w *Faults) clogAround(slot uint8, until uint64) {
+// stallAround holds up everything to and from a server until a time.
+func (w *Faults) stallAround(slot uint8, until uint64) {
 	for other := range w.Count {
 		for _, l := range [...]*network.Link{&w.Network.Links[slot][other], &w.Network.Links[other][slot]} {
-			l.Clogged = max(l.Clogged, until)
+			l.StalledUntil = max(l.StalledUntil, until)
 		}
 	}
 }

@@ -27,22 +27,22 @@ func (w *Faults) loseServer() {
 	w.UnknownUntil = w.Now + 4*w.Options.ElectionTimeout
 }
 
-// restoreOldDisk restores an earlier image of a server's disk, which counts as losing the disk
+// restoreOldDisk restores an earlier copy of a server's disk, which counts as losing the disk
 // (damage limit 3). Other servers may crash at the same time.
 func (w *Faults) restoreOldDisk() {
 	s := w.AnyServer()
 	for range w.Count {
-		if s.Admission.Image != nil {
+		if s.RollbackCheck.DiskCopy != nil {
 			break
 		}
 		s = w.Servers[(int(s.Slot)+1)%w.Count]
 	}
-	image := s.Admission.Image
+	old := s.RollbackCheck.DiskCopy
 	repeats := w.Decisions.Draw(4) == 3
 	if repeats {
-		image = s.EmptyImage()
+		old = s.EmptyDiskCopy()
 	}
-	if image == nil || image.Members == 0 || !s.Intact() || s.Dead || !w.ToleratesDiskLoss() {
+	if old == nil || old.Members == 0 || !s.Intact() || s.Dead || !w.ToleratesDiskLoss() {
 		return
 	}
 	if repeats {
@@ -58,15 +58,15 @@ func (w *Faults) restoreOldDisk() {
 			other.Crash()
 		}
 	case 3:
-		w.Outage()
+		w.PowerFailure()
 	}
-	s.RestartFromImage(image)
+	s.RestartFromDiskCopy(old)
 }
 
-// OutageAfterAnswer sometimes cuts the power right after a command is acknowledged, when it
+// PowerFailureAfterAnswer sometimes cuts the power right after a command is acknowledged, when it
 // matters most.
-func (w *Faults) OutageAfterAnswer() {
-	if w.Healed || !w.Decisions.Chance(w.Options.OutageOnAnswer) {
+func (w *Faults) PowerFailureAfterAnswer() {
+	if w.Healed || !w.Decisions.Chance(w.Options.PowerFailureOnAnswer) {
 		return
 	}
 	w.Queue.Push(events.Event{At: w.Now, Kind: events.Fault, Value: powerFails})

@@ -24,19 +24,19 @@ type Checker struct {
 	specification Refinement  // if the options ask for it
 
 	entries         entryTable
-	Committed       []Commitment  // by index
-	Results         []uint64      // of the state machine, by index; zero: not applied yet
-	ackedResults    []uint64      // the results acknowledged to clients, by index
-	snapshotDigests []uint64      // digests of snapshots, by index; zero: none was taken
-	Leaders         []raft.Member // by term
-	Ballots         ballots
+	Committed       []CommittedEntry // by index
+	Results         []uint64         // of the state machine, by index; zero: not applied yet
+	ackedResults    []uint64         // the results acknowledged to clients, by index
+	snapshotDigests []uint64         // digests of snapshots, by index; zero: none was taken
+	Leaders         []raft.Member    // by term
+	Ballots         sentVotes
 	view            stepView   // of the present step, for rare events
 	Acked           raft.Index // the highest index acknowledged to any client
 	Elected         raft.Term  // the highest term with a leader
 }
 
-// A Commitment is an entry that was committed, once and for all.
-type Commitment struct {
+// A CommittedEntry is an entry that was committed, once and for all.
+type CommittedEntry struct {
 	referencelog.Entry
 	In raft.Term // the term in which it was committed
 }
@@ -49,7 +49,7 @@ func (l *Checker) Reset(w *cluster.Cluster) {
 		l.Refinement.cluster = w
 	}
 	l.entries.reset()
-	l.Committed = append(l.Committed[:0], Commitment{})
+	l.Committed = append(l.Committed[:0], CommittedEntry{})
 	l.Results = append(l.Results[:0], machineStart)
 	l.ackedResults = l.ackedResults[:0]
 	l.snapshotDigests = l.snapshotDigests[:0]
@@ -66,7 +66,7 @@ func (l *Checker) CommitIndex() raft.Index { return raft.Index(len(l.Committed) 
 
 // Stepped checks a step. s.LastState still holds the state before it.
 func (l *Checker) Stepped(s *cluster.Server, in *raft.Input, out *raft.Effects) {
-	if l.Options.Outcomes {
+	if l.Options.BlackBoxOnly {
 		l.trackStep(s, in, out)
 	} else {
 		l.checkInvariants(s, in, out)
@@ -100,7 +100,7 @@ func (l *Checker) checkInvariants(s *cluster.Server, in *raft.Input, out *raft.E
 			l.CheckProposalLimits(s, in)
 		}
 	}
-	l.detect()
+	l.countRareEventsInStep()
 	if l.Refinement != nil {
 		l.Evaluated[rules.AtRefinement]++
 		l.Refinement.Stepped(s, in, out)

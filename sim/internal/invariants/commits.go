@@ -69,14 +69,14 @@ func (l *Checker) CheckCommit(s *cluster.Server, n *raft.Node) {
 		if log.At(index).Term != n.Term() {
 			l.CountRare(coverage.OldTermCommitted)
 		}
-		l.Committed = append(l.Committed, Commitment{Entry: log.At(index), In: n.Term()})
+		l.Committed = append(l.Committed, CommittedEntry{Entry: log.At(index), In: n.Term()})
 	}
 }
 
 // Settled checks, after a step's effects, that the node's commit index covers only committed
 // entries.
 func (l *Checker) Settled(s *cluster.Server) {
-	if l.Options.Outcomes {
+	if l.Options.BlackBoxOnly {
 		return
 	}
 	if l.Refinement != nil {
@@ -117,7 +117,7 @@ func (l *Checker) CheckMatchIndex(leader *cluster.Server, follower raft.Member) 
 func (l *Checker) Applied(s *cluster.Server) bool {
 	l.Evaluated[rules.AtApply]++
 	index := s.Machine.Index
-	if index > l.CommitIndex() && !l.Options.Outcomes {
+	if index > l.CommitIndex() && !l.Options.BlackBoxOnly {
 		l.Fail("state-machine-safety", "server %d applied entry %d, but only %d are committed", s.ID, index, l.CommitIndex())
 		return false
 	}
@@ -137,7 +137,7 @@ func (l *Checker) Applied(s *cluster.Server) bool {
 // SnapshotSaved checks that equal states are saved as equal bytes: a snapshot may come from
 // any server.
 func (l *Checker) SnapshotSaved(s *cluster.Server, digest uint64) {
-	l.Evaluated[rules.AtImage]++
+	l.Evaluated[rules.AtSnapshot]++
 	index := s.Machine.Index
 	l.snapshotDigests = Grow(l.snapshotDigests, uint64(index))
 	if l.snapshotDigests[index] == 0 {

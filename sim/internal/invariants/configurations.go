@@ -21,7 +21,7 @@ func (l *Checker) CheckConfigurationChange(s *cluster.Server, next *raft.Configu
 	if next.Outgoing != 0 {
 		w.Coverage[coverage.JointChanges]++
 	}
-	l.detectInChange(s, old, next)
+	l.countRareInChange(s, old, next)
 	var legal bool
 	switch {
 	case old.Outgoing != 0:

@@ -11,8 +11,8 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )
 
-// ballots record the votes that were sent, by term and candidate. A crash can't undo a sent vote.
-type ballots struct {
+// sentVotes record the votes that were sent, by term and candidate. A crash can't undo a sent vote.
+type sentVotes struct {
 	byTerm     []int32 // the first candidacy of a term, plus one
 	candidates []candidacy
 }
@@ -25,10 +25,10 @@ type candidacy struct {
 }
 
 // Reset forgets all votes.
-func (b *ballots) Reset() { b.byTerm, b.candidates = b.byTerm[:0], b.candidates[:0] }
+func (b *sentVotes) Reset() { b.byTerm, b.candidates = b.byTerm[:0], b.candidates[:0] }
 
 // of is a member's candidacy in a term.
-func (b *ballots) of(term raft.Term, m raft.Member) *candidacy {
+func (b *sentVotes) of(term raft.Term, m raft.Member) *candidacy {
 	b.byTerm = Grow(b.byTerm, uint64(term))
 	for at := b.byTerm[term]; at != 0; at = b.candidates[at-1].next {
 		if b.candidates[at-1].member == m {
@@ -42,7 +42,7 @@ func (b *ballots) of(term raft.Term, m raft.Member) *candidacy {
 
 // Add records a vote. It returns false if the incarnation has already voted for another
 // candidate.
-func (b *ballots) Add(term raft.Term, m raft.Member, incarnation uint8) bool {
+func (b *sentVotes) Add(term raft.Term, m raft.Member, incarnation uint8) bool {
 	b.of(term, m).voters |= 1 << incarnation
 	for at := b.byTerm[term]; at != 0; at = b.candidates[at-1].next {
 		if c := &b.candidates[at-1]; c.member != m && c.voters>>incarnation&1 != 0 {
@@ -55,9 +55,9 @@ func (b *ballots) Add(term raft.Term, m raft.Member, incarnation uint8) bool {
 // Sent checks a message that leaves a server: what it says must be durable.
 func (l *Checker) Sent(s *cluster.Server, m *raft.Message) {
 	if to := l.Find(m.To.ID); to != nil {
-		l.DetectInSent(s, m, to.Slot)
+		l.CountRareInSent(s, m, to.Slot)
 	}
-	if l.Options.Outcomes {
+	if l.Options.BlackBoxOnly {
 		return
 	}
 	if l.Refinement != nil {
@@ -108,7 +108,7 @@ func (l *Checker) CheckElection(s *cluster.Server) {
 		l.Fail("election-safety", "server %d leads in term %d, in which %v has led", s.ID, term, other)
 		return
 	}
-	l.detectInElection(s, term)
+	l.countRareInElection(s, term)
 	l.Leaders[term] = s.Member
 	if hard := &s.Disk.DurableLog.Hard; hard.Term == term && hard.Vote == s.Member {
 		l.CheckVote(s, term, s.Member)

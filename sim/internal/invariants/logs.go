@@ -59,7 +59,7 @@ func (l *Checker) Wrote(d *storage.Disk, w *raft.Write, c *referencelog.Write) {
 		l.checkRepair(d, &w.Entries[0])
 		c.Count = 0
 	case raft.WriteInstallKeepLog:
-		l.Coverage[coverage.Adoptions]++
+		l.Coverage[coverage.InstallsKeepingLog]++
 	case raft.WriteIdentity, raft.WriteSnapshot, raft.WriteChunk:
 	}
 	c.Apply(log, nil)
@@ -83,7 +83,7 @@ func (l *Checker) checkTruncation(d *storage.Disk, index raft.Index) {
 	s := l.Servers[d.Owner.Slot]
 	l.Coverage[coverage.Truncations]++
 	l.Evaluated[rules.AtTruncation]++
-	l.DetectInTruncation(s, index)
+	l.CountRareInTruncation(s, index)
 	n := s.Driver.Node()
 	if n.Role() == raft.Leader {
 		l.Fail("leader-append-only", "server %d removes its log from %d on as leader of term %d", s.ID, index, n.Term())

@@ -23,7 +23,7 @@ func (l *Checker) checkRepair(d *storage.Disk, e *raft.Entry) {
 // whose body is lost. With one replica fewer than the leader counts, the entry might be lost for
 // good.
 func (l *Checker) checkNoLostBody(s *cluster.Server, reply *raft.Message) {
-	l.Evaluated[rules.AtBodyCheck]++
+	l.Evaluated[rules.AtEntryDataCheck]++
 	d := &s.Disk
 	if lost := d.FirstLost(s.LastState.Commit, reply.Index); lost > s.Driver.Node().Commit() {
 		l.Fail("lost-body", "server %d tells %d that it has the entries up to %d, but has lost the body of %d, which it does not know to be committed",

@@ -6,7 +6,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 )
 
-// With Options.Outcomes a run is judged as its users would judge it: by what clients were told,
+// With Options.BlackBoxOnly a run is judged as its users would judge it: by what clients were told,
 // what the state machines hold, and whether the cluster recovers. A node that breaks an invariant
 // continues; one that fails an assertion is a process that ends and is restarted. What is known
 // of such a run may be wrong where the core is, and only serves to choose faults.
@@ -26,7 +26,7 @@ func (l *Checker) trackStep(s *cluster.Server, in *raft.Input, out *raft.Effects
 	}
 	log := &s.Disk.WrittenLog
 	for next := l.CommitIndex() + 1; next <= min(n.Commit(), log.Last) && log.Holds(next); next++ {
-		l.Committed = append(l.Committed, Commitment{Entry: log.At(next), In: n.Term()})
+		l.Committed = append(l.Committed, CommittedEntry{Entry: log.At(next), In: n.Term()})
 	}
 }
 

@@ -11,8 +11,8 @@ import (
 
 // A rareEvent is a rare event with the function that detects it in a step.
 type rareEvent struct {
-	event  coverage.Rare
-	detect func(*stepView) bool
+	event  coverage.RareEvent
+	occurs func(*stepView) bool
 }
 
 // Rare events by the kind of step. A new one is a line here.
@@ -97,14 +97,14 @@ var inMessage = [raft.FetchEntryReply + 1][]rareEvent{
 	raft.TimeoutNow: inTimeoutNow, raft.PreVote: inPreVote, raft.Vote: inVote,
 }
 
-// Detect counts the rare events in a step.
-func (l *Checker) Detect(s *cluster.Server, in *raft.Input, out *raft.Effects) {
+// CountRareEvents counts the rare events in a step.
+func (l *Checker) CountRareEvents(s *cluster.Server, in *raft.Input, out *raft.Effects) {
 	l.setView(s, in, out)
-	l.detect()
+	l.countRareEventsInStep()
 }
 
-// detect counts the rare events in the present step.
-func (l *Checker) detect() {
+// countRareEventsInStep counts the rare events in the present step.
+func (l *Checker) countRareEventsInStep() {
 	in, out := l.view.in, l.view.out
 	l.countIn(inAnyStep)
 	if l.view.before.Role != l.view.node.Role() {
@@ -136,7 +136,7 @@ func (l *Checker) detect() {
 // countIn counts those of some rare events that the present step shows.
 func (l *Checker) countIn(events []rareEvent) {
 	for i := range events {
-		if events[i].detect(&l.view) {
+		if events[i].occurs(&l.view) {
 			l.CountRare(events[i].event)
 		}
 	}
@@ -217,8 +217,8 @@ func (l *Checker) splitVote(term raft.Term) bool {
 	return first != 0 && l.Ballots.candidates[first-1].next != 0
 }
 
-// DetectInSent looks at a message on its way to a server.
-func (l *Checker) DetectInSent(s *cluster.Server, m *raft.Message, to uint8) {
+// CountRareInSent looks at a message on its way to a server.
+func (l *Checker) CountRareInSent(s *cluster.Server, m *raft.Message, to uint8) {
 	switch bit := uint16(1) << to; m.Kind {
 	case raft.Append:
 		s.Activity.Snapshotting &^= bit
@@ -240,8 +240,8 @@ func (l *Checker) DetectInSent(s *cluster.Server, m *raft.Message, to uint8) {
 	}
 }
 
-// detectInElection looks at a new leader.
-func (l *Checker) detectInElection(s *cluster.Server, term raft.Term) {
+// countRareInElection looks at a new leader.
+func (l *Checker) countRareInElection(s *cluster.Server, term raft.Term) {
 	w := l.Cluster
 	s.Activity.Pipelining, s.Activity.Snapshotting = 0, 0
 	if s.LastState.Configuration.Outgoing != 0 {
@@ -260,8 +260,8 @@ func (l *Checker) detectInElection(s *cluster.Server, term raft.Term) {
 	}
 }
 
-// detectInChange looks at a leader's new configuration.
-func (l *Checker) detectInChange(s *cluster.Server, old, next *raft.Configuration) {
+// countRareInChange looks at a leader's new configuration.
+func (l *Checker) countRareInChange(s *cluster.Server, old, next *raft.Configuration) {
 	w := l.Cluster
 	if old.Outgoing != 0 {
 		w.CountRare(coverage.JointLeave)
@@ -289,10 +289,10 @@ func (l *Checker) detectInChange(s *cluster.Server, old, next *raft.Configuratio
 	}
 }
 
-// DetectInTruncation looks for what was on the disks of a quorum and yet not
+// CountRareInTruncation looks for what was on the disks of a quorum and yet not
 // committed: an old term's entry, that only an entry of the leader's own term
 // would have made safe (§3.6.2, Figure 3.7).
-func (l *Checker) DetectInTruncation(s *cluster.Server, index raft.Index) {
+func (l *Checker) CountRareInTruncation(s *cluster.Server, index raft.Index) {
 	log := &s.Disk.WrittenLog
 	if !log.Holds(index) {
 		return
@@ -305,8 +305,8 @@ func (l *Checker) DetectInTruncation(s *cluster.Server, index raft.Index) {
 	}
 }
 
-// DetectInLease looks at a leader that holds no lease any more.
-func (l *Checker) DetectInLease(s *cluster.Server) {
+// CountRareInLease looks at a leader that holds no lease any more.
+func (l *Checker) CountRareInLease(s *cluster.Server) {
 	if s.LastState.Role != raft.Leader {
 		return
 	}
@@ -318,8 +318,8 @@ func (l *Checker) DetectInLease(s *cluster.Server) {
 	}
 }
 
-// detectInRead looks at a read that is served.
-func (l *Checker) detectInRead(s *cluster.Server, point *raft.ReadPoint, floor raft.Index) {
+// countRareInRead looks at a read that is served.
+func (l *Checker) countRareInRead(s *cluster.Server, point *raft.ReadPoint, floor raft.Index) {
 	w := l.Cluster
 	switch {
 	case point.Mode == raft.Stale && s.Machine.Index < l.Acked:

@@ -10,7 +10,7 @@ import (
 // CheckFate checks the outcome that a client gets for a proposal.
 func (l *Checker) CheckFate(s *cluster.Server, index raft.Index, term raft.Term, fate raft.Fate) {
 	w := l.Cluster
-	l.Evaluated[rules.AtFate]++
+	l.Evaluated[rules.AtProposalOutcome]++
 	switch fate {
 	case raft.Committed:
 		w.Coverage[coverage.Acknowledgements]++
@@ -33,7 +33,7 @@ func (l *Checker) CheckFate(s *cluster.Server, index raft.Index, term raft.Term,
 func (l *Checker) CheckRead(s *cluster.Server, point *raft.ReadPoint, floor raft.Index) {
 	l.Coverage[coverage.Reads]++
 	l.Evaluated[rules.AtRead]++
-	l.detectInRead(s, point, floor)
+	l.countRareInRead(s, point, floor)
 	index, _ := s.Driver.Node().Resolve(point)
 	applied := s.Machine.Index
 	switch {
@@ -54,14 +54,14 @@ func (l *Checker) CheckRead(s *cluster.Server, point *raft.ReadPoint, floor raft
 // CheckLease checks that no other leader was elected during a lease, unless clocks exceed the
 // configured error.
 func (l *Checker) CheckLease(s *cluster.Server) {
-	if l.Options.Outcomes {
+	if l.Options.BlackBoxOnly {
 		return
 	}
 	l.Evaluated[rules.AtLease]++
 	s.Activity.LeaseTerm = s.Driver.Node().Term()
 	switch term := s.Driver.Node().Term(); {
 	case l.Elected <= term:
-	case !l.Options.Trusted():
+	case !l.Options.ClocksWithinBound():
 		l.Coverage[coverage.BrokenLeases]++
 	default:
 		l.Fail("lease", "server %d serves a read by its lease of term %d, but %v leads in term %d",

@@ -65,7 +65,7 @@ func init() {
 	})
 	addStepInvariant(invariant{
 		Rule: rules.Rule{
-			Name: "term-monotonic", Class: rules.Invariant, At: []rules.Occasion{rules.AtHardState},
+			Name: "term-monotonic", Class: rules.Invariant, At: []rules.Trigger{rules.AtHardState},
 			Why: "A term that goes back lets a server vote again in a term in which it has voted, and follow leaders that were deposed (§3.3).",
 		},
 		broken: func(v *stepView) string {

@@ -102,9 +102,9 @@ func (m *Machine) Result() uint64 { return runhash.Mix(m.Hash, uint64(m.Index)) 
 
 const imageHeader = 20
 
-// ImageBytesMax is the largest saved state without filler: a table's snapshot has a frame and 12
+// SnapshotBytesMax is the largest saved state without filler: a table's snapshot has a frame and 12
 // bytes of its own, and 28 bytes and a response for each session.
-const ImageBytesMax = imageHeader + 2*statemachine.FrameBytes + 12 + 8*register.Registers + options.SessionsMax*(28+1+register.ResponseBytes)
+const SnapshotBytesMax = imageHeader + 2*statemachine.FrameBytes + 12 + 8*register.Registers + options.SessionsMax*(28+1+register.ResponseBytes)
 
 // Save appends the state to b, and filler that makes it size bytes long, so that
 // its transfer takes several chunks.
@@ -126,14 +126,14 @@ func (m *Machine) Save(b []byte, size int) []byte {
 
 // Load replaces the state by a saved one, and says what is wrong if it is none.
 func (m *Machine) Load(b []byte) statemachine.Damage {
-	if len(b) < imageHeader || len(b) < imageBytes(b) {
+	if len(b) < imageHeader || len(b) < snapshotBytes(b) {
 		return statemachine.Truncated
 	}
 	m.Index = raft.Index(binary.LittleEndian.Uint64(b))
 	m.Hash = binary.LittleEndian.Uint64(b[8:])
 	m.Recent = [RecentMax]response{}
-	return m.sessions.Load(b[imageHeader:imageBytes(b)])
+	return m.sessions.Load(b[imageHeader:snapshotBytes(b)])
 }
 
-// imageBytes is the length of a saved state without what follows it.
-func imageBytes(b []byte) int { return imageHeader + int(binary.LittleEndian.Uint32(b[16:])) }
+// snapshotBytes is the length of a saved state without what follows it.
+func snapshotBytes(b []byte) int { return imageHeader + int(binary.LittleEndian.Uint32(b[16:])) }

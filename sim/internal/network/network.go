@@ -12,11 +12,11 @@ const HeldMax = 500
 
 // A Link is one direction between two servers.
 type Link struct {
-	Cut      bool
-	Clogged  uint64 // nothing arrives before this time
-	Latest   uint64 // when the last message arrives, where order is kept
-	Flapping Flapping
-	Buffer   Buffer
+	Cut          bool
+	StalledUntil uint64 // nothing arrives before this time
+	Latest       uint64 // when the last message arrives, where order is kept
+	Flapping     Flapping
+	Buffer       Buffer
 }
 
 // A Network is the links between all servers and the messages in flight.

@@ -17,7 +17,7 @@ type Packet struct {
 	Configuration raft.Configuration
 	snapshot      raft.Snapshot
 	References    int
-	Mark          rollback.Generation // of the sender's store
+	Generation    rollback.Generation // of the sender's store
 }
 
 // packets is the pool.

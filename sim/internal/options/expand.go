@@ -11,7 +11,7 @@ import (
 // the faults, so that rare combinations meet and common ones don't hide them.
 func Expand(seed uint64, nodes int) Options {
 	o := Usual(seed, nodes)
-	o.expandDisasters(seed, nodes)
+	o.expandSevereFaults(seed, nodes)
 	o.fitCapacities()
 	return o
 }
@@ -25,10 +25,10 @@ func (o *Options) fitCapacities() {
 	}
 }
 
-// Usual are a seed's options without those of expandDisasters.
+// Usual are a seed's options without those of expandSevereFaults.
 func Usual(seed uint64, nodes int) Options {
 	t := decisions.Random(runhash.Mix(seed, 0x6f7074696f6e73))
-	o := Options{Histories: true, Scans: true}
+	o := Options{CheckHistories: true, ScanStores: true}
 	o.Nodes = uint8(pick(&t, 3, 3, 3, 4, 5, 5, 5, 7))
 	if nodes != 0 {
 		o.Nodes = uint8(nodes)
@@ -36,7 +36,7 @@ func Usual(seed uint64, nodes int) Options {
 	o.Store = StoreKind(t.Draw(2))
 	o.ElectionTimeout = pick(&t, 200, 500, 1000) * Millisecond
 	o.Heartbeat = o.ElectionTimeout / pick(&t, 3, 4, 5)
-	o.SafetyPhase = t.Between(30, 60) * o.ElectionTimeout
+	o.FaultPhase = t.Between(30, 60) * o.ElectionTimeout
 	o.expandSizes(&t)
 	o.expandNetwork(&t)
 	o.expandFaults(&t)
@@ -80,7 +80,7 @@ func (o *Options) expandNetwork(t *decisions.Source) {
 		o.Duplication = uint32(pick(t, 10_000, 100_000, 500_000))
 	}
 	if t.Draw(2) == 1 {
-		o.Tail = uint32(pick(t, 1_000, 20_000, 100_000))
+		o.LongDelays = uint32(pick(t, 1_000, 20_000, 100_000))
 	}
 	if t.Draw(3) == 0 {
 		o.Corruption = uint32(pick(t, 1_000, 20_000, 100_000))
@@ -88,7 +88,7 @@ func (o *Options) expandNetwork(t *decisions.Source) {
 	if t.Draw(4) == 0 {
 		o.LinkCapacity = uint8(pick(t, 1, 2, 4, LinkCapacityMax))
 	}
-	o.Garbling = uint32(pick(t, 0, 0, 1_000, 5_000))
+	o.UndetectedCorruption = uint32(pick(t, 0, 0, 1_000, 5_000))
 	o.InOrder = t.Draw(4) == 0
 	if t.Draw(4) == 0 {
 		o.ApplyDelay = o.ElectionTimeout / pick(t, 4, 20, 100)
@@ -103,9 +103,9 @@ func (o *Options) expandFaults(t *decisions.Source) {
 	o.FaultEvery = o.ElectionTimeout * pick(t, 1, 2, 4) / 2
 	o.FaultLength = o.ElectionTimeout * pick(t, 1, 3, 6) / 2
 	weights := [...]*uint32{
-		&o.Partitions, &o.Partitions, &o.Clogs, &o.Crashes, &o.Crashes, &o.Pauses,
-		&o.SlowNodes, &o.HungDisks, &o.DiskFailures, &o.Wipes, &o.Rot, &o.Flaps, &o.Swizzles, &o.Filters, &o.Lulls,
-		&o.Deafnesses, &o.Deafnesses,
+		&o.Partitions, &o.Partitions, &o.LinkStalls, &o.Crashes, &o.Crashes, &o.Pauses,
+		&o.SlowNodes, &o.HungDisks, &o.DiskFailures, &o.Wipes, &o.EntryCorruptions, &o.FlappingLinks, &o.StaggeredStalls, &o.MessageFilters, &o.IdlePeriods,
+		&o.OneWayLeaderCuts, &o.OneWayLeaderCuts,
 	}
 	for _, weight := range weights {
 		if t.Draw(3) != 0 {
@@ -121,7 +121,7 @@ func (o *Options) expandFaults(t *decisions.Source) {
 	o.CrashOnElected = uint32(pick(t, 0, 0, 100_000, 500_000))
 	o.RestartOnVote = uint32(pick(t, 0, decisions.Million, decisions.Million))
 	o.FaultOnEvent = uint32(pick(t, 0, 300_000, 900_000))
-	o.FrozenCore = decisions.Million / 3
+	o.HealQuorumOnly = decisions.Million / 3
 }
 
 // expandLog has every third seed run on the log engine.
@@ -138,7 +138,7 @@ func (o *Options) useLog(t *decisions.Source) {
 	o.DiskDelayMin = pick(t, 10_000, Millisecond)
 	o.DiskDelayMax = o.DiskDelayMin + o.ElectionTimeout/pick(t, 8, 20, 100)
 	o.DiskFailures = 0
-	for _, weight := range [...]*uint32{&o.FailedSyncs, &o.FailedWrites, &o.FullDisks, &o.SlowDisks, &o.HungDisks, &o.StraySectors, &o.StaleReads, &o.Decay} {
+	for _, weight := range [...]*uint32{&o.FailedSyncs, &o.FailedWrites, &o.FullDisks, &o.SlowDisks, &o.HungDisks, &o.MisdirectedWrites, &o.TransientCorruption, &o.MetadataCorruptions} {
 		if *weight = 0; t.Draw(3) != 0 {
 			*weight = uint32(pick(t, 3, 9, 9))
 		}
@@ -146,7 +146,7 @@ func (o *Options) useLog(t *decisions.Source) {
 	for _, fate := range [...]*bool{&o.LostSectors, &o.TornSectors, &o.GarbageSectors} {
 		*fate = t.Draw(3) != 0
 	}
-	o.BeyondAtlas = t.Draw(16) == 15
+	o.UnsurvivableDamage = t.Draw(16) == 15
 }
 
 // expandClocks chooses the clock errors. With lease reads, most seeds stay within the configured
@@ -154,22 +154,22 @@ func (o *Options) useLog(t *decisions.Source) {
 func (o *Options) expandClocks(t *decisions.Source) {
 	o.ClockErrorPPM = uint32(pick(t, 0, 200, 10_000, 200_000))
 	if o.ClockErrorPPM > 0 {
-		o.Drifts = uint32(pick(t, 0, 3, 9))
+		o.ClockDrifts = uint32(pick(t, 0, 3, 9))
 	}
 	if t.Draw(6) == 0 {
-		o.UnfitClocks = uint32(pick(t, 300_000, decisions.Million))
+		o.ClocksStopInPause = uint32(pick(t, 300_000, decisions.Million))
 	}
 	if o.LeaseReads && t.Draw(4) != 0 {
 		return
 	}
-	o.Jumps = uint32(pick(t, 0, 3, 9))
+	o.ClockJumps = uint32(pick(t, 0, 3, 9))
 	o.ClockExcessPPM = uint32(pick(t, 0, 0, 50_000, 300_000))
 }
 
 func (o *Options) expandLoad(t *decisions.Source) {
 	o.Clients = uint8(pick(t, 4, 12, 24, 60))
 	o.Sessions = uint8(pick(t, 4, 16, SessionsMax, SessionsMax))
-	o.Patience = o.ElectionTimeout / pick(t, 1, 2, 8)
+	o.RequestTimeout = o.ElectionTimeout / pick(t, 1, 2, 8)
 	o.GiveUps = uint32(pick(t, 0, 100_000, 500_000))
 	o.LostResponses = uint32(pick(t, 0, 0, 50_000, 300_000))
 	o.LateRequests = uint32(pick(t, 0, 0, 20_000, 200_000))
@@ -178,9 +178,9 @@ func (o *Options) expandLoad(t *decisions.Source) {
 	o.BatchMax = uint32(pick(t, 1, 4, 16))
 	o.CommandMax = uint32(pick(t, 8, 16, 64, 200))
 	o.Reads = uint32(pick(t, 0, 300_000, 600_000))
-	o.ReadElected = uint32(pick(t, 0, 500_000, decisions.Million))
-	o.ReadDeposed = uint32(pick(t, 0, decisions.Million, decisions.Million))
-	o.Abortions = uint32(pick(t, 0, 500_000, decisions.Million))
+	o.ReadAtNewLeader = uint32(pick(t, 0, 500_000, decisions.Million))
+	o.ReadAtDeposedLeader = uint32(pick(t, 0, decisions.Million, decisions.Million))
+	o.AbortedTransfers = uint32(pick(t, 0, 500_000, decisions.Million))
 	o.OperatorEvery = o.ElectionTimeout * pick(t, 1, 2, 6) / 2
 	for _, weight := range [...]*uint32{&o.Changes, &o.Changes, &o.Transfers, &o.Compactions} {
 		if t.Draw(2) != 0 {
@@ -199,7 +199,7 @@ func pick(t *decisions.Source, values ...uint64) uint64 { return values[t.Draw(u
 // little time for anything else.
 func (o *Options) expandOutages(t *decisions.Source) {
 	if t.Draw(3) == 0 {
-		o.Outages = uint32(pick(t, 1, 3))
-		o.OutageOnAnswer = uint32(pick(t, 0, 2_000, 20_000))
+		o.PowerFailures = uint32(pick(t, 1, 3))
+		o.PowerFailureOnAnswer = uint32(pick(t, 0, 2_000, 20_000))
 	}
 }

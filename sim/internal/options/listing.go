@@ -16,7 +16,7 @@ func (o *Options) Listed() []trace.Option {
 	value := reflect.ValueOf(o).Elem()
 	for i := range value.NumField() {
 		if field := value.Field(i); !field.IsZero() || field.Type() == reflect.TypeFor[StoreKind]() {
-			list = append(list, trace.Option{Name: value.Type().Field(i).Name, Value: fmt.Sprint(field.Interface())})
+			list = append(list, trace.Option{Name: releasedName(new(value.Type().Field(i))), Value: fmt.Sprint(field.Interface())})
 		}
 	}
 	return list
@@ -24,7 +24,8 @@ func (o *Options) Listed() []trace.Option {
 
 // Parse is the inverse of Listed. It refuses unknown names and invalid values.
 func Parse(list []trace.Option) (o Options, err error) {
-	value := reflect.ValueOf(&o).Elem()
+	var released Released
+	value := reflect.ValueOf(&released).Elem()
 	for _, option := range list {
 		field := value.FieldByName(option.Name)
 		if !field.IsValid() {
@@ -34,6 +35,7 @@ func Parse(list []trace.Option) (o Options, err error) {
 			return o, fmt.Errorf("the tape has option %s=%s, which is no value for it", option.Name, option.Value)
 		}
 	}
+	o = *Internal(&released)
 	return o, o.check()
 }
 
@@ -76,12 +78,12 @@ func (o *Options) check() error {
 		{"Sessions", uint64(o.Sessions), 1, SessionsMax},
 		{"ElectionTimeout", o.ElectionTimeout, Millisecond, 1 << 40},
 		{"Heartbeat", o.Heartbeat, max(Millisecond/10, o.ElectionTimeout/1000), o.ElectionTimeout},
-		{"SafetyPhase", o.SafetyPhase, 0, 10_000 * o.ElectionTimeout},
+		{"SafetyPhase", o.FaultPhase, 0, 10_000 * o.ElectionTimeout},
 		{"FaultLength", o.FaultLength, 0, 1000 * o.ElectionTimeout},
 		{"FaultEvery", o.FaultEvery, o.ElectionTimeout / 1000, latest},
 		{"ClientEvery", o.ClientEvery, o.ElectionTimeout / 1000, latest},
 		{"OperatorEvery", o.OperatorEvery, o.ElectionTimeout / 1000, latest},
-		{"Patience", o.Patience, 0, latest},
+		{"Patience", o.RequestTimeout, 0, latest},
 		{"DelayMin", o.DelayMin, 0, latest},
 		{"DelayMax", o.DelayMax, 0, latest},
 		{"DiskDelayMin", o.DiskDelayMin, 0, latest},

@@ -26,8 +26,8 @@ type Failure struct {
 	At   uint64 // when, in nanoseconds of true time since the start
 }
 
-// Gist identifies a kind of failure: the rule, or the text of an assertion.
-func (f *Failure) Gist() string {
+// Kind identifies a kind of failure: the rule, or the text of an assertion.
+func (f *Failure) Kind() string {
 	if f.Rule != "assertion" {
 		return f.Rule
 	}

@@ -20,8 +20,8 @@ const (
 type Rule struct {
 	Name  string
 	Class Class
-	At    []Occasion // at which it is evaluated
-	Why   string     // what goes wrong where it does not hold
+	At    []Trigger // at which it is evaluated
+	Why   string    // what goes wrong where it does not hold
 }
 
 // readingStores is the reason for most rules of scans.
@@ -30,77 +30,77 @@ const readingStores = "What the stores hold, read entry by entry and judged by t
 // all are the rules that several checks share. Others are added by [Add], where they are checked.
 var all = []Rule{
 	// Elections and votes.
-	{"election-safety", Invariant, []Occasion{AtElection}, "Two leaders of one term write different entries with the same index and term, and no server can tell them apart any more (§3.4)."},
-	{"vote-quorum", Invariant, []Occasion{AtElection}, "A leader needs the votes of a majority, in a joint configuration of both: any two majorities share a server, and that is what keeps a second leader away (§3.4, §4.3)."},
-	{"one-vote", Invariant, []Occasion{AtStep, AtHardState, AtVote}, "A server votes once a term, whatever it forgets in a crash; otherwise two candidates can each find a majority (§3.4, §3.8)."},
-	{"leader-completeness", Invariant, []Occasion{AtElection}, "A leader without a committed entry makes others replace theirs by its own, and what was committed is lost. Voters therefore refuse a candidate whose log is behind theirs (§3.6.1, §3.6.3)."},
-	{"persist-before-send", Invariant, []Occasion{AtSend, AtVote, AtAcknowledgement}, "What a message says must survive a crash of its sender: a vote or an entry that was promised and is forgotten counts in a majority that does not exist (§3.8)."},
+	{"election-safety", Invariant, []Trigger{AtElection}, "Two leaders of one term write different entries with the same index and term, and no server can tell them apart any more (§3.4)."},
+	{"vote-quorum", Invariant, []Trigger{AtElection}, "A leader needs the votes of a majority, in a joint configuration of both: any two majorities share a server, and that is what keeps a second leader away (§3.4, §4.3)."},
+	{"one-vote", Invariant, []Trigger{AtStep, AtHardState, AtVote}, "A server votes once a term, whatever it forgets in a crash; otherwise two candidates can each find a majority (§3.4, §3.8)."},
+	{"leader-completeness", Invariant, []Trigger{AtElection}, "A leader without a committed entry makes others replace theirs by its own, and what was committed is lost. Voters therefore refuse a candidate whose log is behind theirs (§3.6.1, §3.6.3)."},
+	{"persist-before-send", Invariant, []Trigger{AtSend, AtVote, AtAcknowledgement}, "What a message says must survive a crash of its sender: a vote or an entry that was promised and is forgotten counts in a majority that does not exist (§3.8)."},
 
 	// Logs.
-	{"log-matching", Invariant, []Occasion{AtEntry}, "Two logs that have an entry of the same index and term are equal up to it; all of Raft's reasoning about logs rests on that (§3.5)."},
-	{"leader-append-only", Invariant, []Occasion{AtLeaderStep, AtTruncation}, "A leader never removes or replaces entries of its own log: others count on it as it was (§3.5)."},
-	{"truncate-on-conflict", Invariant, []Occasion{AtTruncation}, "A follower removes entries only where its leader has another one. A message that is late or repeated must not remove what was acknowledged since (§3.5)."},
-	{"match-index", Invariant, []Occasion{AtReply, AtAcknowledgement, AtTruncation}, "A leader counts a follower's copy only if it is on that disk and the same as its own. An acknowledgement covers what the message was about, not whatever else the log holds (§3.5)."},
-	{"own-term-commit", Invariant, []Occasion{AtLeaderCommit}, "An entry of an earlier term may be on a majority of disks and still be replaced by a later leader that was elected without it. A leader may therefore count copies of entries of its own term only; what stands before such an entry is committed with it (§3.6.2, figure 3.7)."},
-	{"durable-quorum", Invariant, []Occasion{AtLeaderCommit}, "An entry is committed when it is on the disks of a majority, in a joint configuration of both majorities, learners not counted. With fewer, those who remain after a failure may elect a leader without it (§3.5, §4.3, §4.2.1)."},
-	{"commit-safety", Invariant, []Occasion{AtTruncation, AtCompaction, AtInstall, AtLeaderCommit, AtCommit}, "What one server takes to be committed all others must find in the same place, for ever (§3.6.3)."},
-	{"durable-commit", Invariant, []Occasion{AtPersist}, "A commit index on disk beyond the log on the same disk has a restarted server apply what it does not have (§3.8)."},
-	{"state-machine-safety", Invariant, []Occasion{AtApply, AtImage}, "All state machines apply the same entries in the same order, and come to the same state (§3.6.3)."},
-	{"configuration-safety", Invariant, []Occasion{AtChange}, "Two configurations may both be in use at a time. Unless voters change through a joint one, one change at a time, and after the leader has committed something of its own term, they can decide without each other (§4.1, §4.3)."},
-	{"refinement", Invariant, []Occasion{AtRefinement}, "The core did what no action of the specification allows (docs/spec.md)."},
+	{"log-matching", Invariant, []Trigger{AtEntry}, "Two logs that have an entry of the same index and term are equal up to it; all of Raft's reasoning about logs rests on that (§3.5)."},
+	{"leader-append-only", Invariant, []Trigger{AtLeaderStep, AtTruncation}, "A leader never removes or replaces entries of its own log: others count on it as it was (§3.5)."},
+	{"truncate-on-conflict", Invariant, []Trigger{AtTruncation}, "A follower removes entries only where its leader has another one. A message that is late or repeated must not remove what was acknowledged since (§3.5)."},
+	{"match-index", Invariant, []Trigger{AtReply, AtAcknowledgement, AtTruncation}, "A leader counts a follower's copy only if it is on that disk and the same as its own. An acknowledgement covers what the message was about, not whatever else the log holds (§3.5)."},
+	{"own-term-commit", Invariant, []Trigger{AtLeaderCommit}, "An entry of an earlier term may be on a majority of disks and still be replaced by a later leader that was elected without it. A leader may therefore count copies of entries of its own term only; what stands before such an entry is committed with it (§3.6.2, figure 3.7)."},
+	{"durable-quorum", Invariant, []Trigger{AtLeaderCommit}, "An entry is committed when it is on the disks of a majority, in a joint configuration of both majorities, learners not counted. With fewer, those who remain after a failure may elect a leader without it (§3.5, §4.3, §4.2.1)."},
+	{"commit-safety", Invariant, []Trigger{AtTruncation, AtCompaction, AtInstall, AtLeaderCommit, AtCommit}, "What one server takes to be committed all others must find in the same place, for ever (§3.6.3)."},
+	{"durable-commit", Invariant, []Trigger{AtPersist}, "A commit index on disk beyond the log on the same disk has a restarted server apply what it does not have (§3.8)."},
+	{"state-machine-safety", Invariant, []Trigger{AtApply, AtSnapshot}, "All state machines apply the same entries in the same order, and come to the same state (§3.6.3)."},
+	{"configuration-safety", Invariant, []Trigger{AtChange}, "Two configurations may both be in use at a time. Unless voters change through a joint one, one change at a time, and after the leader has committed something of its own term, they can decide without each other (§4.1, §4.3)."},
+	{"refinement", Invariant, []Trigger{AtRefinement}, "The core did what no action of the specification allows (docs/spec.md)."},
 
 	// The same, by reading all stores now and then.
-	{"scan-committed-quorum", Invariant, []Occasion{AtScan}, readingStores},
-	{"scan-configuration", Invariant, []Occasion{AtScan}, readingStores},
-	{"scan-leader-completeness", Invariant, []Occasion{AtScan}, readingStores},
-	{"scan-log-matching", Invariant, []Occasion{AtScan}, readingStores},
-	{"scan-node", Invariant, []Occasion{AtScan}, readingStores},
-	{"scan-room", Invariant, []Occasion{AtScan}, "A store must have the space that it says it has, or a server acknowledges what it can't keep (docs/storage-port.md)."},
-	{"scan-snapshot", Invariant, []Occasion{AtScan, AtReplay}, readingStores},
-	{"scan-state-machine", Invariant, []Occasion{AtReplay}, readingStores},
-	{"scan-terms", Invariant, []Occasion{AtScan}, readingStores},
+	{"scan-committed-quorum", Invariant, []Trigger{AtScan}, readingStores},
+	{"scan-configuration", Invariant, []Trigger{AtScan}, readingStores},
+	{"scan-leader-completeness", Invariant, []Trigger{AtScan}, readingStores},
+	{"scan-log-matching", Invariant, []Trigger{AtScan}, readingStores},
+	{"scan-node", Invariant, []Trigger{AtScan}, readingStores},
+	{"scan-room", Invariant, []Trigger{AtScan}, "A store must have the space that it says it has, or a server acknowledges what it can't keep (docs/storage-port.md)."},
+	{"scan-snapshot", Invariant, []Trigger{AtScan, AtReplay}, readingStores},
+	{"scan-state-machine", Invariant, []Trigger{AtReplay}, readingStores},
+	{"scan-terms", Invariant, []Trigger{AtScan}, readingStores},
 
 	// Reads and fates, compared with what is known to be committed.
-	{"read-safety", Invariant, []Occasion{AtRead}, "A linearizable read sees all that was acknowledged to any client before it began. A leader must know that it still leads and that its commit index is no older than its term (§6.4)."},
-	{"lease", Invariant, []Occasion{AtLease}, "A leader answers reads by its lease without asking its followers, so no other server may be elected as long as it lasts. A follower that votes before then breaks its promise (§6.4.1)."},
-	{"fate", Invariant, []Occasion{AtFate}, "A client relies on the answer that its command is committed, or never will be."},
+	{"read-safety", Invariant, []Trigger{AtRead}, "A linearizable read sees all that was acknowledged to any client before it began. A leader must know that it still leads and that its commit index is no older than its term (§6.4)."},
+	{"lease", Invariant, []Trigger{AtLease}, "A leader answers reads by its lease without asking its followers, so no other server may be elected as long as it lasts. A follower that votes before then breaks its promise (§6.4.1)."},
+	{"fate", Invariant, []Trigger{AtProposalOutcome}, "A client relies on the answer that its command is committed, or never will be."},
 
 	// What a node or a store says of itself.
 	// An assertion ends the node's process. If it never recovers, a Liveness rule fails too.
-	{"assertion", Invariant, []Occasion{AtStep, AtRun}, "An invariant inside the core or a store does not hold, or it ran into a bug at that point."},
-	{"refusal", Invariant, []Occasion{AtRequest}, "A node refused what it may not refuse here, or stopped although nothing was wrong with its input or its disk."},
-	{"restart", Invariant, []Occasion{AtRestart}, "A server must come back from its own disk with the term, vote and log that it had made durable (§3.8)."},
-	{"store", Invariant, []Occasion{AtRestart}, "A store must hold after a crash what it said was durable before."},
-	{"repair", Invariant, []Occasion{AtRepair}, "The body that a peer sends in place of a lost one must be the one that was lost: same index and term, same bytes (§3.5)."},
-	{"lost-body", Invariant, []Occasion{AtBodyCheck}, "An entry counts in a majority only where its body is intact: a disk that has lost it can't supply it (§3.8)."},
+	{"assertion", Invariant, []Trigger{AtStep, AtRun}, "An invariant inside the core or a store does not hold, or it ran into a bug at that point."},
+	{"refusal", Invariant, []Trigger{AtRequest}, "A node refused what it may not refuse here, or stopped although nothing was wrong with its input or its disk."},
+	{"restart", Invariant, []Trigger{AtRestart}, "A server must come back from its own disk with the term, vote and log that it had made durable (§3.8)."},
+	{"store", Invariant, []Trigger{AtRestart}, "A store must hold after a crash what it said was durable before."},
+	{"repair", Invariant, []Trigger{AtRepair}, "The body that a peer sends in place of a lost one must be the one that was lost: same index and term, same bytes (§3.5)."},
+	{"lost-body", Invariant, []Trigger{AtEntryDataCheck}, "An entry counts in a majority only where its body is intact: a disk that has lost it can't supply it (§3.8)."},
 
 	// What the network says.
-	{"addressing", Invariant, []Occasion{AtSend}, "Messages go to members of the cluster."},
-	{"flow-control", Invariant, []Occasion{AtProposal, AtSend}, "A leader bounds what one message carries and what may wait uncommitted, in bytes: exceeding these bounds takes memory and time that a small machine does not have, and fills logs that nothing can be cut from (§10.2.1)."},
-	{"message-storm", Invariant, []Occasion{AtSend}, "A protocol whose messages beget more messages brings down the network that it runs on."},
+	{"addressing", Invariant, []Trigger{AtSend}, "Messages go to members of the cluster."},
+	{"flow-control", Invariant, []Trigger{AtProposal, AtSend}, "A leader bounds what one message carries and what may wait uncommitted, in bytes: exceeding these bounds takes memory and time that a small machine does not have, and fills logs that nothing can be cut from (§10.2.1)."},
+	{"message-storm", Invariant, []Trigger{AtSend}, "A protocol whose messages beget more messages brings down the network that it runs on."},
 
 	// What clients were told, in one order: that in which commands were applied.
-	{"exactly-once", Outcome, []Occasion{AtExecution, AtAnswer}, "A command that is sent again must not run again; the table of sessions is there for that (§6.3)."},
-	{"effect", Outcome, []Occasion{AtExecution}, "A command takes effect on what the one before it has left, and its client learns what came of that (§6.3)."},
-	{"real-time", Outcome, []Occasion{AtAnswer, AtRead}, "What was acknowledged before an operation began has happened before it: clients may have told each other (§6.3)."},
-	{"value", Outcome, []Occasion{AtRead}, "A reader was told something that no order of the commands explains."},
+	{"exactly-once", Outcome, []Trigger{AtExecution, AtAnswer}, "A command that is sent again must not run again; the table of sessions is there for that (§6.3)."},
+	{"effect", Outcome, []Trigger{AtExecution}, "A command takes effect on what the one before it has left, and its client learns what came of that (§6.3)."},
+	{"real-time", Outcome, []Trigger{AtAnswer, AtRead}, "What was acknowledged before an operation began has happened before it: clients may have told each other (§6.3)."},
+	{"value", Outcome, []Trigger{AtRead}, "A reader was told something that no order of the commands explains."},
 	// The same, in any order that explains it (Porcupine).
-	{"linearizability", Outcome, []Occasion{AtSearch}, "No order of the operations, each at some moment between its call and its answer, explains what the clients were told (§6.3)."},
+	{"linearizability", Outcome, []Trigger{AtLinearizabilitySearch}, "No order of the operations, each at some moment between its call and its answer, explains what the clients were told (§6.3)."},
 	// An answer that makes no sense.
-	{"session", Outcome, []Occasion{AtAnswer}, "An answer must be to the command that was asked (§6.3)."},
+	{"session", Outcome, []Trigger{AtAnswer}, "An answer must be to the command that was asked (§6.3)."},
 	// What a client was told to be done is not what a state machine has in its place.
-	{"durability", Outcome, []Occasion{AtAnswer, AtApply, AtConvergenceAwaited}, "What a client was told is done stays done, on every server. A state machine that has something else in its place has lost it (§3.6.3, §6.3)."},
+	{"durability", Outcome, []Trigger{AtAnswer, AtApply, AtConvergenceAwaited}, "What a client was told is done stays done, on every server. A state machine that has something else in its place has lost it (§3.6.3, §6.3)."},
 
 	// A healed cluster elects a leader that commits, settles its membership, answers all clients,
 	// and converges to one log and state.
-	{"liveness-leader", Liveness, []Occasion{AtLeaderAwaited}, "When the faults are over there must be a leader that commits what clients propose."},
-	{"liveness-membership", Liveness, []Occasion{AtMembershipAwaited}, "When the faults are over a change of members that was begun must come to its end (§4.3)."},
-	{"liveness-pending", Liveness, []Occasion{AtAnswersAwaited}, "When the faults are over every waiting client must get an answer."},
-	{"liveness-convergence", Liveness, []Occasion{AtConvergenceAwaited}, "When the faults are over and no client proposes, all members must come to the same log and state."},
+	{"liveness-leader", Liveness, []Trigger{AtLeaderAwaited}, "When the faults are over there must be a leader that commits what clients propose."},
+	{"liveness-membership", Liveness, []Trigger{AtMembershipAwaited}, "When the faults are over a change of members that was begun must come to its end (§4.3)."},
+	{"liveness-pending", Liveness, []Trigger{AtAnswersAwaited}, "When the faults are over every waiting client must get an answer."},
+	{"liveness-convergence", Liveness, []Trigger{AtConvergenceAwaited}, "When the faults are over and no client proposes, all members must come to the same log and state."},
 	// It keeps that leader.
-	{"stability", Liveness, []Occasion{AtSteadiness}, "A leader that a majority hears stays: neither a server that was cut off nor one that hears less than the others may depose it (§4.2.3, §9.6)."},
+	{"stability", Liveness, []Trigger{AtStableLeader}, "A leader that a majority hears stays: neither a server that was cut off nor one that hears less than the others may depose it (§4.2.3, §9.6)."},
 	// A node that makes steps without end does nothing else any more.
-	{"busy-loop", Liveness, []Occasion{AtStep}, "A node must come to rest: whatever it does without time passing ends."},
+	{"busy-loop", Liveness, []Trigger{AtStep}, "A node must come to rest: whatever it does without time passing ends."},
 }
 
 var (

@@ -1,14 +1,14 @@
 package rules
 
-// An Occasion is one at which rules are checked. Each is counted once, and a rule is
+// A Trigger is a kind of moment at which rules are checked. Each is counted once, and a rule is
 // evaluated at one or several of them: counting every rule by itself would take
 // longer than some of them do.
-type Occasion uint8
+type Trigger uint8
 
-// The occasions.
+// The triggers.
 const (
-	AtStep     Occasion = iota
-	AtProposal          // that a leader takes
+	AtStep     Trigger = iota
+	AtProposal         // that a leader takes
 	AtLeaderStep
 	AtReply // that tells a leader how far a follower's log goes
 	AtLeaderCommit
@@ -19,7 +19,7 @@ const (
 	AtCompaction
 	AtInstall
 	AtRepair
-	AtBodyCheck
+	AtEntryDataCheck
 	AtPersist
 	AtSend
 	AtVote
@@ -27,11 +27,11 @@ const (
 	AtElection
 	AtChange
 	AtApply
-	AtImage
+	AtSnapshot
 	AtRestart
 	AtExecution
 	AtAnswer
-	AtFate
+	AtProposalOutcome
 	AtRead
 	AtLease
 	AtRequest
@@ -40,16 +40,16 @@ const (
 	AtMembershipAwaited
 	AtAnswersAwaited
 	AtConvergenceAwaited
-	AtSteadiness
-	AtSearch
+	AtStableLeader
+	AtLinearizabilitySearch
 	AtScan
 	AtReplay
 	AtRefinement
-	Occasions
+	Triggers
 )
 
-// Evaluations counts occasions.
-type Evaluations [Occasions]uint64
+// Evaluations counts triggers.
+type Evaluations [Triggers]uint64
 
 // Of is how often a rule was evaluated.
 func (e *Evaluations) Of(rule string) uint64 {

@@ -127,9 +127,9 @@ func (k *call) compact() {
 		return
 	}
 	var taken raft.Snapshot
-	w.Image = s.Save(w.Image[:0])
-	if !s.Disk.TakeSnapshot(s.Machine.Index, w.Image, &taken) {
-		w.Fail("store", "server %d: a snapshot of %d bytes does not fit", s.ID, len(w.Image))
+	w.SnapshotBuffer = s.Save(w.SnapshotBuffer[:0])
+	if !s.Disk.TakeSnapshot(s.Machine.Index, w.SnapshotBuffer, &taken) {
+		w.Fail("store", "server %d: a snapshot of %d bytes does not fit", s.ID, len(w.SnapshotBuffer))
 		return
 	}
 	if s.Disk.Wal != nil {

@@ -25,7 +25,7 @@ type Counterfactual struct {
 }
 
 // Reopen restores a result of Shrink from its recording.
-func Reopen(t *trace.Tape) (*Shrunk, error) {
+func Reopen(t *trace.Tape) (*ShrunkFailure, error) {
 	options, err := options.Parse(t.Options)
 	switch {
 	case err != nil:
@@ -37,21 +37,21 @@ func Reopen(t *trace.Tape) (*Shrunk, error) {
 	if result.Failure == nil {
 		return nil, errors.New("no rule breaks")
 	}
-	s := &Shrunk{Seed: t.Seed, Options: options, Actions: t.Actions, Failure: *result.Failure, Hash: result.Hash, Steps: len(t.Actions) - 1}
+	s := &ShrunkFailure{Seed: t.Seed, Options: options.Released(), Actions: t.Actions, Failure: *result.Failure, Hash: result.Hash, Steps: len(t.Actions) - 1}
 	s.writeStory()
 	return s, nil
 }
 
 // Counterfactuals performs the actions again and again: without each of them, and with
 // each message that was lost, until the context ends.
-func (s *Shrunk) Counterfactuals(c context.Context) []Counterfactual {
+func (s *ShrunkFailure) Counterfactuals(c context.Context) []Counterfactual {
 	var w simulation.Simulation
 	var all []Counterfactual
 	try := func(step int, what string, arrives *trace.Message, actions []trace.Action) {
 		if c.Err() != nil {
 			return
 		}
-		w.Perform(&s.Options, actions)
+		w.Perform(options.Internal(&s.Options), actions)
 		tried := Counterfactual{Step: uint64(step), What: what, Message: arrives, actions: actions}
 		if f := w.Failure; f != nil {
 			tried.Rule = f.Rule
@@ -83,7 +83,7 @@ func omission(a *trace.Action) string {
 		return fmt.Sprintf("server %d does not get the %s of server %d", a.Server, a.Message, a.From)
 	case events.Names[events.Wake]:
 		return fmt.Sprintf("server %d waits longer", a.Server)
-	case events.Names[events.Complete], events.Names[events.Seal]:
+	case events.Names[events.DiskComplete], events.Names[events.EndMarker]:
 		return fmt.Sprintf("the disk of server %d takes longer", a.Server)
 	case events.Names[events.Restart]:
 		return fmt.Sprintf("server %d stays down", a.Server)
@@ -99,7 +99,7 @@ func omission(a *trace.Action) string {
 
 // lost are the events in which messages left that never arrived, but for those of the last
 // step, which can't matter any more.
-func (s *Shrunk) lost() []trace.Event {
+func (s *ShrunkFailure) lost() []trace.Event {
 	var sent []trace.Event
 	var w simulation.Simulation
 	w.Emit = func(e *trace.Event) {
@@ -110,14 +110,14 @@ func (s *Shrunk) lost() []trace.Event {
 			sent = slices.DeleteFunc(sent, func(left trace.Event) bool { return left.Message.ID == e.Message.ID })
 		}
 	}
-	w.Perform(&s.Options, s.Actions)
+	w.Perform(options.Internal(&s.Options), s.Actions)
 	return sent
 }
 
 // Nearest returns the recording of the passing counterfactual closest to the failure, or nil. It
 // prefers delivering a lost message, because omitting an action also removes its consequences,
 // and then the latest change.
-func (s *Shrunk) Nearest(all []Counterfactual) *trace.Tape {
+func (s *ShrunkFailure) Nearest(all []Counterfactual) *trace.Tape {
 	holds := slices.DeleteFunc(slices.Clone(all), func(c Counterfactual) bool { return c.Rule != "" || c.Step == uint64(s.Steps) })
 	if len(holds) == 0 {
 		return nil
@@ -128,7 +128,7 @@ func (s *Shrunk) Nearest(all []Counterfactual) *trace.Tape {
 		}
 		return cmp.Compare(a.Step, b.Step)
 	})
-	result := simulation.Perform(s.Options, nearest.actions)
+	result := simulation.Perform(*options.Internal(&s.Options), nearest.actions)
 	t := result.Tape()
 	t.Seed, t.Actions = s.Seed, nearest.actions
 	return &t

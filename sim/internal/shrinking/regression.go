@@ -12,7 +12,7 @@ import (
 
 // Regression is the source of a Go test that fails as long as the rule is broken,
 // ready to be put into a file of its own anywhere in this module.
-func (s *Shrunk) Regression() string {
+func (s *ShrunkFailure) Regression() string {
 	var b strings.Builder
 	b.WriteString("package sim_test\n\nimport (\n\t\"testing\"\n\n\t\"github.com/driftless-raft/driftless/sim\"\n")
 	if len(s.Actions) > 0 {
@@ -52,7 +52,7 @@ func camel(rule string) string {
 }
 
 // optionsLiteral writes the options that are not zero as fields of a Go literal.
-func optionsLiteral(o *options.Options) string {
+func optionsLiteral(o *options.Released) string {
 	var b strings.Builder
 	value := reflect.ValueOf(o).Elem()
 	for i := range value.NumField() {

@@ -17,11 +17,11 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A Shrunk failure is a short list of actions that breaks the same rule as a run
+// A ShrunkFailure failure is a short list of actions that breaks the same rule as a run
 // that failed.
-type Shrunk struct {
+type ShrunkFailure struct {
 	Seed    uint64
-	Options options.Options
+	Options options.Released
 	// Actions lists every event since bootstrap. It is empty if only the whole run reproduces the
 	// failure.
 	Actions []trace.Action
@@ -37,7 +37,7 @@ type Shrunk struct {
 // Shrink reruns a failed seed and removes the actions that the failure does not need, until limit
 // has passed or the context ends. It returns an error if the seed does not fail again in exactly
 // the same way, which means that the run is nondeterministic.
-func Shrink(c context.Context, failed *simulation.Result, limit time.Duration) (*Shrunk, error) {
+func Shrink(c context.Context, failed *simulation.Result, limit time.Duration) (*ShrunkFailure, error) {
 	if failed.Options.Played {
 		return nil, errors.New("it was played by hand, and the seed does not determine the moves")
 	}
@@ -47,11 +47,11 @@ func Shrink(c context.Context, failed *simulation.Result, limit time.Duration) (
 }
 
 // shrink is Shrink with a given simulation.
-func shrink(c context.Context, w *simulation.Simulation, failed *simulation.Result) (*Shrunk, error) {
+func shrink(c context.Context, w *simulation.Simulation, failed *simulation.Result) (*ShrunkFailure, error) {
 	w.Recorder = &simulation.Recorder{}
 	tape := decisions.Random(failed.Seed)
 	tape.Record = true
-	again := w.Run(failed.Seed, &failed.Options, tape)
+	again := w.Run(failed.Seed, options.Internal(&failed.Options), tape)
 	if again.Hash != failed.Hash || again.Failure == nil || again.Failure.Rule != failed.Failure.Rule {
 		return nil, fmt.Errorf("seed %d is not deterministic: its hash was %016x, and is %016x when it is run again",
 			failed.Seed, failed.Hash, again.Hash)
@@ -60,21 +60,21 @@ func shrink(c context.Context, w *simulation.Simulation, failed *simulation.Resu
 	w.Recorder = nil
 	whole := again.Tape()
 	whole.Choices = slices.Clone(w.Decisions.Choices)
-	s := shrinker{simulation: w, gist: failed.Failure.Gist(), context: c}
-	s.Shrunk = Shrunk{Seed: failed.Seed, Options: failed.Options, Failure: *again.Failure, Hash: again.Hash, Steps: len(actions) - 1, full: whole}
+	s := shrinker{simulation: w, failureKind: failed.Failure.Kind(), context: c}
+	s.ShrunkFailure = ShrunkFailure{Seed: failed.Seed, Options: failed.Options, Failure: *again.Failure, Hash: again.Hash, Steps: len(actions) - 1, full: whole}
 	if s.findInitial(actions, drawn) {
 		s.shrink()
 	}
 	s.writeStory()
-	return &s.Shrunk, nil
+	return &s.ShrunkFailure, nil
 }
 
 // Whole is the recording of the whole run, before anything was left out.
-func (s *Shrunk) Whole() *trace.Tape { return &s.full }
+func (s *ShrunkFailure) Whole() *trace.Tape { return &s.full }
 
 // Tape is the recording of the actions that are left; of the whole run, where there are
 // none.
-func (s *Shrunk) Tape() *trace.Tape {
+func (s *ShrunkFailure) Tape() *trace.Tape {
 	if len(s.Actions) == 0 {
 		return s.Whole()
 	}
@@ -85,25 +85,25 @@ func (s *Shrunk) Tape() *trace.Tape {
 }
 
 // writeStory reruns the failure to fill in Story.
-func (s *Shrunk) writeStory() {
+func (s *ShrunkFailure) writeStory() {
 	var t storyWriter
 	var w simulation.Simulation
 	w.Emit = t.add
 	if len(s.Actions) > 0 {
-		w.Perform(&s.Options, s.Actions)
+		w.Perform(options.Internal(&s.Options), s.Actions)
 	} else {
-		w.Run(s.Seed, &s.Options, decisions.Random(s.Seed))
+		w.Run(s.Seed, options.Internal(&s.Options), decisions.Random(s.Seed))
 	}
 	s.Story = t.story()
 }
 
 // A shrinker tries ever shorter lists of actions.
 type shrinker struct {
-	Shrunk
-	simulation *simulation.Simulation
-	gist       string   // of the failure to keep
-	sent       []uint64 // how many messages had been sent after each action
-	context    context.Context
+	ShrunkFailure
+	simulation  *simulation.Simulation
+	failureKind string   // of the failure to keep
+	sent        []uint64 // how many messages had been sent after each action
+	context     context.Context
 }
 
 // try performs a list of actions, and takes it for the present one if it breaks
@@ -115,10 +115,10 @@ func (s *shrinker) try(o *options.Options, actions []trace.Action) bool {
 	s.Replays++
 	taken := s.simulation.Perform(o, actions)
 	f := s.simulation.Failure
-	if f == nil || f.Gist() != s.gist {
+	if f == nil || f.Kind() != s.failureKind {
 		return false
 	}
-	s.Options, s.Actions, s.Failure, s.Hash, s.Steps = *o, taken, *f, s.simulation.Hash, len(taken)-1
+	s.Options, s.Actions, s.Failure, s.Hash, s.Steps = o.Released(), taken, *f, s.simulation.Hash, len(taken)-1
 	s.sent = append(s.sent[:0], s.simulation.Sent...)
 	return true
 }
@@ -126,19 +126,19 @@ func (s *shrinker) try(o *options.Options, actions []trace.Action) bool {
 // findInitial finds a first list of actions that fails: either all of them, or those up to the
 // end of the faults followed by a heal action with the choices in drawn.
 func (s *shrinker) findInitial(actions []trace.Action, drawn []uint64) bool {
-	o := s.Options
-	o.Scans, o.States = false, false
-	if s.try(&o, actions) || s.try(&o, append(slices.Clip(actions), trace.Action{Kind: simulation.JudgeAction})) {
+	o := *options.Internal(&s.Options)
+	o.ScanStores, o.CollectStates = false, false
+	if s.try(&o, actions) || s.try(&o, append(slices.Clip(actions), trace.Action{Kind: simulation.CheckAction})) {
 		return true
 	}
-	if o.Scans = s.Options.Scans; o.Scans && s.try(&o, actions) { // after every action
+	if o.ScanStores = s.Options.Scans; o.ScanStores && s.try(&o, actions) { // after every action
 		return true
 	}
-	calm := slices.IndexFunc(actions, func(a trace.Action) bool { return a.Kind == simulation.CalmAction })
+	calm := slices.IndexFunc(actions, func(a trace.Action) bool { return a.Kind == simulation.EndFaultsAction })
 	if calm < 0 {
 		return false
 	}
-	o.Scans = false
+	o.ScanStores = false
 	heal := trace.Action{Kind: simulation.HealAction, At: actions[calm].At, Choices: drawn}
 	return s.try(&o, append(slices.Clip(actions[:calm]), heal))
 }
@@ -192,7 +192,7 @@ func (s *shrinker) leaveOutKinds() {
 	}
 	for i := range s.Actions {
 		a := &s.Actions[i]
-		if a.Kind == simulation.BootstrapAction || a.Kind == simulation.HealAction || a.Kind == simulation.JudgeAction {
+		if a.Kind == simulation.BootstrapAction || a.Kind == simulation.HealAction || a.Kind == simulation.CheckAction {
 			continue
 		}
 		add(class{kind: a.Kind, message: a.Message})
@@ -201,7 +201,7 @@ func (s *shrinker) leaveOutKinds() {
 		}
 	}
 	for _, c := range classes {
-		s.try(&s.Options, slices.DeleteFunc(slices.Clone(s.Actions), func(a trace.Action) bool {
+		s.try(options.Internal(&s.Options), slices.DeleteFunc(slices.Clone(s.Actions), func(a trace.Action) bool {
 			if c.server > 0 {
 				return a.Server == c.server
 			}
@@ -219,7 +219,7 @@ func (s *shrinker) leaveOut(size int) {
 			for from := len(s.Actions) - size; from > 0; from -= size {
 				from = min(from, len(s.Actions)-1)
 				shorter := slices.Concat(s.Actions[:from], s.Actions[min(from+size, len(s.Actions)):])
-				s.try(&s.Options, shorter)
+				s.try(options.Internal(&s.Options), shorter)
 			}
 			if size > 1 {
 				break
@@ -235,7 +235,7 @@ func (s *shrinker) dropWithDependents() {
 	for _, depth := range [...]int{len(s.Actions), 2, 1} {
 		for i := len(s.Actions) - 1; i > 0; i-- {
 			if i < len(s.Actions) {
-				s.try(&s.Options, s.withoutDependents(i, depth))
+				s.try(options.Internal(&s.Options), s.withoutDependents(i, depth))
 			}
 		}
 	}
@@ -292,7 +292,7 @@ func (s *shrinker) trySubset(nodes uint8, kept uint32) bool {
 		a.Server, a.From = server, from
 		renumbered = append(renumbered, a)
 	}
-	o := s.Options
+	o := *options.Internal(&s.Options)
 	o.Nodes, o.Spares = nodes, 0
 	return s.try(&o, renumbered)
 }
@@ -321,7 +321,7 @@ func (s *shrinker) simplify(change func(*trace.Action) bool) {
 				changed = change(&plainer[i]) || changed
 			}
 			if changed {
-				s.try(&s.Options, plainer)
+				s.try(options.Internal(&s.Options), plainer)
 			}
 		}
 	}
@@ -349,7 +349,7 @@ func (s *shrinker) simplifyChoices() {
 func (s *shrinker) tryChoices(i int, choices []uint64) {
 	plainer := slices.Clone(s.Actions)
 	plainer[i].Choices = choices
-	s.try(&s.Options, plainer)
+	s.try(options.Internal(&s.Options), plainer)
 }
 
 // simplifyOptions tries plainer options: fewer servers, no faults that the actions
@@ -360,36 +360,44 @@ func (s *shrinker) simplifyOptions() {
 		func(o *options.Options) { o.Store, o.DiskDelayMin, o.DiskDelayMax = options.BlockStore, 0, 0 },
 		func(o *options.Options) { o.LeaseReads = false },
 		func(o *options.Options) {
-			o.ClockErrorPPM, o.ClockExcessPPM, o.ClockSlewPPM, o.UnfitClocks = 0, 0, 0, 0
+			o.ClockErrorPPM, o.ClockExcessPPM, o.ClockSlewPPM, o.ClocksStopInPause = 0, 0, 0, 0
 		},
-		func(o *options.Options) { o.Loss, o.Duplication, o.Corruption, o.Garbling, o.Tail = 0, 0, 0, 0, 0 },
+		func(o *options.Options) {
+			o.Loss, o.Duplication, o.Corruption, o.UndetectedCorruption, o.LongDelays = 0, 0, 0, 0, 0
+		},
 		func(o *options.Options) { o.LinkCapacity, o.InOrder = 0, false },
-		func(o *options.Options) { o.Partitions, o.OneWay, o.Deafnesses, o.Flaps, o.Clogs = 0, 0, 0, 0, 0 },
-		func(o *options.Options) { o.Swizzles, o.Filters, o.Lulls, o.FaultOnEvent = 0, 0, 0, 0 },
+		func(o *options.Options) {
+			o.Partitions, o.OneWay, o.OneWayLeaderCuts, o.FlappingLinks, o.LinkStalls = 0, 0, 0, 0, 0
+		},
+		func(o *options.Options) {
+			o.StaggeredStalls, o.MessageFilters, o.IdlePeriods, o.FaultOnEvent = 0, 0, 0, 0
+		},
 		func(o *options.Options) {
 			o.CrashInStep, o.CrashOnElected, o.RestartOnVote, o.QuickRestarts = 0, 0, 0, 0
 		},
-		func(o *options.Options) { o.Crashes, o.Pauses, o.SlowNodes, o.Drifts, o.Jumps = 0, 0, 0, 0, 0 },
-		func(o *options.Options) { o.DiskFailures, o.HungDisks, o.Wipes, o.Rot = 0, 0, 0, 0 },
-		func(o *options.Options) { o.FrozenCore, o.BeyondAtlas = 0, false },
-		func(o *options.Options) { o.Outages, o.OutageOnAnswer = 0, 0 },
 		func(o *options.Options) {
-			o.FailedSyncs, o.FailedWrites, o.FullDisks, o.SlowDisks, o.StraySectors = 0, 0, 0, 0, 0
+			o.Crashes, o.Pauses, o.SlowNodes, o.ClockDrifts, o.ClockJumps = 0, 0, 0, 0, 0
+		},
+		func(o *options.Options) { o.DiskFailures, o.HungDisks, o.Wipes, o.EntryCorruptions = 0, 0, 0, 0 },
+		func(o *options.Options) { o.HealQuorumOnly, o.UnsurvivableDamage = 0, false },
+		func(o *options.Options) { o.PowerFailures, o.PowerFailureOnAnswer = 0, 0 },
+		func(o *options.Options) {
+			o.FailedSyncs, o.FailedWrites, o.FullDisks, o.SlowDisks, o.MisdirectedWrites = 0, 0, 0, 0, 0
 		},
 		func(o *options.Options) {
-			o.StaleReads, o.Decay, o.LostSectors, o.TornSectors, o.GarbageSectors = 0, 0, false, false, false
+			o.TransientCorruption, o.MetadataCorruptions, o.LostSectors, o.TornSectors, o.GarbageSectors = 0, 0, false, false, false
 		},
-		func(o *options.Options) { o.ReadElected, o.ReadDeposed, o.Reads = 0, 0, 0 },
-		func(o *options.Options) { o.Changes, o.Transfers, o.Abortions, o.Compactions = 0, 0, 0, 0 },
+		func(o *options.Options) { o.ReadAtNewLeader, o.ReadAtDeposedLeader, o.Reads = 0, 0, 0 },
+		func(o *options.Options) { o.Changes, o.Transfers, o.AbortedTransfers, o.Compactions = 0, 0, 0, 0 },
 		func(o *options.Options) { o.GiveUps, o.LostResponses, o.LateRequests, o.HotRegisters = 0, 0, 0, 0 },
 		func(o *options.Options) { o.ApplyDelay, o.SnapshotBytes = 0, 0 },
 		func(o *options.Options) { o.Clients = 1 },
 		func(o *options.Options) { o.BatchMax = 1 },
 		func(o *options.Options) { o.Spec = false },
-		func(o *options.Options) { o.Histories = false },
+		func(o *options.Options) { o.CheckHistories = false },
 	} {
-		o := s.Options
-		if plainer(&o); o != s.Options {
+		o := *options.Internal(&s.Options)
+		if plainer(&o); o.Released() != s.Options {
 			s.try(&o, s.Actions)
 		}
 	}

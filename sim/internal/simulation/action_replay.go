@@ -28,7 +28,7 @@ func (g *actionReplay) push(e events.Event) {
 	switch e.Kind {
 	case events.Deliver:
 		g.sent[e.Server] = append(g.sent[e.Server], e)
-	case events.Wake, events.Apply, events.Restart, events.Client, events.Request, events.AskDeposed, events.Operator, events.AbortTransfer, events.Fault:
+	case events.Wake, events.Apply, events.Restart, events.Client, events.Request, events.ReadAtDeposedLeader, events.Operator, events.AbortTransfer, events.Fault:
 		// These happen whenever an action says so.
 	default:
 		g.pending = append(g.pending, e)
@@ -70,7 +70,7 @@ func (w *Simulation) performAction(a *trace.Action) bool {
 	switch a.Kind {
 	case BootstrapAction:
 		return w.Events == 0
-	case CalmAction:
+	case EndFaultsAction:
 		w.Now = max(w.Now, a.At)
 		w.endFaults()
 		return true
@@ -79,7 +79,7 @@ func (w *Simulation) performAction(a *trace.Action) bool {
 		w.replay.end()
 		w.liveness()
 		return true
-	case JudgeAction:
+	case CheckAction:
 		w.Workload.CheckHistories()
 		return true
 	}
@@ -115,7 +115,7 @@ func (g *actionReplay) dispatch(a *trace.Action, e *events.Event, s *cluster.Ser
 		if a.Value&0xff == faults.EndFullness && (s == nil || s.Disk.Wal == nil) {
 			return false
 		}
-	case events.AskDeposed, events.Operator:
+	case events.ReadAtDeposedLeader, events.Operator:
 	default:
 		if s == nil || !g.ready(a, e, s) {
 			return false
@@ -125,7 +125,7 @@ func (g *actionReplay) dispatch(a *trace.Action, e *events.Event, s *cluster.Ser
 	w.Steps = 0
 	e.At = w.Now
 	w.dispatch(e)
-	if w.Options.Scans && w.Failure == nil {
+	if w.Options.ScanStores && w.Failure == nil {
 		w.scan.Run(&w.Cluster)
 	}
 	return true

@@ -17,7 +17,7 @@ func TestPerformingAllThatHappenedIsTheSameRun(t *testing.T) {
 		w.Reset(&options, tape)
 		w.begin()
 		w.Recorder.bootstrapped(&w)
-		w.Until(options.SafetyPhase)
+		w.Until(options.FaultPhase)
 		var again Simulation
 		taken := again.Perform(&options, w.Recorder.Actions)
 		if again.Hash != w.Hash || len(taken) != len(w.Recorder.Actions) || again.Messages != w.Messages {

@@ -53,7 +53,7 @@ func TestTheRatesOfTwoClocksDifferByNoMoreThanTheNodesAreTold(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= 50; seed++ {
 		options := options.Expand(seed, 0)
-		if !options.Trusted() {
+		if !options.ClocksWithinBound() {
 			continue
 		}
 		var w Simulation
@@ -73,8 +73,8 @@ func TestLeasesBreakWhereClocksErrMoreThanTheNodesAreTold(t *testing.T) {
 	broken := uint64(0)
 	for seed := uint64(1); seed <= 60; seed++ {
 		options := options.Expand(seed, 3)
-		options.LeaseReads, options.UnfitClocks = true, 0
-		options.ClockExcessPPM, options.Jumps, options.ReadDeposed = 300_000, 30, decisions.Million
+		options.LeaseReads, options.ClocksStopInPause = true, 0
+		options.ClockExcessPPM, options.ClockJumps, options.ReadAtDeposedLeader = 300_000, 30, decisions.Million
 		result := Run(seed, options)
 		if result.Failure != nil {
 			t.Errorf("seed %d breaks %s: %s", seed, result.Failure.Rule, result.Failure.What)

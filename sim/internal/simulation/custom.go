@@ -8,12 +8,12 @@ import (
 
 // RunCustom runs one seed with a custom workload. Options.Clients is the number of its clients,
 // and Options.SnapshotBytes must be enough for its state.
-func RunCustom(seed uint64, options options.Options, guest workload.Custom) Result {
+func RunCustom(seed uint64, options options.Options, custom workload.Custom) Result {
 	var w Simulation
-	options.Histories, options.Scans = false, false // there are no registers, and stores are not what is tested
+	options.CheckHistories, options.ScanStores = false, false // there are no registers, and stores are not what is tested
 	w.Reset(&options, decisions.Random(seed))
-	w.Workload.Custom = guest
-	w.Custom = guest.Machine
-	guest.Begin(&workload.Run{Workload: &w.Workload})
+	w.Workload.Custom = custom
+	w.Custom = custom.Machine
+	custom.Begin(&workload.Run{Workload: &w.Workload})
 	return w.finish(seed, &options)
 }

@@ -16,11 +16,11 @@ import (
 func (w *Simulation) exempt() bool {
 	switch {
 	case w.logsFull():
-		w.Coverage[coverage.Exhausted]++
-	case w.stalemate():
-		w.Coverage[coverage.Stalemates]++
+		w.Coverage[coverage.ExemptFullLogs]++
+	case w.noneElectable():
+		w.Coverage[coverage.ExemptNoneElectable]++
 	case w.Surviving != 0 && !w.AnyDead && !w.IsSurvivingQuorum(w.Surviving):
-		w.Coverage[coverage.Outvoted]++
+		w.Coverage[coverage.ExemptQuorumReplaced]++
 	default:
 		return false
 	}
@@ -29,7 +29,7 @@ func (w *Simulation) exempt() bool {
 
 // wasExempted reports whether an exemption has ended the liveness checks.
 func (w *Simulation) wasExempted() bool {
-	return w.Coverage[coverage.Exhausted]+w.Coverage[coverage.Stalemates]+w.Coverage[coverage.Outvoted] != 0
+	return w.Coverage[coverage.ExemptFullLogs]+w.Coverage[coverage.ExemptNoneElectable]+w.Coverage[coverage.ExemptQuorumReplaced] != 0
 }
 
 // logsFull reports whether so many voters have full logs that the other survivors are no quorum.
@@ -65,9 +65,9 @@ func (w *Simulation) reserved(s *cluster.Server) uint32 {
 	return count
 }
 
-// stalemate reports whether every server that could lead (it has log space and no unrecoverable
+// noneElectable reports whether every server that could lead (it has log space and no unrecoverable
 // entry) has an older log than a quorum (§3.6.1).
-func (w *Simulation) stalemate() bool {
+func (w *Simulation) noneElectable() bool {
 	hindered := false
 	for _, s := range w.Servers[:w.Count] {
 		switch {

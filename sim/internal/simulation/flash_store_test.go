@@ -15,15 +15,15 @@ import (
 func flashOptions() options.Options {
 	o := calmOptions()
 	o.Store, o.Reserve = options.FlashStore, options.ReserveMin
-	o.SafetyPhase *= 2
+	o.FaultPhase *= 2
 	return o
 }
 
 // flashSwitches are the faults of a board's flash.
 var flashSwitches = []faultSwitch{
-	{"power failures within a program or an erase", func(o *options.Options) { o.Crashes, o.CrashInStep = 9, decisions.Million }, coverage.FlashCuts},
-	{"rot", func(o *options.Options) { o.Rot = 3 }, coverage.Rotten},
-	{"rot that is repaired", func(o *options.Options) { o.Rot, o.Crashes, o.CrashInStep = 3, 3, decisions.Million }, coverage.Repairs},
+	{"power failures within a program or an erase", func(o *options.Options) { o.Crashes, o.CrashInStep = 9, decisions.Million }, coverage.FlashPowerFailures},
+	{"rot", func(o *options.Options) { o.EntryCorruptions = 3 }, coverage.CorruptEntries},
+	{"rot that is repaired", func(o *options.Options) { o.EntryCorruptions, o.Crashes, o.CrashInStep = 3, 3, decisions.Million }, coverage.Repairs},
 }
 
 func TestEveryFaultOfABoardsFlashCanBeSwitchedOnByItselfAndIsSurvived(t *testing.T) {
@@ -68,7 +68,7 @@ func TestTheOraclesNoticeAFlashThatIsNotWhatItSaid(t *testing.T) {
 			w := &Simulation{}
 			w.Reset(&options, decisions.Random(1))
 			w.begin()
-			w.Until(options.SafetyPhase)
+			w.Until(options.FaultPhase)
 			if w.Failure != nil || w.Invariants.CommitIndex() < 20 {
 				t.Fatalf("the cluster is not steady: %v", w.Failure)
 			}

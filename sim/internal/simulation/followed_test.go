@@ -19,7 +19,7 @@ var followedSeeds = flag.Uint64("followed", 6, "the number of runs whose journal
 func journalsOf(t *testing.T, seed uint64, directory string) (names []string) {
 	t.Helper()
 	var closers []func() error
-	_, err := Replay(tapeOf(new(Simulation), seed), Playback{Journal: func(id raft.ID) *trace.Journal {
+	_, err := Replay(tapeOf(new(Simulation), seed), ReplayOptions{Journal: func(id raft.ID) *trace.Journal {
 		file, err := os.Create(filepath.Join(directory, fmt.Sprint(id)))
 		if err != nil {
 			t.Fatal(err)

@@ -11,7 +11,7 @@ func idleOptions() options.Options {
 	return options.Options{
 		Nodes: 5, ElectionTimeout: 500 * options.Millisecond, Heartbeat: 100 * options.Millisecond,
 		MaxMessageBytes: 1024, MaxInflightBytes: 4096, MaxUncommitted: 8192, ChunkBytes: 256, LeaseReads: true,
-		StoreEntries: 256, StoreBytes: 16384, Reserve: 16 + 256/options.StoreBlocks, Sessions: 1, Scans: true,
+		StoreEntries: 256, StoreBytes: 16384, Reserve: 16 + 256/options.StoreBlocks, Sessions: 1, ScanStores: true,
 		DelayMin: options.Millisecond / 5, DelayMax: options.Millisecond,
 	}
 }
@@ -24,7 +24,7 @@ func Idle(seconds uint64) Result {
 	w.Reset(&o, decisions.Random(1))
 	w.idle(seconds * 1000 * options.Millisecond)
 	r := w.result()
-	r.Options = o
+	r.Options = o.Released()
 	return r
 }
 

@@ -20,11 +20,11 @@ import (
 // calmOptions are those of three nodes with leases, clients and no faults.
 func calmOptions() options.Options {
 	return options.Options{
-		Nodes: 3, ElectionTimeout: 500 * options.Millisecond, Heartbeat: 100 * options.Millisecond, SafetyPhase: 5000 * options.Millisecond,
+		Nodes: 3, ElectionTimeout: 500 * options.Millisecond, Heartbeat: 100 * options.Millisecond, FaultPhase: 5000 * options.Millisecond,
 		MaxMessageBytes: 1024, MaxInflightBytes: 1024, MaxUncommitted: 1024, ChunkBytes: 256, LeaseReads: true,
 		StoreEntries: 1024, StoreBytes: 65536, Reserve: 144, DelayMin: options.Millisecond, DelayMax: 2 * options.Millisecond,
 		FaultEvery: 500 * options.Millisecond, FaultLength: 500 * options.Millisecond,
-		Clients: 8, Sessions: 8, Patience: 500 * options.Millisecond, Histories: true,
+		Clients: 8, Sessions: 8, RequestTimeout: 500 * options.Millisecond, CheckHistories: true,
 		ClientEvery: 50 * options.Millisecond, BatchMax: 2, CommandMax: 16, OperatorEvery: 500 * options.Millisecond,
 	}
 }
@@ -46,7 +46,7 @@ func steadyCluster(t *testing.T, spec bool) (*Simulation, *cluster.Server, *clus
 	w := &Simulation{}
 	w.Reset(&options, decisions.Random(1))
 	w.begin()
-	w.Until(options.SafetyPhase)
+	w.Until(options.FaultPhase)
 	leader := w.EstablishedLeader()
 	if w.Failure != nil || leader == nil || w.Invariants.CommitIndex() < 10 {
 		t.Fatalf("the cluster is not steady: %v, %s", w.Failure, w.status())
@@ -71,7 +71,7 @@ var violations = []struct {
 	}},
 	{"a leader without a committed entry", "leader-completeness", func(w *Simulation, leader, _ *cluster.Server) {
 		w.Invariants.Leaders = w.Invariants.Leaders[:0]
-		w.Invariants.Committed = append(w.Invariants.Committed[:1], invariants.Commitment{Entry: referencelog.Entry{Term: 0, Hash: 1}, In: 0})
+		w.Invariants.Committed = append(w.Invariants.Committed[:1], invariants.CommittedEntry{Entry: referencelog.Entry{Term: 0, Hash: 1}, In: 0})
 		leader.Disk.WrittenLog.Base = 0
 		w.Invariants.CheckElection(leader)
 	}},

@@ -21,7 +21,7 @@ func logOptions() options.Options {
 	o := calmOptions()
 	o.Store, o.Reserve, o.LogCacheBytes = options.LogStore, 16, 1
 	o.DiskDelayMin, o.DiskDelayMax = options.Millisecond, 10*options.Millisecond
-	o.SafetyPhase *= 2
+	o.FaultPhase *= 2
 	o.Crashes = 1
 	return o
 }
@@ -36,16 +36,16 @@ var diskSwitches = []faultSwitch{
 	{"lost sectors", func(o *options.Options) { o.LostSectors = true }, coverage.LostSectors},
 	{"torn sectors", func(o *options.Options) { o.TornSectors = true }, coverage.TornSectors},
 	{"garbage in sectors", func(o *options.Options) { o.GarbageSectors = true }, coverage.GarbageSectors},
-	{"misdirected writes", func(o *options.Options) { o.StraySectors = 3 }, coverage.MisdirectedWrites},
-	{"lost writes", func(o *options.Options) { o.StraySectors = 3 }, coverage.LostWrites},
-	{"rot", func(o *options.Options) { o.Rot = 3 }, coverage.Rotten},
-	{"stale reads", func(o *options.Options) { o.Rot, o.StaleReads = 3, 1 }, coverage.StaleReads},
-	{"rotten headers", func(o *options.Options) { o.Decay = 3 }, coverage.RottenHeaders},
-	{"rotten markers", func(o *options.Options) { o.Decay = 3 }, coverage.RottenMarkers},
-	{"rotten unused space", func(o *options.Options) { o.Decay = 3 }, coverage.RottenUnused},
-	{"headers lost in both copies", func(o *options.Options) { o.Decay = 3 }, coverage.LostHeaders},
-	{"rotten snapshots", func(o *options.Options) { o.Decay, o.Compactions = 3, 1 }, coverage.RottenSnapshots},
-	{"refused stores", func(o *options.Options) { o.Decay, o.Crashes = 3, 3 }, coverage.RefusedStores},
+	{"misdirected writes", func(o *options.Options) { o.MisdirectedWrites = 3 }, coverage.MisdirectedWrites},
+	{"lost writes", func(o *options.Options) { o.MisdirectedWrites = 3 }, coverage.LostWrites},
+	{"rot", func(o *options.Options) { o.EntryCorruptions = 3 }, coverage.CorruptEntries},
+	{"stale reads", func(o *options.Options) { o.EntryCorruptions, o.TransientCorruption = 3, 1 }, coverage.TransientCorruptions},
+	{"rotten headers", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.CorruptHeaders},
+	{"rotten markers", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.CorruptIdentityFiles},
+	{"rotten unused space", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.CorruptUnusedSpace},
+	{"headers lost in both copies", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.LostHeaders},
+	{"rotten snapshots", func(o *options.Options) { o.MetadataCorruptions, o.Compactions = 3, 1 }, coverage.CorruptSnapshots},
+	{"refused stores", func(o *options.Options) { o.MetadataCorruptions, o.Crashes = 3, 3 }, coverage.RefusedStores},
 }
 
 func TestEveryFaultOfALogsDiskCanBeSwitchedOnByItselfAndIsSurvived(t *testing.T) {
@@ -57,7 +57,7 @@ func TestEveryFaultOfALogsDiskCanBeSwitchedOnByItselfAndIsSurvived(t *testing.T)
 
 func TestADiskFailureIsTracedWhereItHappens(t *testing.T) {
 	options := logOptions()
-	options.Crashes, options.FailedSyncs, options.FailedWrites, options.StraySectors = 0, 1, 1, 1
+	options.Crashes, options.FailedSyncs, options.FailedWrites, options.MisdirectedWrites = 0, 1, 1, 1
 	told := uint64(0)
 	result := Trace(1, options, func(e *trace.Event) {
 		if e.Kind == trace.Fault && e.Server != 0 && strings.HasPrefix(e.Text, "has a disk that") {
@@ -70,12 +70,12 @@ func TestADiskFailureIsTracedWhereItHappens(t *testing.T) {
 	}
 }
 
-func TestBeyondTheAtlasNodesRefuseRatherThanLie(t *testing.T) {
+func TestBeyondTheDamageLimitsNodesRefuseRatherThanLie(t *testing.T) {
 	refused := uint64(0)
 	for seed := uint64(1); seed <= 30; seed++ {
 		options := logOptions()
-		options.BeyondAtlas, options.Spec = true, true
-		options.Rot, options.Decay, options.StraySectors, options.Crashes, options.Compactions = 9, 9, 3, 9, 1
+		options.UnsurvivableDamage, options.Spec = true, true
+		options.EntryCorruptions, options.MetadataCorruptions, options.MisdirectedWrites, options.Crashes, options.Compactions = 9, 9, 3, 9, 1
 		result := Run(seed, options)
 		if result.Failure != nil {
 			t.Errorf("seed %d breaks %s: %s", seed, result.Failure.Rule, result.Failure.What)
@@ -87,19 +87,19 @@ func TestBeyondTheAtlasNodesRefuseRatherThanLie(t *testing.T) {
 	}
 }
 
-func TestASeedInAboutThreeRunsOnTheLogEngineAndAFewGoBeyondTheAtlas(t *testing.T) {
+func TestASeedInAboutThreeRunsOnTheLogEngineAndAFewGoBeyondTheDamageLimits(t *testing.T) {
 	logs, beyond := 0, 0
 	for seed := uint64(1); seed <= 3000; seed++ {
 		o := options.Expand(seed, 0)
 		if o.Store == options.LogStore {
 			logs++
 		}
-		if o.BeyondAtlas {
+		if o.UnsurvivableDamage {
 			beyond++
 		}
 	}
 	if logs < 800 || logs > 1400 || beyond < 20 || beyond > 120 {
-		t.Errorf("of 3,000 seeds %d run on the log engine and %d go beyond the atlas", logs, beyond)
+		t.Errorf("of 3,000 seeds %d run on the log engine and %d go beyond the damage limits", logs, beyond)
 	}
 }
 
@@ -111,7 +111,7 @@ func logCluster(t *testing.T) (w *Simulation, follower *cluster.Server) {
 	w = &Simulation{}
 	w.Reset(&options, decisions.Random(1))
 	w.begin()
-	w.Until(options.SafetyPhase)
+	w.Until(options.FaultPhase)
 	leader := w.EstablishedLeader()
 	if w.Failure != nil || leader == nil || w.Invariants.CommitIndex() < 20 {
 		t.Fatalf("the cluster is not steady: %v", w.Failure)
@@ -151,8 +151,8 @@ func TestTheOraclesNoticeAStoreThatIsNotWhatItSaid(t *testing.T) {
 		"another snapshot":                 func(s *cluster.Server) { s.Disk.DurableLog.Snapshot++ },
 		"damage that no fault has caused": func(s *cluster.Server) {
 			b := &s.Disk.Wal.Layout.Batches[0]
-			s.Disk.Wal.Device.Spoil(b.File, b.Offset)
-			s.Disk.Wal.Device.Spoil(b.File, b.Offset+b.Bytes-b.HeaderBytes)
+			s.Disk.Wal.Device.FailReads(b.File, b.Offset)
+			s.Disk.Wal.Device.FailReads(b.File, b.Offset+b.Bytes-b.HeaderBytes)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -169,7 +169,7 @@ func TestTheOraclesNoticeAStoreThatIsNotWhatItSaid(t *testing.T) {
 }
 
 // Damage limit 5: damage to the last batch looks like a torn write.
-func TestTheAtlasSparesTheLastBatchThatIsKnownToBeDurable(t *testing.T) {
+func TestTheDamageLimitsSpareTheLastBatchThatIsKnownToBeDurable(t *testing.T) {
 	_, s := logCluster(t)
 	l := s.Disk.Wal
 	last := l.Layout.Last()

@@ -14,11 +14,11 @@ func guardedCluster(t *testing.T) (w *Simulation, leader, follower *cluster.Serv
 	t.Helper()
 	o := calmOptions()
 	o.Store, o.Reserve, o.OldDisks = options.LogStore, options.ReserveMin, 1
-	o.DiskDelayMax, o.FaultEvery = options.Millisecond, 1000*o.SafetyPhase
+	o.DiskDelayMax, o.FaultEvery = options.Millisecond, 1000*o.FaultPhase
 	w = &Simulation{}
 	w.Reset(&o, decisions.Random(1))
 	w.begin()
-	w.Until(o.SafetyPhase)
+	w.Until(o.FaultPhase)
 	if leader = w.EstablishedLeader(); leader == nil || w.Failure != nil {
 		t.Fatalf("the cluster is not steady: %v, %s", w.Failure, w.status())
 	}
@@ -27,9 +27,9 @@ func guardedCluster(t *testing.T) (w *Simulation, leader, follower *cluster.Serv
 
 func TestAnOldDiskIsRefusedWhereAPeerHasHeardFromANewerOne(t *testing.T) {
 	w, _, follower := guardedCluster(t)
-	image, member := follower.TakeImage(), follower.Member
+	image, member := follower.CopyDisk(), follower.Member
 	w.pass(10)
-	follower.RestartFromImage(image)
+	follower.RestartFromDiskCopy(image)
 	w.pass(20)
 	if w.Rare[coverage.OldDiskRefused] != 1 || follower.Member == member || w.Failure != nil {
 		t.Errorf("%d were refused, server %d is %v, and was %v (%v)", w.Rare[coverage.OldDiskRefused], follower.ID, follower.Member, member, w.Failure)
@@ -49,14 +49,14 @@ func TestAServerWithTheDiskThatItHadIsNeverRefused(t *testing.T) {
 
 func TestAnOldDiskThatNoPeerRemembersGoesUndetected(t *testing.T) {
 	w, _, follower := guardedCluster(t)
-	image := follower.TakeImage()
+	image := follower.CopyDisk()
 	w.pass(10)
 	for _, s := range w.Servers[:w.Count] {
 		if s != follower {
 			s.Kill()
 		}
 	}
-	follower.RestartFromImage(image)
+	follower.RestartFromDiskCopy(image)
 	w.pass(10)
 	if w.Rare[coverage.OldDiskUnknown] != 1 || w.Rare[coverage.OldDiskRefused] != 0 {
 		t.Errorf("%d old disks were refused, and %d went undetected", w.Rare[coverage.OldDiskRefused], w.Rare[coverage.OldDiskUnknown])
@@ -65,11 +65,11 @@ func TestAnOldDiskThatNoPeerRemembersGoesUndetected(t *testing.T) {
 
 func TestTheOraclesNoticeAnOldDiskThatIsBelieved(t *testing.T) {
 	w, _, follower := guardedCluster(t)
-	image := follower.TakeImage()
+	image := follower.CopyDisk()
 	w.pass(10)
 	follower.Halt()
 	follower.Disk.Crash()
-	follower.RestoreImage(image)
+	follower.RestoreDiskCopy(image)
 	w.pass(10)
 	if w.Failure == nil {
 		t.Errorf("a server runs on an old disk, and no rule is broken (%s)", w.status())
@@ -79,13 +79,13 @@ func TestTheOraclesNoticeAnOldDiskThatIsBelieved(t *testing.T) {
 func TestOldDisksAndServersLostForGoodBreakNothing(t *testing.T) {
 	skipShort(t)
 	calm := calmOptions()
-	calm.Store, calm.Reserve, calm.DiskDelayMax, calm.SafetyPhase = options.LogStore, options.ReserveMin, options.Millisecond, 10*calm.SafetyPhase
+	calm.Store, calm.Reserve, calm.DiskDelayMax, calm.FaultPhase = options.LogStore, options.ReserveMin, options.Millisecond, 10*calm.FaultPhase
 	for _, s := range [...]struct {
 		on  func(*options.Options)
-		met coverage.Rare
+		met coverage.RareEvent
 	}{
 		{func(o *options.Options) { o.OldDisks = 1 }, coverage.OldDiskRefused},
-		{func(o *options.Options) { o.Deaths, o.Changes, o.Spares = 1, 1, 2 }, coverage.ServerLostForGood},
+		{func(o *options.Options) { o.PermanentFailures, o.Changes, o.Spares = 1, 1, 2 }, coverage.ServerLostForGood},
 	} {
 		options, count := calm, uint64(0)
 		s.on(&options)

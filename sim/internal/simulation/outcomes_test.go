@@ -57,7 +57,7 @@ func TestWhereOnlyOutcomesCountInvariantsMayBeBroken(t *testing.T) {
 	for _, v := range violations {
 		t.Run(v.name, func(t *testing.T) {
 			w, leader, follower := steady(t)
-			w.Options.Outcomes = true
+			w.Options.BlackBoxOnly = true
 			func() {
 				defer func() { _ = recover() }() // what is made to believe it broke may well panic
 				v.violate(w, leader, follower)
@@ -78,7 +78,7 @@ func TestWhereOnlyOutcomesCountInvariantsMayBeBroken(t *testing.T) {
 
 func TestWhereOnlyOutcomesCountAnAssertionEndsAProcessThatStartsAgain(t *testing.T) {
 	w, _, follower := steady(t)
-	w.Options.Outcomes = true
+	w.Options.BlackBoxOnly = true
 	boot := follower.Boot
 	func() {
 		defer w.RecoverPanic()
@@ -97,7 +97,7 @@ func TestRunsOfACorrectCoreHoldWhereOnlyOutcomesCount(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= 40; seed++ {
 		options := options.Expand(seed, 0)
-		options.Outcomes = true
+		options.BlackBoxOnly = true
 		if result := Run(seed, options); result.Failure != nil {
 			t.Errorf("seed %d: %s: %s", seed, result.Failure.Rule, result.Failure.What)
 		}

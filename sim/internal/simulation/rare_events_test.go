@@ -14,20 +14,20 @@ import (
 
 func TestTheRareEventsAreManyAndHaveNames(t *testing.T) {
 	var sum Summary
-	if all := sum.Sometimes(); len(all) != len(coverage.RareNames)+len(coverage.Counted) || len(all) < 40 || len(sum.SometimesMissing()) != len(all) {
+	if all := sum.RareEvents(); len(all) != len(coverage.RareNames)+len(coverage.Counted) || len(all) < 40 || len(sum.MissingRareEvents()) != len(all) {
 		t.Errorf("%d names of %d rare events, of which %d are missing where nothing happened",
-			len(all), len(coverage.RareNames)+len(coverage.Counted), len(sum.SometimesMissing()))
+			len(all), len(coverage.RareNames)+len(coverage.Counted), len(sum.MissingRareEvents()))
 	}
 }
 
 func TestASweepTellsInWhichSeedsARareEventOccurred(t *testing.T) {
 	var sum Summary
 	for seed, count := range map[uint64]uint64{7: 2, 8: 0, 9: 1} {
-		var counts [coverage.RareMax]uint64
+		var counts [coverage.RareEventsMax]uint64
 		counts[rareNamed("split vote")] = count
 		sum.rare.Add(seed, &counts, new(coverage.Counts))
 	}
-	met := sum.Sometimes()["split vote"]
+	met := sum.RareEvents()["split vote"]
 	if met.Count != 3 || met.Seeds != 2 || met.First != 7 && met.First != 9 {
 		t.Errorf("%+v, want 3 in 2 seeds", met)
 	}
@@ -40,7 +40,7 @@ func TestRareEventsOccurInAFewHundredSeeds(t *testing.T) {
 		coverage.RareNames[coverage.OldTermOverwritten]: true, coverage.RareNames[coverage.LeaderOutside]: true, coverage.RareNames[coverage.LeaseJump]: true,
 		"lease broken by wrong clocks": true, "snapshot adopted, log kept": true,
 	}
-	for _, name := range sum.SometimesMissing() {
+	for _, name := range sum.MissingRareEvents() {
 		if !rarer[name] {
 			t.Errorf("in 300 seeds there was no %s", name)
 		}
@@ -50,7 +50,7 @@ func TestRareEventsOccurInAFewHundredSeeds(t *testing.T) {
 // occurrences are what must, and what must not, be taken for a rare event.
 var occurrences = []struct {
 	name   string
-	event  coverage.Rare
+	event  coverage.RareEvent
 	meets  bool
 	happen func(w *Simulation, leader, follower *cluster.Server)
 }{
@@ -81,39 +81,39 @@ var occurrences = []struct {
 	{"a hint behind one term", rareNamed("back-up over several terms"), false, func(w *Simulation, leader, follower *cluster.Server) { rejectWithHint(w, leader, follower, 1) }},
 	{"a chunk that is sent again", coverage.SnapshotResumed, true, func(w *Simulation, leader, follower *cluster.Server) {
 		for range 2 {
-			w.Invariants.DetectInSent(leader, &raft.Message{Kind: raft.SnapshotChunk, Index: 9, Offset: 64}, follower.Slot)
+			w.Invariants.CountRareInSent(leader, &raft.Message{Kind: raft.SnapshotChunk, Index: 9, Offset: 64}, follower.Slot)
 		}
 	}},
 	{"a chunk after another", coverage.SnapshotResumed, false, func(w *Simulation, leader, follower *cluster.Server) {
 		for offset := range uint64(3) {
-			w.Invariants.DetectInSent(leader, &raft.Message{Kind: raft.SnapshotChunk, Index: 9, Offset: offset}, follower.Slot)
+			w.Invariants.CountRareInSent(leader, &raft.Message{Kind: raft.SnapshotChunk, Index: 9, Offset: offset}, follower.Slot)
 		}
 	}},
 	{"a proposal that does not go to a peer in full stream", rareNamed("in-flight window full"), true, func(w *Simulation, leader, follower *cluster.Server) {
-		w.Invariants.DetectInSent(leader, &raft.Message{Kind: raft.Append}, follower.Slot)
-		w.Invariants.Detect(leader, &raft.Input{Kind: raft.Propose}, &raft.Effects{})
+		w.Invariants.CountRareInSent(leader, &raft.Message{Kind: raft.Append}, follower.Slot)
+		w.Invariants.CountRareEvents(leader, &raft.Input{Kind: raft.Propose}, &raft.Effects{})
 	}},
 	{"a proposal that does not go to a peer that is probed", rareNamed("in-flight window full"), false, func(w *Simulation, leader, follower *cluster.Server) {
 		leader.Activity.Pipelining = 0
-		w.Invariants.DetectInSent(leader, &raft.Message{Kind: raft.Append, Probe: true}, follower.Slot)
-		w.Invariants.Detect(leader, &raft.Input{Kind: raft.Propose}, &raft.Effects{})
+		w.Invariants.CountRareInSent(leader, &raft.Message{Kind: raft.Append, Probe: true}, follower.Slot)
+		w.Invariants.CountRareEvents(leader, &raft.Input{Kind: raft.Propose}, &raft.Effects{})
 	}},
 	{"an entry removed that a quorum has", coverage.OldTermOverwritten, true, func(w *Simulation, _, follower *cluster.Server) {
-		w.Invariants.DetectInTruncation(follower, follower.Disk.WrittenLog.Last)
+		w.Invariants.CountRareInTruncation(follower, follower.Disk.WrittenLog.Last)
 	}},
 	{"an entry removed that no other server has", coverage.OldTermOverwritten, false, func(w *Simulation, _, follower *cluster.Server) {
 		k := referencelog.Entry{Term: follower.LastState.Term, Hash: 1}
 		follower.Disk.WrittenLog.Put(k)
 		follower.Disk.DurableLog.Put(k)
-		w.Invariants.DetectInTruncation(follower, follower.Disk.WrittenLog.Last)
+		w.Invariants.CountRareInTruncation(follower, follower.Disk.WrittenLog.Last)
 	}},
 	{"a lease that was served by and is gone", coverage.LeaseExpired, true, func(w *Simulation, leader, _ *cluster.Server) {
 		leader.Activity.LeaseTerm = leader.LastState.Term
-		w.Invariants.DetectInLease(leader)
+		w.Invariants.CountRareInLease(leader)
 	}},
 	{"a lease that was never served by", coverage.LeaseExpired, false, func(w *Simulation, leader, _ *cluster.Server) {
 		leader.Activity.LeaseTerm = leader.LastState.Term - 1
-		w.Invariants.DetectInLease(leader)
+		w.Invariants.CountRareInLease(leader)
 	}},
 }
 
@@ -125,7 +125,7 @@ func campaignAgain(w *Simulation, s *cluster.Server, term raft.Term) {
 	in.Room = s.Disk.Room()
 	var out raft.Effects
 	s.Driver.Node().Step(s.Clock.Now(), &in, &out) // it campaigns at once
-	w.Invariants.Detect(s, &in, &out)
+	w.Invariants.CountRareEvents(s, &in, &out)
 }
 
 // replyToCandidate shows the detectors a reply to a vote or pre-vote request.
@@ -135,7 +135,7 @@ func replyToCandidate(w *Simulation, s, candidate *cluster.Server, kind raft.Mes
 	out.Messages[0].Reject = reject
 	free := *s // one that has not voted
 	free.Driver = raft.Driver{}
-	w.Invariants.Detect(&free, &raft.Input{Kind: raft.Receive, Message: m}, &out)
+	w.Invariants.CountRareEvents(&free, &raft.Input{Kind: raft.Receive, Message: m}, &out)
 }
 
 // rejectWithHint has a follower reject an Append and hint at a place so many terms before.
@@ -145,14 +145,14 @@ func rejectWithHint(w *Simulation, leader, follower *cluster.Server, terms raft.
 		leader.Disk.WrittenLog.Put(referencelog.Entry{Term: leader.LastState.Term + 1 + next, Hash: 1})
 	}
 	m := raft.Message{Kind: raft.AppendReply, From: follower.Member, Term: leader.LastState.Term, Reject: true, Index: leader.Disk.WrittenLog.Last, Last: hint}
-	w.Invariants.Detect(leader, &raft.Input{Kind: raft.Receive, Message: m}, &raft.Effects{})
+	w.Invariants.CountRareEvents(leader, &raft.Input{Kind: raft.Receive, Message: m}, &raft.Effects{})
 }
 
 func TestARareEventIsDistinguishedFromWhatLooksLikeIt(t *testing.T) {
 	for _, o := range occurrences {
 		t.Run(o.name, func(t *testing.T) {
 			w, leader, follower := steady(t)
-			w.Rare = [coverage.RareMax]uint64{}
+			w.Rare = [coverage.RareEventsMax]uint64{}
 			o.happen(w, leader, follower)
 			if met := w.Rare[o.event] != 0; met != o.meets {
 				t.Errorf("taken for %q: %v", coverage.RareNames[o.event], met)
@@ -162,10 +162,10 @@ func TestARareEventIsDistinguishedFromWhatLooksLikeIt(t *testing.T) {
 }
 
 // rareNamed returns the rare event of a name.
-func rareNamed(name string) coverage.Rare {
+func rareNamed(name string) coverage.RareEvent {
 	i := slices.Index(coverage.RareNames, name)
 	if i < 0 {
 		panic("no rare event is called " + name)
 	}
-	return coverage.Rare(i)
+	return coverage.RareEvent(i)
 }

@@ -12,10 +12,10 @@ import (
 // Names of what the simulator does between events.
 const (
 	BootstrapAction = "found" // always the first action
-	CalmAction      = "calm"  // the faults are over
+	EndFaultsAction = "calm"  // the faults are over
 	// Only of lists that were shrunk, as their last actions:
 	HealAction  = "heal"  // all faults end, things happen by themselves, and the cluster must recover
-	JudgeAction = "judge" // the clients' histories are checked
+	CheckAction = "judge" // the clients' histories are checked
 )
 
 // A Recorder notes what happens in a run, as actions. It needs decisions that are recorded.
@@ -44,7 +44,7 @@ func (r *Recorder) beginHealing(w *Simulation) { r.healing = len(w.Decisions.Cho
 // beginCalm is called when the faults end. The caller calls the result once they have ended.
 func (r *Recorder) beginCalm(w *Simulation) func() {
 	since := len(w.Decisions.Choices)
-	return func() { r.add(w, &trace.Action{Kind: CalmAction, At: w.Now}, since) }
+	return func() { r.add(w, &trace.Action{Kind: EndFaultsAction, At: w.Now}, since) }
 }
 
 // dispatch dispatches an event and records it, unless it has no effect.
@@ -66,7 +66,7 @@ func (r *Recorder) dispatch(w *Simulation, e *events.Event) {
 // moot reports whether an event is for a process that has ended or is paused.
 func (w *Simulation) moot(e *events.Event) bool {
 	switch e.Kind {
-	case events.Client, events.Request, events.AskDeposed, events.Operator, events.AbortTransfer, events.Fault:
+	case events.Client, events.Request, events.ReadAtDeposedLeader, events.Operator, events.AbortTransfer, events.Fault:
 		return false
 	}
 	s := w.Servers[e.Server]
@@ -84,10 +84,10 @@ func (w *Simulation) actionOf(e *events.Event) trace.Action {
 		if w.Workload.Quiet {
 			a.Value = 1
 		}
-	case events.Request, events.AskDeposed, events.Operator:
+	case events.Request, events.ReadAtDeposedLeader, events.Operator:
 		a.Server = 0
 	case events.Fault:
-		if kind := e.Value & 0xff; kind != faults.ClogServer && kind != faults.EndSlowness && kind != faults.EndFullness {
+		if kind := e.Value & 0xff; kind != faults.StallServer && kind != faults.EndSlowness && kind != faults.EndFullness {
 			a.Server = 0
 		}
 	}

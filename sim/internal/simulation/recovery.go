@@ -28,10 +28,10 @@ func (w *Simulation) liveness() {
 		w.expectQuorumRecovers(w.Survivors())
 		return
 	}
-	if w.Options.LastCopies {
+	if w.Options.LoseAllButOneCopy {
 		w.faults.CorruptCompacted()
 	}
-	if w.Decisions.Chance(w.Options.FrozenCore) {
+	if w.Decisions.Chance(w.Options.HealQuorumOnly) {
 		if inside := w.chooseSurvivors(); inside != 0 {
 			w.expectQuorumRecovers(inside)
 			return
@@ -41,7 +41,7 @@ func (w *Simulation) liveness() {
 	w.endFaults()
 	steps := []func(*Simulation){
 		(*Simulation).expectLeader, (*Simulation).expectMembership, (*Simulation).expectAnswers, (*Simulation).expectConvergence,
-		(*Simulation).expectSteadiness, (*Simulation).isolateFollower, (*Simulation).deafenFollower,
+		(*Simulation).expectStableLeader, (*Simulation).isolateFollower, (*Simulation).cutLeaderToFollower,
 		(*Simulation).expectConvergence,
 	}
 	if w.Workload.Custom != nil {
@@ -88,7 +88,7 @@ func (w *Simulation) healServer(s *cluster.Server) {
 	switch {
 	case !s.Up:
 		w.Coverage[coverage.Restarts]++
-		s.StartWithAdmission()
+		s.StartWithRollbackCheck()
 	case s.Disk.Unrecoverable:
 		s.Crash() // the operator restarts it to find out
 	}
@@ -127,7 +127,7 @@ func (w *Simulation) expectLeader() {
 func (w *Simulation) repairBound() uint64 {
 	bodies := uint64(0)
 	for _, s := range w.Servers[:w.Count] {
-		if w.Options.LastCopies && w.Survives(s) {
+		if w.Options.LoseAllButOneCopy && w.Survives(s) {
 			bodies += uint64(len(s.Disk.LostBodies))
 		}
 	}
@@ -236,10 +236,10 @@ func (w *Simulation) converged() bool {
 	return true
 }
 
-// expectSteadiness checks that a leader connected to all servers stays, once all delayed messages
+// expectStableLeader checks that a leader connected to all servers stays, once all delayed messages
 // and writes have completed.
-func (w *Simulation) expectSteadiness() {
-	w.Until(max(w.Now, w.Options.SafetyPhase+4*w.Options.FaultLength))
+func (w *Simulation) expectStableLeader() {
+	w.Until(max(w.Now, w.Options.FaultPhase+4*w.Options.FaultLength))
 	leader, term := w.EstablishedLeader(), w.highestTerm()
 	if leader == nil {
 		w.Fail("stability", "the leader was lost although all is well (%s)", w.status())
@@ -271,16 +271,16 @@ func (w *Simulation) isolateFollower() {
 	w.expectSame(leader, term, "when a follower that was cut off came back")
 }
 
-// deafenFollower cuts the leader's messages to one voter, without
+// cutLeaderToFollower cuts the leader's messages to one voter, without
 // proposals, so that its log stays as good as any. It will campaign; but the
 // others hear the leader and must not help (leader stickiness, §4.2.3).
-func (w *Simulation) deafenFollower() {
+func (w *Simulation) cutLeaderToFollower() {
 	leader, term := w.EstablishedLeader(), w.highestTerm()
 	follower := w.SpareFollower(leader)
 	if follower == nil {
 		return
 	}
-	w.Coverage[coverage.Deafenings]++
+	w.Coverage[coverage.OneWayFollowerCuts]++
 	w.Workload.Quiet = true
 	if !w.await(convergenceBound, w.converged) {
 		w.Fail("liveness-convergence", "members differ although no client proposes (%s)", w.status())
@@ -300,7 +300,7 @@ func (w *Simulation) pass(timeouts uint64) { w.Until(w.Now + timeouts*w.Options.
 
 // expectSame checks that the leader still leads and that no member's term grew.
 func (w *Simulation) expectSame(leader *cluster.Server, term raft.Term, when string) {
-	w.Evaluated[rules.AtSteadiness]++
+	w.Evaluated[rules.AtStableLeader]++
 	if w.Failure == nil && (leader == nil || w.EstablishedLeader() != leader || w.highestTerm() != term) {
 		w.Fail("stability", "the leader of term %d was deposed or the term grew %s (%s)", term, when, w.status())
 	}

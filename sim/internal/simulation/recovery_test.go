@@ -56,7 +56,7 @@ func TestABrokenServerStaysAsItIs(t *testing.T) {
 				out++
 			}
 		}
-		hears, talks := kind == muteForGood || kind == goneForGood, kind == deafForGood || kind == goneForGood
+		hears, talks := kind == sendsNothingForGood || kind == goneForGood, kind == receivesNothingForGood || kind == goneForGood
 		if (in == 2) != hears || (out == 2) != talks || outside.Up == (kind == goneForGood) || (outside.PausedUntil == events.Never) != (kind == pausedForGood) {
 			t.Errorf("broken by %d: it is up: %v, %d can talk to it, it can talk to %d, it is paused until %d",
 				kind, outside.Up, in, out, outside.PausedUntil)
@@ -71,7 +71,7 @@ func TestASurvivingQuorumRecoversAlone(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= 30; seed++ {
 		options := options.Expand(seed, 0)
-		options.FrozenCore = decisions.Million
+		options.HealQuorumOnly = decisions.Million
 		var w Simulation
 		r := w.Run(seed, &options, decisions.Random(seed))
 		if r.Failure != nil {
@@ -115,7 +115,7 @@ func TestNoExcuseIsGivenLightly(t *testing.T) {
 	}{
 		{"nothing", func(_ *Simulation, _, _, _ *cluster.Server) {}, 0, false},
 		{"one full log of three", func(_ *Simulation, _, follower, _ *cluster.Server) { fillReserve(follower) }, 0, false},
-		{"two full logs of three", func(_ *Simulation, _, follower, other *cluster.Server) { fillReserve(follower); fillReserve(other) }, coverage.Exhausted, true},
+		{"two full logs of three", func(_ *Simulation, _, follower, other *cluster.Server) { fillReserve(follower); fillReserve(other) }, coverage.ExemptFullLogs, true},
 		{"two logs full of commands", func(_ *Simulation, _, follower, other *cluster.Server) {
 			fillWithCommands(follower)
 			fillWithCommands(other)
@@ -123,7 +123,7 @@ func TestNoExcuseIsGivenLightly(t *testing.T) {
 		{"one full log, and another server outside", func(w *Simulation, _, follower, other *cluster.Server) {
 			fillReserve(follower)
 			w.Surviving = (1<<w.Count - 1) &^ (1 << other.Slot)
-		}, coverage.Exhausted, true},
+		}, coverage.ExemptFullLogs, true},
 		{"full logs of what is committed", func(_ *Simulation, _, follower, other *cluster.Server) {
 			for _, s := range []*cluster.Server{follower, other} {
 				fillReserve(s)
@@ -140,7 +140,7 @@ func TestNoExcuseIsGivenLightly(t *testing.T) {
 				ahead(s)
 				loseLastBody(s)
 			}
-		}, coverage.Stalemates, true},
+		}, coverage.ExemptNoneElectable, true},
 		{"one lost body, and one who is ahead but whole", func(_ *Simulation, _, follower, other *cluster.Server) {
 			ahead(follower)
 			loseLastBody(follower)
@@ -153,7 +153,7 @@ func TestNoExcuseIsGivenLightly(t *testing.T) {
 			w.Surviving = 1<<leader.Slot | 1<<follower.Slot
 			c := &follower.LastState.Configuration
 			c.Outgoing, c.Voters = c.Voters, c.Find(other.Member)|c.Find(follower.Member)
-		}, coverage.Outvoted, true},
+		}, coverage.ExemptQuorumReplaced, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w, leader, follower := steady(t)
@@ -162,7 +162,7 @@ func TestNoExcuseIsGivenLightly(t *testing.T) {
 			other := w.Servers[3-leader.Slot-follower.Slot]
 			c.happen(w, leader, follower, other)
 			if w.exempt() != c.excused || c.excused && w.Coverage[c.excuse] != 1 {
-				t.Errorf("excused: %v, by %d full logs and %d stalemates", !c.excused, w.Coverage[coverage.Exhausted], w.Coverage[coverage.Stalemates])
+				t.Errorf("excused: %v, by %d full logs and %d stalemates", !c.excused, w.Coverage[coverage.ExemptFullLogs], w.Coverage[coverage.ExemptNoneElectable])
 			}
 		})
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A Playback sets where a replay stops and what it reports.
-type Playback struct {
+// A ReplayOptions sets where a replay stops and what it reports.
+type ReplayOptions struct {
 	// UntilTime stops before the first event after that true time, in nanoseconds. UntilEvent
 	// stops after that many events. Zero means no limit.
 	UntilTime  uint64
@@ -27,23 +27,23 @@ type Playback struct {
 type Replayed struct {
 	Result
 	Halted  bool // before its end, as asked for
-	Servers []Observed
+	Servers []ReplayedServer
 }
 
-// An Observed server is one as it was when a replay ended.
-type Observed struct {
+// A ReplayedServer server is one as it was when a replay ended.
+type ReplayedServer struct {
 	ID    raft.ID
 	Up    bool
 	State trace.State // of a server that is up
 }
 
 // Replay runs a recording again. An invalid recording is an error, not a panic.
-func Replay(t *trace.Tape, p Playback) (replayed *Replayed, err error) {
+func Replay(t *trace.Tape, p ReplayOptions) (replayed *Replayed, err error) {
 	options, err := options.Parse(t.Options)
 	if err != nil {
 		return nil, err
 	}
-	w := Simulation{halt: &halt{Playback: p}}
+	w := Simulation{halt: &stopReplay{ReplayOptions: p}}
 	w.Emit = p.Tell
 	if p.Journal != nil {
 		for i := range int(options.Nodes) + int(options.Spares) {
@@ -89,15 +89,15 @@ func (w *Simulation) RunActions(seed uint64, o *options.Options, actions []trace
 	w.Perform(o, actions)
 	hash := w.Hash
 	r := w.result()
-	r.Seed, r.Options, r.Hash = seed, *o, hash
+	r.Seed, r.Options, r.Hash = seed, o.Released(), hash
 	return r
 }
 
 // observed are the servers as they are now.
-func (w *Simulation) observed() []Observed {
-	var all []Observed
+func (w *Simulation) observed() []ReplayedServer {
+	var all []ReplayedServer
 	for _, s := range w.Servers[:w.Count] {
-		o := Observed{ID: s.ID, Up: s.Up}
+		o := ReplayedServer{ID: s.ID, Up: s.Up}
 		if s.Up {
 			o.State = s.StateOf()
 		}
@@ -106,14 +106,14 @@ func (w *Simulation) observed() []Observed {
 	return all
 }
 
-// A halt ends a replay before its end.
-type halt struct {
-	Playback
+// A stopReplay ends a replay before its end.
+type stopReplay struct {
+	ReplayOptions
 	over bool
 }
 
 // reached ends the run at its limit. It sets a failure, because that stops every loop.
-func (h *halt) reached(w *Simulation, next uint64) bool {
+func (h *stopReplay) reached(w *Simulation, next uint64) bool {
 	if h.UntilEvent > 0 && w.Events >= h.UntilEvent || h.UntilTime > 0 && next > h.UntilTime {
 		h.over = true
 		w.Failure = &rules.Failure{Rule: "halted", What: "the replay ends here", At: w.Now}

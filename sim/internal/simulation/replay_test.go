@@ -23,16 +23,16 @@ func TestAReplayEndsWhereItShouldAndShowsAllServers(t *testing.T) {
 	whole := w.Run(5, &options, recording)
 	tape := whole.Tape()
 	tape.Choices = w.Decisions.Choices
-	r, err := Replay(&tape, Playback{UntilEvent: 500})
+	r, err := Replay(&tape, ReplayOptions{UntilEvent: 500})
 	if err != nil || !r.Halted || r.Events != 500 || r.Failure != nil || len(r.Servers) != w.Count {
 		t.Errorf("halted %v after %d events with %d servers, %v", r.Halted, r.Events, len(r.Servers), err)
 	}
 	last := uint64(0)
-	r, err = Replay(&tape, Playback{UntilTime: 2_000_000_000, Tell: func(e *trace.Event) { last = e.At }})
+	r, err = Replay(&tape, ReplayOptions{UntilTime: 2_000_000_000, Tell: func(e *trace.Event) { last = e.At }})
 	if err != nil || !r.Halted || last > 2_000_000_000 || last < 1_000_000_000 {
 		t.Errorf("halted %v, the last event at %d, %v", r.Halted, last, err)
 	}
-	r, err = Replay(&tape, Playback{})
+	r, err = Replay(&tape, ReplayOptions{})
 	if err != nil || r.Halted || r.Hash != whole.Hash {
 		t.Errorf("hash %016x, replayed %016x, %v", whole.Hash, r.Hash, err)
 	}
@@ -59,7 +59,7 @@ func TestOptionsThatMakeNoSenseAreRefused(t *testing.T) {
 		{Name: "CommandMax", Value: "4000000000"},
 		{Name: "MaxMessageBytes", Value: "4000000000"},
 	} {
-		if _, err := Replay(whole(o), Playback{}); err == nil {
+		if _, err := Replay(whole(o), ReplayOptions{}); err == nil {
 			t.Errorf("%s=%s was taken", o.Name, o.Value)
 		}
 	}
@@ -92,7 +92,7 @@ func TestAllThatHappensToANodeReplaysFromItsJournal(t *testing.T) {
 		tape := tapeOf(&w, seed)
 		var file bytes.Buffer
 		j := trace.NewJournal(&file, "test")
-		if r, err := Replay(tape, Playback{Journal: journalFor(1, j)}); err != nil || r.Hash != tape.Hash {
+		if r, err := Replay(tape, ReplayOptions{Journal: journalFor(1, j)}); err != nil || r.Hash != tape.Hash {
 			t.Fatalf("with a journal the hash is %016x, without %016x, %v", r.Hash, tape.Hash, err)
 		}
 		if err := j.Close(); err != nil {
@@ -114,7 +114,7 @@ func TestTheJournalsOfServersThatRestartTellOfEveryLife(t *testing.T) {
 	var journals []*trace.Journal
 	var names []string
 	lives := map[uint32]int{}
-	_, err := Replay(tapeOf(&Simulation{}, 1), Playback{
+	_, err := Replay(tapeOf(&Simulation{}, 1), ReplayOptions{
 		Journal: func(id raft.ID) *trace.Journal {
 			file, err := os.Create(filepath.Join(directory, fmt.Sprint(id)))
 			if err != nil {

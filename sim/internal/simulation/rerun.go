@@ -3,6 +3,7 @@ package simulation
 import (
 	"fmt"
 
+	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 	"github.com/driftless-raft/driftless/sim/internal/runhash"
 )
@@ -20,7 +21,7 @@ func (r *Result) rerunDue() bool {
 // results.
 func (r *Result) rerun() {
 	done := make(chan Result)
-	go func() { done <- Run(r.Seed, r.Options) }()
+	go func() { done <- Run(r.Seed, *options.Internal(&r.Options)) }()
 	r.compare(<-done)
 }
 

@@ -16,7 +16,7 @@ import (
 // A Result is the outcome of a run.
 type Result struct {
 	Seed      uint64
-	Options   options.Options
+	Options   options.Released
 	Failure   *rules.Failure // nil if all rules held
 	Hash      uint64         // of everything that happened
 	Messages  uint64         // delivered to a node
@@ -27,7 +27,7 @@ type Result struct {
 	Scans     uint64 // of all stores
 	Coverage  coverage.Counts
 
-	rare          [coverage.RareMax]uint64
+	rare          [coverage.RareEventsMax]uint64
 	evaluated     rules.Evaluations
 	reruns        uint64
 	rerunMessages uint64
@@ -50,7 +50,7 @@ func (w *Simulation) Run(seed uint64, options *options.Options, t decisions.Sour
 func (w *Simulation) finish(seed uint64, options *options.Options) Result {
 	w.runPhases()
 	r := w.result()
-	r.Seed, r.Options = seed, *options
+	r.Seed, r.Options = seed, options.Released()
 	return r
 }
 
@@ -72,19 +72,19 @@ func (w *Simulation) runPhases() {
 	if w.Recorder != nil {
 		w.Recorder.bootstrapped(w)
 	}
-	if w.Options.Played {
+	if w.Options.Interactive {
 		w.play()
 		return
 	}
-	w.Until(w.Options.SafetyPhase)
-	if w.Failure == nil && !w.Options.BeyondAtlas {
+	w.Until(w.Options.FaultPhase)
+	if w.Failure == nil && !w.Options.UnsurvivableDamage {
 		w.liveness()
 	}
 	switch {
 	case w.Failure != nil:
 	case w.Workload.Custom != nil:
 		w.Workload.Custom.End()
-	case w.Options.Histories:
+	case w.Options.CheckHistories:
 		w.Workload.CheckHistories()
 	}
 }
@@ -143,7 +143,7 @@ func (w *Simulation) status() string {
 
 // Tape is a recording of the run, without what happens in it.
 func (r *Result) Tape() trace.Tape {
-	t := trace.Tape{Core: raft.Fingerprint, Seed: r.Seed, Options: r.Options.Listed(), Hash: r.Hash}
+	t := trace.Tape{Core: raft.Fingerprint, Seed: r.Seed, Options: options.Internal(&r.Options).Listed(), Hash: r.Hash}
 	if r.Failure != nil {
 		t.Rule, t.What = r.Failure.Rule, r.Failure.What
 	}

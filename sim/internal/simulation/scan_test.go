@@ -164,7 +164,7 @@ func TestScansChangeNothingElseAndFollowOneEventOfAHundred(t *testing.T) {
 	scanned := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options { return options.Expand(seed, 0) }, nil)
 	left := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options {
 		o := options.Expand(seed, 0)
-		o.Scans = false
+		o.ScanStores = false
 		return o
 	}, nil)
 	if scanned.Hash != left.Hash || left.Scans != 0 {

@@ -21,11 +21,11 @@ type Simulation struct {
 	Invariants invariants.Checker
 	faults     faults.Faults
 	Workload   workload.Workload
-	scan       invariants.Scan
-	samples    samples
+	scan       invariants.StoreScan
+	samples    abstractStates
 
 	Recorder *Recorder     // or nil
-	halt     *halt         // or nil
+	halt     *stopReplay   // or nil
 	replay   *actionReplay // or nil
 	Sent     []uint64      // messages sent after each action replayed
 	instant  uint64        // events before the present instant
@@ -79,10 +79,10 @@ func (w *Simulation) Step() bool {
 	} else {
 		w.dispatch(&e)
 	}
-	if w.Options.Scans && w.scan.Due(w.Events) && w.Failure == nil {
+	if w.Options.ScanStores && w.scan.Due(w.Events) && w.Failure == nil {
 		w.scan.Run(&w.Cluster)
 	}
-	if w.Options.States && w.Events%sampleEvery == 0 {
+	if w.Options.CollectStates && w.Events%sampleEvery == 0 {
 		w.samples.take(w)
 	}
 	return true
@@ -98,8 +98,8 @@ func (w *Simulation) dispatch(e *events.Event) {
 	case events.Request:
 		w.Workload.Late[e.Value].Arrive(&w.Workload)
 		return
-	case events.AskDeposed:
-		w.Workload.AskDeposed()
+	case events.ReadAtDeposedLeader:
+		w.Workload.ReadAtDeposedLeader()
 		return
 	case events.Operator:
 		w.Workload.OperatorActs()
@@ -128,17 +128,17 @@ func (w *Simulation) dispatch(e *events.Event) {
 		w.Deliver(s, e)
 	case events.Wake:
 		s.Wake(e.At)
-	case events.Complete:
+	case events.DiskComplete:
 		s.Completed(e.Value)
-	case events.Seal:
-		s.Disk.Wal.Seal()
+	case events.EndMarker:
+		s.Disk.Wal.MarkLogEnd()
 	case events.Apply:
 		s.Apply()
 		s.AfterDriverCall()
 	case events.Restart:
 		w.Coverage[coverage.Restarts]++
-		s.StartWithAdmission()
-	case events.History:
-		s.HandleHistoryEvent(e.Value)
+		s.StartWithRollbackCheck()
+	case events.RollbackCheck:
+		s.HandleRollbackCheckEvent(e.Value)
 	}
 }

@@ -99,7 +99,7 @@ func TestWhatTheOraclesWatchDoesHappen(t *testing.T) {
 	skipShort(t)
 	sum := Sweep(context.Background(), 1, 300, expand(0), nil)
 	for i, count := range sum.Coverage {
-		if count == 0 && i != coverage.Exhausted && i != coverage.Stalemates && i != coverage.Outvoted && i != coverage.NoSurvivingQuorum && i != coverage.BrokenLeases && i != coverage.SnapshotsGivenUp && i != coverage.Adoptions { // which take hundreds or thousands of seeds
+		if count == 0 && i != coverage.ExemptFullLogs && i != coverage.ExemptNoneElectable && i != coverage.ExemptQuorumReplaced && i != coverage.NoSurvivingQuorum && i != coverage.BrokenLeases && i != coverage.SnapshotsGivenUp && i != coverage.InstallsKeepingLog { // which take hundreds or thousands of seeds
 			t.Errorf("in 300 seeds there were no %s", coverage.Names[i])
 		}
 	}
@@ -109,7 +109,7 @@ func TestJudgingHistoriesChangesNothingElse(t *testing.T) {
 	judged := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options { return options.Expand(seed, 0) }, nil)
 	left := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options {
 		o := options.Expand(seed, 0)
-		o.Histories = false
+		o.CheckHistories = false
 		return o
 	}, nil)
 	if judged.Hash != left.Hash || left.Searches != 0 || judged.Searches == 0 {

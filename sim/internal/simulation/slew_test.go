@@ -11,11 +11,11 @@ import (
 // slewedOptions have the leader cut off with a slow clock, while those of its voters are fast.
 func slewedOptions(slewPPM, toldPPM uint32) options.Options {
 	o := calmOptions()
-	o.ClockSlewPPM, o.ClockErrorPPM, o.Drifts = slewPPM, toldPPM, 1
+	o.ClockSlewPPM, o.ClockErrorPPM, o.ClockDrifts = slewPPM, toldPPM, 1
 	o.Heartbeat = o.ElectionTimeout / 20 // the shorter it is, the sooner after the end of a lease do elections begin
 	o.DelayMin, o.DelayMax = o.DelayMin/10, o.DelayMax/10
-	o.Clients, o.Sessions, o.ClientEvery, o.Patience = 24, 16, o.ClientEvery/5, o.Patience/4
-	o.Reads, o.ReadDeposed = 300_000, decisions.Million
+	o.Clients, o.Sessions, o.ClientEvery, o.RequestTimeout = 24, 16, o.ClientEvery/5, o.RequestTimeout/4
+	o.Reads, o.ReadAtDeposedLeader = 300_000, decisions.Million
 	return o
 }
 
@@ -36,7 +36,7 @@ func TestLeasesHoldUnderSlewingOnlyIfItIsAllowedFor(t *testing.T) {
 	const quartzPPM = 500
 	for by, slewPPM := range map[string]uint32{"chrony": 83_333, "the tick": 100_000, "all means": platform.MaxSlewPPM} {
 		unaware := slewedOptions(slewPPM, quartzPPM)
-		unaware.Outcomes = true
+		unaware.BlackBoxOnly = true
 		if rule := firstBrokenRule(t, &unaware); rule != "real-time" && rule != "read-safety" {
 			t.Errorf("slewing by %s that nodes don't allow for breaks %q, want a stale read", by, rule)
 		}

@@ -35,14 +35,14 @@ func (r *Result) Checks() []trace.Check {
 	return checks
 }
 
-// Sometimes returns how often each rare event occurred, by name. A long sweep must reach them
+// RareEvents returns how often each rare event occurred, by name. A long sweep must reach them
 // all.
-func (s *Summary) Sometimes() map[string]coverage.Meeting { return s.rare.ByName() }
+func (s *Summary) RareEvents() map[string]coverage.RareCount { return s.rare.ByName() }
 
-// SometimesMissing returns the rare events that never occurred.
-func (s *Summary) SometimesMissing() []string {
+// MissingRareEvents returns the rare events that never occurred.
+func (s *Summary) MissingRareEvents() []string {
 	missing := []string{}
-	for name, met := range s.Sometimes() {
+	for name, met := range s.RareEvents() {
 		if met.Seeds == 0 {
 			missing = append(missing, name)
 		}

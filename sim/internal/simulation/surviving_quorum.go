@@ -13,7 +13,7 @@ import (
 func (w *Simulation) chooseSurvivors() cluster.SurvivingQuorum {
 	var chosen cluster.SurvivingQuorum
 	for _, s := range w.Servers[:w.Count] {
-		if (s.Intact() || w.Options.LastCopies && s.DiskUsable()) && w.isMember(s) {
+		if (s.Intact() || w.Options.LoseAllButOneCopy && s.DiskUsable()) && w.isMember(s) {
 			chosen |= 1 << s.Slot
 		}
 	}
@@ -59,9 +59,9 @@ const (
 	goneForGood = iota
 	pausedForGood
 	isolatedForGood
-	deafForGood // it talks, and hears nothing of the quorum
-	muteForGood // it hears the quorum, which does not hear it
-	hungForGood // its disk never completes a write
+	receivesNothingForGood // it talks, and hears nothing of the quorum
+	sendsNothingForGood    // it hears the quorum, which does not hear it
+	hungForGood            // its disk never completes a write
 	brokenKinds
 )
 
@@ -89,7 +89,7 @@ func (w *Simulation) healOnly(inside cluster.SurvivingQuorum) {
 
 // breakForGood leaves a server as broken as it is, or breaks it.
 func (w *Simulation) breakForGood(s *cluster.Server) {
-	w.Coverage[coverage.BrokenForGood]++
+	w.Coverage[coverage.PermanentlyBroken]++
 	kind := w.Decisions.Draw(brokenKinds)
 	switch {
 	case !s.Up:
@@ -114,14 +114,14 @@ func (w *Simulation) breakForGood(s *cluster.Server) {
 		w.separate(s, true, true) // messages to it are lost
 	case isolatedForGood:
 		w.separate(s, true, true)
-	case deafForGood:
+	case receivesNothingForGood:
 		w.separate(s, true, false)
-	case muteForGood:
+	case sendsNothingForGood:
 		w.separate(s, false, true)
 	case hungForGood:
 		s.Disk.HungUntil = events.Never
 		for i := range w.Queue.Heap {
-			if e := &w.Queue.Heap[i]; e.Kind == events.Complete && e.Server == s.Slot {
+			if e := &w.Queue.Heap[i]; e.Kind == events.DiskComplete && e.Server == s.Slot {
 				e.At = events.Never
 			}
 		}
@@ -146,7 +146,7 @@ func (w *Simulation) expectQuorumRecovers(inside cluster.SurvivingQuorum) {
 	w.Coverage[coverage.SurvivingQuorums]++
 	w.healOnly(inside)
 	steps := [...]func(*Simulation){
-		(*Simulation).expectLeader, (*Simulation).expectAnswers, (*Simulation).expectConvergence, (*Simulation).expectSteadiness, (*Simulation).expectConvergence,
+		(*Simulation).expectLeader, (*Simulation).expectAnswers, (*Simulation).expectConvergence, (*Simulation).expectStableLeader, (*Simulation).expectConvergence,
 	}
 	for _, step := range steps {
 		if w.Failure != nil || w.wasExempted() {

@@ -61,13 +61,13 @@ func (d *Disk) Format(o *options.Options) {
 		d.Storage = d.Queue
 	case options.BlockStore:
 		d.Blocks = new(memory.Blocks)
-		image := max(o.SnapshotBytes, machine.ImageBytesMax)
+		snapshotBytes := max(o.SnapshotBytes, machine.SnapshotBytesMax)
 		d.Blocks.Format(&memory.Memory{
 			Blocks:         options.StoreBlocks,
 			Entries:        make([]memory.EntrySlot, o.StoreEntries),
 			Bytes:          make([]byte, o.StoreBytes),
 			Configurations: make([]memory.ConfigurationSlot, 8),
-			Snapshots:      [2][]byte{make([]byte, image), make([]byte, image)},
+			Snapshots:      [2][]byte{make([]byte, snapshotBytes), make([]byte, snapshotBytes)},
 		})
 		d.Storage = d.Blocks
 	case options.FlashStore:
@@ -195,7 +195,7 @@ func (d *Disk) Write(w *raft.Write) {
 func (d *Disk) schedule(number uint64) {
 	w := d.Run
 	at := max(w.Now, d.HungUntil) + w.Decisions.Between(w.Options.DiskDelayMin, w.Options.DiskDelayMax)
-	w.Queue.Push(events.Event{At: at, Kind: events.Complete, Server: d.Owner.Slot, Boot: d.Owner.Boot, Value: number})
+	w.Queue.Push(events.Event{At: at, Kind: events.DiskComplete, Server: d.Owner.Slot, Boot: d.Owner.Boot, Value: number})
 }
 
 // advance applies the writes that have become durable to DurableLog.

@@ -36,12 +36,12 @@ func (f *flashStore) Draw(bound uint64) uint64 { return f.run.Decisions.Draw(bou
 // format begins an empty store on an erased flash, of as many sectors as it needs.
 func (f *flashStore) format() {
 	o := &f.run.Options
-	image := max(o.SnapshotBytes, machine.ImageBytesMax)
-	pieces := int(image/max(o.ChunkBytes/4, 1)) + 2 // earlier releases send smaller chunks
+	snapshotBytes := max(o.SnapshotBytes, machine.SnapshotBytesMax)
+	pieces := int(snapshotBytes/max(o.ChunkBytes/4, 1)) + 2 // earlier releases send smaller chunks
 	f.memory = nor.Memory{
 		Entries: make([]nor.Place, o.StoreEntries), Bytes: o.StoreBytes, Configurations: flashConfigurations,
-		SnapshotBytes: image, Pieces: [2][]nor.Place{make([]nor.Place, pieces), make([]nor.Place, pieces)},
-		Buffer: make([]byte, max(image, o.MaxMessageBytes, o.ChunkBytes)),
+		SnapshotBytes: snapshotBytes, Pieces: [2][]nor.Place{make([]nor.Place, pieces), make([]nor.Place, pieces)},
+		Buffer: make([]byte, max(snapshotBytes, o.MaxMessageBytes, o.ChunkBytes)),
 	}
 	size := int64(flashSectorBytes)
 	for size < 2*int64(len(f.memory.Buffer)) {
@@ -80,7 +80,7 @@ func (f *flashStore) crash(d *Disk) {
 	}
 	for {
 		if f.Device.Off() {
-			w.Coverage[coverage.FlashCuts]++
+			w.Coverage[coverage.FlashPowerFailures]++
 		}
 		f.Device.PowerOn()
 		if f.Draw(4) == 3 {

@@ -24,25 +24,25 @@ func (l *LogStore) CorruptBody(index raft.Index, losable func(raft.Index) bool) 
 	shared := l.entriesIn(d, file, sector)
 	if l.Draw(2) == 0 || slices.ContainsFunc(shared, func(index raft.Index) bool { return !l.losable(index, losable) }) {
 		d.Lose(index)
-		l.Device.Rot(file, offset, byte(1+l.Draw(255)))
+		l.Device.FlipBits(file, offset, byte(1+l.Draw(255)))
 		return true
 	}
 	for _, index := range shared {
 		d.Lose(index)
 	}
-	if l.run.Options.StaleReads == 0 || l.Draw(2) == 0 {
-		l.Device.Spoil(file, sector)
+	if l.run.Options.TransientCorruption == 0 || l.Draw(2) == 0 {
+		l.Device.FailReads(file, sector)
 		return true
 	}
-	l.run.Coverage[coverage.StaleReads]++
-	l.Device.SpoilOnce(file, sector)
-	l.Stale = device.Place{File: file, Offset: sector}
+	l.run.Coverage[coverage.TransientCorruptions]++
+	l.Device.ReadZerosOnce(file, sector)
+	l.Stale = device.Location{File: file, Offset: sector}
 	return true
 }
 
 // losable applies damage limit 2, unless the run exceeds the limits.
 func (l *LogStore) losable(index raft.Index, losable func(raft.Index) bool) bool {
-	return l.run.Options.BeyondAtlas || slices.Contains(l.disk.LostBodies, index) || losable(index)
+	return l.run.Options.UnsurvivableDamage || slices.Contains(l.disk.LostBodies, index) || losable(index)
 }
 
 // entriesIn lists the entries whose bodies overlap a sector.
@@ -61,24 +61,24 @@ func (l *LogStore) entriesIn(d *Disk, file wal.File, sector uint64) []raft.Index
 func (l *LogStore) Corrupt(file wal.File, offset uint64) {
 	l.Touched = true
 	if l.Draw(2) == 0 {
-		l.Device.Rot(file, offset, byte(1+l.Draw(255)))
+		l.Device.FlipBits(file, offset, byte(1+l.Draw(255)))
 	} else {
-		l.Device.Spoil(file, offset)
+		l.Device.FailReads(file, offset)
 	}
 }
 
-// CorruptMarker damages the file that marks the store as one that was in use.
-func (l *LogStore) CorruptMarker() {
+// CorruptIdentityFile damages the file that marks the store as one that was in use.
+func (l *LogStore) CorruptIdentityFile() {
 	file := wal.File{Kind: wal.IdentityFile}
 	if size, err := l.Device.Size(file); err == nil && size > 0 {
-		l.run.Coverage[coverage.RottenMarkers]++
+		l.run.Coverage[coverage.CorruptIdentityFiles]++
 		l.Corrupt(file, l.Draw(size))
 	}
 }
 
 // markUnrecoverable marks the disk as lost and returns true, if the damage limits allow that.
 func (l *LogStore) markUnrecoverable() bool {
-	if !l.run.Options.BeyondAtlas && !l.disk.Host.MayLoseDisk() {
+	if !l.run.Options.UnsurvivableDamage && !l.disk.Host.MayLoseDisk() {
 		return false
 	}
 	l.disk.Unrecoverable = true
@@ -101,7 +101,7 @@ func (l *LogStore) CorruptSnapshot() {
 	for _, file := range files {
 		size, _ := l.Device.Size(file)
 		if file.Kind == wal.SnapshotFile && size > 0 && l.markUnrecoverable() {
-			l.run.Coverage[coverage.RottenSnapshots]++
+			l.run.Coverage[coverage.CorruptSnapshots]++
 			l.Corrupt(file, l.Draw(size))
 			return
 		}
@@ -123,7 +123,7 @@ func (l *LogStore) AnyProven() *Batch {
 
 // Unused chooses a byte after the end of the log, in its last segment or in the one
 // that is reserved; nil if there is none.
-func (l *LogStore) Unused() *device.Place {
+func (l *LogStore) Unused() *device.Location {
 	n := len(l.Layout.Batches)
 	if n == 0 {
 		return nil
@@ -137,7 +137,7 @@ func (l *LogStore) Unused() *device.Place {
 	if err != nil || size <= from {
 		return nil
 	}
-	return &device.Place{File: file, Offset: from + l.Draw(size-from)}
+	return &device.Location{File: file, Offset: from + l.Draw(size-from)}
 }
 
 // Scrub reads the corrupt bodies so that the log notices them, as an operator's scrub would.
@@ -184,7 +184,7 @@ func (l *LogStore) chooseMisdirected() (offset uint64, may bool) {
 	switch {
 	case w.Healed || !b.spares(offset):
 		return 0, false
-	case w.Options.BeyondAtlas:
+	case w.Options.UnsurvivableDamage:
 		return offset, true
 	}
 	return offset, l.disk.Host.MayDamage()
@@ -194,13 +194,13 @@ func (l *LogStore) chooseMisdirected() (offset uint64, may bool) {
 // data.
 func (l *LogStore) misdirect(o *wal.Operation, offset uint64) (uint64, error) {
 	w := l.run
-	var to *device.Place
+	var to *device.Location
 	switch l.Draw(4) {
 	case 0:
 		w.Coverage[coverage.LostWrites]++
 	case 1:
 		if b := l.AnyProven(); b != nil {
-			to = &device.Place{File: b.File, Offset: b.RedundantHeader()}
+			to = &device.Location{File: b.File, Offset: b.RedundantHeader()}
 		}
 	default:
 		to = l.Unused()
@@ -209,18 +209,18 @@ func (l *LogStore) misdirect(o *wal.Operation, offset uint64) (uint64, error) {
 		w.Coverage[coverage.MisdirectedWrites]++
 	}
 	w.Tracef(l.owner, "has a disk that puts a part of a write in the wrong place, or nowhere")
-	l.Misdirected = device.Place{File: o.File, Offset: l.Layout.Batches[len(l.Layout.Batches)-1].Offset}
+	l.Misdirected = device.Location{File: o.File, Offset: l.Layout.Batches[len(l.Layout.Batches)-1].Offset}
 	for _, index := range l.entriesIn(l.disk, o.File, offset) {
 		l.disk.Lose(index)
 	}
-	return l.Device.Stray(o.Number, offset, to)
+	return l.Device.Misdirect(o.Number, offset, to)
 }
 
 // spareLastBatch undoes damage to the last batch, which no log could distinguish from a torn
 // write (damage limit 5).
 func (l *LogStore) spareLastBatch() {
-	if l.Misdirected != (device.Place{}) && !l.Layout.Proves(l.Misdirected.File, l.Misdirected.Offset) {
-		l.Device.Mend(l.Misdirected.File, l.Misdirected.Offset)
+	if l.Misdirected != (device.Location{}) && !l.Layout.Proves(l.Misdirected.File, l.Misdirected.Offset) {
+		l.Device.ClearCorruption(l.Misdirected.File, l.Misdirected.Offset)
 	}
-	l.Misdirected = device.Place{}
+	l.Misdirected = device.Location{}
 }

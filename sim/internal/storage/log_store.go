@@ -27,15 +27,15 @@ type LogStore struct {
 	Layout  Layout
 	Touched bool // something was damaged since it was opened
 
-	sealing bool   // a seal event is due
-	wroteAt uint64 // when the last write was given to the log
+	endMarkerDue bool   // its event is queued
+	wroteAt      uint64 // when the last write was given to the log
 
 	Slowness      uint64 // the factor on all delays
 	SlowUntil     uint64
-	Tears         bool         // the power fails before the next sync is complete
-	MisdirectNext bool         // a sector of the next batch is misdirected
-	Misdirected   device.Place // the batch with a misdirected sector
-	Stale         device.Place // a sector that one read finds as it was before it was written
+	Tears         bool            // the power fails before the next sync is complete
+	MisdirectNext bool            // a sector of the next batch is misdirected
+	Misdirected   device.Location // the batch with a misdirected sector
+	Stale         device.Location // a sector that one read finds as it was before it was written
 
 	Taking  bool // a snapshot is on its way to the device
 	Taken   raft.Snapshot
@@ -43,8 +43,8 @@ type LogStore struct {
 	Since   uint64     // when it was put aside
 }
 
-// sealAfter is how long nothing is written before the end of the log is sealed.
-const sealAfter = 100 * options.Millisecond
+// endMarkerAfter is how long nothing is written before the log gets an end marker.
+const endMarkerAfter = 100 * options.Millisecond
 
 // logSegmentBytes is the size of a segment: the smallest possible, so that logs have
 // several.
@@ -70,7 +70,7 @@ func (l *LogStore) format() {
 		l.Device = device.New(device.Options{}, l)
 	}
 	l.Layout.reset()
-	l.SlowUntil, l.Misdirected, l.Stale = 0, device.Place{}, device.Place{}
+	l.SlowUntil, l.Misdirected, l.Stale = 0, device.Location{}, device.Location{}
 	l.Device.Reset(device.Options{SectorBytes: logBlockBytes, Fates: fates(o)})
 	l.open()
 }
@@ -96,7 +96,7 @@ func fates(o *options.Options) (fates device.Fate) {
 // A log that can't be opened says why.
 func (l *LogStore) open() {
 	d, w := l.disk, l.run
-	l.sealing, l.Taking, l.Tears, l.MisdirectNext, l.Touched, l.Refusal = false, false, false, false, false, nil
+	l.endMarkerDue, l.Taking, l.Tears, l.MisdirectNext, l.Touched, l.Refusal = false, false, false, false, false, nil
 	l.Layout.Syncing = 0 // operations are numbered anew
 	var report *wal.Report
 	for failures := 0; ; failures++ {
@@ -113,7 +113,7 @@ func (l *LogStore) open() {
 			return
 		}
 		w.Coverage[coverage.FailedSyncs]++
-		l.Device.Abandon() // the operator restarts the server
+		l.Device.CrashProcess() // the operator restarts the server
 	}
 	if report.TornBytes > 0 {
 		w.Coverage[coverage.TornBatches]++
@@ -135,12 +135,12 @@ func (l *LogStore) checkRecovery(d *Disk, report *wal.Report) {
 	for _, index := range report.Damaged {
 		file, offset, size, _ := l.Log.Body(index)
 		stale := l.Stale.File == file && l.Stale.Offset < offset+uint64(size) && offset < l.Stale.Offset+logBlockBytes
-		if !stale && !slices.Contains(d.LostBodies, index) && !l.Device.Spoilt(file, offset, uint64(size)) {
+		if !stale && !slices.Contains(d.LostBodies, index) && !l.Device.IsCorrupt(file, offset, uint64(size)) {
 			w.Fail("store", "the store of server %d has lost the body of entry %d, although nothing happened to it", l.owner.ID, index)
 		}
 	}
 	d.LostBodies = append(d.LostBodies[:0], report.Damaged...)
-	l.Stale = device.Place{}
+	l.Stale = device.Location{}
 }
 
 // crash crashes the process or the whole machine, and reopens the log.
@@ -150,9 +150,9 @@ func (l *LogStore) crash() {
 	before := l.Device.Losses()
 	switch {
 	case l.Tears:
-		l.Device.Tear()
+		l.Device.CrashMidWrite()
 	case l.Draw(2) == 0:
-		l.Device.Abandon()
+		l.Device.CrashProcess()
 		if w.Options.FailedSyncs > 0 && !w.Healed && l.Draw(8) == 7 {
 			l.Device.Fail(wal.Sync) // the first after the restart
 		}
@@ -170,7 +170,7 @@ func (l *LogStore) crash() {
 // was damaged beyond use, with an empty disk.
 func (l *LogStore) Recovers() bool {
 	if l.Touched {
-		l.Device.Abandon()
+		l.Device.CrashProcess()
 		l.open()
 	}
 	return l.Refusal == nil
@@ -182,7 +182,7 @@ func (l *LogStore) SchedulePending() {
 		l.schedule(&o)
 	}
 	l.wroteAt = l.run.Now
-	l.sealSoon()
+	l.markEndSoon()
 }
 
 // Submit implements [wal.Executor]. While a server is down nothing happens.
@@ -205,7 +205,7 @@ func (l *LogStore) schedule(o *wal.Operation) {
 		delay *= l.Slowness
 	}
 	at := max(w.Now, l.disk.HungUntil) + delay
-	w.Queue.Push(events.Event{At: at, Kind: events.Complete, Server: s.Slot, Boot: s.Boot, Value: o.Number})
+	w.Queue.Push(events.Event{At: at, Kind: events.DiskComplete, Server: s.Slot, Boot: s.Boot, Value: o.Number})
 }
 
 // complete performs an operation, after earlier ones on the same file, and reports whether the
@@ -229,8 +229,8 @@ func (l *LogStore) complete(number uint64) bool {
 		}
 		l.Log.Complete(o.Number, err)
 	}
-	if l.Log.Room().Entries == 0 && !l.sealing {
-		l.sealSoon() // which asks again for space
+	if l.Log.Room().Entries == 0 && !l.endMarkerDue {
+		l.markEndSoon() // which asks again for space
 	}
 	now, code := l.Log.Durable()
 	return now > durable || code != raft.OK
@@ -262,28 +262,28 @@ func (l *LogStore) drain() {
 	}
 }
 
-// wrote notes that something was written, after which the log is to be sealed.
+// wrote notes that something was written, after which the log needs an end marker.
 func (l *LogStore) wrote() {
 	l.wroteAt = l.run.Now
-	if !l.sealing && l.owner.Up {
-		l.sealSoon()
+	if !l.endMarkerDue && l.owner.Up {
+		l.markEndSoon()
 	}
 }
 
-func (l *LogStore) sealSoon() {
-	l.sealing = true
+func (l *LogStore) markEndSoon() {
+	l.endMarkerDue = true
 	w, s := l.run, l.owner
-	w.Queue.Push(events.Event{At: max(w.Now+options.Millisecond, l.wroteAt+sealAfter), Kind: events.Seal, Server: s.Slot, Boot: s.Boot})
+	w.Queue.Push(events.Event{At: max(w.Now+options.Millisecond, l.wroteAt+endMarkerAfter), Kind: events.EndMarker, Server: s.Slot, Boot: s.Boot})
 }
 
-// Seal is the event of sealing the log, if nothing was written for a while. It also
+// MarkLogEnd writes an end marker, if nothing was written for a while. It also
 // asks for space again if there was none.
-func (l *LogStore) Seal() {
+func (l *LogStore) MarkLogEnd() {
 	w := l.run
-	l.sealing = false
-	if w.Now >= l.wroteAt+sealAfter {
+	l.endMarkerDue = false
+	if w.Now >= l.wroteAt+endMarkerAfter {
 		if l.Log.NeedsEndMarker() {
-			w.Coverage[coverage.Seals]++
+			w.Coverage[coverage.EndMarkers]++
 		}
 		l.Log.WriteEndMarker()
 		l.wroteAt = w.Now
@@ -291,7 +291,7 @@ func (l *LogStore) Seal() {
 	var stored raft.Stored
 	l.Log.Stored(&stored)
 	if durable, _ := l.Log.Durable(); durable < stored.Written || l.Log.NeedsEndMarker() || l.Log.Room().Entries == 0 {
-		l.sealSoon()
+		l.markEndSoon()
 	}
 }
 

@@ -138,7 +138,7 @@ func (w *Workload) requestTimeout() uint64 {
 	if w.Healed {
 		return w.Options.ElectionTimeout / 4
 	}
-	return w.Options.Patience
+	return w.Options.RequestTimeout
 }
 
 // beginCommand has an idle client begin an operation. It returns false if the registers it
@@ -260,7 +260,7 @@ func (w *Workload) handleDone(c *Client, response []byte) {
 	if outcome == register.Malformed {
 		w.Fail("session", "client %d was told that its command is malformed", c.Number)
 	}
-	if w.Options.Histories {
+	if w.Options.CheckHistories {
 		w.failIfBroken(w.witness.Answered(c.floor, c.Session, c.Sequence, out))
 	}
 	w.closeAbandoned(c)

@@ -113,7 +113,7 @@ func (w *Workload) Executed(s *cluster.Server, e *raft.Entry) {
 	status, _, wrapped := session.ParseResponse(s.Machine.Answer(e.Index))
 	switch {
 	case status == session.StaleSequence:
-		w.Coverage[coverage.OvertakenCommands]++
+		w.Coverage[coverage.StaleSequences]++
 	case status == session.Done && !s.Machine.Registers.Ran:
 		w.Coverage[coverage.RepeatedCommands]++
 		w.detectDuplicate(e, id, sequence)
@@ -147,7 +147,7 @@ func (w *Workload) CheckHistories() {
 	for at, operations := range w.History.operations {
 		report := linearizability.Check(&linearizability.Register, operations)
 		w.Searches += uint64(report.Searches)
-		w.Evaluated[rules.AtSearch] += uint64(report.Searches)
+		w.Evaluated[rules.AtLinearizabilitySearch] += uint64(report.Searches)
 		switch report.Verdict {
 		case linearizability.Violated:
 			w.Fail("linearizability", "register %d: %s", at, report.Sentence)

@@ -74,8 +74,8 @@ func (w *Workload) Transfer(s *cluster.Server, to raft.Member) {
 // Transferring is called when a leader sends TimeoutNow. An abort now comes too late to stop the
 // election, which tests the core's lease rule (§6.4.1).
 func (w *Workload) Transferring(s *cluster.Server) {
-	w.faults.FaultOnEvent(faults.LeaderDeaf)
-	if !w.Healed && w.Decisions.Chance(w.Options.Abortions) {
+	w.faults.FaultOnEvent(faults.LeaderReceivesNothing)
+	if !w.Healed && w.Decisions.Chance(w.Options.AbortedTransfers) {
 		w.Queue.Push(events.Event{At: w.faults.Soon(), Kind: events.AbortTransfer, Server: s.Slot, Boot: s.Boot})
 	}
 }
@@ -141,7 +141,7 @@ func (w *Workload) Change(s *cluster.Server, r *membership.MemberList) {
 	_, refusal := s.Driver.Change(&configuration)
 	switch refusal.Code {
 	case raft.OK:
-		w.faults.FaultOnEvent(faults.LeaderMute)
+		w.faults.FaultOnEvent(faults.LeaderSendsNothing)
 	case raft.NotLeader, raft.Transferring, raft.TermNotCommitted, raft.ChangePending, raft.BadConfiguration,
 		raft.NotCaughtUp, raft.NoQuorum, raft.NoSlot, raft.NoRoom, raft.TooMuchUncommitted, raft.HasStopped:
 		w.Coverage[coverage.RefusedChanges]++

@@ -198,7 +198,7 @@ func (w *Workload) Read(s *cluster.Server, mode raft.ReadMode, c *Client) {
 			w.invariants.CheckLease(s)
 		}
 	case raft.NoLease:
-		w.invariants.DetectInLease(s)
+		w.invariants.CountRareInLease(s)
 	case raft.NotLeader, raft.NoLeader, raft.Transferring, raft.TermNotCommitted, raft.HasStopped:
 		w.CountRare(coverage.ReadRefused)
 	default:
@@ -214,9 +214,9 @@ func (w *Workload) beginRead(c *Client, where uint8) {
 	w.Invoke(c)
 }
 
-// AskDeposed sends reads right after an election to the deposed leader, by lease or by read
+// ReadAtDeposedLeader sends reads right after an election to the deposed leader, by lease or by read
 // index, and to its followers.
-func (w *Workload) AskDeposed() {
+func (w *Workload) ReadAtDeposedLeader() {
 	for i := range w.Count {
 		s := w.Servers[i]
 		if !s.Responsive() || s.LastState.Term >= w.invariants.Elected {
@@ -229,7 +229,7 @@ func (w *Workload) AskDeposed() {
 		case s.Driver.Node().Leader() == raft.Member{}:
 			continue
 		}
-		w.Coverage[coverage.DeposedReads]++
+		w.Coverage[coverage.ReadsAtDeposedLeader]++
 		w.Read(s, mode, w.NextReader())
 	}
 }
@@ -276,10 +276,10 @@ func (w *Workload) resolve(s *cluster.Server, p *Proposal) bool {
 		}
 		if w.askDeposed && heard && p.Term == w.invariants.Elected { // what a deposed leader lacks
 			w.askDeposed = false
-			w.Queue.Push(events.Event{At: w.Now, Kind: events.AskDeposed})
-			w.Queue.Push(events.Event{At: w.faults.Soon(), Kind: events.AskDeposed})
+			w.Queue.Push(events.Event{At: w.Now, Kind: events.ReadAtDeposedLeader})
+			w.Queue.Push(events.Event{At: w.faults.Soon(), Kind: events.ReadAtDeposedLeader})
 		}
-		w.faults.OutageAfterAnswer()
+		w.faults.PowerFailureAfterAnswer()
 	}
 	return true
 }
@@ -312,7 +312,7 @@ func (w *Workload) Serve(s *cluster.Server, q *Query) {
 	if q.client != nil && fresh {
 		floor = q.client.floor
 	}
-	if w.Options.Histories && (q.client == nil || q.waits()) {
+	if w.Options.CheckHistories && (q.client == nil || q.waits()) {
 		w.failIfBroken(w.witness.Saw(floor, uint64(s.Machine.Index), int(q.Where), value, !fresh))
 	}
 	if !q.waits() {
@@ -336,22 +336,22 @@ func (w *Workload) DropRequests(s *cluster.Server) {
 	r.StaleTerm, r.Queries = r.StaleTerm[:0], r.Queries[:0]
 }
 
-// ReadElected has a client read at a server that has just been elected.
-func (w *Workload) ReadElected(s *cluster.Server) {
-	w.Coverage[coverage.ElectedReads]++
+// ReadAtNewLeader has a client read at a server that has just been elected.
+func (w *Workload) ReadAtNewLeader(s *cluster.Server) {
+	w.Coverage[coverage.ReadsAtNewLeader]++
 	w.Read(s, raft.Linearizable, w.NextReader())
 }
 
 // Elected schedules the reads and faults that follow an election.
 func (w *Workload) Elected(s *cluster.Server) {
 	o := &w.Options
-	s.ReadSoon = w.Decisions.Chance(o.ReadElected)
-	if w.Decisions.Chance(o.ReadDeposed) {
+	s.ReadSoon = w.Decisions.Chance(o.ReadAtNewLeader)
+	if w.Decisions.Chance(o.ReadAtDeposedLeader) {
 		w.askDeposed = true
-		w.Queue.Push(events.Event{At: w.Now, Kind: events.AskDeposed})
-		w.Queue.Push(events.Event{At: w.Now + w.Decisions.Between(0, o.Heartbeat), Kind: events.AskDeposed})
+		w.Queue.Push(events.Event{At: w.Now, Kind: events.ReadAtDeposedLeader})
+		w.Queue.Push(events.Event{At: w.Now + w.Decisions.Between(0, o.Heartbeat), Kind: events.ReadAtDeposedLeader})
 	}
-	w.faults.FaultOnEvent(w.Decisions.Draw(faults.DeafKinds))
+	w.faults.FaultOnEvent(w.Decisions.Draw(faults.OneWayKinds))
 	if !w.Healed && w.Decisions.Chance(o.CrashOnElected) {
 		s.CrashAfter = int64(w.Decisions.Draw(16))
 	}

@@ -81,7 +81,7 @@ func repeat(name string) (*trace.Tape, *sim.Failure, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", name, err)
 	}
-	replayed, err := sim.Replay(tape, sim.Playback{})
+	replayed, err := sim.Replay(tape, sim.ReplayOptions{})
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", name, err)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestASurveyCountsEachStateOnce(t *testing.T) {
-	var s Survey
+	var s StateCoverage
 	for range 2 {
 		for state := range uint64(10_000) {
 			s.put(runhash.Mix(state, 1))
@@ -24,7 +24,7 @@ func TestASurveyThatIsFullSaysSo(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes 128 MiB: go test without -short")
 	}
-	var s Survey
+	var s StateCoverage
 	for state := uint64(0); state < statesMax && !s.Full(); state++ {
 		s.put(runhash.Mix(state, 1))
 	}
@@ -51,11 +51,11 @@ func TestAnAbstractStateDoesNotDependOnNamesOrNumbers(t *testing.T) {
 }
 
 func TestTheSurveyOfASweepIsTheSameAgain(t *testing.T) {
-	var surveys [2]Survey
+	var surveys [2]StateCoverage
 	for i := range surveys {
 		expand := func(seed uint64) options.Options {
 			o := options.Expand(seed, 0)
-			o.States = true
+			o.CollectStates = true
 			return o
 		}
 		Sweep(context.Background(), 1, 20, expand, func(r *Result) bool {

@@ -8,15 +8,15 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// An Applied machine is the state machine of a scenario or a custom workload on one server, with
+// A RecordingMachine machine is the state machine of a scenario or a custom workload on one server, with
 // all that it has applied.
-type Applied struct {
+type RecordingMachine struct {
 	Machine statemachine.Machine
 	Entries []contract.Applied
 }
 
 // Apply takes the next committed entry.
-func (b *Applied) Apply(e *raft.Entry) {
+func (b *RecordingMachine) Apply(e *raft.Entry) {
 	a := contract.Applied{Index: uint64(e.Index)}
 	if e.Kind == raft.Command {
 		a.Command = slices.Clone(e.Data)
@@ -26,21 +26,21 @@ func (b *Applied) Apply(e *raft.Entry) {
 }
 
 // Save appends the state to a snapshot.
-func (b *Applied) Save(image []byte) []byte {
-	size := len(image)
-	image = slices.Grow(image, b.Machine.SnapshotBytes())
-	return image[:size+b.Machine.Save(image[size:cap(image)])]
+func (b *RecordingMachine) Save(state []byte) []byte {
+	size := len(state)
+	state = slices.Grow(state, b.Machine.SnapshotBytes())
+	return state[:size+b.Machine.Save(state[size:cap(state)])]
 }
 
 // Load replaces the state by a snapshot's, which stands behind that of the server's
 // own machine.
-func (b *Applied) Load(image []byte) statemachine.Damage {
+func (b *RecordingMachine) Load(state []byte) statemachine.Damage {
 	b.Entries = b.Entries[:0]
-	return b.Machine.Load(image[imageBytes(image):])
+	return b.Machine.Load(state[snapshotBytes(state):])
 }
 
 // At is what was applied at an index, or nil.
-func (b *Applied) At(index raft.Index) *contract.Applied {
+func (b *RecordingMachine) At(index raft.Index) *contract.Applied {
 	if len(b.Entries) == 0 || uint64(index) < b.Entries[0].Index {
 		return nil
 	}

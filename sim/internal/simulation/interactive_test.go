@@ -14,10 +14,10 @@ import (
 func playable() options.Options {
 	o := options.ForScenarios(options.QueueStore)
 	o.Nodes, o.Spares = 3, 2
-	o.Clients, o.Sessions, o.Patience, o.ClientEvery, o.BatchMax, o.CommandMax = 4, 8, o.ElectionTimeout, o.ElectionTimeout/4, 1, 8
+	o.Clients, o.Sessions, o.RequestTimeout, o.ClientEvery, o.BatchMax, o.CommandMax = 4, 8, o.ElectionTimeout, o.ElectionTimeout/4, 1, 8
 	o.FaultEvery, o.FaultLength, o.OperatorEvery = 1<<50, o.ElectionTimeout, 1<<50
 	o.ClockErrorPPM = 100_000
-	o.Histories, o.Scans, o.Spec = true, true, true
+	o.CheckHistories, o.ScanStores, o.Spec = true, true, true
 	return o
 }
 
@@ -36,7 +36,7 @@ func TestAReplayOfASessionHasTheSameHash(t *testing.T) {
 			}
 			move := moves[player.Between(firstPlayerMove, uint64(len(moves))-1)]
 			at, what := s.Now()+player.Draw(s.Due()-s.Now()+1), player.Draw(5)
-			if flights := s.Flights(nil); len(flights) > 0 && slices.Contains([]string{"lose", "delay", "repeat"}, move.name) {
+			if flights := s.InFlight(nil); len(flights) > 0 && slices.Contains([]string{"lose", "delay", "repeat"}, move.name) {
 				what = flights[player.Draw(uint64(len(flights)))].Number
 			}
 			if err := s.Do(at, move.name, what, player.Draw(5)); err != nil {
@@ -51,7 +51,7 @@ func TestAReplayOfASessionHasTheSameHash(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		replayed, err := Replay(tape, Playback{})
+		replayed, err := Replay(tape, ReplayOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,7 +67,7 @@ func TestARuleThatBreaksWhereAReplayIsToEndIsBroken(t *testing.T) {
 		s.Wait()
 	}
 	const last = 200
-	w := &Simulation{halt: &halt{Playback: Playback{UntilEvent: last}}}
+	w := &Simulation{halt: &stopReplay{ReplayOptions: ReplayOptions{UntilEvent: last}}}
 	w.Emit = func(e *trace.Event) {
 		if e.Step == last {
 			w.Fail("planted", "so that there is something to find")

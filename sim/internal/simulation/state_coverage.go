@@ -8,33 +8,33 @@ import (
 const (
 	// sampleEvery is the number of events between samples of the state.
 	sampleEvery = 16
-	// statesMax bounds the memory of a survey to 128 MiB.
+	// statesMax bounds the memory of a StateCoverage to 128 MiB.
 	statesMax = 1 << 24
 )
 
-// A Survey is the set of abstract states that runs have reached: the roles, and the relative
+// A StateCoverage is the set of abstract states that runs have reached: the roles, and the relative
 // order of terms and logs, ignoring absolute numbers and server IDs. While it grows, runs still
-// cover new ground. It belongs to one goroutine; the zero Survey is empty.
-type Survey struct {
+// cover new ground. It belongs to one goroutine; the zero value is empty.
+type StateCoverage struct {
 	slots []uint64 // open addressing; zero is a free one
 	count int
 	full  bool
 }
 
 // Add adds the states of a run whose options ask for States.
-func (s *Survey) Add(r *Result) {
+func (s *StateCoverage) Add(r *Result) {
 	for _, state := range r.states {
 		s.put(state)
 	}
 }
 
 // States is how many there are.
-func (s *Survey) States() int { return s.count }
+func (s *StateCoverage) States() int { return s.count }
 
-// Full reports whether there were more than the survey keeps.
-func (s *Survey) Full() bool { return s.full }
+// Full reports whether there were more than it keeps.
+func (s *StateCoverage) Full() bool { return s.full }
 
-func (s *Survey) put(state uint64) {
+func (s *StateCoverage) put(state uint64) {
 	if 4*(s.count+1) > 3*len(s.slots) {
 		if len(s.slots) == statesMax {
 			s.full = true
@@ -55,7 +55,7 @@ func (s *Survey) put(state uint64) {
 	}
 }
 
-func (s *Survey) grow() {
+func (s *StateCoverage) grow() {
 	before := s.slots
 	s.slots, s.count = make([]uint64, max(1<<12, 2*len(before))), 0
 	for _, state := range before {
@@ -69,16 +69,16 @@ func (s *Survey) grow() {
 // not list them again and again.
 const recentStates = 1 << 10
 
-// samples are the abstract states of one run.
-type samples struct {
+// abstractStates are the abstract states of one run.
+type abstractStates struct {
 	listed []uint64
 	recent [recentStates]uint64
 }
 
-func (p *samples) reset() { p.listed, p.recent = nil, [recentStates]uint64{} }
+func (p *abstractStates) reset() { p.listed, p.recent = nil, [recentStates]uint64{} }
 
 // take lists the present state, unless it was listed lately.
-func (p *samples) take(w *Simulation) {
+func (p *abstractStates) take(w *Simulation) {
 	state := w.abstract()
 	if place := &p.recent[state%recentStates]; *place != state {
 		*place = state

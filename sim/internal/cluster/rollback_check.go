@@ -9,15 +9,15 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// An admission is what keeps a server with an old copy of its store out of the cluster, as package server
+// A rollbackCheck is what keeps a server with an old copy of its store out of the cluster, as package server
 // does it: a server that starts asks the members it knows what they remember of its store, and takes part
-// when all have answered, or after an election timeout. Its peers have its mark on their disks before they
+// when all have answered, or after an election timeout. Its peers have its generation on their disks before they
 // rely on what it says. Only runs with Options.OldDisks have it.
-type admission struct {
+type rollbackCheck struct {
 	history rollback.History               // of the server's store; always durable
 	members raft.Slots                     // of its configuration, by the slots of their servers
-	peers   [options.ServersMax]peerMemory // by slot
-	stored  [options.ServersMax]peerMemory // the same as it is on the disk
+	peers   [options.ServersMax]peerRecord // by slot
+	stored  [options.ServersMax]peerRecord // the same as it is on the disk
 	savedBy uint64                         // when all of peers is
 	answers []rollback.PeerRecord          // under way to this server
 
@@ -25,12 +25,12 @@ type admission struct {
 	askingBoot uint32     // the boot number of the process that waits for admission
 	witnesses  raft.Slots // members that were reachable throughout and know that the store is old
 
-	Image    *Image // of an earlier state, or nil
-	restored *Image // that the disk was put back to, or nil
+	DiskCopy *DiskCopy // of an earlier state, or nil
+	restored *DiskCopy // that the disk was put back to, or nil
 }
 
-// A peerMemory is what a server remembers of a peer's store.
-type peerMemory struct {
+// A peerRecord is what a server remembers of a peer's store.
+type peerRecord struct {
 	member raft.Member
 	rollback.PeerRecord
 }
@@ -41,34 +41,34 @@ const (
 	askPeers = iota
 	questionArrives
 	answerArrives
-	memoriesSaved
-	renewMark
+	peerRecordsSaved
+	advanceGeneration
 )
 
 const (
-	runsKept = 16
+	bootsKept = 16
 	// questionsMax is how often a server asks within an election timeout: so often that some question and
 	// its answer arrive whatever share of the messages is lost.
-	questionsMax = 40
-	renewEvery   = 4 // election timeouts
+	questionsMax    = 40
+	generationEvery = 4 // election timeouts
 )
 
 // detectsOldDisks reports whether servers keep old copies of their stores out.
 func (w *Cluster) detectsOldDisks() bool { return w.Options.OldDisks > 0 }
 
 // reset prepares the admission of an empty store.
-func (a *admission) reset(w *Cluster) {
-	*a = admission{answers: a.answers}
+func (a *rollbackCheck) reset(w *Cluster) {
+	*a = rollbackCheck{answers: a.answers}
 	if w.detectsOldDisks() {
-		a.history.Boots = make([]rollback.Boot, 0, runsKept)
+		a.history.Boots = make([]rollback.Boot, 0, bootsKept)
 		a.history.Start(w.Decisions.Between(1, 1<<40))
 	}
 }
 
-// StartWithAdmission starts the server, after it has asked its peers whether its store is an old
+// StartWithRollbackCheck starts the server, after it has asked its peers whether its store is an old
 // one.
-func (s *Server) StartWithAdmission() {
-	w, a := s.Cluster, &s.Admission
+func (s *Server) StartWithRollbackCheck() {
+	w, a := s.Cluster, &s.RollbackCheck
 	if !w.detectsOldDisks() {
 		s.Start()
 		return
@@ -81,7 +81,7 @@ func (s *Server) StartWithAdmission() {
 	}
 	s.Boot++
 	a.askingBoot, a.witnesses, a.answers = s.Boot, peers, a.answers[:0]
-	s.historyEvent(s.fileSynced(), askPeers)
+	s.rollbackCheckEvent(s.fileSynced(), askPeers)
 }
 
 // Halt ends the server's process, if there is one, and has another begin some time later.
@@ -99,10 +99,10 @@ func (s *Server) Halt() {
 }
 
 // asking reports whether the server's process runs, but takes no part yet.
-func (s *Server) asking() bool { return !s.Up && s.Boot == s.Admission.askingBoot && s.Boot != 0 }
+func (s *Server) asking() bool { return !s.Up && s.Boot == s.RollbackCheck.askingBoot && s.Boot != 0 }
 
-func (s *Server) historyEvent(at, value uint64) {
-	s.Cluster.Queue.Push(events.Event{At: at, Kind: events.History, Server: s.Slot, Boot: s.Boot, Value: value})
+func (s *Server) rollbackCheckEvent(at, value uint64) {
+	s.Cluster.Queue.Push(events.Event{At: at, Kind: events.RollbackCheck, Server: s.Slot, Boot: s.Boot, Value: value})
 }
 
 // fileSynced is when a small file is on the disk that is written now.
@@ -111,60 +111,60 @@ func (s *Server) fileSynced() uint64 {
 	return max(w.Now, s.Disk.HungUntil) + w.Decisions.Between(w.Options.DiskDelayMin, w.Options.DiskDelayMax)
 }
 
-// HandleHistoryEvent handles an event of the admission protocol.
-func (s *Server) HandleHistoryEvent(value uint64) {
-	w, a := s.Cluster, &s.Admission
+// HandleRollbackCheckEvent handles an event of the admission protocol.
+func (s *Server) HandleRollbackCheckEvent(value uint64) {
+	w, a := s.Cluster, &s.RollbackCheck
 	switch rest := value >> 8; value & 0xff {
 	case askPeers:
 		s.ask()
 	case questionArrives:
 		if s.Up || s.asking() {
 			asker := w.Servers[rest]
-			asker.Admission.answers = append(asker.Admission.answers, a.memoryOf(asker.Member).PeerRecord)
-			s.sendAdmissionMessage(asker, answerArrives|uint64(s.Slot)<<8|uint64(len(asker.Admission.answers)-1)<<16)
+			asker.RollbackCheck.answers = append(asker.RollbackCheck.answers, a.recordOf(asker.Member).PeerRecord)
+			s.sendRollbackCheck(asker, answerArrives|uint64(s.Slot)<<8|uint64(len(asker.RollbackCheck.answers)-1)<<16)
 		}
 	case answerArrives:
 		if s.asking() {
 			s.handleAnswer(w.Servers[rest&0xff], &a.answers[rest>>8])
 		}
-	case memoriesSaved:
+	case peerRecordsSaved:
 		a.stored = a.peers
-	case renewMark:
+	case advanceGeneration:
 		if s.Disk.HungUntil <= w.Now {
 			a.history.Advance()
 		}
-		s.mayTakeImage()
-		s.historyEvent(w.Now+renewEvery*w.Options.ElectionTimeout, renewMark)
+		s.mayCopyDisk()
+		s.rollbackCheckEvent(w.Now+generationEvery*w.Options.ElectionTimeout, advanceGeneration)
 	}
 }
 
 // ask asks the peers again and again. The server hears no leader meanwhile: where another peer recognizes an old disk
 // a moment later than the leader lets it in, the checks would already have failed.
 func (s *Server) ask() {
-	w, a := s.Cluster, &s.Admission
+	w, a := s.Cluster, &s.RollbackCheck
 	if a.Wait(raft.Instant(w.Now), raft.Duration(w.Options.ElectionTimeout)); !a.Pending() {
 		s.admitted()
 		return
 	}
 	for _, peer := range w.Servers[:w.Count] {
 		if a.Silent()>>peer.Slot&1 != 0 {
-			s.sendAdmissionMessage(peer, questionArrives|uint64(s.Slot)<<8)
+			s.sendRollbackCheck(peer, questionArrives|uint64(s.Slot)<<8)
 		}
 		if !s.hears(peer) || a.restored == nil || !a.restored.outdatedBy(peer) {
 			a.witnesses &^= 1 << peer.Slot
 		}
 	}
-	s.historyEvent(w.Now+w.Options.ElectionTimeout/questionsMax, askPeers)
+	s.rollbackCheckEvent(w.Now+w.Options.ElectionTimeout/questionsMax, askPeers)
 }
 
-// sendAdmissionMessage sends a question or an answer.
-func (s *Server) sendAdmissionMessage(to *Server, value uint64) {
+// sendRollbackCheck sends a question or an answer.
+func (s *Server) sendRollbackCheck(to *Server, value uint64) {
 	w, o := s.Cluster, &s.Cluster.Options
 	l := &w.Network.Links[s.Slot][to.Slot]
-	if l.Cut || l.Flapping.Down(w.Now) || l.Clogged > w.Now || !w.Healed && w.Decisions.Chance(o.Loss) {
+	if l.Cut || l.Flapping.Down(w.Now) || l.StalledUntil > w.Now || !w.Healed && w.Decisions.Chance(o.Loss) {
 		return
 	}
-	w.Queue.Push(events.Event{At: w.Now + w.Decisions.Between(o.DelayMin, o.DelayMax) + to.Lag, Kind: events.History, Server: to.Slot, Boot: to.Boot, Value: value})
+	w.Queue.Push(events.Event{At: w.Now + w.Decisions.Between(o.DelayMin, o.DelayMax) + to.Lag, Kind: events.RollbackCheck, Server: to.Slot, Boot: to.Boot, Value: value})
 }
 
 // hears reports whether questions and answers get through between a server that starts and a peer, now.
@@ -174,7 +174,7 @@ func (s *Server) hears(peer *Server) bool {
 		return false
 	}
 	for _, l := range [...]*network.Link{&w.Network.Links[s.Slot][peer.Slot], &w.Network.Links[peer.Slot][s.Slot]} {
-		if l.Cut || l.Flapping.Down(w.Now) || l.Clogged > w.Now {
+		if l.Cut || l.Flapping.Down(w.Now) || l.StalledUntil > w.Now {
 			return false
 		}
 	}
@@ -183,7 +183,7 @@ func (s *Server) hears(peer *Server) bool {
 
 // handleAnswer checks the server's store against what a peer remembers of it.
 func (s *Server) handleAnswer(peer *Server, m *rollback.PeerRecord) {
-	a := &s.Admission
+	a := &s.RollbackCheck
 	term, last := s.Disk.DurableLog.Hard.Term, s.Disk.DurableLog.Last
 	if a.restored != nil {
 		term, last = a.restored.durable.Hard.Term, a.restored.durable.Last
@@ -207,46 +207,46 @@ func (s *Server) handleAnswer(peer *Server, m *rollback.PeerRecord) {
 // could have detected it throughout, so that the checks catch the miss. Otherwise no protocol
 // could, and the operator replaces the disk.
 func (s *Server) admitted() {
-	a := &s.Admission
+	a := &s.RollbackCheck
 	if a.restored != nil {
 		if a.witnesses == 0 {
 			s.Cluster.CountRare(coverage.OldDiskUnknown)
 			s.replaceDisk()
 			return
 		}
-		s.RestoreImage(a.restored)
+		s.RestoreDiskCopy(a.restored)
 	}
 	s.Start()
 }
 
-// memoryOf is what a server remembers of a member's store, if it knows of no later incarnation.
-func (a *admission) memoryOf(m raft.Member) *peerMemory {
+// recordOf is what a server remembers of a member's store, if it knows of no later incarnation.
+func (a *rollbackCheck) recordOf(m raft.Member) *peerRecord {
 	p := &a.peers[m.ID-1]
 	switch {
 	case m.Incarnation < p.member.Incarnation:
-		return &peerMemory{member: m}
+		return &peerRecord{member: m}
 	case p.member != m:
-		*p = peerMemory{member: m}
+		*p = peerRecord{member: m}
 	}
 	return p
 }
 
-// awaitsMark has a message wait until the run of the sender's store that it comes from is on the receiver's
+// awaitsGeneration has a message wait until the run of the sender's store that it comes from is on the receiver's
 // disk.
-func (s *Server) awaitsMark(k *network.Packet, e *events.Event) bool {
-	w, a := s.Cluster, &s.Admission
+func (s *Server) awaitsGeneration(k *network.Packet, e *events.Event) bool {
+	w, a := s.Cluster, &s.RollbackCheck
 	if !w.detectsOldDisks() {
 		return false
 	}
-	p := a.memoryOf(k.Message.From)
+	p := a.recordOf(k.Message.From)
 	if p != &a.peers[k.Message.From.ID-1] {
 		return false // the core ignores it
 	}
-	if later, _ := p.Generation.Observe(k.Mark); later { // what an earlier run has sent may still arrive
+	if later, _ := p.Generation.Observe(k.Generation); later { // what an earlier run has sent may still arrive
 		a.savedBy = s.fileSynced()
-		s.historyEvent(a.savedBy, memoriesSaved)
+		s.rollbackCheckEvent(a.savedBy, peerRecordsSaved)
 	}
-	if stored := &a.stored[k.Message.From.ID-1]; stored.member == p.member && (stored.Generation.BootID == k.Mark.BootID || stored.Generation.Count >= k.Mark.Count) {
+	if stored := &a.stored[k.Message.From.ID-1]; stored.member == p.member && (stored.Generation.BootID == k.Generation.BootID || stored.Generation.Count >= k.Generation.Count) {
 		return false
 	}
 	e.At, e.Value = max(a.savedBy, w.Now)+1, e.Value&(1<<network.TicketShift-1)
@@ -260,7 +260,7 @@ func (s *Server) rememberSender(m *raft.Message) {
 	if !s.Cluster.detectsOldDisks() || !s.Up {
 		return
 	}
-	p := s.Admission.memoryOf(m.From)
+	p := s.RollbackCheck.recordOf(m.From)
 	p.Term = max(p.Term, rollback.StoredTerm(m))
 	if m.Kind == raft.AppendReply && !m.Reject && !m.Full && s.LastState.Role == raft.Leader && m.Term == s.LastState.Term {
 		p.Index = max(p.Index, min(m.Index, s.LastState.Commit))

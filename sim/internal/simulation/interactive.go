@@ -12,19 +12,19 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A Session is a run that is played by hand: between any two events the player may do something
+// An InteractiveRun is a run that is played by hand: between any two events the player may do something
 // to the cluster. What the player leaves open comes from the seed, and everything is recorded, so
 // that a replay has the same hash.
-type Session struct {
+type InteractiveRun struct {
 	Simulation Simulation
 	seed       uint64
 	options    options.Options
 }
 
 // Play begins a session, and passes every event to emit. An event is valid only during that call.
-func Play(seed uint64, options options.Options, emit func(*trace.Event)) *Session {
-	options.Played = true
-	s := &Session{seed: seed, options: options}
+func Play(seed uint64, options options.Options, emit func(*trace.Event)) *InteractiveRun {
+	options.Interactive = true
+	s := &InteractiveRun{seed: seed, options: options}
 	w := &s.Simulation
 	w.Emit = emit
 	t := decisions.Random(seed)
@@ -35,22 +35,22 @@ func Play(seed uint64, options options.Options, emit func(*trace.Event)) *Sessio
 }
 
 // Events is how many events and moves there have been.
-func (s *Session) Events() uint64 { return s.Simulation.Events }
+func (s *InteractiveRun) Events() uint64 { return s.Simulation.Events }
 
 // Now is the true time since the start, in nanoseconds.
-func (s *Session) Now() uint64 { return s.Simulation.Now }
+func (s *InteractiveRun) Now() uint64 { return s.Simulation.Now }
 
 // Due is when the next event happens. There is always one, unless a rule is broken.
-func (s *Session) Due() uint64 { return s.Simulation.Queue.Heap[0].At }
+func (s *InteractiveRun) Due() uint64 { return s.Simulation.Queue.Heap[0].At }
 
 // Failure is the rule that is broken, or nil. Nothing happens any more then.
-func (s *Session) Failure() *rules.Failure { return s.Simulation.Failure }
+func (s *InteractiveRun) Failure() *rules.Failure { return s.Simulation.Failure }
 
 // Wait lets the next event happen.
-func (s *Session) Wait() { s.choose(waitMove) }
+func (s *InteractiveRun) Wait() { s.choose(waitMove) }
 
 // choose has a move come next; the first choices drawn in it are these.
-func (s *Session) choose(choices ...uint64) {
+func (s *InteractiveRun) choose(choices ...uint64) {
 	w := &s.Simulation
 	if w.Failure != nil {
 		return
@@ -76,7 +76,7 @@ func (s *Session) choose(choices ...uint64) {
 //	members                                for each server: 0 no member, 1 voter, 2 learner
 //	transfer                               the server that is to lead
 //	snapshot                               server; two zeros to compact the whole log
-func (s *Session) Do(at uint64, name string, choices ...uint64) error {
+func (s *InteractiveRun) Do(at uint64, name string, choices ...uint64) error {
 	number := slices.IndexFunc(moves, func(m move) bool { return m.name == name })
 	if number < firstPlayerMove {
 		return fmt.Errorf("there is no move called %q", name)
@@ -88,7 +88,7 @@ func (s *Session) Do(at uint64, name string, choices ...uint64) error {
 
 // Result returns the result that the session would have if it ended now. The session can
 // continue.
-func (s *Session) Result() Result {
+func (s *InteractiveRun) Result() Result {
 	w := &s.Simulation
 	tape, hash := w.Decisions, w.Hash
 	if w.Failure == nil {
@@ -97,38 +97,38 @@ func (s *Session) Result() Result {
 	}
 	r := w.result()
 	w.Decisions, w.Hash = tape, hash
-	r.Seed, r.Options = s.seed, s.options
+	r.Seed, r.Options = s.seed, s.options.Released()
 	return r
 }
 
 // Tape is the recording of all that has happened.
-func (s *Session) Tape() *trace.Tape {
+func (s *InteractiveRun) Tape() *trace.Tape {
 	r := s.Result()
 	t := r.Tape()
 	t.Choices = slices.Clone(s.Simulation.Decisions.Choices)
 	return &t
 }
 
-// A Flight is a message that is under way.
-type Flight struct {
+// An InFlightMessage is a message that is under way.
+type InFlightMessage struct {
 	Number  uint64 // of the message, as in traces
 	Arrives uint64 // in nanoseconds of true time, if nothing comes in between
 }
 
-// Flights appends the messages in flight, once for each duplicate. It omits those that wait at a
+// InFlight appends the messages in flight, once for each duplicate. It omits those that wait at a
 // paused server.
-func (s *Session) Flights(list []Flight) []Flight {
+func (s *InteractiveRun) InFlight(list []InFlightMessage) []InFlightMessage {
 	w := &s.Simulation
 	for i := range w.Queue.Heap {
 		if e := &w.Queue.Heap[i]; e.Kind == events.Deliver && e.At < events.Never {
-			list = append(list, Flight{w.Network.Packets.All[uint32(e.Value)].Number, e.At})
+			list = append(list, InFlightMessage{w.Network.Packets.All[uint32(e.Value)].Number, e.At})
 		}
 	}
 	return list
 }
 
-// Patience returns a server's election deadline in nanoseconds of true time, or 0 if it has none.
-func (s *Session) Patience(server int) uint64 {
+// ElectionDeadline returns a server's election deadline in nanoseconds of true time, or 0 if it has none.
+func (s *InteractiveRun) ElectionDeadline(server int) uint64 {
 	one := s.Simulation.Servers[server-1]
 	if !one.Up || one.LastState.Role == raft.Leader {
 		return 0

@@ -19,18 +19,18 @@ const scanEvery = 100
 // replayEvery is the number of scans between rebuilds of a state machine.
 const replayEvery = 8
 
-// A Scan checks on its own: it reads what the stores hold, entry by entry, and
+// A StoreScan checks on its own: it reads what the stores hold, entry by entry, and
 // works out from that alone whether Raft's guarantees hold. It uses neither the
 // chain hashes nor the checker, so that a mistake in those is seen. It is slow, and
 // runs after one event of a hundred, chosen without a decision of the run.
-type Scan struct {
+type StoreScan struct {
 	cluster *cluster.Cluster
 	Count   uint64 // of scans made
 	Logs    []scannedLog
 	batch   [raft.MaxBatch]raft.Entry
 
 	replayed machine.Machine
-	image    []byte
+	state    []byte
 	other    []byte
 }
 
@@ -54,11 +54,11 @@ type scannedEntry struct {
 }
 
 // Due reports whether an event is followed by a scan.
-func (c *Scan) Due(event uint64) bool { return runhash.Mix(event, 0x7363616e)%scanEvery == 0 }
+func (c *StoreScan) Due(event uint64) bool { return runhash.Mix(event, 0x7363616e)%scanEvery == 0 }
 
 // Run reads all stores and checks what they hold, each by itself, against each
 // other, and against the nodes.
-func (c *Scan) Run(w *cluster.Cluster) {
+func (c *StoreScan) Run(w *cluster.Cluster) {
 	c.cluster = w
 	c.Count++
 	w.Evaluated[rules.AtScan]++
@@ -85,7 +85,7 @@ func (c *Scan) Run(w *cluster.Cluster) {
 }
 
 // read fills the log in from a server's store.
-func (l *scannedLog) read(c *Scan, s *cluster.Server) {
+func (l *scannedLog) read(c *StoreScan, s *cluster.Server) {
 	l.server = s
 	s.Disk.Stored(&l.stored)
 	l.entries, l.bytes, l.changes, l.size = l.entries[:0], l.bytes[:0], l.changes[:0], 0
@@ -160,7 +160,7 @@ func (l *scannedLog) term(index raft.Index) (raft.Term, bool) {
 // checkStore checks what a store says about itself: terms never fall along the log and
 // none is above the server's (§3.5), a snapshot stands for what was removed, and
 // there is no more in it than fits.
-func (c *Scan) checkStore(l *scannedLog) {
+func (c *StoreScan) checkStore(l *scannedLog) {
 	w, o := c.cluster, &c.cluster.Options
 	before := l.stored.BaseTerm
 	for i := range l.entries {
@@ -184,7 +184,7 @@ func (c *Scan) checkStore(l *scannedLog) {
 
 // checkNode compares what a node believes with what its store holds: the hard state, the
 // ends of the log, and the configuration, which is the last one in the log (§4.1).
-func (c *Scan) checkNode(l *scannedLog) {
+func (c *StoreScan) checkNode(l *scannedLog) {
 	w, n := c.cluster, l.server.Driver.Node()
 	if n.Role() == raft.Stopped {
 		return
@@ -232,7 +232,7 @@ func snapshotConfiguration(logs []scannedLog, through raft.Index) (*raft.Configu
 
 // checkLogMatching checks Log Matching (§3.5): where two logs have an entry of the same index
 // and term, that entry and all before it are the same.
-func (c *Scan) checkLogMatching(a, b *scannedLog) {
+func (c *StoreScan) checkLogMatching(a, b *scannedLog) {
 	low, index := max(a.stored.Base, b.stored.Base), min(a.stored.Last, b.stored.Last)
 	for index > low && a.entry(index).term != b.entry(index).term {
 		index--
@@ -274,7 +274,7 @@ func firstDifference(a, b *scannedLog, x, y []scannedEntry) int {
 
 // checkCommitted checks that the entry at the highest commit index of any server is held by a
 // quorum, and by the leader of the highest term (§3.6.3).
-func (c *Scan) checkCommitted(logs []scannedLog) {
+func (c *StoreScan) checkCommitted(logs []scannedLog) {
 	var far *scannedLog
 	highest := raft.Term(0)
 	for i := range logs {
@@ -347,7 +347,7 @@ func wipedSlot(c *raft.Configuration, s *cluster.Server) raft.Slots {
 // Replay builds the state machine of a server anew, from its snapshot and the log
 // after it, and compares it with the one that was brought about step by step (State
 // Machine Safety, §3.6.3); and with what others saved at the same index.
-func (c *Scan) Replay(l *scannedLog) {
+func (c *StoreScan) Replay(l *scannedLog) {
 	s, w := l.server, c.cluster
 	if !s.Up || s.Custom != nil || !s.Disk.Examinable() || s.Machine.Index < l.stored.Snapshot.Index {
 		return
@@ -355,14 +355,14 @@ func (c *Scan) Replay(l *scannedLog) {
 	w.Evaluated[rules.AtReplay]++
 	c.replayed.Format(w.Options.Sessions)
 	if snapshot := &l.stored.Snapshot; snapshot.Index > 0 {
-		c.image = append(c.image[:0], s.Disk.Chunk(0, uint32(snapshot.Size))...)
-		if uint64(len(c.image)) != snapshot.Size {
+		c.state = append(c.state[:0], s.Disk.Chunk(0, uint32(snapshot.Size))...)
+		if uint64(len(c.state)) != snapshot.Size {
 			return // part of it is lost
 		}
-		if s.Disk.MayCorruptSnapshots() && corrupt(snapshot, c.image) {
+		if s.Disk.MayCorruptSnapshots() && corrupt(snapshot, c.state) {
 			return
 		}
-		if damage := c.replayed.Load(c.image); damage != statemachine.Intact || c.replayed.Index != snapshot.Index {
+		if damage := c.replayed.Load(c.state); damage != statemachine.Intact || c.replayed.Index != snapshot.Index {
 			w.Fail("scan-snapshot", "server %d holds a snapshot at %d that is one at %d, and %v", s.ID, snapshot.Index, c.replayed.Index, damage)
 			return
 		}
@@ -375,8 +375,8 @@ func (c *Scan) Replay(l *scannedLog) {
 		c.replayed.Apply(&raft.Entry{Index: index, Term: e.term, Kind: e.kind, Data: l.bytes[e.from:e.to]})
 	}
 	c.replayed.Index = s.Machine.Index
-	c.image, c.other = c.replayed.Save(c.image[:0], 0), s.Machine.Save(c.other[:0], 0)
-	if !bytes.Equal(c.image, c.other) {
+	c.state, c.other = c.replayed.Save(c.state[:0], 0), s.Machine.Save(c.other[:0], 0)
+	if !bytes.Equal(c.state, c.other) {
 		w.Fail("scan-state-machine", "server %d has another state at %d than its snapshot at %d and its log make",
 			s.ID, s.Machine.Index, l.stored.Snapshot.Index)
 	}
@@ -385,20 +385,20 @@ func (c *Scan) Replay(l *scannedLog) {
 
 // compareSnapshots checks that snapshots of one index are equal, byte for byte on stores that
 // can't corrupt them.
-func (c *Scan) compareSnapshots(l *scannedLog) {
+func (c *StoreScan) compareSnapshots(l *scannedLog) {
 	mine := &l.stored.Snapshot
 	if mine.Index == 0 {
 		return
 	}
-	c.image = append(c.image[:0], l.server.Disk.Chunk(0, uint32(mine.Size))...)
+	c.state = append(c.state[:0], l.server.Disk.Chunk(0, uint32(mine.Size))...)
 	for i := range c.cluster.Count {
 		other := &c.Logs[i]
 		its := &other.stored.Snapshot
-		if other == l || !other.server.Disk.Examinable() || its.Index != mine.Index || uint64(len(c.image)) != mine.Size {
+		if other == l || !other.server.Disk.Examinable() || its.Index != mine.Index || uint64(len(c.state)) != mine.Size {
 			continue
 		}
 		c.other = append(c.other[:0], other.server.Disk.Chunk(0, uint32(its.Size))...)
-		if *its != *mine || !l.server.Disk.MayCorruptSnapshots() && uint64(len(c.other)) == its.Size && !bytes.Equal(c.image, c.other) {
+		if *its != *mine || !l.server.Disk.MayCorruptSnapshots() && uint64(len(c.other)) == its.Size && !bytes.Equal(c.state, c.other) {
 			c.cluster.Fail("scan-snapshot", "servers %d and %d have different snapshots at %d", l.server.ID, other.server.ID, mine.Index)
 		}
 	}
