@@ -97,7 +97,7 @@ func (console) Write(text []byte) {
 }
 
 // network sends packets over the UARTs. A packet is the receiver's and the sender's ID,
-// of 4 bytes each and little-endian, and a frame, all encoded by [wire.PutLine]. The IDs
+// of 4 bytes each and little-endian, and a frame, all encoded by [wire.EncodeSerial]. The IDs
 // have no checksum: a wrong one can only lose a frame, or deliver one that the node refuses.
 type network struct{}
 
@@ -110,7 +110,7 @@ var (
 	self     uint32
 	peerOn   [peers]uint32 // the sender of each line's last packet
 	nextLine uint32
-	decoders [peers]wire.Line
+	decoders [peers]wire.SerialDecoder
 	packets  [peers][packetBytes]byte
 	outgoing [packetBytes]byte
 	encoded  [packetBytes + packetBytes/254 + 2]byte
@@ -143,7 +143,7 @@ func (network) Receive() []byte {
 func (network) Send(to uint32, frame []byte) {
 	binary.LittleEndian.PutUint32(outgoing[:], to)
 	binary.LittleEndian.PutUint32(outgoing[4:], self)
-	length := wire.PutLine(outgoing[:headerBytes+copy(outgoing[headerBytes:], frame)], encoded[:])
+	length := wire.EncodeSerial(outgoing[:headerBytes+copy(outgoing[headerBytes:], frame)], encoded[:])
 	for line := range uint32(peers) {
 		elsewhere := peerOn[line] != to && peerOn[1-line] == to
 		if elsewhere || room(line) <= uint32(length) {

@@ -3,6 +3,8 @@ package options
 import (
 	"cmp"
 	"reflect"
+
+	"github.com/driftless-raft/driftless/trace"
 )
 
 //go:generate go test -run Released -update
@@ -28,6 +30,9 @@ func Internal(released *Released) *Options {
 
 // String lists the options that are not zero.
 func (r Released) String() string { return Internal(&r).String() }
+
+// Listed is like [Options.Listed].
+func (r *Released) Listed() []trace.Option { return Internal(r).Listed() }
 
 // copyFields copies between two structs whose fields differ only in their names.
 func copyFields(to, from any) {
