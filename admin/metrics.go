@@ -81,7 +81,7 @@ var metrics = []metric{
 	{name: "driftless_applied_index", help: "The last applied index.", read: func(r *scrape, e emit) { e(float64(r.Applied)) }},
 	{name: "driftless_snapshot_index", help: "The last index that the current snapshot covers.", read: func(r *scrape, e emit) { e(float64(r.Snapshot)) }},
 
-	{name: "driftless_commands_total", label: "outcome", counter: true, help: "Commands: committed, refused, abandoned by the caller, superseded by another leader's, or unknown.", read: func(r *scrape, e emit) {
+	{name: "driftless_commands_total", label: "outcome", counter: true, help: "Commands: committed, refused, abandoned by the caller, superseded by another leader's, or unknown. Reads that find the queue full count as refused.", read: func(r *scrape, e emit) {
 		e(float64(r.Committed), "committed")
 		e(float64(r.Refused+r.RefusedRequests), "refused")
 		e(float64(r.Abandoned), "abandoned")
@@ -95,7 +95,7 @@ var metrics = []metric{
 	{name: "driftless_commit_duration_seconds", unit: "s", help: "Time from proposal to commit.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.CommitTimes) }},
 	{name: "driftless_fsync_duration_seconds", unit: "s", help: "Time to make data durable.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.FsyncTimes) }},
 	{name: "driftless_apply_duration_seconds", unit: "s", help: "Time to apply a batch of entries.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.ApplyTimes) }},
-	{name: "driftless_read_duration_seconds", unit: "s", label: "mode", help: "Time to serve a read: linearizable, lease or stale. Status requests count as stale reads.", durations: func(r *scrape, e func(*server.Durations, ...string)) {
+	{name: "driftless_read_duration_seconds", unit: "s", label: "mode", help: "Time to serve a read: linearizable, lease or stale. Status requests and readiness checks count too.", durations: func(r *scrape, e func(*server.Durations, ...string)) {
 		for mode, name := range []string{raft.Linearizable: "linearizable", raft.Lease: "lease", raft.Stale: "stale"} {
 			e(&r.ReadTimes[mode], name)
 		}
@@ -148,7 +148,7 @@ var metrics = []metric{
 			e(r.ClockDrift)
 		}
 	}},
-	{name: "driftless_clock_drift_limit_ratio", help: "The largest clock drift that the server's settings allow for. Leases rely on it.", read: func(r *scrape, e emit) { e(float64(r.config.MaxClockErrorPPM) / 1e6) }},
+	{name: "driftless_clock_drift_limit_ratio", help: "The setting clock-error, as a ratio. Leases rely on it.", read: func(r *scrape, e emit) { e(float64(r.config.MaxClockErrorPPM) / 1e6) }},
 	{name: "driftless_flight_recorder_active", help: "Whether the flight recorder writes.", read: func(r *scrape, e emit) { e(oneIf(r.Recording)) }},
 	{name: "driftless_certificate_expiry_timestamp_seconds", unit: "s", label: "use", help: "When the server's own certificate expires, as Unix time.", read: func(r *scrape, e emit) {
 		for use, settings := range r.config.Certificates {
