@@ -40,7 +40,7 @@ func New[Command, Response, Question, Answer any](state State[Command, Response,
 	for _, t := range []reflect.Type{
 		reflect.TypeOf(state).Elem(), reflect.TypeFor[Command](), reflect.TypeFor[Response](), reflect.TypeFor[Question](), reflect.TypeFor[Answer](),
 	} {
-		if err := checkType(t, t.String(), map[reflect.Type]bool{}); err != nil {
+		if err := (typeCheck{}).check(part{t, true}, t.String()); err != nil {
 			panic("typed: " + err.Error())
 		}
 	}
@@ -58,7 +58,7 @@ func handler[In, Out any](method func(In) (Out, error)) func([]byte) []byte {
 		if err != nil {
 			return failure(err)
 		}
-		encoded, err := json.Marshal(map[string]Out{"result": out})
+		encoded, err := json.Marshal(map[string]*Out{"result": &out}) // a pointer, for methods that need one
 		if err != nil {
 			return failure(fmt.Errorf("it was carried out, but its result can't be encoded: %w", err))
 		}
@@ -95,25 +95,52 @@ func (m *Machine) Query(question []byte) []byte { return m.query(question) }
 
 var format = statemachine.Format{Name: [4]byte{'j', 's', 'o', 'n'}, Version: 1}
 
-// A snapshot is the JSON of a state. It is nil if the state can't be encoded, as with a NaN: then Save fails, and a
-// server keeps its log.
-type snapshot []byte
+// A snapshot is the JSON of a state, or why there is none, as with a NaN. Then it can't be saved, and a server keeps its log.
+type snapshot struct {
+	machine *Machine
+	encoded []byte
+	err     error
+}
+
+// Source returns the machine, for [statemachine.Freeze].
+func (s *snapshot) Source() statemachine.Machine { return s.machine }
 
 // SnapshotBytes implements [statemachine.State].
-func (s snapshot) SnapshotBytes() int { return statemachine.FrameBytes + len(s) }
+func (s *snapshot) SnapshotBytes() int { return statemachine.FrameBytes + len(s.encoded) }
 
 // Save implements [statemachine.State].
-func (s snapshot) Save(into []byte) int {
-	if s == nil || len(into) < s.SnapshotBytes() {
+func (s *snapshot) Save(into []byte) int {
+	if s.err != nil || len(into) < s.SnapshotBytes() {
 		return 0
 	}
-	return format.Seal(into, copy(format.Frame(into, len(s)), s))
+	return format.Seal(into, copy(format.Frame(into, len(s.encoded)), s.encoded))
+}
+
+// WriteTo implements [io.WriterTo]. A server cuts its log once this has succeeded, so it first decodes the snapshot: JSON
+// writes more than it reads, such as values nested deeper than 10,000 levels.
+func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
+	if s.err != nil {
+		return 0, fmt.Errorf("typed: the state can't be encoded: %w", s.err)
+	}
+	if _, err := s.machine.decode(s.encoded); err != nil {
+		return 0, fmt.Errorf("typed: the state could not be loaded again: %w", err)
+	}
+	return format.Write(to, uint64(len(s.encoded)), func(to io.Writer) error {
+		_, err := to.Write(s.encoded)
+		return err
+	})
 }
 
 // Freeze implements [statemachine.Freezer], so that a server encodes the state once for a snapshot.
 func (m *Machine) Freeze() statemachine.State {
-	encoded, _ := json.Marshal(m.state) // nil after an error
-	return snapshot(encoded)
+	encoded, err := json.Marshal(m.state)
+	return &snapshot{m, encoded, err}
+}
+
+// decode returns a new state. It does not touch the machine's.
+func (m *Machine) decode(encoded []byte) (reflect.Value, error) {
+	state := reflect.New(reflect.TypeOf(m.state).Elem())
+	return state.Elem(), decodeStrictly(encoded, state.Interface())
 }
 
 // SnapshotBytes implements [statemachine.Machine].
@@ -129,11 +156,10 @@ func (m *Machine) Load(from []byte) statemachine.Damage {
 	if damage != statemachine.Intact {
 		return damage
 	}
-	state := reflect.ValueOf(m.state).Elem()
-	loaded := reflect.New(state.Type())
-	if decodeStrictly(body, loaded.Interface()) != nil {
+	loaded, err := m.decode(body)
+	if err != nil {
 		return statemachine.WrongFormat
 	}
-	state.Set(loaded.Elem())
+	reflect.ValueOf(m.state).Elem().Set(loaded)
 	return statemachine.Intact
 }

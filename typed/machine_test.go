@@ -81,6 +81,46 @@ func TestAStateThatCannotBeEncodedIsNotSaved(t *testing.T) {
 	}
 }
 
+func TestASnapshotThatCouldNotBeLoadedIsNotWritten(t *testing.T) {
+	type node struct{ Next *node }
+	state := &Box[*node]{}
+	for range 10_001 {
+		state.Value = &node{state.Value}
+	}
+	var written bytes.Buffer
+	if err := statemachine.WriteState(statemachine.Freeze(typed.New(state)), &written); err == nil || written.Len() > 0 {
+		t.Errorf("error %v, and %d bytes", err, written.Len())
+	}
+}
+
+func TestAResponseIsEncodedByTheMethodsOfItsPointer(t *testing.T) {
+	got, err := typed.Decode[Account](typed.New(&Box[Account]{Account{*big.NewInt(7)}}).Query([]byte("{}")))
+	if err != nil || got.Balance.Int64() != 7 {
+		t.Errorf("%v, %v", &got.Balance, err)
+	}
+}
+
+// audited has state beside that of the machine whose Freeze it inherits.
+type audited struct {
+	*typed.Machine
+	commands byte
+}
+
+func (a *audited) SnapshotBytes() int { return 1 + a.Machine.SnapshotBytes() }
+
+func (a *audited) Save(into []byte) int {
+	into[0] = a.commands
+	return 1 + a.Machine.Save(into[1:])
+}
+
+func TestAMachineThatEmbedsOneIsSavedWhole(t *testing.T) {
+	m := &audited{typed.New(&Stock{Items: 3}), 5}
+	var written bytes.Buffer
+	if err := statemachine.WriteState(statemachine.Freeze(m), &written); err != nil || !bytes.Equal(written.Bytes(), save(m)) {
+		t.Errorf("%v: wrote %q, and Save %q", err, written.Bytes(), save(m))
+	}
+}
+
 type stamped struct {
 	time.Time
 	Jobs []string
@@ -90,7 +130,13 @@ type sparse struct {
 	Counts map[string]int `json:"counts,omitempty"`
 }
 
-type level int
+type (
+	Users   struct{ LastID int }
+	Orders  struct{ LastID int }
+	Account struct{ Balance big.Int }
+	Chain   struct{ *Chain }
+	level   int
+)
 
 func (level) MarshalText() ([]byte, error) { return []byte("high"), nil }
 
@@ -108,6 +154,7 @@ func TestTypesThatJSONWouldNotRestoreAreRefused(t *testing.T) {
 		When   time.Time
 		Hosts  map[netip.Addr]map[uint8][]byte
 		Sums   map[string]*big.Int
+		Shared map[string][]Account
 		Cached func() `json:"-"`
 	}
 	if refusal := refusalOf[accepted](); refusal != "" {
@@ -121,7 +168,24 @@ func TestTypesThatJSONWouldNotRestoreAreRefused(t *testing.T) {
 		refusalOf[map[string]big.Int]():    "must be pointers",
 		refusalOf[level]():                 "none to decode it",
 		refusalOf[sparse]():                ".Value.Counts is omitempty",
-		refusalOf[map[[2]int]int]():        "JSON needs strings or integers",
+		refusalOf[struct {
+			Users
+			Orders
+		}](): `.Orders.LastID are both "LastID"`,
+		refusalOf[struct {
+			*Users
+			Last int `json:"LastID"`
+		}](): `.Last are both "LastID"`,
+		refusalOf[struct {
+			time.Time
+			*big.Int
+		}](): ".Time.wall is unexported",
+		refusalOf[struct {
+			Bank     Account
+			Accounts map[string][1]Account
+		}](): ".Accounts.Balance is in a map",
+		refusalOf[Chain]():          "embeds itself",
+		refusalOf[map[[2]int]int](): "JSON needs strings or integers",
 	} {
 		if !strings.Contains(refusal, want) {
 			t.Errorf("the refusal is %q, want %q in it", refusal, want)

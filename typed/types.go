@@ -1,54 +1,82 @@
 package typed
 
 import (
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 )
 
-// checkType returns an error that names a part of a type which JSON would not restore.
-func checkType(t reflect.Type, path string, seen map[reflect.Type]bool) error {
-	if seen[t] {
+// A part is a type within another one. JSON calls methods of its pointer only if it is addressable, which a map's value is not.
+type part struct {
+	reflect.Type
+	addressable bool
+}
+
+// A typeCheck holds the parts that were checked.
+type typeCheck map[part]bool
+
+// check returns an error that names a part of a type which JSON would not restore.
+func (c typeCheck) check(t part, path string) error {
+	if c[t] {
 		return nil
 	}
-	seen[t] = true
-	if encodesItself(reflect.PointerTo(t)) {
-		return checkOwnEncoding(t, path)
+	c[t] = true
+	if encodesItself(reflect.PointerTo(t.Type)) {
+		if !t.addressable && !encodesItself(t.Type) {
+			return fmt.Errorf("%s is in a map whose values must be pointers: JSON can't call the methods of *%s otherwise", path, t.Type)
+		}
+		return checkOwnEncoding(t.Type, path)
 	}
 	switch t.Kind() {
 	case reflect.Interface, reflect.Chan, reflect.Func, reflect.Complex64, reflect.Complex128, reflect.UnsafePointer:
-		return fmt.Errorf("%s is of type %s, which JSON can't restore", path, t)
+		return fmt.Errorf("%s is of type %s, which JSON can't restore", path, t.Type)
 	case reflect.Map:
 		if key := reflect.Zero(t.Key()); key.Kind() != reflect.String && !key.CanInt() && !key.CanUint() && !implements[encoding.TextUnmarshaler](t.Key()) {
 			return fmt.Errorf("the keys of %s are of type %s, but JSON needs strings or integers", path, t.Key())
 		}
-		if encodesItself(reflect.PointerTo(t.Elem())) && !encodesItself(t.Elem()) {
-			return fmt.Errorf("the values of %s must be pointers: JSON can't call the methods of *%s in a map", path, t.Elem())
-		}
-		return checkType(t.Elem(), path, seen)
+		return c.check(part{t.Elem(), false}, path)
 	case reflect.Pointer, reflect.Slice, reflect.Array:
-		return checkType(t.Elem(), path, seen)
+		return c.check(part{t.Elem(), t.addressable || t.Kind() != reflect.Array}, path)
 	case reflect.Struct:
-		return checkFields(t, path, seen)
+		return c.checkFields(t, path, map[string]string{}, nil)
 	default:
 		return nil
 	}
 }
 
-func checkFields(t reflect.Type, path string, seen map[reflect.Type]bool) error {
+// checkFields checks the fields of a struct. JSON puts those of embedded structs into the same object, and drops fields
+// whose names collide. paths holds the object's fields by name, outer the structs that embed this one.
+func (c typeCheck) checkFields(t part, path string, paths map[string]string, outer []reflect.Type) error {
+	if slices.Contains(outer, t.Type) {
+		return fmt.Errorf("%s embeds itself, so JSON would lose it: give that field a name", path)
+	}
 	for field := range t.Fields() {
-		if field.Tag.Get("json") == "-" {
-			continue
+		tag, here := field.Tag.Get("json"), path+"."+field.Name
+		name, _, _ := strings.Cut(tag, ",")
+		inner := part{field.Type, t.addressable}
+		if inner.Kind() == reflect.Pointer {
+			inner = part{inner.Elem(), true}
 		}
-		if !field.IsExported() && (!field.Anonymous || field.Type.Kind() != reflect.Struct) {
-			return fmt.Errorf("%s.%s is unexported, so JSON would lose it: export it, or tag it `json:\"-\"` if it may be reset at any time", path, field.Name)
+		var err error
+		switch key := cmp.Or(name, field.Name); {
+		case tag == "-":
+		case !field.IsExported() && (!field.Anonymous || field.Type.Kind() != reflect.Struct):
+			err = fmt.Errorf("%s is unexported, so JSON would lose it: export it, or tag it `json:\"-\"` if it may be reset at any time", here)
+		case field.Anonymous && name == "" && inner.Kind() == reflect.Struct:
+			err = c.checkFields(inner, here, paths, append(outer, t.Type))
+		case paths[key] != "":
+			err = fmt.Errorf("%s and %s are both %q in JSON, which would lose them: rename one", paths[key], here, key)
+		case field.Type.Kind() == reflect.Map && strings.Contains(tag, ",omitempty"):
+			err = fmt.Errorf("%s is omitempty, so JSON would restore an empty map as nil", here)
+		default:
+			paths[key] = here
+			err = c.check(part{field.Type, t.addressable}, here)
 		}
-		if field.Type.Kind() == reflect.Map && strings.Contains(field.Tag.Get("json"), ",omitempty") {
-			return fmt.Errorf("%s.%s is omitempty, so JSON would restore an empty map as nil", path, field.Name)
-		}
-		if err := checkType(field.Type, path+"."+field.Name, seen); err != nil {
+		if err != nil {
 			return err
 		}
 	}
@@ -59,7 +87,7 @@ func encodesItself(t reflect.Type) bool {
 	return t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
-// checkOwnEncoding is checkType for a type with methods that encode it.
+// checkOwnEncoding checks a type with methods that encode it.
 func checkOwnEncoding(t reflect.Type, path string) error {
 	if !implements[json.Unmarshaler](t) && !implements[encoding.TextUnmarshaler](t) {
 		return fmt.Errorf("%s is of type %s, which has a method to encode it, and none to decode it", path, t)
