@@ -37,6 +37,22 @@ func (m *programMachine) Apply(index raft.Index, command []byte) []byte {
 	return dispatch(index, command, m.program, &m.Machine)
 }
 
+// Freeze implements [statemachine.Freezer].
+func (m *programMachine) Freeze() statemachine.State {
+	state := m.Machine.Freeze()
+	return frozenProgram{state, state.(io.WriterTo), m} //nolint:errcheck // that of sessions is one
+}
+
+// A frozenProgram names its machine, or [statemachine.Freeze] would have the program measure its state a second time.
+type frozenProgram struct {
+	statemachine.State
+	io.WriterTo
+	machine *programMachine
+}
+
+// Source returns the machine.
+func (f frozenProgram) Source() statemachine.Machine { return f.machine }
+
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *programMachine) LoadFrom(from io.Reader) statemachine.Damage { return m.LoadStream(from) }
 

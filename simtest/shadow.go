@@ -55,6 +55,10 @@ func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 		rule, question = snapshotRule, "does Save leave something out, or Load?"
 		who = fmt.Sprintf("by a machine that was saved and loaded after command %d", v.loaded)
 	}
+	endSnapshot := func() {}
+	if index%reloadInterval == 0 {
+		endSnapshot = v.freeze(fmt.Sprintf("before command %d", index), v.shadow)
+	}
 	response, state := v.apply("another machine", v.shadow, index, command)
 	if !v.failed && !bytes.Equal(response, s.response) {
 		v.failNamingFields(rule, fmt.Sprintf("command %d was answered %s by server %d, and %s %s: %s", index, show(s.response), s.server, show(response), who, question))
@@ -67,6 +71,7 @@ func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 		v.shadow = v.load(fmt.Sprintf("after command %d", index), s.state)
 		v.loaded = index
 	}
+	endSnapshot()
 	if index%garbageInterval == 0 && !v.failed {
 		v.feedGarbage(index, command, s.state)
 	}

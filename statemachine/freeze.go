@@ -19,9 +19,10 @@ type Freezer interface {
 // at once.
 func Freeze(m Machine) State {
 	if f, can := m.(Freezer); can {
-		// A machine that embeds another one inherits its Freeze, which leaves out the state around it.
+		// A machine that embeds another one inherits its Freeze, which leaves out the state around it. The sizes show
+		// that. A state that names its machine saves the comparison, which may be costly.
 		state := f.Freeze()
-		if part, tells := state.(interface{ Source() Machine }); !tells || part.Source() == m || state.SnapshotBytes() == m.SnapshotBytes() {
+		if part, tells := state.(interface{ Source() Machine }); tells && part.Source() == m || state.SnapshotBytes() == m.SnapshotBytes() {
 			return state
 		}
 	}

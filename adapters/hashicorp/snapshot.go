@@ -15,14 +15,18 @@ var format = statemachine.Format{Name: [4]byte{'h', 'f', 's', 'm'}, Version: 1}
 
 // A snapshot is what Persist wrote, or why it did not. It implements [statemachine.State].
 type snapshot struct {
-	body []byte
-	err  error
+	machine *machine
+	body    []byte
+	err     error
 }
+
+// Source returns the machine, for [statemachine.Freeze].
+func (s *snapshot) Source() statemachine.Machine { return s.machine }
 
 // Freeze implements [statemachine.Freezer]. It persists at once, since the server needs a
 // snapshot's length before its bytes.
 func (m *machine) Freeze() statemachine.State {
-	var s snapshot
+	s := snapshot{machine: m}
 	if taken, err := m.config.FSM.Snapshot(); err != nil {
 		s.err = fmt.Errorf("FSM.Snapshot: %w", err)
 	} else if s.body, err = fsmcall.Persist(taken); err != nil {

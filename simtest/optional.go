@@ -1,0 +1,67 @@
+package simtest
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// freeze begins a snapshot as a real server does, by the optional methods of a machine, which the simulator's servers do
+// not call. The function that it returns ends the snapshot, and is called after the next command.
+func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
+	switch m.(type) {
+	case statemachine.Freezer, statemachine.StreamLoader, statemachine.Digester:
+	default:
+		return func() {}
+	}
+	state, digest := v.saveOnce(where, m), v.digest(where, m)
+	var frozen statemachine.State
+	v.guard(where+": Freeze", func() { frozen = statemachine.Freeze(m) })
+	return func() {
+		twin := v.loadFrozen(where, frozen)
+		if v.failed {
+			return
+		}
+		if loaded := v.saveOnce(where, twin); !v.failed && !bytes.Equal(state, loaded) {
+			v.checkSaveIsStable(where, twin, loaded)
+			v.fail(snapshotRule, fmt.Sprintf("%s: a frozen state, written after the command, is loaded as another: %s. "+
+				"Does Freeze share memory that Apply changes, or LoadFrom leave something out?", where, difference(state, loaded)))
+		}
+		if loaded := v.digest(where, twin); !v.failed && loaded != digest {
+			v.fail(snapshotRule, fmt.Sprintf("%s: Digest is %x, and %x once the same state is saved and loaded", where, digest, loaded))
+		}
+	}
+}
+
+// loadFrozen writes a frozen state to a stream, and loads a new machine from that.
+func (v *subjectRun) loadFrozen(where string, frozen statemachine.State) (m statemachine.Machine) {
+	if v.failed {
+		return nil
+	}
+	var stream bytes.Buffer
+	var size int
+	var err error
+	v.guard(where+": the frozen state", func() { size, err = frozen.SnapshotBytes(), statemachine.WriteState(frozen, &stream) })
+	switch {
+	case v.failed:
+	case err != nil:
+		v.fail(snapshotRule, fmt.Sprintf("%s: the frozen state can't be written: %v", where, err))
+	case size != stream.Len():
+		v.fail(snapshotRule, fmt.Sprintf("%s: the frozen state says %d bytes, and wrote %d. Does Freeze share memory that Apply changes?", where, size, stream.Len()))
+	default:
+		damage := statemachine.Intact
+		v.guard(where+": LoadFrom", func() { m = v.subject.New(); damage = statemachine.LoadState(m, &stream) })
+		if !v.failed && damage != statemachine.Intact {
+			v.fail(snapshotRule, fmt.Sprintf("%s: the machine refuses what its frozen state wrote: %v", where, damage))
+		}
+	}
+	return m
+}
+
+func (v *subjectRun) digest(where string, m statemachine.Machine) (digest uint64) {
+	if digester, is := m.(statemachine.Digester); is {
+		v.guard(where+": Digest", func() { digest = digester.Digest() })
+	}
+	return digest
+}

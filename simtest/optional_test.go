@@ -1,0 +1,63 @@
+package simtest_test
+
+import (
+	"io"
+	"maps"
+	"testing"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/simtest"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// frozenNotes has the optional methods, and at most one mistake in them.
+type frozenNotes struct {
+	*notes
+	mistake  string
+	commands uint64 // since the start, so no part of the state
+}
+
+func (n *frozenNotes) Apply(index raft.Index, command []byte) []byte {
+	n.commands++
+	return n.notes.Apply(index, command)
+}
+
+func (n *frozenNotes) Freeze() statemachine.State {
+	if n.mistake == "shallow copy" {
+		return &notes{n.texts}
+	}
+	return &notes{maps.Clone(n.texts)}
+}
+
+func (n *frozenNotes) LoadFrom(from io.Reader) statemachine.Damage {
+	saved, _ := io.ReadAll(from) // Load refuses a part
+	if n.mistake == "short read" {
+		saved = saved[1:]
+	}
+	return n.Load(saved)
+}
+
+func (n *frozenNotes) Digest() uint64 {
+	if n.mistake == "digest of the history" {
+		return n.commands
+	}
+	return uint64(statemachine.Checksum(0, n.body()))
+}
+
+func TestTheOptionalMethodsAreChecked(t *testing.T) {
+	with := func(mistake string) simtest.Subject {
+		s := subject()
+		s.New = func() statemachine.Machine { return &frozenNotes{notes: newNotes(), mistake: mistake} }
+		return s
+	}
+	if err := simtest.Check(with(""), 1, 5); err != nil {
+		t.Error(err)
+	}
+	for mistake, says := range map[string]string{
+		"shallow copy":          "Does Freeze share memory that Apply changes",
+		"short read":            "refuses what its frozen state wrote",
+		"digest of the history": "Digest is",
+	} {
+		t.Run(mistake, func(t *testing.T) { expect(t, with(mistake), "machine-snapshot", says) })
+	}
+}
