@@ -66,6 +66,10 @@ func (p pieceWriter) Write(piece []byte) (int, error) {
 	return len(piece), nil
 }
 
+// uploadSlack is by how much an upload, which is held in memory, may exceed the quota. It lets the parts of a backup pass
+// whose keys exist already.
+const uploadSlack = 4 << 20
+
 // Restore implements [api.ClusterServer]. It puts nothing before the whole backup has been checked.
 func (c *cluster) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest, api.RestoreResponse]) error {
 	own, err := c.server.Status(stream.Context())
@@ -86,6 +90,9 @@ func (c *cluster) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest, 
 			return err
 		}
 		backup, whole = append(backup, request.GetPiece()...), cmp.Or(whole, request.GetRestore())
+		if quota := c.values.quota; quota > 0 && int64(len(backup)) > quota+uploadSlack {
+			return refuse(protocol.QuotaExceeded, fmt.Sprintf("the backup is larger than the quota of %d bytes: raise the servers' setting quota-bytes", quota))
+		}
 	}
 	store := kv.New(1)
 	if damage := store.Load(backup); damage != statemachine.Intact {

@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -139,6 +141,23 @@ func TestARestoreThatFailsHalfwayHasAnUnknownOutcome(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := restore(stream, backup); reasonIn(err) != "OUTCOME_UNKNOWN" || !strings.Contains(err.Error(), "1 of 2 keys were put") {
+		t.Error(err)
+	}
+}
+
+func TestAnUploadIsRefusedOnceItExceedsTheQuota(t *testing.T) {
+	t.Parallel()
+	c := servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) { config.QuotaBytes = 1 << 20 })
+	stream, err := api.NewClusterClient(c.Dial(c.Leader())).Restore(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 64 {
+		if stream.Send(&api.RestoreRequest{Piece: make([]byte, 1<<20)}) != nil {
+			break // the answer says why
+		}
+	}
+	if _, err := stream.CloseAndRecv(); !strings.Contains(fmt.Sprint(err), "larger than the quota") {
 		t.Error(err)
 	}
 }
