@@ -207,6 +207,9 @@ func (c *cluster) identify(ctx context.Context, r *api.JoinRequest) (raft.Identi
 	if known.GetCluster() == 0 {
 		return own, refuse(protocol.NoCluster, fmt.Sprintf("the server at %s belongs to no cluster yet", r.GetThrough()))
 	}
+	if err := c.values.checkMachine(known.GetProgram()); err != nil {
+		return own, err
+	}
 	if known.GetRestoring() {
 		return own, refuse(protocol.Restoring, "the cluster is being restored: add servers when that has ended")
 	}

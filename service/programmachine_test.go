@@ -192,6 +192,12 @@ func TestRequestsForTheOtherKindOfMachineAreRefused(t *testing.T) {
 		}
 		return err
 	})
+	empty := servicetest.Open(t, map[raft.ID]string{4: t.TempDir()}, nil, nil)
+	_, ofEmpty := clientOf(t, empty.Services[4].Address())
+	errs["join"] = ofEmpty.Cluster(ctx, func(c api.ClusterClient) error {
+		_, err := c.Join(ctx, &api.JoinRequest{Through: program.addresses[0], Id: 4})
+		return err
+	})
 	for name, err := range errs {
 		if reasonFor(err) != "WRONG_MACHINE" {
 			t.Errorf("%s: %v", name, err)

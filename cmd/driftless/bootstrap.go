@@ -41,11 +41,14 @@ func drawPlan(from *rand.Rand, ids []uint32) *clusterPlan {
 }
 
 // setAddresses notes the peer addresses of the initial members, from their answers. Two with the same address are one server,
-// or could never reach each other.
+// or could never reach each other. Two with different kinds of state machine would stop at the first command.
 func (f *clusterPlan) setAddresses(now []*api.StatusResponse) error {
 	found := map[string]uint32{}
 	for i, one := range now {
 		m := &f.Members[i]
+		if one.GetProgram() != now[0].GetProgram() {
+			return fmt.Errorf("no cluster was created: of %d and %d, one runs the key-value store and the other a program's own state machine", f.Members[0].ID, m.ID)
+		}
 		m.address = one.GetAddress()
 		if other, taken := found[m.address]; taken && m.address != "" {
 			return fmt.Errorf("no cluster was created: %d and %d are the same server or share the peer-address %s", other, m.ID, m.address)
