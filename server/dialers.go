@@ -5,9 +5,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
+
+// dialledWindow is for how long a peer counts as dialling. It dials a member again after an election timeout, or
+// [maxReconnectDelay] later if it has nothing to send.
+const dialledWindow = 8 * time.Second
 
 // dialers are the servers that have dialled this one while it belongs to no cluster. They probably take it for a member,
 // whose disk is lost.
@@ -33,7 +36,7 @@ func (d *dialers) recent() (addresses []string) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	for _, one := range d.latest {
-		if time.Since(one.at) < protocol.DialledWindow {
+		if time.Since(one.at) < dialledWindow {
 			addresses = append(addresses, one.clientAddress)
 		}
 	}

@@ -28,7 +28,7 @@ type Status struct {
 	// committed, and not joint.
 	Members []MemberStatus
 	Settled bool
-	// DialledBy are the client addresses of the servers that have dialled this one in the last seconds, if it
+	// DialledBy are the client addresses of the servers that have dialled this one in the last 8 seconds, if it
 	// belongs to no cluster. They take it for a member of theirs.
 	DialledBy []string
 }

@@ -2,12 +2,6 @@
 // errors, the metadata of requests and errors, and the limits of keys and values.
 package protocol
 
-import "time"
-
-// DialledWindow is for how long an empty server reports that a peer has dialled it. A peer dials a member again after
-// an election timeout, or 5 seconds later if it has nothing to send.
-const DialledWindow = 8 * time.Second
-
 // The metadata of requests.
 const (
 	// ForMetadata holds the client address of the member that a request is for. Any other member forwards it.
