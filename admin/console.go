@@ -58,8 +58,8 @@ type clusterView struct {
 	Fsyncs    []bucketView `json:"fsyncs"`
 	Recording bool         `json:"recording"` // the flight recorder can be saved
 
-	Verdict *verdict `json:"verdict"` // about the whole cluster, a few seconds old
-	History []period `json:"history"` // of the last hour, the newest last
+	Verdict *clusterHealth  `json:"verdict"` // about the whole cluster, a few seconds old
+	History []historyPeriod `json:"history"` // of the last hour, the newest last
 }
 
 // A memberView is one of the cluster's members.

@@ -13,19 +13,19 @@ const (
 	periodsMax   = 360
 )
 
-// A period is a part of the history.
-type period struct {
-	At      time.Time `json:"at"`                // its start
-	Level   level     `json:"level"`             // the worst that was seen
-	Summary string    `json:"summary,omitempty"` // of that level, unless it is healthy
+// A historyPeriod is a part of the history.
+type historyPeriod struct {
+	At      time.Time   `json:"at"`                // its start
+	Level   healthLevel `json:"level"`             // the worst that was seen
+	Summary string      `json:"summary,omitempty"` // of that level, unless it is healthy
 	// These are missing if nothing was measured.
 	Rate     *float64 `json:"rate,omitempty"`      // entries that the cluster has committed, per second
 	CommitMs *float64 `json:"commit_ms,omitempty"` // 99th percentile, at this server
 	FsyncMs  *float64 `json:"fsync_ms,omitempty"`  // 99th percentile, at this server
 }
 
-// A reading holds the counters at one survey.
-type reading struct {
+// A counterSample holds the counters at one poll.
+type counterSample struct {
 	at              time.Time
 	commit          uint64 // the cluster's commit index; 0: there is no leader to tell it
 	commits, fsyncs server.Durations
@@ -33,18 +33,18 @@ type reading struct {
 
 // A history is the latest periods, the newest last.
 type history struct {
-	periods  []period
-	readings []*reading // those of about one period's length
+	periods  []historyPeriod
+	readings []*counterSample // those of about one period's length
 }
 
-// add records a survey.
-func (h *history) add(r *reading, v *verdict) {
+// add records a poll.
+func (h *history) add(r *counterSample, v *clusterHealth) {
 	for len(h.readings) > 1 && r.at.Sub(h.readings[1].at) >= periodLength {
 		h.readings = h.readings[1:]
 	}
 	h.readings = append(h.readings, r)
 	if start := r.at.Truncate(periodLength); len(h.periods) == 0 || !h.periods[len(h.periods)-1].At.Equal(start) {
-		h.periods = append(h.periods[max(0, len(h.periods)+1-periodsMax):], period{At: start, Level: healthy})
+		h.periods = append(h.periods[max(0, len(h.periods)+1-periodsMax):], historyPeriod{At: start, Level: healthy})
 	}
 	p, first := &h.periods[len(h.periods)-1], h.readings[0]
 	if v.Level != healthy && v.Level.severity() >= p.Level.severity() {
@@ -56,7 +56,7 @@ func (h *history) add(r *reading, v *verdict) {
 // rate returns how fast the commit index has grown over the readings, or nil if that is not known.
 func (h *history) rate() *float64 {
 	last := h.readings[len(h.readings)-1]
-	i := slices.IndexFunc(h.readings, func(r *reading) bool { return r.commit != 0 && r.commit <= last.commit && r.at.Before(last.at) })
+	i := slices.IndexFunc(h.readings, func(r *counterSample) bool { return r.commit != 0 && r.commit <= last.commit && r.at.Before(last.at) })
 	if i < 0 {
 		return nil
 	}

@@ -9,11 +9,11 @@ func TestTheHistoryKeepsAnHourAndTheWorstOfEachPeriod(t *testing.T) {
 	var h history
 	const hour = 3600
 	for second := int64(0); second < 2*hour; second += 2 {
-		v := &verdict{Level: healthy, Summary: "in order"}
+		v := &clusterHealth{Level: healthy, Summary: "in order"}
 		if second == hour+2 {
-			v = &verdict{Level: failing, Summary: "no leader"}
+			v = &clusterHealth{Level: failing, Summary: "no leader"}
 		}
-		r := &reading{at: time.Unix(second, 0), commit: 1 + 50*uint64(second)}
+		r := &counterSample{at: time.Unix(second, 0), commit: 1 + 50*uint64(second)}
 		r.fsyncs.Counts[40], r.fsyncs.Counts[80] = 1000*uint64(second), uint64(second)
 		h.add(r, v)
 	}
@@ -32,7 +32,7 @@ func TestTheHistoryKeepsAnHourAndTheWorstOfEachPeriod(t *testing.T) {
 func TestAnElectionIsNoBurstOfCommits(t *testing.T) {
 	var h history
 	for i, commit := range []uint64{0, 0, 1_000_000, 1_000_000, 0} {
-		h.add(&reading{at: time.Unix(2*int64(i), 0), commit: commit}, &verdict{Level: healthy})
+		h.add(&counterSample{at: time.Unix(2*int64(i), 0), commit: commit}, &clusterHealth{Level: healthy})
 		if rate := h.periods[0].Rate; rate != nil && *rate != 0 {
 			t.Errorf("reading %d gives a rate of %v", i, *rate)
 		}

@@ -22,14 +22,14 @@ type scrape struct {
 	service *api.StatusResponse // nil: there is none
 }
 
-// emit reports a value of a metric, and the value of its label if it has one.
-type emit func(value float64, label ...string)
+// emitFunc reports a value of a metric, and the value of its label if it has one.
+type emitFunc func(value float64, label ...string)
 
 // A metric describes one exported metric, and its row in docs/metrics.md.
 type metric struct {
 	name, unit, label, help string
 	counter                 bool // otherwise it is a gauge or a histogram
-	read                    func(*scrape, emit)
+	read                    func(*scrape, emitFunc)
 	durations               func(*scrape, func(d *server.Durations, label ...string))
 }
 
@@ -44,14 +44,14 @@ var roles = []raft.Role{raft.Follower, raft.PreCandidate, raft.Candidate, raft.L
 
 // metrics are Driftless's own, without those of Go and the process.
 var metrics = []metric{
-	{name: "driftless_role", label: "role", help: "1 for the server's role, otherwise 0.", read: func(r *scrape, e emit) {
+	{name: "driftless_role", label: "role", help: "1 for the server's role, otherwise 0.", read: func(r *scrape, e emitFunc) {
 		for _, role := range roles {
 			e(oneIf(r.Role == role), role.String())
 		}
 	}},
-	{name: "driftless_has_leader", help: "Whether the server knows the leader.", read: func(r *scrape, e emit) { e(oneIf(r.Leader.ID != 0)) }},
-	{name: "driftless_term", help: "The server's term.", read: func(r *scrape, e emit) { e(float64(r.Term)) }},
-	{name: "driftless_members", label: "kind", help: "Members: voter or learner.", read: func(r *scrape, e emit) {
+	{name: "driftless_has_leader", help: "Whether the server knows the leader.", read: func(r *scrape, e emitFunc) { e(oneIf(r.Leader.ID != 0)) }},
+	{name: "driftless_term", help: "The server's term.", read: func(r *scrape, e emitFunc) { e(float64(r.Term)) }},
+	{name: "driftless_members", label: "kind", help: "Members: voter or learner.", read: func(r *scrape, e emitFunc) {
 		voters, learners := 0, 0
 		for i := range r.Members {
 			if r.Members[i].Learner {
@@ -63,34 +63,34 @@ var metrics = []metric{
 		e(float64(voters), "voter")
 		e(float64(learners), "learner")
 	}},
-	{name: "driftless_spare_voters", help: "At the leader: how many more voters may fail.", read: func(r *scrape, e emit) {
+	{name: "driftless_spare_voters", help: "At the leader: how many more voters may fail.", read: func(r *scrape, e emitFunc) {
 		if r.Role == raft.Leader {
 			e(float64(r.SpareVoters))
 		}
 	}},
-	{name: "driftless_elections_total", label: "cause", counter: true, help: "Campaigns of this server, without pre-votes: timeout or transfer.", read: func(r *scrape, e emit) {
+	{name: "driftless_elections_total", label: "cause", counter: true, help: "Campaigns of this server, without pre-votes: timeout or transfer.", read: func(r *scrape, e emitFunc) {
 		e(float64(r.CampaignsByTimeout), "timeout")
 		e(float64(r.CampaignsByTransfer), "transfer")
 	}},
-	{name: "driftless_elections_won_total", counter: true, help: "Elections that this server has won.", read: func(r *scrape, e emit) { e(float64(r.Won)) }},
-	{name: "driftless_leaderless_seconds_total", unit: "s", counter: true, help: "Time during which the server knew no leader.", read: func(r *scrape, e emit) { e(r.Leaderless.Seconds()) }},
+	{name: "driftless_elections_won_total", counter: true, help: "Elections that this server has won.", read: func(r *scrape, e emitFunc) { e(float64(r.Won)) }},
+	{name: "driftless_leaderless_seconds_total", unit: "s", counter: true, help: "Time during which the server knew no leader.", read: func(r *scrape, e emitFunc) { e(r.Leaderless.Seconds()) }},
 
-	{name: "driftless_log_last_index", help: "The log's last index.", read: func(r *scrape, e emit) { e(float64(r.Last)) }},
-	{name: "driftless_log_durable_index", help: "The last durable index.", read: func(r *scrape, e emit) { e(float64(r.Durable)) }},
-	{name: "driftless_commit_index", help: "The last index known to be committed.", read: func(r *scrape, e emit) { e(float64(r.Commit)) }},
-	{name: "driftless_applied_index", help: "The last applied index.", read: func(r *scrape, e emit) { e(float64(r.Applied)) }},
-	{name: "driftless_snapshot_index", help: "The last index that the current snapshot covers.", read: func(r *scrape, e emit) { e(float64(r.Snapshot)) }},
+	{name: "driftless_log_last_index", help: "The log's last index.", read: func(r *scrape, e emitFunc) { e(float64(r.Last)) }},
+	{name: "driftless_log_durable_index", help: "The last durable index.", read: func(r *scrape, e emitFunc) { e(float64(r.Durable)) }},
+	{name: "driftless_commit_index", help: "The last index known to be committed.", read: func(r *scrape, e emitFunc) { e(float64(r.Commit)) }},
+	{name: "driftless_applied_index", help: "The last applied index.", read: func(r *scrape, e emitFunc) { e(float64(r.Applied)) }},
+	{name: "driftless_snapshot_index", help: "The last index that the current snapshot covers.", read: func(r *scrape, e emitFunc) { e(float64(r.Snapshot)) }},
 
-	{name: "driftless_commands_total", label: "outcome", counter: true, help: "Commands: committed, refused, abandoned by the caller, superseded by another leader's, or unknown. Reads that find the queue full count as refused.", read: func(r *scrape, e emit) {
+	{name: "driftless_commands_total", label: "outcome", counter: true, help: "Commands: committed, refused, abandoned by the caller, superseded by another leader's, or unknown. Reads that find the queue full count as refused.", read: func(r *scrape, e emitFunc) {
 		e(float64(r.Committed), "committed")
 		e(float64(r.Refused+r.RefusedRequests), "refused")
 		e(float64(r.Abandoned), "abandoned")
 		e(float64(r.Superseded), "superseded")
 		e(float64(r.Unknown), "unknown")
 	}},
-	{name: "driftless_waiting_commands", help: "Commands that wait for their outcome.", read: func(r *scrape, e emit) { e(float64(r.WaitingCommands)) }},
-	{name: "driftless_waiting_reads", help: "Reads that wait until they may be served.", read: func(r *scrape, e emit) { e(float64(r.WaitingReads)) }},
-	{name: "driftless_dropped_messages_total", counter: true, help: "Messages from peers that found the queue full.", read: func(r *scrape, e emit) { e(float64(r.DroppedMessages)) }},
+	{name: "driftless_waiting_commands", help: "Commands that wait for their outcome.", read: func(r *scrape, e emitFunc) { e(float64(r.WaitingCommands)) }},
+	{name: "driftless_waiting_reads", help: "Reads that wait until they may be served.", read: func(r *scrape, e emitFunc) { e(float64(r.WaitingReads)) }},
+	{name: "driftless_dropped_messages_total", counter: true, help: "Messages from peers that found the queue full.", read: func(r *scrape, e emitFunc) { e(float64(r.DroppedMessages)) }},
 
 	{name: "driftless_commit_duration_seconds", unit: "s", help: "Time from proposal to commit.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.CommitTimes) }},
 	{name: "driftless_fsync_duration_seconds", unit: "s", help: "Time to make data durable.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.FsyncTimes) }},
@@ -105,7 +105,7 @@ var metrics = []metric{
 	{name: "driftless_peer_silence_seconds", unit: "s", label: "peer", help: "At the leader: time since the last message from a peer.", read: peers(func(p *server.PeerMetrics) float64 { return p.Silence.Seconds() })},
 	{name: "driftless_peer_queue_bytes", unit: "B", label: "peer", help: "At the leader: bytes that wait to be sent to a peer.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Waiting) })},
 	{name: "driftless_peer_lost_messages_total", label: "peer", counter: true, help: "At the leader: messages dropped for a full queue or a missing connection.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Lost) })},
-	{name: "driftless_peer_data_differs", label: "peer", help: "Whether a peer's data differs from this server's. Missing until compared.", read: func(r *scrape, e emit) {
+	{name: "driftless_peer_data_differs", label: "peer", help: "Whether a peer's data differs from this server's. Missing until compared.", read: func(r *scrape, e emitFunc) {
 		for i := range r.Members {
 			if m := &r.Members[i]; m.Equal != 0 || m.Differs != 0 {
 				e(oneIf(m.Differs != 0), fmt.Sprint(m.ID))
@@ -113,44 +113,44 @@ var metrics = []metric{
 		}
 	}},
 
-	{name: "driftless_snapshots_total", label: "event", counter: true, help: "Snapshots: taken, sent or installed.", read: func(r *scrape, e emit) {
+	{name: "driftless_snapshots_total", label: "event", counter: true, help: "Snapshots: taken, sent or installed.", read: func(r *scrape, e emitFunc) {
 		e(float64(r.SnapshotsTaken), "taken")
 		e(float64(r.SnapshotsSent), "sent")
 		e(float64(r.SnapshotsInstalled), "installed")
 	}},
-	{name: "driftless_log_bytes", unit: "B", help: "Data of the entries in the log.", read: func(r *scrape, e emit) { e(float64(r.LogBytes)) }},
-	{name: "driftless_log_limit_bytes", unit: "B", help: "Data that may be in the log. A snapshot is taken before it is full.", read: func(r *scrape, e emit) { e(float64(r.LogBytesMost)) }},
-	{name: "driftless_log_segments", help: "Files of the log.", read: func(r *scrape, e emit) { e(float64(r.Segments)) }},
-	{name: "driftless_log_segment_bytes", unit: "B", help: "Disk space of the log's files.", read: func(r *scrape, e emit) { e(float64(r.SegmentBytes)) }},
-	{name: "driftless_stored_bytes", unit: "B", help: "Stored data, as the quota counts it.", read: func(r *scrape, e emit) {
+	{name: "driftless_log_bytes", unit: "B", help: "Data of the entries in the log.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytes)) }},
+	{name: "driftless_log_limit_bytes", unit: "B", help: "Data that may be in the log. A snapshot is taken before it is full.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytesMost)) }},
+	{name: "driftless_log_segments", help: "Files of the log.", read: func(r *scrape, e emitFunc) { e(float64(r.Segments)) }},
+	{name: "driftless_log_segment_bytes", unit: "B", help: "Disk space of the log's files.", read: func(r *scrape, e emitFunc) { e(float64(r.SegmentBytes)) }},
+	{name: "driftless_stored_bytes", unit: "B", help: "Stored data, as the quota counts it.", read: func(r *scrape, e emitFunc) {
 		if r.service != nil && !r.service.GetProgram() {
 			e(float64(r.service.GetStoredBytes()))
 		}
 	}},
-	{name: "driftless_quota_bytes", unit: "B", help: "The quota that applies if this server leads. Missing without one.", read: func(r *scrape, e emit) {
+	{name: "driftless_quota_bytes", unit: "B", help: "The quota that applies if this server leads. Missing without one.", read: func(r *scrape, e emitFunc) {
 		if quota := r.service.GetQuotaBytes(); quota > 0 {
 			e(float64(quota))
 		}
 	}},
-	{name: "driftless_disk_free_bytes", unit: "B", help: "Free space on the disk with the log.", read: func(r *scrape, e emit) {
+	{name: "driftless_disk_free_bytes", unit: "B", help: "Free space on the disk with the log.", read: func(r *scrape, e emitFunc) {
 		if free, _, known := diskSpace(r.config.Directory); known {
 			e(float64(free))
 		}
 	}},
-	{name: "driftless_disk_size_bytes", unit: "B", help: "The size of the disk with the log.", read: func(r *scrape, e emit) {
+	{name: "driftless_disk_size_bytes", unit: "B", help: "The size of the disk with the log.", read: func(r *scrape, e emitFunc) {
 		if _, all, known := diskSpace(r.config.Directory); known {
 			e(float64(all))
 		}
 	}},
 
-	{name: "driftless_clock_drift_ratio", help: "How much faster a follower's clock runs than its leader's: 0.0001 is 100 ppm. Known two minutes after an election.", read: func(r *scrape, e emit) {
+	{name: "driftless_clock_drift_ratio", help: "How much faster a follower's clock runs than its leader's: 0.0001 is 100 ppm. Known two minutes after an election.", read: func(r *scrape, e emitFunc) {
 		if r.ClockDriftKnown {
 			e(r.ClockDrift)
 		}
 	}},
-	{name: "driftless_clock_drift_limit_ratio", help: "The setting clock-error, as a ratio. Leases rely on it.", read: func(r *scrape, e emit) { e(float64(r.config.MaxClockErrorPPM) / 1e6) }},
-	{name: "driftless_flight_recorder_active", help: "Whether the flight recorder writes.", read: func(r *scrape, e emit) { e(oneIf(r.Recording)) }},
-	{name: "driftless_certificate_expiry_timestamp_seconds", unit: "s", label: "use", help: "When the server's own certificate expires, as Unix time.", read: func(r *scrape, e emit) {
+	{name: "driftless_clock_drift_limit_ratio", help: "The setting clock-error, as a ratio. Leases rely on it.", read: func(r *scrape, e emitFunc) { e(float64(r.config.MaxClockErrorPPM) / 1e6) }},
+	{name: "driftless_flight_recorder_active", help: "Whether the flight recorder writes.", read: func(r *scrape, e emitFunc) { e(oneIf(r.Recording)) }},
+	{name: "driftless_certificate_expiry_timestamp_seconds", unit: "s", label: "use", help: "When the server's own certificate expires, as Unix time.", read: func(r *scrape, e emitFunc) {
 		for use, settings := range r.config.Certificates {
 			if end, known := expiry(settings); known {
 				e(float64(end.Unix()), use)
@@ -159,8 +159,8 @@ var metrics = []metric{
 	}},
 }
 
-func peers(value func(*server.PeerMetrics) float64) func(*scrape, emit) {
-	return func(r *scrape, e emit) {
+func peers(value func(*server.PeerMetrics) float64) func(*scrape, emitFunc) {
+	return func(r *scrape, e emitFunc) {
 		for i := range r.Peers {
 			e(value(&r.Peers[i]), fmt.Sprint(r.Peers[i].ID))
 		}

@@ -8,21 +8,21 @@ import (
 	"github.com/driftless-raft/driftless/api"
 )
 
-// surveyPause is the time between surveys. A server that needs longer to apply an entry is behind, as for /readyz.
-const surveyPause = staleness
+// pollInterval is the time between polls. A server that needs longer to apply an entry is behind, as for /readyz.
+const pollInterval = staleness
 
-// An observer surveys the cluster whether or not a console is open, so that it can tell what happened earlier.
+// An observer polls the cluster whether or not a console is open, so that it can tell what happened earlier.
 type observer struct {
 	config *Config
-	began  chan struct{} // closed after the first survey
-	commit uint64        // the cluster's commit index at the previous survey
+	began  chan struct{} // closed after the first poll
+	commit uint64        // the cluster's commit index at the previous poll
 
 	mutex   sync.Mutex
-	verdict *verdict // nil: there was no survey yet
+	verdict *clusterHealth // nil: there was no poll yet
 	history history
 }
 
-// run surveys the cluster until the context ends.
+// run polls the cluster until the context ends.
 func (o *observer) run(ctx context.Context) {
 	o.observe(ctx)
 	close(o.began)
@@ -30,7 +30,7 @@ func (o *observer) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(surveyPause):
+		case <-time.After(pollInterval):
 			o.observe(ctx)
 		}
 	}
@@ -46,7 +46,7 @@ func (o *observer) observe(ctx context.Context) {
 	if own == nil {
 		own = statusOf(&metrics.Status, o.config.Version)
 	}
-	s := takeSurvey(ctx, own, o.config.StatusAt)
+	s := pollCluster(ctx, own, o.config.StatusAt)
 	servers := s.servers(o.commit)
 	if o.commit = 0; s.leader() != 0 {
 		o.commit = s.newest.GetCommit()
@@ -60,19 +60,19 @@ func (o *observer) observe(ctx context.Context) {
 	dateStates(servers, previous, now)
 	o.verdict = judge(s, servers)
 	if own.GetCluster() != 0 { // or every new cluster would begin with an incident
-		o.history.add(&reading{now, o.commit, metrics.CommitTimes, metrics.FsyncTimes}, o.verdict)
+		o.history.add(&counterSample{now, o.commit, metrics.CommitTimes, metrics.FsyncTimes}, o.verdict)
 	}
 }
 
-// latest waits for the first survey, and returns the newest verdict and the history. The verdict is nil if there is none.
-func (o *observer) latest(ctx context.Context) (*verdict, []period) {
+// latest waits for the first poll, and returns the newest verdict and the history. The verdict is nil if there is none.
+func (o *observer) latest(ctx context.Context) (*clusterHealth, []historyPeriod) {
 	select {
 	case <-ctx.Done():
 	case <-o.began:
 	}
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
-	return o.verdict, append([]period{}, o.history.periods...)
+	return o.verdict, append([]historyPeriod{}, o.history.periods...)
 }
 
 // serviceStatus returns the status of this server's service, or nil if there is none or it does not answer.

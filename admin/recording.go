@@ -21,7 +21,7 @@ func (a *Admin) recording(w http.ResponseWriter, _ *http.Request) {
 	}
 	a.replaying.Lock() // one at a time: it takes a processor for a while
 	defer a.replaying.Unlock()
-	newest := &tail{limit: recordingEventsMax}
+	newest := &traceTail{limit: recordingEventsMax}
 	if _, err := trace.Merge(files[max(0, len(files)-2):], newest.add); err != nil {
 		respond(w, http.StatusInternalServerError, "the flight recorder can't be replayed: "+err.Error()+"\n")
 		return
@@ -35,26 +35,26 @@ func (a *Admin) recording(w http.ResponseWriter, _ *http.Request) {
 	_ = lines.Close() // it fails only if the client is gone
 }
 
-// A tail keeps the newest events of one server's trace, and the server's state before them.
-type tail struct {
-	limit    int
-	narrator trace.Narrator
-	kept     []*trace.Event
-	state    *trace.State
+// A traceTail keeps the newest events of one server's trace, and the server's state before them.
+type traceTail struct {
+	limit     int
+	describer trace.Describer
+	kept      []*trace.Event
+	state     *trace.State
 }
 
-func (t *tail) add(e *trace.Event) {
+func (t *traceTail) add(e *trace.Event) {
 	if e.Kind == trace.Crash {
 		return // only the journal ends there, not the server
 	}
-	t.narrator.Tell(e)
+	t.describer.Tell(e)
 	if t.kept = append(t.kept, e); len(t.kept) == 2*t.limit {
 		t.forget(t.limit)
 	}
 }
 
 // forget drops the oldest events.
-func (t *tail) forget(count int) {
+func (t *traceTail) forget(count int) {
 	for _, e := range t.kept[:count] {
 		if e.State != nil {
 			t.state = e.State
@@ -64,7 +64,7 @@ func (t *tail) forget(count int) {
 }
 
 // events returns the newest events, after a start event with the server's state at that time.
-func (t *tail) events() []*trace.Event {
+func (t *traceTail) events() []*trace.Event {
 	t.forget(max(0, len(t.kept)-t.limit))
 	if t.state == nil || len(t.kept) == 0 {
 		return t.kept

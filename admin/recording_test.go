@@ -7,7 +7,7 @@ import (
 )
 
 func TestALongRecordingIsCutToItsNewestEventsAndTheStateBeforeThem(t *testing.T) {
-	newest := tail{limit: 10}
+	newest := traceTail{limit: 10}
 	for i := range uint64(95) {
 		newest.add(&trace.Event{Step: i, Server: 2, Kind: trace.Step, State: &trace.State{Term: i}})
 	}

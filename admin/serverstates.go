@@ -8,29 +8,29 @@ import (
 	"github.com/driftless-raft/driftless/api"
 )
 
-// A state is what a survey says about one member.
-type state string
+// A memberState is what a poll says about one member.
+type memberState string
 
 const (
-	leading     state = "leader"
-	following   state = "follower"
-	leaderless  state = "leaderless"  // it answers, and the cluster has no leader
-	behind      state = "behind"      // it follows, and has not applied what was committed at the previous survey
-	cutOff      state = "cut off"     // it answers, and has no contact with the leader
-	unreachable state = "unreachable" // it does not answer this server, and takes part in the cluster
-	silent      state = "silent"      // it does not answer, and is not known to take part
-	notAsked    state = "unknown"
+	leading     memberState = "leader"
+	following   memberState = "follower"
+	leaderless  memberState = "leaderless"  // it answers, and the cluster has no leader
+	behind      memberState = "behind"      // it follows, and has not applied what was committed at the previous poll
+	cutOff      memberState = "cut off"     // it answers, and has no contact with the leader
+	unreachable memberState = "unreachable" // it does not answer this server, and takes part in the cluster
+	silent      memberState = "silent"      // it does not answer, and is not known to take part
+	notAsked    memberState = "unknown"
 )
 
 // counts reports whether a voter in this state counts towards a majority.
-func (s state) counts() bool { return s != silent && s != cutOff && s != notAsked }
+func (s memberState) counts() bool { return s != silent && s != cutOff && s != notAsked }
 
 // A serverView is one member in the picture of the cluster.
 type serverView struct {
-	ID      uint32 `json:"id"`
-	Address string `json:"address"` // for clients, or for peers if there is none
-	Voter   bool   `json:"voter"`
-	State   state  `json:"state"`
+	ID      uint32      `json:"id"`
+	Address string      `json:"address"` // for clients, or for peers if there is none
+	Voter   bool        `json:"voter"`
+	State   memberState `json:"state"`
 	// Since is when the state was first seen. If Earlier, that was this server's first look at the member.
 	Since   time.Time `json:"since"`
 	Earlier bool      `json:"earlier"`
@@ -41,8 +41,8 @@ type serverView struct {
 	incarnation uint32
 }
 
-// servers returns the members by ID. The commit index is that of the previous survey.
-func (s *survey) servers(committedBefore uint64) []serverView {
+// servers returns the members by ID. The commit index is that of the previous poll.
+func (s *clusterPoll) servers(committedBefore uint64) []serverView {
 	views := []serverView{}
 	for _, m := range s.newest.GetMembers() {
 		r := s.replyOf(m)
@@ -59,7 +59,7 @@ func (s *survey) servers(committedBefore uint64) []serverView {
 	return views
 }
 
-func (s *survey) stateOf(m *api.Member, answer *api.StatusResponse, committedBefore uint64) state {
+func (s *clusterPoll) stateOf(m *api.Member, answer *api.StatusResponse, committedBefore uint64) memberState {
 	leader := s.leader()
 	// Only a leader sets Heard, and not one of 0.6.0. A new leader counts all members as heard until they time out,
 	// but has no match index for those that are gone.
@@ -87,9 +87,9 @@ func (s *survey) stateOf(m *api.Member, answer *api.StatusResponse, committedBef
 	return following
 }
 
-// dateStates sets since when each server is in its state, given the views of the previous survey.
+// dateStates sets since when each server is in its state, given the views of the previous poll.
 func dateStates(views, previous []serverView, now time.Time) {
-	absent := func(s state) bool { return s == silent || s == unreachable }
+	absent := func(s memberState) bool { return s == silent || s == unreachable }
 	for i := range views {
 		v := &views[i]
 		v.Since, v.Earlier = now, true

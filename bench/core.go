@@ -21,8 +21,8 @@ func coreComparisons() []comparison {
 			commit := func(w work) func() { return func() { w.commit(count) } }
 			all = append(all, comparison{
 				name: commitName(nodes, count),
-				ours: func() side { return single("driftless", newDriftless(nodes), count, commit) },
-				theirs: func() side {
+				ours: func() implementation { return single("driftless", newDriftless(nodes), count, commit) },
+				theirs: func() implementation {
 					return single("go.etcd.io/raft/v3", newEtcd(nodes), count, commit)
 				},
 			})
@@ -33,25 +33,25 @@ func coreComparisons() []comparison {
 	all = append(all,
 		comparison{
 			name:   "idle minute, 3 nodes",
-			ours:   func() side { return single("driftless", newDriftless(3), 1, idle) },
-			theirs: func() side { return single("go.etcd.io/raft/v3", newEtcd(3), 1, idle) },
+			ours:   func() implementation { return single("driftless", newDriftless(3), 1, idle) },
+			theirs: func() implementation { return single("go.etcd.io/raft/v3", newEtcd(3), 1, idle) },
 		},
 		comparison{
 			name:   "election, 3 nodes",
-			ours:   func() side { return single("driftless", newDriftless(3), 1, elect) },
-			theirs: func() side { return single("go.etcd.io/raft/v3", newEtcd(3), 1, elect) },
+			ours:   func() implementation { return single("driftless", newDriftless(3), 1, elect) },
+			theirs: func() implementation { return single("go.etcd.io/raft/v3", newEtcd(3), 1, elect) },
 		},
 	)
 	for _, count := range []int{1, burst} {
 		all = append(all, comparison{
 			name:       commitName(3, count) + ", against goroutines",
 			goroutines: true,
-			ours: func() side {
+			ours: func() implementation {
 				return single("driftless", newDriftless(3), count, func(w work) func() { return func() { w.commit(count) } })
 			},
-			theirs: func() side {
+			theirs: func() implementation {
 				c := newHashicorp(3)
-				return side{cluster: c, name: "github.com/hashicorp/raft", run: func() { c.commit(count) }, units: count}
+				return implementation{cluster: c, name: "github.com/hashicorp/raft", run: func() { c.commit(count) }, units: count}
 			},
 		})
 	}
@@ -66,6 +66,6 @@ func commitName(nodes, count int) string {
 }
 
 // single is a side that runs in one thread.
-func single(name string, w work, units int, run func(work) func()) side {
-	return side{cluster: w, name: name, run: run(w), units: units}
+func single(name string, w work, units int, run func(work) func()) implementation {
+	return implementation{cluster: w, name: name, run: run(w), units: units}
 }

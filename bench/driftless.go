@@ -18,7 +18,7 @@ const (
 type driftless struct {
 	nodes    []*driftlessNode
 	now      raft.Instant
-	wire     wire
+	wire     messageQueue
 	paused   int // the node that neither runs nor is reached, or -1
 	proposed uint64
 	number   uint64
@@ -39,16 +39,16 @@ type driftlessNode struct {
 	state   [commandBytes]byte
 }
 
-// wire is the queue of messages on their way. It copies what it is given, as the
+// messageQueue is the queue of messages on their way. It copies what it is given, as the
 // contract of [raft.Transport] asks, and starts over whenever it is empty.
-type wire struct {
+type messageQueue struct {
 	head, count, entryCount, byteCount int
-	messages                           [256]letter
+	messages                           [256]envelope
 	entries                            [4096]raft.Entry
 	bytes                              [4096 * commandBytes]byte
 }
 
-type letter struct {
+type envelope struct {
 	message raft.Message
 	entries []raft.Entry
 }

@@ -51,7 +51,7 @@ func newEtcd(size int) *etcd {
 		raw, err := raft.NewRawNode(&raft.Config{
 			ID: n.id, ElectionTick: etcdElectionTick, HeartbeatTick: etcdHeartbeatTick, Storage: n.store, Applied: 1,
 			MaxSizePerMsg: 1 << 16, MaxInflightMsgs: 16, MaxInflightBytes: 1 << 20, MaxUncommittedEntriesSize: 1 << 20,
-			CheckQuorum: true, PreVote: true, Logger: silent{},
+			CheckQuorum: true, PreVote: true, Logger: discardLogger{},
 		})
 		check(err)
 		n.raw = raw
@@ -225,20 +225,20 @@ func (c *etcd) verify() {
 
 func (c *etcd) close() {}
 
-// silent logs nothing, so that formatting is not what is measured.
-type silent struct{}
+// discardLogger logs nothing, so that formatting is not what is measured.
+type discardLogger struct{}
 
-func (silent) Debug(...any)            {}
-func (silent) Debugf(string, ...any)   {}
-func (silent) Error(...any)            {}
-func (silent) Errorf(string, ...any)   {}
-func (silent) Info(...any)             {}
-func (silent) Infof(string, ...any)    {}
-func (silent) Warning(...any)          {}
-func (silent) Warningf(string, ...any) {}
-func (silent) Fatal(v ...any)          { panic(fmt.Sprint(v...)) }
-func (silent) Fatalf(s string, v ...any) {
+func (discardLogger) Debug(...any)            {}
+func (discardLogger) Debugf(string, ...any)   {}
+func (discardLogger) Error(...any)            {}
+func (discardLogger) Errorf(string, ...any)   {}
+func (discardLogger) Info(...any)             {}
+func (discardLogger) Infof(string, ...any)    {}
+func (discardLogger) Warning(...any)          {}
+func (discardLogger) Warningf(string, ...any) {}
+func (discardLogger) Fatal(v ...any)          { panic(fmt.Sprint(v...)) }
+func (discardLogger) Fatalf(s string, v ...any) {
 	panic(fmt.Sprintf(s, v...))
 }
-func (silent) Panic(v ...any)            { panic(fmt.Sprint(v...)) }
-func (silent) Panicf(s string, v ...any) { panic(fmt.Sprintf(s, v...)) }
+func (discardLogger) Panic(v ...any)            { panic(fmt.Sprint(v...)) }
+func (discardLogger) Panicf(s string, v ...any) { panic(fmt.Sprintf(s, v...)) }

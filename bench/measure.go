@@ -12,8 +12,8 @@ type cluster interface {
 	close()
 }
 
-// side is one implementation at one kind of work.
-type side struct {
+// An implementation is one library at one kind of work.
+type implementation struct {
 	cluster cluster
 	name    string
 	run     func() // the work once
@@ -24,8 +24,8 @@ type side struct {
 type comparison struct {
 	name       string
 	goroutines bool // theirs needs several; else all is done on one thread, collecting garbage included
-	ours       func() side
-	theirs     func() side
+	ours       func() implementation
+	theirs     func() implementation
 }
 
 // result is one line of the output. Times and allocations are per entry, or per
@@ -78,7 +78,7 @@ func compare(c *comparison, rounds int, slice time.Duration) result {
 }
 
 // calibrate is how many runs take about a slice.
-func calibrate(s *side, slice time.Duration) int {
+func calibrate(s *implementation, slice time.Duration) int {
 	for runs := 1; ; runs *= 2 {
 		if taken := timed(s, runs) * float64(runs*s.units); taken >= float64(slice)/2 {
 			return max(1, int(float64(runs)*float64(slice)/taken))
@@ -87,7 +87,7 @@ func calibrate(s *side, slice time.Duration) int {
 }
 
 // timed is the time of a number of runs, in nanoseconds a unit.
-func timed(s *side, runs int) float64 {
+func timed(s *implementation, runs int) float64 {
 	runtime.GC()
 	start := time.Now()
 	for range runs {
@@ -97,7 +97,7 @@ func timed(s *side, runs int) float64 {
 }
 
 // allocations is how many objects a unit allocates.
-func allocations(s *side, runs int) float64 {
+func allocations(s *implementation, runs int) float64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for range runs {

@@ -18,7 +18,7 @@ const (
 	Transfers                          // transfer leadership on request
 	FollowerReads                      // linearizable reads at followers
 	LeaseReads                         // reads by lease
-	Releases                           // run another release, and upgrade
+	MixedVersions                      // run another release, and upgrade
 	OldDisks                           // restore an earlier copy of a disk: see DiskCopier
 	capabilities
 )
@@ -27,7 +27,7 @@ var capabilityNames = [capabilities]string{
 	OneWayCuts: "one-way cuts", Disturbances: "a disturbed network", Pauses: "pauses", UnsyncedData: "unsynced data",
 	Snapshots: "snapshots", Membership: "membership changes",
 	GuardedPromotion: "guarded promotion", Wipes: "wiped disks", Transfers: "transfers of leadership",
-	FollowerReads: "reads at followers", LeaseReads: "reads by lease", Releases: "several releases",
+	FollowerReads: "reads at followers", LeaseReads: "reads by lease", MixedVersions: "several releases",
 	OldDisks: "old disks",
 }
 

@@ -151,15 +151,15 @@ func (s *scenarioRun) verify() {
 	s.verifyReads(effects)
 }
 
-// An effect is the first time a command was applied.
-type effect struct {
+// A firstApplication is the first time a command was applied.
+type firstApplication struct {
 	index  uint64
 	answer answer
 }
 
 // replay applies the recorded log to a fresh machine and returns the effect of every command.
-func (s *scenarioRun) replay(machine statemachine.Machine) map[commandID]effect {
-	effects := map[commandID]effect{}
+func (s *scenarioRun) replay(machine statemachine.Machine) map[commandID]firstApplication {
+	effects := map[commandID]firstApplication{}
 	r := &s.applied
 	for index := r.lowest; index <= r.highest; index++ {
 		a, known := r.entries[index]
@@ -175,7 +175,7 @@ func (s *scenarioRun) replay(machine statemachine.Machine) map[commandID]effect 
 		number, sequence, _, _ := session.ParseCommand(a.Command)
 		result, done := parseResponse(a.Response)
 		if _, again := effects[commandID{number, sequence}]; done && !again {
-			effects[commandID{number, sequence}] = effect{index: index, answer: result}
+			effects[commandID{number, sequence}] = firstApplication{index: index, answer: result}
 		}
 	}
 	return effects
@@ -183,7 +183,7 @@ func (s *scenarioRun) replay(machine statemachine.Machine) map[commandID]effect 
 
 // verifyCommand checks that an acknowledged command was applied, with the answer that the client
 // saw, and that a refused one was not.
-func (s *scenarioRun) verifyCommand(a *operation, effects map[commandID]effect) {
+func (s *scenarioRun) verifyCommand(a *operation, effects map[commandID]firstApplication) {
 	e, happened := effects[a.command.commandID]
 	switch {
 	case a.done && !happened:
@@ -213,7 +213,7 @@ func (s *scenarioRun) verifyRegisters(machine statemachine.Machine) {
 
 // verifyReads checks that every register's history is linearizable, and that no
 // stale read saw what the register never held.
-func (s *scenarioRun) verifyReads(effects map[commandID]effect) {
+func (s *scenarioRun) verifyReads(effects map[commandID]firstApplication) {
 	for of := range register.Registers {
 		var ops []*operation
 		held := []uint64{0}

@@ -7,11 +7,11 @@ import (
 
 func TestWhatClientsWerePromisedIsHeldAgainstTheLog(t *testing.T) {
 	given := command{commandID: commandID{session: 1, sequence: 1}, opcode: add, register: 1, value: 1}
-	happened := map[commandID]effect{given.commandID: {index: 7, answer: answer{value: 1}}}
+	happened := map[commandID]firstApplication{given.commandID: {index: 7, answer: answer{value: 1}}}
 	for _, c := range []struct {
 		want    string
 		act     operation
-		effects map[commandID]effect
+		effects map[commandID]firstApplication
 	}{
 		{"", operation{command: given, sent: true, done: true, answer: answer{value: 1}}, happened},
 		{"", operation{command: given, sent: true}, nil},

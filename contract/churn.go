@@ -9,7 +9,7 @@ var churnScenarios = []Scenario{
 	{Group: "upheaval", Name: "links come and go, each for itself", Setup: five, Needs: []Capability{OneWayCuts}, script: (*scenarioRun).flappingLinks},
 	{Group: "upheaval", Name: "paused servers come back into another time", Setup: five, Needs: []Capability{Pauses}, script: (*scenarioRun).pauseChurn},
 	{Group: "upheaval", Name: "members change while servers come and go", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).memberChurn},
-	{Group: "upheaval", Name: "mixed versions", Setup: Setup{Servers: 3, Founders: 3, Earlier: true}, Needs: []Capability{Releases}, script: (*scenarioRun).mixedVersions},
+	{Group: "upheaval", Name: "mixed versions", Setup: Setup{Servers: 3, Founders: 3, Earlier: true}, Needs: []Capability{MixedVersions}, script: (*scenarioRun).mixedVersions},
 }
 
 // churn runs rounds in which clients write and read at random servers, and then a fault is

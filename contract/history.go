@@ -41,24 +41,24 @@ func (h *history) finish(a *operation, result answer) {
 // 1990). It uses Wing and Gong's search with Lowe's memoization. Every operation must be known to
 // have taken effect; one without an answer may have done so at any time after its invocation.
 func linearizable(ops []*operation) bool {
-	s := search{ops: ops, taken: make([]byte, (len(ops)+7)/8), tried: map[string]bool{}}
+	s := linearizationSearch{ops: ops, taken: make([]byte, (len(ops)+7)/8), tried: map[string]bool{}}
 	return s.from(0, 0)
 }
 
-// A search looks for a linearization.
-type search struct {
+// A linearizationSearch looks for a linearization.
+type linearizationSearch struct {
 	ops   []*operation
 	taken []byte // bit set of the operations linearized so far
 	tried map[string]bool
 }
 
-func (s *search) has(i int) bool { return s.taken[i/8]>>(i%8)&1 != 0 }
-func (s *search) toggle(i int)   { s.taken[i/8] ^= 1 << (i % 8) }
+func (s *linearizationSearch) has(i int) bool { return s.taken[i/8]>>(i%8)&1 != 0 }
+func (s *linearizationSearch) toggle(i int)   { s.taken[i/8] ^= 1 << (i % 8) }
 
 // from reports whether the remaining operations can be linearized, starting from a register
 // value. A candidate that leaves the value unchanged is taken greedily, so only one of the many
 // orders of reads is tried.
-func (s *search) from(count int, value uint64) bool {
+func (s *linearizationSearch) from(count int, value uint64) bool {
 	if count == len(s.ops) {
 		return true
 	}
@@ -82,7 +82,7 @@ func (s *search) from(count int, value uint64) bool {
 }
 
 // take linearizes operation i next and reports whether the rest can follow.
-func (s *search) take(i, count int, value uint64) bool {
+func (s *linearizationSearch) take(i, count int, value uint64) bool {
 	s.toggle(i)
 	defer s.toggle(i)
 	return s.from(count+1, value)
@@ -90,7 +90,7 @@ func (s *search) take(i, count int, value uint64) bool {
 
 // candidates returns the remaining operations that were invoked before any remaining one
 // returned.
-func (s *search) candidates() []int {
+func (s *linearizationSearch) candidates() []int {
 	first := math.MaxInt
 	for i, a := range s.ops {
 		if !s.has(i) {

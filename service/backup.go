@@ -45,21 +45,21 @@ func (c *cluster) Backup(r *api.BackupRequest, stream grpc.ServerStreamingServer
 	if err != nil {
 		return err
 	}
-	out := bufio.NewWriterSize(pieceWriter{stream, own, view.Revision()}, pieceBytes)
+	out := bufio.NewWriterSize(chunkWriter{stream, own, view.Revision()}, pieceBytes)
 	if _, err := view.WriteTo(out); err != nil {
 		return err
 	}
 	return out.Flush()
 }
 
-// A pieceWriter sends a backup piece by piece.
-type pieceWriter struct {
+// A chunkWriter sends a backup piece by piece.
+type chunkWriter struct {
 	to                grpc.ServerStreamingServer[api.BackupResponse]
 	cluster, revision uint64
 }
 
 // Write implements [io.Writer].
-func (p pieceWriter) Write(piece []byte) (int, error) {
+func (p chunkWriter) Write(piece []byte) (int, error) {
 	if err := p.to.Send(&api.BackupResponse{Piece: piece, Cluster: p.cluster, Revision: p.revision}); err != nil {
 		return 0, err
 	}
@@ -163,7 +163,7 @@ func (c *cluster) restore(stream grpc.ServerStream, view kv.View, whole *api.Bac
 func (c *cluster) restoreItem(ctx context.Context, item *kv.Item) (*api.CompareAndSwapResponse, error) {
 	for {
 		answer, err := c.values.write(ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}})
-		if reason, _ := reasonOf(err); reason != protocol.Busy || pause(ctx, refusalFor(protocol.Busy).retry) != nil {
+		if reason, _ := reasonOf(err); reason != protocol.Busy || pause(ctx, errorReasonFor(protocol.Busy).retry) != nil {
 			return answer.GetCompareAndSwap(), err
 		}
 	}

@@ -171,7 +171,7 @@ func (c *cluster) Join(ctx context.Context, r *api.JoinRequest) (*api.JoinRespon
 			return &api.JoinResponse{Cluster: own.Cluster, Incarnation: own.Self.Incarnation}, nil
 		}
 		reason, details := reasonOf(err)
-		if at = cmp.Or(details[protocol.LeaderAddress], r.GetThrough()); reason != "" && refusalFor(reason).retry == 0 {
+		if at = cmp.Or(details[protocol.LeaderAddress], r.GetThrough()); reason != "" && errorReasonFor(reason).retry == 0 {
 			return nil, err
 		}
 		if late := pause(ctx, soon); late != nil {

@@ -20,8 +20,8 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A refusal describes a reason for which requests fail: a row of docs/errors.md.
-type refusal struct {
+// An errorReason describes a reason for which requests fail: a row of docs/errors.md.
+type errorReason struct {
 	reason string        // of package protocol
 	code   codes.Code    // of gRPC
 	status int           // of HTTP
@@ -35,7 +35,7 @@ const (
 )
 
 // refusals are all reasons, in the order of docs/errors.md.
-var refusals = []refusal{
+var refusals = []errorReason{
 	{protocol.NotLeader, codes.Unavailable, http.StatusServiceUnavailable, soon, "Another server leads: the metadata `leader` and `address` name it."},
 	{protocol.NoLeader, codes.Unavailable, http.StatusServiceUnavailable, soon, "An election is in progress, a majority or the requested member is unreachable, or this server is not ready."},
 	{protocol.LeaderChanged, codes.Unavailable, http.StatusServiceUnavailable, soon, "The leader changed, and the request had no effect."},
@@ -76,8 +76,8 @@ var refusals = []refusal{
 	{protocol.Internal, codes.Internal, http.StatusInternalServerError, 0, "Please report it, with the server's log."},
 }
 
-// refusalFor returns the description of a reason.
-func refusalFor(reason string) *refusal {
+// errorReasonFor returns the description of a reason.
+func errorReasonFor(reason string) *errorReason {
 	for i := range refusals {
 		if refusals[i].reason == reason {
 			return &refusals[i]
@@ -88,7 +88,7 @@ func refusalFor(reason string) *refusal {
 
 // refuse returns the error for a client. Metadata are pairs of names and values.
 func refuse(reason, message string, metadata ...string) error {
-	r := refusalFor(reason)
+	r := errorReasonFor(reason)
 	info := &errdetails.ErrorInfo{Reason: reason, Domain: protocol.ErrorDomain}
 	if len(metadata) > 0 {
 		info.Metadata = map[string]string{}

@@ -22,7 +22,7 @@ import (
 type gateway struct {
 	values      *keyValue
 	connections *connections
-	origins     origins
+	origins     allowedOrigins
 	started     time.Time
 }
 

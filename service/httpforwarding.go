@@ -39,7 +39,7 @@ func serveOrForward[Q, A any](ctx context.Context, g *gateway, request Q, local 
 			logFull++
 		}
 		noMajority := reason == protocol.NoLeader && time.Since(*cmp.Or(g.values.bootstrapped.Load(), &g.started)) >= leaderSilence && !g.values.hearsLeader(ctx)
-		if err == nil || logFull == 2 || reason == protocol.Restoring || noMajority || refusalFor(reason).retry == 0 || pause(ctx, refusalFor(reason).retry) != nil {
+		if err == nil || logFull == 2 || reason == protocol.Restoring || noMajority || errorReasonFor(reason).retry == 0 || pause(ctx, errorReasonFor(reason).retry) != nil {
 			return answer, err
 		}
 	}

@@ -21,7 +21,7 @@ type errorResponse struct {
 // errorJSON converts an error, and returns the HTTP status that goes with it.
 func errorJSON(err error) (int, *errorResponse) {
 	reason, metadata := reasonOf(err)
-	r := refusalFor(reason)
+	r := errorReasonFor(reason)
 	response := &errorResponse{}
 	response.Error.Code, response.Error.Reason, response.Error.Message = r.code.String(), r.reason, status.Convert(err).Message()
 	response.Error.RetryAfterMs, response.Error.Metadata = r.retry.Milliseconds(), metadata

@@ -21,17 +21,17 @@ type keyValue struct {
 	api.UnimplementedMachineServer
 	server       *server.Server
 	machine      *machine        // the store; empty if there is a program
-	program      *programMachine // nil: the server runs the store
+	program      *customMachine  // nil: the server runs the store
 	ended        <-chan struct{} // closed when the server has ended
 	pending      atomic.Int64    // bytes of commands whose outcome is not known yet
 	inProgress   chan struct{}   // holds an element for each unary request at the server
 	traces       *tracing        // or nil
 	clusterID    atomic.Uint64   // 0: not known yet
-	leader       leaderView
+	leader       knownLeader
 	bootstrapped atomic.Pointer[time.Time] // when; nil: not since the server was started
 	gate         restoreGate
 	saved        atomic.Pointer[savedEvents] // nil: none
-	quiet        quietPrefixes
+	quiet        unchangedPrefixes
 	quota        int64 // of the store, in bytes; 0: none
 	// awaitsVoters: writes are refused, because the cluster starts with one voter, and too few have joined it.
 	awaitsVoters atomic.Bool

@@ -19,9 +19,9 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// operators are names in certificates. Only clients with one of them may use the service for operators, except for its
+// operatorNames are names in certificates. Only clients with one of them may use the service for operators, except for its
 // Status, by which every client finds the leader. Without any names, all clients may.
-type operators []string
+type operatorNames []string
 
 var errUnverified = errors.New("service: Config.Operators needs client certificates, but Config.TLS does not require and verify them")
 
@@ -30,14 +30,14 @@ func verifiesClients(c *tls.Config) bool {
 	return c != nil && (c.ClientAuth >= tls.VerifyClientCertIfGiven || c.VerifyConnection != nil || c.VerifyPeerCertificate != nil || c.GetConfigForClient != nil)
 }
 
-func (o operators) unary(ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+func (o operatorNames) unary(ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	if err := o.admit(ctx, call.FullMethod); err != nil {
 		return nil, err
 	}
 	return handle(ctx, request)
 }
 
-func (o operators) stream(service any, stream grpc.ServerStream, call *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+func (o operatorNames) stream(service any, stream grpc.ServerStream, call *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 	if err := o.admit(stream.Context(), call.FullMethod); err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (o operators) stream(service any, stream grpc.ServerStream, call *grpc.Stre
 }
 
 // admit returns an error if a client may not call a method.
-func (o operators) admit(ctx context.Context, method string) error {
+func (o operatorNames) admit(ctx context.Context, method string) error {
 	if len(o) == 0 || method == api.Cluster_Status_FullMethodName || !strings.HasPrefix(method, "/"+api.Cluster_ServiceDesc.ServiceName+"/") {
 		return nil
 	}
@@ -68,13 +68,13 @@ func hasName(certificate *x509.Certificate, name string) bool {
 	return name != "" && (certificate.Subject.CommonName == name || certificate.VerifyHostname(name) == nil)
 }
 
-// detectedCredentials take the client's certificate from the connection: protocolMux has done the TLS handshake.
-type detectedCredentials struct {
+// muxCredentials take the client's certificate from the connection: protocolMux has done the TLS handshake.
+type muxCredentials struct {
 	credentials.TransportCredentials
 }
 
 // ServerHandshake implements [credentials.TransportCredentials].
-func (detectedCredentials) ServerHandshake(connection net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (muxCredentials) ServerHandshake(connection net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	underlying := connection
 	if peeked, is := underlying.(*peekedConnection); is {
 		underlying = peeked.Conn

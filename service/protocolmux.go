@@ -86,7 +86,7 @@ func (m *protocolMux) run(ctx context.Context) {
 // dispatch hands a connection to the listener of its protocol.
 func (m *protocolMux) dispatch(ctx context.Context, connection net.Conn) {
 	stop := context.AfterFunc(ctx, func() { _ = connection.Close() })
-	detected, to, err := m.detect(ctx, connection)
+	detected, to, err := m.detectProtocol(ctx, connection)
 	if !stop() || err != nil {
 		_ = connection.Close()
 		if err != nil && ctx.Err() == nil && !errors.Is(err, io.EOF) {
@@ -100,8 +100,8 @@ func (m *protocolMux) dispatch(ctx context.Context, connection net.Conn) {
 
 var errPlaintext = errors.New("the client does not speak TLS, which this server requires")
 
-// detect finds out the protocol of a connection. It returns the connection to serve, and the protocol's listener.
-func (m *protocolMux) detect(ctx context.Context, connection net.Conn) (net.Conn, *muxListener, error) {
+// detectProtocol finds out the protocol of a connection. It returns the connection to serve, and the protocol's listener.
+func (m *protocolMux) detectProtocol(ctx context.Context, connection net.Conn) (net.Conn, *muxListener, error) {
 	if err := connection.SetDeadline(time.Now().Add(detectTimeout)); err != nil {
 		return nil, nil, err
 	}

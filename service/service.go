@@ -154,7 +154,7 @@ func (c *Config) prepare() error {
 	if len(c.Operators) > 0 && !verifiesClients(c.TLS) {
 		return errUnverified
 	}
-	if err := cmp.Or(origins(c.Origins).validate(), hostcheck.Validate(c.Hosts), c.completeMembers()); err != nil {
+	if err := cmp.Or(allowedOrigins(c.Origins).validate(), hostcheck.Validate(c.Hosts), c.completeMembers()); err != nil {
 		return err
 	}
 	switch {
@@ -169,7 +169,7 @@ func (c *Config) prepare() error {
 // startServer starts the server with the store, or with the program's machine.
 func (k *keyValue) startServer(c *Config) (err error) {
 	if c.Machine != nil {
-		k.machine, k.program = newMachine(1, 1), newProgramMachine(c.Machine)
+		k.machine, k.program = newMachine(1, 1), newCustomMachine(c.Machine)
 		k.server, err = server.New(&c.Server, k.program)
 		return err
 	}
@@ -200,11 +200,11 @@ func (s *Service) serve(c *Config, values *keyValue) {
 	check := clusterCheck{values}
 	s.connections = newConnections(c.ForwardTLS, check.dialOptions()...)
 	// Forwarded requests carry this server's certificate, which is an operator's: so the client is authorized first.
-	authorized, forwarded := operators(c.Operators), &proxy{values: values, connections: s.connections, own: c.Server.ClientAddress}
+	authorized, forwarded := operatorNames(c.Operators), &proxy{values: values, connections: s.connections, own: c.Server.ClientAddress}
 	s.grpc = grpc.NewServer(
 		grpc.MaxConcurrentStreams(streamsMax), grpc.MaxRecvMsgSize(messageBytes), grpc.ConnectionTimeout(detectTimeout),
 		grpc.StaticStreamWindowSize(windowBytes), grpc.StaticConnWindowSize(windowBytes),
-		grpc.Creds(detectedCredentials{insecure.NewCredentials()}),
+		grpc.Creds(muxCredentials{insecure.NewCredentials()}),
 		grpc.ChainUnaryInterceptor(values.traces.unary, unaryTrailers, authorized.unary, check.unary, forwarded.unary),
 		grpc.ChainStreamInterceptor(streamTrailers, authorized.stream, check.stream, forwarded.stream),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),

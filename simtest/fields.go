@@ -54,9 +54,9 @@ func differingPaths(a, b map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(both)), func(path string) bool { return a[path] == b[path] })
 }
 
-// A leafWalk collects the plain values in a machine by their paths. Nil and empty containers
+// A fieldCollector collects the plain values in a machine by their paths. Nil and empty containers
 // have none, and so are equal.
-type leafWalk struct {
+type fieldCollector struct {
 	project string
 	leaves  map[string]string
 	entered map[reference]bool
@@ -69,7 +69,7 @@ type reference struct {
 }
 
 func leavesOf(machine any) map[string]string {
-	w := leafWalk{leaves: map[string]string{}, entered: map[reference]bool{}}
+	w := fieldCollector{leaves: map[string]string{}, entered: map[reference]bool{}}
 	if v := reflect.Indirect(reflect.ValueOf(machine)); v.IsValid() {
 		w.project = projectOf(v.Type())
 		name, _, _ := strings.Cut(v.Type().Name(), "[")
@@ -88,7 +88,7 @@ func projectOf(t reflect.Type) string {
 	return parts[0]
 }
 
-func (w *leafWalk) walk(path string, v reflect.Value) {
+func (w *fieldCollector) walk(path string, v reflect.Value) {
 	if kind := v.Kind(); kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
 		r := reference{v.Pointer(), v.Type()}
 		if w.entered[r] {
@@ -127,7 +127,7 @@ func keyText(v reflect.Value) string {
 	return fmt.Sprint(v)
 }
 
-func (w *leafWalk) walkList(path string, v reflect.Value) {
+func (w *fieldCollector) walkList(path string, v reflect.Value) {
 	if v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 && v.Len() > 0 {
 		w.leaves[path] = strconv.Quote(string(v.Bytes()))
 		return
@@ -137,7 +137,7 @@ func (w *leafWalk) walkList(path string, v reflect.Value) {
 	}
 }
 
-func (w *leafWalk) walkStruct(path string, v reflect.Value) {
+func (w *fieldCollector) walkStruct(path string, v reflect.Value) {
 	t := v.Type()
 	switch {
 	case t == reflect.TypeFor[time.Time]():

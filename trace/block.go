@@ -37,11 +37,11 @@ type Problem string
 
 // The problems.
 const (
-	Foreign   Problem = "it is neither a tape nor a journal nor a trace"
-	Truncated Problem = "it ends too early"
-	Garbled   Problem = "its bytes have changed"
-	Malformed Problem = "its contents make no sense"
-	Newer     Problem = "it was written by a version that this one does not know"
+	WrongFormat Problem = "it is neither a tape nor a journal nor a trace"
+	Truncated   Problem = "it ends too early"
+	Garbled     Problem = "its bytes have changed"
+	Malformed   Problem = "its contents make no sense"
+	Newer       Problem = "it was written by a version that this one does not know"
 )
 
 // An Error is a file that can't be read.
@@ -140,7 +140,7 @@ func newBlockReader(in io.Reader, magic string) (*blockReader, error) {
 	r := &blockReader{in: bufio.NewReader(in)}
 	var found [magicBytes]byte
 	if _, err := io.ReadFull(r.in, found[:]); err != nil || string(found[:]) != magic {
-		return nil, &Error{Problem: Foreign}
+		return nil, &Error{Problem: WrongFormat}
 	}
 	r.offset = magicBytes
 	return r, nil

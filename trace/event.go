@@ -60,7 +60,7 @@ type Event struct {
 	Rule    string       `json:"rule,omitempty"`
 	Text    string       `json:"text,omitempty"`
 	Why     string       `json:"why,omitempty"`    // the reason for the rule
-	Story   string       `json:"story,omitempty"`  // the description that a [Narrator] adds
+	Story   string       `json:"story,omitempty"`  // the description that a [Describer] adds
 	Checks  []Check      `json:"checks,omitempty"` // of all rules
 }
 

@@ -25,9 +25,9 @@ func Example() {
 		panic(err)
 	}
 
-	var narrator trace.Narrator
+	var describer trace.Describer
 	_, err = trace.Merge(server.Journals(directory), func(e *trace.Event) {
-		narrator.Tell(e)
+		describer.Tell(e)
 		if strings.Contains(e.Story, "elected") {
 			fmt.Println(e.Story)
 		}

@@ -65,7 +65,7 @@ const (
 // Record implements [record.Sink]. It also accepts pieces recorded elsewhere, such as on a board.
 func (j *Journal) Record(kind record.Kind, piece []byte) {
 	switch kind {
-	case record.Anew:
+	case record.NodeStarted:
 		j.beginSegment(afterStart)
 	case record.Continued:
 		j.beginSegment(continued)

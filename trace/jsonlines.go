@@ -75,7 +75,7 @@ func ReadLines(in io.Reader, yield func(*Event) bool) (Heading, error) {
 	case err != nil:
 		return h, err
 	case h.Format != linesFormat:
-		return h, &Error{Problem: Foreign}
+		return h, &Error{Problem: WrongFormat}
 	case h.Version > linesVersion:
 		return h, &Error{Problem: Newer, Detail: newerFormatText(h.Version, linesVersion, h.Tool)}
 	case h.Servers < 0 || h.Servers > serversMax:
@@ -171,5 +171,5 @@ func Recognize(in *bufio.Reader) (Format, error) {
 	case len(head) > 0 && head[0] == '{':
 		return TraceFormat, nil
 	}
-	return "", &Error{Problem: Foreign}
+	return "", &Error{Problem: WrongFormat}
 }

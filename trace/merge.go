@@ -23,7 +23,7 @@ import (
 // bounds the order of events on different servers is a guess, except that a send always precedes
 // its delivery.
 func Merge(files []string, emit func(*Event)) (uint64, error) {
-	m := &merger{sent: map[uint64]moment{}}
+	m := &merger{sent: map[uint64]runInstant{}}
 	for _, name := range files {
 		if err := m.index(name); err != nil {
 			return m.inputs, err
@@ -36,7 +36,7 @@ func Merge(files []string, emit func(*Event)) (uint64, error) {
 // A processRun is a server's process from start to exit, or a board from power-on to power-off.
 type processRun struct {
 	member  raft.Member
-	parts   []part
+	parts   []runPart
 	first   raft.Instant
 	last    raft.Instant
 	offset  int64 // trace time minus the run's clock
@@ -44,22 +44,22 @@ type processRun struct {
 	end     *Event // the final event, if known
 }
 
-// A part is the portion of a run in one file. A board writes all its runs to one file; a server
+// A runPart is the portion of a run in one file. A board writes all its runs to one file; a server
 // rotates files.
-type part struct {
+type runPart struct {
 	file  string
 	start uint64 // the number of starts in the file up to this part
 }
 
-// A moment is an instant on the clock of a run.
-type moment struct {
+// A runInstant is an instant on the clock of a run.
+type runInstant struct {
 	run int
 	at  raft.Instant
 }
 
 type merger struct {
 	runs     []processRun
-	sent     map[uint64]moment // by message
+	sent     map[uint64]runInstant // by message
 	arrived  []arrival
 	minDelay map[[2]int]int64 // by sending and receiving run; includes their clock offset
 	inputs   uint64
@@ -67,7 +67,7 @@ type merger struct {
 
 type arrival struct {
 	message uint64
-	moment
+	runInstant
 }
 
 // messageID hashes a message to an ID that sender and receiver agree on. It omits fields that the
@@ -91,17 +91,17 @@ func (m *merger) index(name string) error {
 	return replayFile(name, func(p *Replayed, in *raft.Input, out *raft.Effects) bool {
 		if current < 0 || p.Starts != start {
 			start = p.Starts
-			current = m.runOf(p, part{name, start})
+			current = m.runOf(p, runPart{name, start})
 		}
 		m.inputs++
 		l := &m.runs[current]
 		l.last = p.At
-		here := moment{current, p.At}
+		here := runInstant{current, p.At}
 		if in.Kind == raft.Receive {
 			m.arrived = append(m.arrived, arrival{messageID(&in.Message), here})
 		}
 		for i := range out.Messages[:out.Count] {
-			if name := messageID(&out.Messages[i]); m.sent[name] == (moment{}) {
+			if name := messageID(&out.Messages[i]); m.sent[name] == (runInstant{}) {
 				m.sent[name] = here
 			}
 		}
@@ -111,7 +111,7 @@ func (m *merger) index(name string) error {
 
 // runOf returns the run that a part belongs to: the member's latest run, unless the node has
 // restarted or its clock went back.
-func (m *merger) runOf(p *Replayed, written part) int {
+func (m *merger) runOf(p *Replayed, written runPart) int {
 	for i := len(m.runs) - 1; i >= 0 && written.start == 0; i-- {
 		l := &m.runs[i]
 		if l.member != p.Node.Self() {
@@ -123,7 +123,7 @@ func (m *merger) runOf(p *Replayed, written part) int {
 		}
 		break
 	}
-	m.runs = append(m.runs, processRun{member: p.Node.Self(), parts: []part{written}, first: p.At})
+	m.runs = append(m.runs, processRun{member: p.Node.Self(), parts: []runPart{written}, first: p.At})
 	return len(m.runs) - 1
 }
 

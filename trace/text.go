@@ -12,11 +12,11 @@ func (e *Event) String() string {
 	if e.Server != 0 {
 		server = fmt.Sprintf("server %d  ", e.Server)
 	}
-	return fmt.Sprintf("%14.6f ms  #%d  %s%s", float64(e.At)/1e6, e.Step, server, e.Account())
+	return fmt.Sprintf("%14.6f ms  #%d  %s%s", float64(e.At)/1e6, e.Step, server, e.Description())
 }
 
-// Account describes the event without its time and server.
-func (e *Event) Account() string {
+// Description describes the event without its time and server.
+func (e *Event) Description() string {
 	var b strings.Builder
 	switch e.Kind {
 	case Start, Apply:

@@ -145,7 +145,7 @@ func TestATraceThatMakesNoSenseIsRefused(t *testing.T) {
 	head := `{"format":"driftless-trace","version":1}` + "\n"
 	for text, wanted := range map[string]Problem{
 		"":     Truncated,
-		"{}\n": Foreign,
+		"{}\n": WrongFormat,
 		`{"format":"driftless-trace","version":2}` + "\n":                      Newer,
 		`{"format":"driftless-trace","version":1,"servers":2000000000}` + "\n": Malformed,
 		head + `{"at":1,`:                                        Truncated,
@@ -162,7 +162,7 @@ func TestATraceThatMakesNoSenseIsRefused(t *testing.T) {
 }
 
 func TestACommittedEntryIsOfTheTermOfWhatTakesItsPlace(t *testing.T) {
-	var n Narrator
+	var n Describer
 	follower := State{Role: "follower", Term: 4, Last: 6, LastTerm: 1}
 	committed := follower
 	committed.Commit = 6
@@ -180,7 +180,7 @@ func TestACommittedEntryIsOfTheTermOfWhatTakesItsPlace(t *testing.T) {
 }
 
 func TestAWriteThatIsDurableMakesAllBeforeItDurable(t *testing.T) {
-	var n Narrator
+	var n Describer
 	events := []Event{
 		{Kind: Write, Server: 1, Write: &StoredWrite{Number: 1, Kind: "entries", First: 1, Last: 1}},
 		{Kind: Write, Server: 1, Write: &StoredWrite{Number: 2, Kind: "entries", First: 2, Last: 2}},
@@ -206,7 +206,7 @@ func TestOnlyWhoStartsAgainOrFallsSilentBeforeTheOthersGoesDown(t *testing.T) {
 	for i := range m.runs {
 		said := ""
 		if end := m.runs[i].end; end != nil {
-			said = end.Account()
+			said = end.Description()
 		}
 		told = append(told, said)
 	}

@@ -50,7 +50,7 @@ type Recording struct {
 	text        io.WriteCloser // into packed
 	zip         *gzip.Writer   // into text
 	lines       *trace.Lines   // into zip
-	narrator    trace.Narrator
+	describer   trace.Describer
 }
 
 // Near is the role of a recording of the nearest run in which no rule breaks.
@@ -69,7 +69,7 @@ func (r *Report) Record(role string, h trace.Heading) *Recording {
 
 // Tell adds the next event, and fills in its Story.
 func (r *Recording) Tell(e *trace.Event) {
-	r.narrator.Tell(e)
+	r.describer.Tell(e)
 	r.lines.Tell(e)
 }
 

@@ -41,7 +41,7 @@ func (Runner) Lacks(c contract.Capability) string {
 		return "its user decides which learner to promote"
 	case contract.LeaseReads:
 		return "its reads are all by lease or all safe, by an option; here they are safe"
-	case contract.Releases:
+	case contract.MixedVersions:
 		return "a program links one version of it"
 	}
 	return ""
@@ -87,13 +87,13 @@ type cluster struct {
 	random  *rand.Rand
 	cut     [][]bool // from, to
 	weather contract.Disturbance
-	mail    []letter
+	mail    []envelope
 	broken  error
 	reads   uint64
 }
 
-// A letter is a message on its way.
-type letter struct {
+// An envelope is a message on its way.
+type envelope struct {
 	at      contract.Span
 	message *raftpb.Message
 }
@@ -128,7 +128,7 @@ func (c *cluster) Pass(length contract.Span) error {
 // deliver hands over whatever has arrived, until nothing is left that has.
 func (c *cluster) deliver() {
 	for {
-		i := slices.IndexFunc(c.mail, func(l letter) bool { return l.at <= c.now && !c.server(l.message.GetTo()).paused })
+		i := slices.IndexFunc(c.mail, func(l envelope) bool { return l.at <= c.now && !c.server(l.message.GetTo()).paused })
 		if i < 0 {
 			return
 		}
@@ -170,7 +170,7 @@ func (c *cluster) send(m *raftpb.Message) {
 	}
 	for {
 		at := c.now + contract.Span(c.random.IntN(int(c.weather.DelayMax)+1))
-		c.mail = append(c.mail, letter{at: at, message: copyOf(m)})
+		c.mail = append(c.mail, envelope{at: at, message: copyOf(m)})
 		if c.random.IntN(100) >= c.weather.DuplicationPercent {
 			return
 		}
@@ -247,7 +247,7 @@ func (*cluster) Upgrade(int) error { return errLacking }
 func (c *cluster) Cut(from, to int) error {
 	c.cut[from-1][to-1] = true
 	var lost []*raftpb.Message
-	c.mail = slices.DeleteFunc(c.mail, func(l letter) bool {
+	c.mail = slices.DeleteFunc(c.mail, func(l envelope) bool {
 		on := memberOf(l.message.GetFrom()).Server == from && memberOf(l.message.GetTo()).Server == to
 		if on {
 			lost = append(lost, l.message)

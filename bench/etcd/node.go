@@ -27,12 +27,12 @@ type node struct {
 	machine statemachine.Machine
 	applied uint64
 	members *raftpb.ConfState
-	done    []done
+	done    []appliedEntry
 	calls   []*call
 }
 
-// done is what was applied at an index, and the entry's term.
-type done struct {
+// appliedEntry is what was applied at an index, and the entry's term.
+type appliedEntry struct {
 	contract.Applied
 	term uint64
 }
@@ -130,7 +130,7 @@ func (n *node) fresh() *raftpb.Snapshot {
 
 // apply applies a committed entry.
 func (n *node) apply(e *raftpb.Entry) {
-	d := done{Applied: contract.Applied{Index: e.GetIndex()}, term: e.GetTerm()}
+	d := appliedEntry{Applied: contract.Applied{Index: e.GetIndex()}, term: e.GetTerm()}
 	switch {
 	case e.GetType() == raftpb.EntryConfChangeV2:
 		var change raftpb.ConfChangeV2
@@ -145,8 +145,8 @@ func (n *node) apply(e *raftpb.Entry) {
 }
 
 // at is what was applied at an index, or nil if that is not known.
-func (n *node) at(index uint64) *done {
-	i, found := slices.BinarySearchFunc(n.done, index, func(d done, index uint64) int { return int(int64(d.Index) - int64(index)) })
+func (n *node) at(index uint64) *appliedEntry {
+	i, found := slices.BinarySearchFunc(n.done, index, func(d appliedEntry, index uint64) int { return int(int64(d.Index) - int64(index)) })
 	if !found {
 		return nil
 	}

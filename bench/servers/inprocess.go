@@ -54,7 +54,7 @@ func buildLibraft(folder string) (string, error) {
 }
 
 // runInProcess has the leader put itself under the load.
-func (l *load) runInProcess(c *cluster, length time.Duration) (*slice, error) {
+func (l *load) runInProcess(c *cluster, length time.Duration) (*turnResult, error) {
 	before, err := c.processorTime()
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func (l *load) runInProcess(c *cluster, length time.Duration) (*slice, error) {
 	for end := time.Now().Add(timeout); time.Now().Before(end); time.Sleep(retryPause) {
 		for _, p := range c.processes {
 			var writes int
-			done := &slice{}
+			done := &turnResult{}
 			if err := p.ask(fmt.Sprint(l.Callers, " ", l.Bytes, " ", length.Milliseconds()), &writes, &done.p50, &done.p99, &done.p999); err != nil {
 				return nil, fmt.Errorf("%s: %w", c.name, err)
 			}

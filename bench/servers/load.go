@@ -50,8 +50,8 @@ func loads(quick bool) []load {
 	return all
 }
 
-// A slice is what one system did in one turn. Times are in microseconds.
-type slice struct {
+// A turnResult is what one system did in one turn. Times are in microseconds.
+type turnResult struct {
 	second         float64 // requests
 	p50, p99, p999 float64 // latencies
 	processor      float64 // time of the nodes' processors, for a request
@@ -66,7 +66,7 @@ func microseconds(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1
 
 // run puts a system under a load for a time. What is asked in the first tenth of it does not
 // count.
-func (l *load) run(c *cluster, s store, length time.Duration) (_ *slice, err error) {
+func (l *load) run(c *cluster, s store, length time.Duration) (_ *turnResult, err error) {
 	if c.connect == nil {
 		return l.runInProcess(c, length)
 	}
@@ -101,7 +101,7 @@ func (l *load) run(c *cluster, s store, length time.Duration) (_ *slice, err err
 		latencies = []time.Duration{length} // at the least
 	}
 	slices.Sort(latencies)
-	return &slice{
+	return &turnResult{
 		second: float64(len(latencies)) / length.Seconds(), processor: microseconds(after-before) / float64(len(latencies)),
 		p50: microseconds(quantile(latencies, .5)), p99: microseconds(quantile(latencies, .99)), p999: microseconds(quantile(latencies, .999)),
 	}, nil

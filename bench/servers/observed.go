@@ -82,7 +82,7 @@ func discardedTraces(name string) (*sdktrace.TracerProvider, *grpc.Server, error
 	if err != nil {
 		return nil, nil, err
 	}
-	collector := grpc.NewServer(grpc.ForceServerCodecV2(nothing{}), grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
+	collector := grpc.NewServer(grpc.ForceServerCodecV2(emptyMessage{}), grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
 		return errors.Join(stream.RecvMsg(nil), stream.SendMsg(nil))
 	}))
 	go func() { _ = collector.Serve(listener) }() // until it is stopped
@@ -90,17 +90,17 @@ func discardedTraces(name string) (*sdktrace.TracerProvider, *grpc.Server, error
 	return traces, collector, err
 }
 
-// nothing is what all messages say.
-type nothing struct{}
+// emptyMessage is what all messages say.
+type emptyMessage struct{}
 
 // Marshal implements [encoding.CodecV2].
-func (nothing) Marshal(any) (mem.BufferSlice, error) { return nil, nil }
+func (emptyMessage) Marshal(any) (mem.BufferSlice, error) { return nil, nil }
 
 // Unmarshal implements [encoding.CodecV2].
-func (nothing) Unmarshal(mem.BufferSlice, any) error { return nil }
+func (emptyMessage) Unmarshal(mem.BufferSlice, any) error { return nil }
 
 // Name implements [encoding.CodecV2].
-func (nothing) Name() string { return "proto" }
+func (emptyMessage) Name() string { return "proto" }
 
 // scrape asks all nodes for their metrics again and again, as Prometheus does, until it is
 // stopped: there is no scrape while other systems have their turns.

@@ -121,7 +121,7 @@ func compare(l *load, o *Options, clusters []*cluster) (results []Result, err er
 			return nil, fmt.Errorf("%s: %w", c.name, err)
 		}
 	}
-	turns := make([][]*slice, len(clusters))
+	turns := make([][]*turnResult, len(clusters))
 	for round := range o.Rounds {
 		for i := range clusters {
 			at := (i + round) % len(clusters)
@@ -139,15 +139,15 @@ func compare(l *load, o *Options, clusters []*cluster) (results []Result, err er
 }
 
 // sum takes the medians of turns.
-func sum(l *load, name string, ours, theirs []*slice) Result {
-	second := func(s *slice) float64 { return s.second }
-	processor := func(s *slice) float64 { return s.processor }
-	p99 := func(s *slice) float64 { return s.p99 }
+func sum(l *load, name string, ours, theirs []*turnResult) Result {
+	second := func(s *turnResult) float64 { return s.second }
+	processor := func(s *turnResult) float64 { return s.processor }
+	p99 := func(s *turnResult) float64 { return s.p99 }
 	r := Result{
 		Load: l.String(), System: name, load: *l,
 		Second: median(each(theirs, second)), CPU: median(each(theirs, processor)),
-		P50: median(each(theirs, func(s *slice) float64 { return s.p50 })), P99: median(each(theirs, p99)),
-		P999: median(each(theirs, func(s *slice) float64 { return s.p999 })),
+		P50: median(each(theirs, func(s *turnResult) float64 { return s.p50 })), P99: median(each(theirs, p99)),
+		P999: median(each(theirs, func(s *turnResult) float64 { return s.p999 })),
 	}
 	ratios := quotients(ours, theirs, second)
 	r.Ratio, r.RatioLow = median(ratios), slices.Min(ratios)
@@ -155,7 +155,7 @@ func sum(l *load, name string, ours, theirs []*slice) Result {
 	return r
 }
 
-func each(turns []*slice, of func(*slice) float64) []float64 {
+func each(turns []*turnResult, of func(*turnResult) float64) []float64 {
 	var values []float64
 	for _, s := range turns {
 		values = append(values, of(s))
@@ -164,7 +164,7 @@ func each(turns []*slice, of func(*slice) float64) []float64 {
 }
 
 // quotients are ours by theirs, round by round.
-func quotients(ours, theirs []*slice, of func(*slice) float64) []float64 {
+func quotients(ours, theirs []*turnResult, of func(*turnResult) float64) []float64 {
 	var values []float64
 	for round := range ours {
 		values = append(values, of(ours[round])/max(of(theirs[round]), 1e-9))

@@ -45,7 +45,7 @@ func Tails(o *TailOptions, report func([]Tail) error) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(folder)) }()
-	var sides []*side
+	var sides []*measuredSystem
 	defer func() {
 		for _, s := range sides {
 			err = errors.Join(err, s.close())
@@ -77,7 +77,7 @@ func Tails(o *TailOptions, report func([]Tail) error) (err error) {
 		}
 	}
 	var all []Tail
-	for _, part := range []part{calm, snapshotting, whole} {
+	for _, part := range []tailPhase{calm, snapshotting, whole} {
 		for _, s := range sides {
 			if len(s.latencies[part]) > 0 {
 				all = append(all, s.tail(part, load.rate))
@@ -87,29 +87,29 @@ func Tails(o *TailOptions, report func([]Tail) error) (err error) {
 	return report(all)
 }
 
-// A part is some of the time.
-type part string
+// A tailPhase is some of the time.
+type tailPhase string
 
 const (
-	calm         part = "calm"
-	snapshotting part = "snapshot"
-	whole        part = "whole"
+	calm         tailPhase = "calm"
+	snapshotting tailPhase = "snapshot"
+	whole        tailPhase = "whole"
 )
 
-// A side is one of the systems, with the latencies of its writes.
-type side struct {
+// A measuredSystem is one of the systems, with the latencies of its writes.
+type measuredSystem struct {
 	cluster    *cluster
 	store      store
-	latencies  map[part][]time.Duration
+	latencies  map[tailPhase][]time.Duration
 	unanswered int
 }
 
-func newSide(s *system, folder string) (*side, error) {
+func newSide(s *system, folder string) (*measuredSystem, error) {
 	c, err := start(s, &clusterConfig{folder: folder, nodes: nodes, election: tailElection})
-	return &side{cluster: c, latencies: map[part][]time.Duration{}}, err
+	return &measuredSystem{cluster: c, latencies: map[tailPhase][]time.Duration{}}, err
 }
 
-func (s *side) close() error {
+func (s *measuredSystem) close() error {
 	var err error
 	if s.store != nil {
 		err = s.store.close()
@@ -118,7 +118,7 @@ func (s *side) close() error {
 }
 
 // prepare stores the keys, and returns how many writes a second the system can do, if that is to be found out.
-func (s *side) prepare(o *TailOptions) (second float64, err error) {
+func (s *measuredSystem) prepare(o *TailOptions) (second float64, err error) {
 	defer s.cluster.awaitSnapshots()
 	if s.store, err = s.cluster.follow(s.cluster.clients); err != nil {
 		return 0, err
@@ -136,7 +136,7 @@ func (s span) meets(r *request) bool { return r.due < s.to && r.due+r.taken > s.
 
 // run has one turn, with an incident in the middle. The next eighth of the turn counts as the outage, or more if
 // writes that were due then took longer.
-func (s *side) run(load *arrivals, incident func(*cluster) error) error {
+func (s *measuredSystem) run(load *arrivals, incident func(*cluster) error) error {
 	defer s.cluster.awaitSnapshots()
 	begin := time.Now()
 	outage := span{load.length / 2, load.length * 5 / 8}
@@ -180,7 +180,7 @@ func (s *side) run(load *arrivals, incident func(*cluster) error) error {
 }
 
 // tail sums up one part of the time.
-func (s *side) tail(of part, rate float64) Tail {
+func (s *measuredSystem) tail(of tailPhase, rate float64) Tail {
 	latencies := s.latencies[of]
 	t := Tail{System: s.cluster.name, Part: string(of), Writes: len(latencies), Rate: rate}
 	if of == whole {

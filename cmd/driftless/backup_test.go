@@ -275,7 +275,7 @@ func TestARepeatedRestoreLeavesAKeyThatIsDeletedMeanwhile(t *testing.T) {
 	}
 	defer c.Close()
 	backup, err := (&restoreCommand{File: file}).read(streams{})
-	again := restoration{target: &target{servers: []serverAddress{{1, address(places[0])}}}}
+	again := keyRestore{target: &target{servers: []serverAddress{{1, address(places[0])}}}}
 	if err := cmp.Or(err, again.ensureCluster(t.Context(), c, backup, summaryOf(backup))); err != nil {
 		t.Fatal(err)
 	}

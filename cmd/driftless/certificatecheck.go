@@ -38,14 +38,14 @@ type certificateProblem struct {
 
 // A certificateInUse is a certificate with the authorities that the other side is checked against.
 type certificateInUse struct {
-	keeper              *certificate.Keeper
+	reloader            *certificate.Reloader
 	file, authorityFile string
 	use                 certificateUse
 }
 
 // problems returns what is wrong with the files' present contents.
 func (c *certificateInUse) problems(now time.Time) []certificateProblem {
-	own, authorities := c.keeper.InUse()
+	own, authorities := c.reloader.InUse()
 	fatal, forwarding := unusable, impaired
 	if c.use == forPeers {
 		fatal, forwarding = unusableWithPeers, unusableWithPeers

@@ -82,8 +82,8 @@ func (r *certificatesResult) writeText(out io.Writer) {
 	}
 }
 
-// A certificateOrder describes a certificate to issue.
-type certificateOrder struct {
+// A certificateRequest describes a certificate to issue.
+type certificateRequest struct {
 	file, authority, name string
 	hosts                 []string // none for a client
 }
@@ -115,29 +115,29 @@ func (c *certificatesCommand) Run(s streams) error {
 }
 
 // orders returns the certificates that the flags name and, with --renew, the others in the directory.
-func (c *certificatesCommand) orders() (orders []certificateOrder, err error) {
+func (c *certificatesCommand) orders() (orders []certificateRequest, err error) {
 	for _, list := range c.Server {
 		hosts := strings.Split(list, ",")
 		directory := filepath.Join(c.Dir, "servers", strings.ReplaceAll(hosts[0], ":", "_")) // Windows allows no colons
 		orders = append(orders,
-			certificateOrder{filepath.Join(directory, "server.pem"), "ca", serverCommonName, hosts},
-			certificateOrder{filepath.Join(directory, "peer.pem"), "peer-ca", serverCommonName, hosts})
+			certificateRequest{filepath.Join(directory, "server.pem"), "ca", serverCommonName, hosts},
+			certificateRequest{filepath.Join(directory, "peer.pem"), "peer-ca", serverCommonName, hosts})
 	}
 	for _, name := range c.Client {
-		orders = append(orders, certificateOrder{filepath.Join(c.Dir, "clients", name, "client.pem"), "ca", name, nil})
+		orders = append(orders, certificateRequest{filepath.Join(c.Dir, "clients", name, "client.pem"), "ca", name, nil})
 	}
 	if !c.Renew {
 		return orders, nil
 	}
 	for _, file := range c.issued() {
-		if slices.ContainsFunc(orders, func(o certificateOrder) bool { return o.file == file }) {
+		if slices.ContainsFunc(orders, func(o certificateRequest) bool { return o.file == file }) {
 			continue
 		}
 		old, err := tls.LoadX509KeyPair(file, file)
 		if err != nil {
 			return nil, fmt.Errorf("%s can't be renewed: %w; name it with --server or --client", file, err)
 		}
-		order := certificateOrder{file, "ca", old.Leaf.Subject.CommonName, old.Leaf.DNSNames}
+		order := certificateRequest{file, "ca", old.Leaf.Subject.CommonName, old.Leaf.DNSNames}
 		if filepath.Base(file) == "peer.pem" {
 			order.authority = "peer-ca"
 		}
@@ -188,7 +188,7 @@ func (c *certificatesCommand) authority(name string) (*certificate.Authority, er
 }
 
 // issue writes a certificate, and a copy of its authority's certificate beside it.
-func (c *certificatesCommand) issue(authority *certificate.Authority, order *certificateOrder) (issuedCertificate, error) {
+func (c *certificatesCommand) issue(authority *certificate.Authority, order *certificateRequest) (issuedCertificate, error) {
 	uses := []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	if len(order.hosts) > 0 {
 		uses = append(uses, x509.ExtKeyUsageServerAuth)

@@ -74,7 +74,7 @@ func (d *diskCommand) Run(s streams) error {
 	defer os.RemoveAll(folder) //nolint:errcheck // its name identifies a leftover
 	report, err := measureDisk(interrupted, folder, d.For)
 	if interrupted.Err() != nil {
-		return exit(exitInterrupted)
+		return exitError(exitInterrupted)
 	}
 	if err != nil {
 		return s.fail(exitRefused, fmt.Errorf("the disk can't be measured: %w", err))
@@ -236,7 +236,7 @@ func (p *portsCommand) Run(s streams) error {
 		return err
 	}
 	if taken {
-		return exit(exitFailed)
+		return exitError(exitFailed)
 	}
 	return nil
 }

@@ -12,12 +12,12 @@ import (
 // curvePoints is how many points a curve has.
 const curvePoints = 60
 
-// A curve is the number of abstract states that a long sweep has found, over time.
-type curve struct {
-	survey sim.StateCoverage
-	start  time.Time
-	every  time.Duration
-	points []curvePoint
+// A coverageCurve is the number of abstract states that a long sweep has found, over time.
+type coverageCurve struct {
+	coverage sim.StateCoverage
+	start    time.Time
+	every    time.Duration
+	points   []curvePoint
 }
 
 // A curvePoint is one sample of a curve.
@@ -27,25 +27,25 @@ type curvePoint struct {
 	States  int     `json:"states"`  // abstract states found by then
 }
 
-func newCurve(length time.Duration) *curve {
-	return &curve{start: time.Now(), every: length / curvePoints}
+func newCurve(length time.Duration) *coverageCurve {
+	return &coverageCurve{start: time.Now(), every: length / curvePoints}
 }
 
 // add records the result of a seed.
-func (c *curve) add(r *sim.Result, seeds uint64) {
-	c.survey.Add(r)
+func (c *coverageCurve) add(r *sim.Result, seeds uint64) {
+	c.coverage.Add(r)
 	if passed := time.Since(c.start); passed >= c.every*time.Duration(len(c.points)+1) {
 		c.mark(passed, seeds)
 	}
 }
 
 // mark adds a point.
-func (c *curve) mark(passed time.Duration, seeds uint64) {
-	c.points = append(c.points, curvePoint{Seconds: passed.Seconds(), Seeds: seeds, States: c.survey.States()})
+func (c *coverageCurve) mark(passed time.Duration, seeds uint64) {
+	c.points = append(c.points, curvePoint{Seconds: passed.Seconds(), Seeds: seeds, States: c.coverage.States()})
 }
 
 // writeText draws the number of new states in each interval. Once that stays near zero, a longer run finds little.
-func (c *curve) writeText(out io.Writer) {
+func (c *coverageCurve) writeText(out io.Writer) {
 	const bars = "▁▂▃▄▅▆▇█"
 	added := make([]int, 0, len(c.points))
 	most, before := 1, 0
@@ -58,7 +58,7 @@ func (c *curve) writeText(out io.Writer) {
 		line.WriteRune([]rune(bars)[min(count*8/most, 7)])
 	}
 	limit := ""
-	if c.survey.Full() {
+	if c.coverage.Full() {
 		limit = " (as many as are kept)"
 	}
 	fmt.Fprintf(out, "  %d abstract states%s; new ones over time, %v a character:\n  %s\n\n", before, limit, c.every, line.String())

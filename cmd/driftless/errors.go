@@ -36,12 +36,12 @@ func (s streams) interrupted(err error) error {
 	if errors.As(err, &begun) || errors.As(err, &refused) && refused.Unknown {
 		_ = s.reportRequestError(err)
 	}
-	return exit(exitInterrupted)
+	return exitError(exitInterrupted)
 }
 
 // reportRequestError prints the error of a request, and returns its exit code.
 func (s streams) reportRequestError(err error) error {
-	var code exit
+	var code exitError
 	var unwritten *outputError
 	var refused *client.Error
 	var begun partialError

@@ -64,11 +64,11 @@ func (c *explainCommand) Run(s streams) error {
 	if len(c.Files) == 0 {
 		if interrupted := e.seeds(s.err); interrupted && r.Rule == "" {
 			fmt.Fprintln(s.err, "driftless explain: interrupted before a failure was found: no report was written")
-			return exit(exitInterrupted)
+			return exitError(exitInterrupted)
 		}
 	} else if err := e.files(); err != nil {
 		fmt.Fprintf(s.err, "driftless explain: %s: %v\n", strings.Join(c.Files, " "), err)
-		return exit(exitUsage)
+		return exitError(exitUsage)
 	}
 	r.Title = "Driftless: " + e.name
 	if r.Rule != "" {
@@ -90,7 +90,7 @@ func (c *explainCommand) Run(s streams) error {
 		}
 	}
 	if r.Rule != "" {
-		return exit(exitFailed)
+		return exitError(exitFailed)
 	}
 	return nil
 }

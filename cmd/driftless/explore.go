@@ -80,7 +80,7 @@ func (c *exploreCommand) options() *explore.Options {
 	if c.Snapshot {
 		o.Snapshots = 1
 	}
-	o.Symmetry = c.Symmetry && o.Alike()
+	o.Symmetry = c.Symmetry && o.Symmetric()
 	return o
 }
 
@@ -93,13 +93,13 @@ func (c *exploreCommand) Run(s streams) error {
 		// Tables grow by doubling: collect the old ones before the limit is reached.
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(o.Memory)))
 	}
-	counter := newCounter(s.err)
+	counter := newStateCounter(s.err)
 	watch := stopwatch{start: time.Now(), cpu: processor.Time()}
 	result, err := explore.Run(interrupted, o, counter.show)
 	counter.clear()
 	if err != nil {
 		fmt.Fprintf(s.err, "driftless explore: %v\n", err)
-		return exit(exitUsage)
+		return exitError(exitUsage)
 	}
 	r := newExploration(result, watch)
 	out := bufio.NewWriter(s.out)
@@ -108,9 +108,9 @@ func (c *exploreCommand) Run(s streams) error {
 	}
 	switch {
 	case r.Violations > 0:
-		return exit(exitFailed)
+		return exitError(exitFailed)
 	case r.Limit == "interrupted":
-		return exit(exitInterrupted)
+		return exitError(exitInterrupted)
 	}
 	return nil
 }
@@ -176,20 +176,20 @@ func (r *exploration) writeText(out io.Writer) {
 	}
 }
 
-// A counter shows the number of states so far on a terminal, and nothing elsewhere.
-type counter struct {
+// A stateCounter shows the number of states so far on a terminal, and nothing elsewhere.
+type stateCounter struct {
 	terminal *os.File
 	last     time.Time
 }
 
-func newCounter(terminal *os.File) *counter {
+func newStateCounter(terminal *os.File) *stateCounter {
 	if !isTerminal(terminal) {
 		terminal = nil
 	}
-	return &counter{terminal: terminal, last: time.Now()}
+	return &stateCounter{terminal: terminal, last: time.Now()}
 }
 
-func (c *counter) show(distinct, generated uint64, depth int) {
+func (c *stateCounter) show(distinct, generated uint64, depth int) {
 	if c.terminal == nil || time.Since(c.last) < time.Second/5 {
 		return
 	}
@@ -197,7 +197,7 @@ func (c *counter) show(distinct, generated uint64, depth int) {
 	fmt.Fprintf(c.terminal, "\r\x1b[K%d states, %d steps made, depth %d", distinct, generated, depth)
 }
 
-func (c *counter) clear() {
+func (c *stateCounter) clear() {
 	if c.terminal != nil {
 		fmt.Fprint(c.terminal, "\r\x1b[K")
 	}

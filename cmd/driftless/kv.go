@@ -83,7 +83,7 @@ func (s streams) printWrite(asJSON bool, c *writeResult) error {
 		return err
 	}
 	if !c.Done {
-		return exit(exitFailed)
+		return exitError(exitFailed)
 	}
 	return nil
 }

@@ -55,10 +55,10 @@ type streams struct {
 	err *os.File
 }
 
-// An exit is an error that only carries an exit code. Any message has been printed already.
-type exit int
+// An exitError only carries an exit code. Any message has been printed already.
+type exitError int
 
-func (e exit) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
+func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
 func main() { os.Exit(run(os.Args[1:], streams{in: os.Stdin, out: os.Stdout, err: os.Stderr})) }
 
@@ -83,7 +83,7 @@ func commandLine(s streams) (*kong.Kong, error) {
 		kong.KindMapper(reflect.String, kong.MapperFunc(verbatim)),
 		decimal(reflect.TypeFor[int]()), decimal(reflect.TypeFor[int64]()), decimal(reflect.TypeFor[uint32]()), decimal(reflect.TypeFor[uint64]()),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
-		kong.Exit(func(code int) { panic(exit(code)) }),
+		kong.Exit(func(code int) { panic(exitError(code)) }),
 	)
 }
 
@@ -101,7 +101,7 @@ func runCommand(parser *kong.Kong, arguments []string, s streams) (code int) {
 	defer func() {
 		switch reason := recover().(type) {
 		case nil:
-		case exit:
+		case exitError:
 			code = int(reason)
 		default:
 			panic(reason) // a bug must not exit with 0
@@ -114,7 +114,7 @@ func runCommand(parser *kong.Kong, arguments []string, s streams) (code int) {
 	}
 	context, err := parser.Parse(arguments)
 	var syntax *kong.ParseError
-	var e exit
+	var e exitError
 	switch {
 	case errors.As(err, &syntax):
 		command := recognizedCommand(syntax)

@@ -125,7 +125,7 @@ func (c *replayCommand) merge(s streams, journals []string) error {
 		return err
 	}
 	if !r.Equal || r.Rule != "" {
-		return exit(exitFailed)
+		return exitError(exitFailed)
 	}
 	return nil
 }

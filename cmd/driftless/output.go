@@ -42,7 +42,7 @@ func (s streams) print(asJSON bool, r result) error {
 	return showAndFlush(bufio.NewWriter(s.out), asJSON, r)
 }
 
-// An outputError means that a result could not be written. Apart from an [exit], commands return no other error.
+// An outputError means that a result could not be written. Apart from an [exitError], commands return no other error.
 type outputError struct{ error }
 
 // flush flushes a command's output.
@@ -62,7 +62,7 @@ func plural(number uint64, thing string) string {
 }
 
 // fail prints an error and returns the exit code.
-func (s streams) fail(code exit, err error) error {
+func (s streams) fail(code exitError, err error) error {
 	fmt.Fprintf(s.err, "driftless: %v\n", err)
 	return code
 }

@@ -104,7 +104,7 @@ func (r *recoverCommand) Run(s streams) error {
 	switch {
 	case len(r.Servers) > 0:
 		r.servers = r.Servers
-		into := restoration{target: &r.target, soleSource: r.Directory}
+		into := keyRestore{target: &r.target, soleSource: r.Directory}
 		return into.run(s, left.All, func(done *restoreResult) error {
 			found.Created, found.Restored, found.Present = done.Cluster, done.Restored, done.Present
 			return r.finish(s, found)

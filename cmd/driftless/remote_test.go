@@ -41,19 +41,19 @@ func TestAWayToOneServerIsEnoughForCommands(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
 	files := u.issueCertificate()
-	keeper, err := certificate.Open(files, func(err error) { t.Error(err) })
+	reloader, err := certificate.Open(files, func(err error) { t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := servicetest.StartCluster(t, keeper.Asking(), func(_ raft.ID, config *service.Config) {
+	c := servicetest.StartCluster(t, reloader.ClientConfig(), func(_ raft.ID, config *service.Config) {
 		if config.Listener, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 			t.Fatal(err)
 		}
 		_, port, _ := net.SplitHostPort(config.Listener.Addr().String())
 		config.Server.ClientAddress = net.JoinHostPort("localhost", port)
-		config.TLS = keeper.Serving()
+		config.TLS = reloader.ServerConfig()
 		config.ForwardTLS = func() *tls.Config {
-			between := keeper.Asking()
+			between := reloader.ClientConfig()
 			between.ServerName = "127.0.0.1"
 			return between
 		}

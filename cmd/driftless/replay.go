@@ -139,7 +139,7 @@ func (c *replayCommand) Run(s streams) error {
 		return err
 	}
 	if !r.Equal || r.Rule != "" {
-		return exit(exitFailed)
+		return exitError(exitFailed)
 	}
 	return nil
 }
@@ -150,7 +150,7 @@ var errOnlyTapes = errors.New("--journal is for tapes: leave it out")
 // refuse prints why a file can't be replayed, and returns the exit code.
 func (c *replayCommand) refuse(s streams, err error) error {
 	fmt.Fprintf(s.err, "driftless replay: %s: %v\n", strings.Join(c.Files, " "), err)
-	return exit(exitUsage)
+	return exitError(exitUsage)
 }
 
 // tape runs a tape again.
@@ -259,7 +259,7 @@ func (c *replayCommand) journal(in io.Reader, out io.Writer, r *replayResult) er
 func describe(n *raft.Node, in *raft.Input, out *raft.Effects) string {
 	e, state := trace.StepOf(in, out, 0), trace.StateOf(n)
 	e.State = &state
-	return fmt.Sprintf("%s, %d messages", e.Account(), out.Count)
+	return fmt.Sprintf("%s, %d messages", e.Description(), out.Count)
 }
 
 // lines shows a trace.

@@ -81,6 +81,6 @@ func (r *restoreCommand) Run(s streams) error {
 		return s.fail(exitUsage, err)
 	}
 	r.servers = r.Servers
-	into := restoration{target: &r.target}
+	into := keyRestore{target: &r.target}
 	return into.run(s, backup, func(done *restoreResult) error { return s.print(r.JSON, done) })
 }

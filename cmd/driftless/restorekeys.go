@@ -17,8 +17,8 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A restoration puts keys into a cluster: into a new one if the target names its servers.
-type restoration struct {
+// A keyRestore puts keys into a cluster: into a new one if the target names its servers.
+type keyRestore struct {
 	*target
 	soleSource string // names the source if the new cluster must hold nothing else; empty: existing keys may stay
 
@@ -30,7 +30,7 @@ type restoration struct {
 }
 
 // run stores the keys, and passes the result to a function.
-func (r *restoration) run(s streams, backup kv.View, emit func(*restoreResult) error) error {
+func (r *keyRestore) run(s streams, backup kv.View, emit func(*restoreResult) error) error {
 	r.timeoutPerStep = true
 	keys := plural(uint64(backup.Items()), "key")
 	r.progress = func() string { return fmt.Sprintf("%d of %s stored", r.stored.Load(), keys) }
@@ -79,7 +79,7 @@ const (
 
 // admitOpenCluster warns that the named servers serve clients while keys are missing. 0.6.0 has restored backups that way, and
 // scripts may rely on it; a recovery is refused, unless the servers are too old to refuse clients.
-func (r *restoration) admitOpenCluster(ctx context.Context, s streams, c *client.Client) error {
+func (r *keyRestore) admitOpenCluster(ctx context.Context, s streams, c *client.Client) error {
 	canRefuse := true
 	for _, one := range r.servers {
 		now, err := awaitStatus(ctx, c, one.address)
@@ -103,7 +103,7 @@ func summaryOf(backup kv.View) *api.BackupSummary {
 
 // checkSkipped returns an error if a cluster that served clients during the restore has other values than the backup: a
 // key that one of them has created is not restored.
-func (r *restoration) checkSkipped(ctx context.Context, c *client.Client, backup kv.View) error {
+func (r *keyRestore) checkSkipped(ctx context.Context, c *client.Client, backup kv.View) error {
 	count, example := uint64(0), ""
 	for page, err := range r.pages(ctx, c) {
 		if err != nil {
@@ -124,7 +124,7 @@ func (r *restoration) checkSkipped(ctx context.Context, c *client.Client, backup
 
 // ensureCluster creates a cluster of the servers, if any are named, unless an interrupted restore already has. Such a cluster
 // has seen only new keys, so continuing there brings no deleted key back.
-func (r *restoration) ensureCluster(ctx context.Context, c *client.Client, backup kv.View, summary *api.BackupSummary) error {
+func (r *keyRestore) ensureCluster(ctx context.Context, c *client.Client, backup kv.View, summary *api.BackupSummary) error {
 	if len(r.servers) == 0 || r.hasOnlyNewKeys(ctx, c) {
 		// A status may be stale: servers that have just started have applied nothing. After a read, one has applied everything.
 		restoring, err := isRestoring(ctx, c)
@@ -159,7 +159,7 @@ func (r *restoration) ensureCluster(ctx context.Context, c *client.Client, backu
 }
 
 // existingClusterAdvice says what to do if the named servers are a cluster already. It may not be the current context's.
-func (r *restoration) existingClusterAdvice() string {
+func (r *keyRestore) existingClusterAdvice() string {
 	if r.soleSource != "" {
 		return "name empty servers"
 	}
@@ -186,7 +186,7 @@ func isRestoring(ctx context.Context, c *client.Client) (restoring bool, err err
 }
 
 // hasOnlyNewKeys reports whether the servers are one cluster, and none has applied a deletion or overwritten a key.
-func (r *restoration) hasOnlyNewKeys(ctx context.Context, c *client.Client) bool {
+func (r *keyRestore) hasOnlyNewKeys(ctx context.Context, c *client.Client) bool {
 	clusters := map[uint64]bool{}
 	for _, one := range r.servers {
 		now, err := awaitStatus(ctx, c, one.address)
@@ -201,7 +201,7 @@ func (r *restoration) hasOnlyNewKeys(ctx context.Context, c *client.Client) bool
 // findPresent notes which keys of the backup the cluster has. It returns an error if the cluster has only others, and so was not
 // created for the backup. With soleSource, it must have no other keys or values either: adding the missing ones would produce a
 // state that never existed.
-func (r *restoration) findPresent(ctx context.Context, c *client.Client, backup kv.View) error {
+func (r *keyRestore) findPresent(ctx context.Context, c *client.Client, backup kv.View) error {
 	r.present = map[string]bool{}
 	isEmpty := true
 	for page, err := range r.pages(ctx, c) {
@@ -231,7 +231,7 @@ func (r *restoration) findPresent(ctx context.Context, c *client.Client, backup 
 }
 
 // pages reads all items of the cluster, and restarts the timeout after each page. It ends after an error.
-func (r *restoration) pages(ctx context.Context, c *client.Client) iter.Seq2[client.Page, error] {
+func (r *keyRestore) pages(ctx context.Context, c *client.Client) iter.Seq2[client.Page, error] {
 	return func(yield func(client.Page, error) bool) {
 		for next, more := (client.Range{}), true; more; r.resetTimer() {
 			page, err := c.Range(ctx, next)
@@ -250,7 +250,7 @@ func (r *restoration) pages(ctx context.Context, c *client.Client) iter.Seq2[cli
 const partBytes = 1 << 20
 
 // put sends a backup to the leader part by part.
-func (r *restoration) put(ctx context.Context, c *client.Client, backup kv.View, done *restoreResult) error {
+func (r *keyRestore) put(ctx context.Context, c *client.Client, backup kv.View, done *restoreResult) error {
 	for part := range parts(backup, r.present) {
 		r.resetTimer()
 		var answer *api.RestoreResponse

@@ -195,16 +195,16 @@ func (s *settings) configuration(logger *slog.Logger) (*service.Config, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.TLS, c.ForwardTLS = k.Serving(), k.Asking
-		s.certificates = append(s.certificates, certificateInUse{keeper: k, file: s.Certificate, authorityFile: s.CA, use: forClients})
+		c.TLS, c.ForwardTLS = k.ServerConfig(), k.ClientConfig
+		s.certificates = append(s.certificates, certificateInUse{reloader: k, file: s.Certificate, authorityFile: s.CA, use: forClients})
 	}
 	if s.PeerCertificate != "" {
 		k, err := certificate.Open(certificate.Files{Authority: s.PeerCA, Certificate: s.PeerCertificate, Key: s.PeerKey, Name: s.PeerName}, complain)
 		if err != nil {
 			return nil, err
 		}
-		c.Server.TLS = k.Between()
-		s.certificates = append(s.certificates, certificateInUse{keeper: k, file: s.PeerCertificate, authorityFile: s.PeerCA, use: forPeers})
+		c.Server.TLS = k.PeerConfig()
+		s.certificates = append(s.certificates, certificateInUse{reloader: k, file: s.PeerCertificate, authorityFile: s.PeerCA, use: forPeers})
 	}
 	c.Warnings = s.certificates.warnings
 	return c, nil

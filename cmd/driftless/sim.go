@@ -89,23 +89,23 @@ func (c *simCommand) Run(s streams) error {
 	}
 	switch {
 	case sum.Failed > 0:
-		return exit(exitFailed)
+		return exitError(exitFailed)
 	case r.Interrupted:
-		return exit(exitInterrupted)
+		return exitError(exitInterrupted)
 	}
 	if err := c.expectAll(sum); err != nil {
 		fmt.Fprintf(s.err, "driftless: %v\n", err)
-		return exit(exitFailed)
+		return exitError(exitFailed)
 	}
 	return nil
 }
 
 // sweep runs the seeds, or as many as there is time for.
-func (c *simCommand) sweep(interrupted context.Context, out *bufio.Writer, terminal *os.File) (*report, *sim.Summary, *curve) {
+func (c *simCommand) sweep(interrupted context.Context, out *bufio.Writer, terminal *os.File) (*report, *sim.Summary, *coverageCurve) {
 	watch := stopwatch{start: time.Now(), cpu: processor.Time()}
 	within, last := interrupted, c.Seeds.last
 	bar := progress.New(terminal, c.Seeds.count(), "seeds")
-	var states *curve
+	var states *coverageCurve
 	if c.For > 0 {
 		var stop context.CancelFunc
 		within, stop = context.WithTimeout(interrupted, c.For)

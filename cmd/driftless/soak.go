@@ -85,5 +85,5 @@ func (c *soakCommand) Run(s streams) error {
 	if err := s.print(c.JSON, soakResult{report}); err != nil {
 		return err
 	}
-	return map[string]error{verdict.Failed: exit(exitFailed), soak.Broken: exit(exitRefused), verdict.Interrupted: exit(exitInterrupted)}[report.Verdict]
+	return map[string]error{verdict.Failed: exitError(exitFailed), soak.Broken: exitError(exitRefused), verdict.Interrupted: exitError(exitInterrupted)}[report.Verdict]
 }

@@ -136,7 +136,7 @@ there is none. To check all servers in a script, compare 'answer' with 'servers'
 // Run prints the cluster's status.
 func (c *statusCommand) Run(s streams, parsed *kong.Context) error {
 	return c.withClient(s, func(ctx context.Context, asked *client.Client, known *clusterContext) error {
-		status, err := takeSurvey(ctx, asked, known.Servers, givenFlag(parsed, "timeout") != nil).status()
+		status, err := pollCluster(ctx, asked, known.Servers, givenFlag(parsed, "timeout") != nil).status()
 		if err != nil {
 			return err
 		}
@@ -147,7 +147,7 @@ func (c *statusCommand) Run(s streams, parsed *kong.Context) error {
 			return err
 		}
 		if status.Leader == 0 {
-			return exit(exitFailed)
+			return exitError(exitFailed)
 		}
 		return nil
 	})
@@ -155,11 +155,11 @@ func (c *statusCommand) Run(s streams, parsed *kong.Context) error {
 
 // statusOf returns the status of the cluster that the given servers belong to.
 func statusOf(ctx context.Context, c *client.Client, servers []string) (*clusterStatus, error) {
-	return takeSurvey(ctx, c, servers, false).status()
+	return pollCluster(ctx, c, servers, false).status()
 }
 
 // status puts the replies together.
-func (s survey) status() (*clusterStatus, error) {
+func (s clusterPoll) status() (*clusterStatus, error) {
 	best := s.best()
 	if best == nil {
 		return nil, fmt.Errorf("%s: %s", s[0].address, messageOf(s[0].err))
@@ -185,7 +185,7 @@ func (s survey) status() (*clusterStatus, error) {
 }
 
 // member returns a member's own status, or why there is none.
-func (s survey) member(m *api.Member) serverStatus {
+func (s clusterPoll) member(m *api.Member) serverStatus {
 	one := serverStatus{
 		ID: m.GetId(), Part: strings.ToLower(m.GetPart().String()), ClientAddress: m.GetClientAddress(), Address: m.GetAddress(),
 		Version: m.GetVersion(), NewestRelease: m.GetNewestRelease(),

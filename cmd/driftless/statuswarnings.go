@@ -11,7 +11,7 @@ import (
 )
 
 // noteWarnings collects what an operator must attend to.
-func (c *clusterStatus) noteWarnings(replies survey) {
+func (c *clusterStatus) noteWarnings(replies clusterPoll) {
 	warn := func(format string, arguments ...any) {
 		c.Warnings = append(c.Warnings, fmt.Sprintf(format, arguments...))
 	}
@@ -67,7 +67,7 @@ func (c *clusterStatus) silentVoters() (silent []uint32, majority bool) {
 }
 
 // leaderlessAdvice says why there may be no leader, and what to do.
-func (c *clusterStatus) leaderlessAdvice(replies survey) string {
+func (c *clusterStatus) leaderlessAdvice(replies clusterPoll) string {
 	if silent, majority := c.silentVoters(); !majority {
 		return fmt.Sprintf("A leader needs a majority of the voters: start %s. If all addresses have changed, restart the servers with --peers ID=HOST:PORT,… for the new ones. "+
 			"If a majority is lost for good, see: driftless cluster recover --help", formatServers(silent))
@@ -85,9 +85,9 @@ func (c *clusterStatus) leaderlessAdvice(replies survey) string {
 
 // certificateWarnings returns the problems of the certificate that a context presents.
 func (c *clusterContext) certificateWarnings() []string {
-	keeper, err := certificate.Open(certificate.Files{Authority: c.CA, Certificate: c.Certificate, Key: c.Key}, func(error) {})
+	reloader, err := certificate.Open(certificate.Files{Authority: c.CA, Certificate: c.Certificate, Key: c.Key}, func(error) {})
 	if err != nil { // there is none, or the client has reported the error
 		return nil
 	}
-	return certificatesInUse{{keeper, c.Certificate, c.CA, ofClient}}.warnings()
+	return certificatesInUse{{reloader, c.Certificate, c.CA, ofClient}}.warnings()
 }

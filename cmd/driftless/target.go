@@ -119,7 +119,7 @@ func (t *target) withClient(s streams, do func(context.Context, *client.Client, 
 		err := known.checkReachable(ctx)
 		stop()
 		if interrupted.Err() != nil {
-			return exit(exitInterrupted)
+			return exitError(exitInterrupted)
 		}
 		if err != nil {
 			return s.fail(exitUsage, withRunningClusters(err, known))
@@ -158,12 +158,12 @@ func (t *target) perform(interrupted context.Context, s streams, known *clusterC
 	if err != nil && interrupted.Err() != nil {
 		return s.interrupted(err)
 	}
-	_, reported := errors.AsType[exit](err)
+	_, reported := errors.AsType[exitError](err)
 	if err != nil && known.CA == "" && strings.Contains(messageOf(err), "error reading server preface") { // gRPC has no code for it
 		cause = "if the servers use TLS, repeat 'driftless context add' with --ca and --certificate"
 	}
 	err = s.reportRequestError(err)
-	if reported || !errors.Is(err, exit(exitRefused)) && !errors.Is(err, exit(exitUnknown)) {
+	if reported || !errors.Is(err, exitError(exitRefused)) && !errors.Is(err, exitError(exitUnknown)) {
 		return err
 	}
 	for _, line := range append(known.certificateWarnings(), cause) {

@@ -29,7 +29,7 @@ func TestAnInterruptedCommandSaysWhatItMayHaveChanged(t *testing.T) {
 		defer stderr.Close()
 		result := streams{err: stderr}.interrupted(test.err)
 		said, err := os.ReadFile(stderr.Name())
-		if !errors.Is(result, exit(exitInterrupted)) || err != nil || !strings.Contains(string(said), test.said) || test.said == "" && len(said) > 0 {
+		if !errors.Is(result, exitError(exitInterrupted)) || err != nil || !strings.Contains(string(said), test.said) || test.said == "" && len(said) > 0 {
 			t.Errorf("%v: %v, %q, %v", test.err, result, said, err)
 		}
 	}

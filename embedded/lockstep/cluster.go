@@ -254,7 +254,7 @@ func Lacks(c contract.Capability) string {
 	switch c {
 	case contract.UnsyncedData:
 		return "the store is synchronous, so that nothing is ever written and not durable"
-	case contract.Releases:
+	case contract.MixedVersions:
 		return "every release for boards sends the same frames"
 	default:
 		return ""

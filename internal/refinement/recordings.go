@@ -42,7 +42,7 @@ func Follow(files []string) (Verdict, error) {
 
 // follow explains the steps of each server.
 func follow(streams []iter.Seq[*step]) Verdict {
-	f := &follower{sent: map[messageKey]raft.Index{}}
+	f := &journalChecker{sent: map[messageKey]raft.Index{}}
 	f.NumberOf = f.numberOf
 	f.Fail = func(format string, arguments ...any) {
 		f.Refused = cmp.Or(f.Refused, fmt.Sprintf(format, arguments...))
@@ -78,7 +78,7 @@ func follow(streams []iter.Seq[*step]) Verdict {
 	return f.Verdict
 }
 
-type follower struct {
+type journalChecker struct {
 	Checker
 	Verdict
 	founding spec.Configuration
@@ -118,7 +118,7 @@ type pendingWrite struct {
 	Durable
 }
 
-func (f *follower) numberOf(m raft.Member) spec.Server {
+func (f *journalChecker) numberOf(m raft.Member) spec.Server {
 	if !slices.Contains(f.members, m) {
 		if len(f.members) == spec.ServersMax {
 			return spec.Nobody
@@ -129,7 +129,7 @@ func (f *follower) numberOf(m raft.Member) spec.Server {
 }
 
 // found takes the founding configuration from a server that starts with nothing else.
-func (f *follower) found(recordings []*recording) {
+func (f *journalChecker) found(recordings []*recording) {
 	for _, r := range recordings {
 		if r.head != nil && r.head.started != nil && r.head.started.Last() == 0 && f.founding.Voters == 0 {
 			c, _ := r.head.started.Configuration()
@@ -140,7 +140,7 @@ func (f *follower) found(recordings []*recording) {
 }
 
 // ready reports whether the next step can be explained now. It explains a start that comes before it.
-func (f *follower) ready(r *recording) bool {
+func (f *journalChecker) ready(r *recording) bool {
 	s := r.head
 	switch {
 	case r.ended != "" || f.Refused != "":
@@ -167,7 +167,7 @@ func receives(s *step) bool {
 
 // start explains a crash and a start. A process that is killed loses the end of its recording, so a
 // state that the recording does not lead to is evidence of a fault only if it is behind a durable one.
-func (f *follower) start(r *recording, n *raft.Node) {
+func (f *journalChecker) start(r *recording, n *raft.Node) {
 	var term lastTerm
 	n.Fields(&term)
 	stored := Durable{n.Term(), n.Vote(), n.Last(), uint64(term)}
@@ -200,7 +200,7 @@ func viewOf(n *raft.Node) *View {
 }
 
 // explain explains a step, its writes, and the messages that may leave after it.
-func (f *follower) explain(r *recording, s *step) {
+func (f *journalChecker) explain(r *recording, s *step) {
 	in := s.in
 	if in.Kind == raft.Receive && !receives(s) {
 		in = &raft.Input{Kind: raft.Tick}
@@ -220,7 +220,7 @@ func (f *follower) explain(r *recording, s *step) {
 }
 
 // persist explains that all writes up to a number are durable.
-func (f *follower) persist(r *recording, number uint64) {
+func (f *journalChecker) persist(r *recording, number uint64) {
 	r.durable = max(r.durable, number)
 	for ; len(r.pending) > 0 && r.pending[0].number <= r.durable; r.pending = r.pending[1:] {
 		r.synced = r.pending[0].Durable
@@ -229,7 +229,7 @@ func (f *follower) persist(r *recording, number uint64) {
 }
 
 // release explains the messages whose writes are durable.
-func (f *follower) release(r *recording) {
+func (f *journalChecker) release(r *recording) {
 	r.held = slices.DeleteFunc(r.held, func(m raft.Message) bool {
 		if m.After > r.durable {
 			return false
@@ -242,7 +242,7 @@ func (f *follower) release(r *recording) {
 }
 
 // explainWrites notes what the disk holds after each write of a step, in the order of [raft.Effects].
-func (f *follower) explainWrites(r *recording, s *step) {
+func (f *journalChecker) explainWrites(r *recording, s *step) {
 	n, out, number := s.node, s.out, s.out.FirstWrite
 	wrote := func() {
 		r.pending = append(r.pending, pendingWrite{number, r.latest})

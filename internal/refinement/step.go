@@ -11,7 +11,7 @@ func (r *Checker) Stepped(s Server, n *raft.Node, in *raft.Input, out *raft.Effe
 	if n.Role() == raft.Stopped {
 		return
 	}
-	x := explanation{Checker: r, s: s, n: n, i: s.Number, view: r.State.View(s.Number)}
+	x := stepMapping{Checker: r, s: s, n: n, i: s.Number, view: r.State.View(s.Number)}
 	if m := &in.Message; in.Kind == raft.Receive && m.To == s.Member {
 		x.message, x.from = m, r.number(m.From)
 	}
@@ -22,8 +22,8 @@ func (r *Checker) Stepped(s Server, n *raft.Node, in *raft.Input, out *raft.Effe
 	x.explainReplies(in, out)
 }
 
-// An explanation maps one step to actions of the specification.
-type explanation struct {
+// A stepMapping maps one step to actions of the specification.
+type stepMapping struct {
 	*Checker
 	s       Server
 	n       *raft.Node
@@ -34,19 +34,19 @@ type explanation struct {
 }
 
 // took fails unless an action was enabled, and notes what it has changed.
-func (x *explanation) took(refusal *spec.Refusal) {
+func (x *stepMapping) took(refusal *spec.Refusal) {
 	x.Require(x.s, refusal)
 	x.view = x.State.View(x.i)
 }
 
 // is reports whether the message is of a kind and of the server's term.
-func (x *explanation) is(kind raft.MessageKind) bool {
+func (x *stepMapping) is(kind raft.MessageKind) bool {
 	return x.message != nil && x.message.Kind == kind && x.message.Term == x.n.Term()
 }
 
 // explainTerm explains a higher term: by the message, by an election, or by both, where a
 // message calls for one.
-func (x *explanation) explainTerm() {
+func (x *stepMapping) explainTerm() {
 	term := spec.Term(x.n.Term())
 	if m := x.message; m != nil && carriesTerm(m) && spec.Term(m.Term) > x.view.Term && spec.Term(m.Term) <= term {
 		x.took(x.State.UpdateTerm(x.i, x.from, spec.Term(m.Term)))
@@ -70,7 +70,7 @@ func carriesTerm(m *raft.Message) bool {
 
 // explainVotesAndAcks explains votes given and received, acknowledgements received, and a
 // leader's commit, which may also follow from its own durable write.
-func (x *explanation) explainVotesAndAcks() {
+func (x *stepMapping) explainVotesAndAcks() {
 	view := x.view
 	switch m := x.message; {
 	case x.is(raft.Vote) && x.number(x.n.Vote()) != view.Vote:
@@ -86,7 +86,7 @@ func (x *explanation) explainVotesAndAcks() {
 }
 
 // explainRole explains becoming leader or stepping down.
-func (x *explanation) explainRole() {
+func (x *stepMapping) explainRole() {
 	switch role := roleOf(x.n.Role()); {
 	case role == x.view.Role:
 	case role == spec.Leader:
@@ -97,7 +97,7 @@ func (x *explanation) explainRole() {
 }
 
 // explainReplication explains what a follower learned from its leader.
-func (x *explanation) explainReplication(in *raft.Input, out *raft.Effects) {
+func (x *stepMapping) explainReplication(in *raft.Input, out *raft.Effects) {
 	commit := spec.Index(x.n.Commit())
 	switch m := x.message; {
 	case x.view.Role != spec.Follower:
@@ -120,7 +120,7 @@ func (x *explanation) explainReplication(in *raft.Input, out *raft.Effects) {
 
 // acceptedUpTo derives from a follower's reply how much of an Append it accepted; false if it
 // rejected it. A full log accepts up to its end.
-func (x *explanation) acceptedUpTo(m *raft.Message, out *raft.Effects) (raft.Index, bool) {
+func (x *stepMapping) acceptedUpTo(m *raft.Message, out *raft.Effects) (raft.Index, bool) {
 	for n := range out.Messages[:out.Count] {
 		switch reply := &out.Messages[n]; {
 		case reply.Kind != raft.AppendReply:
@@ -134,7 +134,7 @@ func (x *explanation) acceptedUpTo(m *raft.Message, out *raft.Effects) (raft.Ind
 }
 
 // explainReplies explains a follower's acknowledgements and a leader's read index.
-func (x *explanation) explainReplies(in *raft.Input, out *raft.Effects) {
+func (x *stepMapping) explainReplies(in *raft.Input, out *raft.Effects) {
 	for n := range out.Messages[:out.Count] {
 		if reply := &out.Messages[n]; Acknowledges(reply) {
 			x.Require(x.s, x.State.Acknowledge(x.i, spec.Index(reply.Index), reply.Kind == raft.HeartbeatReply))

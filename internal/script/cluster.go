@@ -51,7 +51,7 @@ type server struct {
 	state   [stateBytesMax]byte
 	size    int // of the state
 
-	durable         image
+	durable         diskState
 	taken, received stagedSnapshot
 }
 

@@ -15,8 +15,8 @@ const (
 // storage/memory offers only one of the two. So this one simply keeps a full disk image
 // for every pending write.
 
-// An image is all that a disk holds after some write.
-type image struct {
+// A diskState is all that a disk holds after some write.
+type diskState struct {
 	identity       raft.Identity
 	hardState      raft.HardState
 	base           raft.Index
@@ -54,11 +54,11 @@ type stagedSnapshot struct {
 type pendingWrite struct {
 	owner *server
 	done  bool
-	after image
+	after diskState
 }
 
 // image is what the disk holds, durable or not.
-func (s *server) image() *image {
+func (s *server) image() *diskState {
 	for i := s.cluster.pendingCount - 1; i >= 0; i-- {
 		if w := &s.cluster.pending[i]; w.owner == s {
 			return &w.after
@@ -170,7 +170,7 @@ func (s *server) Write(w *raft.Write) {
 }
 
 // applyWrite performs a write on a disk image.
-func (s *server) applyWrite(m *image, w *raft.Write) {
+func (s *server) applyWrite(m *diskState, w *raft.Write) {
 	switch w.Kind {
 	case raft.WriteIdentity:
 		m.identity, m.snapshot = w.Identity, *w.Snapshot
@@ -215,7 +215,7 @@ func (s *server) applyWrite(m *image, w *raft.Write) {
 	}
 }
 
-func (s *server) append(m *image, e *raft.Entry) {
+func (s *server) append(m *diskState, e *raft.Entry) {
 	if e.Index != m.last+1 || m.last-m.base == entriesMax || len(e.Data) > commandBytesMax {
 		s.cluster.fail("the driver appends what does not fit", "")
 		return
@@ -253,7 +253,7 @@ func (s *server) damage(index raft.Index) bool {
 }
 
 // lose forgets the body of the entry at an index, if there is one.
-func (m *image) lose(index raft.Index) {
+func (m *diskState) lose(index raft.Index) {
 	if m.holds(index) {
 		m.damaged = index
 		clear(m.at(index).data[:])
@@ -261,7 +261,7 @@ func (m *image) lose(index raft.Index) {
 }
 
 // adopt makes a staged snapshot the current one.
-func (s *server) adopt(m *image, a *stagedSnapshot, snapshot *raft.Snapshot) {
+func (s *server) adopt(m *diskState, a *stagedSnapshot, snapshot *raft.Snapshot) {
 	if !a.is(snapshot) {
 		s.cluster.fail("the driver wants another snapshot than the staged one", "")
 		return
@@ -271,14 +271,14 @@ func (s *server) adopt(m *image, a *stagedSnapshot, snapshot *raft.Snapshot) {
 }
 
 // holds reports whether there is an entry at an index.
-func (m *image) holds(index raft.Index) bool { return m.base < index && index <= m.last }
+func (m *diskState) holds(index raft.Index) bool { return m.base < index && index <= m.last }
 
 // at is the place of the entry at an index.
-func (m *image) at(index raft.Index) *entry { return &m.entries[index%entriesMax] }
+func (m *diskState) at(index raft.Index) *entry { return &m.entries[index%entriesMax] }
 
 // configuration is the place of the configuration at an index; of index 0, a free
 // one. It is nil where there is none.
-func (m *image) configuration(index raft.Index) *configurationAt {
+func (m *diskState) configuration(index raft.Index) *configurationAt {
 	for i := range m.configurations {
 		if slot := &m.configurations[i]; slot.index == index {
 			return slot

@@ -29,7 +29,7 @@ func (r *run) backUp(ctx context.Context) (file string, err error) {
 	return file, r.clients.checkBackup(&floor, saved)
 }
 
-func (l *ledger) checkBackup(floor *versions, saved []byte) error {
+func (l *expectedValues) checkBackup(floor *versions, saved []byte) error {
 	loaded := kv.New(1)
 	if damage := loaded.Load(saved); damage != statemachine.Intact {
 		return finding("lost: a backup can't be read: %v", damage)
@@ -45,7 +45,7 @@ func (l *ledger) checkBackup(floor *versions, saved []byte) error {
 }
 
 // checkScheduled returns an error unless a backup in a folder has all versions of a floor.
-func (l *ledger) checkScheduled(floor *versions, folder string) error {
+func (l *expectedValues) checkScheduled(floor *versions, folder string) error {
 	files, err := os.ReadDir(folder)
 	for _, file := range files {
 		if !strings.HasSuffix(file.Name(), ".backup") {

@@ -31,7 +31,7 @@ type store interface {
 
 // clients are the writers, readers and watchers, with their checks.
 type clients struct {
-	ledger
+	expectedValues
 	store func() store // the present one: it changes with addresses and certificates
 	tasks sync.WaitGroup
 
@@ -44,7 +44,7 @@ type clients struct {
 	copies  [watchers][keys]atomic.Uint64 // the versions that each watcher has seen
 
 	noticedMutex sync.Mutex
-	noticed      Noticed
+	impact       ClientImpact
 }
 
 // start starts all clients. They write and read at about a rate per second until the context ends, and pass findings to fail.
@@ -212,9 +212,9 @@ func (c *clients) whileHeld(ctx context.Context, do func() error) error {
 func (c *clients) answered(caller int, began time.Time) {
 	c.answers[caller].Add(1)
 	if waited := time.Since(began).Milliseconds(); caller < writers {
-		c.notice(Noticed{Writes: 1, LongestWriteMs: waited})
+		c.notice(ClientImpact{Writes: 1, LongestWriteMs: waited})
 	} else {
-		c.notice(Noticed{Reads: 1, LongestReadMs: waited})
+		c.notice(ClientImpact{Reads: 1, LongestReadMs: waited})
 	}
 }
 
@@ -225,20 +225,20 @@ func (c *clients) countError(ctx context.Context, prefix string, err error) {
 	}
 }
 
-func (c *clients) count(reason string) { c.notice(Noticed{Errors: map[string]int{reason: 1}}) }
+func (c *clients) count(reason string) { c.notice(ClientImpact{Errors: map[string]int{reason: 1}}) }
 
-func (c *clients) notice(more Noticed) {
+func (c *clients) notice(more ClientImpact) {
 	c.noticedMutex.Lock()
 	defer c.noticedMutex.Unlock()
-	c.noticed.add(more)
+	c.impact.add(more)
 }
 
-// takeNoticed returns what clients have noticed since the last call.
-func (c *clients) takeNoticed() Noticed {
+// takeImpact returns what clients have noticed since the last call.
+func (c *clients) takeImpact() ClientImpact {
 	c.noticedMutex.Lock()
 	defer c.noticedMutex.Unlock()
-	noticed := c.noticed
-	c.noticed = Noticed{}
+	noticed := c.impact
+	c.impact = ClientImpact{}
 	return noticed
 }
 

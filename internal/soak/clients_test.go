@@ -126,7 +126,7 @@ func (s *faultyStore) WatchAfter(ctx context.Context, _ string, page client.Page
 }
 
 // tryClients runs clients on a store for some seconds, and then checks them as after a step.
-func tryClients(t *testing.T, s *faultyStore) (Noticed, error) {
+func tryClients(t *testing.T, s *faultyStore) (ClientImpact, error) {
 	c := &clients{store: func() store { return s }}
 	ctx, end := context.WithCancelCause(t.Context())
 	c.start(ctx, 10, end)
@@ -138,7 +138,7 @@ func tryClients(t *testing.T, s *faultyStore) (Noticed, error) {
 	err = cmp.Or(context.Cause(ctx), err)
 	end(nil)
 	c.tasks.Wait()
-	return c.takeNoticed(), err
+	return c.takeImpact(), err
 }
 
 // expectFinding checks that an error is a finding that begins with a pattern.
@@ -194,7 +194,7 @@ func TestAWriterFindsThatItsLastWriteIsLost(t *testing.T) {
 }
 
 func TestAValueThatIsStillToBeWrittenIsInvented(t *testing.T) {
-	expectFinding(t, new(ledger).checkRead(3, 0, client.Item{Value: valueOf(3, 1)}, true), "invented")
+	expectFinding(t, new(expectedValues).checkRead(3, 0, client.Item{Value: valueOf(3, 1)}, true), "invented")
 }
 
 func TestTheWaitOfAHeldWriterIsReported(t *testing.T) {
@@ -206,7 +206,7 @@ func TestTheWaitOfAHeldWriterIsReported(t *testing.T) {
 		err := cmp.Or(c.awaitProgress(ctx), c.whileHeld(ctx, func() error { return servers.Pause(ctx, 9*time.Second) }), c.awaitProgress(ctx))
 		end(nil)
 		c.tasks.Wait()
-		if noticed := c.takeNoticed(); err != nil || noticed.LongestWriteMs < 8000 || noticed.LongestReadMs != 0 {
+		if noticed := c.takeImpact(); err != nil || noticed.LongestWriteMs < 8000 || noticed.LongestReadMs != 0 {
 			t.Errorf("%+v, %v", noticed, err)
 		}
 	})

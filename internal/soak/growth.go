@@ -46,8 +46,8 @@ func (s sample) lower(other sample) sample {
 	return s
 }
 
-// A life is the samples of one server process.
-type life struct {
+// processSamples are the samples of one server process.
+type processSamples struct {
 	server int
 	began  time.Time
 	length time.Duration
@@ -56,7 +56,7 @@ type life struct {
 	lows   []sample // the lowest values of consecutive samples
 }
 
-func (l *life) add(s sample) {
+func (l *processSamples) add(s sample) {
 	if l.taken == samplesMax<<l.merges {
 		for i := range samplesMax / 2 {
 			l.lows[i] = l.lows[2*i].lower(l.lows[2*i+1])
@@ -72,7 +72,7 @@ func (l *life) add(s sample) {
 
 // judge returns the use of each resource, or nothing if the life is too short. Lowest values ignore what a server holds
 // for a moment. A finding takes two rises in a row after the first quarter, since a buffer that is allocated once is no leak.
-func (l *life) judge() (all []Growth, err error) {
+func (l *processSamples) judge() (all []Growth, err error) {
 	if l.length < shortestLife || l.taken < samplesMin {
 		return nil, nil
 	}

@@ -7,8 +7,8 @@ import (
 )
 
 // lifeOf returns a life with a sample every 10 seconds, in which one resource changes.
-func lifeOf(samples, resource int, use func(at int) int64) *life {
-	l := &life{server: 1, began: time.Now()}
+func lifeOf(samples, resource int, use func(at int) int64) *processSamples {
+	l := &processSamples{server: 1, began: time.Now()}
 	for at := range samples {
 		var s sample
 		s[resource] = use(at)

@@ -29,12 +29,12 @@ type addresses struct{ clients, peers, admin string }
 type node struct {
 	servers.Process
 	addresses
-	other   addresses     // where it moves to next
-	disk    string        // holds its data directory
-	small   bool          // the disk is a file system that this run has mounted, and may fill
-	program string        // that it runs
-	ahead   time.Duration // how far its monotonic and boot clocks are ahead of this machine's
-	life    *life         // of its process
+	other   addresses       // where it moves to next
+	disk    string          // holds its data directory
+	small   bool            // the disk is a file system that this run has mounted, and may fill
+	program string          // that it runs
+	ahead   time.Duration   // how far its monotonic and boot clocks are ahead of this machine's
+	life    *processSamples // of its process
 }
 
 func (n *node) directory() string { return filepath.Join(n.disk, "data") }
@@ -106,7 +106,7 @@ func (r *run) start(n *node, more ...string) error {
 	command := exec.Command(line[0], line[1:]...)
 	command.Env = r.Environment
 	endWithParent(command)
-	n.life = &life{server: n.Number, began: time.Now()}
+	n.life = &processSamples{server: n.Number, began: time.Now()}
 	return n.Launch(command)
 }
 

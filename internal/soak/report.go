@@ -22,7 +22,7 @@ type Report struct {
 	Evidence string `json:"evidence,omitempty"` // the folder with the servers' settings, logs and data
 	Seed     uint64 `json:"seed"`               // selects the steps
 	Seconds  int    `json:"seconds"`            // how long it ran
-	Noticed
+	ClientImpact
 
 	Steps    map[string]int    `json:"steps"`    // how often each step was completed
 	Skipped  map[string]string `json:"skipped"`  // the reason for each step or check that was not done
@@ -30,8 +30,8 @@ type Report struct {
 	Calendar []Entry           `json:"calendar"` // the last 1,000 steps
 }
 
-// Noticed is what clients have noticed during some time.
-type Noticed struct {
+// ClientImpact is what clients have noticed during some time.
+type ClientImpact struct {
 	Writes         uint64         `json:"writes"`           // acknowledged writes
 	Reads          uint64         `json:"reads"`            // checked reads
 	Events         uint64         `json:"events"`           // checked events of watches
@@ -46,7 +46,7 @@ type Entry struct {
 	Second int    `json:"second"` // when the step began
 	Step   string `json:"step"`   // its name
 	Detail string `json:"detail"` // what was done
-	Noticed
+	ClientImpact
 }
 
 // A Growth is the use of one resource by one server process.
@@ -57,7 +57,7 @@ type Growth struct {
 	Lows     []int64 `json:"lows"`     // the lowest value in each quarter of that time
 }
 
-func (n *Noticed) add(more Noticed) {
+func (n *ClientImpact) add(more ClientImpact) {
 	n.Writes, n.Reads, n.Events = n.Writes+more.Writes, n.Reads+more.Reads, n.Events+more.Events
 	n.LongestWriteMs, n.LongestReadMs = max(n.LongestWriteMs, more.LongestWriteMs), max(n.LongestReadMs, more.LongestReadMs)
 	n.LongestWatchMs = max(n.LongestWatchMs, more.LongestWatchMs)
@@ -71,7 +71,7 @@ func (n *Noticed) add(more Noticed) {
 
 // record adds a step to the calendar.
 func (r *Report) record(e *Entry) {
-	r.add(e.Noticed)
+	r.add(e.ClientImpact)
 	r.Calendar = append(r.Calendar[max(0, len(r.Calendar)+1-calendarMax):], *e)
 }
 

@@ -50,17 +50,17 @@ type run struct {
 	status       status // when last asked
 	client       atomic.Pointer[client.Client]
 	clients      clients
-	backedUp     versions // what was acknowledged at the last step "backup"
-	early        bool     // any server may be restarted; later server 1 is spared
-	samples      int      // how often the servers were measured
-	cached       int      // bytes of ballast that were written to fill their caches
-	longest      *life    // of all server processes
+	backedUp     versions        // what was acknowledged at the last step "backup"
+	early        bool            // any server may be restarted; later server 1 is spared
+	samples      int             // how often the servers were measured
+	cached       int             // bytes of ballast that were written to fill their caches
+	longest      *processSamples // of all server processes
 	report       Report
 }
 
 func newRun(o *Options) *run {
 	r := &run{
-		Options: *o, host: ownHost(), began: time.Now(), random: rand.New(rand.NewPCG(o.Seed, 0)), operator: cmp.Or(o.From, o.Program), longest: &life{}, early: true,
+		Options: *o, host: ownHost(), began: time.Now(), random: rand.New(rand.NewPCG(o.Seed, 0)), operator: cmp.Or(o.From, o.Program), longest: &processSamples{}, early: true,
 		report: Report{Seed: o.Seed, Steps: map[string]int{}, Skipped: map[string]string{}, Growth: []Growth{}, Calendar: []Entry{}},
 	}
 	r.clients.store = func() store { return r.client.Load() }
@@ -175,7 +175,7 @@ func (r *run) perform(ctx context.Context, s *step, pause time.Duration) error {
 	if err == nil {
 		err = r.check(ctx)
 	}
-	if entry.Detail, entry.Noticed = detail, r.clients.takeNoticed(); err == nil {
+	if entry.Detail, entry.ClientImpact = detail, r.clients.takeImpact(); err == nil {
 		r.report.Steps[s.name]++
 	} else {
 		entry.Detail = "not completed: " + detail
@@ -202,7 +202,7 @@ func (r *run) check(ctx context.Context) error {
 // conclude sets the verdict.
 func (r *run) conclude(err error, interrupted bool) {
 	report := &r.report
-	report.add(r.clients.takeNoticed())
+	report.add(r.clients.takeImpact())
 	report.Seconds = int(time.Since(r.began).Seconds())
 	for _, name := range append(StepNames(), upgrade.name) {
 		if report.Steps[name] == 0 && report.Skipped[name] == "" {

@@ -15,7 +15,7 @@ import (
 )
 
 func TestABackupMustHaveAllThatWasAcknowledged(t *testing.T) {
-	l, folder, store := &ledger{}, t.TempDir(), kv.New(1)
+	l, folder, store := &expectedValues{}, t.TempDir(), kv.New(1)
 	empty := make([]byte, store.SnapshotBytes())
 	store.Save(empty)
 	if l.checkScheduled(&versions{}, folder) == nil {
@@ -91,7 +91,7 @@ func TestStepsThatNeedSmallDisksAreSkippedWithTheReason(t *testing.T) {
 func TestTheReportKeepsTheLastStepsAndAllTotals(t *testing.T) {
 	var r Report
 	for second := range 3 * calendarMax {
-		r.record(&Entry{Second: second, Noticed: Noticed{Writes: 1}})
+		r.record(&Entry{Second: second, ClientImpact: ClientImpact{Writes: 1}})
 	}
 	if len(r.Calendar) != calendarMax || r.Calendar[0].Second != 2*calendarMax || r.Writes != 3*calendarMax {
 		t.Errorf("%d steps from %d on, %d writes", len(r.Calendar), r.Calendar[0].Second, r.Writes)

@@ -24,7 +24,7 @@ type experiment struct {
 	operator   *operator
 	fresh      *client.Client // that knows the present cluster only
 	watchers   *watchers
-	generation *generation
+	generation *clusterGeneration
 	callers    int
 }
 
@@ -116,7 +116,7 @@ func (e *experiment) finish(ctx context.Context) error {
 }
 
 // judge checks the results of the clients of one cluster, once they have stopped.
-func (e *experiment) judge(ctx context.Context, of *generation) error {
+func (e *experiment) judge(ctx context.Context, of *clusterGeneration) error {
 	g := of.group
 	e.report.Operations += g.Progress()
 	e.report.Unknown += g.Unknown()

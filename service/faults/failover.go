@@ -15,8 +15,8 @@ import (
 	"github.com/driftless-raft/driftless/service/faults/callers"
 )
 
-// kills are the measurements of killing leaders, in election timeouts T.
-type kills struct {
+// failoverTimes are the measurements of killing leaders, in election timeouts T.
+type failoverTimes struct {
 	Count int `json:"count"`
 	// Resumed is the time until the first write that began after the leader was killed is acknowledged.
 	Resumed quantiles `json:"resumed"`
@@ -39,8 +39,8 @@ func quantilesOf(took []float64) quantiles {
 }
 
 // killLeaders kills the leader a number of times while clients work, and measures how long it takes until writes resume.
-func (c *cluster) killLeaders(ctx context.Context, times int, w *callers.Group, random *rand.Rand, progress func(uint64)) (*kills, error) {
-	result := &kills{Count: times}
+func (c *cluster) killLeaders(ctx context.Context, times int, w *callers.Group, random *rand.Rand, progress func(uint64)) (*failoverTimes, error) {
+	result := &failoverTimes{Count: times}
 	var resumed, elected []float64
 	for len(resumed) < times {
 		w.Turn()

@@ -17,9 +17,9 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A generation is one of the clusters that follow each other at the same addresses. Callers use it as their store. Its
+// A clusterGeneration is one of the clusters that follow each other at the same addresses. Callers use it as their store. Its
 // keys begin with its number, so that each change shows for which cluster it was meant.
-type generation struct {
+type clusterGeneration struct {
 	number  int
 	clients []*client.Client // chosen at random: one that knows earlier clusters, and one that does not
 	group   *callers.Group   // the callers
@@ -35,11 +35,11 @@ type generation struct {
 // errClusterEnded is the outcome of an operation that was in flight when its cluster ended.
 var errClusterEnded = &client.Error{Unknown: true, Message: "the cluster has ended"}
 
-func newGeneration(number int, clients ...*client.Client) *generation {
-	return &generation{number: number, clients: clients, inFlight: map[string]uint64{}}
+func newGeneration(number int, clients ...*client.Client) *clusterGeneration {
+	return &clusterGeneration{number: number, clients: clients, inFlight: map[string]uint64{}}
 }
 
-func (e *generation) prefix() string { return fmt.Sprintf("%d:", e.number) }
+func (e *clusterGeneration) prefix() string { return fmt.Sprintf("%d:", e.number) }
 
 // generationOf returns the number of the generation that a key belongs to.
 func generationOf(key string) int {
@@ -48,10 +48,10 @@ func generationOf(key string) int {
 	return parsed
 }
 
-func (e *generation) client() *client.Client { return e.clients[rand.IntN(len(e.clients))] }
+func (e *clusterGeneration) client() *client.Client { return e.clients[rand.IntN(len(e.clients))] }
 
 // end marks the cluster as ended, before its data is read.
-func (e *generation) end() {
+func (e *clusterGeneration) end() {
 	e.mutex.Lock()
 	defer e.mutex.Unlock()
 	e.over = true
@@ -61,7 +61,7 @@ func (e *generation) end() {
 const refusedPause = 5 * time.Millisecond
 
 // outcome returns the error of an operation on a key. Once the cluster has ended, the outcome is unknown.
-func (e *generation) outcome(key string, changes bool, err error) error {
+func (e *clusterGeneration) outcome(key string, changes bool, err error) error {
 	if err != nil {
 		time.Sleep(refusedPause)
 	}
@@ -77,35 +77,35 @@ func (e *generation) outcome(key string, changes bool, err error) error {
 }
 
 // remains returns the data that the servers have stored, once the cluster has ended.
-func (e *generation) remains() *kv.View {
+func (e *clusterGeneration) remains() *kv.View {
 	e.mutex.Lock()
 	defer e.mutex.Unlock()
 	return e.left
 }
 
 // Put implements [callers.Store], as do the others.
-func (e *generation) Put(ctx context.Context, key string, value []byte) (uint64, error) {
+func (e *clusterGeneration) Put(ctx context.Context, key string, value []byte) (uint64, error) {
 	key = e.prefix() + key
 	revision, err := e.client().Put(ctx, key, value)
 	return revision, e.outcome(key, true, err)
 }
 
 // Delete removes a key.
-func (e *generation) Delete(ctx context.Context, key string) (bool, uint64, error) {
+func (e *clusterGeneration) Delete(ctx context.Context, key string) (bool, uint64, error) {
 	key = e.prefix() + key
 	found, revision, err := e.client().Delete(ctx, key)
 	return found, revision, e.outcome(key, true, err)
 }
 
 // CompareAndSwap stores a value if the key's revision is the expected one.
-func (e *generation) CompareAndSwap(ctx context.Context, key string, expected uint64, value []byte) (bool, uint64, error) {
+func (e *clusterGeneration) CompareAndSwap(ctx context.Context, key string, expected uint64, value []byte) (bool, uint64, error) {
 	key = e.prefix() + key
 	swapped, revision, err := e.client().CompareAndSwap(ctx, key, expected, value)
 	return swapped, revision, e.outcome(key, true, err)
 }
 
 // Get reads a key.
-func (e *generation) Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error) {
+func (e *clusterGeneration) Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error) {
 	key = e.prefix() + key
 	if left := e.remains(); left != nil {
 		item, there := left.Get(key)
@@ -116,7 +116,7 @@ func (e *generation) Get(ctx context.Context, key string, freshness client.Fresh
 }
 
 // Range reads the store's revision.
-func (e *generation) Range(ctx context.Context, r client.Range) (client.Page, error) {
+func (e *clusterGeneration) Range(ctx context.Context, r client.Range) (client.Page, error) {
 	if left := e.remains(); left != nil {
 		return client.Page{Revision: left.Revision()}, nil
 	}
@@ -133,7 +133,7 @@ func reasonOf(err error) string {
 }
 
 // countInFlight returns how many changes were in flight when the cluster ended.
-func (e *generation) countInFlight() (changes uint64) {
+func (e *clusterGeneration) countInFlight() (changes uint64) {
 	for _, count := range e.inFlight {
 		changes += count
 	}

@@ -140,7 +140,7 @@ func (e *experiment) create(ctx context.Context, command []string) error {
 
 // checkInherited compares the data with which the present cluster was created with what it has. Changes that were in flight
 // when the old cluster ended may have been applied in this one.
-func (e *experiment) checkInherited(ctx context.Context, expected kv.View, old *generation) error {
+func (e *experiment) checkInherited(ctx context.Context, expected kv.View, old *clusterGeneration) error {
 	ctx, cancel := context.WithTimeout(ctx, servers.Timeout)
 	defer cancel()
 	found := map[string]string{}

@@ -26,7 +26,7 @@ type report struct {
 	Answers    answers        `json:"answers"`         // of servers while the cluster was unavailable
 	Reread     int            `json:"watches_renewed"` // watches that ended with an error, after which the watcher read the store again
 	Spoiled    int            `json:"spoiled"`         // entries that were corrupted on a disk
-	Kills      *kills         `json:"kills,omitempty"`
+	Kills      *failoverTimes `json:"kills,omitempty"`
 }
 
 // WriteText writes the report for people.

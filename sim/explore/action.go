@@ -32,7 +32,7 @@ const pendingMax = 6
 
 // actions appends all actions that are enabled in a state.
 func (u *stateSpace) actions(s state, into []action) []action {
-	used := spent(s.wide(u.spent))
+	used := budgetUse(s.wide(u.spent))
 	for server := range u.nodes {
 		into = u.timers(s, server, used, into)
 		into = u.operations(s, server, used, into)
@@ -63,10 +63,10 @@ func (u *stateSpace) actions(s state, into []action) []action {
 }
 
 // hasBudget reports whether a budget is not yet used up.
-func (u *stateSpace) hasBudget(used spent, r resource) bool { return used.of(r) < u.budgets[r] }
+func (u *stateSpace) hasBudget(used budgetUse, r resource) bool { return used.of(r) < u.budgets[r] }
 
 // add appends an action, and the same with a disk that is slow from then on.
-func (u *stateSpace) add(s state, a action, used spent, into []action) []action {
+func (u *stateSpace) add(s state, a action, used budgetUse, into []action) []action {
 	into = append(into, a)
 	if u.hasBudget(used, slow) && u.summary(s, int(a.server)).pending == 0 {
 		a.slowDisk = true
@@ -76,7 +76,7 @@ func (u *stateSpace) add(s state, a action, used spent, into []action) []action 
 }
 
 // arrivals appends the actions that deliver a packet.
-func (u *stateSpace) arrivals(s state, a action, used spent, into []action) []action {
+func (u *stateSpace) arrivals(s state, a action, used budgetUse, into []action) []action {
 	route := u.packets.routeOf(a.input)
 	a.server, a.call = route.to, receive
 	receiver := u.summary(s, int(route.to))
@@ -92,7 +92,7 @@ func (u *stateSpace) arrivals(s state, a action, used spent, into []action) []ac
 }
 
 // timers appends the timers of a server that may fire.
-func (u *stateSpace) timers(s state, server int, used spent, into []action) []action {
+func (u *stateSpace) timers(s state, server int, used budgetUse, into []action) []action {
 	m := u.summary(s, server)
 	a := action{kind: localStep, server: uint8(server)}
 	switch {
@@ -113,7 +113,7 @@ func (u *stateSpace) timers(s state, server int, used spent, into []action) []ac
 }
 
 // operations appends the client and operator requests that a server may get.
-func (u *stateSpace) operations(s state, server int, used spent, into []action) []action {
+func (u *stateSpace) operations(s state, server int, used budgetUse, into []action) []action {
 	m := u.summary(s, server)
 	a := action{kind: localStep, server: uint8(server)}
 	if m.pending > pendingMax {
@@ -137,7 +137,7 @@ func (u *stateSpace) operations(s state, server int, used spent, into []action) 
 }
 
 // diskActions appends the completion of a pending write, and crashes.
-func (u *stateSpace) diskActions(s state, server int, used spent, into []action) []action {
+func (u *stateSpace) diskActions(s state, server int, used budgetUse, into []action) []action {
 	pending := uint32(u.summary(s, server).pending)
 	if pending > 0 {
 		into = append(into, action{kind: localStep, call: persist, server: uint8(server)})
@@ -169,7 +169,7 @@ func (u *stateSpace) hasInbound(s state, server int) bool {
 // false if the action is redundant because another has the same result.
 func (u *stateSpace) apply(s state, a *action, into state) (failure string, happened bool) {
 	copy(into, s)
-	used := spent(s.wide(u.spent))
+	used := budgetUse(s.wide(u.spent))
 	switch a.kind {
 	case dropNext, delayNext, deliverNext:
 		into[a.link] = uint32(u.queues.of(queue(s[a.link])).rest)
@@ -202,7 +202,7 @@ func (u *stateSpace) apply(s state, a *action, into state) (failure string, happ
 
 // charge deducts a local step from its budget. For a lossy restart it also empties the
 // server's inbound links.
-func (u *stateSpace) charge(a *action, used spent, into state) spent {
+func (u *stateSpace) charge(a *action, used budgetUse, into state) budgetUse {
 	switch a.call {
 	case electionDue:
 		return used.plus(elections)

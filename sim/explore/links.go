@@ -8,11 +8,11 @@ type queue uint32
 // queues interns all queues seen so far, as linked lists.
 type queues struct {
 	known   interner
-	cells   slab[cell]
+	cells   slab[queueCell]
 	appends lookup // of queue and packet
 }
 
-type cell struct {
+type queueCell struct {
 	first uint32 // a packet
 	rest  queue
 }
@@ -24,12 +24,12 @@ func (q *queues) cons(first uint32, rest queue) queue {
 	binary.LittleEndian.PutUint32(key[4:], uint32(rest))
 	id, fresh := q.known.intern(key[:])
 	if fresh {
-		q.cells.push(cell{first, rest})
+		q.cells.push(queueCell{first, rest})
 	}
 	return queue(id)
 }
 
-func (q *queues) of(a queue) *cell { return q.cells.at(int(a - 1)) }
+func (q *queues) of(a queue) *queueCell { return q.cells.at(int(a - 1)) }
 
 // push is the queue with a packet after all others.
 func (q *queues) push(a queue, packet uint32) queue {

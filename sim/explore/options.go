@@ -43,7 +43,7 @@ type Options struct {
 	Snapshots  int // snapshots taken
 
 	// Symmetry treats states as equal if they differ only in server IDs. It requires
-	// [Options.Alike].
+	// [Options.Symmetric].
 	Symmetry bool
 
 	Strategy Strategy // by default BreadthFirst
@@ -79,7 +79,7 @@ func (o *Options) check() error {
 	case entries > logMax:
 		return fmt.Errorf("elections, heartbeats, proposals and twice the changes are %d together, but a log holds %d entries", entries, logMax)
 	}
-	if o.Symmetry && !o.Alike() {
+	if o.Symmetry && !o.Symmetric() {
 		return errors.New("there is no symmetry with changes, or with slow disks and heartbeats together: a leader that hands over prefers, of equal servers, the one in the lowest slot")
 	}
 	switch o.Strategy {
@@ -89,10 +89,10 @@ func (o *Options) check() error {
 	return fmt.Errorf("strategy %q is unknown: choose bfs, random, swarm, pct or coverage", o.Strategy)
 }
 
-// Alike reports whether, within the budgets, no server's behaviour depends on server IDs,
+// Symmetric reports whether, within the budgets, no server's behaviour depends on server IDs,
 // as Symmetry requires. The core's only such choice is the transfer target of a leader
 // that has a stalled disk or has removed itself.
-func (o *Options) Alike() bool { return o.Changes == 0 && (o.Slow == 0 || o.Heartbeats == 0) }
+func (o *Options) Symmetric() bool { return o.Changes == 0 && (o.Slow == 0 || o.Heartbeats == 0) }
 
 // A resource is a kind of event that has a budget.
 type resource uint8
@@ -140,8 +140,8 @@ func budgetsOf(o *Options) (most [resources]int) {
 	return most
 }
 
-// spent counts the use of each budget, in six bits each.
-type spent uint64
+// budgetUse counts the use of each budget, in six bits each.
+type budgetUse uint64
 
-func (s spent) of(r resource) int     { return int(s >> (6 * r) & 63) }
-func (s spent) plus(r resource) spent { return s + 1<<(6*r) }
+func (s budgetUse) of(r resource) int         { return int(s >> (6 * r) & 63) }
+func (s budgetUse) plus(r resource) budgetUse { return s + 1<<(6*r) }

@@ -21,13 +21,13 @@ type packet struct {
 // packets interns all packets seen so far.
 type packets struct {
 	known      interner
-	route      slab[route]
+	route      slab[packetSummary]
 	scratch    packet
 	keepStamps bool // do not normalize Message.Stamp
 }
 
-// A route caches the frequently used properties of a packet.
-type route struct {
+// A packetSummary caches the frequently used properties of a packet.
+type packetSummary struct {
 	from, to uint8 // servers, from 0
 	sticky   bool  // leader stickiness affects the answer
 }
@@ -70,7 +70,7 @@ func (p *packets) add() uint32 {
 	}
 	id, fresh := p.known.intern(bytesOf(words))
 	if fresh {
-		p.route.push(route{
+		p.route.push(packetSummary{
 			from: uint8(m.From.ID - 1), to: uint8(m.To.ID - 1),
 			sticky: m.Kind == raft.PreVote || m.Kind == raft.Vote && !m.Force,
 		})
@@ -85,7 +85,7 @@ func (p *packets) load(id uint32) *packet {
 	return &p.scratch
 }
 
-func (p *packets) routeOf(id uint32) *route { return p.route.at(int(id - 1)) }
+func (p *packets) routeOf(id uint32) *packetSummary { return p.route.at(int(id - 1)) }
 
 func (p *packets) bytes() uint64 { return p.known.bytes() + p.route.bytes() }
 

@@ -34,8 +34,8 @@ func (s *stateLayout) link(from, to int) int {
 func (s state) wide(at int) uint64       { return uint64(s[at]) | uint64(s[at+1])<<32 }
 func (s state) setWide(at int, w uint64) { s[at], s[at+1] = uint32(w), uint32(w>>32) }
 
-// A summary caches the frequently used properties of a server's state.
-type summary struct {
+// A serverSummary caches the frequently used properties of a server's state.
+type serverSummary struct {
 	log, durableLog logPrefix // with and without pending writes
 	applied         logPrefix
 	hash            uint32 // equal for servers that differ only by name
@@ -73,7 +73,7 @@ type stateSpace struct {
 	stateLayout
 	server    *server
 	servers   interner
-	summaries slab[summary]
+	summaries slab[serverSummary]
 	packets   packets
 	queues    queues
 	prefixes  logPrefixes
@@ -86,7 +86,7 @@ type stateSpace struct {
 	successors  lookup // of a commitment, by prefix and term
 	commitments slab[commit]
 
-	renaming *renaming // nil without symmetry reduction
+	renaming *idPermutation // nil without symmetry reduction
 }
 
 // newStateSpace returns a new state space and its initial state.
@@ -105,7 +105,7 @@ func newStateSpace(o *Options) (*stateSpace, state, error) {
 		initial[i] = u.internServer()
 	}
 	if o.Symmetry {
-		u.renaming = newRenaming(u)
+		u.renaming = newIDPermutation(u)
 	}
 	return u, initial, nil
 }
@@ -120,10 +120,10 @@ func (u *stateSpace) internServer() uint32 {
 }
 
 // summarize is the summary of the state that the server is in.
-func (s *server) summarize() summary {
+func (s *server) summarize() serverSummary {
 	n := s.driver.Node()
 	c, _ := n.Configuration()
-	m := summary{
+	m := serverSummary{
 		log: s.disk.latest().prefix(s.prefixes), durableLog: s.disk.persisted().prefix(s.prefixes), applied: s.state.applied,
 		role: n.Role(), pending: uint8(s.disk.pending), snapshot: uint8(s.disk.latest().snapshot.index),
 		vote: uint8(n.Vote().ID), leader: uint8(n.Leader().ID),
@@ -142,7 +142,9 @@ func (s *server) summarize() summary {
 	return m
 }
 
-func (u *stateSpace) summary(s state, server int) *summary { return u.summaries.at(int(s[server] - 1)) }
+func (u *stateSpace) summary(s state, server int) *serverSummary {
+	return u.summaries.at(int(s[server] - 1))
+}
 
 // step returns the outcome of an input to a server in a state. Outcomes are memoized.
 func (u *stateSpace) step(id uint32, in input) *outcome {

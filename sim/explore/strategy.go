@@ -114,13 +114,13 @@ func (p *priorities) arrived(*walker) {}
 // coverage starts its walks from states that had a new coverageHash.
 type coverage struct {
 	swarm
-	corpus []origin
+	corpus []startState
 	seen   map[uint64]bool
 	end    int // where this walk ends unless there is something new
 }
 
-// An origin is a state to start from, and the way there.
-type origin struct {
+// A startState is a state to start from, and the way there.
+type startState struct {
 	state state
 	path  []action
 	walks int
@@ -149,7 +149,7 @@ func (c *coverage) arrived(w *walker) {
 	if seen := w.coverageHash(w.at); !c.seen[seen] {
 		c.seen[seen] = true
 		if len(c.corpus) < corpusMax {
-			c.corpus = append(c.corpus, origin{state: slices.Clone(w.at), path: slices.Clone(w.path)})
+			c.corpus = append(c.corpus, startState{state: slices.Clone(w.at), path: slices.Clone(w.path)})
 		}
 		c.end = len(w.path) + fruitlessStepsMax
 	}

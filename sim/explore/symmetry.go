@@ -6,10 +6,10 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A renaming permutes server IDs, for symmetry reduction. States that differ only in IDs
+// An idPermutation permutes server IDs, for symmetry reduction. States that differ only in IDs
 // have successors that differ only in IDs, provided that no server's behaviour depends on
 // them. symmetry_test.go checks that step by step.
-type renaming struct {
+type idPermutation struct {
 	u         *stateSpace
 	orders    [][]uint8 // all permutations: the new name of each server, from 0
 	servers   []slab[uint32]
@@ -19,8 +19,8 @@ type renaming struct {
 	best      state
 }
 
-func newRenaming(u *stateSpace) *renaming {
-	r := &renaming{u: u, candidate: make(state, u.width), best: make(state, u.width)}
+func newIDPermutation(u *stateSpace) *idPermutation {
+	r := &idPermutation{u: u, candidate: make(state, u.width), best: make(state, u.width)}
 	permute(make([]uint8, 0, u.nodes), u.nodes, &r.orders)
 	r.servers = make([]slab[uint32], len(r.orders))
 	r.packets = make([]slab[uint32], len(r.orders))
@@ -44,7 +44,7 @@ func permute(begin []uint8, n int, into *[][]uint8) {
 
 // canonical renames a state's servers so that all states that differ only in IDs become
 // equal. It only tries permutations that sort the servers by their ID-independent hashes.
-func (r *renaming) canonical(s state) {
+func (r *idPermutation) canonical(s state) {
 	n := r.u.nodes
 	var hashes [nodesMax]uint32
 	for i := range n {
@@ -74,7 +74,7 @@ func sorts(order []uint8, hashes []uint32) bool {
 }
 
 // rename writes a state with permuted IDs into another.
-func (r *renaming) rename(s state, o int, into state) {
+func (r *idPermutation) rename(s state, o int, into state) {
 	u, order := r.u, r.orders[o]
 	copy(into, s)
 	if o == 0 {
@@ -112,7 +112,7 @@ func memo(known *slab[uint32], id uint32, compute func() uint32) uint32 {
 }
 
 // server is a server's state with permuted IDs.
-func (r *renaming) server(o int, id uint32) uint32 {
+func (r *idPermutation) server(o int, id uint32) uint32 {
 	return memo(&r.servers[o], id, func() uint32 {
 		s := r.u.server
 		s.decode(r.u.servers.of(id))
@@ -122,7 +122,7 @@ func (r *renaming) server(o int, id uint32) uint32 {
 }
 
 // queue is a link's content with permuted IDs; a bag is sorted again.
-func (r *renaming) queue(o int, q queue, bag bool) queue {
+func (r *idPermutation) queue(o int, q queue, bag bool) queue {
 	if q == 0 {
 		return 0
 	}
@@ -137,7 +137,7 @@ func (r *renaming) queue(o int, q queue, bag bool) queue {
 }
 
 // packet is a packet with permuted IDs.
-func (r *renaming) packet(o int, id uint32) uint32 {
+func (r *idPermutation) packet(o int, id uint32) uint32 {
 	return memo(&r.packets[o], id, func() uint32 {
 		p := r.u.packets.load(id)
 		order := r.orders[o]
@@ -223,7 +223,7 @@ func renameMembers(members []uint64, order []uint8) {
 	}
 }
 
-func (r *renaming) bytes() uint64 {
+func (r *idPermutation) bytes() uint64 {
 	total := uint64(0)
 	for o := range r.orders {
 		total += r.servers[o].bytes() + r.packets[o].bytes() + r.queues[o].bytes()

@@ -78,7 +78,7 @@ func TestSymmetryOmitsNothingButNames(t *testing.T) {
 		with.Symmetry = true
 		a, b := visit(t, &with), visit(t, &without)
 		orbits := visited{}
-		r := newRenaming(b.stateSpace)
+		r := newIDPermutation(b.stateSpace)
 		for i := range b.all.length {
 			s := append(state(nil), b.all.at(i)...)
 			r.canonical(s)

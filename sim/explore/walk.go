@@ -38,7 +38,7 @@ func newWalker(u *stateSpace, g *limits, first state) *walker {
 	case Priorities:
 		w.strategy = &priorities{}
 	case Coverage:
-		w.strategy = &coverage{corpus: []origin{{state: first}}, seen: map[uint64]bool{}}
+		w.strategy = &coverage{corpus: []startState{{state: first}}, seen: map[uint64]bool{}}
 	case Random, BreadthFirst:
 		w.strategy = uniform{}
 	}

@@ -18,9 +18,9 @@ type Kind uint8
 
 // The kinds of pieces.
 const (
-	// Anew begins a segment with a node that has just started. The piece holds the first part of
+	// NodeStarted begins a segment with a node that has just started. The piece holds the first part of
 	// the node's state.
-	Anew Kind = iota
+	NodeStarted Kind = iota
 	// Continued begins a segment that continues the previous one.
 	Continued
 	// Memory holds a further part of the node's state.
@@ -48,7 +48,7 @@ type Recorder struct {
 }
 
 // Started begins a segment with a node that has just started.
-func (r *Recorder) Started(n *raft.Node, sink Sink) { r.segment(n, Anew, sink) }
+func (r *Recorder) Started(n *raft.Node, sink Sink) { r.segment(n, NodeStarted, sink) }
 
 // Continue begins a segment with a running node, so that a replay can start there.
 func (r *Recorder) Continue(n *raft.Node, sink Sink) { r.segment(n, Continued, sink) }

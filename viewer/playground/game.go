@@ -70,15 +70,15 @@ type annotation struct {
 
 // A game is a session and the state last reported to the page.
 type game struct {
-	session  *sim.InteractiveRun
-	out      bytes.Buffer
-	lines    *trace.Lines
-	narrator trace.Narrator
-	story    *story // or nil
-	servers  int
-	moved    bool // arrival times may have changed since the last report
-	timers   []uint64
-	flights  []sim.InFlightMessage
+	session   *sim.InteractiveRun
+	out       bytes.Buffer
+	lines     *trace.Lines
+	describer trace.Describer
+	story     *story // or nil
+	servers   int
+	moved     bool // arrival times may have changed since the last report
+	timers    []uint64
+	flights   []sim.InFlightMessage
 }
 
 func errorLine(err error) []byte { return jsonLine(annotation{Kind: "error", Text: err.Error()}) }
@@ -196,7 +196,7 @@ func (g *game) replay(b *setup) error {
 
 // observe receives every event of the simulator.
 func (g *game) observe(e *trace.Event) {
-	g.narrator.Tell(e)
+	g.describer.Tell(e)
 	g.lines.Tell(e)
 	g.moved = g.moved || e.Kind == trace.Send
 	if g.story != nil {

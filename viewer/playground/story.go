@@ -16,7 +16,7 @@ import (
 // A story is a script that plays a session, with one instruction per line:
 //
 //	say TEXT             what to look at
-//	until TEXT           time passes until that happens, in the words of trace.Narrator
+//	until TEXT           time passes until that happens, in the words of trace.Describer
 //	wait 300             so many milliseconds pass
 //	others {name}        calls all servers but one {a}, {b}, and so on
 //	MOVE [WHAT]...       one of the moves in docs/playground.md

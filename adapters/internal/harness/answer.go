@@ -19,12 +19,12 @@ type answer struct {
 }
 
 func answerOf(value any) answer {
-	w := answerWalk{entered: map[uintptr]bool{}}
+	w := answerFormatter{entered: map[uintptr]bool{}}
 	text := w.text(reflect.ValueOf(value), 0)
 	return answer{text, w.nested}
 }
 
-type answerWalk struct {
+type answerFormatter struct {
 	entered map[uintptr]bool // pointers on the way to the present value
 	nested  bool
 }
@@ -32,7 +32,7 @@ type answerWalk struct {
 // depthMax ends cycles that have no pointer.
 const depthMax = 1000
 
-func (w *answerWalk) text(v reflect.Value, depth int) string {
+func (w *answerFormatter) text(v reflect.Value, depth int) string {
 	if v.Kind() == reflect.Interface {
 		v = v.Elem()
 	}
@@ -95,7 +95,7 @@ func ownText(value any) (text string, has bool) {
 }
 
 // fields returns the fields of a struct, exported or not.
-func (w *answerWalk) fields(v reflect.Value, depth int) []string {
+func (w *answerFormatter) fields(v reflect.Value, depth int) []string {
 	addressable := reflect.New(v.Type()).Elem()
 	addressable.Set(v)
 	items := make([]string, v.NumField())

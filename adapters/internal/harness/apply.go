@@ -6,7 +6,7 @@ import (
 )
 
 // apply has a server apply the log up to an index, in the calls that its library would make.
-func (p *player) apply(s *server, upTo uint64) *failure {
+func (p *scriptRunner) apply(s *server, upTo uint64) *failure {
 	for s.index < upTo {
 		batch := p.nextBatch(s, upTo)
 		if len(batch) == 0 {
@@ -24,7 +24,7 @@ func (p *player) apply(s *server, upTo uint64) *failure {
 }
 
 // nextBatch returns the entries for a server's next call. They have no gaps.
-func (p *player) nextBatch(s *server, upTo uint64) []Entry {
+func (p *scriptRunner) nextBatch(s *server, upTo uint64) []Entry {
 	var batch []Entry
 	for _, e := range p.script.log[s.index:upTo] {
 		if !e.command && !p.AllEntries {
@@ -38,7 +38,7 @@ func (p *player) nextBatch(s *server, upTo uint64) []Entry {
 	return batch
 }
 
-func (p *player) applyBatch(s *server, batch []Entry) *failure {
+func (p *scriptRunner) applyBatch(s *server, batch []Entry) *failure {
 	lent := p.script.lends && !s.isReference()
 	p.record(s, call{kind: "apply", Entries: batch, Lent: lent})
 	got, f := p.callApply(s, batch)
@@ -67,7 +67,7 @@ func (p *player) applyBatch(s *server, batch []Entry) *failure {
 }
 
 // callApply calls the machine with its own copy of the entries.
-func (p *player) callApply(s *server, batch []Entry) (got []answer, f *failure) {
+func (p *scriptRunner) callApply(s *server, batch []Entry) (got []answer, f *failure) {
 	own := slices.Clone(batch)
 	for i := range own {
 		own[i].Data = slices.Clone(own[i].Data)

@@ -16,9 +16,9 @@ type failure struct {
 	got, want answer
 	answered  uint64 // of responseDiffers: the index of the command
 
-	past         // of the machine that failed
-	index uint64 // of the entry that it applied last, or was applying
-	steps int    // how many were begun
+	stateOrigin        // of the machine that failed
+	index       uint64 // of the entry that it applied last, or was applying
+	steps       int    // how many were begun
 
 	fields      []string // that differ from the reference's
 	earlyFields bool     // they are from before the last commands

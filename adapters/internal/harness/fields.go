@@ -9,7 +9,7 @@ import (
 
 // fieldsNow returns the fields in which a machine differs from new ones that have only applied
 // the same entries.
-func (p *player) fieldsNow(s *server) []string {
+func (p *scriptRunner) fieldsNow(s *server) []string {
 	if p.mode != inspecting {
 		return nil
 	}
@@ -18,7 +18,7 @@ func (p *player) fieldsNow(s *server) []string {
 
 // fieldsAtFailure returns the fields that explain a wrong answer. Those that differed right
 // after a restore come first, since later commands spread the difference.
-func (p *player) fieldsAtFailure(s *server) []string {
+func (p *scriptRunner) fieldsAtFailure(s *server) []string {
 	if len(s.fields) > 0 {
 		return s.fields
 	}
@@ -38,7 +38,7 @@ func (p *player) fieldsAtFailure(s *server) []string {
 }
 
 // twin returns a new machine that has applied the log up to an index, or nil.
-func (p *player) twin(index uint64) any {
+func (p *scriptRunner) twin(index uint64) any {
 	calls := p.calls
 	defer func() { p.calls = calls }()
 	s := p.newServer(referenceName)

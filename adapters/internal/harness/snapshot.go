@@ -20,7 +20,7 @@ type snapshot struct {
 }
 
 // snapshot has a server take a snapshot. No library does so before the first command.
-func (p *player) snapshot(s *server, id int) *failure {
+func (p *scriptRunner) snapshot(s *server, id int) *failure {
 	if s.command == 0 || s.index < s.settled {
 		return nil
 	}
@@ -60,7 +60,7 @@ func (p *player) snapshot(s *server, id int) *failure {
 }
 
 // persist completes a snapshot, unless it is nil or complete.
-func (p *player) persist(taken *snapshot) *failure {
+func (p *scriptRunner) persist(taken *snapshot) *failure {
 	if taken == nil || taken.server.pending != taken {
 		return nil
 	}
@@ -83,7 +83,7 @@ const (
 
 // unblockLater persists a server's pending snapshot if the next call takes long: a machine may
 // hold a lock from Snapshot to Release. It returns the function to call afterwards.
-func (p *player) unblockLater(s *server) (stop func() bool) {
+func (p *scriptRunner) unblockLater(s *server) (stop func() bool) {
 	pending := s.pending
 	if pending == nil || p.mode == concurrent {
 		return func() bool { return false }
@@ -95,7 +95,7 @@ func (p *player) unblockLater(s *server) (stop func() bool) {
 }
 
 // restore has a server load a snapshot, if it exists and is ahead of the server.
-func (p *player) restore(s *server, taken *snapshot) *failure {
+func (p *scriptRunner) restore(s *server, taken *snapshot) *failure {
 	if taken == nil || taken.command <= s.index {
 		return nil
 	}
@@ -110,7 +110,7 @@ func (p *player) restore(s *server, taken *snapshot) *failure {
 	if f := p.start(s); f != nil {
 		return f
 	}
-	s.past = past{restored: taken, before: s.index, after: taken.index}
+	s.stateOrigin = stateOrigin{restored: taken, before: s.index, after: taken.index}
 	s.index, s.command, s.synced = taken.index, taken.command, taken.command
 	p.record(s, call{kind: "restore", Snapshot: taken.number, Index: taken.index})
 	if f := guard(p.Restore, func() error { return s.Restore(taken.index, slices.Clone(taken.data)) }); f != nil {

@@ -32,7 +32,7 @@ func issued(t *testing.T, folder, name string, hosts ...string) certificate.File
 	return f
 }
 
-func open(t *testing.T, f certificate.Files) *certificate.Keeper {
+func open(t *testing.T, f certificate.Files) *certificate.Reloader {
 	t.Helper()
 	k, err := certificate.Open(f, func(err error) { t.Log(err) })
 	if err != nil {
@@ -86,16 +86,16 @@ func handshake(t *testing.T, accepting, connecting *tls.Config) (accepted, conne
 func TestPeersKnowEachOtherByTheirAuthority(t *testing.T) {
 	folder := t.TempDir()
 	peer, client := open(t, issued(t, folder, "peer")), open(t, issued(t, folder, "client"))
-	if a, c := handshake(t, peer.Between(), peer.Between()); a != nil || c != nil {
+	if a, c := handshake(t, peer.PeerConfig(), peer.PeerConfig()); a != nil || c != nil {
 		t.Errorf("two peers: %v, %v", a, c)
 	}
-	if a, _ := handshake(t, peer.Between(), client.Between()); a == nil {
+	if a, _ := handshake(t, peer.PeerConfig(), client.PeerConfig()); a == nil {
 		t.Error("a client is taken for a peer")
 	}
-	if _, c := handshake(t, client.Between(), peer.Between()); c == nil {
+	if _, c := handshake(t, client.PeerConfig(), peer.PeerConfig()); c == nil {
 		t.Error("a peer takes a client for one")
 	}
-	if a, _ := handshake(t, peer.Serving(), &tls.Config{InsecureSkipVerify: true}); a == nil {
+	if a, _ := handshake(t, peer.ServerConfig(), &tls.Config{InsecureSkipVerify: true}); a == nil {
 		t.Error("a peer without a certificate is accepted")
 	}
 }
@@ -105,11 +105,11 @@ func TestAPeerMustHaveTheNameIfThereIsOne(t *testing.T) {
 	named := issued(t, folder, "named", "peer.example")
 	with := open(t, named)
 	named.Name = "peer.example"
-	if a, c := handshake(t, open(t, named).Between(), with.Between()); a != nil || c != nil {
+	if a, c := handshake(t, open(t, named).PeerConfig(), with.PeerConfig()); a != nil || c != nil {
 		t.Errorf("with the name: %v, %v", a, c)
 	}
 	named.Name = "other.example"
-	if a, _ := handshake(t, open(t, named).Between(), with.Between()); a == nil {
+	if a, _ := handshake(t, open(t, named).PeerConfig(), with.PeerConfig()); a == nil {
 		t.Error("a certificate without the name is accepted")
 	}
 }
@@ -122,9 +122,9 @@ func TestCertificatesAreRenewedWithoutARestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	settings := running.Between()
+	settings := running.PeerConfig()
 	before := open(t, issued(t, t.TempDir(), "peer")) // another authority of the same name
-	if a, _ := handshake(t, settings, before.Between()); a == nil {
+	if a, _ := handshake(t, settings, before.PeerConfig()); a == nil {
 		t.Fatal("an unknown authority is trusted")
 	}
 	renewed := issued(t, folder, "peer")
@@ -132,7 +132,7 @@ func TestCertificatesAreRenewedWithoutARestart(t *testing.T) {
 	if err := errors.Join(os.Chtimes(renewed.Authority, later, later), os.Chtimes(renewed.Certificate, later, later)); err != nil {
 		t.Fatal(err)
 	}
-	if a, c := handshake(t, settings, open(t, renewed).Between()); a != nil || c != nil {
+	if a, c := handshake(t, settings, open(t, renewed).PeerConfig()); a != nil || c != nil {
 		t.Errorf("after a renewal: %v, %v", a, c)
 	}
 	if len(failures) != 0 {
@@ -156,8 +156,8 @@ func TestACertificateThatCouldNotBeReadIsTriedAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	settings := k.Between()
-	renewed := open(t, issued(t, folder, "peer")).Between()
+	settings := k.PeerConfig()
+	renewed := open(t, issued(t, folder, "peer")).PeerConfig()
 	text, err := os.ReadFile(files.Certificate)
 	if err != nil {
 		t.Fatal(err)

@@ -22,8 +22,8 @@ type Files struct {
 	Name string
 }
 
-// A Keeper gives each new connection the current contents of its files.
-type Keeper struct {
+// A Reloader gives each new connection the current contents of its files.
+type Reloader struct {
 	files  Files
 	failed func(error)
 
@@ -42,11 +42,11 @@ type content struct {
 
 // Open reads the files, and returns an error if they are invalid. If they become invalid later, the previous
 // certificates stay in use, and failed is called once for each new error.
-func Open(files Files, failed func(error)) (*Keeper, error) {
+func Open(files Files, failed func(error)) (*Reloader, error) {
 	if files.Key == "" {
 		files.Key = files.Certificate
 	}
-	k := &Keeper{files: files, failed: failed}
+	k := &Reloader{files: files, failed: failed}
 	seen, err := k.stat()
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func Open(files Files, failed func(error)) (*Keeper, error) {
 }
 
 // stat returns the current metadata of the files.
-func (k *Keeper) stat() ([]os.FileInfo, error) {
+func (k *Reloader) stat() ([]os.FileInfo, error) {
 	var seen []os.FileInfo
 	for _, path := range []string{k.files.Authority, k.files.Certificate, k.files.Key} {
 		info, err := os.Stat(path)
@@ -92,7 +92,7 @@ func (f *Files) read() (content, error) {
 
 // current returns the files' contents, and reloads them if they have changed. Connections are rare enough to check for
 // each.
-func (k *Keeper) current() content {
+func (k *Reloader) current() content {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	seen, err := k.stat()
@@ -115,7 +115,7 @@ func (k *Keeper) current() content {
 }
 
 // InUse returns the certificate that is presented now, and the authorities that are trusted.
-func (k *Keeper) InUse() (own *x509.Certificate, authorities []*x509.Certificate) {
+func (k *Reloader) InUse() (own *x509.Certificate, authorities []*x509.Certificate) {
 	now := k.current()
 	return now.own.Leaf, now.authorities
 }
@@ -124,14 +124,14 @@ func unchanged(a, b os.FileInfo) bool {
 	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
 }
 
-// Asking returns the TLS settings of a client. It checks the server's address, against the authorities at the time of
+// ClientConfig returns the TLS settings of a client. It checks the server's address, against the authorities at the time of
 // the call: call it for each connection.
-func (k *Keeper) Asking() *tls.Config {
+func (k *Reloader) ClientConfig() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: k.current().trusted, GetClientCertificate: k.ownCertificate}
 }
 
-// Serving returns the TLS settings of a server that requires client certificates.
-func (k *Keeper) Serving() *tls.Config {
+// ServerConfig returns the TLS settings of a server that requires client certificates.
+func (k *Reloader) ServerConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion:       tls.VersionTLS13,
 		GetCertificate:   func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return k.ownCertificate(nil) },
@@ -141,15 +141,15 @@ func (k *Keeper) Serving() *tls.Config {
 }
 
 // ownCertificate returns the certificate to present.
-func (k *Keeper) ownCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+func (k *Reloader) ownCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	own := k.current().own
 	return &own, nil
 }
 
-// Between returns the TLS settings for peers, which both dial and accept. A peer is checked by its authority and
+// PeerConfig returns the TLS settings for peers, which both dial and accept. A peer is checked by its authority and
 // [Files.Name], not by its address.
-func (k *Keeper) Between() *tls.Config {
-	accepting := k.Serving()
+func (k *Reloader) PeerConfig() *tls.Config {
+	accepting := k.ServerConfig()
 	return &tls.Config{
 		MinVersion:           tls.VersionTLS13,
 		GetConfigForClient:   func(*tls.ClientHelloInfo) (*tls.Config, error) { return accepting, nil },
@@ -160,7 +160,7 @@ func (k *Keeper) Between() *tls.Config {
 }
 
 // verify checks the other side's certificate.
-func (k *Keeper) verify(s *tls.ConnectionState, usage x509.ExtKeyUsage) error {
+func (k *Reloader) verify(s *tls.ConnectionState, usage x509.ExtKeyUsage) error {
 	if len(s.PeerCertificates) == 0 {
 		return errors.New("the other side has no certificate")
 	}

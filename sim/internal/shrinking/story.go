@@ -13,14 +13,14 @@ const storyMax = 48
 
 // A storyWriter turns a trace into text, a line for each significant step.
 type storyWriter struct {
-	narrator trace.Narrator
-	lines    []string
-	step     uint64 // of the last line
-	verdict  *trace.Event
+	describer trace.Describer
+	lines     []string
+	step      uint64 // of the last line
+	verdict   *trace.Event
 }
 
 func (t *storyWriter) add(e *trace.Event) {
-	t.narrator.Tell(e)
+	t.describer.Tell(e)
 	switch {
 	case e.Kind == trace.Verdict:
 		verdict := *e

@@ -10,44 +10,46 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// A level says how a cluster is.
-type level string
+// A healthLevel says how a cluster is.
+type healthLevel string
 
 const (
-	healthy  level = "healthy"
-	unknown  level = "unknown"  // this server can't ask the others
-	degraded level = "degraded" // it takes writes, and needs attention
-	failing  level = "failing"  // it refuses writes, or its data differs
+	healthy  healthLevel = "healthy"
+	unknown  healthLevel = "unknown"  // this server can't ask the others
+	degraded healthLevel = "degraded" // it takes writes, and needs attention
+	failing  healthLevel = "failing"  // it refuses writes, or its data differs
 )
 
-func (l level) severity() int { return slices.Index([]level{healthy, unknown, degraded, failing}, l) }
+func (l healthLevel) severity() int {
+	return slices.Index([]healthLevel{healthy, unknown, degraded, failing}, l)
+}
 
-// A verdict is the picture of the whole cluster. Servers that reach each other come to the same one.
-type verdict struct {
-	Level    level        `json:"level"`
+// A clusterHealth is the picture of the whole cluster. Servers that reach each other come to the same one.
+type clusterHealth struct {
+	Level    healthLevel  `json:"level"`
 	Summary  string       `json:"summary"`  // it stays the same as long as the situation does
-	Findings []finding    `json:"findings"` // the worst first
+	Findings []problem    `json:"findings"` // the worst first
 	Servers  []serverView `json:"servers"`
 	Term     uint64       `json:"term"`
 	Stored   uint64       `json:"stored"` // bytes
 	Quota    uint64       `json:"quota"`  // bytes; 0: there is none, or it is not known
 }
 
-// A finding is a problem, and what helps.
-type finding struct {
-	Level   level    `json:"level"`
-	Text    string   `json:"text"`
-	Servers []uint32 `json:"servers,omitempty"`
-	Advice  string   `json:"advice"`
-	Command string   `json:"command"` // it holds no text that a server has sent
+// A problem is something wrong with a cluster, and its remedy.
+type problem struct {
+	Level   healthLevel `json:"level"`
+	Text    string      `json:"text"`
+	Servers []uint32    `json:"servers,omitempty"`
+	Advice  string      `json:"advice"`
+	Command string      `json:"command"` // it holds no text that a server has sent
 }
 
 const quotaFullPercent = 99 // the write that would reach 100 is refused
 
-// judge comes to a verdict about a survey and its servers.
-func judge(s *survey, servers []serverView) *verdict {
-	v := &verdict{
-		Level: healthy, Findings: []finding{}, Servers: servers, Term: s.newest.GetTerm(),
+// judge derives a cluster's health from a poll and its servers.
+func judge(s *clusterPoll, servers []serverView) *clusterHealth {
+	v := &clusterHealth{
+		Level: healthy, Findings: []problem{}, Servers: servers, Term: s.newest.GetTerm(),
 		Stored: s.newest.GetStoredBytes(), Quota: s.newest.GetQuotaBytes(),
 	}
 	v.checkMembership(s)
@@ -58,7 +60,7 @@ func judge(s *survey, servers []serverView) *verdict {
 		v.checkQuota()
 		v.checkWarnings(s)
 	}
-	slices.SortStableFunc(v.Findings, func(a, b finding) int { return cmp.Compare(b.Level.severity(), a.Level.severity()) })
+	slices.SortStableFunc(v.Findings, func(a, b problem) int { return cmp.Compare(b.Level.severity(), a.Level.severity()) })
 	v.Summary = fmt.Sprintf("Server %d leads a cluster of %d.", s.leader(), len(servers))
 	if len(v.Findings) > 0 {
 		v.Level, v.Summary = v.Findings[0].Level, v.Findings[0].Text
@@ -69,10 +71,10 @@ func judge(s *survey, servers []serverView) *verdict {
 	return v
 }
 
-func (v *verdict) add(f finding) { v.Findings = append(v.Findings, f) }
+func (v *clusterHealth) add(f problem) { v.Findings = append(v.Findings, f) }
 
 // in returns the IDs of the servers in a state.
-func (v *verdict) in(s state) (ids []uint32) {
+func (v *clusterHealth) in(s memberState) (ids []uint32) {
 	for i := range v.Servers {
 		if v.Servers[i].State == s {
 			ids = append(ids, v.Servers[i].ID)
@@ -82,7 +84,7 @@ func (v *verdict) in(s state) (ids []uint32) {
 }
 
 // voters returns how many voters count towards a majority, and how many there are.
-func (v *verdict) voters() (counting, all int) {
+func (v *clusterHealth) voters() (counting, all int) {
 	for i := range v.Servers {
 		if s := &v.Servers[i]; s.Voter {
 			all++
@@ -95,7 +97,7 @@ func (v *verdict) voters() (counting, all int) {
 }
 
 // margin says how many more failures a cluster with a leader survives.
-func (v *verdict) margin(s *survey) string {
+func (v *clusterHealth) margin(s *clusterPoll) string {
 	counting, all := v.voters()
 	switch spare := counting - (all/2 + 1); {
 	case !s.newest.GetSettled(): // a status does not list both halves of a joint configuration
@@ -113,36 +115,36 @@ func (v *verdict) margin(s *survey) string {
 	}
 }
 
-func (v *verdict) checkMembership(s *survey) {
+func (v *clusterHealth) checkMembership(s *clusterPoll) {
 	listed := slices.ContainsFunc(s.newest.GetMembers(), func(m *api.Member) bool { return isFrom(s.own, m) })
 	switch {
 	case s.own.GetCluster() == 0:
-		v.add(finding{
+		v.add(problem{
 			Level: failing, Text: "This server belongs to no cluster yet.",
 			Advice: "Create a cluster with 'driftless cluster bootstrap', or add this server to one:", Command: "driftless cluster add ID=HOST:PORT",
 		})
 	case s.own.GetRemoved() || !listed:
-		v.add(finding{
+		v.add(problem{
 			Level: failing, Text: "This server is not a member of the cluster.",
 			Advice: "Unless it is joining, it was removed or replaced: stop it. To join again, it needs an empty data directory.",
 		})
 	}
 }
 
-func (v *verdict) checkLeader(s *survey) {
+func (v *clusterHealth) checkLeader(s *clusterPoll) {
 	switch counting, all := v.voters(); {
 	case s.leader() != 0 || all == 0:
 	case !s.asked:
-		v.add(finding{Level: failing, Text: "This server knows no leader.", Advice: "Check that a majority of the voters runs, and that this server can reach them."})
+		v.add(problem{Level: failing, Text: "This server knows no leader.", Advice: "Check that a majority of the voters runs, and that this server can reach them."})
 	case counting <= all/2:
-		v.add(finding{
+		v.add(problem{
 			Level: failing, Text: fmt.Sprintf("No majority: no writes. Only %d of %d voters %s.", counting, all, plural(counting, "answers", "answer")),
 			Advice: "Start the silent servers with their data: nothing acknowledged is lost then. If they run, look at their consoles: this server may be cut off. " +
 				"If their disks are lost for good, restore a backup, or stop this server and see what it can recover:",
 			Command: "driftless cluster recover DIRECTORY",
 		})
 	default:
-		v.add(finding{
+		v.add(problem{
 			Level: failing, Text: "No leader: no writes, although a majority answers.",
 			Advice: "An election takes a few seconds. If this lasts, the servers can't reach each other's peer ports, or their disks hang. " +
 				"Their logs say 'no link' and why. If their addresses have changed, name the new ones in the setting 'peers'.",
@@ -150,7 +152,7 @@ func (v *verdict) checkLeader(s *survey) {
 	}
 }
 
-func (v *verdict) checkData(s *survey) {
+func (v *clusterHealth) checkData(s *clusterPoll) {
 	var different []uint32
 	for _, m := range s.newest.GetMembers() {
 		for _, peer := range s.replyOf(m).status.GetMembers() {
@@ -160,13 +162,13 @@ func (v *verdict) checkData(s *survey) {
 		}
 	}
 	if slices.Sort(different); len(different) > 0 {
-		v.add(finding{
+		v.add(problem{
 			Level: failing, Text: named(slices.Compact(different)) + " do not all hold the same data.",
 			Advice: "Replace the server that differs from the majority. This command names it:", Command: "driftless cluster status",
 		})
 	}
 	if s.newest.GetRestoring() {
-		v.add(finding{
+		v.add(problem{
 			Level: failing, Text: "A restore has not ended: clients are refused.",
 			Advice: "Wait for it. If 'driftless cluster restore' or 'recover' was interrupted, run the same command again.",
 		})
@@ -175,8 +177,8 @@ func (v *verdict) checkData(s *survey) {
 
 // stateFindings describe the states that need attention, the most urgent first.
 var stateFindings = []struct {
-	state           state
-	level           level
+	state           memberState
+	level           healthLevel
 	one, many       string
 	advice, command string
 }{
@@ -200,13 +202,13 @@ var stateFindings = []struct {
 	{notAsked, unknown, "can't be asked from here", "can't be asked from here", "Look at the leader's console, or set Config.StatusAt of package admin.", ""},
 }
 
-func (v *verdict) checkServers(hasLeader bool) {
+func (v *clusterHealth) checkServers(hasLeader bool) {
 	for _, about := range stateFindings {
 		ids := v.in(about.state)
 		if len(ids) == 0 {
 			continue
 		}
-		f := finding{Level: about.level, Text: named(ids) + " " + plural(len(ids), about.one, about.many) + ".", Servers: ids}
+		f := problem{Level: about.level, Text: named(ids) + " " + plural(len(ids), about.one, about.many) + ".", Servers: ids}
 		if hasLeader { // without one, members can't be changed, and checkLeader gives the advice
 			f.Advice, f.Command = about.advice, strings.Replace(about.command, "ID=", fmt.Sprintf("%d=", ids[0]), 1)
 		}
@@ -214,22 +216,22 @@ func (v *verdict) checkServers(hasLeader bool) {
 	}
 }
 
-func (v *verdict) checkQuota() {
+func (v *clusterHealth) checkQuota() {
 	const advice = "Delete keys, or raise the setting 'quota-bytes' on all servers if they have the memory."
 	switch percent := 100 * float64(v.Stored) / float64(max(v.Quota, 1)); {
 	case v.Quota == 0:
 	case percent >= quotaFullPercent:
-		v.add(finding{Level: failing, Text: "The quota is used up: writes that exceed it are refused.", Advice: advice})
+		v.add(problem{Level: failing, Text: "The quota is used up: writes that exceed it are refused.", Advice: advice})
 	case percent >= protocol.QuotaWarningPercent:
-		v.add(finding{Level: degraded, Text: fmt.Sprintf("The data takes %d %% of the quota or more.", protocol.QuotaWarningPercent), Advice: advice})
+		v.add(problem{Level: degraded, Text: fmt.Sprintf("The data takes %d %% of the quota or more.", protocol.QuotaWarningPercent), Advice: advice})
 	}
 }
 
 // checkWarnings passes on what servers say about themselves, such as that a certificate expires soon.
-func (v *verdict) checkWarnings(s *survey) {
+func (v *clusterHealth) checkWarnings(s *clusterPoll) {
 	for _, m := range s.newest.GetMembers() {
 		for _, warning := range s.replyOf(m).status.GetWarnings() {
-			v.add(finding{Level: degraded, Text: fmt.Sprintf("Server %d reports a problem.", m.GetId()), Advice: warning})
+			v.add(problem{Level: degraded, Text: fmt.Sprintf("Server %d reports a problem.", m.GetId()), Advice: warning})
 		}
 	}
 }

@@ -17,14 +17,14 @@ import (
 // [sessionsMax], it must be the same on all servers.
 const programSessions = 1 << 13
 
-// A programMachine is [Config.Machine] with a table of sessions. Commands reach it directly or in a session.
-type programMachine struct {
+// A customMachine is [Config.Machine] with a table of sessions. Commands reach it directly or in a session.
+type customMachine struct {
 	session.Machine
 	program statemachine.Machine
 }
 
-func newProgramMachine(program statemachine.Machine) *programMachine {
-	m := &programMachine{program: program}
+func newCustomMachine(program statemachine.Machine) *customMachine {
+	m := &customMachine{program: program}
 	m.Format(&session.Memory{
 		Slots:     make([]session.Slot, programSessions),
 		Responses: make([]byte, programSessions*session.CellBytes(protocol.ResponseBytesMax)),
@@ -33,12 +33,12 @@ func newProgramMachine(program statemachine.Machine) *programMachine {
 }
 
 // Apply implements [statemachine.Machine].
-func (m *programMachine) Apply(index raft.Index, command []byte) []byte {
+func (m *customMachine) Apply(index raft.Index, command []byte) []byte {
 	return dispatch(index, command, m.program, &m.Machine)
 }
 
 // Freeze implements [statemachine.Freezer].
-func (m *programMachine) Freeze() statemachine.State {
+func (m *customMachine) Freeze() statemachine.State {
 	state := m.Machine.Freeze()
 	return frozenProgram{state, state.(io.WriterTo), m} //nolint:errcheck // that of sessions is one
 }
@@ -47,17 +47,17 @@ func (m *programMachine) Freeze() statemachine.State {
 type frozenProgram struct {
 	statemachine.State
 	io.WriterTo
-	machine *programMachine
+	machine *customMachine
 }
 
 // Source returns the machine.
 func (f frozenProgram) Source() statemachine.Machine { return f.machine }
 
 // LoadFrom implements [statemachine.StreamLoader].
-func (m *programMachine) LoadFrom(from io.Reader) statemachine.Damage { return m.LoadStream(from) }
+func (m *customMachine) LoadFrom(from io.Reader) statemachine.Damage { return m.LoadStream(from) }
 
 // Digest implements [statemachine.Digester]. It is 0 if the program keeps none.
-func (m *programMachine) Digest() uint64 {
+func (m *customMachine) Digest() uint64 {
 	if digester, is := m.program.(statemachine.Digester); is {
 		return digester.Digest()
 	}

@@ -10,9 +10,9 @@ import (
 // Healed is the prefix of the text of the [Fault] event that ends all faults.
 const Healed = "all faults end"
 
-// A Narrator describes the events of a trace that explain what happened. It skips heartbeats,
+// A Describer describes the events of a trace that explain what happened. It skips heartbeats,
 // pre-vote messages and replies that change nothing. Its zero value is ready.
-type Narrator struct {
+type Describer struct {
 	clauses []string // about the present event
 	healed  bool     // the faults have ended, so routine progress is omitted
 	servers map[uint32]*serverView
@@ -35,7 +35,7 @@ type termRun struct{ first, term uint64 }
 type pendingWrite struct{ number, step uint64 }
 
 // Tell fills in the Story of the next event.
-func (n *Narrator) Tell(e *Event) {
+func (n *Describer) Tell(e *Event) {
 	s := n.servers[e.Server]
 	if s == nil {
 		if n.servers == nil {
@@ -50,7 +50,7 @@ func (n *Narrator) Tell(e *Event) {
 }
 
 // describe adds the clauses for an event.
-func (n *Narrator) describe(e *Event, s *serverView) {
+func (n *Describer) describe(e *Event, s *serverView) {
 	switch e.Kind {
 	case Start:
 		n.describeStart(e, s)
@@ -84,19 +84,19 @@ func (n *Narrator) describe(e *Event, s *serverView) {
 }
 
 // add adds a clause to the current event's description.
-func (n *Narrator) add(format string, arguments ...any) {
+func (n *Describer) add(format string, arguments ...any) {
 	n.clauses = append(n.clauses, fmt.Sprintf(format, arguments...))
 }
 
 // addDetail adds a clause unless the faults have ended.
-func (n *Narrator) addDetail(format string, arguments ...any) {
+func (n *Describer) addDetail(format string, arguments ...any) {
 	if !n.healed {
 		n.add(format, arguments...)
 	}
 }
 
 // describeStart describes a start, except during bootstrap.
-func (n *Narrator) describeStart(e *Event, s *serverView) {
+func (n *Describer) describeStart(e *Event, s *serverView) {
 	again := ""
 	if s.state.Role != "" {
 		again = " again"
@@ -108,7 +108,7 @@ func (n *Narrator) describeStart(e *Event, s *serverView) {
 	}
 }
 
-func (n *Narrator) describeStep(e *Event, s *serverView) {
+func (n *Describer) describeStep(e *Event, s *serverView) {
 	s.received = e.Message
 	n.describeRequest(e)
 	m := e.Message
@@ -141,7 +141,7 @@ func (n *Narrator) describeStep(e *Event, s *serverView) {
 }
 
 // describeRequest describes requests to a node, and its refusals.
-func (n *Narrator) describeRequest(e *Event) {
+func (n *Describer) describeRequest(e *Event) {
 	what := map[string]string{
 		"Change": "to change the members", "Transfer": "to hand leadership over", "Read": "for a read", "Compact": "to take a snapshot",
 	}[e.Input]
@@ -157,7 +157,7 @@ func (n *Narrator) describeRequest(e *Event) {
 	}
 }
 
-func (n *Narrator) describeRoleChange(e *Event, s *serverView, before *State) {
+func (n *Describer) describeRoleChange(e *Event, s *serverView, before *State) {
 	now := &s.state
 	switch {
 	case now.Role == "leader" && (before.Role != "leader" || now.Term != before.Term):
@@ -185,7 +185,7 @@ func (n *Narrator) describeRoleChange(e *Event, s *serverView, before *State) {
 	}
 }
 
-func (n *Narrator) describeCommit(e *Event, s *serverView) {
+func (n *Describer) describeCommit(e *Event, s *serverView) {
 	entry := fmt.Sprintf("entry %d", s.state.Commit)
 	term := s.termOf(s.state.Commit)
 	if m := s.received; m != nil && m.Kind == "Append" && m.Index < s.state.Commit && s.state.Commit <= m.Last {
@@ -202,7 +202,7 @@ func (n *Narrator) describeCommit(e *Event, s *serverView) {
 }
 
 // describeWrite describes writes that change a log.
-func (n *Narrator) describeWrite(e *Event, s *serverView) {
+func (n *Describer) describeWrite(e *Event, s *serverView) {
 	w := e.Write
 	s.pending = append(s.pending, pendingWrite{w.Number, e.Step})
 	switch w.Kind {
@@ -269,7 +269,7 @@ func (s *serverView) termOf(index uint64) uint64 {
 
 // describeDurable describes a write that becomes durable in a later step. All earlier writes are
 // durable with it, though journals have no events for them.
-func (n *Narrator) describeDurable(e *Event, s *serverView) {
+func (n *Describer) describeDurable(e *Event, s *serverView) {
 	count := 0
 	for count < len(s.pending) && s.pending[count].number <= e.Write.Number {
 		count++

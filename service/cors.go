@@ -10,11 +10,11 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// origins are the web origins whose pages may use the gateway, by the CORS protocol of the Fetch standard.
-type origins []string
+// allowedOrigins are the web origins whose pages may use the gateway, by the CORS protocol of the Fetch standard.
+type allowedOrigins []string
 
 // validate returns an error for an origin that no browser would ever send.
-func (o origins) validate() error {
+func (o allowedOrigins) validate() error {
 	for _, origin := range o {
 		parsed, err := url.Parse(origin)
 		if origin != "*" && (err != nil || parsed.Host == "" || origin != strings.ToLower(parsed.Scheme+"://"+parsed.Host) || strings.Contains(origin, "*")) {
@@ -24,14 +24,14 @@ func (o origins) validate() error {
 	return nil
 }
 
-func (o origins) allow(r *http.Request) bool {
+func (o allowedOrigins) allow(r *http.Request) bool {
 	origin := r.Header.Get("Origin")
 	return origin != "" && (slices.Contains(o, origin) || slices.Contains(o, "*"))
 }
 
 // answerPreflight lets the page of an allowed origin read the response. If the request is its preflight, it answers
 // that, and returns true.
-func (o origins) answerPreflight(w http.ResponseWriter, r *http.Request) bool {
+func (o allowedOrigins) answerPreflight(w http.ResponseWriter, r *http.Request) bool {
 	if !o.allow(r) {
 		return false
 	}
@@ -52,7 +52,7 @@ func (o origins) answerPreflight(w http.ResponseWriter, r *http.Request) bool {
 }
 
 // checkPost refuses a POST by a page of another origin. Browsers send it without a preflight, unlike PUT and DELETE.
-func (o origins) checkPost(r *http.Request) error {
+func (o allowedOrigins) checkPost(r *http.Request) error {
 	if r.Method != http.MethodPost || o.allow(r) || new(http.CrossOriginProtection).Check(r) == nil {
 		return nil
 	}

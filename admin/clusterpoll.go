@@ -22,8 +22,8 @@ const statusTimeout = 2 * time.Second
 // A statusFunc is [Config.StatusAt].
 type statusFunc = func(ctx context.Context, address string) (*api.StatusResponse, error)
 
-// A survey holds what the members of a cluster have answered at about one time.
-type survey struct {
+// A clusterPoll holds what the members of a cluster have answered at about one time.
+type clusterPoll struct {
 	own     *api.StatusResponse
 	newest  *api.StatusResponse // the answer whose members and leader count
 	asked   bool                // false: only own is known
@@ -36,7 +36,7 @@ type reply struct {
 	problem string
 }
 
-// statusOf converts the parts of a server's status that surveys need. It works without a service.
+// statusOf converts the parts of a server's status that polls need. It works without a service.
 func statusOf(s *server.Status, version string) *api.StatusResponse {
 	own := &api.StatusResponse{
 		Cluster: s.Identity.Cluster, Id: uint32(s.Identity.Self.ID), Incarnation: s.Identity.Self.Incarnation, Version: version,
@@ -63,9 +63,9 @@ func statusOf(s *server.Status, version string) *api.StatusResponse {
 	return own
 }
 
-// takeSurvey asks the members that this server knows, and then those that only a newer answer lists.
-func takeSurvey(ctx context.Context, own *api.StatusResponse, statusAt statusFunc) *survey {
-	s := &survey{own: own, newest: own, asked: statusAt != nil, replies: map[string]reply{}}
+// pollCluster asks the members that this server knows, and then those that only a newer answer lists.
+func pollCluster(ctx context.Context, own *api.StatusResponse, statusAt statusFunc) *clusterPoll {
+	s := &clusterPoll{own: own, newest: own, asked: statusAt != nil, replies: map[string]reply{}}
 	if s.asked {
 		s.askMembers(ctx, statusAt)
 		s.askMembers(ctx, statusAt)
@@ -74,7 +74,7 @@ func takeSurvey(ctx context.Context, own *api.StatusResponse, statusAt statusFun
 }
 
 // askMembers concurrently asks the members of the newest answer that were not asked yet.
-func (s *survey) askMembers(ctx context.Context, statusAt statusFunc) {
+func (s *clusterPoll) askMembers(ctx context.Context, statusAt statusFunc) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	members := s.newest.GetMembers()
@@ -137,7 +137,7 @@ func isFrom(answer *api.StatusResponse, m *api.Member) bool {
 }
 
 // addressOf returns a member's client address, which the newest answer may lack.
-func (s *survey) addressOf(m *api.Member) string {
+func (s *clusterPoll) addressOf(m *api.Member) string {
 	own := s.own.GetMembers()
 	if i := slices.IndexFunc(own, func(known *api.Member) bool { return known.GetId() == m.GetId() }); i >= 0 {
 		return cmp.Or(m.GetClientAddress(), own[i].GetClientAddress())
@@ -146,7 +146,7 @@ func (s *survey) addressOf(m *api.Member) string {
 }
 
 // replyOf returns a member's reply. An answer of another server at its address does not count.
-func (s *survey) replyOf(m *api.Member) reply {
+func (s *clusterPoll) replyOf(m *api.Member) reply {
 	r, asked := s.replies[s.addressOf(m)]
 	switch {
 	case isFrom(s.own, m):
@@ -166,7 +166,7 @@ func (s *survey) replyOf(m *api.Member) reply {
 }
 
 // leader returns the ID of the leader, or 0. A follower may still name a server that says it no longer leads.
-func (s *survey) leader() uint32 {
+func (s *clusterPoll) leader() uint32 {
 	for _, m := range s.newest.GetMembers() {
 		if answer := s.replyOf(m).status; m.GetId() == s.newest.GetLeader() && answer != nil && !leads(answer) {
 			return 0

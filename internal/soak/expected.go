@@ -18,9 +18,9 @@ const (
 // versions has a number for each key: how often it was written.
 type versions [keys]uint64
 
-// A ledger knows which values a key may have. Each key has one writer, which writes version n+1 only once version n is
+// expectedValues knows which values a key may have. Each key has one writer, which writes version n+1 only once version n is
 // confirmed. So two numbers per key take the place of a history.
-type ledger struct {
+type expectedValues struct {
 	mutex sync.Mutex
 	known versions // acknowledged to any client, be it by a read or a watch
 	tried versions // sent to the cluster
@@ -38,21 +38,21 @@ func finding(format string, arguments ...any) error {
 }
 
 // floor returns the oldest versions that a read may return if it begins now.
-func (l *ledger) floor() versions {
+func (l *expectedValues) floor() versions {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	return l.known
 }
 
 // try notes that a version is about to be sent.
-func (l *ledger) try(key int, version uint64) {
+func (l *expectedValues) try(key int, version uint64) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.tried[key] = version
 }
 
 // confirm notes that a client has seen an item, and returns its key and version. A writer must have sent it.
-func (l *ledger) confirm(item client.Item) (key int, version uint64, err error) {
+func (l *expectedValues) confirm(item client.Item) (key int, version uint64, err error) {
 	key, _ = strconv.Atoi(strings.TrimPrefix(item.Key, keyPrefix)) // both numbers are checked below
 	number, _, _ := strings.Cut(string(item.Value), " ")
 	version, _ = strconv.ParseUint(number, 10, 64)
@@ -66,7 +66,7 @@ func (l *ledger) confirm(item client.Item) (key int, version uint64, err error) 
 }
 
 // checkRead checks the result of a read that began when the key had a version.
-func (l *ledger) checkRead(key int, floor uint64, item client.Item, found bool) (err error) {
+func (l *expectedValues) checkRead(key int, floor uint64, item client.Item, found bool) (err error) {
 	version := uint64(0)
 	if found {
 		item.Key = keyName(key)
@@ -80,7 +80,7 @@ func (l *ledger) checkRead(key int, floor uint64, item client.Item, found bool) 
 
 // checkAll checks all items of a source, such as a backup, that was read after a floor. It returns their versions and
 // revisions.
-func (l *ledger) checkAll(source string, floor *versions, items []client.Item) (found, revisions versions, err error) {
+func (l *expectedValues) checkAll(source string, floor *versions, items []client.Item) (found, revisions versions, err error) {
 	for _, item := range items {
 		key, version, err := l.confirm(item)
 		if err != nil {

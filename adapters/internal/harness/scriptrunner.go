@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// A player makes the calls of one script, on one goroutine, so that machines may share package
+// A scriptRunner makes the calls of one script, on one goroutine, so that machines may share package
 // variables such as metrics.
-type player struct {
+type scriptRunner struct {
 	*tester
 	script *script
 	mode   mode
@@ -36,7 +36,7 @@ const (
 // A server is a machine and its place in the log.
 type server struct {
 	*Machine // nil once it is closed
-	past
+	stateOrigin
 	name      string // its variable in the generated test
 	directory string
 	index     uint64 // of the last entry that it has applied
@@ -47,8 +47,8 @@ type server struct {
 	fields    []string // that differed when it was last restored or reopened
 }
 
-// A past is how a machine came to its state, other than by applying the log.
-type past struct {
+// A stateOrigin is how a machine came to its state, other than by applying the log.
+type stateOrigin struct {
 	restored *snapshot // the last one, or nil
 	reopened bool      // after that
 	before   uint64    // its index before the restore or restart
@@ -57,7 +57,7 @@ type past struct {
 
 // play runs a script, and returns its first failure or nil.
 func (t *tester) play(s *script, mode mode) *failure {
-	p := &player{tester: t, script: s, mode: mode, servers: map[int]*server{}, snapshots: map[int]*snapshot{}}
+	p := &scriptRunner{tester: t, script: s, mode: mode, servers: map[int]*server{}, snapshots: map[int]*snapshot{}}
 	defer p.cleanUp()
 	if f := p.runReference(); f != nil {
 		return p.complete(f, p.reference, 0)
@@ -82,8 +82,8 @@ func (t *tester) play(s *script, mode mode) *failure {
 }
 
 // complete adds to a failure where it happened.
-func (p *player) complete(f *failure, s *server, steps int) *failure {
-	f.past, f.index, f.steps, f.calls = s.past, max(f.index, s.index), steps, p.calls
+func (p *scriptRunner) complete(f *failure, s *server, steps int) *failure {
+	f.stateOrigin, f.index, f.steps, f.calls = s.stateOrigin, max(f.index, s.index), steps, p.calls
 	if p.mode == inspecting && f.differs() {
 		f.fields, f.earlyFields = p.fieldsAtFailure(s), len(s.fields) > 0 && s.index > s.after
 	}
@@ -91,7 +91,7 @@ func (p *player) complete(f *failure, s *server, steps int) *failure {
 }
 
 // runReference records the answers of a machine that applies the log one entry at a time.
-func (p *player) runReference() *failure {
+func (p *scriptRunner) runReference() *failure {
 	p.reference = p.newServer(referenceName)
 	p.responses = make([]answer, len(p.script.log)+1)
 	if f := p.start(p.reference); f != nil {
@@ -117,7 +117,7 @@ func (p *player) runReference() *failure {
 }
 
 // perform does a step, and then compares what the server's machine reads with the reference.
-func (p *player) perform(st step) *failure {
+func (p *scriptRunner) perform(st step) *failure {
 	s := p.servers[st.server]
 	if s == nil {
 		s = p.newServer("server" + strconv.Itoa(len(p.servers)+1))
@@ -145,7 +145,7 @@ func (p *player) perform(st step) *failure {
 	return f
 }
 
-func (p *player) newServer(name string) *server {
+func (p *scriptRunner) newServer(name string) *server {
 	s := &server{name: name}
 	if p.OnDisk {
 		s.directory = filepath.Join(p.directory, strconv.Itoa(len(p.started)))
@@ -155,7 +155,7 @@ func (p *player) newServer(name string) *server {
 }
 
 // start gives a server a machine, unless it has one.
-func (p *player) start(s *server) *failure {
+func (p *scriptRunner) start(s *server) *failure {
 	if s.Machine != nil {
 		return nil
 	}
@@ -185,7 +185,7 @@ func (p *player) start(s *server) *failure {
 }
 
 // crash ends a server's machine. One on disk is opened again; another starts empty when it is needed.
-func (p *player) crash(s *server) *failure {
+func (p *scriptRunner) crash(s *server) *failure {
 	if s.Machine == nil {
 		return nil
 	}
@@ -203,7 +203,7 @@ func (p *player) crash(s *server) *failure {
 		*s = server{name: s.name}
 		return nil
 	}
-	s.past = past{reopened: true, before: s.index, after: s.index}
+	s.stateOrigin = stateOrigin{reopened: true, before: s.index, after: s.index}
 	if f := p.start(s); f != nil {
 		return f
 	}
@@ -221,7 +221,7 @@ func (s *server) close() *failure {
 }
 
 // read calls the user's Read.
-func (p *player) read(s *server) (got answer, f *failure) {
+func (p *scriptRunner) read(s *server) (got answer, f *failure) {
 	defer p.unblockLater(s)()
 	if f = guard("Read", func() error { got = answerOf(s.Read()); return nil }); f != nil {
 		p.calls = append(p.calls, call{kind: "read", Machine: s.name})
@@ -230,14 +230,14 @@ func (p *player) read(s *server) (got answer, f *failure) {
 }
 
 // record notes a call for the generated test.
-func (p *player) record(s *server, c call) {
+func (p *scriptRunner) record(s *server, c call) {
 	c.Machine = s.name
 	p.calls = append(p.calls, c)
 }
 
 // cleanUp releases the machines. One that has panicked may hold its lock for ever, so the wait
 // is bounded.
-func (p *player) cleanUp() {
+func (p *scriptRunner) cleanUp() {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

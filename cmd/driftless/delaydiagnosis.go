@@ -29,21 +29,21 @@ func (s streams) noticeDelay(describe func() string) (stop func()) {
 	return func() { end(); running.Wait() }
 }
 
-// A diagnosis finds out why a cluster is slow while a command waits for it, so that no time is needed after a timeout.
-type diagnosis struct {
+// A delayDiagnosis finds out why a cluster is slow while a command waits for it, so that no time is needed after a timeout.
+type delayDiagnosis struct {
 	mutex sync.Mutex
 	cause string
 }
 
 // latest returns the cause that was found last, or "" if the cluster seems well.
-func (d *diagnosis) latest() string {
+func (d *delayDiagnosis) latest() string {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	return d.cause
 }
 
 // run examines the cluster until the context ends. The first result is ready before the first notice and the timeout.
-func (d *diagnosis) run(ctx context.Context, t *target, known *clusterContext) {
+func (d *delayDiagnosis) run(ctx context.Context, t *target, known *clusterContext) {
 	step := firstNoticeAfter * 2 / 5
 	if t.Timeout > 0 {
 		step = min(step, t.Timeout*2/5)
@@ -95,7 +95,7 @@ func (t *target) accompany(s streams, known *clusterContext) (stop func() string
 		return func() string { return "" }
 	}
 	ctx, end := context.WithCancel(context.Background())
-	var found diagnosis
+	var found delayDiagnosis
 	var running sync.WaitGroup
 	copied := *known // commands change theirs
 	running.Go(func() { found.run(ctx, t, &copied) })

@@ -70,12 +70,12 @@ func (r *statusReply) askUntilEnd(ctx context.Context, connect connector) {
 	}
 }
 
-// A survey holds the replies of a cluster's servers.
-type survey []statusReply
+// A clusterPoll holds the replies of a cluster's servers.
+type clusterPoll []statusReply
 
-// takeSurvey asks the given servers, and the members that the most up-to-date answer lists, all concurrently. It waits
+// pollCluster asks the given servers, and the members that the most up-to-date answer lists, all concurrently. It waits
 // for a first answer until the context's deadline, and for the others statusTimeout or, if patient, as long.
-func takeSurvey(ctx context.Context, c *client.Client, servers []string, patient bool) (replies survey) {
+func pollCluster(ctx context.Context, c *client.Client, servers []string, patient bool) (replies clusterPoll) {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	limit := time.AfterFunc(statusTimeout, end)
@@ -119,7 +119,7 @@ func takeSurvey(ctx context.Context, c *client.Client, servers []string, patient
 }
 
 // answers returns the answers of the given servers, and those of their cluster's other members.
-func (s survey) answers() (all []*api.StatusResponse) {
+func (s clusterPoll) answers() (all []*api.StatusResponse) {
 	for _, r := range s {
 		if r.given && r.answer != nil {
 			all = append(all, r.answer)
@@ -134,19 +134,19 @@ func (s survey) answers() (all []*api.StatusResponse) {
 	return all
 }
 
-func (s survey) best() *api.StatusResponse { return newestStatus(s.answers()) }
+func (s clusterPoll) best() *api.StatusResponse { return newestStatus(s.answers()) }
 
 // from returns the reply that a member has answered, or nil.
-func (s survey) from(m *api.Member) *statusReply {
+func (s clusterPoll) from(m *api.Member) *statusReply {
 	return s.find(func(r statusReply) bool { return r.answer != nil && isFromMember(r.answer, m) })
 }
 
 // ofMemberAt returns the reply from an address that an answer has listed, or nil.
-func (s survey) ofMemberAt(address string) *statusReply {
+func (s clusterPoll) ofMemberAt(address string) *statusReply {
 	return s.find(func(r statusReply) bool { return !r.given && r.address == address })
 }
 
-func (s survey) find(matches func(statusReply) bool) *statusReply {
+func (s clusterPoll) find(matches func(statusReply) bool) *statusReply {
 	if at := slices.IndexFunc(s, matches); at >= 0 {
 		return &s[at]
 	}

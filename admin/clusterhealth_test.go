@@ -68,8 +68,8 @@ func (all answers) statusAt(ctx context.Context, address string) (*api.StatusRes
 	return nil, ctx.Err()
 }
 
-func verdictOf(t *testing.T, own *api.StatusResponse, statusAt statusFunc) *verdict {
-	s := takeSurvey(t.Context(), own, statusAt)
+func verdictOf(t *testing.T, own *api.StatusResponse, statusAt statusFunc) *clusterHealth {
+	s := pollCluster(t.Context(), own, statusAt)
 	return judge(s, s.servers(1900))
 }
 
@@ -77,7 +77,7 @@ var situations = []struct {
 	name             string
 	size             uint32
 	change           func(answers)
-	level            level
+	level            healthLevel
 	summary, command string
 }{
 	{"in order", 3, func(answers) {}, healthy, "Server 1 leads a cluster of 3. Writes survive the failure of 1 voter.", ""},
@@ -113,7 +113,7 @@ func TestAllServersThatAnswerComeToTheSameVerdict(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			all := inOrder(s.size)
 			s.change(all)
-			var first *verdict
+			var first *clusterHealth
 			for id, own := range all {
 				v, command := verdictOf(t, own, all.statusAt), ""
 				for _, f := range v.Findings {
@@ -183,7 +183,7 @@ func TestWithoutAServiceOnlyTheLeaderCallsItsClusterHealthy(t *testing.T) {
 func TestASilenceIsDatedFromTheFirstMissingAnswer(t *testing.T) {
 	var previous []serverView
 	for i, step := range []struct {
-		state   state
+		state   memberState
 		since   int64
 		earlier bool
 	}{{silent, 0, true}, {silent, 0, true}, {following, 2, false}, {unreachable, 3, false}, {silent, 3, false}} {

@@ -9,7 +9,7 @@ import (
 func TestOnlyPagesOfListedOriginsMayUseTheGateway(t *testing.T) {
 	const page = "https://app.example"
 	for _, c := range []struct {
-		listed                       origins
+		listed                       allowedOrigins
 		method, origin               string
 		allowed, credentials         string
 		answeredAsPreflight, mayPOST bool
@@ -18,10 +18,10 @@ func TestOnlyPagesOfListedOriginsMayUseTheGateway(t *testing.T) {
 		{nil, "POST", page, "", "", false, false},
 		{nil, "POST", "http://example.com", "", "", false, true}, // the server's own origin
 		{nil, "OPTIONS", page, "", "", false, true},
-		{origins{page}, "POST", page, page, "true", false, true},
-		{origins{page}, "POST", page + ".evil.example", "", "", false, false},
-		{origins{page}, "OPTIONS", page, page, "true", true, true},
-		{origins{"*"}, "OPTIONS", page, page, "", true, true},
+		{allowedOrigins{page}, "POST", page, page, "true", false, true},
+		{allowedOrigins{page}, "POST", page + ".evil.example", "", "", false, false},
+		{allowedOrigins{page}, "OPTIONS", page, page, "true", true, true},
+		{allowedOrigins{"*"}, "OPTIONS", page, page, "", true, true},
 	} {
 		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), c.method, "/v1/apply", nil)
 		r.Header.Set("Origin", c.origin)
@@ -35,11 +35,11 @@ func TestOnlyPagesOfListedOriginsMayUseTheGateway(t *testing.T) {
 }
 
 func TestOriginsThatNoBrowserSendsAreRefused(t *testing.T) {
-	if err := (origins{"*", "https://example.com", "http://[::1]:8080"}).validate(); err != nil {
+	if err := (allowedOrigins{"*", "https://example.com", "http://[::1]:8080"}).validate(); err != nil {
 		t.Error(err)
 	}
 	for _, origin := range []string{"", "example.com", "https://example.com/", "https://Example.com", "https://*.example.com", "null"} {
-		if (origins{origin}).validate() == nil {
+		if (allowedOrigins{origin}).validate() == nil {
 			t.Errorf("%q is accepted", origin)
 		}
 	}

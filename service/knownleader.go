@@ -18,14 +18,14 @@ const (
 	formerLeaderTimeout = time.Second            // how long a replaced leader may still answer
 )
 
-// A leaderView is the leader as this server knows it. Concurrent requests share one status check.
-type leaderView struct {
+// A knownLeader is the leader as this server knows it. Concurrent requests share one status check.
+type knownLeader struct {
 	mutex   sync.Mutex
 	checked time.Time
 	address string // the leader's client address; empty: unknown
 }
 
-func (v *leaderView) check(ctx context.Context, s *server.Server) string {
+func (v *knownLeader) check(ctx context.Context, s *server.Server) string {
 	v.mutex.Lock()
 	defer v.mutex.Unlock()
 	if time.Since(v.checked) < leaderCheckInterval/2 {

@@ -1,0 +1,16 @@
+package trace
+
+// Narrator is the name of [Describer] in release 0.6.0.
+//
+// Deprecated: use Describer.
+type Narrator = Describer
+
+// Foreign is the name of [WrongFormat] in release 0.6.0.
+//
+// Deprecated: use WrongFormat.
+const Foreign = WrongFormat
+
+// Account is the name of [Event.Description] in release 0.6.0.
+//
+// Deprecated: use Description.
+func (e *Event) Account() string { return e.Description() }
