@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -116,7 +117,7 @@ func (v *clusterHealth) margin(s *clusterPoll) string {
 }
 
 func (v *clusterHealth) checkMembership(s *clusterPoll) {
-	listed := slices.ContainsFunc(s.newest.GetMembers(), func(m *api.Member) bool { return isFrom(s.own, m) })
+	listed := slices.ContainsFunc(s.newest.GetMembers(), func(m *api.Member) bool { return apistatus.IsFrom(s.own, m) })
 	switch {
 	case s.own.GetCluster() == 0:
 		v.add(problem{

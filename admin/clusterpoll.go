@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server"
 )
 
 // statusTimeout limits a status request. A suspended server never answers.
@@ -36,33 +36,6 @@ type reply struct {
 	problem string
 }
 
-// statusOf converts the parts of a server's status that polls need. It works without a service.
-func statusOf(s *server.Status, version string) *api.StatusResponse {
-	own := &api.StatusResponse{
-		Cluster: s.Identity.Cluster, Id: uint32(s.Identity.Self.ID), Incarnation: s.Identity.Self.Incarnation, Version: version,
-		Role: s.Role.String(), Term: uint64(s.Term), Leader: uint32(s.Leader.ID), Settled: s.Settled,
-		Last: uint64(s.Last), Commit: uint64(s.Commit), Applied: uint64(s.Applied),
-	}
-	for i := range s.Members {
-		m := &s.Members[i]
-		member := &api.Member{
-			Id: uint32(m.ID), Incarnation: m.Incarnation, Address: m.Address, ClientAddress: m.ClientAddress,
-			Part: api.Member_LEARNER, Match: uint64(m.Match), Differs: uint64(m.Differs),
-		}
-		switch {
-		case m.Voter:
-			member.Part = api.Member_VOTER
-		case m.Outgoing:
-			member.Part = api.Member_LEAVING
-		}
-		if s.Role == raft.Leader {
-			member.Heard = new(m.Heard)
-		}
-		own.Members = append(own.Members, member)
-	}
-	return own
-}
-
 // pollCluster asks the members that this server knows, and then those that only a newer answer lists.
 func pollCluster(ctx context.Context, own *api.StatusResponse, statusAt statusFunc) *clusterPoll {
 	s := &clusterPoll{own: own, newest: own, asked: statusAt != nil, replies: map[string]reply{}}
@@ -82,7 +55,7 @@ func (s *clusterPoll) askMembers(ctx context.Context, statusAt statusFunc) {
 	var tasks sync.WaitGroup
 	for i, m := range members {
 		address := s.addressOf(m)
-		if _, asked := s.replies[address]; asked || address == "" || isFrom(s.own, m) {
+		if _, asked := s.replies[address]; asked || address == "" || apistatus.IsFrom(s.own, m) {
 			continue
 		}
 		tasks.Go(func() {
@@ -131,11 +104,6 @@ func compareAnswers(a, b *api.StatusResponse) int {
 
 func leads(answer *api.StatusResponse) bool { return answer.GetRole() == raft.Leader.String() }
 
-// isFrom reports whether an answer comes from a member, and not from another incarnation of it.
-func isFrom(answer *api.StatusResponse, m *api.Member) bool {
-	return answer.GetId() == m.GetId() && answer.GetIncarnation() == m.GetIncarnation()
-}
-
 // addressOf returns a member's client address, which the newest answer may lack.
 func (s *clusterPoll) addressOf(m *api.Member) string {
 	own := s.own.GetMembers()
@@ -149,7 +117,7 @@ func (s *clusterPoll) addressOf(m *api.Member) string {
 func (s *clusterPoll) replyOf(m *api.Member) reply {
 	r, asked := s.replies[s.addressOf(m)]
 	switch {
-	case isFrom(s.own, m):
+	case apistatus.IsFrom(s.own, m):
 		return reply{status: s.own}
 	case !s.asked:
 		return reply{}
@@ -159,7 +127,7 @@ func (s *clusterPoll) replyOf(m *api.Member) reply {
 		return r
 	case r.status.GetCluster() == 0:
 		return reply{problem: "a server with an empty data directory answers at its address"}
-	case r.status.GetCluster() != s.own.GetCluster() || !isFrom(r.status, m):
+	case r.status.GetCluster() != s.own.GetCluster() || !apistatus.IsFrom(r.status, m):
 		return reply{problem: fmt.Sprintf("another server answers at its address: server %d of cluster %016x", r.status.GetId(), r.status.GetCluster())}
 	}
 	return r

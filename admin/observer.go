@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 )
 
 // pollInterval is the time between polls. A server that needs longer to apply an entry is behind, as for /readyz.
@@ -44,7 +45,8 @@ func (o *observer) observe(ctx context.Context) {
 	now := time.Now()
 	own := o.config.serviceStatus(ctx)
 	if own == nil {
-		own = statusOf(&metrics.Status, o.config.Version)
+		own = apistatus.Of(&metrics.Status)
+		own.Version = o.config.Version
 	}
 	s := pollCluster(ctx, own, o.config.StatusAt)
 	servers := s.servers(o.commit)

@@ -280,8 +280,8 @@ func (m *member) finish() {
 const endMarkerAfter = 100 * time.Millisecond
 
 func (m *member) markLogEnd() {
-	switch unsealed := m.log.NeedsEndMarker() || m.running && m.log.Room().Entries == 0; {
-	case !unsealed:
+	switch needed := m.log.NeedsEndMarker() || m.running && m.log.Room().Entries == 0; {
+	case !needed:
 		m.endMarkerPending = false
 	case !m.endMarkerPending:
 		m.endMarkerPending, m.endUnmarkedSince = true, time.Now()

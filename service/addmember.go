@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -48,7 +49,7 @@ func (c *cluster) Add(ctx context.Context, r *api.AddRequest) (*api.AddResponse,
 	if err != nil {
 		return nil, err
 	}
-	return &api.AddResponse{Cluster: status.Identity.Cluster, Members: membersOf(&status)}, nil
+	return &api.AddResponse{Cluster: status.Identity.Cluster, Members: apistatus.Members(&status)}, nil
 }
 
 // awaitFreeID returns nil once no other member has a new member's ID, or only one that has been silent for a while. A

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -39,14 +40,9 @@ func (c *cluster) Status(ctx context.Context, _ *api.StatusRequest) (*api.Status
 	if err != nil {
 		return nil, clientError(err)
 	}
-	response := &api.StatusResponse{
-		Cluster: status.Identity.Cluster, Id: uint32(status.Identity.Self.ID), Incarnation: status.Identity.Self.Incarnation,
-		Role: status.Role.String(), Term: uint64(status.Term), Leader: uint32(status.Leader.ID),
-		First: uint64(status.First), Last: uint64(status.Last), Durable: uint64(status.Durable),
-		Commit: uint64(status.Commit), Applied: uint64(status.Applied), Members: membersOf(&status), Settled: status.Settled,
-		Core: raft.Fingerprint, Release: status.Release, Address: c.address(), Program: c.values.program != nil,
-		NewestRelease: status.NewestRelease, Removed: c.removed.Load(), QuotaBytes: uint64(c.values.quota),
-	}
+	response := apistatus.Of(&status)
+	response.Address, response.Program = c.address(), c.values.program != nil
+	response.Removed, response.QuotaBytes = c.removed.Load(), uint64(c.values.quota)
 	for _, address := range status.DialledBy {
 		response.DialledBy = append(response.DialledBy, strings.ToValidUTF8(address, "?")) // or no status could be sent
 	}
@@ -70,28 +66,6 @@ func (c *cluster) Status(ctx context.Context, _ *api.StatusRequest) (*api.Status
 		response.StoredBytes, response.Restoring = view.SnapshotBytes(), c.values.checkRestored() != nil
 	}
 	return response, nil
-}
-
-func membersOf(status *server.Status) []*api.Member {
-	var members []*api.Member
-	for i := range status.Members {
-		m := &status.Members[i]
-		part := api.Member_LEARNER
-		switch {
-		case m.Voter:
-			part = api.Member_VOTER
-		case m.Outgoing:
-			part = api.Member_LEAVING
-		}
-		members = append(members, &api.Member{
-			Id: uint32(m.ID), Incarnation: m.Incarnation, Address: m.Address, ClientAddress: m.ClientAddress, Part: part, Match: uint64(m.Match),
-			NewestRelease: m.NewestRelease, Version: m.Version, Differs: uint64(m.Differs),
-		})
-		if status.Role == raft.Leader {
-			members[i].Heard = &m.Heard
-		}
-	}
-	return members
 }
 
 // Bootstrap implements [api.ClusterServer].

@@ -11,6 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 )
 
 // statusTimeout is how long a silent server is waited for while others answer.
@@ -138,7 +139,7 @@ func (s clusterPoll) best() *api.StatusResponse { return newestStatus(s.answers(
 
 // from returns the reply that a member has answered, or nil.
 func (s clusterPoll) from(m *api.Member) *statusReply {
-	return s.find(func(r statusReply) bool { return r.answer != nil && isFromMember(r.answer, m) })
+	return s.find(func(r statusReply) bool { return r.answer != nil && apistatus.IsFrom(r.answer, m) })
 }
 
 // ofMemberAt returns the reply from an address that an answer has listed, or nil.
@@ -191,9 +192,4 @@ func rank(answer *api.StatusResponse) []uint64 {
 		leads = 1
 	}
 	return []uint64{member, answer.GetTerm(), leads, answer.GetApplied()}
-}
-
-// isFromMember reports whether an answer comes from a member, and not from another incarnation of it.
-func isFromMember(answer *api.StatusResponse, m *api.Member) bool {
-	return answer.GetId() == m.GetId() && answer.GetIncarnation() == m.GetIncarnation()
 }

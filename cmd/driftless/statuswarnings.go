@@ -7,6 +7,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -24,7 +25,7 @@ func (c *clusterStatus) noteWarnings(replies clusterPoll) {
 			warn("The server at %s belongs to another cluster, %s: clients that list both may write to either.", r.address, clusterName(other))
 			continue
 		}
-		listed := slices.ContainsFunc(best.GetMembers(), func(m *api.Member) bool { return isFromMember(r.answer, m) })
+		listed := slices.ContainsFunc(best.GetMembers(), func(m *api.Member) bool { return apistatus.IsFrom(r.answer, m) })
 		if r.answer.GetRemoved() || !listed && best.GetRole() == "leader" { // it may have been away when the leader told it
 			c.Removed = append(c.Removed, r.address)
 			warn("Server %d at %s was removed or replaced: stop it, and name the members with 'driftless context add'.", r.answer.GetId(), r.address)

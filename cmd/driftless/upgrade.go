@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 )
 
 // A finalizeResult is the output of `cluster finalize-upgrade`.
@@ -73,7 +74,7 @@ func finalizeAtLeader(ctx context.Context, c *client.Client, servers []string, f
 // support the first, and don't report it.
 func newestReleaseOf(answer *api.StatusResponse) uint32 {
 	for _, m := range answer.GetMembers() {
-		if isFromMember(answer, m) {
+		if apistatus.IsFrom(answer, m) {
 			return max(m.GetNewestRelease(), 1)
 		}
 	}

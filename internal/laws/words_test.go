@@ -15,29 +15,37 @@ var retiredWords = map[string]string{
 	"whoever|whom|somebody|nobody|everybody|anybody|he|him|his": "the actor: server, client, caller, operator",
 
 	"ailing":              "unhealthy",
+	"atlas":               "damage limits",
 	"canvass":             "request votes",
 	"chore|errand":        "task, request",
+	"deafness|deafnesses": "one-way cut",
 	"desk|workshop":       "workspace, builder",
 	"diary":               "log",
 	"farewell":            "removal",
 	"forsaken":            "without a leader",
+	"gist":                "kind",
 	"goes on":             "continues",
 	"grave":               "wiped member",
 	"heir":                "transfer target",
 	"in words|with words": "with an error",
 	"is told":             "is notified, is reported",
 	"laboratory":          "test cluster",
+	"lull":                "idle period",
 	"mend|mended":         "repair",
+	"narrator":            "describer",
 	"passage":             "traced command",
 	"patience":            "timeout",
 	"realization":         "implementation",
 	"scout":               "leader search",
+	"swizzle":             "staggered stall",
+	"unsealed":            "without an end marker",
 	"upheaval":            "churn",
 }
 
 // promisedTexts are released names and messages, which keep their words.
 var promisedTexts = regexp.MustCompile(strings.Join([]string{
-	`\b(Everybody|Heir|Mend|Patience|Realization)\b|spec\.Nobody`,                         // exported names
+	`\b(Patience|Realization)\b|spec\.Nobody`,                                             // exported names
+	`(?i:"(deafnesses|swizzles|lulls|BeyondAtlas)")|\bSwizzles\b`,                         // the simulator's options and counters
 	`\{Group: ".*", Name: "[^"]*"|"realization( \||")`,                                    // the contract's scenarios and results
 	`"somebody else is to lead, who can write", "heir"`,                                   // a log event
 	`"mended headers"|"header mended from its copy"|"core goes on without those outside"`, // keys of reports
@@ -74,7 +82,8 @@ func wordViolations(name, text string) (found []string) {
 
 func TestRetiredWordsDoNotComeBack(t *testing.T) {
 	walkFiles(t, func(name string, _ bool) {
-		if slices.Contains([]string{".go", ".js", ".proto"}, path.Ext(name)) && name != "internal/laws/words_test.go" && !strings.Contains(name, "node_modules/") {
+		if slices.Contains([]string{".go", ".js", ".proto"}, path.Ext(name)) && name != "internal/laws/words_test.go" &&
+			path.Base(name) != "deprecated.go" && !strings.Contains(name, "node_modules/") {
 			for _, violation := range wordViolations(name, readFile(t, name)) {
 				t.Error(violation)
 			}

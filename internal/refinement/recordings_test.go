@@ -1,12 +1,10 @@
 package refinement_test
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/journaltest"
 	"github.com/driftless-raft/driftless/internal/refinement"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
@@ -14,27 +12,15 @@ import (
 )
 
 // journals returns the journals of a simulated run of three servers without faults.
-func journals(t *testing.T) (names []string) {
+func journals(t *testing.T) []string {
 	t.Helper()
-	options, directory := sim.Expand(1, 3), t.TempDir()
+	options := sim.Expand(1, 3)
 	tape := trace.Tape{Options: options.Listed()}
-	var closers []func() error
-	_, err := sim.Replay(&tape, sim.ReplayOptions{Journal: func(id raft.ID) *trace.Journal {
-		file, err := os.Create(filepath.Join(directory, fmt.Sprint(id)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		j := trace.NewJournal(file, "test")
-		names, closers = append(names, file.Name()), append(closers, j.Close, file.Close)
-		return j
-	}})
-	for n := 0; n < len(closers) && err == nil; n++ {
-		err = closers[n]()
-	}
-	if err != nil {
+	create, finish := journaltest.Files(t)
+	if _, err := sim.Replay(&tape, sim.ReplayOptions{Journal: create}); err != nil {
 		t.Fatal(err)
 	}
-	return names
+	return finish()
 }
 
 func TestWithoutAServersJournalTheVerdictIsIncomplete(t *testing.T) {

@@ -73,7 +73,7 @@ func TestALogIsSealedOnceAndOnlyWhenNothingIsUnderWay(t *testing.T) {
 	r.drain()
 	r.do(r.entries(1, "b"))
 	r.open()
-	equal(t, "unsealed, after a restart", r.NeedsEndMarker(), true)
+	equal(t, "needs an end marker after a restart", r.NeedsEndMarker(), true)
 }
 
 // The file system has to note the first write to each block, and a sync waits for that.

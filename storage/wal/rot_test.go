@@ -176,7 +176,7 @@ func TestNoByteOfASealedLogCanRotWithoutBeingRecoveredOrRepairable(t *testing.T)
 }
 
 // The undetectable damage that docs/wal.md states.
-func TestRotInTheBodiesOfTheUnsealedLastBatchAloneIsTakenForATornTail(t *testing.T) {
+func TestRotInTheBodiesOfALastBatchWithoutEndMarkerIsTakenForATornTail(t *testing.T) {
 	sound := written(t, false)
 	want := sound.describe()
 	begin, end := sound.lastBatch()

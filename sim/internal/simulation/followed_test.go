@@ -2,47 +2,30 @@ package simulation
 
 import (
 	"flag"
-	"fmt"
-	"os"
-	"path/filepath"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/journaltest"
 	"github.com/driftless-raft/driftless/internal/refinement"
-	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/options"
-	"github.com/driftless-raft/driftless/trace"
 )
 
 var followedSeeds = flag.Uint64("followed", 6, "the number of runs whose journals are held to the specification")
 
 // journalsOf writes the journals of a seed's run.
-func journalsOf(t *testing.T, seed uint64, directory string) (names []string) {
+func journalsOf(t *testing.T, seed uint64) []string {
 	t.Helper()
-	var closers []func() error
-	_, err := Replay(tapeOf(new(Simulation), seed), ReplayOptions{Journal: func(id raft.ID) *trace.Journal {
-		file, err := os.Create(filepath.Join(directory, fmt.Sprint(id)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		j := trace.NewJournal(file, "test")
-		names, closers = append(names, file.Name()), append(closers, j.Close, file.Close)
-		return j
-	}})
-	for n := 0; n < len(closers) && err == nil; n++ {
-		err = closers[n]()
-	}
-	if err != nil {
+	create, finish := journaltest.Files(t)
+	if _, err := Replay(tapeOf(new(Simulation), seed), ReplayOptions{Journal: create}); err != nil {
 		t.Fatal(err)
 	}
-	return names
+	return finish()
 }
 
 func TestTheJournalsOfARunFollowTheSpecification(t *testing.T) {
 	skipShort(t)
 	var whole, inputs uint64
-	directory := t.TempDir()
 	for seed := uint64(1); seed <= *followedSeeds; seed++ {
-		v, err := refinement.Follow(journalsOf(t, seed, directory))
+		v, err := refinement.Follow(journalsOf(t, seed))
 		if err != nil || v.Refused != "" {
 			t.Errorf("seed %d: %+v, %v", seed, v, err)
 		}

@@ -2,13 +2,11 @@ package simulation
 
 import (
 	"bytes"
-	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/journaltest"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"
@@ -110,20 +108,10 @@ func TestAllThatHappensToANodeReplaysFromItsJournal(t *testing.T) {
 }
 
 func TestTheJournalsOfServersThatRestartTellOfEveryLife(t *testing.T) {
-	directory := t.TempDir()
-	var journals []*trace.Journal
-	var names []string
+	create, finish := journaltest.Files(t)
 	lives := map[uint32]int{}
 	_, err := Replay(tapeOf(&Simulation{}, 1), ReplayOptions{
-		Journal: func(id raft.ID) *trace.Journal {
-			file, err := os.Create(filepath.Join(directory, fmt.Sprint(id)))
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { _ = file.Close() }) // the journal has written all
-			names, journals = append(names, file.Name()), append(journals, trace.NewJournal(file, "test"))
-			return journals[len(journals)-1]
-		},
+		Journal: create,
 		Tell: func(e *trace.Event) {
 			if e.Kind == trace.Start {
 				lives[e.Server]++
@@ -133,11 +121,7 @@ func TestTheJournalsOfServersThatRestartTellOfEveryLife(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, j := range journals {
-		if err := j.Close(); err != nil {
-			t.Fatal(err)
-		}
-	}
+	names := finish()
 	up, starts := map[uint32]bool{}, 0
 	inputs, err := trace.Merge(names, func(e *trace.Event) {
 		switch {

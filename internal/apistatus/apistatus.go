@@ -1,0 +1,46 @@
+// Package apistatus converts a server's status to the API's messages.
+package apistatus
+
+import (
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+)
+
+// Of returns the part of a status response that a server knows without a service.
+func Of(s *server.Status) *api.StatusResponse {
+	return &api.StatusResponse{
+		Cluster: s.Identity.Cluster, Id: uint32(s.Identity.Self.ID), Incarnation: s.Identity.Self.Incarnation,
+		Role: s.Role.String(), Term: uint64(s.Term), Leader: uint32(s.Leader.ID),
+		First: uint64(s.First), Last: uint64(s.Last), Durable: uint64(s.Durable), Commit: uint64(s.Commit), Applied: uint64(s.Applied),
+		Members: Members(s), Settled: s.Settled, Core: raft.Fingerprint, Release: s.Release, NewestRelease: s.NewestRelease,
+	}
+}
+
+// Members returns the members in a status.
+func Members(status *server.Status) []*api.Member {
+	var members []*api.Member
+	for i := range status.Members {
+		m := &status.Members[i]
+		part := api.Member_LEARNER
+		switch {
+		case m.Voter:
+			part = api.Member_VOTER
+		case m.Outgoing:
+			part = api.Member_LEAVING
+		}
+		members = append(members, &api.Member{
+			Id: uint32(m.ID), Incarnation: m.Incarnation, Address: m.Address, ClientAddress: m.ClientAddress, Part: part, Match: uint64(m.Match),
+			NewestRelease: m.NewestRelease, Version: m.Version, Differs: uint64(m.Differs),
+		})
+		if status.Role == raft.Leader {
+			members[i].Heard = &m.Heard
+		}
+	}
+	return members
+}
+
+// IsFrom reports whether a response comes from a member, and not from another incarnation of it.
+func IsFrom(response *api.StatusResponse, m *api.Member) bool {
+	return response.GetId() == m.GetId() && response.GetIncarnation() == m.GetIncarnation()
+}
