@@ -14,7 +14,9 @@ import (
 // silent. It cannot detect members that it is partitioned from.
 type pendingIdentity struct {
 	tag           uint32
-	until         raft.Instant // end of the listening period; 0 if no request is pending
+	unanswered    raft.Slots   // the founders that [Node.FoundTogether] waits for
+	nonce         uint64       // of its questions
+	until         raft.Instant // end of the listening period, or the next question; 0 if no request is pending
 	identity      raft.Identity
 	bootstrap     bool // false for a join
 	configuration raft.Configuration
@@ -38,13 +40,14 @@ func (n *Node) Found(tag uint32, identity *raft.Identity, c *raft.Configuration)
 func (n *Node) Enter(tag uint32, identity *raft.Identity) { n.startListening(tag, identity) }
 
 // startListening starts the listening period. It refuses if the node has an
-// identity, stored or pending.
+// identity, stored or pending, unless it only waits for founders.
 func (n *Node) startListening(tag uint32, identity *raft.Identity) bool {
 	n.ports.Store.Stored(&n.stored)
-	if n.stored.Identity.Self.ID != 0 || n.pending.until != 0 {
+	if n.stored.Identity.Self.ID != 0 || n.pending.until != 0 && n.pending.unanswered == 0 {
 		n.refuse(tag, Reason(raft.NotEmpty))
 		return false
 	}
+	n.pending.unanswered = 0
 	n.pending.tag, n.pending.identity, n.pending.bootstrap = tag, *identity, false
 	n.pending.until = n.ports.Clock.Now() + 2*raft.Instant(n.settings.ElectionTimeout)
 	return true
@@ -53,23 +56,26 @@ func (n *Node) startListening(tag uint32, identity *raft.Identity) bool {
 // checkPendingIdentity refuses the pending request if a frame contradicts it.
 func (n *Node) checkPendingIdentity(frame []byte) {
 	a, m := &n.pending, &n.frame.Message
-	if a.until == 0 || n.frame.Decode(frame) != wire.Intact || m.Cluster != a.identity.Cluster {
+	if a.until == 0 {
 		return
 	}
-	reason := OK
-	switch {
+	switch damage := n.frame.Decode(frame); {
+	case damage == wire.RollbackCheckFrame && m.Probe && a.bootstrap:
+		n.receiveFromFounder(&a.identity, 0)
+	case damage != wire.Intact || m.Cluster != a.identity.Cluster:
 	case !a.bootstrap && m.To == a.identity.Self:
-		reason = MemberForgotten
+		n.refusePending(MemberForgotten)
 	case a.bootstrap && (m.Term > 1 || max(m.Commit, m.Index, m.Last) > 1):
 		// A cluster that is still bootstrapping has at most term 1 and its
 		// leader's one entry. A later leader reveals its log only after a
 		// reply, so the term is checked too.
-		reason = ClusterServes
+		n.refusePending(ClusterServes)
 	}
-	if reason != OK {
-		a.until = 0
-		n.refuse(a.tag, reason)
-	}
+}
+
+func (n *Node) refusePending(reason Reason) {
+	n.pending.until, n.pending.unanswered = 0, 0
+	n.refuse(n.pending.tag, reason)
 }
 
 // bootstrapOrJoin bootstraps or joins once the listening period is over. It
@@ -80,6 +86,11 @@ func (n *Node) bootstrapOrJoin(now raft.Instant) raft.Instant {
 		return Never
 	}
 	if now < a.until {
+		return a.until
+	}
+	if a.unanswered != 0 {
+		n.askFounders()
+		a.until = now + raft.Instant(n.settings.Heartbeat)
 		return a.until
 	}
 	a.until = 0

@@ -117,7 +117,8 @@ func (n *Node) Format(settings *Settings, ports *Ports, memory *Memory) bool {
 	n.refusal = raft.Refusal{Code: raft.EmptyStore}
 	n.cell = len(memory.Bytes) / len(memory.Applied)
 	n.counts = Counts{}
-	n.pending.until = 0
+	n.pending.until, n.pending.unanswered = 0, 0
+	n.history.claimed.Generation.BootID = 0
 	n.resetVolatile()
 	return true
 }
@@ -206,10 +207,14 @@ func (n *Node) Receive(frame []byte) {
 		return
 	}
 	n.counts.Received++
+	if damage == wire.RollbackCheckFrame && n.frame.Message.Probe {
+		n.receiveFromFounder(&n.stored.Identity, n.driver.Node().Term())
+		return
+	}
 	if !n.admits(wire.BootID(frame), damage == wire.RollbackCheckFrame) {
 		return
 	}
-	if refusal := n.driver.Receive(&n.frame.Message, &n.frame.Payload); refusal.Code != raft.OK {
+	if !n.receiveSubmitted() && n.driver.Receive(&n.frame.Message, &n.frame.Payload).Code != raft.OK {
 		n.counts.Refused++
 	}
 	n.applyAndAnswer()

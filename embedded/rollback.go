@@ -139,10 +139,9 @@ const (
 func (n *Node) sendStore(kind raft.MessageKind, to raft.Member, store *rollback.PeerRecord, remembered raft.Instant) {
 	m := &n.frame.Message
 	*m = raft.Message{}
-	m.Kind, m.To, m.Offset = kind, to, uint64(remembered)
-	m.Cluster, m.From = n.stored.Identity.Cluster, n.stored.Identity.Self
+	m.Kind, m.Offset = kind, uint64(remembered)
 	m.Round, m.Stamp, m.Term, m.Commit = store.Generation.BootID, raft.Instant(store.Generation.Count), store.Term, store.Index
-	n.Send(m, &n.frame.Payload)
+	n.sendAs(&n.stored.Identity, to)
 }
 
 // admits records the received message's information about stores, and reports

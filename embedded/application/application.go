@@ -2,33 +2,23 @@ package application
 
 import (
 	"github.com/driftless-raft/driftless/embedded"
-	"github.com/driftless-raft/driftless/embedded/bank"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/statemachine/session"
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 
 const (
 	millisecond = 1_000_000
 
-	// hold is how long the relays stay driven after the last lease check.
-	hold = 200 * millisecond
 	// refreshEvery is the interval between watchdog refreshes.
 	refreshEvery = 1000 * millisecond
 
-	sessions      = 16
-	responseBytes = 1 + bank.ResponseBytes // of a command within a session
-	requests      = 8
-	applied       = 32
-	appliedBytes  = 64 // a command with its response
-
-	// StateBytes is the longest snapshot of the machine: the log must have room for it.
-	StateBytes = 20 + 12 + sessions*(28+responseBytes) + bank.SnapshotBytesMax
+	requests     = 8
+	applied      = 32
+	appliedBytes = 64 // a command with its response
 )
 
 var settings = embedded.Settings{
 	Settings: raft.Settings{
-		ElectionTimeout: 500 * millisecond, Heartbeat: 100 * millisecond,
 		MaxMessageBytes: 256, MaxInflightBytes: 512, MaxUncommittedBytes: 1024, ChunkBytes: 256,
 		Reserve: 28, LeaseReads: true, MaxClockErrorPPM: 500,
 	},
@@ -42,24 +32,22 @@ var (
 	shell    embedded.Shell
 	executor embedded.Executor
 	output   embedded.Output
-	table    session.Machine
-	values   bank.Machine
+	program  Program
 
-	sessionSlots     [sessions]session.Slot
-	sessionResponses [sessions * responseBytes]byte
-	frame            [FrameBytes]byte
-	state            [StateBytes]byte
-	requestSlots     [requests]embedded.RequestSlot
-	appliedSlots     [applied]embedded.AppliedSlot
-	appliedCells     [applied * appliedBytes]byte
+	frame        [FrameBytes]byte
+	state        [StateBytes]byte
+	requestSlots [requests]embedded.RequestSlot
+	appliedSlots [applied]embedded.AppliedSlot
+	appliedCells [applied * appliedBytes]byte
 
-	ports      embedded.Ports
-	parts      embedded.Memory
-	backing    session.Memory
-	status     embedded.Status
-	lastRelays uint16  // the machine's relay state at the last poll of the relay task
-	networkID  raft.ID // the member ID that the network receives for; 0 if none
-	random     uint64  // xorshift state for Jitter
+	ports       embedded.Ports
+	parts       embedded.Memory
+	founders    raft.Configuration
+	lastApplied uint32 // entries and snapshots at the last poll of the program's task
+	status      embedded.Status
+	lastRelays  uint16  // the machine's relay state at the last poll of the relay task
+	networkID   raft.ID // the member ID that the network receives for; 0 if none
+	random      uint64  // xorshift state for Jitter
 )
 
 // Task numbers, in polling order. The watchdog task must come last.
@@ -68,42 +56,62 @@ const (
 	shellTask
 	frameTask
 	relayTask
+	programTask
 	watchdogTask
 )
 
-// Run runs the program on a board, for ever.
-func Run(b *Board) {
-	Start(b)
+// RunProgram runs a program on a board, for ever.
+func RunProgram(b *Board, p *Program) {
+	StartProgram(b, p)
 	executor.Run()
 }
 
-// Start initializes the program, as at power-on. A caller with its own main
+// StartProgram initializes a program, as at power-on. A caller with its own main
 // loop, such as a test, then calls [Turn].
-func Start(b *Board) {
-	board = *b
-	networkID, lastRelays, random = 0, 0, 0
-	values = bank.Machine{}
-	backing.Slots, backing.Responses = sessionSlots[:], sessionResponses[:]
-	table.Format(&backing, bankPort{})
+func StartProgram(b *Board, p *Program) {
+	board, program = *b, *p
+	networkID, lastRelays, lastApplied, random = 0, 0, 0, 0
+	if board.Timing == (Timing{}) {
+		board.Timing = TimingFor(0, 0)
+	}
+	if program.Snapshot == nil {
+		program.Snapshot = state[:]
+	}
+	settings.ElectionTimeout, settings.Heartbeat = board.Timing.ElectionTimeout, board.Timing.Heartbeat
 	ports.Clock, ports.Store, ports.Link, ports.Transport = port{}, board.Log, link{}, port{}
-	ports.Machine, ports.Client, ports.Notebook = port{}, port{}, nil
+	ports.Machine, ports.Client, ports.Notebook = program.Machine, port{}, nil
 	if _, is := board.Log.(embedded.StoreIn[inFlash, *nor.Log]); is {
 		ports.Notebook = notebook{}
 	}
-	parts.Frame, parts.State, parts.Requests = frame[:], state[:], requestSlots[:]
+	parts.Frame, parts.State, parts.Requests = frame[:], program.Snapshot, requestSlots[:]
 	parts.Applied, parts.Bytes = appliedSlots[:], appliedCells[:]
 	node.Format(&settings, &ports, &parts)
-	output = embedded.Output{Hold: hold}
+	output = embedded.Output{Hold: board.Timing.Hold + board.Timing.LateRelease}
 	executor.Format(board.Processor)
 	shell.Format(&node, board.Serial)
 	shell.Extend(&executor, port{})
 	shell.Greet()
-	node.Start()
+	if node.Start().Code == raft.EmptyStore && len(board.Founders) > 0 {
+		found()
+	}
 	updateAddress()
 	for task := taskID(nodeTask); task <= watchdogTask; task++ {
 		executor.Add(task)
 	}
 }
+
+// found asks the other founders to create the cluster.
+func found() {
+	founders = raft.Configuration{}
+	founders.Voters = 1<<copy(founders.Members[:], board.Founders) - 1
+	if len(board.Founders) > raft.MaxMembers || founders.Find(board.Identity.Self) == 0 {
+		shell.Answered(&badFounders)
+		return
+	}
+	node.FoundTogether(0, &board.Identity, &founders)
+}
+
+var badFounders = embedded.Answer{Outcome: embedded.Refused, Reason: embedded.Reason(raft.BadConfiguration)}
 
 // Turn polls the ready tasks once, or sleeps if there are none.
 func Turn() { executor.Turn() }
@@ -124,8 +132,11 @@ func (p taskID) Poll(now raft.Instant) raft.Instant {
 		deadline := node.Poll(now)
 		shell.Announce()
 		// Update the relays after a change of leadership or of their state.
-		if _, leads := node.Leads(); leads != (output.Term() != 0) || leads && lastRelays != values.Relays() {
+		if _, leads := node.Leads(); leads != (output.Term() != 0) || leads && lastRelays != wantedRelays() {
 			executor.Wake(relayTask)
+		}
+		if counts := node.Counts(); counts.Applied+counts.Loads != lastApplied {
+			executor.Wake(programTask)
 		}
 		return deadline
 	case shellTask:
@@ -144,7 +155,9 @@ func (p taskID) Poll(now raft.Instant) raft.Instant {
 			executor.Wake(frameTask)
 		}
 	case relayTask:
-		return driveRelays(now)
+		return driveRelays()
+	case programTask:
+		return pollProgram(now)
 	case watchdogTask:
 		return refreshWatchdog(now)
 	}
@@ -153,17 +166,18 @@ func (p taskID) Poll(now raft.Instant) raft.Instant {
 }
 
 // driveRelays outputs the machine's relay state if this board holds the lease.
-func driveRelays(now raft.Instant) raft.Instant {
+func driveRelays() raft.Instant {
+	now, hold := board.Processor.Now(), raft.Instant(board.Timing.Hold) // an earlier task may have erased
 	may := output.May(&node)
 	executor.Wake(nodeTask)
-	lastRelays = values.Relays()
+	lastRelays = wantedRelays()
 	switch {
 	case may && board.Processor.Now() < now+hold: // a flash erase may have used up the time
 		board.Relays.Drive(lastRelays, now+hold)
 	case output.Term() == 0:
 		return embedded.Never
 	}
-	return now + hold/2
+	return now + min(hold/2, raft.Instant(board.Timing.Heartbeat))
 }
 
 // refreshWatchdog refreshes the watchdog and wakes all other tasks. They are

@@ -18,6 +18,15 @@ type Board struct {
 	Network   Network
 	Relays    Relays
 	Log       embedded.Store
+	// Identity and Founders create the cluster without typing. Founders are its first
+	// voters, the same and in the same order on all boards, Identity.Self among them. They
+	// are used only while the log is empty, and only once all founders are switched on:
+	// see [embedded.Node.FoundTogether]. Without Founders, type bootstrap or join.
+	Identity raft.Identity
+	Founders []raft.Member
+	// Timing follows from the flash: see [TimingFor]. The zero value is for a log that
+	// takes no time.
+	Timing Timing
 	// Seed should differ from start to start: from a generator of random numbers, or the
 	// noise of a converter. The time of the first use is added to it.
 	Seed uint64

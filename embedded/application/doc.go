@@ -1,14 +1,15 @@
-// Package application is the program that runs on boards: a Raft server with a
-// state machine ([github.com/driftless-raft/driftless/embedded/bank]), a
-// serial shell, relays that at most one board drives, and a watchdog. A
-// [Board] supplies the hardware:
+// Package application runs a Raft server on a board, with a serial shell, relays that at
+// most one board drives, and a watchdog. A [Board] supplies the hardware, and a [Program]
+// the state machine:
 //
 //	func main() {
-//		board.OnConsole, board.OnEthernet = application.WakeShell, application.WakeFrames
-//		application.Run(&application.Board{Processor: board.Processor{}, Serial: board.Console{}, …})
+//		application.RunProgram(&application.Board{Processor: processor{}, Serial: serial{}, …}, &program)
 //	}
 //
-// A new board has no identity. Type `bootstrap` or `join` once to give it one.
+// [Run] runs the machine of package [github.com/driftless-raft/driftless/embedded/bank].
+//
+// A new board has no identity. It gets one from [Board.Founders], or when you type
+// `bootstrap` or `join`.
 //
 // There is one application on a board, so it lives in variables of the package. It runs on
 // the host as well, allocates nothing, and links without a heap.

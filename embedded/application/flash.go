@@ -47,12 +47,18 @@ func (notebook) Note(notes []byte) { flash.Note(notes) }
 // identity. If the log is refused, the board stays out of the cluster: erase
 // the flash and add the board as a new member.
 func FlashLog(d nor.Device) (embedded.Store, nor.Refusal) {
-	flashDevice.Device, flashDevice.erases = d, 0
 	flashMemory.Sectors, flashMemory.Entries, flashMemory.Bytes = flashSector[:], flashPlaces[:], flashBytes
 	flashMemory.Configurations, flashMemory.SnapshotBytes = flashConfigurations, StateBytes
 	flashMemory.Pieces[0], flashMemory.Pieces[1] = flashSides[0][:], flashSides[1][:]
-	flashMemory.Buffer, flashMemory.Notes = flashBuffer[:], embedded.NotesBytes
-	return embedded.StoreIn[inFlash, *nor.Log]{}, flash.Open(&flashDevice, &flashMemory)
+	return FlashLogIn(d, &flashMemory)
+}
+
+// FlashLogIn is [FlashLog] with sizes of your own. It fills in the Buffer and Notes of m.
+// Snapshots come in pieces of 256 bytes, and the leader reserves 28 entries of the log.
+func FlashLogIn(d nor.Device, m *nor.Memory) (embedded.Store, nor.Refusal) {
+	flashDevice.Device, flashDevice.erases = d, 0
+	m.Buffer, m.Notes = flashBuffer[:], embedded.NotesBytes
+	return embedded.StoreIn[inFlash, *nor.Log]{}, flash.Open(&flashDevice, m)
 }
 
 // Erases is how many sectors were erased since FlashLog.

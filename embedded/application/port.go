@@ -2,9 +2,7 @@ package application
 
 import (
 	"github.com/driftless-raft/driftless/embedded"
-	"github.com/driftless-raft/driftless/embedded/bank"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/statemachine"
 )
 
 // port implements the interfaces that the node and the shell call.
@@ -43,62 +41,34 @@ func (link) Send(to raft.ID, frame []byte) { board.Network.Send(uint32(to), fram
 // Answered implements [embedded.Client].
 func (port) Answered(a *embedded.Answer) { shell.Answered(a) }
 
-// Apply implements [statemachine.Machine]. The session table deduplicates
-// commands sent in a session. Typed commands have no session and go straight
-// to the bank, whose commands are idempotent.
-func (port) Apply(i raft.Index, command []byte) []byte {
-	if bank.Owns(command) {
-		return values.Apply(i, command)
-	}
-	return table.Apply(i, command)
-}
-
-// Query implements [statemachine.Machine].
-func (port) Query(question []byte) []byte { return values.Query(question) }
-
-// SnapshotBytes implements [statemachine.Machine].
-func (port) SnapshotBytes() int { return table.SnapshotBytes() }
-
-// Save implements [statemachine.Machine].
-func (port) Save(into []byte) int { return table.Save(into) }
-
-// Load implements [statemachine.Machine].
-func (port) Load(from []byte) statemachine.Damage { return table.Load(from) }
-
-// bankPort is the bank without the session table.
-type bankPort struct{}
-
-// Apply implements [statemachine.Machine].
-func (bankPort) Apply(i raft.Index, command []byte) []byte { return values.Apply(i, command) }
-
-// Query implements [statemachine.Machine].
-func (bankPort) Query(question []byte) []byte { return values.Query(question) }
-
-// SnapshotBytes implements [statemachine.Machine].
-func (bankPort) SnapshotBytes() int { return values.SnapshotBytes() }
-
-// Save implements [statemachine.Machine].
-func (bankPort) Save(into []byte) int { return values.Save(into) }
-
-// Load implements [statemachine.Machine].
-func (bankPort) Load(from []byte) statemachine.Damage { return values.Load(from) }
-
 // Help implements [embedded.Vocabulary].
-func (port) Help() string { return bank.Help }
+func (port) Help() string { return program.Help }
 
 // Parse implements [embedded.Vocabulary].
-func (port) Parse(line, into []byte) (length int, question bool) { return bank.Parse(line, into) }
+func (port) Parse(line, into []byte) (length int, question bool) {
+	if program.Parse == nil {
+		return 0, false
+	}
+	return program.Parse(line, into)
+}
 
 // Print implements [embedded.Vocabulary].
-func (port) Print(to embedded.Console, command []byte) { bank.Print(to, command) }
+func (port) Print(to embedded.Console, command []byte) {
+	if program.Print != nil {
+		program.Print(to, command)
+		return
+	}
+	for _, b := range command {
+		digits[0], digits[1] = "0123456789abcdef"[b>>4], "0123456789abcdef"[b&15]
+		to.Write(digits[:])
+	}
+}
+
+var digits [2]byte // a local would escape
 
 // PrintResponse implements [embedded.Vocabulary].
 func (port) PrintResponse(to embedded.Console, response []byte) bool {
-	if !bank.Owns(response) {
-		return false
-	}
-	bank.PrintResponse(to, response)
-	return true
+	return program.PrintResponse != nil && program.PrintResponse(to, response)
 }
 
 // Figure implements [embedded.Vocabulary].

@@ -32,6 +32,9 @@ func arithmetic() digest {
 		d.add(uint64(i / j))
 		d.add(uint64(i % (j ^ 6))) // j is odd, so this is not 0
 		d.add(uint64(i >> shift))
+
+		// A Cortex-M0+ divides 32 bits in software too.
+		d.add(uint64(int32(i)/int32(j)) ^ uint64(int32(i)%int32(j^6))<<32)
 	}
 	return d
 }

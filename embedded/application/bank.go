@@ -1,0 +1,98 @@
+package application
+
+import (
+	"github.com/driftless-raft/driftless/embedded"
+	"github.com/driftless-raft/driftless/embedded/bank"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/session"
+)
+
+const (
+	sessions      = 16
+	responseBytes = 1 + bank.ResponseBytes // of a command within a session
+
+	// StateBytes is the longest snapshot of the bank, and what [FlashLog] and [RAMLog]
+	// have room for.
+	StateBytes = 20 + 12 + sessions*(28+responseBytes) + bank.SnapshotBytesMax
+)
+
+// The bank's memory. The linker drops it unless Run or Start is used.
+var (
+	table            session.Machine
+	values           bank.Machine
+	backing          session.Memory
+	sessionSlots     [sessions]session.Slot
+	sessionResponses [sessions * responseBytes]byte
+
+	bankProgram = Program{
+		Machine: tablePort{}, Relays: func() uint16 { return values.Relays() },
+		Help: bank.Help, Parse: bank.Parse,
+		Print: func(to embedded.Console, command []byte) { bank.Print(to, command) }, PrintResponse: printBankResponse,
+	}
+)
+
+// Run is [RunProgram] for the state machine of package bank, with sessions.
+func Run(b *Board) {
+	Start(b)
+	executor.Run()
+}
+
+// Start is [StartProgram] for the bank.
+func Start(b *Board) {
+	values = bank.Machine{}
+	backing.Slots, backing.Responses = sessionSlots[:], sessionResponses[:]
+	table.Format(&backing, bankPort{})
+	StartProgram(b, &bankProgram)
+}
+
+func printBankResponse(to embedded.Console, response []byte) bool {
+	if !bank.Owns(response) {
+		return false
+	}
+	bank.PrintResponse(to, response)
+	return true
+}
+
+// tablePort is the bank with the session table.
+type tablePort struct{}
+
+// Apply implements [statemachine.Machine]. The session table deduplicates
+// commands sent in a session. Typed commands have no session and go straight
+// to the bank, whose commands are idempotent.
+func (tablePort) Apply(i raft.Index, command []byte) []byte {
+	if bank.Owns(command) {
+		return values.Apply(i, command)
+	}
+	return table.Apply(i, command)
+}
+
+// Query implements [statemachine.Machine].
+func (tablePort) Query(question []byte) []byte { return values.Query(question) }
+
+// SnapshotBytes implements [statemachine.Machine].
+func (tablePort) SnapshotBytes() int { return table.SnapshotBytes() }
+
+// Save implements [statemachine.Machine].
+func (tablePort) Save(into []byte) int { return table.Save(into) }
+
+// Load implements [statemachine.Machine].
+func (tablePort) Load(from []byte) statemachine.Damage { return table.Load(from) }
+
+// bankPort is the bank without the session table.
+type bankPort struct{}
+
+// Apply implements [statemachine.Machine].
+func (bankPort) Apply(i raft.Index, command []byte) []byte { return values.Apply(i, command) }
+
+// Query implements [statemachine.Machine].
+func (bankPort) Query(question []byte) []byte { return values.Query(question) }
+
+// SnapshotBytes implements [statemachine.Machine].
+func (bankPort) SnapshotBytes() int { return values.SnapshotBytes() }
+
+// Save implements [statemachine.Machine].
+func (bankPort) Save(into []byte) int { return values.Save(into) }
+
+// Load implements [statemachine.Machine].
+func (bankPort) Load(from []byte) statemachine.Damage { return values.Load(from) }

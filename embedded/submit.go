@@ -1,0 +1,38 @@
+package embedded
+
+import "github.com/driftless-raft/driftless/raft"
+
+// Submit proposes a command on the leader, and sends it to the leader from any other node.
+// There is no answer. Like a frame, the command may be lost, repeated or overtaken, so
+// submit the state that is wanted, not a step, until the machine shows it.
+func (n *Node) Submit(command []byte) {
+	if !n.running {
+		return
+	}
+	core := n.driver.Node()
+	n.batch[0] = raft.Entry{Data: command}
+	switch {
+	case core.Role() == raft.Leader:
+		_, _, _ = n.driver.Propose(n.batch[:1])
+		n.applyAndAnswer()
+	case core.Leader().ID != 0:
+		n.frame.Message = raft.Message{Kind: raft.Append, Last: 1}
+		n.frame.Payload.Entries = n.batch[:1]
+		n.sendAs(&n.stored.Identity, core.Leader())
+	}
+}
+
+// receiveSubmitted proposes a peer's command, and reports whether the frame was one. It
+// travels as an Append of term 0, which no leader sends. Only a leader accepts it, so it
+// cannot circle.
+func (n *Node) receiveSubmitted() bool {
+	m, entries := &n.frame.Message, n.frame.Payload.Entries
+	if m.Kind != raft.Append || m.Term != 0 || len(entries) != 1 || entries[0].Kind != raft.Command {
+		return false
+	}
+	if self := &n.stored.Identity; m.Cluster != self.Cluster || m.To != self.Self || n.peer(m.From) == nil {
+		return false
+	}
+	_, _, _ = n.driver.Propose(entries)
+	return true
+}
