@@ -25,7 +25,7 @@ func (n *Node) FoundTogether(tag uint32, identity *raft.Identity, c *raft.Config
 }
 
 // askFounders asks the founders that have not answered for their terms. The question is a
-// RollbackCheck and the answer a RollbackReply, both with Probe and the nonce as Offset.
+// RollbackCheck and the answer a RollbackCheckReply, both with Probe and the nonce as Offset.
 func (n *Node) askFounders() {
 	a := &n.pending
 	for slot := range a.configuration.Members {
@@ -44,7 +44,7 @@ func (n *Node) receiveFromFounder(self *raft.Identity, term raft.Term) {
 	switch {
 	case m.Cluster != self.Cluster || m.To != self.Self:
 	case m.Kind == wire.RollbackCheck:
-		m.Kind, m.Term = wire.RollbackReply, term
+		m.Kind, m.Term = wire.RollbackCheckReply, term
 		n.sendAs(self, m.From)
 	case a.unanswered == 0 || m.Offset != a.nonce: // an answer from before a wipe proves nothing
 	case m.Term != 0:
