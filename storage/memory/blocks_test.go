@@ -131,3 +131,12 @@ func TestMemoryThatCannotBeCutIntoBlocksIsRefused(t *testing.T) {
 		panics(t, "Format", c.want, func() { new(memory.Blocks).Format(&m) })
 	}
 }
+
+func TestASnapshotIsLoadedWholeOrNotAtAll(t *testing.T) {
+	blocks := newBlocks()
+	s := &testStore{T: t, store: blocks}
+	s.append(1, "a")
+	s.snapshot(1, "state")
+	equal(t, "bytes loaded into just enough", blocks.LoadSnapshot(make([]byte, 5)), 5)
+	equal(t, "bytes loaded into too little", blocks.LoadSnapshot(make([]byte, 4)), 0)
+}

@@ -149,3 +149,17 @@ func TestACrashForgetsASnapshotBeingReceived(t *testing.T) {
 		equal(s, "intact after another piece", s.Intact(&received), false)
 	})
 }
+
+func TestTheNextSnapshotThatArrivesLeavesThePresentOneAsItIs(t *testing.T) {
+	for _, kind := range []raft.WriteKind{raft.WriteInstall, raft.WriteInstallKeepLog} {
+		onEach(t, func(s *testStore) {
+			s.append(1, "a", "b")
+			present := leaderSnapshot(2, 1, "present")
+			s.stage(present, 0, "present")
+			s.do(raft.Write{Kind: kind, Snapshot: &present})
+			s.stage(leaderSnapshot(9, 1, "next one"), 0, "next")
+			equal(s, "the snapshot", string(s.SnapshotBytes()), "present")
+			equal(s, "its index", s.stored().Snapshot.Index, 2)
+		})
+	}
+}

@@ -1,0 +1,93 @@
+package statemachine_test
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"slices"
+	"testing"
+	"testing/iotest"
+
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+func TestAStreamIsJudgedLikeTheSameBytesInMemory(t *testing.T) {
+	whole := sealed("body")
+	inputs := [][]byte{whole, append(slices.Clone(whole), 0)}
+	for at := range whole {
+		inputs = append(inputs, whole[:at])
+		for _, value := range []byte{0, 1, 3, 0x80} {
+			changed := slices.Clone(whole)
+			changed[at] = value
+			inputs = append(inputs, changed)
+		}
+	}
+	for _, input := range inputs {
+		_, want := format.Open(input)
+		got := format.Read(bytes.NewReader(input), func(_ uint32, body io.Reader) statemachine.Damage {
+			io.Copy(io.Discard, body)
+			return statemachine.Intact
+		})
+		if got != want {
+			t.Errorf("% x is %v, and in memory %v", input, got, want)
+		}
+	}
+}
+
+func TestABodyThatIsLongerThanItsLoaderExpectsIsRefused(t *testing.T) {
+	frame := sealed("body")
+	frame = frame[:len(frame)-4] // what is left of the body could pass for the checksum
+	if got := format.Read(bytes.NewReader(frame), func(uint32, io.Reader) statemachine.Damage { return statemachine.Intact }); got != statemachine.Truncated {
+		t.Errorf("got %v", got)
+	}
+}
+
+// A flakyWriter fails one write.
+type flakyWriter struct{ failsIn int }
+
+func (w *flakyWriter) Write(p []byte) (int, error) {
+	if w.failsIn--; w.failsIn == -1 {
+		return 0, io.ErrClosedPipe
+	}
+	return len(p), nil
+}
+
+func TestAnyWriteThatFailsIsTheErrorOfItsFrame(t *testing.T) {
+	for writes, want := range []int64{0, 16, 20} {
+		written, err := format.Write(&flakyWriter{writes}, 4, func(to io.Writer) error {
+			_, err := to.Write([]byte("body"))
+			return err
+		})
+		if written != want || !errors.Is(err, io.ErrClosedPipe) {
+			t.Errorf("write %d fails: %d bytes, %v", writes, written, err)
+		}
+	}
+}
+
+// A streaming machine panics if its state is saved or loaded in one piece.
+type streaming struct {
+	statemachine.Machine
+	state bytes.Buffer
+}
+
+func (s *streaming) WriteTo(to io.Writer) (int64, error) { return s.state.WriteTo(to) }
+
+func (s *streaming) LoadFrom(from io.Reader) statemachine.Damage {
+	s.state.ReadFrom(from)
+	return statemachine.Intact
+}
+
+func TestAMachineThatStreamsIsNeverHeldInMemoryTwice(t *testing.T) {
+	var m streaming
+	var saved bytes.Buffer
+	damage := statemachine.LoadState(&m, bytes.NewBufferString("state"))
+	if err := statemachine.WriteState(&m, &saved); damage != statemachine.Intact || err != nil || saved.String() != "state" {
+		t.Errorf("loading: %v; saving: %q, %v", damage, &saved, err)
+	}
+}
+
+func TestAStreamThatBreaksOffIsNotLoaded(t *testing.T) {
+	if got := statemachine.LoadState(nil, iotest.ErrReader(io.ErrClosedPipe)); got != statemachine.Truncated {
+		t.Errorf("got %v", got)
+	}
+}
