@@ -7,12 +7,22 @@ import (
 
 	"github.com/driftless-raft/driftless/embedded/application"
 	"github.com/driftless-raft/driftless/embedded/tinygo/target"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 
-var board application.Board
+const millisecond = 1_000_000
+
+var (
+	board    application.Board
+	founders = [...]raft.Member{{ID: 1, Incarnation: 1}, {ID: 2, Incarnation: 1}, {ID: 3, Incarnation: 1}}
+)
 
 // Board starts the chip, opens the log and returns the parts. Call it once, first in main.
+//
+// GP26 and GP27 are the bits of a member ID, and ground means 1. With an ID the board
+// founds cluster 1 with the members 1/1, 2/1 and 3/1. Without one it waits for the
+// shell's bootstrap or join.
 func Board() *application.Board {
 	target.PaintStack()
 	startClocks()
@@ -32,6 +42,11 @@ func Board() *application.Board {
 	}
 	board.Processor, board.Serial, board.Network, board.Relays = processor{}, console{}, network{}, relays{}
 	board.Log, board.Seed, board.Figure = log, seed(), metric
+	board.Timing = application.TimingFor(eraseMax, programMax)
+	board.Timing.LateRelease = 0 // the state machine does not depend on interrupts
+	if id := ^get(gpioIn) >> firstIDPin & 3; id != 0 {
+		board.Identity.Cluster, board.Identity.Self, board.Founders = 1, founders[id-1], founders[:]
+	}
 	return &board
 }
 
@@ -39,8 +54,11 @@ func say(text string) { console{}.Write(unsafe.Slice(unsafe.StringData(text), le
 
 // metric returns the board's metrics for the shell's stats command.
 func metric(number int) (name string, value uint64) {
-	if number == 0 {
+	switch number {
+	case 0:
 		return "erases", uint64(application.Erases())
+	case 1:
+		return "timeoutms", uint64(board.Timing.ElectionTimeout / millisecond)
 	}
-	return target.StackFigure(number - 1)
+	return target.StackFigure(number - 2)
 }

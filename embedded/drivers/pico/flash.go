@@ -20,6 +20,9 @@ const (
 	// uncached is where the flash is read past the cache, so that each read reaches it.
 	uncached = 0x13000000
 
+	// The data sheet's longest times, tSE and tPP.
+	eraseMax, programMax = 400 * millisecond, 3 * millisecond
+
 	pageProgram = 0x02
 	sectorErase = 0x20
 )

@@ -15,7 +15,6 @@ type relays struct{}
 // before an instant, and for at most 65 seconds.
 func (relays) Drive(on uint16, until raft.Instant) {
 	const (
-		millisecond = 1_000_000
 		// The state machine takes up to 15 cycles to notice a word, start and release.
 		overhead = 6 * millisecond
 		txEmpty  = 1 << (24 + relayMachine)

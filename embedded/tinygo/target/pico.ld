@@ -7,7 +7,7 @@ MEMORY
 	RAM (rwx)       : ORIGIN = 0x20000000, LENGTH = 256K
 }
 
-_stack_size = 4K;
+_stack_size = 6K;
 
 SECTIONS
 {

@@ -1,0 +1,184 @@
+// Run by .ci/pico, which installs TinyGo and the npm packages.
+
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { gunzipSync } from 'node:zlib';
+import { Chip } from './chip.js';
+import { Cluster, second } from './cluster.js';
+import { Flash, dataSheet, logAt } from './flash.js';
+import { judge, request, run } from './powercuts.js';
+
+const root = fileURLToPath(new URL('../../../..', import.meta.url));
+const folder = mkdtempSync(join(tmpdir(), 'pico-'));
+after(() => rmSync(folder, { recursive: true }));
+
+/** @param {string} program */
+function build(program) {
+	const file = join(folder, 'program.uf2');
+	execFileSync('embedded/tinygo/build', ['-o', file, '-board', 'pico', program], { cwd: root });
+	return readFileSync(file);
+}
+
+const firmware = build('./embedded/firmware');
+
+/** Returns boards that have power. @param {Partial<ConstructorParameters<typeof Cluster>[0]>} options @param {(cluster: Cluster) => void} prepare */
+function start(options = {}, prepare = () => {}) {
+	const cluster = new Cluster({ uf2: firmware, times: dataSheet.typical, seed: 1, ...options });
+	prepare(cluster);
+	for (const board of cluster.boards) board.powerOn();
+	return cluster;
+}
+
+/** @param {Cluster} cluster */
+function removeJumpers(cluster) {
+	for (const board of cluster.boards) board.jumpers = 0;
+}
+
+/** Returns the leader once it drives relay 0. @param {Cluster} cluster */
+function driver(cluster) {
+	request(cluster, 'switch 0 on');
+	return cluster.until(() => cluster.boards.find((board) => board.drives), 'the relay');
+}
+
+test('the firmware takes at most 72 KiB of flash and 40 KiB of RAM, and half its stack', (t) => {
+	const cluster = start();
+	assert.deepEqual(run(cluster, 2).failures, []);
+	const leader = cluster.leader();
+	const [flash, ram] = [firmware.length / 2, leader.chip?.ramUsed ?? Infinity]; // half of a UF2 block is data
+	const stack = Math.max(...cluster.boards.map((board) => board.figure('stats', 'stack')));
+	t.diagnostic(`${flash} bytes of flash, ${ram} of RAM, ${stack} of the stack`);
+	assert.ok(flash <= 72 << 10 && ram <= 40 << 10 && stack <= leader.figure('stats', 'stacksize') / 2);
+});
+
+test('a program that allocates does not link', () => {
+	const flags = ['-o', join(folder, 'x.uf2'), '-board', 'pico', './embedded/proof/allocating'];
+	assert.match(spawnSync('embedded/tinygo/build', flags, { cwd: root, encoding: 'utf8' }).stderr, /could not find symbol runtime.alloc/);
+});
+
+for (const program of ['./embedded/proof/core', './embedded/proof/server']) {
+	test(`${program} computes on a Cortex-M0+ what it does on the host`, () => {
+		const flash = new Flash(dataSheet.typical, Math.random);
+		flash.install(build(program));
+		const chip = new Chip(flash, Math.random, 0);
+		let printed = '';
+		// Without the driver, TinyGo's runtime prints to this address and ends with a breakpoint.
+		const write = chip.writeUint8.bind(chip);
+		chip.writeUint8 = (address, byte) => (address === 0x4000c000 ? (printed += String.fromCharCode(byte & 0xff)) : write(address, byte));
+		assert.throws(() => chip.run(60 * second), /trapped/);
+		const host = spawnSync('go', ['run', '-tags=driftless_board', program], { cwd: root, encoding: 'utf8' });
+		assert.match(printed, /^\w+ [0-9a-f]{16}\n/);
+		assert.equal(printed, host.stderr);
+	});
+}
+
+test('a Pico resumes with the flash that 0.6.0 has written', () => {
+	const sample = join(root, 'internal/released/testdata/0.6.0/board');
+	const image = gunzipSync(readFileSync(`${sample}.img.gz`));
+	/** @type {{Said: string[]}} */
+	const { Said: said } = JSON.parse(readFileSync(`${sample}.json`, 'utf8'));
+	const cluster = start({ boards: 1 }, ({ boards }) => boards[0].flash.bytes.set(image, logAt));
+	for (let i = 0; i < said.length; i += 2) assert.equal(`done ${request(cluster, said[i])}`, said[i + 1]);
+	request(cluster, 'set limit 100');
+	cluster.boards[0].powerOff();
+	cluster.boards[0].flash.install(firmware);
+	cluster.boards[0].powerOn();
+	assert.equal(request(cluster, 'get limit'), '"100"');
+});
+
+test('one or two boards without jumpers make a cluster by typed commands', () => {
+	for (const members of [['1/1'], ['1/1', '2/1']]) {
+		const cluster = start({ boards: members.length }, removeJumpers);
+		for (const board of cluster.boards) board.ask('status');
+		cluster.boards.forEach((board, i) => (board.catchUp(), board.terminal?.type(`bootstrap 1 ${members[i]} ${members.join(' ')}`)));
+		assert.equal(request(cluster, 'set limit 72'), '"72"');
+	}
+});
+
+test('a leader that locks up releases its relay before another drives it, and its watchdog fires', () => {
+	const cluster = start();
+	const { chip, id } = driver(cluster);
+	assert.ok(chip);
+	// Its UARTs would overflow, which is no fault of the driver here.
+	for (const uart of chip.lines) uart.receive = () => {};
+	chip.lockedUp = true;
+	cluster.until(() => cluster.events.some(({ what }) => what === 'watchdog'), 'the watchdog');
+	cluster.until(() => cluster.boards.some((board) => board.id !== id && board.drives), 'the next relay');
+	const { drops, overlaps, resets } = judge(cluster.events);
+	assert.deepEqual([drops.length, overlaps.length, resets.length], [1, 0, 1]);
+});
+
+test('a seed gives the same run each time, and another seed another', () => {
+	const [first, again, other] = [1, 1, 2].map((seed) => {
+		const cluster = start({ seed });
+		run(cluster, 1);
+		return cluster.events;
+	});
+	assert.deepEqual(first, again);
+	assert.notDeepEqual(first, other);
+});
+
+// The tests below show that the checks can fail.
+
+test('flash that forgets its last writes in a power cut is noticed', () => {
+	const cluster = start();
+	driver(cluster);
+	request(cluster, 'set z 1');
+	cluster.pass(second);
+	const earlier = cluster.boards.map((board) => board.flash.bytes.slice());
+	const { failures } = run(cluster, 1, () => {
+		if (cluster.boards.every((board) => !board.chip)) cluster.boards.forEach((board, i) => board.flash.bytes.set(earlier[i]));
+	});
+	assert.match(failures.join('\n'), /^lost: /m);
+});
+
+test('erases far beyond the data sheet are noticed as drops and elections', () => {
+	const cluster = start();
+	const leader = driver(cluster);
+	leader.flash.times = { ...dataSheet.maximum, erase: 5 * second };
+	for (const erases = leader.flash.counts.erase; leader.flash.counts.erase === erases; ) request(cluster, 'set z 1');
+	cluster.pass(second);
+	const { drops, elections } = judge(cluster.events);
+	assert.ok(drops.length > 0 && elections.length > 0);
+});
+
+test('a late leader is noticed', () => {
+	const cluster = start();
+	const { failures } = run(cluster, 1, () => (cluster.silentUntil = cluster.now + 6 * second));
+	assert.match(failures.join('\n'), /^late: 1 of 1/m);
+});
+
+test('two boards that drive at once are noticed', () => {
+	const cluster = start();
+	const leader = driver(cluster);
+	// The follower's state machine is given relay 0 for a second.
+	const follower = cluster.boards[leader.id % 3];
+	follower.catchUp();
+	follower.chip?.pio[0].machines[2].writeFIFO((1000 << 16) | 1);
+	cluster.pass(0.1 * second);
+	assert.equal(judge(cluster.events).overlaps.length, 1);
+});
+
+test('an interrupt handler that runs from a busy flash is noticed', () => {
+	const cluster = start();
+	const leader = driver(cluster);
+	leader.flash.onStart = () => leader.chip && (leader.chip.core.PM = false);
+	assert.throws(() => request(cluster, 'set z 1'), /while it was not mapped/);
+});
+
+test('a power cut leaves a program and an erase half done', () => {
+	const flash = new Flash(dataSheet.typical, start({ boards: 0 }).random);
+	const address = [logAt >> 16, 0, 0];
+	const page = () => new Set(flash.bytes.subarray(logAt, logAt + 256)).size;
+	for (const [command, operation] of /** @type {const} */ ([[[0x02, ...address, ...Array(256).fill(0)], 'program'], [[0x20, ...address], 'erase']])) {
+		flash.execute([0x06], 0);
+		flash.execute([...command], 0);
+		assert.equal(flash.stop(dataSheet.typical[operation] / 2), operation);
+		assert.ok(page() > 100);
+		flash.bytes.fill(0, logAt);
+	}
+});
