@@ -24,8 +24,8 @@ type certificatesCommand struct {
 	Dir      string        `default:"certificates" placeholder:"DIR" help:"Directory of the authorities and certificates (${default})."`
 	Server   []string      `sep:"none" placeholder:"HOST,HOST" help:"DNS names and IP addresses of one server. Repeat it for each server."`
 	Client   []string      `sep:"none" placeholder:"NAME" help:"Name of a client. Repeat it for each client."`
-	Renew    bool          `help:"Renew all certificates in the directory, with the same names and authorities."`
-	ValidFor time.Duration `default:"8760h" placeholder:"TIME" help:"Lifetime of the certificates (${default}, a year). Authorities last ten years."`
+	Renew    bool          `help:"Renew the servers' and clients' certificates, with the same names and authorities."`
+	ValidFor time.Duration `default:"8760h" placeholder:"TIME" help:"Lifetime of the certificates (${default}, a year), at most their authority's. Authorities last ten years."`
 	JSON     bool          `help:"Print one JSON object instead of lines."`
 }
 

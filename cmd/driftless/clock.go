@@ -13,11 +13,11 @@ type clockCommand struct {
 
 // A clockReport is the output of `check clock`.
 type clockReport struct {
-	// The clock keeps running while the system is suspended. That says nothing about a paused virtual machine.
+	// The clock is known to run while the system is suspended. That says nothing about a paused virtual machine.
 	CountsSuspendedTime bool             `json:"counts_suspended_time"`
 	Machine             platform.Machine `json:"machine"`      // physical, virtual, or unknown
 	Leases              bool             `json:"leases"`       // lease-reads works on this machine without trust-vm-clock
-	Synchronized        bool             `json:"synchronized"` // NTP corrects the clock's rate
+	Synchronized        bool             `json:"synchronized"` // NTP is known to correct the clock's rate
 	// The correction of the clock's rate by its frequency and tick, in parts per million. Without NTP the drift is unknown.
 	CorrectionPPM float64 `json:"correction_ppm"`
 }

@@ -15,11 +15,11 @@ type clusterCommand struct {
 	Promote   promoteCommand   `cmd:"" help:"Give a learner a vote."`
 	Remove    removeCommand    `cmd:"" help:"Remove a member."`
 	Transfer  transferCommand  `cmd:"" help:"Transfer leadership to another server."`
-	Snapshot  snapshotCommand  `cmd:"" help:"Take a snapshot on every server and compact its log. This is not a backup: see 'driftless cluster backup'."`
+	Snapshot  snapshotCommand  `cmd:"" help:"Take a snapshot on each server that answers, and compact its log. This is not a backup: see 'driftless cluster backup'."`
 	Finalize  finalizeCommand  `cmd:"" name:"finalize-upgrade" help:"Make an upgrade final: programs that don't support the new release can't rejoin afterwards."`
 	Rollout   rolloutCommand   `cmd:"" help:"Replace outdated pods on Kubernetes, a running one only while no other voter is missing. The Helm chart runs it."`
 	Backup    backupCommand    `cmd:"" help:"Write a consistent backup of all keys to a file."`
-	Restore   restoreCommand   `cmd:"" help:"Restore a backup into a new cluster, or create one from it."`
+	Restore   restoreCommand   `cmd:"" help:"Create a cluster from a backup, or add its missing keys to one."`
 	Recover   recoverCommand   `cmd:"" help:"Last resort when most disks are lost: read one stopped server's directory, and create a new cluster from it."`
 }
 

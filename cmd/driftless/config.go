@@ -14,7 +14,7 @@ import (
 // configCommand is `driftless config`.
 type configCommand struct {
 	Check   configCheck   `cmd:"" help:"Check a settings file without starting a server."`
-	Example configExample `cmd:"" help:"Print a settings file with all defaults."`
+	Example configExample `cmd:"" help:"Print a file that lists all settings."`
 }
 
 type configCheck struct {
@@ -53,7 +53,7 @@ func (g *configCheckResult) writeText(out io.Writer) {
 
 type configExample struct{}
 
-// Run prints a settings file with all defaults.
+// Run prints a file that lists all settings.
 func (configExample) Run(s streams, k *kong.Kong) error {
 	out := bufio.NewWriter(s.out)
 	fmt.Fprint(out, "# Settings of a server: driftless serve --config FILE\n"+

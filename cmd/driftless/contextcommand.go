@@ -32,7 +32,7 @@ type contextListResult struct {
 
 type listedContext struct {
 	Name    string `json:"name"`              // the context's name
-	Used    bool   `json:"used"`              // commands use it unless --context is given
+	Used    bool   `json:"used"`              // it is the current one
 	Problem string `json:"problem,omitempty"` // why it can't be used
 	clusterContext
 }
@@ -80,7 +80,7 @@ type contextUseCommand struct {
 
 // A contextResult is the output of `context use` and `context add`.
 type contextResult struct {
-	Context string `json:"context"` // the context that commands use from now on
+	Context string `json:"context"` // the new current context
 }
 
 func (c *contextResult) writeText(out io.Writer) {
@@ -100,7 +100,7 @@ func (c *contextUseCommand) Run(s streams) error {
 }
 
 type contextAddCommand struct {
-	Name        string   `arg:"" help:"Name of the context: up to 64 letters, digits, dots, dashes and underscores, beginning with a letter or digit."`
+	Name        string   `arg:"" help:"Name of the context: up to 64 ASCII letters, digits, dots, dashes and underscores, beginning with a letter or digit."`
 	Servers     []string `arg:"" placeholder:"HOST:PORT" help:"Client addresses of the cluster's servers. One is enough; more help when it is down."`
 	CA          string   `name:"ca" placeholder:"FILE" help:"CA certificate (PEM) that the servers' certificates are checked against."`
 	Certificate string   `placeholder:"FILE" help:"Certificate to present to the servers."`

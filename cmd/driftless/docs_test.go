@@ -147,13 +147,13 @@ func (s *source) kind(of ast.Expr) (kind, inner string) {
 
 const referenceHead = `# The command line
 
-´driftless help COMMAND´ says more about each command, including any exit codes of its own. Defaults are in parentheses.
+´driftless help COMMAND´ says more. Some commands have exit codes of their own. Defaults are in parentheses.
 ´go test ./cmd/driftless -run Reference -update´ generates this page.
 
 The ´kv´ commands also work without ´kv´, and ´status´ is ´cluster status´. Keys and values that look like flags go after ´--´.
 
-Results go to standard output; errors and progress go to standard error. With ´--json´, a command prints one object per line,
-with the fields listed under *JSON*. Those marked ´?´ may be absent, and later versions may add fields.
+Results go to standard output; errors and progress go to standard error. Commands that list fields under *JSON* accept ´--json´,
+and then print one object per line. Fields marked ´?´ may be absent, and later versions may add more.
 A field without a description means the same as the last one of its name.
 
 | Exit code | Meaning |
@@ -162,11 +162,11 @@ A field without a description means the same as the last one of its name.
 
 ## Common flags
 
-The ´kv´, ´cluster´ and ´bench´ commands accept these, unless noted otherwise.
+The ´kv´, ´cluster´ and ´bench´ commands accept these, unless noted otherwise. Contexts of ´up´ use no proxy.
 
 %s
 Each flag of ´serve´ but ´--config´ is also a field of the settings file and a variable: ´--log-level´, ´log-level´, ´DRIFTLESS_LOG_LEVEL´.
-Flags override variables, which override the file. ´config check´ accepts them, too. Contexts are stored under ´XDG_STATE_HOME´, if set.
+Flags override variables, which override the file. ´config check´ accepts them, too. Contexts are stored under ´XDG_STATE_HOME´, if absolute.
 `
 
 // A referencePage is docs/cli.md. It describes common flags, and the fields of each type, once.

@@ -20,7 +20,7 @@ import (
 type explainCommand struct {
 	Files      []string      `arg:"" optional:"" name:"file" placeholder:"FILE" help:"Recording of a simulated run (tape or trace), or of servers: journals, data directories, or archives from the admin port."`
 	Seed       *seedRange    `placeholder:"N" help:"Run this seed instead, or the first failing seed of a range A-B."`
-	Output     string        `short:"o" placeholder:"FILE" help:"File for the report (named after the recording)."`
+	Output     string        `short:"o" placeholder:"FILE" help:"File for the report (named after the recording or seed)."`
 	Open       bool          `help:"Open the page in a browser."`
 	ShrinkTime time.Duration `default:"3s" placeholder:"TIME" help:"Maximum time for shrinking a failure to the steps it needs (${default})."`
 	AnyCore    bool          `help:"No longer needed: recordings of every core are accepted."`

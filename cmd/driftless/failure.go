@@ -18,7 +18,7 @@ import (
 type failureFlags struct {
 	Shrink     bool          `default:"true" negatable:"" help:"Shrink the first failure to the steps it needs, and explain them (on)."`
 	ShrinkTime time.Duration `default:"5s" placeholder:"TIME" help:"Maximum time for shrinking (${default})."`
-	Out        string        `default:"driftless-failures" placeholder:"DIR" help:"Directory for the failure's recordings and regression test (${default}). An empty name writes none."`
+	Out        string        `default:"driftless-failures" placeholder:"DIR" help:"Directory for the shrunk failure's recordings and regression test (${default}). An empty name writes none."`
 }
 
 // A failure describes the first seed that failed.

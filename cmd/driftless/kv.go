@@ -110,7 +110,7 @@ func (s streams) value(given *string, replaces bool) ([]byte, error) {
 }
 
 type putCommand struct {
-	Key    string  `arg:"" help:"Key of 1 to 1,024 bytes."`
+	Key    string  `arg:"" help:"Key: 1 to 1,024 bytes of UTF-8."`
 	Value  *string `arg:"" optional:"" help:"Value of up to 1 MiB; read from standard input if omitted. Quote variables: an unset one is no value."`
 	target `embed:""`
 }
@@ -138,7 +138,7 @@ func (p *putCommand) Run(s streams) error {
 
 // freshness holds the flags that choose the kind of read.
 type freshness struct {
-	Lease bool           `xor:"freshness" help:"Let the leader answer from its lease, without asking the other servers. Linearizable as long as clock drift stays within its --clock-error."`
+	Lease bool           `xor:"freshness" help:"Let the leader answer from its lease, if it has one. Linearizable as long as clock drift stays within its --clock-error."`
 	Stale *time.Duration `xor:"freshness" placeholder:"TIME" help:"Read from any server, accepting data up to TIME old, such as 5s, or of any age with 0."`
 }
 

@@ -16,7 +16,7 @@ import (
 const (
 	exitOK          = 0   // success
 	exitFailed      = 1   // negative result, such as a broken rule, a missing key or another revision
-	exitUsage       = 2   // bad usage, or no server can be reached
+	exitUsage       = 2   // bad usage or, without a proxy, no reachable server
 	exitOutput      = 3   // the result could not be written
 	exitRefused     = 4   // nothing was done: no answer came in time, or the request was refused
 	exitUnknown     = 5   // the outcome is unknown, or only a part was done

@@ -193,7 +193,7 @@ func membersLeft(servers []serverStatus) string {
 }
 
 type transferCommand struct {
-	To     uint32 `arg:"" optional:"" help:"ID of the next leader (the reachable voter with the longest log)."`
+	To     uint32 `arg:"" optional:"" help:"ID of the next leader (the other reachable voter with the longest log)."`
 	target `embed:""`
 }
 

@@ -15,8 +15,8 @@ import (
 
 type recoverCommand struct {
 	Directory string          `arg:"" help:"Data directory of a stopped server. It is not changed."`
-	Servers   []serverAddress `arg:"" optional:"" placeholder:"ID=HOST:PORT" help:"Empty servers to create a new cluster of, with every key that the directory holds."`
-	Backup    string          `placeholder:"FILE" help:"Write every key that the directory holds to a new file, for 'driftless cluster restore'."`
+	Servers   []serverAddress `arg:"" optional:"" placeholder:"ID=HOST:PORT" help:"Empty servers to create a new cluster of, with the directory's readable keys."`
+	Backup    string          `placeholder:"FILE" help:"Write the readable keys to a new file instead, for 'driftless cluster restore'."`
 	target    `embed:"" set:"timeout=Time to wait for each step"`
 }
 
@@ -53,7 +53,7 @@ type recovery struct {
 	Last      uint64 `json:"last"`               // index of the last entry of its log
 	LastTerm  uint64 `json:"last_term"`          // of that entry
 	Read      uint64 `json:"read"`               // index of the last entry that could be read
-	Keys      uint64 `json:"keys"`               // the number of keys after all entries
+	Keys      uint64 `json:"keys"`               // the number of keys after that entry
 	Uncertain uint64 `json:"uncertain"`          // keys that were written or deleted by entries that may not be committed
 	Damage    string `json:"damage,omitempty"`   // why not all could be read, or the data may be outdated or wrong
 	Backup    string `json:"backup,omitempty"`   // the file that was written

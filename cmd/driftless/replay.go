@@ -19,9 +19,9 @@ import (
 // replayCommand is `driftless replay`.
 type replayCommand struct {
 	Files   []string `arg:"" name:"file" placeholder:"FILE" help:"Tape, journal or trace; or recordings of several servers: journals, data directories, or archives from the admin port."`
-	Until   string   `placeholder:"WHEN" help:"Stop at this time, such as 1.5s, or at this event number, and show all servers."`
-	Trace   string   `placeholder:"FILE" help:"Write all events to a trace file, for viewers."`
-	Journal string   `placeholder:"DIR" help:"Write each server's journal to this directory."`
+	Until   string   `placeholder:"WHEN" help:"Stop at this time, such as 1.5s, or at this event number."`
+	Trace   string   `placeholder:"FILE" help:"Write the replayed events to a trace file, for viewers."`
+	Journal string   `placeholder:"DIR" help:"For a tape: write each server's journal to this directory."`
 	AnyCore bool     `help:"No longer needed: recordings of every core are accepted."`
 	JSON    bool     `help:"Print one JSON object instead of a summary."`
 	Verbose bool     `short:"v" help:"Print a line for each event."`
@@ -62,10 +62,10 @@ func (c *replayCommand) Validate() error {
 type replayResult struct {
 	Format   string           `json:"format"`                      // tape, journal or trace
 	Core     string           `json:"core"`                        // of the recording
-	Events   uint64           `json:"events"`                      // the number of replayed events
+	Events   uint64           `json:"events"`                      // the number of replayed events or inputs
 	Hash     string           `json:"hash,omitempty"`              // the hash of the replay, in hexadecimal
 	Recorded string           `json:"recorded_hash,omitempty"`     // the hash that the recording ends with
-	Equal    bool             `json:"equal"`                       // the replay matches the recording, as far as it went
+	Equal    bool             `json:"equal"`                       // no difference was found; traces and halted tapes are not compared
 	Halted   bool             `json:"halted,omitempty"`            // it was stopped before its end
 	Rule     string           `json:"rule,omitempty"`              // the broken rule
 	What     string           `json:"what,omitempty"`              // how the failure showed

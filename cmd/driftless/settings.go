@@ -42,27 +42,27 @@ type settings struct {
 	PeerName        string `group:"Certificates" placeholder:"NAME" help:"DNS name that all server certificates contain and no client certificate does."`
 	Plaintext       bool   `group:"Certificates" help:"Serve without certificates on an address that other machines can reach: they can then read and write everything."`
 
-	Operators []string `group:"Certificates" placeholder:"NAME,NAME" help:"Common names or DNS names of the certificates that may change members or the leader, and take snapshots, backups and restores. The servers' own must be among them. Every client may if unset."`
+	Operators []string `group:"Certificates" placeholder:"NAME,NAME" help:"Common names or DNS names of the certificates that may change members, leader or release, and take snapshots, backups and restores. The servers' own must be among them. Every client may if unset."`
 
 	ElectionTimeout time.Duration `group:"Time" default:"500ms" placeholder:"TIME" help:"Shortest time without a leader before a server starts an election (${default}). Use the same on all servers."`
 	Heartbeat       time.Duration `group:"Time" placeholder:"TIME" help:"Interval of the leader's heartbeats: at most a third of --election-timeout (a fifth of it). Use the same on all servers."`
-	LeaseReads      bool          `group:"Time" help:"Let the leader answer reads from its lease, without asking the other servers. All must have the same --election-timeout and --heartbeat. Relies on clocks: see 'driftless check clock'."`
+	LeaseReads      bool          `group:"Time" help:"On Linux, let the leader answer lease reads without asking the other servers. All must have the same --election-timeout and --heartbeat. Relies on clocks: see 'driftless check clock'."`
 	TrustVMClock    bool          `group:"Time" name:"trust-vm-clock" help:"Use --lease-reads in a virtual machine, too. Safe only if its clock never stops while it is paused or migrated."`
 	ClockError      uint32        `group:"Time" default:"500" placeholder:"PPM" help:"Largest clock drift to allow for, in parts per million (${default}). What a time service can slew is added."`
 
 	Join    string `group:"Membership" placeholder:"HOST:PORT" help:"Client address of a member of the cluster to join, as --id, if the data directory is empty."`
-	ID      uint32 `group:"Membership" name:"id" placeholder:"ID" help:"Member ID to join as: a number above 0, unique in the cluster."`
+	ID      uint32 `group:"Membership" name:"id" placeholder:"ID" help:"Member ID to join as: above 0, and unused unless --replace is set."`
 	Replace bool   `group:"Membership" help:"Replace the member that has this ID. That is one that is lost for good, or this server before it lost its disk."`
 	Learner bool   `group:"Membership" help:"Join as a learner, without a vote."`
 	Wait    bool   `group:"Membership" help:"Keep trying to join, also when restarted after a removal. For programs that start servers: it waits while there is no cluster at --join or the ID is in use."`
 
 	QuotaBytes     int64   `group:"Limits" placeholder:"BYTES" help:"Size of the store, as in a backup, beyond which writes that add data are refused (about a quarter of the memory). A negative number sets no limit."`
 	SnapshotRate   int     `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum rate at which a snapshot is sent to another server, in bytes per second (${default})."`
-	JournalBytes   int64   `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum size of the recording in the data directory, for 'driftless replay' (${default}). A negative number turns recording off."`
-	Events         int     `group:"Limits" default:"10000" placeholder:"N" help:"Maximum number of recent changes kept for watches that resume (${default})."`
-	AdminAddress   string  `group:"Observability" placeholder:"HOST:PORT" help:"Address for metrics, health checks and profiles. It has no authentication. Off unless set."`
+	JournalBytes   int64   `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Approximate maximum size of the recording in the data directory, for 'driftless replay' (${default}). A negative number turns recording off."`
+	Events         int     `group:"Limits" default:"10000" placeholder:"N" help:"Number of recent changes kept for watches that resume, within 64 MiB (${default})."`
+	AdminAddress   string  `group:"Observability" placeholder:"HOST:PORT" help:"Address for the console, metrics, health checks and diagnostics. It has no authentication. Off unless set."`
 	TraceCollector string  `group:"Observability" placeholder:"URL" help:"Collector that traces are sent to, by OTLP over gRPC, such as http://127.0.0.1:4317. Off unless set."`
-	TraceRate      float64 `group:"Observability" default:"1" placeholder:"N" help:"Maximum number of requests per second to trace of those that their callers do not trace (${default})."`
+	TraceRate      float64 `group:"Observability" default:"1" placeholder:"N" help:"Maximum number of requests per second to trace of those without a trace context (${default})."`
 
 	backupSettings `embed:""`
 

@@ -22,7 +22,7 @@ import (
 type simCommand struct {
 	Seeds     seedRange     `default:"1-200" placeholder:"A-B" help:"Range of seeds to run (${default})."`
 	For       time.Duration `placeholder:"TIME" help:"Run seeds from the first one on for this long, such as 10m, and show how many new abstract states were found over time."`
-	Nodes     int           `default:"0" placeholder:"N" help:"Number of nodes of every cluster, 1 to 16 (chosen by each seed)."`
+	Nodes     int           `default:"0" placeholder:"N" help:"Initial number of nodes of every cluster, 1 to 16 (chosen by each seed)."`
 	Spec      bool          `help:"Also check every step against the specification (package spec)."`
 	Lemmas    bool          `help:"Like --spec, and also evaluate the lemmas of the specification's proof."`
 	Histories bool          `default:"true" negatable:"" help:"Check that the clients' operations were linearizable (on)."`

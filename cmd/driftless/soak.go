@@ -22,7 +22,7 @@ type soakCommand struct {
 	Every time.Duration `default:"10s" placeholder:"TIME" help:"Pause before each step (${default})."`
 	Rate  int           `default:"10" placeholder:"N" help:"Approximate limit of writes per second, and of reads: 1 to 10,000 (${default})."`
 	From  string        `type:"existingfile" placeholder:"FILE" help:"Older driftless program that the cluster begins with, and is upgraded from."`
-	Only  []string      `placeholder:"STEP" help:"Do only these steps, after the upgrade."`
+	Only  []string      `placeholder:"STEP" help:"Do only these steps, after any upgrade."`
 	Seed  *uint64       `placeholder:"N" help:"Seed for the choice of steps and servers (a random one). Timing still depends on the machine."`
 	Keep  bool          `help:"Keep the servers' settings, logs, profiles and data even if no check fails."`
 	JSON  bool          `help:"Print one JSON object at the end, and the calendar on standard error."`

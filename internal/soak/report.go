@@ -25,7 +25,7 @@ type Report struct {
 	ClientImpact
 
 	Steps    map[string]int    `json:"steps"`    // how often each step was completed
-	Skipped  map[string]string `json:"skipped"`  // the reason for each step or check that was not done
+	Skipped  map[string]string `json:"skipped"`  // why steps or checks were left out
 	Growth   []Growth          `json:"growth"`   // of the server process that has lived longest
 	Calendar []Entry           `json:"calendar"` // the last 1,000 steps
 }
