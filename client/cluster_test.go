@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/leaks"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
@@ -31,10 +32,23 @@ func (c *cluster) newClient() *client.Client {
 	for _, s := range c.Services {
 		config.Servers = append(config.Servers, s.Address())
 	}
-	created, err := client.New(config)
+	return newClient(c.TB, config)
+}
+
+// newClient returns a client that is closed when the test ends. By then it must hold nothing for requests, and after
+// that its goroutines must end.
+func newClient(t testing.TB, config *client.Config) *client.Client {
+	t.Helper()
+	leaks.Check(t)
+	c, err := client.New(config)
 	if err != nil {
-		c.Fatal(err)
+		t.Fatal(err)
 	}
-	c.Cleanup(func() { _ = created.Close() })
-	return created
+	t.Cleanup(func() {
+		if changes, searches, calls := c.InUse(); changes+searches+calls > 0 && !t.Failed() {
+			t.Errorf("after the test, the client still counts %d changes, %d searches for the leader and %d calls", changes, searches, calls)
+		}
+		_ = c.Close()
+	})
+	return c
 }

@@ -109,12 +109,7 @@ func (r *remoteCluster) through(servers ...raft.ID) *client.Client {
 	for _, id := range servers {
 		config.Servers = append(config.Servers, r.Services[id].Address())
 	}
-	c, err := client.New(config)
-	if err != nil {
-		r.Fatal(err)
-	}
-	r.Cleanup(func() { _ = c.Close() })
-	return c
+	return newClient(r.TB, config)
 }
 
 // bypasses reports whether a client can put a key without a server.

@@ -36,11 +36,7 @@ func TestAChangeFailsWithoutADeadlineWhenAllDisksAreFull(t *testing.T) {
 	cluster := servicetest.StartCluster(t, nil, func(id raft.ID, c *service.Config) {
 		c.Server.Directory, c.Server.JournalBytes = filepath.Join(disks[id], "store"), -1
 	})
-	c, err := client.New(&client.Config{Servers: []string{cluster.Services[1].Address(), cluster.Services[2].Address()}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := newClient(t, &client.Config{Servers: []string{cluster.Services[1].Address(), cluster.Services[2].Address()}})
 	if _, err := c.Put(t.Context(), "first", []byte("1")); err != nil {
 		t.Fatal(err)
 	}
@@ -55,6 +51,7 @@ func TestAChangeFailsWithoutADeadlineWhenAllDisksAreFull(t *testing.T) {
 		}
 	}
 	large := make([]byte, 1<<19)
+	var err error
 	for count := 0; err == nil; count++ {
 		if _, err = c.Put(t.Context(), "large", large); count > 100 {
 			t.Fatal("the disks never got full")

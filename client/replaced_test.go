@@ -235,12 +235,7 @@ func TestAClientWithAConfiguredClusterIsRefusedByOthers(t *testing.T) {
 		for _, s := range c.Services {
 			config.Servers = append(config.Servers, s.Address())
 		}
-		one, err := client.New(config)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = one.Close() })
-		return one
+		return newClient(t, config)
 	}
 	own, foreign := bound(7), bound(9)
 	if _, err := own.Put(t.Context(), "key", nil); err != nil {
@@ -265,11 +260,7 @@ func TestAClientWaitsForItsClusterThoughOneAddressBelongsToAnother(t *testing.T)
 	t.Parallel()
 	c, other := startCluster(t, 0), startCluster(t, 0)
 	other.Replace(8)
-	own, err := client.New(&client.Config{Servers: []string{other.Services[other.Leader()].Address(), c.Services[1].Address(), c.Services[2].Address()}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = own.Close() })
+	own := newClient(t, &client.Config{Servers: []string{other.Services[other.Leader()].Address(), c.Services[1].Address(), c.Services[2].Address()}})
 	if _, err := own.Put(t.Context(), "first", nil); err != nil || !c.has("first", "") { // the second address is asked first
 		t.Fatalf("the client belongs to the other cluster: %v", err)
 	}
@@ -311,11 +302,7 @@ func TestAClientIgnoresAnAddressThatNowBelongsToAnotherCluster(t *testing.T) {
 	if err := stranger.Server().Bootstrap(t.Context(), &raft.Identity{Cluster: 9, Self: self}, &alone); err != nil {
 		t.Fatal(err)
 	}
-	foreign, err := client.New(&client.Config{Servers: []string{stranger.Address()}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer foreign.Close()
+	foreign := newClient(t, &client.Config{Servers: []string{stranger.Address()}})
 	if _, err := foreign.Put(t.Context(), "key", []byte("foreign")); err != nil {
 		t.Fatal(err)
 	}

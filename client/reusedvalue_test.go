@@ -16,11 +16,7 @@ import (
 func TestACallersBufferIsNotReadAfterThePutHasReturned(t *testing.T) {
 	t.Parallel()
 	c := servicetest.StartCluster(t, nil, nil)
-	store, err := client.New(&client.Config{Servers: []string{c.Services[c.Leader()].Address()}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer store.Close()
+	store := newClient(t, &client.Config{Servers: []string{c.Services[c.Leader()].Address()}})
 	const callers, puts, length = 16, 100, 60_000
 	given, written := bytes.Repeat([]byte{1}, length), bytes.Repeat([]byte{2}, length)
 	var tasks sync.WaitGroup

@@ -77,11 +77,7 @@ func TestAClientOfASuspendedLeaderAsksAnotherServerForTheNewOne(t *testing.T) {
 		api.RegisterClusterServer(s, &next)
 	})
 	silent := serve(t, func(s *grpc.Server, _ string) { api.RegisterKeyValueServer(s, suspended{}) })
-	c, err := client.New(&client.Config{Servers: []string{leader, silent}}) // the last is tried first
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := newClient(t, &client.Config{Servers: []string{leader, silent}}) // the last is tried first
 	if revision, err := c.Put(t.Context(), "key", nil); err != nil || revision != 7 {
 		t.Fatalf("revision %d, %v", revision, err)
 	}

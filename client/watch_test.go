@@ -40,11 +40,7 @@ func (r *refusing) Watch(request *api.WatchRequest, stream grpc.ServerStreamingS
 
 func TestAWatchOfAPrefixThatIsNotUTF8IsRefused(t *testing.T) {
 	t.Parallel()
-	c, err := client.New(&client.Config{Servers: []string{serve(t, func(*grpc.Server, string) {})}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := newClient(t, &client.Config{Servers: []string{serve(t, func(*grpc.Server, string) {})}})
 	reasons := ""
 	for _, err := range c.Watch(t.Context(), "é"[:1], 0) {
 		reasons += reasonOf(err)
@@ -60,11 +56,7 @@ func TestAWatchWithForgottenChangesEndsAlthoughARemovedServerHasThem(t *testing.
 	for _, server := range []*refusing{{reason: "FORGOTTEN"}, {reason: "FORGOTTEN"}, {reason: "NO_LEADER", removed: true}} {
 		addresses = append(addresses, serve(t, func(s *grpc.Server, _ string) { api.RegisterKeyValueServer(s, server) }))
 	}
-	c, err := client.New(&client.Config{Servers: addresses})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := newClient(t, &client.Config{Servers: addresses})
 	ended := make(chan error, 1)
 	go func() {
 		for _, err := range c.Watch(t.Context(), "", 7) {

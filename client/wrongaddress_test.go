@@ -53,15 +53,11 @@ func TestAForwardedPutDoesNotReachAnotherCluster(t *testing.T) {
 func TestAnOperatorsRequestDoesNotReachAnotherCluster(t *testing.T) {
 	t.Parallel()
 	first, second := withWrongAddress(t)
-	operator, err := client.New(&client.Config{Servers: []string{first.Services[first.Follower()].Address()}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = operator.Close() })
+	operator := newClient(t, &client.Config{Servers: []string{first.Services[first.Follower()].Address()}})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	follower := second.Follower()
-	err = operator.Cluster(ctx, func(leader api.ClusterClient) error {
+	err := operator.Cluster(ctx, func(leader api.ClusterClient) error {
 		_, err := leader.Remove(ctx, &api.RemoveRequest{Id: uint32(follower)})
 		return err
 	})

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"flag"
 	"os"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/leaks"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -41,6 +41,7 @@ func copyDirectory(directory string) (putBack func() error, err error) {
 
 // Start implements [contract.Runner].
 func (r runner) Start(setup contract.Setup) (contract.Cluster, error) {
+	leaks.Check(r.t)
 	c := &testCluster{
 		bubble: newBubble(r.t), directory: r.t.TempDir(),
 		network: &network{unit: unit, listeners: map[string]*pipeListener{}, dials: map[string]int{}, cut: map[[2]int]bool{}},
@@ -99,9 +100,7 @@ func (c *testCluster) Wipe(number int) error {
 // continue, as an operating system's do.
 func (c *testCluster) Pause(number int) error {
 	return c.do(number, func(s *testServer) error {
-		s.resume = make(chan struct{})
-		still := s.resume
-		go func() { _ = s.server.inLoop(context.Background(), func(*member) { <-still }) }()
+		s.pause()
 		return nil
 	})
 }
@@ -206,11 +205,12 @@ func (c *testCluster) Ask(number int, request contract.Request) contract.Call {
 	return pending
 }
 
-// Close implements [contract.Cluster]: what the servers' cores did must be what the same
+// Close implements [contract.Cluster]: the invariants must hold, and what the servers' cores did must be what the same
 // core does again.
 func (c *testCluster) Close() error {
 	var err error
 	c.bubble.do(func() {
+		err = c.checkRunning()
 		for _, s := range c.servers {
 			if s.up {
 				s.crash()
@@ -219,7 +219,7 @@ func (c *testCluster) Close() error {
 		}
 	})
 	c.bubble.close()
-	return err
+	return errors.Join(err, c.checkEnded())
 }
 
 func TestTheContractHoldsForServersInOneProcess(t *testing.T) {

@@ -35,7 +35,7 @@ func withVolumes(t *testing.T, servers int, bytes uint64, do func(ctx context.Co
 }
 
 // proposePromptly proposes a command, and expects an answer within three election timeouts.
-func proposePromptly(ctx context.Context, s *Server, command []byte) error {
+func proposePromptly(ctx context.Context, s auditedServer, command []byte) error {
 	begun := time.Now()
 	_, err := s.Propose(ctx, command)
 	if took := time.Since(begun); took > 3*unit*time.Duration(contract.ElectionTimeout) {

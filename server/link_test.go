@@ -29,7 +29,7 @@ func TestCloseDoesNotWaitForAHandshake(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := (&runningServer{server: s}).identify(contract.Member{Server: 1}, []contract.Member{{Server: 1}, {Server: 2}}); err != nil {
+		if err := (&runningServer{server: auditedServer{Server: s}}).identify(contract.Member{Server: 1}, []contract.Member{{Server: 1}, {Server: 2}}); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()

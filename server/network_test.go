@@ -180,6 +180,14 @@ func (n *network) Disturb(d contract.Disturbance) error {
 	return nil
 }
 
+// repair ends all cuts and disturbances.
+func (n *network) repair() {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	clear(n.cut)
+	n.disturbance = contract.Disturbance{}
+}
+
 // delays returns the delay of each copy of a message that arrives: none if it is lost.
 func (n *network) delays(from, to int) []time.Duration {
 	n.mutex.Lock()

@@ -34,16 +34,15 @@ func (c *slowClock) slowDown(ppm raft.Instant) {
 }
 
 // isolateSlowLeader makes server 1 the leader, has it serve a lease read, and then slows its clock and cuts it off.
-func (c *testCluster) isolateSlowLeader(ctx context.Context, config *Config, ppm raft.Instant) (err error) {
+func (c *testCluster) isolateSlowLeader(ctx context.Context, config *Config, ppm raft.Instant) error {
 	s, clock := c.at(1), &slowClock{bubbleClock: bubbleClock{time.Now()}}
 	s.crash()
 	config.Listener, config.Peers = c.listen("1"), map[raft.ID]string{2: "2", 3: "3"}
 	config.ElectionTimeout = unit * time.Duration(contract.ElectionTimeout)
 	config.environment.clock, config.environment.dial = clock, c.dial
-	if s.runningServer, err = startServer(s.directory(), false, config); err != nil {
+	if err := s.run(config); err != nil {
 		return err
 	}
-	s.up = true
 	c.makeLeader(ctx, s)
 	if err := errors.Join(c.proposeFor(ctx, time.Second), s.server.Read(ctx, raft.Lease, func() {})); err != nil {
 		return err

@@ -63,7 +63,7 @@ func TestTheFlightRecorderResumesOnceThereIsSpace(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := (&runningServer{server: s}).identify(contract.Member{Server: 1}, []contract.Member{{Server: 1}}); err != nil {
+		if err := (&runningServer{server: auditedServer{Server: s}}).identify(contract.Member{Server: 1}, []contract.Member{{Server: 1}}); err != nil {
 			t.Fatal(err)
 		}
 		for _, number := range "234" {

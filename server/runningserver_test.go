@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/leaks"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -24,7 +25,7 @@ const clusterNumber = 7
 
 // A runningServer is a server that runs the contract's machine, on a disk that tests control.
 type runningServer struct {
-	server  *Server
+	server  auditedServer
 	disk    *testDisk
 	machine *recordingMachine
 }
@@ -34,7 +35,8 @@ var volumes sync.Map
 
 // startServer starts a server on a directory. earlier: it supports only the previous release.
 func startServer(directory string, earlier bool, config *Config) (*runningServer, error) {
-	s := &runningServer{machine: &recordingMachine{Machine: contract.NewMachine()}}
+	registers, ledger := contract.NewMachine(), newLedger()
+	s := &runningServer{server: auditedServer{ledger: ledger}, machine: &recordingMachine{Machine: registers, registers: registers, ledger: ledger}}
 	config.Directory = directory
 	config.LeaseReads = hasBootTime || config.environment.clock != nil
 	config.TrustVMClock = config.TrustVMClock || config.environment.clock == nil // processes of tests may run in one
@@ -54,7 +56,7 @@ func startServer(directory string, earlier bool, config *Config) (*runningServer
 		config.environment.release = newestRelease + 1 // a release without changes
 	}
 	var err error
-	s.server, err = New(config, s.machine)
+	s.server.Server, err = New(config, s.machine)
 	return s, err
 }
 
@@ -73,6 +75,7 @@ func (s *runningServer) identify(self contract.Member, founders []contract.Membe
 // startSingleServer starts a server that is a cluster of its own.
 func startSingleServer(t *testing.T, directory string, config *Config) *runningServer {
 	t.Helper()
+	leaks.Check(t)
 	s, err := startServer(directory, true, config)
 	if err != nil {
 		t.Fatal(err)
@@ -131,15 +134,18 @@ func replay(directory string) error {
 
 // A recordingMachine records what the machine has applied since its start or its last snapshot.
 type recordingMachine struct {
-	statemachine.Machine
-	applied      []contract.Applied
-	loaded       uint64 // the index of the snapshot that was loaded last
-	reportedFull bool   // the server has said that it can't write
+	statemachine.Machine                      // tests may wrap it
+	registers            statemachine.Machine // the same, never wrapped
+	ledger               *ledger
+	applied              []contract.Applied
+	loaded               uint64 // the index of the snapshot that was loaded last
+	reportedFull         bool   // the server has said that it can't write
 }
 
 // Apply implements [statemachine.Machine].
 func (r *recordingMachine) Apply(index raft.Index, command []byte) []byte {
 	response := r.Machine.Apply(index, command)
+	r.ledger.apply(index, command, response)
 	r.applied = append(r.applied, contract.Applied{Index: uint64(index), Command: bytes.Clone(command), Response: bytes.Clone(response)})
 	return response
 }
@@ -148,6 +154,12 @@ func (r *recordingMachine) Apply(index raft.Index, command []byte) []byte {
 func (r *recordingMachine) Load(from []byte) statemachine.Damage {
 	r.applied = nil
 	return r.Machine.Load(from)
+}
+
+// state returns a snapshot of the registers and sessions.
+func (r *recordingMachine) state() []byte {
+	saved := make([]byte, r.registers.SnapshotBytes())
+	return saved[:r.registers.Save(saved)]
 }
 
 // A logWatcher is a log handler that notes which snapshot a server has loaded, and whether its log was full for long.

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/leaks"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/register"
@@ -37,6 +38,7 @@ func startCluster(t testing.TB, count int) *cluster {
 
 func startClusterWith(t testing.TB, count int, adapt func(*server.Config)) *cluster {
 	t.Helper()
+	leaks.Check(t)
 	c := &cluster{
 		t: t, configure: adapt, folder: t.TempDir(), servers: map[raft.ID]*server.Server{},
 		machines: map[raft.ID]*register.Machine{}, addresses: map[raft.ID]string{},

@@ -218,3 +218,21 @@ func TestASnapshotPausesUnlessItIsUrgent(t *testing.T) {
 		})
 	}
 }
+
+// The invariants compare the states at the end.
+func TestASnapshotUnderLoadRestoresTheStateAtItsIndex(t *testing.T) {
+	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+		leader, s := c.leader(ctx), c.follower(ctx)
+		err := s.server.inLoop(ctx, func(m *member) { m.state.program = slowMachine{m.state.program} })
+		if err := errors.Join(err, c.proposeFor(ctx, time.Second), s.server.Compact(ctx), c.proposeFor(ctx, 11*time.Second)); err != nil {
+			return err
+		}
+		if err := errors.Join(s.restart(false), catchUp(ctx, s, leader)); err != nil {
+			return err
+		}
+		if s.machine.loaded == 0 {
+			return errors.New("no snapshot was loaded")
+		}
+		return nil
+	})
+}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/leaks"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -26,6 +27,7 @@ type storeCluster struct {
 
 func startStores(t *testing.T) *storeCluster {
 	t.Helper()
+	leaks.Check(t)
 	s := &storeCluster{T: t, folder: t.TempDir(), peers: map[raft.ID]string{}, servers: map[raft.ID]*Server{}}
 	listeners, founders := map[raft.ID]net.Listener{}, &raft.Configuration{Voters: 0b111}
 	for id := raft.ID(1); id <= 3; id++ {

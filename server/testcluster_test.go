@@ -13,7 +13,10 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-const unit = 10 * time.Millisecond // of the contract's time
+const (
+	unit            = 10 * time.Millisecond // of the contract's time
+	electionTimeout = unit * time.Duration(contract.ElectionTimeout)
+)
 
 // A testCluster is a cluster in virtual time, for withCluster and the contract's scenarios.
 type testCluster struct {
@@ -21,6 +24,7 @@ type testCluster struct {
 	bubble    *bubble
 	directory string
 	servers   []*testServer
+	runs      []*runningServer // of all servers, past and present
 }
 
 // A testServer is a server of a testCluster, up or down.
@@ -57,7 +61,7 @@ func (s *testServer) start(founders []contract.Member) error {
 func (s *testServer) open() error {
 	config := &Config{
 		Listener: s.cluster.listen(fmt.Sprint(s.number + s.addressOffset)), Peers: map[raft.ID]string{},
-		ElectionTimeout: unit * time.Duration(contract.ElectionTimeout),
+		ElectionTimeout: electionTimeout,
 	}
 	for other := 1; other <= len(s.cluster.servers); other++ {
 		config.Peers[raft.ID(other)] = fmt.Sprint(other)
@@ -65,11 +69,15 @@ func (s *testServer) open() error {
 	config.environment.clock = bubbleClock{time.Now()}
 	config.environment.dial = s.cluster.dial
 	config.Storage.SegmentBytes = s.segmentBytes
-	var err error
+	return s.run(config)
+}
+
+// run starts the server with a configuration.
+func (s *testServer) run(config *Config) (err error) {
 	if s.runningServer, err = startServer(s.directory(), s.earlier, config); err != nil {
 		return err
 	}
-	s.up = true
+	s.up, s.cluster.runs = true, append(s.cluster.runs, s.runningServer)
 	return nil
 }
 
@@ -103,6 +111,13 @@ func (s *testServer) crash() {
 	s.up = false
 }
 
+// pause has the server's goroutine stand still.
+func (s *testServer) pause() {
+	resume, server := make(chan struct{}), s.server
+	s.resume = resume
+	go func() { _ = server.inLoop(context.Background(), func(*member) { <-resume }) }()
+}
+
 func (s *testServer) unpause() {
 	if s.resume != nil {
 		close(s.resume)
@@ -111,7 +126,7 @@ func (s *testServer) unpause() {
 }
 
 // withCluster runs a test with a new cluster in virtual time. The test can read and change everything that the servers
-// have. At the end all recordings are replayed.
+// have. At the end the invariants are checked, and all recordings are replayed.
 func withCluster(t *testing.T, servers int, do func(ctx context.Context, c *testCluster) error) {
 	t.Helper()
 	withSetup(t, contract.Setup{Servers: servers, Founders: servers}, do)

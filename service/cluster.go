@@ -27,6 +27,7 @@ type cluster struct {
 	server      *server.Server
 	values      *keyValue
 	connections *connections
+	limit       *connectionLimit
 	config      *Config
 
 	additions     sync.Map // the IDs of servers that are being added

@@ -212,7 +212,7 @@ func (s *Service) serve(c *Config, values *keyValue) {
 	)
 	api.RegisterKeyValueServer(s.grpc, values)
 	api.RegisterMachineServer(s.grpc, values)
-	s.cluster = &cluster{server: s.server, values: values, connections: s.connections, config: c}
+	s.cluster = &cluster{server: s.server, values: values, connections: s.connections, limit: s.mux.limit, config: c}
 	api.RegisterClusterServer(s.grpc, s.cluster)
 	grpc_health_v1.RegisterHealthServer(s.grpc, &health{values: values})
 	reflection.Register(s.grpc)

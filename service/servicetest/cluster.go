@@ -43,6 +43,8 @@ type Cluster struct {
 
 	tls     *tls.Config
 	configs map[raft.ID]service.Config
+
+	unchecked bool // the invariants are yet to be checked
 }
 
 // StartCluster creates a cluster of three services. The TLS settings are for both sides; nil: plaintext. The function
@@ -92,6 +94,7 @@ func (c *Cluster) Replace(cluster uint64) {
 func Open(t testing.TB, directories map[raft.ID]string, settings *tls.Config, adapt func(raft.ID, *service.Config)) *Cluster {
 	t.Helper()
 	c := &Cluster{TB: t, Services: map[raft.ID]*service.Service{}, Peers: map[raft.ID]string{}, tls: settings, configs: map[raft.ID]service.Config{}}
+	c.expectInvariants()
 	listeners := map[raft.ID]net.Listener{}
 	for id := range directories {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -125,7 +128,7 @@ func (c *Cluster) Start(id raft.ID, config service.Config) {
 		c.Fatal(err)
 	}
 	c.Services[id], c.configs[id] = s, config
-	c.Cleanup(func() { c.kill(s) })
+	c.Cleanup(func() { c.stopAtEnd(s) })
 }
 
 // Kill stops a service without transferring leadership.

@@ -1,0 +1,80 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// checkRunning ends all faults, and returns an error if a server still holds a request after that, or if servers that
+// have applied the same entries differ.
+func (c *testCluster) checkRunning() error {
+	c.network.repair()
+	for _, s := range c.servers {
+		if s.up {
+			s.unpause()
+			s.disk.release()
+		}
+	}
+	time.Sleep(10 * electionTimeout)
+	var failed error
+	states := map[raft.Index]string{}
+	for _, s := range c.servers {
+		if !s.up {
+			continue
+		}
+		_ = s.server.inLoop(context.Background(), func(m *member) { // it fails if the server has ended by itself
+			if commands, reads := m.proposals.count(), len(m.reads.waiting); commands+reads > 0 {
+				failed = errors.Join(failed, fmt.Errorf("after the test, %d commands and %d reads still wait at server %d", commands, reads, s.number))
+			}
+			if queued := s.server.events.counted(); queued > 0 {
+				failed = errors.Join(failed, fmt.Errorf("after the test, the queue of server %d still counts %d requests", s.number, queued))
+			}
+			state := fmt.Sprintf("release %d, addresses %v, commands %x, machine %x", m.state.release, m.state.addresses, m.state.digest.commands, s.machine.state())
+			if other, is := states[m.state.applied]; is && other != state {
+				failed = errors.Join(failed, fmt.Errorf("after %d entries, server %d holds\n%s\nand another one\n%s", m.state.applied, s.number, state, other))
+			}
+			states[m.state.applied] = state
+		})
+	}
+	return failed
+}
+
+// counted returns how many requests count towards the queue's limit.
+func (q *eventQueue) counted() int {
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	return q.requests
+}
+
+// checkEnded checks every run of every server, once all have ended.
+func (c *testCluster) checkEnded() error {
+	var failed error
+	var ledgers []*ledger
+	for _, run := range c.runs {
+		ledgers = append(ledgers, run.server.ledger)
+		for _, l := range run.server.member.links.byPeer {
+			failed = errors.Join(failed, l.checkCounters())
+		}
+	}
+	return errors.Join(failed, checkAnswers(ledgers))
+}
+
+// checkCounters compares what a link counts with what it holds. Its goroutine must have ended. A count that is too high
+// would in the end have the link drop every message.
+func (l *link) checkCounters() error {
+	queued, free := len(l.chunk), 0
+	for _, frame := range l.frames {
+		queued += len(frame)
+	}
+	for _, frame := range l.freeFrames {
+		free += cap(frame)
+	}
+	if queued != l.queuedBytes || free != l.freeBytes {
+		return fmt.Errorf("the link to server %d counts %d queued and %d free bytes, and holds %d and %d", l.peer, l.queuedBytes, l.freeBytes, queued, free)
+	}
+	return nil
+}
