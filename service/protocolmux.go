@@ -67,7 +67,7 @@ func (m *protocolMux) run(ctx context.Context) {
 		if err == nil {
 			connection, err = m.limit.admit(connection)
 		}
-		if ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
+		if err != nil && ctx.Err() != nil || errors.Is(err, net.ErrClosed) { // dispatch closes one that arrives too late
 			return
 		}
 		if err != nil { // it may be temporary, such as too many open files
