@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/server"
 )
 
 func putKeys(t *testing.T, s *Service, keys ...string) {
@@ -48,6 +49,9 @@ func watchedKeys(t *testing.T, s *Service, prefix string, after uint64) (keys []
 func restartAfterSnapshot(t *testing.T, s *Service, whileStopped func(file string)) *Service {
 	t.Helper()
 	_, err := s.cluster.Snapshot(t.Context(), nil)
+	if err == nil { // the log is cut a moment later
+		_, err = s.cluster.pollStatus(t.Context(), func(status *server.Status) (bool, error) { return status.First > status.Snapshot, nil })
+	}
 	if err := errors.Join(err, s.Close(context.Background())); err != nil {
 		t.Fatal(err)
 	}
