@@ -20,6 +20,7 @@ import (
 )
 
 func TestWhatAServerExposesIsWhatThePageOfMetricsSays(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, nil, 0)
 	if _, err := c.Put(t.Context(), "key", []byte("value")); err != nil {
 		t.Fatal(err)
@@ -62,6 +63,7 @@ func TestWhatAServerExposesIsWhatThePageOfMetricsSays(t *testing.T) {
 }
 
 func TestAServerIsReadyOnceItHasALeaderAndLivesWithoutOne(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, nil, 0)
 	for id := range c.admins {
 		c.Until("the server is ready", func() bool { status, _ := c.request(id, http.MethodGet, "/readyz", ""); return status == http.StatusOK })
@@ -92,6 +94,7 @@ func TestAServerIsReadyOnceItHasALeaderAndLivesWithoutOne(t *testing.T) {
 }
 
 func TestTheLevelOfALogChangesWhileItIsWritten(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, nil, 0)
 	if status, answer := c.request(1, http.MethodPut, "/log/level", "debug"); status != http.StatusOK || answer != "debug\n" || c.level.Level() != slog.LevelDebug {
 		t.Errorf("got %d %q, and the level %v", status, answer, c.level.Level())
@@ -102,6 +105,7 @@ func TestTheLevelOfALogChangesWhileItIsWritten(t *testing.T) {
 }
 
 func TestTheFlightRecorderIsSavedAsJournalsThatReplay(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, nil, 0)
 	c.Leader()
 	files := 0
@@ -129,6 +133,7 @@ func TestTheFlightRecorderIsSavedAsJournalsThatReplay(t *testing.T) {
 }
 
 func TestAnUnknownPathIsAnsweredWithTheKnownOnes(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, nil, 0)
 	for _, method := range []string{http.MethodGet, http.MethodPost} {
 		if status, answer := c.request(1, method, "/health", ""); status != http.StatusNotFound || !strings.Contains(answer, "/readyz") {
@@ -138,6 +143,7 @@ func TestAnUnknownPathIsAnsweredWithTheKnownOnes(t *testing.T) {
 }
 
 func TestProfilesAreServedHereOnly(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, nil, 0)
 	if status, _ := c.request(1, http.MethodGet, "/debug/pprof/goroutine?debug=1", ""); status != http.StatusOK {
 		t.Errorf("got %d", status)
@@ -153,6 +159,7 @@ func TestProfilesAreServedHereOnly(t *testing.T) {
 }
 
 func TestAForeignHostNameIsRefusedOnTheLoopbackInterface(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, nil, 0)
 	for host, want := range map[string]int{"site.example": http.StatusForbidden, "localhost:7500": http.StatusOK, "proxy.example:443": http.StatusOK} {
 		for _, path := range []string{"/metrics", "/console/", "/debug/pprof/cmdline"} {
@@ -172,6 +179,7 @@ func TestAForeignHostNameIsRefusedOnTheLoopbackInterface(t *testing.T) {
 }
 
 func TestHeadIsServedAndAWrongMethodNamesTheRightOnes(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, nil, 0)
 	for path, allowed := range map[string]string{
 		"/": "GET, HEAD", "/livez": "GET, HEAD", "/metrics": "GET, HEAD", "/console/": "GET, HEAD", "/console/cluster.json": "GET, HEAD", "/log/level": "GET, HEAD, PUT",
@@ -191,6 +199,7 @@ func TestHeadIsServedAndAWrongMethodNamesTheRightOnes(t *testing.T) {
 }
 
 func TestFurtherMetricsAreServedUnlessTheirNamesAreTaken(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, nil, 0)
 	config := &admin.Config{Server: c.Services[1].Server(), Collectors: []metrics.Collector{metrics.NewGauge(metrics.GaugeOpts{Name: "jobs"})}}
 	c.admins[1] = startAdmin(t, config)

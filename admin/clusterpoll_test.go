@@ -46,6 +46,7 @@ func (c *cluster) say(summary string, ids ...raft.ID) {
 }
 
 func TestEveryConsoleShowsTheWholeClusterOverTLS(t *testing.T) {
+	t.Parallel()
 	const quota = 1 << 20
 	c := &cluster{admins: map[raft.ID]*admin.Admin{}}
 	c.Cluster = servicetest.StartCluster(t, mutualTLS(t), func(_ raft.ID, config *service.Config) { config.QuotaBytes = quota })

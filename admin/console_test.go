@@ -57,6 +57,7 @@ func (c *cluster) console(id raft.ID) consoleView {
 }
 
 func TestTheConsoleGetsTheStateOfTheCluster(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, nil, 0)
 	if _, err := c.Put(t.Context(), "key", []byte("value")); err != nil {
 		t.Fatal(err)
@@ -81,6 +82,7 @@ func TestTheConsoleGetsTheStateOfTheCluster(t *testing.T) {
 }
 
 func TestTheConsoleSaysWhyThereIsAnotherLeader(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, nil, 0)
 	before := c.Leader()
 	for id := range c.Services {
@@ -102,6 +104,7 @@ func TestTheConsoleSaysWhyThereIsAnotherLeader(t *testing.T) {
 }
 
 func TestTheConsoleLoadsNothingFromElsewhereAndChangesNothing(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, nil, 0)
 	response, err := http.Get("http://" + c.admins[1].Address() + "/console/")
 	if err != nil {
@@ -119,6 +122,7 @@ func TestTheConsoleLoadsNothingFromElsewhereAndChangesNothing(t *testing.T) {
 }
 
 func TestTheLatestStepsAreATrace(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, nil, 0)
 	c.Leader()
 	c.Until("steps were recorded", func() bool {

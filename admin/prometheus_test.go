@@ -122,6 +122,7 @@ func tool(t *testing.T, name string) string {
 }
 
 func TestAlertsFireWhenTheyShouldAndOnlyThen(t *testing.T) {
+	t.Parallel()
 	said, err := exec.CommandContext(t.Context(), tool(t, "promtool"), "test", "rules", observability+"alerts_test.yaml").CombinedOutput()
 	if err != nil {
 		t.Errorf("%v: %s", err, said)
@@ -200,8 +201,10 @@ func getJSON(t *testing.T, address string, into any) bool {
 }
 
 func TestEveryQueryHasAnAnswerInAPrometheusThatScrapesACluster(t *testing.T) {
+	t.Parallel()
 	for form, flags := range map[string][]string{"classic": nil, "native": {"--enable-feature=native-histograms"}} {
 		t.Run(form, func(t *testing.T) {
+			t.Parallel()
 			c := startCluster(t, nil, 0)
 			c.Leader()
 			address := prometheus(t, c, flags...)

@@ -135,6 +135,7 @@ func (c *cluster) putHops(leader raft.ID) []string {
 }
 
 func TestOneTraceFollowsAWriteFromTheClientThroughEveryServerAndBack(t *testing.T) {
+	t.Parallel()
 	r := receive(t)
 	c, flush := traced(t, r.address, sampleAll)
 	c.Leader()
@@ -169,6 +170,7 @@ func TestOneTraceFollowsAWriteFromTheClientThroughEveryServerAndBack(t *testing.
 }
 
 func TestElectionsAreTracesOfTheirOwnHoweverFewRequestsAreSampled(t *testing.T) {
+	t.Parallel()
 	r := receive(t)
 	c, flush := traced(t, r.address, 0)
 	leader := c.Leader()
@@ -185,6 +187,7 @@ func TestElectionsAreTracesOfTheirOwnHoweverFewRequestsAreSampled(t *testing.T) 
 }
 
 func TestACallersOwnTraceIsFollowedThroughTheServersHoweverFewOthersAre(t *testing.T) {
+	t.Parallel()
 	r := receive(t)
 	c, flush := traced(t, r.address, 0)
 	const caller = "0af7651916cd43dd8448eb211c80319c"
@@ -237,6 +240,7 @@ func TestTheEnvironmentNamesTheService(t *testing.T) {
 }
 
 func TestTheConsolesRequestsAreNotTraced(t *testing.T) {
+	t.Parallel()
 	r := receive(t)
 	provider, err := admin.Traces(t.Context(), &admin.TracesConfig{Collector: r.address})
 	if err != nil {

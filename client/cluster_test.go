@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/leaks"
@@ -21,6 +22,14 @@ func startCluster(t testing.TB, events int) *cluster {
 	c := &cluster{Cluster: servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) {
 		config.Events, config.Server.ElectionTimeout = events, 0 // the default, because leaders are killed here
 	})}
+	c.Client = c.newClient()
+	return c
+}
+
+// startSteadyCluster starts a cluster that keeps its leader on a busy machine.
+func startSteadyCluster(t testing.TB) *cluster {
+	t.Helper()
+	c := &cluster{Cluster: servicetest.StartCluster(t, nil, nil)}
 	c.Client = c.newClient()
 	return c
 }
@@ -45,8 +54,14 @@ func newClient(t testing.TB, config *client.Config) *client.Client {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if changes, searches, calls := c.InUse(); changes+searches+calls > 0 && !t.Failed() {
-			t.Errorf("after the test, the client still counts %d changes, %d searches for the leader and %d calls", changes, searches, calls)
+		for end := time.Now().Add(servicetest.Timeout / 2); !t.Failed(); time.Sleep(time.Millisecond) { // cancelled callers have yet to return
+			changes, searches, calls := c.InUse()
+			if changes+searches+calls == 0 {
+				break
+			}
+			if time.Now().After(end) {
+				t.Errorf("after the test, the client still counts %d changes, %d searches for the leader and %d calls", changes, searches, calls)
+			}
 		}
 		_ = c.Close()
 	})

@@ -61,6 +61,7 @@ func (c *counter) get() int {
 }
 
 func TestEachChangeIsAppliedOnceWhileLeadersFail(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 0)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -132,6 +133,7 @@ func operate(ctx context.Context, c *client.Client, key string, random *rand.Ran
 }
 
 func TestWhatClientsSeeIsLinearizableWhileLeadersChange(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 0)
 	began := time.Now()
 	var seen history
@@ -170,6 +172,7 @@ func TestWhatClientsSeeIsLinearizableWhileLeadersChange(t *testing.T) {
 }
 
 func TestAWatchMissesNothingWhileLeadersFail(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 0)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -247,6 +250,7 @@ func TestAClientKeepsDeadlinesAndLeavesNoGoroutines(t *testing.T) {
 }
 
 func TestAMembershipChangeThatIsCancelledHasAnUnknownOutcome(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 0)
 	ctx, cutOff := context.WithCancel(t.Context())
 	ended := make(chan error)
@@ -267,6 +271,7 @@ func TestAMembershipChangeThatIsCancelledHasAnUnknownOutcome(t *testing.T) {
 }
 
 func TestAnInvalidRequestDoesNotAffectOtherCallers(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 0)
 	var tasks sync.WaitGroup
 	for _, bad := range []struct {

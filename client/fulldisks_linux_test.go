@@ -32,6 +32,7 @@ func smallDisk(t *testing.T) string {
 }
 
 func TestAChangeFailsWithoutADeadlineWhenAllDisksAreFull(t *testing.T) {
+	t.Parallel()
 	disks := map[raft.ID]string{1: smallDisk(t), 2: smallDisk(t), 3: smallDisk(t)}
 	cluster := servicetest.StartCluster(t, nil, func(id raft.ID, c *service.Config) {
 		c.Server.Directory, c.Server.JournalBytes = filepath.Join(disks[id], "store"), -1

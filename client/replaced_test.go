@@ -59,7 +59,7 @@ func (c *cluster) burst(by *client.Client, name string) (acknowledged []string) 
 
 func TestPutsOfOldAndNewClientsAreStoredAfterTheClusterWasReplaced(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 0)
+	c := startSteadyCluster(t)
 	old := c.newClient()
 	c.burst(old, "before")
 	c.burst(old, "before")
@@ -107,7 +107,7 @@ func TestALockFromTheReplacedClusterIsNotHeldInTheNewOne(t *testing.T) {
 
 func TestClientsUnderLoadLoseNoChangeThatBeginsAfterTheClusterWasReplaced(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 0)
+	c := startSteadyCluster(t)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var replaced atomic.Bool

@@ -16,7 +16,6 @@ func TestPutsAreStoredAfterAllServersWereRolledBack(t *testing.T) {
 	t.Parallel()
 	directories := map[raft.ID]string{}
 	c := &cluster{Cluster: servicetest.StartCluster(t, nil, func(id raft.ID, config *service.Config) {
-		config.Server.ElectionTimeout = 0
 		directories[id] = config.Server.Directory
 	})}
 	c.Client = c.newClient()

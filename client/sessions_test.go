@@ -19,6 +19,7 @@ func TestCopiesOfASessionNumberTheirCommandsDifferently(t *testing.T) {
 }
 
 func TestABacklogOfChangesSharesALimitedNumberOfSessions(t *testing.T) {
+	t.Parallel()
 	cluster := servicetest.StartCluster(t, nil, nil)
 	c, err := New(&Config{Servers: []string{cluster.Services[cluster.Leader()].Address()}})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestWhatIsPutCanBeRead(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 0)
 	for i := range uint64(10) {
 		if revision, err := c.Put(t.Context(), "name", []byte{byte(i)}); err != nil || revision != i+1 {

@@ -223,6 +223,7 @@ func (c *testCluster) Close() error {
 }
 
 func TestTheContractHoldsForServersInOneProcess(t *testing.T) {
+	t.Parallel()
 	virtualTime(t)
 	compareResults(t, contract.Run(t, runner{t}), "server")
 }

@@ -156,6 +156,7 @@ var processScenarios = []string{
 }
 
 func TestTheContractHoldsForServersAsProcesses(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("it takes real time")
 	}

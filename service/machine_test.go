@@ -50,6 +50,7 @@ func nextCommand(c *simtest.Client) simtest.Operation {
 }
 
 func TestCommandsWithAndWithoutASessionShareOneReplicatedStore(t *testing.T) {
+	t.Parallel()
 	simtest.Run(t, simtest.Subject{
 		New:  func() statemachine.Machine { return newMachine(4, 16) },
 		Next: nextCommand,

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/leaks"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -20,6 +21,7 @@ import (
 // single starts a cluster of one service, which has yet to elect itself.
 func single(t *testing.T) *Service {
 	t.Helper()
+	leaks.Check(t)
 	s, err := New(&Config{Events: 1, Server: server.Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: 1 << 22}}})
 	if err != nil {
 		t.Fatal(err)

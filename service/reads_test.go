@@ -57,6 +57,7 @@ func TestReadsSeeWhatTheirModePromises(t *testing.T) {
 }
 
 func TestReadsAreServedByLeaseUnlessAVoterHasAShorterElectionTimeout(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("leases need a clock of Linux")
 	}

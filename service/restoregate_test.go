@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/leaks"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -18,6 +19,7 @@ import (
 // startAlone starts a service on a directory, and waits until it leads a cluster of its own.
 func startAlone(t *testing.T, directory string, config Config, backup *api.BackupSummary) *Service {
 	t.Helper()
+	leaks.Check(t)
 	config.Server = server.Config{Directory: directory, Storage: wal.Options{SegmentBytes: 1 << 22}, Logger: config.Server.Logger}
 	s, err := New(&config)
 	if err != nil {

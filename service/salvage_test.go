@@ -35,6 +35,7 @@ func digests(t *testing.T, directory string) map[string][32]byte {
 }
 
 func TestSalvageReadsAllDataAndChangesNothing(t *testing.T) {
+	t.Parallel()
 	var cluster released.Cluster
 	released.Expect(t, "0.6.0/cluster", &cluster)
 	status := parsed(t, cluster.Status, &api.StatusResponse{})
@@ -54,6 +55,7 @@ func TestSalvageReadsAllDataAndChangesNothing(t *testing.T) {
 }
 
 func TestSalvageDoubtsADirectoryThatWasRefusedAsOld(t *testing.T) {
+	t.Parallel()
 	directory := released.Unpack(t, "0.6.0/server1")
 	for _, refused := range []string{"", "server 2 remembers a later mark"} {
 		if err := os.WriteFile(filepath.Join(directory, "history.json"), []byte(`{"refused":"`+refused+`"}`), 0o600); err != nil {
@@ -85,6 +87,7 @@ func releasedLog(t *testing.T) (directory string, whole *service.Salvaged, segme
 }
 
 func TestSalvageReadsTheLogUpToTheDamage(t *testing.T) {
+	t.Parallel()
 	directory, whole, segment, log := releasedLog(t)
 	half := len(strings.TrimRight(string(log), "\x00")) / 2 / 4096 * 4096
 	clear(log[half : half+8*4096])
@@ -101,6 +104,7 @@ func TestSalvageReadsTheLogUpToTheDamage(t *testing.T) {
 }
 
 func TestSalvageReadsALogWhoseCopyHasBrokenOff(t *testing.T) {
+	t.Parallel()
 	directory, whole, segment, log := releasedLog(t)
 	if err := os.Truncate(segment, int64(len(log)-100)); err != nil { // only zeros are lost
 		t.Fatal(err)
@@ -115,6 +119,7 @@ func TestSalvageReadsALogWhoseCopyHasBrokenOff(t *testing.T) {
 }
 
 func TestSalvageFailsInADirectoryWithoutAStore(t *testing.T) {
+	t.Parallel()
 	if _, err := service.Salvage(t.TempDir()); !errors.Is(err, server.ErrNoStore) {
 		t.Errorf("of an empty directory: %v", err)
 	}

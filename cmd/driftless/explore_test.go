@@ -145,6 +145,7 @@ func buildWithVoteBug(t *testing.T) string {
 }
 
 func TestABrokenRuleExitsWithOneAndPrintsThePath(t *testing.T) {
+	t.Parallel()
 	program := buildWithVoteBug(t)
 	var failed *exec.ExitError
 	out, err := exec.Command(program, "explore", "--json").Output()

@@ -207,6 +207,7 @@ func TestAResultOfAReplayThatCannotBeWrittenExitsWithThree(t *testing.T) {
 // What is done about a failure, with the bug of the
 // dissertation's figure 3.7: a leader that counts copies of an earlier term's entry.
 func TestTheFigure8BugShrinksTo30StepsAndIsExplainedAndSaved(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("it builds the program with another core; run without -short")
 	}
