@@ -54,10 +54,17 @@ func (n *Node) loadSnapshot(s *raft.Snapshot) {
 // snapshot can wear the flash, so the retry is delayed.
 func (n *Node) compactIfNeeded() {
 	now := n.ports.Clock.Now()
-	if !n.running || !n.driver.WantsSnapshot() || now < n.snapshotAt {
+	if !n.running || now < n.snapshotAt {
 		return
 	}
-	if n.compact(n.applied-min(n.applied, n.settings.Keep)) != OK {
+	through := n.applied
+	if n.ports.Crowded == nil || !n.ports.Crowded() {
+		if !n.driver.WantsSnapshot() {
+			return
+		}
+		through -= min(through, n.settings.Keep)
+	}
+	if n.compact(through) != OK {
 		n.snapshotAt = now + raft.Instant(n.settings.ElectionTimeout/4)
 	}
 }

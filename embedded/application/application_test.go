@@ -22,21 +22,24 @@ const millisecond = 1_000_000
 
 // A fakeBoard is a board in virtual time, with a scripted serial console.
 type fakeBoard struct {
-	t         *testing.T
-	now       raft.Instant
-	until     raft.Instant // when it wants to be woken
-	sleeps    int
-	refreshed raft.Instant
-	waited    raft.Instant // the watchdog, at most
-	typed     []byte
-	output    strings.Builder
-	self      uint32
-	spoke     raft.Instant // first
-	frames    [][]byte
-	on        uint16
-	onUntil   raft.Instant
-	log       embedded.Store
-	slow      raft.Instant // what it takes to say a byte, or to take a frame
+	t           *testing.T
+	now         raft.Instant
+	until       raft.Instant // when it wants to be woken
+	sleeps      int
+	refreshed   raft.Instant
+	waited      raft.Instant // the watchdog, at most
+	typed       []byte
+	output      strings.Builder
+	self        uint32
+	spoke       raft.Instant // first
+	frames      [][]byte
+	on          uint16
+	onUntil     raft.Instant
+	drops       int          // how often the relays were released before they were driven again
+	margin      raft.Instant // the least time that they had left
+	longestTurn raft.Instant
+	log         embedded.Store
+	slow        raft.Instant // what it takes to say a byte, or to take a frame
 }
 
 func (d *fakeBoard) Now() raft.Instant { return d.now }
@@ -84,6 +87,14 @@ func (n network) Receive() []byte {
 }
 
 func (d *fakeBoard) Drive(on uint16, until raft.Instant) {
+	switch {
+	case d.on == 0:
+		d.margin = embedded.Never
+	case d.now >= d.onUntil:
+		d.drops++
+	default:
+		d.margin = min(d.margin, d.onUntil-d.now)
+	}
 	d.on, d.onUntil = on, until
 	if d.now >= until {
 		d.t.Errorf("at %d ms relays are driven until %d ms", d.now/millisecond, until/millisecond)
@@ -116,9 +127,11 @@ func (d *fakeBoard) pass(length raft.Instant) {
 			if turn == 1000 {
 				d.t.Fatal("the board does not come to rest")
 			}
+			began := d.now
 			application.Turn()
+			d.longestTurn = max(d.longestTurn, d.now-began)
 		}
-		if d.now == end {
+		if d.now >= end {
 			return
 		}
 	}

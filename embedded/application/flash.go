@@ -42,6 +42,8 @@ func (notebook) Notes(into []byte) bool { return flash.Notes(into) }
 // Note implements [embedded.Notebook].
 func (notebook) Note(notes []byte) { flash.Note(notes) }
 
+func crowded() bool { return flash.Crowded() }
+
 // FlashLog opens the log in the first sixteen sectors of a NOR flash, so a
 // board keeps its identity across a power loss. An erased flash has no
 // identity. If the log is refused, the board stays out of the cluster: erase

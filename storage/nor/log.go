@@ -28,13 +28,14 @@ type Log struct {
 	sectorBytes uint32
 	blockBytes  uint32
 
-	newest   uint32 // the highest sequence that any sector was given
-	current  uint32 // the sector that is written to
-	end      uint32 // where its last record ends
-	at       uint32 // where the next one is tried
-	ordinal  uint32 // and its number
-	complete uint32 // while the log is opened, the number after the last complete write
-	ready    bool   // the next vacant sector is erased
+	newest     uint32 // the highest sequence that any sector was given
+	snapshotIn uint32 // newest, at the last snapshot since Open
+	current    uint32 // the sector that is written to
+	end        uint32 // where its last record ends
+	at         uint32 // where the next one is tried
+	ordinal    uint32 // and its number
+	complete   uint32 // while the log is opened, the number after the last complete write
+	ready      bool   // the next vacant sector is erased
 
 	raw           [headerBytes]byte
 	stage         [stageBytes]byte
@@ -183,6 +184,7 @@ func (l *Log) applyMetadata(w *raft.Write) {
 		l.stored.Snapshot = *w.Snapshot
 		l.image = l.images[l.side^1].number
 		l.promote()
+		l.snapshotIn = l.newest
 		if w.Kind == raft.WriteInstall {
 			l.releaseEntries(l.stored.Base+1, l.stored.Last)
 			l.stored.Base, l.stored.BaseTerm, l.stored.Last = w.Snapshot.Index, w.Snapshot.Term, w.Snapshot.Index

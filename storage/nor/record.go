@@ -64,7 +64,7 @@ func (l *Log) encodeHeader(h *header, at uint32) {
 }
 
 // headerChecksum covers l.raw and its flash address, so that a copy of a
-// entryHeader inside an entry's data is never mistaken for a record.
+// header inside an entry's data is never mistaken for a record.
 func (l *Log) headerChecksum(at uint32) uint32 {
 	binary.LittleEndian.PutUint32(l.raw[checksumAt:], at)
 	return checksum.CRC32C(0, l.raw[:])
@@ -164,7 +164,7 @@ func (l *Log) hasCommitMark(at uint32) bool {
 }
 
 // put programs a record and verifies it. The body goes first, so a valid
-// entryHeader proves that the body was complete. If from is not 0, the body is
+// header proves that the body was complete. If from is not 0, the body is
 // copied from the record at that address.
 func (l *Log) put(at uint32, h *header, body []byte, from uint32) bool {
 	return l.putBody(at, h, body, from) && l.putHeader(at, h)

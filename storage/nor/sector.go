@@ -80,6 +80,13 @@ func (l *Log) Tidy() bool {
 	return !l.ready
 }
 
+// Crowded reports whether the log will soon have to copy its oldest sectors, which can take
+// several erases in one write. A snapshot with a compaction of all entries avoids that. After
+// a snapshot it is false until the next sector starts.
+func (l *Log) Crowded() bool {
+	return l.snapshotIn != l.newest && l.sectorsFrom(1)+1 >= l.maxSectors()
+}
+
 // erase erases a free sector, and marks it as worn if that fails.
 func (l *Log) erase(s uint32) {
 	l.ready = l.device.EraseBlocks(int64(s), 1) == nil
@@ -107,7 +114,7 @@ func (l *Log) rotate() bool {
 }
 
 // startSector makes an erased sector the newest. It takes effect only when its
-// entryHeader is programmed.
+// header is programmed.
 func (l *Log) startSector(s uint32) bool {
 	l.newest++
 	start, second := s*l.sectorBytes, (s+1)*l.sectorBytes-headerBytes
