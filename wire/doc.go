@@ -10,7 +10,7 @@
 // Everything is little endian. Numbers that are zero are omitted, and the others are varints, so that a heartbeat takes
 // about 45 bytes. The encoding is canonical: a decoded message is encoded as the same bytes.
 //
-// The entries of an Append or a FetchReply take their index and term from the message. Each starts with one varint for
+// The entries of an Append or a FetchEntryReply take their index and term from the message. Each starts with one varint for
 // its kind and length, followed by its data or configuration. A SnapshotChunk carries the snapshot's metadata and then
 // the bytes.
 //

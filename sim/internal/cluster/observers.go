@@ -35,7 +35,7 @@ type users interface {
 	DropRequests(*Server)
 	// Executed is called when an entry is applied for the first time.
 	Executed(*Server, *raft.Entry)
-	// Elected is called for a new leader, and ReadElected when it can serve a read.
+	// Elected is called for a new leader, and ReadAtNewLeader when it can serve a read.
 	Elected(*Server)
 	ReadAtNewLeader(*Server)
 	// Transferring is called when a leader sends TimeoutNow. TransferToAny requests a transfer.

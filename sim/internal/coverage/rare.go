@@ -15,7 +15,7 @@ var RareNames []string
 // initialized.
 func NewRare(name string) RareEvent {
 	if len(RareNames) == RareEventsMax {
-		panic("too many rare events: raise coverage.RareMax")
+		panic("too many rare events: raise coverage.RareEventsMax")
 	}
 	RareNames = append(RareNames, name)
 	return RareEvent(len(RareNames) - 1)
