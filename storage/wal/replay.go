@@ -2,6 +2,8 @@ package wal
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/binary"
 	"fmt"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -219,6 +221,9 @@ func (r *recovery) checkTail(s, next *loadedFile) error {
 	if at := r.findBatchAfter(next, 0); at != 0 {
 		return &DamageError{next.file, 0, "a valid copy of a batch header", fmt.Sprintf("none, but a later batch at offset %d", at)}
 	}
+	if err := cmp.Or(r.checkBatchFits(s, l.end), r.checkBatchFits(next, 0)); err != nil {
+		return err
+	}
 	for _, s := range []*loadedFile{s, next} {
 		if s.unreadableEnd > l.end || s == next && s.unreadableEnd != 0 {
 			return &DamageError{s.file, s.unreadableEnd - blockBytesMin, "the end of the log", "a block that can't be read"}
@@ -229,6 +234,21 @@ func (r *recovery) checkTail(s, next *loadedFile) error {
 		r.reportTornTail(next, 0)
 	}
 	return r.keepOrDropLastBatch(s)
+}
+
+// checkBatchFits returns an error if the file ends within a batch that begins at an offset. No crash does that: a segment
+// has its full size before it is written.
+func (r *recovery) checkBatchFits(s *loadedFile, offset uint64) error {
+	rest := s.content[min(offset, uint64(len(s.content))):]
+	var h header
+	cut := len(rest) >= 4 && binary.LittleEndian.Uint32(rest) == magic && len(s.content)%segmentUnit != 0 // within its header
+	if status, _ := h.parse(rest); status == goodHeader {
+		cut = h.salt == r.log.salt && uint64(h.segment) == s.file.Number && uint64(h.offset) == offset && uint64(h.batchBytes) > uint64(len(rest))
+	}
+	if cut {
+		return &DamageError{s.file, uint64(len(s.content)), "the rest of a batch", "the end of the file"}
+	}
+	return nil
 }
 
 // keepOrDropLastBatch keeps the last batch if it is complete. No later batch proves that it was durable, so an

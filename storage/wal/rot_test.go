@@ -481,6 +481,28 @@ func TestASegmentThatWasCutShortIsRefused(t *testing.T) {
 	}
 }
 
+func TestALaterSegmentThatWasCutWithinABatchIsRefused(t *testing.T) {
+	r := fresh(t)
+	r.options.Bytes, r.options.SegmentBytes = 4<<20, 256<<10
+	r.reopen()
+	for range 2 { // each in a segment of its own
+		r.do(r.entries(1, strings.Repeat("x", 150_000)))
+	}
+	second, content := wal.File{Kind: wal.SegmentFile, Number: 2}, make([]byte, 256<<10)
+	r.disk.ReadAt(second, content, 0)
+	for _, length := range []int{20, 1000, 64 << 10, 100_000, 128 << 10} {
+		cut := r.copied()
+		for i, o := range []wal.Operation{{Kind: wal.Create, File: second}, {Kind: wal.Write, File: second, Bytes: content[:length]}} {
+			o.Number = 1<<60 + uint64(i)
+			cut.disk.Submit(o)
+			if _, err := cut.disk.Perform(o.Number); err != nil {
+				t.Fatal(err)
+			}
+		}
+		equal(t, fmt.Sprint(length, " bytes"), damage(t, cut.tryOpen()).File, second)
+	}
+}
+
 // A segment may hold a single batch, with nothing behind it that tells of its loss.
 func TestABatchIsMissedThoughOnlyALaterSegmentTellsOfIt(t *testing.T) {
 	second := wal.File{Kind: wal.SegmentFile, Number: 2}
