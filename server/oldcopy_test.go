@@ -114,6 +114,26 @@ func TestAnOldCopyOfALeadersDirectoryIsRefused(t *testing.T) {
 	})
 }
 
+func TestALearnerThatJoinedLaterIsEnoughToRefuseAnOldCopy(t *testing.T) {
+	withSetup(t, contract.Setup{Servers: 2, Founders: 1}, func(ctx context.Context, c *testCluster) error {
+		s := c.at(1)
+		if err := c.waitForLeader(ctx); err != nil {
+			return err
+		}
+		if err := errors.Join(catchUp(ctx, s, s), s.copyDisk()); err != nil {
+			return err
+		}
+		if _, err := c.replace(ctx, c.at(2), s, 0); err != nil {
+			return err
+		}
+		if err := c.proposeFor(ctx, 2*reportInterval); err != nil {
+			return err
+		}
+		s.crash()
+		return errors.Join(s.restoreDisk(), s.expectOldCopy(ctx))
+	})
+}
+
 func TestOnePeerIsEnoughToRefuseAnOldCopy(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		s := c.follower(ctx)

@@ -43,6 +43,16 @@ func (m *member) awaitRollbackCheck() {
 	m.log.Flush()
 }
 
+// dialBack connects to a peer that has dialled this server and is no member in its log. It may have joined after this
+// directory was copied, and a learner sends nothing that this server would answer.
+func (m *member) dialBack(peer raft.Member) {
+	if members, _ := m.driver.Node().Configuration(); slotsOf(members, peer.ID) == 0 {
+		if link := m.linkTo(peer.ID); link != nil {
+			link.signal()
+		}
+	}
+}
+
 // checkPeerRecord is called by a link with what its peer remembers of this server's directory. It returns the peerInfo
 // to send to the peer, or an error if nothing may be sent.
 func (s *Server) checkPeerRecord(ctx context.Context, peer raft.ID, reply *handshakeReply) (own peerInfo, err error) {
