@@ -179,12 +179,12 @@ func (c *localCluster) reset() error {
 		return nil
 	}
 	for _, pattern := range []string{"node[0-9]", "node[0-9].yaml", "node[0-9].log", "certificates", "curl", "cluster.json"} {
-		found, err := filepath.Glob(c.path(pattern))
+		found, err := fs.Glob(os.DirFS(c.directory), pattern) // the directory's own name is no pattern
 		if err != nil {
 			return err
 		}
-		for _, path := range found {
-			if err := os.RemoveAll(path); err != nil {
+		for _, name := range found {
+			if err := os.RemoveAll(c.path(name)); err != nil {
 				return err
 			}
 		}

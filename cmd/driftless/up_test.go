@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -197,5 +198,19 @@ func TestAResetRemovesNothingWhereThereWasNoCluster(t *testing.T) {
 		if _, err := os.Stat(own); was != (err != nil) {
 			t.Errorf("where there was a cluster, %v: %v", was, err)
 		}
+	}
+}
+
+func TestAResetDeletesNoDirectoryThatItsNameWouldMatch(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	own, other := &localCluster{directory: filepath.Join(home, "t[1]")}, &localCluster{directory: filepath.Join(home, "t1")}
+	for _, c := range []*localCluster{own, other} {
+		if err := errors.Join(os.Mkdir(c.directory, 0o700), os.WriteFile(c.path("cluster.json"), nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := own.reset(); err != nil || exists(own.path("cluster.json")) || !exists(other.path("cluster.json")) {
+		t.Errorf("error %v; the other cluster exists: %t", err, exists(other.path("cluster.json")))
 	}
 }
