@@ -32,6 +32,9 @@ resource "aws_dlm_lifecycle_policy" "snapshots" {
 }
 
 resource "aws_s3_bucket" "backups" {
+  # A destroy that fails on a bucket with backups must not have deleted their key.
+  depends_on = [aws_kms_key.data]
+
   bucket_prefix = "${var.name}-backups-"
 }
 
