@@ -14,8 +14,8 @@ import (
 
 func TestNoAcknowledgedChangeIsLostUnderFaults(t *testing.T) {
 	arguments := []string{
-		"--json", "--timeout=200ms", "--troubles=8", "--kills=3",
-		"--only=leader_killed,follower_stopped,leader_cut_off,leader_dumb,dead_replaced,restored,spoiled_entry,old_disk_others_behind",
+		"--json", "--timeout=200ms", "--troubles=9", "--kills=3",
+		"--only=leader_killed,follower_stopped,leader_cut_off,leader_dumb,dead_replaced,dead_removed,restored,spoiled_entry,old_disk_others_behind",
 	}
 	if *faults == "all" {
 		arguments = []string{"--json", "--servers=5", fmt.Sprintf("--troubles=%d", len(faultTypes))}

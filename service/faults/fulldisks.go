@@ -139,7 +139,7 @@ func (c *cluster) awaitFullDisk(ctx context.Context, p *process, after int) erro
 }
 
 // fillMore returns a fault: the disks of a majority, or all, are full until writes are refused. All calls must be answered
-// in time, and reads must succeed.
+// in time.
 func fillMore(all bool) func(context.Context, *experiment, *process, time.Duration) error {
 	return func(ctx context.Context, e *experiment, leader *process, duration time.Duration) (err error) {
 		victims := e.servers
