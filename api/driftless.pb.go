@@ -2007,6 +2007,7 @@ type StatusResponse struct {
 	// If the asked server belongs to no cluster: the client addresses of the servers that have dialled it
 	// in the last 8 seconds, and so take it for a member of theirs.
 	DialledBy     []string `protobuf:"bytes,27,rep,name=dialled_by,json=dialledBy,proto3" json:"dialled_by,omitempty"`
+	JustStarted   bool     `protobuf:"varint,28,opt,name=just_started,json=justStarted,proto3" json:"just_started,omitempty"` // it belongs to none, and has listened for less than two election timeouts: dialled_by may be incomplete
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2228,6 +2229,13 @@ func (x *StatusResponse) GetDialledBy() []string {
 		return x.DialledBy
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetJustStarted() bool {
+	if x != nil {
+		return x.JustStarted
+	}
+	return false
 }
 
 type BootstrapRequest struct {
@@ -3378,7 +3386,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\aLEARNER\x10\x02\x12\v\n" +
 	"\aLEAVING\x10\x03B\b\n" +
 	"\x06_heard\"\x0f\n" +
-	"\rStatusRequest\"\xe8\x05\n" +
+	"\rStatusRequest\"\x8b\x06\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12 \n" +
@@ -3409,7 +3417,8 @@ const file_driftless_proto_rawDesc = "" +
 	"quotaBytes\x12\x1a\n" +
 	"\bwarnings\x18\x1a \x03(\tR\bwarnings\x12\x1d\n" +
 	"\n" +
-	"dialled_by\x18\x1b \x03(\tR\tdialledBy\"\xa3\x01\n" +
+	"dialled_by\x18\x1b \x03(\tR\tdialledBy\x12!\n" +
+	"\fjust_started\x18\x1c \x01(\bR\vjustStarted\"\xa3\x01\n" +
 	"\x10BootstrapRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12.\n" +

@@ -15,6 +15,8 @@ const dialledWindow = 8 * time.Second
 // dialers are the servers that have dialled this one while it belongs to no cluster. They probably take it for a member,
 // whose disk is lost.
 type dialers struct {
+	since time.Time // when the server began to listen
+
 	mutex  sync.Mutex
 	latest []dialer // oldest first
 }

@@ -62,7 +62,7 @@ func (s *Server) open(machine statemachine.Machine) error {
 		traced: tracedCommands{tracer: s.config.Tracer}, sent: sentMessages{snapshots: map[raft.Member]raft.Index{}}, lastContact: map[raft.ID]time.Time{},
 	}
 	m := s.member
-	m.linkedProcesses.process = rand.Uint64() | 1
+	m.linkedProcesses.process, m.dialers.since = rand.Uint64()|1, time.Now()
 	m.proposals.counters = &m.counters
 	m.initialMembers.open(directory, &s.config)
 	m.addresses = newAddressBook(&s.config, m.state, &m.initialMembers)

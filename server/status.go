@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"time"
 
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -31,6 +32,8 @@ type Status struct {
 	// DialledBy are the client addresses of the servers that have dialled this one in the last 8 seconds, if it
 	// belongs to no cluster. They take it for a member of theirs.
 	DialledBy []string
+	// JustStarted: it belongs to no cluster, and has listened too briefly for a leader to have dialled it.
+	JustStarted bool
 }
 
 // A MemberStatus is what a server knows about a member, itself included.
@@ -66,7 +69,7 @@ func (m *member) status() Status {
 	m.log.Stored(&m.stored)
 	status := Status{Identity: m.stored.Identity, Release: m.state.release, NewestRelease: m.config.environment.release}
 	if status.Identity.Cluster == 0 {
-		status.DialledBy = m.dialers.recent()
+		status.DialledBy, status.JustStarted = m.dialers.recent(), time.Since(m.dialers.since) < 2*m.config.ElectionTimeout
 	}
 	if !m.running {
 		return status

@@ -43,7 +43,7 @@ func (c *cluster) Status(ctx context.Context, _ *api.StatusRequest) (*api.Status
 	}
 	response := apistatus.Of(&status)
 	response.Address, response.Program = c.address(), c.values.program != nil
-	response.Removed, response.QuotaBytes = c.removed.Load(), uint64(c.values.quota)
+	response.Removed, response.QuotaBytes, response.JustStarted = c.removed.Load(), uint64(c.values.quota), status.JustStarted
 	for _, address := range status.DialledBy {
 		response.DialledBy = append(response.DialledBy, strings.ToValidUTF8(address, "?")) // or no status could be sent
 	}

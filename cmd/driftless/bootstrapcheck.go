@@ -34,14 +34,17 @@ func (t *target) checkNotMembers(ctx context.Context, c *client.Client) error {
 	// A server that can't be asked is either stopped or out of this command's reach. Only in the second case it dials again.
 	for end := time.Now().Add(dialledWindow); ; {
 		waited := time.Now().After(end)
-		certain, err := checkNotDialled(ctx, c, addresses)
-		if err == nil || certain || waited {
+		empty := askBriefly(ctx, c, addresses)
+		certain, err := checkNotDialled(ctx, c, addresses, empty)
+		// Fewer than three may be a minority, and a boot script comes sooner than their peers.
+		tooEarly := len(empty) < 3 && slices.ContainsFunc(empty, (*api.StatusResponse).GetJustStarted)
+		if err == nil && !tooEarly || certain || waited {
 			return err
 		}
 		select {
 		case <-ctx.Done():
-			return err
-		case <-time.After(250 * time.Millisecond):
+			return context.Cause(ctx)
+		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }
@@ -72,18 +75,19 @@ func (t *target) checkNotInContext(ctx context.Context) error {
 	return nil
 }
 
+// askBriefly returns the status of each server, or nil.
+func askBriefly(ctx context.Context, c *client.Client, addresses []string) []*api.StatusResponse {
+	ctx, end := context.WithTimeout(ctx, askOldClusterFor)
+	defer end()
+	answers, _ := statusOfEach(ctx, c, addresses)
+	return answers
+}
+
 // checkNotDialled returns an error if one of the empty servers was dialled lately by a cluster that may still have a
 // quorum without them. certain: that cluster has confirmed it.
-func checkNotDialled(ctx context.Context, c *client.Client, addresses []string) (certain bool, err error) {
-	ask := func(addresses []string) []*api.StatusResponse {
-		ctx, end := context.WithTimeout(ctx, askOldClusterFor)
-		defer end()
-		answers, _ := statusOfEach(ctx, c, addresses)
-		return answers
-	}
-	empty := ask(addresses)
+func checkNotDialled(ctx context.Context, c *client.Client, addresses []string, empty []*api.StatusResponse) (certain bool, err error) {
 	for i, one := range empty {
-		for k, dialer := range ask(one.GetDialledBy()) {
+		for k, dialer := range askBriefly(ctx, c, one.GetDialledBy()) {
 			if dialer != nil && !hasQuorumWithout(dialer, empty) {
 				continue
 			}

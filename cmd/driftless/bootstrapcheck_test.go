@@ -58,6 +58,24 @@ func TestNoClusterIsCreatedOnAMemberWhileItsClusterMayHaveAQuorum(t *testing.T) 
 	u.mustRun("cluster restore " + backup + " " + places[1] + " " + places[2])
 }
 
+func TestABootScriptWaitsUntilPeersCanHaveDialled(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds: go test without -short")
+	}
+	t.Parallel()
+	u := newUser(t)
+	places, _ := u.servers(1, 1)
+	c := u.clientOf(places[0])
+	script := &target{servers: []serverAddress{{1, address(places[0])}}}
+	script.Context = t.Name() // there is no such context
+	if err := script.checkNotMembers(t.Context(), c); err != nil {
+		t.Fatal(err)
+	}
+	if now, err := awaitStatus(t.Context(), c, address(places[0])); err != nil || now.GetJustStarted() {
+		t.Errorf("%v: %v", err, now)
+	}
+}
+
 func TestAClusterIsCreatedOnAMemberOnceItsPeersAreStopped(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
