@@ -3,26 +3,13 @@ package service
 import (
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // allowedOrigins are the web origins whose pages may use the gateway, by the CORS protocol of the Fetch standard.
 type allowedOrigins []string
-
-// validate returns an error for an origin that no browser would ever send.
-func (o allowedOrigins) validate() error {
-	for _, origin := range o {
-		parsed, err := url.Parse(origin)
-		if origin != "*" && (err != nil || parsed.Host == "" || origin != strings.ToLower(parsed.Scheme+"://"+parsed.Host) || strings.Contains(origin, "*")) {
-			return fmt.Errorf("service: %q is not a web origin: give a scheme and a host in lower case, without a path, as in https://example.com, or * for all", origin)
-		}
-	}
-	return nil
-}
 
 func (o allowedOrigins) allow(r *http.Request) bool {
 	origin := r.Header.Get("Origin")

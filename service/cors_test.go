@@ -33,14 +33,3 @@ func TestOnlyPagesOfListedOriginsMayUseTheGateway(t *testing.T) {
 		}
 	}
 }
-
-func TestOriginsThatNoBrowserSendsAreRefused(t *testing.T) {
-	if err := (allowedOrigins{"*", "https://example.com", "http://[::1]:8080"}).validate(); err != nil {
-		t.Error(err)
-	}
-	for _, origin := range []string{"", "example.com", "https://example.com/", "https://Example.com", "https://*.example.com", "null"} {
-		if (allowedOrigins{origin}).validate() == nil {
-			t.Errorf("%q is accepted", origin)
-		}
-	}
-}

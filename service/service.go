@@ -154,7 +154,7 @@ func (c *Config) prepare() error {
 	if len(c.Operators) > 0 && !verifiesClients(c.TLS) {
 		return errUnverified
 	}
-	if err := cmp.Or(allowedOrigins(c.Origins).validate(), hostcheck.Validate(c.Hosts), c.completeMembers()); err != nil {
+	if err := cmp.Or(hostcheck.ValidateOrigins(c.Origins), hostcheck.Validate(c.Hosts), c.completeMembers()); err != nil {
 		return err
 	}
 	switch {

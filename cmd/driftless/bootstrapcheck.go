@@ -22,7 +22,7 @@ func (t *target) checkNotMembers(ctx context.Context, c *client.Client) error {
 	var addresses []string
 	for _, one := range t.servers {
 		if now, err := awaitStatus(ctx, c, one.address); err != nil || now.GetCluster() != 0 {
-			return nil //nolint:nilerr // no cluster can be created, and the attempt says why
+			return nil // no cluster can be created, and the attempt says why
 		}
 		addresses = append(addresses, one.address)
 	}
@@ -53,18 +53,18 @@ func (t *target) checkNotMembers(ctx context.Context, c *client.Client) error {
 func (t *target) checkNotInContext(ctx context.Context) error {
 	known, err := loadContext(t.Context)
 	if err != nil {
-		return nil //nolint:nilerr // there is no current cluster
+		return nil // there is no current cluster
 	}
 	c, err := t.client(known)
 	if err != nil {
-		return nil //nolint:nilerr // the cluster can't be asked
+		return nil // the cluster can't be asked
 	}
 	defer c.Close() //nolint:errcheck // no request is in flight
 	ctx, end := context.WithTimeout(ctx, askOldClusterFor)
 	defer end()
 	now, err := statusOf(ctx, c, known.Servers)
 	if err != nil || now.Leader == 0 || now.Answering <= len(now.Servers)/2 {
-		return nil //nolint:nilerr // the cluster does not work
+		return nil // the cluster does not work
 	}
 	for _, m := range now.Servers {
 		if m.Role == "" && slices.ContainsFunc(t.servers, func(p serverAddress) bool { return p.address == m.ClientAddress }) {
@@ -79,8 +79,7 @@ func (t *target) checkNotInContext(ctx context.Context) error {
 func askBriefly(ctx context.Context, c *client.Client, addresses []string) []*api.StatusResponse {
 	ctx, end := context.WithTimeout(ctx, askOldClusterFor)
 	defer end()
-	answers, _ := statusOfEach(ctx, c, addresses)
-	return answers
+	return statusOfEach(ctx, c, addresses)
 }
 
 // checkNotDialled returns an error if one of the empty servers was dialled lately by a cluster that may still have a

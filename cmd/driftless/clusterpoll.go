@@ -40,15 +40,15 @@ func requestStatus(ctx context.Context, connect connector, address string, optio
 	return api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{}, options...)
 }
 
-// statusOfEach requests the status of servers concurrently, and returns an answer or an error for each.
-func statusOfEach(ctx context.Context, c *client.Client, addresses []string) ([]*api.StatusResponse, []error) {
-	answers, problems := make([]*api.StatusResponse, len(addresses)), make([]error, len(addresses))
+// statusOfEach requests the status of servers concurrently, and returns an answer or nil for each.
+func statusOfEach(ctx context.Context, c *client.Client, addresses []string) []*api.StatusResponse {
+	answers := make([]*api.StatusResponse, len(addresses))
 	var tasks sync.WaitGroup
 	for i, address := range addresses {
-		tasks.Go(func() { answers[i], problems[i] = statusAt(ctx, c.At, address) })
+		tasks.Go(func() { answers[i], _ = statusAt(ctx, c.At, address) })
 	}
 	tasks.Wait()
-	return answers, problems
+	return answers
 }
 
 // A statusReply is a server's answer, or the error.

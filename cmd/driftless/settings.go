@@ -130,6 +130,9 @@ func (s *settings) checkAddresses() error {
 			return fmt.Errorf("%s is %q, and must be a host and a port, as in 10.0.0.1:7400", field, address)
 		}
 	}
+	if err := hostcheck.ValidateOrigins(s.Origins); err != nil {
+		return fmt.Errorf("origins: %w", err)
+	}
 	if err := hostcheck.Validate(s.Hosts); err != nil {
 		return fmt.Errorf("hosts: %w", err)
 	}

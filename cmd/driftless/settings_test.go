@@ -101,6 +101,7 @@ func TestInvalidSettingsAreRefusedWithAReason(t *testing.T) {
 		"directory: d\npeers: {1: here}":                                       "peers: 1 is \"here\"",
 		"directory: d\nadmin-address: 7500":                                    "admin-address is \"7500\"",
 		"directory: d\ntrace-collector: 10.0.0.1:4317":                         "trace-collector is \"10.0.0.1:4317\"",
+		"directory: d\norigins: [nonsense]":                                    "origins: \"nonsense\" is not a web origin",
 		"directory: d\nhosts: ['a:80']":                                        "hosts: \"a:80\" is not a host name",
 		"directory: d\nlog-format: xml":                                        "log-format",
 	} {

@@ -26,7 +26,7 @@ func (f *freshness) missedEntries(ctx context.Context, c *client.Client, known *
 	if f.Stale == nil {
 		return 0
 	}
-	answers, _ := statusOfEach(ctx, c, known.Servers)
+	answers := statusOfEach(ctx, c, known.Servers)
 	return unapplied(answers)
 }
 

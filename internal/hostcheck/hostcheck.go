@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 )
@@ -40,4 +41,15 @@ func nameOf(host string) string {
 		host = name
 	}
 	return strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
+}
+
+// ValidateOrigins returns an error for an allowed web origin that no browser would ever send.
+func ValidateOrigins(allowed []string) error {
+	for _, origin := range allowed {
+		parsed, err := url.Parse(origin)
+		if origin != "*" && (err != nil || parsed.Host == "" || origin != strings.ToLower(parsed.Scheme+"://"+parsed.Host) || strings.Contains(origin, "*")) {
+			return fmt.Errorf("%q is not a web origin: give a scheme and a host in lower case, without a path, as in https://example.com, or * for all", origin)
+		}
+	}
+	return nil
 }

@@ -32,3 +32,14 @@ func TestNamesThatCannotMatchAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestOriginsThatNoBrowserSendsAreRefused(t *testing.T) {
+	if err := ValidateOrigins([]string{"*", "https://example.com", "http://[::1]:8080"}); err != nil {
+		t.Error(err)
+	}
+	for _, origin := range []string{"", "example.com", "https://example.com/", "https://Example.com", "https://*.example.com", "null"} {
+		if ValidateOrigins([]string{origin}) == nil {
+			t.Errorf("%q is accepted", origin)
+		}
+	}
+}
