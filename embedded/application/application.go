@@ -103,8 +103,15 @@ func StartProgram(b *Board, p *Program) {
 // found asks the other founders to create the cluster.
 func found() {
 	founders = raft.Configuration{}
-	founders.Voters = 1<<copy(founders.Members[:], board.Founders) - 1
-	if len(board.Founders) > raft.MaxMembers || founders.Find(board.Identity.Self) == 0 {
+	for slot, member := range board.Founders {
+		if slot == raft.MaxMembers || founders.Find(member) != 0 {
+			shell.Answered(&badFounders)
+			return
+		}
+		founders.Members[slot] = member
+		founders.Voters |= 1 << slot
+	}
+	if founders.Find(board.Identity.Self) == 0 {
 		shell.Answered(&badFounders)
 		return
 	}

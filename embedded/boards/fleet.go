@@ -18,10 +18,10 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// The firmware's timing settings.
+// The timing of the test benches, from embedded/firmware/bench.go.
 const (
-	electionTimeout = 500 * time.Millisecond // T
-	heartbeat       = electionTimeout / 5
+	electionTimeout = 792 * time.Millisecond // T
+	heartbeat       = 100 * time.Millisecond
 )
 
 // waitTimeout bounds every wait when no fault is active, allowing for a busy

@@ -34,7 +34,7 @@ type options struct {
 
 // Help returns the text that --help prints in addition to the flags.
 func (options) Help() string {
-	return `Boards are emcraft-sf2 with embedded/firmware, emulated by QEMU and wired through a
+	return `Boards are the test bench emcraft-sf2 in QEMU with embedded/firmware, wired through a
 switch that drops, duplicates and delays frames and partitions boards. Clients work through
 their serial lines meanwhile. The evidence is the serial logs, the flash images and the history
 of what clients did. docs/embedded.md explains the fields of --json.

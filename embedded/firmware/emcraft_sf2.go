@@ -6,6 +6,7 @@ import (
 	"github.com/driftless-raft/driftless/embedded/application"
 	board "github.com/driftless-raft/driftless/embedded/drivers/smartfusion2"
 	"github.com/driftless-raft/driftless/embedded/tinygo/target"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 
@@ -22,14 +23,38 @@ func main() {
 	if err := flash.Start(); err != nil {
 		print("the flash does not answer\n")
 	}
-	log, refusal := application.FlashLog(flash)
+	log, refusal := application.FlashLog(timedFlash{})
 	if refusal.Reason != nor.Opened {
 		print(refusal.Reason.String(), "\n")
 	}
 	application.Run(&application.Board{
 		Processor: board.Processor{}, Serial: console, Network: board.Ethernet{}, Relays: board.Relays{},
-		Log: log, Figure: metric,
+		Log: log, Figure: metric, Timing: timing,
 	})
+}
+
+// timedFlash adds the times that the emulator leaves out.
+type timedFlash struct{ board.Flash }
+
+// WriteAt implements [nor.Device].
+func (f timedFlash) WriteAt(p []byte, at int64) (int, error) {
+	wait(programTime)
+	return f.Flash.WriteAt(p, at)
+}
+
+// EraseBlocks implements [nor.Device].
+func (f timedFlash) EraseBlocks(first, count int64) error {
+	wait(eraseTime * raft.Instant(count))
+	return f.Flash.EraseBlocks(first, count)
+}
+
+// wait sleeps, and lets interrupts run.
+func wait(length raft.Instant) {
+	var p board.Processor
+	for until := p.Now() + length; p.Now() < until; p.Unmask() {
+		p.Mask()
+		p.Wait(until)
+	}
 }
 
 // metric returns the board's metrics for the shell's stats command.

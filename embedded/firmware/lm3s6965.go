@@ -17,6 +17,6 @@ func main() {
 	console.Start()
 	application.Run(&application.Board{
 		Processor: board.Processor{}, Serial: console, Network: board.Ethernet{}, Relays: board.Relays{},
-		Log: application.RAMLog(), Figure: target.StackFigure,
+		Log: application.RAMLog(), Figure: target.StackFigure, Timing: timing,
 	})
 }

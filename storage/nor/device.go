@@ -1,9 +1,10 @@
 package nor
 
 // A Device is a NOR flash, or a part of one. It has the shape of TinyGo's
-// machine.BlockDevice, so that machine.Flash is one.
+// machine.BlockDevice.
 type Device interface {
-	// ReadAt reads bytes.
+	// ReadAt reads bytes from the chip, past any cache: the log finds unstable bits by
+	// reading them repeatedly, and checks a write by reading it back.
 	ReadAt(p []byte, off int64) (int, error)
 	// WriteAt programs whole blocks. The log programs a block at most once
 	// between erases.

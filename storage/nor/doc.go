@@ -10,7 +10,7 @@
 //		…
 //	)
 //
-//	refusal := log.Open(machine.Flash, &nor.Memory{Sectors: sectors[:], Entries: entries[:], …})
+//	refusal := log.Open(device, &nor.Memory{Sectors: sectors[:], Entries: entries[:], …})
 //	…
 //	refusal := node.Start() // of package embedded, with the log as its store
 //

@@ -1,5 +1,5 @@
-// Package lm3s6965 drives what a Driftless server needs of a Texas Instruments (Luminary
-// Micro) LM3S6965: its clock, SysTick and a timer, the watchdog, the first UART, the
+// Package lm3s6965 is a test bench: it drives QEMU's machine lm3s6965evb, and does not
+// wait for the crystal as a real LM3S6965 must. It uses the clock, SysTick and a timer, the watchdog, the first UART, the
 // Ethernet controller, and port D for relays. Registers have the names of the data sheet.
 // The microcontroller has no flash that a program can write while it runs from it without
 // stopping, so the log is in RAM.
@@ -8,7 +8,7 @@
 // package variables. Interrupt handlers do as little as possible: they call
 // OnConsole and OnEthernet, which should wake a task.
 //
-// QEMU's machine lm3s6965evb emulates all of this. It delivers frames for
+// QEMU emulates all of this. It delivers frames for
 // every address; package frame filters them.
 //
 // The project's own: programs written for 0.6.0 keep working; build nothing new on it.

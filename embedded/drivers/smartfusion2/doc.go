@@ -1,5 +1,5 @@
-// Package smartfusion2 drives what a Driftless node needs of a Microsemi SmartFusion2
-// on an Emcraft system-on-module: the two timers of the microcontroller subsystem, a
+// Package smartfusion2 is a test bench: it drives QEMU's machine emcraft-sf2, and lacks
+// the set-up of clocks, UART, MAC and PHY that a real SmartFusion2 needs. It uses the two timers of the microcontroller subsystem, a
 // UART, the Ethernet MAC, the outputs and, on the first SPI controller, the board's Spansion NOR
 // flash. Registers have the names of the subsystem's user guide (UG0331), commands of
 // the flash those of its data sheet (S25FL128).
@@ -9,7 +9,7 @@
 // the UART's input and call OnConsole and OnEthernet, which should wake a
 // task.
 //
-// QEMU's machine emcraft-sf2 emulates all of this except the watchdog and the
+// QEMU emulates all of this except the watchdog and the
 // outputs, whose registers it ignores. It erases, programs and sends frames
 // instantly, and runs the timers at 100 MHz regardless of the clock tree.
 //

@@ -95,4 +95,4 @@ func WatchSources(t testing.TB, program string) {
 }
 
 // tags lists all build tags that programs for boards use.
-const tags = "tinygo,driftless_board,cortexm,smartfusion2,lm3s6965,driftless_virt,flash"
+const tags = "tinygo,driftless_board,cortexm,smartfusion2,lm3s6965,pico,driftless_virt,flash"

@@ -1,0 +1,73 @@
+package application_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/embedded/application"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/sim/flash"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/storage/nor"
+)
+
+func TestAProgramWithSizesOfItsOwnComesBackFromItsSnapshot(t *testing.T) {
+	const size = 2 * application.StateBytes
+	device := flash.New(flash.Options{Sectors: 32, SectorBytes: 4096, BlockBytes: 4}, noFaults{})
+	d := &fakeBoard{t: t}
+	power := func() (state []byte) {
+		state = make([]byte, size-statemachine.FrameBytes)
+		log, refusal := application.FlashLogIn(device, &nor.Memory{
+			Sectors: make([]nor.Sector, 32), Entries: make([]nor.Place, 64), Bytes: 4096, Configurations: 2,
+			SnapshotBytes: size, Pieces: [2][]nor.Place{make([]nor.Place, size/256+1), make([]nor.Place, size/256+1)},
+		})
+		if refusal.Reason != nor.Opened {
+			t.Fatal(refusal.Reason)
+		}
+		application.StartProgram(&application.Board{
+			Processor: d, Serial: d, Network: network{d}, Relays: d, Log: log,
+			Identity: raft.Identity{Cluster: 7, Self: founders[0]}, Founders: founders[:1],
+		}, &application.Program{
+			Machine:  &application.Bytes{State: state, Update: func(command []byte) { copy(state[len(state)-1:], command) }},
+			Snapshot: make([]byte, size),
+		})
+		d.pass(3000 * millisecond)
+		return state
+	}
+	power()
+	d.enter("propose 2a")
+	d.expect("log 1", "log 2 2a\ndone")
+	d.expect("set limit 72", "? set limit 72")
+	d.expect("compact", "done")
+	if state := power(); state[len(state)-1] != 0x2a || !strings.Contains(d.enter("stats"), " loads=1 ") {
+		t.Errorf("the state ends in %x: %s", state[len(state)-1], &d.output)
+	}
+}
+
+func TestBytesRefusesTheSnapshotOfAnotherState(t *testing.T) {
+	short, long := application.Bytes{State: []byte{1}}, application.Bytes{State: []byte{2, 3}}
+	saved := make([]byte, long.SnapshotBytes())
+	if long.Save(saved[1:]) != 0 || long.Save(saved) != len(saved) {
+		t.Fatal("Save does not take SnapshotBytes")
+	}
+	if short.Load(saved) != statemachine.WrongShape || short.Load(saved[1:]) == statemachine.Intact || short.Query(nil)[0] != 1 {
+		t.Errorf("the state is %v", short.State)
+	}
+}
+
+func TestABoardSaysThatItsFoundersAreWrong(t *testing.T) {
+	many := make([]raft.Member, raft.MaxMembers+1)
+	for i := range many {
+		many[i] = raft.Member{ID: raft.ID(i + 1), Incarnation: 1}
+	}
+	for _, wrong := range [][]raft.Member{founders[1:], many, {founders[0], founders[0]}} {
+		d := &fakeBoard{t: t}
+		application.Start(&application.Board{
+			Processor: d, Serial: d, Network: network{d}, Relays: d, Log: application.RAMLog(),
+			Identity: raft.Identity{Cluster: 7, Self: founders[0]}, Founders: wrong,
+		})
+		if d.pass(3000 * millisecond); !strings.Contains(d.output.String(), "refused "+raft.BadConfiguration.String()) {
+			t.Errorf("with %v the board says %q", wrong, &d.output)
+		}
+	}
+}
