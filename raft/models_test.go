@@ -240,3 +240,22 @@ func TestWritesKnowOfNoMoreThanIsDurable(t *testing.T) {
 		})
 	})
 }
+
+func TestAnAppendTakesTheWholeBatchesThatFitAndNoneThatWereTruncated(t *testing.T) {
+	for batches := range Index(4) {
+		var u uncommittedSizes
+		for batch := range batches + 2 { // each has two entries and ten bytes
+			u.add(2*batch+2, 10)
+		}
+		u.truncate(2*batches + 1)
+		for prev := range Index(12) {
+			for last := prev + 1; last < 12; last++ {
+				want := min(last/2*2, 2*batches, prev+4)
+				wantKnown := prev%2 == 0 && want > prev
+				if fits, bytes, known := u.fit(prev, last, 20); known != wantKnown || known && (fits != want || Index(bytes) != 5*(want-prev)) {
+					t.Errorf("%d batches, from %d to %d: %d with %d bytes, %v", batches, prev, last, fits, bytes, known)
+				}
+			}
+		}
+	}
+}

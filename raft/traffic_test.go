@@ -155,3 +155,39 @@ func TestAChangeIsRefusedWhileTooManyProposalsAreUncommitted(t *testing.T) {
 	_, refusal := leader.driver.Change(&next)
 	tc.check(refusal.Code == raft.TooMuchUncommitted, "got %v", refusal)
 }
+
+func TestAFollowerThatHasRoomAgainGetsWholeBatchesAgain(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader, follower := tc.elect(1), tc.server(3)
+	follower.full = true
+	leader.propose("a")
+	tc.deliverAll()
+	follower.full = false
+	tc.run(3 * heartbeat)
+	sent := tc.record()
+	leader.driver.Propose(commands(0, 0, "b", "c", "d"))
+	messages, entries := tally(*sent, raft.Append, 3)
+	tc.check(messages == 1 && entries == 3, "sent were %v", *sent)
+}
+
+func TestALeaderSkipsItsOwnEntriesOfATermThatAFollowerLacks(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	for id, term := range map[raft.ID]raft.Term{1: 2, 3: 1} {
+		tc.server(id).receiveAppend(2, term, 0, 0, 0, commands(1, term, make([]string, 20)...)...)
+	}
+	tc.inFlight = nil
+	sent := tc.record()
+	tc.elect(1)
+	messages, _ := tally(*sent, raft.Append, 3)
+	tc.check(messages <= 5 && tc.server(3).applied == 21, "%d Appends were sent", messages)
+}
+
+func TestAnAcknowledgementOfDurableEntriesWaitsForNoLaterWrite(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.server(3)
+	s.receiveAppend(1, 1, 0, 0, 0, commands(1, 1, "a")...)
+	s.slow, tc.inFlight = true, nil
+	s.receiveAppend(1, 1, 1, 1, 0, commands(2, 1, "b")...)
+	s.receiveAppend(1, 1, 0, 0, 0, commands(1, 1, "a")...)
+	tc.check(s.reply(raft.AppendReply).Index == 1, "another index is acknowledged")
+}

@@ -91,3 +91,15 @@ func TestAStreamThatBreaksOffIsNotLoaded(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+// A freezing machine panics if its state is copied.
+type freezing struct{ streaming }
+
+func (f *freezing) SnapshotBytes() int         { return 0 }
+func (f *freezing) Freeze() statemachine.State { return f }
+
+func TestAMachineThatCanFreezeItsStateIsNotCopied(t *testing.T) {
+	if m := new(freezing); statemachine.Freeze(m) != m {
+		t.Error("the state is another one")
+	}
+}

@@ -88,3 +88,17 @@ func TestOnlyACommandInASessionIsParsedAsOne(t *testing.T) {
 		}
 	}
 }
+
+func TestAMachineTakesOverASnapshotWithFewerAndLargerCells(t *testing.T) {
+	s := new(subject)
+	if !s.Format(&session.Memory{Slots: make([]session.Slot, 40), Responses: make([]byte, 40)}, &s.registers) {
+		t.Fatal("a byte for each session is refused")
+	}
+	for range 60 { // the first slots get late cells
+		s.open(t)
+	}
+	if damage := s.Load(twoSessions(t)); damage != statemachine.Intact {
+		t.Fatal(damage)
+	}
+	s.expect(t, 2, 1, session.Done, 1)
+}

@@ -169,3 +169,24 @@ func TestARecordThatNoLogWritesIsRefusedUnchanged(t *testing.T) {
 		equal(t, name+": the flash is unchanged", contentsOf(t, other.device) == before, c.want != nor.Opened)
 	}
 }
+
+func TestACorruptConfigurationOrNoteIsNotRead(t *testing.T) {
+	r := filled(t)
+	r.shape.notes = 8
+	r.open()
+	r.note("noted")
+	r.corrupt(uint32(strings.Index(contentsOf(t, r.device), "noted")))
+	equal(t, "there are notes", r.Notes(make([]byte, 8)), false)
+	r.lose(4)
+	equal(t, "the last entry is damaged", r.Room().Damaged, 4)
+	equal(t, "there is a configuration", r.Configuration(4, new(raft.Configuration)), false)
+}
+
+func TestAFlippedBitInTheFirstOrLastByteOfAnEntryIsCorrected(t *testing.T) {
+	r := filled(t)
+	first, _ := r.Body(1)
+	second, size := r.Body(2)
+	r.device.Rot(int64(first), 1)
+	r.device.Rot(int64(second+size-1), 0x80)
+	r.agree("with flipped bits")
+}

@@ -79,8 +79,9 @@ func TestTheLargestLogThatAFlashAcceptsStaysWholeWithItsNotesAsSectorsAreReused(
 	}
 }
 
-func TestAChunkThatDoesNotFitOrFollowIsIgnored(t *testing.T) {
+func TestASnapshotArrivesOnlyIfItsChunksFit(t *testing.T) {
 	for name, lengths := range map[string][]int{
+		"at each limit":            {100, 98, 1, 1},
 		"larger than the buffer":   {101},
 		"beyond the largest image": {100, 100, 1},
 		"more chunks than pieces":  {1, 1, 1, 1, 1},
@@ -96,7 +97,7 @@ func TestAChunkThatDoesNotFitOrFollowIsIgnored(t *testing.T) {
 			r.do(raft.Write{Kind: raft.WriteChunk, Snapshot: s, Offset: uint64(offset), Chunk: []byte(state[:length])})
 			offset += length
 		}
-		equal(t, name+": intact", r.Intact(s), false)
+		equal(t, name+": intact", r.Intact(s), name == "at each limit")
 		equal(t, name+": a snapshot beyond the limit is taken", r.TakeSnapshot(1, make([]byte, 201), new(raft.Snapshot)), false)
 		r.open()
 		r.agree(name)

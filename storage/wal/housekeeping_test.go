@@ -115,6 +115,10 @@ func TestWhatRoomPromisesCanBeWrittenAndNoMore(t *testing.T) {
 	count, bytes := r.Segments()
 	equal(t, "segments", int(count), len(r.filesOf(wal.SegmentFile)))
 	equal(t, "their bytes", bytes, uint64(count*r.options.SegmentBytes))
+	for _, file := range r.filesOf(wal.SegmentFile) {
+		size, _ := r.disk.Size(file)
+		equal(t, "the size of a segment, which was reserved", size, uint64(r.options.SegmentBytes))
+	}
 	want := r.describe()
 	r.reopen()
 	equal(t, "the log is the same after a restart", r.describe() == want, true)
@@ -157,5 +161,57 @@ func TestOptionsAtTheEndsOfTheirRangesAreAccepted(t *testing.T) {
 	} {
 		r := &rig{tb: t, disk: disk.New(disk.Options{}, always(0)), options: options}
 		equal(t, fmt.Sprintf("%+v is accepted", options), r.tryOpen() == nil, accepted)
+	}
+}
+
+func TestRecentEntriesAreReadFromMemoryHoweverManyCameBefore(t *testing.T) {
+	r := fresh(t)
+	r.options.CacheBytes = 4 << 10
+	r.reopen()
+	r.do(founded())
+	for range 10 {
+		r.do(r.entries(1, "entry"))
+	}
+	r.do(r.entries(1))
+	file, offset, _, _ := r.Body(10)
+	r.disk.FailReads(file, offset)
+	equal(t, "entries read", r.Entries(10, 10, 100, make([]raft.Entry, 1)), 1)
+}
+
+func TestAWriteWaitsForFlushWhileOtherOperationsComplete(t *testing.T) {
+	r := written(t, true)
+	before, _ := r.Durable()
+	r.give(r.entries(2, "delta"))
+	var taken raft.Snapshot
+	r.BeginSnapshot(3, 5)
+	equal(t, "bytes left of a small snapshot", len(r.AddSnapshot([]byte("state"), &taken)), 0)
+	r.drain()
+	durable, _ := r.Durable()
+	equal(t, "durable", durable, before)
+}
+
+func TestAFileOfAWrongSizeOrNumberIsRefusedUnlessACrashCanHaveLeftIt(t *testing.T) {
+	r := written(t, true)
+	longer := r.copied()
+	longer.put(wal.Operation{Kind: wal.Write, File: r.filesOf(wal.SnapshotFile)[0], Offset: r.stored().Snapshot.Size, Bytes: []byte{0}})
+	damage(t, longer.tryOpen())
+	r.put(wal.Operation{Kind: wal.Create, File: wal.File{Kind: wal.SegmentFile, Number: 1<<32 + 1}})
+	equal(t, "found", damage(t, r.tryOpen()).Found, "this name")
+
+	begun := &rig{tb: t, disk: disk.New(disk.Options{}, always(0)), options: small()}
+	begun.put(wal.Operation{Kind: wal.Create, File: firstSegment})
+	begun.put(wal.Operation{Kind: wal.Allocate, File: firstSegment, Size: 4096})
+	begun.open()
+	begun.do(founded())
+}
+
+func TestTheNameOfEachFileIsParsedAndNoOther(t *testing.T) {
+	for _, file := range []wal.File{{Kind: wal.IdentityFile}, firstSegment, {Kind: wal.SnapshotFile, Number: 1<<64 - 1}, {Kind: wal.TemporaryFile}} {
+		parsed, is := wal.ParseFile(file.String())
+		equal(t, file.String(), is && parsed == file, true)
+	}
+	for _, name := range []string{"", "lock", "log-1", "log-000000000000000A", "0000000000000001", "identity.part"} {
+		_, is := wal.ParseFile(name)
+		equal(t, name, is, false)
 	}
 }

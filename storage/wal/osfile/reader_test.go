@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"testing"
 
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -134,38 +133,5 @@ func TestAFileThatCannotBeOpenedIsAnErrorOfEachCall(t *testing.T) {
 		if !errors.As(err, new(*fs.PathError)) {
 			t.Errorf("call %d returns %v", i, err)
 		}
-	}
-}
-
-// The race detector is the judge.
-func TestFilesAreReadWhileAWorkerCreatesRenamesAndRemovesOthers(t *testing.T) {
-	d, err := osfile.Open(withFiles(t, segment(1)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer d.Close()
-	worker := osfile.NewWorker(d)
-	var reader sync.WaitGroup
-	reads := make(chan struct{})
-	reader.Go(func() {
-		for range reads {
-			if _, err := d.ReadAt(segment(1), make([]byte, 1), 0); err != nil {
-				t.Error(err)
-			}
-		}
-	})
-	for range 20 {
-		for _, o := range []wal.Operation{{Kind: wal.Create, File: segment(2)}, {Kind: wal.Rename, File: segment(2), Target: segment(3)}, {Kind: wal.Remove, File: segment(3)}} {
-			worker.Submit(o)
-			reads <- struct{}{}
-			if done := <-worker.Done(); done.Err != nil {
-				t.Error(done.Err)
-			}
-		}
-	}
-	close(reads)
-	reader.Wait()
-	worker.Stop()
-	for range worker.Done() {
 	}
 }

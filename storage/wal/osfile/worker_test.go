@@ -1,0 +1,87 @@
+package osfile_test
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"testing"
+	"testing/synctest"
+
+	"github.com/driftless-raft/driftless/storage/wal"
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
+)
+
+func TestAWorkerReportsAFileThatItCannotRemoveAndLeavesNoGoroutine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, err := osfile.Open(t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer d.Close()
+		worker := osfile.NewWorker(d)
+		worker.Submit(wal.Operation{Kind: wal.Remove, File: segment(1)})
+		if done := <-worker.Done(); !errors.Is(done.Err, fs.ErrNotExist) {
+			t.Errorf("got %v", done.Err)
+		}
+		worker.Stop()
+		for range worker.Done() {
+		}
+	})
+}
+
+func TestAFileStaysOpenAndADirectoryThatIsGoneIsNotSettled(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("an open directory can't be removed")
+	}
+	path := withFiles(t, segment(1))
+	d, err := osfile.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	if err := errors.Join(d.Settle(), d.WriteFile("empty", nil), os.Remove(filepath.Join(path, "empty")), os.RemoveAll(path)); err != nil {
+		t.Fatal(err)
+	}
+	if size, err := d.Size(segment(1)); size != 100 || err != nil {
+		t.Errorf("the file has %d bytes, %v", size, err)
+	}
+	if err := d.Settle(); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// The race detector is the judge.
+func TestFilesAreReadWhileAWorkerCreatesRenamesAndRemovesOthers(t *testing.T) {
+	d, err := osfile.Open(withFiles(t, segment(1)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	worker := osfile.NewWorker(d)
+	var reader sync.WaitGroup
+	reads := make(chan struct{})
+	reader.Go(func() {
+		for range reads {
+			if _, err := d.ReadAt(segment(1), make([]byte, 1), 0); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	for range 20 {
+		for _, o := range []wal.Operation{{Kind: wal.Create, File: segment(2)}, {Kind: wal.Rename, File: segment(2), Target: segment(3)}, {Kind: wal.Remove, File: segment(3)}} {
+			worker.Submit(o)
+			reads <- struct{}{}
+			if done := <-worker.Done(); done.Err != nil {
+				t.Error(done.Err)
+			}
+		}
+	}
+	close(reads)
+	reader.Wait()
+	worker.Stop()
+	for range worker.Done() {
+	}
+}
