@@ -124,21 +124,14 @@ func TestAPowerCutWithinAWriteLeavesAPartOfIt(t *testing.T) {
 }
 
 func TestABoardThatWritesNothingKeepsItsPower(t *testing.T) {
-	program := emulatortest.Program(t, "emcraft-sf2", "embedded/drivers/smartfusion2/trial").File
+	program := emulatortest.Program(t, "emcraft-sf2", "embedded/firmware").File
 	b, _ := writer(t, program)
-	for line := range b.Lines() {
-		if line == "which of two" {
-			break
-		}
-	}
+	emulatortest.Talk(t, b, "", "driftless core=") // without an identity it programs nothing more
 	err := b.CutWithin(emulator.Programming, 0, 100*time.Millisecond, rand.New(rand.NewPCG(1, 2)))
 	if !errors.Is(err, emulator.ErrNoWrite) {
 		t.Errorf("the power was cut within a write that never happens: %v", err)
 	}
-	if err := b.Say("1"); err != nil {
-		t.Error(err)
-	}
-	readLines(t, b, 1)
+	emulatortest.Talk(t, b, "status\n", "done self=")
 	if err := b.Cut(); err != nil {
 		t.Error(err)
 	}
