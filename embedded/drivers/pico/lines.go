@@ -24,8 +24,9 @@ const (
 func startLines() {
 	startUART(uart0Base, uart0TX, uart0RX)
 	startUART(uart1Base, uart1TX, uart1RX)
-	for i := range decoders {
-		decoders[i].Buffer = packets[i][:]
+	for line := range uint32(peers) {
+		decoders[line].Buffer = packets[line][:]
+		write(line, 0) // ends what a power cut has left of a packet
 	}
 	arm.EnableIRQ(pioInterrupt)
 	arm.EnableIRQ(uart0Interrupt)
@@ -63,11 +64,12 @@ func uart1Handler() { serveNow() }
 func serveNow() {
 	state := arm.DisableInterrupts()
 	serve()
+	ends := ended()
 	arm.EnableInterrupts(state)
-	if unread(consoleLine) != 0 {
+	if ends&lineEnded != 0 {
 		application.WakeShell()
 	}
-	if unread(0)|unread(1) != 0 {
+	if ends&packetEnded != 0 {
 		application.WakeFrames()
 	}
 }
@@ -146,10 +148,9 @@ func (network) Send(to uint32, frame []byte) {
 	length := wire.EncodeSerial(outgoing[:headerBytes+copy(outgoing[headerBytes:], frame)], encoded[:])
 	for line := range uint32(peers) {
 		elsewhere := peerOn[line] != to && peerOn[1-line] == to
-		if elsewhere || room(line) <= uint32(length) {
+		if elsewhere || room(line) < uint32(length) {
 			continue
 		}
-		write(line, 0) // ends what a power cut has left of an earlier packet
 		for _, b := range encoded[:length] {
 			write(line, b)
 		}

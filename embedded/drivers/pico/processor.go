@@ -128,10 +128,15 @@ func (processor) Unmask() { arm.AsmFull("cpsie i", nil) }
 
 // Wait sleeps until an interrupt is pending, by the alarm at an instant.
 func (processor) Wait(until raft.Instant) {
+	now := microseconds()
+	if uint64(until) <= now*1000 {
+		return
+	}
+	// The processor has no instruction to divide by 1000. These shifts end the sleep 0.06% early.
+	sleep := uint32(min((uint64(until)-now*1000)>>10, 1<<30))
+	at := uint32(now) + sleep + sleep>>6 + sleep>>7 + 1
 	// The alarm compares 32 bits for equality, so it misses a time that is already past.
-	at := min(uint64(until)/1000+1, microseconds()+1<<31)
-	set(timerAlarm0, uint32(at))
-	if microseconds() < at {
+	if set(timerAlarm0, at); int32(at-get(timerRawLow)) > 0 {
 		arm.Asm("wfi")
 	}
 }

@@ -11,6 +11,7 @@ typedef unsigned u32;
 
 #define EXPORT __attribute__((used))
 #define IN_RAM __attribute__((section(".ramcode"), noinline))
+#define INLINE __attribute__((always_inline))
 #define REGISTER(address) (*(volatile u32 *)(address))
 
 // A ring has one writer and one reader. The counts wrap around.
@@ -24,30 +25,46 @@ typedef volatile struct {
 enum { CONSOLE = 2 };
 static ring received[3], unsent[3];
 
-IN_RAM static void put(ring *r, u8 byte) {
-	if (r->written - r->read < RING_BYTES) {
-		r->bytes[r->written % RING_BYTES] = byte;
-		r->written++;
+INLINE static void put(ring *r, u8 byte) {
+	u32 at = r->written;
+	if (at - r->read < RING_BYTES) {
+		r->bytes[at % RING_BYTES] = byte;
+		r->written = at + 1;
 	}
 }
 
-IN_RAM static int take(ring *r) {
-	if (r->written == r->read)
+INLINE static int take(ring *r) {
+	u32 at = r->read;
+	if (at == r->written)
 		return -1;
-	u8 byte = r->bytes[r->read % RING_BYTES];
-	r->read++;
+	u8 byte = r->bytes[at % RING_BYTES];
+	r->read = at + 1;
 	return byte;
 }
 
 EXPORT int driftless_pico_read(u32 line) { return take(&received[line]); }
 EXPORT void driftless_pico_write(u32 line, u8 byte) { put(&unsent[line], byte); }
 EXPORT u32 driftless_pico_room(u32 line) { return RING_BYTES - (unsent[line].written - unsent[line].read); }
-EXPORT u32 driftless_pico_unread(u32 line) { return received[line].written - received[line].read; }
+
+// Notes the ends of packets and of typed lines, so that tasks are not woken for each byte.
+enum { PACKET_ENDED = 1, LINE_ENDED = 2 };
+static volatile u32 ended;
+
+// Returns and clears those notes. Interrupts must be masked.
+EXPORT u32 driftless_pico_ended(void) {
+	u32 notes = ended;
+	ended = 0;
+	return notes;
+}
 
 IN_RAM static void serve_uart(u32 base, ring *in, ring *out) {
 	enum { DR = 0x00, FR = 0x18, ICR = 0x44, RXFE = 1 << 4, TXFF = 1 << 5, TXIC = 1 << 5 };
-	while (!(REGISTER(base + FR) & RXFE))
-		put(in, REGISTER(base + DR));
+	while (!(REGISTER(base + FR) & RXFE)) {
+		u8 byte = REGISTER(base + DR);
+		put(in, byte);
+		if (byte == 0)
+			ended |= PACKET_ENDED;
+	}
 	// The next interrupt comes when the FIFO falls to half, which it does if bytes are left.
 	REGISTER(base + ICR) = TXIC;
 	for (int byte; !(REGISTER(base + FR) & TXFF) && (byte = take(out)) >= 0;)
@@ -63,8 +80,12 @@ EXPORT IN_RAM void driftless_pico_serve(void) {
 	enum { FSTAT = 0x50200004, TXF0 = 0x50200010, RXF1 = 0x50200024, IRQ0_INTE = 0x5020012c };
 	enum { RXEMPTY1 = 1 << 9, TXFULL0 = 1 << 16, SM1_RXNEMPTY = 1 << 1, SM0_TXNFULL = 1 << 4 };
 	ring *out = &unsent[CONSOLE];
-	while (!(REGISTER(FSTAT) & RXEMPTY1))
-		put(&received[CONSOLE], REGISTER(RXF1) >> 24);
+	while (!(REGISTER(FSTAT) & RXEMPTY1)) {
+		u8 byte = REGISTER(RXF1) >> 24;
+		put(&received[CONSOLE], byte);
+		if (byte < ' ')
+			ended |= LINE_ENDED;
+	}
 	for (int byte; !(REGISTER(FSTAT) & TXFULL0) && (byte = take(out)) >= 0;)
 		REGISTER(TXF0) = byte;
 	REGISTER(IRQ0_INTE) = SM1_RXNEMPTY | (out->written != out->read ? SM0_TXNFULL : 0);

@@ -15,8 +15,10 @@ func loadRAMCode()
 //export driftless_pico_read
 func read(line uint32) int32
 
-//export driftless_pico_unread
-func unread(line uint32) uint32
+const packetEnded, lineEnded = 1, 2
+
+//export driftless_pico_ended
+func ended() uint32
 
 // write queues a byte, or drops it if there is no room. It is sent after serve.
 //

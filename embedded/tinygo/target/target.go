@@ -15,6 +15,8 @@
 // a core that must compute the same everywhere has no use for it, and this way
 // it fails to link.
 //
+// The description pico.json is for a Raspberry Pi Pico and its driver, embedded/drivers/pico.
+//
 // The RISC-V, virt, is no board that one can buy: its flash is RAM that is protected
 // from writes, its only interrupt is the timer's, which ends a sleep, and it has no
 // drivers. It is there to hold the core to another architecture. TinyGo's runtime for

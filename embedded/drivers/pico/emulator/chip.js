@@ -46,9 +46,14 @@ export class Chip extends RP2040 {
 			throw new Error(`${part}: ${message}`);
 		};
 		this.logger = { debug() {}, info() {}, warn: refuse, error: refuse };
+		this.clock.createAlarm(() => {}).schedule(Infinity); // without any, nanosToNextAlarm would be 0
 		this.addPeripherals(random);
 		this.clockStateMachines();
 		this.boot(flash.bytes);
+		// Fetching instructions is most of the emulator's reads, so it gets a short path.
+		const halfwords = new Uint16Array(flash.bytes.buffer, 0, logAt / 2);
+		this.core.readUint16 = (address) =>
+			(address & 0xfff00001) === 0x10000000 && this.ssi.mapped ? halfwords[(address & 0xfffff) >> 1] : this.readUint16(address);
 	}
 
 	/** The time in nanoseconds that all boards share. */
@@ -72,7 +77,13 @@ export class Chip extends RP2040 {
 			(offset, value) => offset === 0x0c && this.ssi.select(value === 0x200 ? 'low' : value === 0x300 ? 'high' : 'normal'),
 		);
 		peripherals[0x40060] = new Registers(this, () => (random() < 0.5 ? 1 : 0), () => {}); // RANDOMBIT
-		Object.assign(peripherals[0x40058], { onWatchdogTrigger: () => this.onWatchdog() });
+		const watchdog = peripherals[0x40058];
+		Object.assign(watchdog, {
+			onWatchdogTrigger: () => {
+				watchdog.writeUint32(0, 0); // or it would fire again at once
+				this.onWatchdog();
+			},
+		});
 		// A pending interrupt ends WFI in run. rp2040js would enter its handler, even if masked.
 		this.core.setInterrupt = (number, raised) => {
 			const { core } = this;

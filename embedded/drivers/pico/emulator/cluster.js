@@ -46,7 +46,10 @@ export class Pico {
 		const { cluster } = this;
 		const chip = new Chip(this.flash, cluster.random, cluster.now);
 		[this.chip, this.lines] = [chip, []];
-		chip.onWatchdog = () => cluster.events.push({ at: chip.now, id: this.id, what: 'watchdog' });
+		chip.onWatchdog = () => {
+			cluster.events.push({ at: chip.now, id: this.id, what: 'watchdog' });
+			this.cutAt = chip.now;
+		};
 		this.terminal = new Terminal(chip, (line) => {
 			this.lines.push(line);
 			const [word] = line.split(' ');
