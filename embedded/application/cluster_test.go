@@ -23,12 +23,14 @@ type chip struct {
 
 var (
 	w25q16jv = chip{
-		"W25Q16JV", flash.Options{Sectors: 16, SectorBytes: 4096, BlockBytes: 4, PageBytes: 256},
+		"W25Q16JV",
+		flash.Options{Sectors: 16, SectorBytes: 4096, BlockBytes: 4, PageBytes: 256},
 		flash.Times{Erase: 45 * time.Millisecond, Program: 400 * time.Microsecond},
 		flash.Times{Erase: 400 * time.Millisecond, Program: 3 * time.Millisecond},
 	}
 	s25fl128s = chip{
-		"S25FL128S", flash.Options{Sectors: 16, SectorBytes: 65536, BlockBytes: 1, PageBytes: 256},
+		"S25FL128S",
+		flash.Options{Sectors: 16, SectorBytes: 65536, BlockBytes: 1, PageBytes: 256},
 		flash.Times{Erase: 130 * time.Millisecond, Program: 250 * time.Microsecond},
 		flash.Times{Erase: 650 * time.Millisecond, Program: 750 * time.Microsecond},
 	}

@@ -61,17 +61,37 @@ func Millicelsius() int32 { return Temperature }
 // host implements the parts of an [application.Board].
 type host struct{}
 
-func (host) Now() raft.Instant                { return now }
-func (host) Wait(deadline raft.Instant)       { until = deadline }
-func (host) Mask()                            {}
-func (host) Unmask()                          {}
-func (host) Refresh()                         {}
-func (host) Write([]byte)                     {}
-func (host) Start(uint32)                     {}
-func (host) Receive() []byte                  { return nil }
-func (host) Send(uint32, []byte)              {}
+// Now implements [application.Processor].
+func (host) Now() raft.Instant { return now }
+
+// Wait implements [application.Processor].
+func (host) Wait(deadline raft.Instant) { until = deadline }
+
+// Mask implements [application.Processor].
+func (host) Mask() {}
+
+// Unmask implements [application.Processor].
+func (host) Unmask() {}
+
+// Refresh implements [application.Processor].
+func (host) Refresh() {}
+
+// Write implements [application.Serial].
+func (host) Write([]byte) {}
+
+// Start implements [application.Network].
+func (host) Start(uint32) {}
+
+// Receive implements [application.Network].
+func (host) Receive() []byte { return nil }
+
+// Send implements [application.Network].
+func (host) Send(uint32, []byte) {}
+
+// Drive implements [application.Relays].
 func (host) Drive(on uint16, to raft.Instant) { relays, releaseAt = on, to }
 
+// Driven implements [application.Relays].
 func (host) Driven() uint16 {
 	if now >= releaseAt {
 		return 0
@@ -79,6 +99,7 @@ func (host) Driven() uint16 {
 	return relays
 }
 
+// Read implements [application.Serial].
 func (host) Read() (b byte, ok bool) {
 	if ok = len(typed) > 0; ok {
 		b, typed = typed[0], typed[1:]
