@@ -40,10 +40,14 @@ func TestFoundersWaitForTheLastOfThem(t *testing.T) {
 }
 
 // The wiped board and one that has never heard of an election are a majority, and the only
-// board that knows better is off. Found, which only listens, lets them lose the entry.
+// board that knows better is off. Found, which only listens, lets them elect a leader that lacks the entry.
 func TestAWipedFounderNeverVotesAgain(t *testing.T) {
-	p := newTestCluster(t, 3, 3)
+	p := newTestCluster(t, 3, 0)
+	for _, b := range p.boards {
+		b.foundTogether()
+	}
 	lagging := p.boards[2]
+	p.until("the third board has founded", func() bool { return lagging.status().Role == raft.Follower })
 	lagging.powerCut()
 	leader := p.leader()
 	leader.write("a", "1")
