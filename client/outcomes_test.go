@@ -95,6 +95,9 @@ func TestAChangeThatIsCancelledAfterItWasSentHasAnUnknownOutcome(t *testing.T) {
 	if failure, is := errors.AsType[*client.Error](err); !is || !failure.Unknown {
 		t.Error(err)
 	}
+	if _, _, calls := c.InUse(); calls != 0 { // its timeout would end it before the test does
+		t.Errorf("%d calls wait", calls)
+	}
 }
 
 func TestConcurrentCallersGetTheirOwnAnswers(t *testing.T) {

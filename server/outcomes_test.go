@@ -153,6 +153,9 @@ func TestAFollowerThatIsCutOffServesOnlyStaleReads(t *testing.T) {
 			return err
 		}
 		leader, follower := c.leader(ctx), c.follower(ctx)
+		if err := follower.server.Read(ctx, raft.Linearizable, func() {}); err != nil { // now it knows its state to be fresh
+			return err
+		}
 		c.cutOff(follower, true, true)
 		if _, err := leader.server.Propose(ctx, []byte{1}); err != nil {
 			return err
