@@ -30,11 +30,22 @@ func TestEveryDiffAppliesAndSaysWhatItIsAbout(t *testing.T) {
 			if directory == "corpus" && (b.source == "" || len(b.expected) == 0) {
 				t.Errorf("%s: the source is %q, expected are %q", b.file, b.source, b.expected)
 			}
+			if b.test != "" && !hasTest(filepath.Dir(b.patch[0].to), b.test) {
+				t.Errorf("%s names %s, which is no test of the package that it changes", b.file, b.test)
+			}
 			if _, unknown := oraclesOf(b.expected); len(unknown) > 0 {
 				t.Errorf("%s expects %q, which are no oracles", b.file, unknown)
 			}
 		}
 	}
+}
+
+func hasTest(pkg, name string) bool {
+	files, _ := filepath.Glob(filepath.Join(root, pkg, "*_test.go")) // the pattern is valid
+	return slices.ContainsFunc(files, func(file string) bool {
+		text, err := os.ReadFile(file)
+		return err == nil && strings.Contains(string(text), "func "+name+"(")
+	})
 }
 
 // writeFiles writes files into a new directory and returns it.

@@ -90,9 +90,10 @@ func (w *mutantBuilder) goCommand(arguments ...string) (string, error) {
 
 // A build is a bug's changed files, and what is built with them.
 type build struct {
-	overlay  string
-	program  string
-	packages []string // of the changed files, as paths in the repository
+	overlay   string
+	program   string
+	packages  []string // of the changed files, as paths in the repository
+	simulated bool     // the harness contains one of them
 }
 
 // The simulator, with a report about the first seed that fails, as a program.
@@ -137,8 +138,10 @@ func (w *mutantBuilder) build(b *bug) (*build, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := w.goCommand("build", "-ldflags=-s -w", "-overlay", mutant.overlay, "-o", mutant.program, trialPackage); err != nil {
-		return nil, fmt.Errorf("it does not compile:\n%w", err)
+	if mutant.simulated = slices.ContainsFunc(mutant.packages, func(pkg string) bool { return w.known[pkg] }); mutant.simulated {
+		if _, err := w.goCommand("build", "-ldflags=-s -w", "-overlay", mutant.overlay, "-o", mutant.program, trialPackage); err != nil {
+			return nil, fmt.Errorf("it does not compile:\n%w", err)
+		}
 	}
 	for _, pkg := range mutant.packages {
 		if _, err := w.goCommand("build", "-overlay", mutant.overlay, "-o", os.DevNull, "./"+pkg); err != nil {

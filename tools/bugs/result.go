@@ -45,11 +45,14 @@ func (w *mutantBuilder) try(b *bug, outcomes bool) *result {
 		r.Expected = []string{}
 	}
 	mutant, err := w.build(b)
-	if err == nil {
-		err = r.tryAll(w, mutant)
-	}
-	if err == nil && outcomes && b.kind != preserving {
-		err = r.tryOutcomes(w, mutant)
+	switch {
+	case err != nil:
+	case !mutant.simulated:
+		err = r.tryTests(w, mutant)
+	default:
+		if err = r.tryAll(w, mutant); err == nil && outcomes && b.kind != preserving {
+			err = r.tryOutcomes(w, mutant)
+		}
 	}
 	if err != nil {
 		r.err = fmt.Errorf("%s: %w", b.file, err)
@@ -92,13 +95,13 @@ func (r *result) tryTests(w *mutantBuilder, mutant *build) error {
 		if w.known[pkg] {
 			continue
 		}
-		f, failed, err := w.runTests(mutant, pkg)
+		f, failed, err := w.runTests(mutant, pkg, r.bug.test)
 		if err != nil {
 			return err
 		}
 		if failed {
 			r.Caught, r.AsExpected = true, len(r.bug.expected) == 0 || slices.Contains(r.bug.expected, "test")
-			r.Oracle, r.CPUSeconds = f.Oracle, r.CPUSeconds+f.CPUSeconds
+			r.Oracle, r.What, r.CPUSeconds = f.Oracle, f.What, r.CPUSeconds+f.CPUSeconds
 			return nil
 		}
 	}

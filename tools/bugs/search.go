@@ -128,16 +128,26 @@ func (w *mutantBuilder) falseAlarm(f *finding, outcomes bool) bool {
 	return false
 }
 
-var testFailure = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)`)
+var (
+	testFailure = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)`)
+	testMessage = regexp.MustCompile(`\w+\.go:\d+: .*`)
+)
 
-// runTests runs the tests of a mutated package that the simulator does not use, and
-// returns the first failure.
-func (w *mutantBuilder) runTests(mutant *build, pkg string) (f finding, failed bool, err error) {
+// testTimeout is longer than the tests of any package take on a busy machine.
+const testTimeout = 10 * time.Minute
+
+// runTests runs the tests of a mutated package that the simulator does not use, or the named one, and
+// returns the first failure. It is an error if they fail without the bug, too.
+func (w *mutantBuilder) runTests(mutant *build, pkg, test string) (f finding, failed bool, err error) {
 	program := filepath.Join(filepath.Dir(mutant.program), "tests")
-	if _, err := w.goCommand("test", "-c", "-overlay", mutant.overlay, "-o", program, "./"+pkg); err != nil {
+	if _, err := w.goCommand("test", "-c", "-vet=off", "-overlay", mutant.overlay, "-o", program, "./"+pkg); err != nil {
 		return finding{}, false, fmt.Errorf("the tests of %s do not compile:\n%w", pkg, err)
 	}
-	command := exec.Command(program, "-test.failfast", "-test.short", "-test.timeout", (w.budget + time.Minute).String())
+	flags := []string{"-test.short", "-test.timeout=" + testTimeout.String()}
+	if test != "" {
+		flags = append(flags, "-test.run=^"+test+"$")
+	}
+	command := exec.Command(program, append(flags, "-test.failfast")...)
 	command.Dir = filepath.Join(w.root, pkg)
 	out, err := command.CombinedOutput()
 	var exited *exec.ExitError
@@ -147,7 +157,12 @@ func (w *mutantBuilder) runTests(mutant *build, pkg string) (f finding, failed b
 	name := "crash"
 	if match := testFailure.FindSubmatch(out); match != nil {
 		name = string(match[1])
+		flags = append(flags, "-test.run=^"+name+"$")
+	}
+	if _, err := w.goCommand(append([]string{"test", "-vet=off", "./" + pkg}, flags...)...); err != nil {
+		return finding{}, false, fmt.Errorf("the tests of %s fail without the bug, too (%s)", pkg, name)
 	}
 	spent := command.ProcessState.UserTime() + command.ProcessState.SystemTime()
-	return finding{Oracle: "test:" + pkg + ":" + name, Rule: "test", CPUSeconds: spent.Seconds()}, true, nil
+	what := string(testMessage.Find(out))
+	return finding{Oracle: "test:" + pkg + ":" + name, Rule: "test", What: what, CPUSeconds: spent.Seconds()}, true, nil
 }
