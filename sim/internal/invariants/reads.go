@@ -60,6 +60,8 @@ func (l *Checker) CheckLease(s *cluster.Server) {
 	l.Evaluated[rules.AtLease]++
 	s.Activity.LeaseTerm = s.Driver.Node().Term()
 	switch term := s.Driver.Node().Term(); {
+	case l.Elected <= term && l.Options.ClocksWithinBound():
+		l.checkLeaseQuorum(s)
 	case l.Elected <= term:
 	case !l.Options.ClocksWithinBound():
 		l.Coverage[coverage.BrokenLeases]++

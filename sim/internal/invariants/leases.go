@@ -1,0 +1,31 @@
+package invariants
+
+import (
+	"slices"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/sim/internal/cluster"
+	"github.com/driftless-raft/driftless/sim/internal/membership"
+)
+
+// checkLeaseQuorum checks that no candidate could be elected while a leader uses its lease. A lease that is too long is
+// then found without the rare luck of an election just in time.
+func (l *Checker) checkLeaseQuorum(leader *cluster.Server) {
+	c, _ := leader.Driver.Node().Configuration()
+	if membership.IsQuorum(l.VotersOf(c, l.wouldVote), c) {
+		l.Fail("lease", "server %d serves a read by its lease, but a quorum would already vote for another server", leader.ID)
+	}
+}
+
+// wouldVote reports whether a server would grant a pre-vote to a candidate with the best possible log.
+func (l *Checker) wouldVote(s *cluster.Server) bool {
+	if !s.Up {
+		return false
+	}
+	n := s.Driver.Node()
+	_, out := l.Probe(s, &raft.Message{
+		Kind: raft.PreVote, Cluster: cluster.ClusterNumber, From: raft.Member{ID: s.ID + 1, Incarnation: 1}, To: s.Member,
+		Term: n.Term() + 1, LogTerm: n.Term(), Index: n.Last(),
+	})
+	return slices.ContainsFunc(out.Messages[:out.Count], func(m raft.Message) bool { return m.Kind == raft.PreVoteReply && !m.Reject })
+}

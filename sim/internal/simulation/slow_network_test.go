@@ -1,0 +1,22 @@
+package simulation
+
+import (
+	"context"
+	"testing"
+
+	"github.com/driftless-raft/driftless/sim/internal/options"
+)
+
+// Seeds delay most messages by at most a tenth of an election timeout. Here a typical round trip takes from a quarter to a
+// whole one.
+func TestAllRulesHoldWhenEveryMessageTakesLong(t *testing.T) {
+	skipShort(t)
+	slow := func(seed uint64) options.Options {
+		o := options.Expand(seed, 0)
+		o.DelayMax = o.ElectionTimeout >> (seed % 3)
+		return o
+	}
+	if sum := Sweep(context.Background(), 1, 150, slow, nil); sum.First != nil {
+		t.Errorf("%d seeds fail, the first is %d: %v", sum.Failed, sum.First.Seed, sum.First.Failure)
+	}
+}
