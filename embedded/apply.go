@@ -58,7 +58,7 @@ func (n *Node) compactIfNeeded() {
 		return
 	}
 	through := n.applied
-	if n.ports.Crowded == nil || !n.ports.Crowded() {
+	if n.ports.Flash == nil || !n.ports.Flash.Crowded() {
 		if !n.driver.WantsSnapshot() {
 			return
 		}

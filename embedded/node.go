@@ -34,9 +34,9 @@ type Ports struct {
 	Client  Client
 	// Notebook may be nil. A rollback of the store then goes undetected.
 	Notebook Notebook
-	// Crowded may be nil. While it is true, the node compacts all that is applied: see
+	// Flash may be nil. While it is crowded, the node compacts all that is applied: see
 	// the method of that name in package nor.
-	Crowded func() bool
+	Flash interface{ Crowded() bool }
 	// Observer may be nil.
 	Observer Observer
 }

@@ -145,7 +145,7 @@ func (p *peer) start(c *cluster, self int, timing application.Timing) {
 			ElectionTimeout: timing.ElectionTimeout, Heartbeat: timing.Heartbeat, MaxMessageBytes: 256, MaxInflightBytes: 512,
 			MaxUncommittedBytes: 1024, ChunkBytes: 256, Reserve: 28, LeaseReads: true, MaxClockErrorPPM: 500,
 		}},
-		&embedded.Ports{Clock: p, Store: &p.log, Notebook: &p.log, Crowded: p.log.Crowded, Link: peerLink{p}, Transport: &p.Node, Machine: &p.machine, Client: p},
+		&embedded.Ports{Clock: p, Store: &p.log, Notebook: &p.log, Flash: &p.log, Link: peerLink{p}, Transport: &p.Node, Machine: &p.machine, Client: p},
 		&embedded.Memory{Frame: make([]byte, application.FrameBytes), State: make([]byte, application.StateBytes), Applied: make([]embedded.AppliedSlot, 1)})
 	p.Start()
 	configuration := raft.Configuration{Voters: 0b111}

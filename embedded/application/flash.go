@@ -30,6 +30,9 @@ type inFlash struct{}
 // Store implements [embedded.Variable].
 func (inFlash) Store() *nor.Log { return &flash }
 
+// Crowded is [nor.Log.Crowded].
+func (inFlash) Crowded() bool { return flash.Crowded() }
+
 // notebook stores the node's rollback detection state in the flash log.
 type notebook struct{}
 
@@ -41,8 +44,6 @@ func (notebook) Notes(into []byte) bool { return flash.Notes(into) }
 
 // Note implements [embedded.Notebook].
 func (notebook) Note(notes []byte) { flash.Note(notes) }
-
-func crowded() bool { return flash.Crowded() }
 
 // FlashLog opens the log in the first sixteen sectors of a NOR flash, so a
 // board keeps its identity across a power loss. An erased flash has no
