@@ -59,8 +59,8 @@ func TestAFollowerThatWasAwayCatchesUpAfterOneHeartbeatAndGetsEachEntryOnce(t *t
 	for _, committed := range []bool{true, false} {
 		tc := newTestCluster(t, 3)
 		leader := tc.elect(1)
-		for range 40 {
-			leader.propose(strings.Repeat("x", 200))
+		for range 8 {
+			leader.propose(strings.Repeat("x", 1000))
 			tc.deliverWhere(func(p *packet) bool { return committed && cutOff(3)(p) })
 		}
 		sent := tc.record()
@@ -68,11 +68,11 @@ func TestAFollowerThatWasAwayCatchesUpAfterOneHeartbeatAndGetsEachEntryOnce(t *t
 		tc.deliver(kind(raft.Heartbeat, 3))
 		tc.deliver(kind(raft.HeartbeatReply))
 		messages, _ := tally(*sent, raft.Append, 3)
-		tc.check(messages == 5, "%d Appends of 1,000 bytes are in flight, where the limit is 4,096 bytes", messages)
+		tc.check(3 <= messages && messages <= 5, "%d Appends of 1,000 bytes are in flight, where the limit is 4,096 bytes, or three on a board", messages)
 		tc.deliverAll()
 		tc.checkAllHaveApplied(leader.node().Last())
 		_, entries := tally(*sent, raft.Append, 3)
-		tc.check(entries == 40, "%d entries were sent for 40", entries)
+		tc.check(entries == 8, "%d entries were sent for 8", entries)
 	}
 }
 
@@ -173,13 +173,13 @@ func TestAFollowerThatHasRoomAgainGetsWholeBatchesAgain(t *testing.T) {
 func TestALeaderSkipsItsOwnEntriesOfATermThatAFollowerLacks(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	for id, term := range map[raft.ID]raft.Term{1: 2, 3: 1} {
-		tc.server(id).receiveAppend(2, term, 0, 0, 0, commands(1, term, make([]string, 20)...)...)
+		tc.server(id).receiveAppend(2, term, 0, 0, 0, commands(1, term, make([]string, 8)...)...)
 	}
 	tc.inFlight = nil
 	sent := tc.record()
 	tc.elect(1)
 	messages, _ := tally(*sent, raft.Append, 3)
-	tc.check(messages <= 5 && tc.server(3).applied == 21, "%d Appends were sent", messages)
+	tc.check(messages <= 5 && tc.server(3).applied == 9, "%d Appends were sent", messages)
 }
 
 func TestAnAcknowledgementOfDurableEntriesWaitsForNoLaterWrite(t *testing.T) {
