@@ -14,8 +14,8 @@ import (
 
 // draw returns the mutations that the options ask about, in the order of the seed. A
 // mutation's rank depends on its name alone, so a change of the code moves no other.
-func (o *options) draw(ctx context.Context, root string, all []*mutation) ([]*mutation, error) {
-	drawn, err := slices.Clone(all), error(nil)
+func (o *options) draw(ctx context.Context, root string, all []*mutation) (drawn []*mutation, err error) {
+	drawn = slices.Clone(all)
 	if o.Changed != "" {
 		if drawn, err = changedSince(ctx, root, o.Changed, drawn); err != nil {
 			return nil, err
