@@ -23,7 +23,7 @@ import (
 
 // options is the command line.
 type options struct {
-	Packages  []string       `arg:"" default:"./service,./server,./client,./wire,./statemachine/...,./storage/...,./raft" help:"Packages to mutate (${default})."`
+	Packages  []string       `arg:"" optional:"" help:"Packages to mutate; otherwise service, server, client, wire, statemachine, storage and raft."`
 	Sample    int            `placeholder:"N" help:"Draw this many mutations; otherwise all are tried."`
 	Seed      uint64         `default:"1" help:"Seed of the draw (${default})."`
 	Changed   string         `placeholder:"COMMIT" help:"Mutate only the functions that have changed since this commit."`
@@ -70,6 +70,9 @@ func (o *options) run(ctx context.Context, judges []judge, out io.Writer) error 
 	remarks, err := readList(o.Survivors)
 	if err != nil {
 		return err
+	}
+	if len(o.Packages) == 0 {
+		o.Packages = []string{"./service", "./server", "./client", "./wire", "./statemachine/...", "./storage/...", "./raft"}
 	}
 	all, err := module.mutations(ctx, o.Packages)
 	if err != nil {
