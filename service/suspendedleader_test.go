@@ -1,6 +1,7 @@
 package service_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -19,7 +20,7 @@ import (
 type suspendableListener struct {
 	net.Listener
 	suspended atomic.Bool
-	dropped   atomic.Int32 // reads
+	dropped   atomic.Bool // a write of "value", and not only a ping or the end of an earlier request
 }
 
 // Accept implements [net.Listener].
@@ -39,8 +40,11 @@ func (c suspendableConnection) Read(into []byte) (int, error) {
 	if !c.suspended.Load() {
 		return n, err
 	}
-	c.dropped.Add(1)
-	_, err = io.Copy(io.Discard, c.Conn)
+	for received := []byte(nil); err == nil; n, err = c.Conn.Read(into) {
+		if received = append(received, into[:n]...); bytes.Contains(received, []byte("value")) {
+			c.dropped.Store(true)
+		}
+	}
 	return 0, errors.Join(io.ErrUnexpectedEOF, err)
 }
 
@@ -56,7 +60,7 @@ func TestAWriteForwardedToASuspendedLeaderIsAnsweredWhenAnotherServerLeads(t *te
 			return answer
 		},
 		"gRPC": func(c cluster, leader, follower raft.ID) string {
-			_, err := api.NewKeyValueClient(c.Dial(follower)).Put(c.requestFor(leader), &api.PutRequest{Key: "key"})
+			_, err := api.NewKeyValueClient(c.Dial(follower)).Put(c.requestFor(leader), &api.PutRequest{Key: "key", Value: []byte("value")})
 			return reasonIn(err) + " " + fmt.Sprint(err)
 		},
 	} {
@@ -78,7 +82,7 @@ func TestAWriteForwardedToASuspendedLeaderIsAnsweredWhenAnotherServerLeads(t *te
 			listeners[leader].suspended.Store(true)
 			answers := make(chan string, 1)
 			go func() { answers <- ask(c, leader, follower) }()
-			c.Until("the write is lost", func() bool { return listeners[leader].dropped.Load() > 0 })
+			c.Until("the write is lost", listeners[leader].dropped.Load)
 			if err := c.Services[leader].Server().Transfer(t.Context(), raft.Member{ID: follower, Incarnation: 100 + uint32(follower)}); err != nil {
 				t.Fatal(err)
 			}
