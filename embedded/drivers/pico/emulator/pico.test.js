@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
+import { GPIOPinState } from 'rp2040js';
 import { Chip } from './chip.js';
 import { Cluster, second } from './cluster.js';
 import { Flash, dataSheet, logAt } from './flash.js';
@@ -123,6 +124,30 @@ test('a leader that locks up releases its relay before another drives it, and it
 	cluster.until(() => cluster.boards.some((board) => board.id !== id && board.drives), 'the next relay');
 	const { drops, overlaps, resets } = judge(cluster.events);
 	assert.deepEqual([drops.length, overlaps.length, resets.length], [1, 0, 1]);
+});
+
+test("the example lights switches all LEDs when a follower's button is pressed", () => {
+	const cluster = start({ uf2: build('./examples/lights') });
+	const follower = cluster.boards[cluster.leader().id % 3];
+	const lit = () => cluster.boards.map(({ chip }) => chip?.gpio[25].value === GPIOPinState.High);
+	cluster.pass(second);
+	assert.deepEqual(lit(), [false, false, false]);
+	follower.chip?.gpio[22].setInputValue(false);
+	cluster.pass(second);
+	assert.deepEqual(lit(), [true, true, true]);
+});
+
+test('the example sensor drives its fan once two chips are hot', () => {
+	const cluster = start({ uf2: build('./examples/sensor') });
+	for (const hot of [1, 2]) {
+		cluster.boards.forEach(({ chip, id }) => {
+			const volts = 0.706 - 0.001721 * ((id <= hot ? 36 : 32) - 27);
+			chip?.adc.channelValues.fill(Math.round((volts / 3.3) * 4096), 4);
+		});
+		cluster.leader();
+		cluster.pass(3 * second);
+		assert.equal(cluster.leader().drives, hot === 2);
+	}
 });
 
 test('a seed gives the same run each time, and another seed another', () => {
