@@ -122,8 +122,12 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 	if s.err != nil {
 		return 0, fmt.Errorf("typed: the state can't be encoded: %w", s.err)
 	}
-	if _, err := s.machine.decode(s.encoded); err != nil {
+	loaded, err := s.machine.decode(s.encoded)
+	if err != nil {
 		return 0, fmt.Errorf("typed: the state could not be loaded again: %w", err)
+	}
+	if again, err := json.Marshal(loaded.Addr().Interface()); err != nil || !bytes.Equal(again, s.encoded) {
+		return 0, errors.New("typed: the state would be loaded as another one: is one of its strings not UTF-8?")
 	}
 	return format.Write(to, uint64(len(s.encoded)), func(to io.Writer) error {
 		_, err := to.Write(s.encoded)

@@ -87,9 +87,14 @@ func TestASnapshotThatCouldNotBeLoadedIsNotWritten(t *testing.T) {
 	for range 10_001 {
 		state.Value = &node{state.Value}
 	}
-	var written bytes.Buffer
-	if err := statemachine.WriteState(statemachine.Freeze(typed.New(state)), &written); err == nil || written.Len() > 0 {
-		t.Errorf("error %v, and %d bytes", err, written.Len())
+	for name, m := range map[string]*typed.Machine{
+		"deep nesting": typed.New(state),
+		"binary keys":  typed.New(&Box[map[string]int]{map[string]int{"\xfe": 1, "\xff": 2}}),
+	} {
+		var written bytes.Buffer
+		if err := statemachine.WriteState(statemachine.Freeze(m), &written); err == nil || written.Len() > 0 {
+			t.Errorf("%s: error %v, and %d bytes", name, err, written.Len())
+		}
 	}
 }
 
@@ -184,8 +189,9 @@ func TestTypesThatJSONWouldNotRestoreAreRefused(t *testing.T) {
 			Bank     Account
 			Accounts map[string][1]Account
 		}](): ".Accounts.Balance is in a map",
-		refusalOf[Chain]():          "embeds itself",
-		refusalOf[map[[2]int]int](): "JSON needs strings or integers",
+		refusalOf[struct{ stamped }](): ".stamped embeds time.Time",
+		refusalOf[Chain]():             "embeds itself",
+		refusalOf[map[[2]int]int]():    "JSON needs strings or integers",
 	} {
 		if !strings.Contains(refusal, want) {
 			t.Errorf("the refusal is %q, want %q in it", refusal, want)

@@ -88,11 +88,21 @@ func encodesItself(t reflect.Type) bool {
 }
 
 // checkOwnEncoding checks a type with methods that encode it.
-func checkOwnEncoding(t reflect.Type, path string) error {
+func checkOwnEncoding(t reflect.Type, path string, outer ...reflect.Type) error {
 	if !implements[json.Unmarshaler](t) && !implements[encoding.TextUnmarshaler](t) {
 		return fmt.Errorf("%s is of type %s, which has a method to encode it, and none to decode it", path, t)
 	}
-	if t.Kind() != reflect.Struct || t.NumField() == 1 {
+	if t.Kind() != reflect.Struct {
+		return nil
+	}
+	if t.NumField() == 1 && t.Field(0).Anonymous {
+		inner := t.Field(0).Type
+		if inner.Kind() == reflect.Pointer {
+			inner = inner.Elem()
+		}
+		if encodesItself(reflect.PointerTo(inner)) && !slices.Contains(outer, inner) {
+			return checkOwnEncoding(inner, path+"."+t.Field(0).Name, append(outer, t)...)
+		}
 		return nil
 	}
 	for field := range t.Fields() {
