@@ -43,6 +43,8 @@ var ErrNoStore = errors.New("the directory has no log of a cluster member")
 // holds, whether it was committed or not. It does not change the directory. It is the last resort when a majority of the
 // servers is lost for good. The function is called when the machine has applied what is certainly committed, and nothing
 // else yet.
+//
+// It is not for a directory of package service, which wraps the commands of its machine: see service.Salvage.
 func Salvage(directory string, machine statemachine.Machine, committed func()) (*Salvaged, error) {
 	files, err := osfile.Read(directory)
 	if err != nil {

@@ -18,7 +18,7 @@ const programMarker = "program-machine"
 // checkStoreDirectory returns an error if a directory belongs to a program's machine.
 func checkStoreDirectory(directory string) error {
 	if _, err := os.Stat(filepath.Join(directory, programMarker)); err == nil {
-		return fmt.Errorf("service: %s holds the data of a program's own state machine, not of the key-value store: only that program can read it", directory)
+		return fmt.Errorf("service: %s holds the data of a program's own state machine, not of the key-value store: only a server of that program can use it", directory)
 	}
 	return nil // the server reports a directory that can't be read
 }
