@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/rollback"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -13,6 +14,8 @@ type links struct {
 	byPeer    map[raft.ID]*link
 	members   raft.Configuration // whose members have links
 	connected bool               // all of them, as far as their addresses are known
+
+	comparePeerRecord func(context.Context, raft.ID, rollback.PeerRecord) error // for dialBack
 
 	// See the fields of link.
 	checkPeerRecord func(context.Context, raft.ID, *handshakeReply) (peerInfo, error)

@@ -176,7 +176,7 @@ func (m *member) handle(e *event) {
 	case e.handshake != nil:
 		m.addresses.number(e.handshake)
 		m.addHandshake(e.handshake)
-		m.dialBack(e.handshake.identity.Self)
+		m.dialBack(e.handshake)
 	case e.traced != nil:
 		m.traced.addFromLeader(e.traced)
 	case e.digest != nil:

@@ -134,6 +134,25 @@ func TestALearnerThatJoinedLaterIsEnoughToRefuseAnOldCopy(t *testing.T) {
 	})
 }
 
+func TestAReplacementAtAnotherAddressIsEnoughToRefuseAnOldCopy(t *testing.T) {
+	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+		leader, lost := c.leader(ctx), c.follower(ctx)
+		other := c.at(6 - leader.number - lost.number)
+		if err := errors.Join(c.proposeFor(ctx, 0), leader.copyDisk()); err != nil {
+			return err
+		}
+		if _, err := c.replace(ctx, lost, leader, 10); err != nil {
+			return err
+		}
+		if err := c.proposeFor(ctx, 2*reportInterval); err != nil {
+			return err
+		}
+		leader.crash()
+		other.crash()
+		return errors.Join(leader.restoreDisk(), leader.expectOldCopy(ctx))
+	})
+}
+
 func TestOnePeerIsEnoughToRefuseAnOldCopy(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		s := c.follower(ctx)

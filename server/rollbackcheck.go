@@ -1,9 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/driftless-raft/driftless/internal/rollback"
 	"github.com/driftless-raft/driftless/raft"
@@ -44,13 +46,28 @@ func (m *member) awaitRollbackCheck() {
 }
 
 // dialBack connects to a peer that has dialled this server and is no member in its log. It may have joined after this
-// directory was copied, and a learner sends nothing that this server would answer.
-func (m *member) dialBack(peer raft.Member) {
-	if members, _ := m.driver.Node().Configuration(); slotsOf(members, peer.ID) == 0 {
+// directory was copied, and may send nothing that this server would answer.
+func (m *member) dialBack(h *handshake) {
+	peer := h.identity.Self
+	switch members, _ := m.driver.Node().Configuration(); {
+	case slotsOf(members, peer.ID) == 0:
 		if link := m.linkTo(peer.ID); link != nil {
 			link.signal()
 		}
+	case members.Find(peer) == 0:
+		// The link of that ID belongs to the incarnation in the log, so this one gets a connection that only reads its
+		// reply. The peer does not count that as a handshake, so it does not dial back in turn.
+		link, compare := newLink(peer.ID, m.config, m.links.handshake, h.addresses.peer), m.links.comparePeerRecord
+		link.checkPeerRecord = func(ctx context.Context, id raft.ID, reply *handshakeReply) (peerInfo, error) {
+			return peerInfo{}, cmp.Or(compare(ctx, id, reply.remembered), io.EOF)
+		}
+		m.background.tasks.Go(func() { _, _ = link.connect(m.background.context) })
 	}
+}
+
+// comparePeerRecord ends this server if its directory lacks what a peer remembers of it.
+func (s *Server) comparePeerRecord(ctx context.Context, peer raft.ID, remembered rollback.PeerRecord) error {
+	return s.inLoop(ctx, func(m *member) { m.checkNotRolledBack(peer, remembered) })
 }
 
 // checkPeerRecord is called by a link with what its peer remembers of this server's directory. It returns the peerInfo
@@ -60,12 +77,17 @@ func (s *Server) checkPeerRecord(ctx context.Context, peer raft.ID, reply *hands
 		return own, errAlreadyRunning
 	}
 	var oldCopy error
-	err = s.inLoop(ctx, func(m *member) { oldCopy, own = m.checkNotRolledBack(peer, reply.remembered), m.ownPeerInfo() })
+	err = s.inLoop(ctx, func(m *member) {
+		m.checkNotRolledBack(peer, reply.remembered)
+		members, _ := m.driver.Node().Configuration()
+		m.rollbackCheck.Answered(slotsOf(members, peer))
+		oldCopy, own = m.rollbackCheck.oldCopy, m.ownPeerInfo()
+	})
 	return own, errors.Join(err, oldCopy)
 }
 
-// checkNotRolledBack returns an error, and ends this server, if its directory lacks what a peer remembers of it.
-func (m *member) checkNotRolledBack(peer raft.ID, remembered rollback.PeerRecord) error {
+// checkNotRolledBack ends this server if its directory lacks what a peer remembers of it.
+func (m *member) checkNotRolledBack(peer raft.ID, remembered rollback.PeerRecord) {
 	n := m.driver.Node()
 	if m.rollbackCheck.oldCopy == nil && m.history.older(remembered, n.Term(), n.Last()) {
 		why := fmt.Sprintf("server %d remembers a later state of it", peer)
@@ -78,9 +100,6 @@ func (m *member) checkNotRolledBack(peer raft.ID, remembered rollback.PeerRecord
 		m.history.refuse(why)
 		m.rollbackCheck.oldCopy = oldCopyError(why, n.Self().ID)
 	}
-	members, _ := n.Configuration()
-	m.rollbackCheck.Answered(slotsOf(members, peer))
-	return m.rollbackCheck.oldCopy
 }
 
 // slotsOf returns the slots of a server. It has two while it is replaced.

@@ -66,7 +66,9 @@ func (s *Server) open(machine statemachine.Machine) error {
 	m.proposals.counters = &m.counters
 	m.initialMembers.open(directory, &s.config)
 	m.addresses = newAddressBook(&s.config, m.state, &m.initialMembers)
-	m.links = links{byPeer: map[raft.ID]*link{}, checkPeerRecord: s.checkPeerRecord, reportProcess: m.linkedProcesses.set}
+	m.links = links{
+		byPeer: map[raft.ID]*link{}, comparePeerRecord: s.comparePeerRecord, checkPeerRecord: s.checkPeerRecord, reportProcess: m.linkedProcesses.set,
+	}
 	if err := s.start(); err != nil {
 		return errors.Join(err, m.close())
 	}
