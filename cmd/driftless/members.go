@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // A membershipResult is the output of commands that change members or the leader.
@@ -66,17 +67,25 @@ func join(ctx context.Context, s streams, c *client.Client, t *target, newMember
 		return err
 	}
 	joined, err := api.NewClusterClient(connection).Join(ctx, wanted, grpc.WaitForReady(true))
-	switch {
-	case err == nil:
-	case isOutcomeUnknown(err):
-		return s.fail(exitUnknown, fmt.Errorf("the server at %s may have become a member: %s; run the same command again to continue", newMember.address, messageOf(err)))
-	default:
-		return fmt.Errorf("the server at %s has not become a member: %s; run the same command again to continue", newMember.address, messageOf(err))
+	if err != nil {
+		return joinError(newMember.address, err)
 	}
 	return s.print(t.JSON, &membershipResult{
 		Cluster: clusterName(joined.GetCluster()), Server: newMember.id,
 		message: fmt.Sprintf("server %d is a member of cluster %s", newMember.id, clusterName(joined.GetCluster())),
 	})
+}
+
+// joinError says how far a failed join has come.
+func joinError(address string, err error) error {
+	const again = "run the same command again to continue"
+	switch {
+	case isOutcomeUnknown(err):
+		return partialError{fmt.Errorf("the server at %s may have become a member: %s; %s", address, messageOf(err), again)}
+	case hasReason(err, protocol.NotCaughtUp):
+		return partialError{fmt.Errorf("the server at %s has become only a learner: %s; %s", address, messageOf(err), again)}
+	}
+	return fmt.Errorf("the server at %s has not become a member: %s; %s", address, messageOf(err), again)
 }
 
 // leaderToJoin returns the address of the leader through which a new server can join. Its ID must be free or, for a
