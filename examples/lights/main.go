@@ -1,6 +1,7 @@
 // Lights keeps the LEDs of three boards alike. The button of any board switches them all.
 //
-//	embedded/tinygo/build -o lights.uf2 -board pico ./examples/lights
+//	embedded/tinygo/build -o lights.uf2 -board pico \
+//		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=1 ./examples/lights
 package main
 
 import (

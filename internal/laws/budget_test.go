@@ -17,7 +17,7 @@ var pageWordsMax = map[string]int{
 	"architecture.md":         700,
 	"aws.md":                  500,
 	"backups.md":              1150,
-	"boards.md":               1200,
+	"boards.md":               1240,
 	"cli.md":                  4300,
 	"compatibility.md":        650,
 	"contract.md":             700,

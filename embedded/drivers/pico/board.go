@@ -18,11 +18,16 @@ var (
 	founders = [...]raft.Member{{ID: 1, Incarnation: 1}, {ID: 2, Incarnation: 1}, {ID: 3, Incarnation: 1}}
 )
 
+// cluster is the cluster's number in hexadecimal, as the shell writes it. The builder sets
+// it with -ldflags -X. Boards with equal numbers take each other for members, so a used
+// board from another installation could stop healthy ones as older copies.
+var cluster string
+
 // Board starts the chip, opens the log and returns the parts. Call it once, first in main.
 //
 // GP26 and GP27 are the bits of a member ID, and ground means 1. With an ID the board
-// founds cluster 1 with the members 1/1, 2/1 and 3/1. Without one it waits for the
-// shell's bootstrap or join.
+// founds a cluster with the members 1/1, 2/1 and 3/1, and with the number that the build
+// gave it (docs/boards.md). Without an ID or a number it waits for the shell's bootstrap or join.
 func Board() *application.Board {
 	target.PaintStack()
 	startClocks()
@@ -45,9 +50,30 @@ func Board() *application.Board {
 	board.Timing = application.TimingFor(eraseMax, programMax)
 	board.Timing.LateRelease = 0 // the state machine does not depend on interrupts
 	if id := ^get(gpioIn) >> firstIDPin & 3; id != 0 {
-		board.Identity.Cluster, board.Identity.Self, board.Founders = 1, founders[id-1], founders[:]
+		if number := clusterNumber(); number != 0 {
+			board.Identity.Cluster, board.Identity.Self, board.Founders = uint64(number), founders[id-1], founders[:]
+		} else {
+			say("built without a valid cluster number\n")
+		}
 	}
 	return &board
+}
+
+// clusterNumber returns 0 unless cluster is one to eight digits of 0-9 and a-f.
+func clusterNumber() (number uint32) {
+	for i := range len(cluster) {
+		switch c := cluster[i]; {
+		case i == 8:
+			return 0
+		case '0' <= c && c <= '9':
+			number = number<<4 | uint32(c-'0')
+		case 'a' <= c && c <= 'f':
+			number = number<<4 | uint32(c-'a'+10)
+		default:
+			return 0
+		}
+	}
+	return number
 }
 
 func say(text string) { console{}.Write(unsafe.Slice(unsafe.StringData(text), len(text))) }

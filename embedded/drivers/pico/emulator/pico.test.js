@@ -20,9 +20,9 @@ after(() => rmSync(folder, { recursive: true }));
 
 const manual = readFileSync(join(root, 'docs/boards.md'), 'utf8');
 
-/** Builds a program with the manual's command. @param {string} program */
-function build(program) {
-	const flags = manual.match(/^tinygo (build .*) -o pico.uf2 .\/embedded\/firmware$/m)?.[1].split(' ') ?? [];
+/** Builds a program with the manual's command. @param {string} program @param {string} number the cluster's */
+function build(program, number = '1') {
+	const flags = manual.replace('pico.cluster=1 ', `pico.cluster=${number} `).match(/^tinygo (build .*) -o pico.uf2 .\/embedded\/firmware$/m)?.[1].split(' ') ?? [];
 	const tinygo = execFileSync('embedded/tinygo/find', { cwd: root, encoding: 'utf8' }).trim();
 	const file = join(folder, 'program.uf2');
 	execFileSync(tinygo, [...flags, '-o', file, program], { cwd: root, stdio: 'pipe' });
@@ -111,6 +111,28 @@ test('a board whose flash was erased stays out, and is replaced by the commands 
 	for (const command of commands.slice(1)) request(cluster, command);
 	cluster.pass(second);
 	assert.match(board.ask('status') ?? '', /self=3\/2 role=follower .* voters=1\/1,2\/1,3\/2 /);
+});
+
+test('a used board from an installation with another number does not stop the others', () => {
+	const [plant, bench] = [start(), start({ uf2: build('./embedded/firmware', 'c0ffee42'), seed: 2 })];
+	for (const cluster of [plant, bench]) {
+		request(cluster, 'set limit 72');
+		cluster.pass(2 * second);
+	}
+	for (const board of plant.boards) board.powerOff();
+	plant.boards[2].flash.bytes.set(bench.boards[2].flash.bytes);
+	for (const board of plant.boards) board.powerOn();
+	plant.pass(10 * second);
+	assert.equal(request(plant, 'set limit 73'), '"73"');
+	assert.doesNotMatch(plant.boards.flatMap((board) => board.lines).join('\n'), /older copy/);
+});
+
+test('a board says so if its cluster number is missing or invalid', () => {
+	for (const number of ['', '1g', '123456789']) {
+		const cluster = start({ uf2: build('./embedded/firmware', number), boards: 1 });
+		cluster.pass(second);
+		assert.ok(cluster.boards[0].lines.includes('built without a valid cluster number'), number);
+	}
 });
 
 test('a leader that locks up releases its relay before another drives it, and its watchdog fires', () => {
