@@ -97,12 +97,16 @@ func (m *member) storeState() {
 	if !ended {
 		return
 	}
+	reason := "it wrote another length"
+	if err := s.state.failure.Load(); err != nil {
+		reason = (*err).Error()
+	}
 	s.state.stop()
 	s.state = nil
 	if !complete { // the log must not be cut for it
 		s.active = false
 		if m.background.context.Err() == nil { // else the stream has ended with the server
-			m.config.Logger.Error("the state machine has not saved as many bytes as it said", "index", uint64(s.index))
+			m.config.Logger.Error("the state machine has not saved as many bytes as it said", "index", uint64(s.index), "reason", reason)
 		}
 	}
 }

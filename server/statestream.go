@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -16,11 +17,12 @@ import (
 // there is never a whole copy of it in memory.
 type stateStream struct {
 	length    uint64
-	bytesLeft uint64               // that the log has not taken
-	piece     []byte               // the present piece, or the part of it that the log has not taken
-	pieces    <-chan []byte        // closed after the last one
-	taken     chan<- time.Duration // how long the goroutine pauses before the next piece
-	stop      context.CancelFunc   // ends the goroutine
+	bytesLeft uint64                // that the log has not taken
+	piece     []byte                // the present piece, or the part of it that the log has not taken
+	pieces    <-chan []byte         // closed after the last one
+	taken     chan<- time.Duration  // how long the goroutine pauses before the next piece
+	stop      context.CancelFunc    // ends the goroutine
+	failure   atomic.Pointer[error] // why the state could not be written, if that is known
 }
 
 // pieceBytes is the longest piece. Requests wait while the log hashes it, for about a quarter of a millisecond.
@@ -30,15 +32,18 @@ const pieceBytes = 256 << 10
 func (b *backgroundTasks) streamState(length uint64, write func(io.Writer) error) *stateStream {
 	pieces, taken := make(chan []byte, 1), make(chan time.Duration, 1)
 	ctx, stop := context.WithCancel(b.context)
+	s := &stateStream{length: length, bytesLeft: length, pieces: pieces, taken: taken, stop: stop}
 	b.tasks.Go(func() {
 		defer b.events.signal()
 		defer close(pieces)
 		to := bufio.NewWriterSize(chunkWriter{ctx, b.events, pieces, taken}, pieceBytes)
-		if write(to) == nil {
+		if err := write(to); err == nil {
 			_ = to.Flush() // it fails only when the server ends
+		} else if ctx.Err() == nil {
+			s.failure.Store(&err)
 		}
 	})
-	return &stateStream{length: length, bytesLeft: length, pieces: pieces, taken: taken, stop: stop}
+	return s
 }
 
 // progress is the share of the state that the log has taken, from 0 to 1.
