@@ -86,16 +86,19 @@ func interrupted(t *testing.T, do func()) {
 	defer signal.Stop(heard)
 	over, sent := make(chan struct{}), make(chan error)
 	go func() {
-		var err error
-		for ticker := time.NewTicker(10 * time.Millisecond); err == nil; err = own.Signal(os.Interrupt) {
+		for ticker := time.NewTicker(10 * time.Millisecond); ; {
 			select {
 			case <-over:
 				sent <- nil
 				return
 			case <-ticker.C:
 			}
+			if err := own.Signal(os.Interrupt); err != nil {
+				sent <- err
+				return
+			}
+			<-heard // none may be under way when the handler is removed
 		}
-		sent <- err
 	}()
 	do()
 	close(over)

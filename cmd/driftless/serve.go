@@ -131,9 +131,9 @@ func (c *serveCommand) serve(s streams, running *service.Service, configuration 
 		}()
 	}
 	cause := context.Cause(ctx)
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	closing, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	if err := running.Close(ctx); err != nil {
+	if err := running.Close(closing); err != nil {
 		cause = err
 	}
 	if cause != nil && !errors.Is(cause, errOrphaned) {

@@ -31,7 +31,7 @@ func runSoak(t *testing.T, until string, arguments ...string) (code int, report 
 	}
 	for lines := bufio.NewScanner(pipe); lines.Scan(); {
 		if fmt.Fprintln(&calendar, lines.Text()); strings.Contains(lines.Text(), until) {
-			_ = syscall.Kill(-c.Process.Pid, syscall.SIGINT) // a terminal sends it to the servers too
+			_ = syscall.Kill(-c.Process.Pid, syscall.SIGINT) // a terminal sends it to the whole group
 		}
 	}
 	_ = c.Wait()

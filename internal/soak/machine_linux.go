@@ -53,9 +53,10 @@ func ownHost() string {
 	return fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254))
 }
 
-// endWithParent has a server killed when this process ends: one that is paused does not notice its closed input.
+// endWithParent has a child killed when this process ends: a server that is paused does not notice its closed input.
 func endWithParent(command *exec.Cmd) {
-	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	// In a group of its own it misses Ctrl-C, which could end it before this process knows why.
+	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 }
 
 // tryClocks returns why a server can't get clocks of its own, or nil. Older kernels leave the program that unshare starts

@@ -23,6 +23,7 @@ func (r *run) execute(ctx context.Context, program string, words ...string) ([]b
 	defer cancel()
 	command := exec.CommandContext(ctx, program, words...)
 	command.Env = append(slices.Clip(r.Environment), "XDG_STATE_HOME="+r.folder) // the user's contexts stay as they are
+	endWithParent(command)
 	var complaint bytes.Buffer
 	command.Stderr = &complaint
 	out, err := command.Output()
