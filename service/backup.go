@@ -128,7 +128,7 @@ func (c *cluster) restore(stream grpc.ServerStream, view kv.View, whole *api.Bac
 				r, err := c.restoreItem(stream.Context(), &item)
 				switch {
 				case err != nil:
-					if reason, _ := reasonOf(err); reason == protocol.OutcomeUnknown {
+					if reason, _ := protocol.ReasonOf(err); reason == protocol.OutcomeUnknown {
 						unknown.Store(true)
 					}
 					failed <- err
@@ -163,7 +163,7 @@ func (c *cluster) restore(stream grpc.ServerStream, view kv.View, whole *api.Bac
 func (c *cluster) restoreItem(ctx context.Context, item *kv.Item) (*api.CompareAndSwapResponse, error) {
 	for {
 		answer, err := c.values.write(ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}})
-		if reason, _ := reasonOf(err); reason != protocol.Busy || pause(ctx, errorReasonFor(protocol.Busy).retry) != nil {
+		if reason, _ := protocol.ReasonOf(err); reason != protocol.Busy || pause(ctx, errorReasonFor(protocol.Busy).retry) != nil {
 			return answer.GetCompareAndSwap(), err
 		}
 	}

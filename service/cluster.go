@@ -145,7 +145,7 @@ func (c *cluster) Join(ctx context.Context, r *api.JoinRequest) (*api.JoinRespon
 		if err == nil {
 			return &api.JoinResponse{Cluster: own.Cluster, Incarnation: own.Self.Incarnation}, nil
 		}
-		reason, details := reasonOf(err)
+		reason, details := protocol.ReasonOf(err)
 		if at = cmp.Or(details[protocol.LeaderAddress], r.GetThrough()); reason != "" && errorReasonFor(reason).retry == 0 {
 			return nil, err
 		}
@@ -210,7 +210,7 @@ func (c *cluster) Transfer(ctx context.Context, r *api.TransferRequest) (*api.Tr
 				return false, refuse(protocol.NoSuchMember, "there is no such voter that could take over leadership")
 			}
 			err := c.server.Transfer(ctx, target)
-			if reason, _ := reasonOf(clientError(err)); err != nil && reason != protocol.ChangePending {
+			if reason, _ := protocol.ReasonOf(clientError(err)); err != nil && reason != protocol.ChangePending {
 				return false, clientError(err)
 			}
 			started = true

@@ -168,16 +168,3 @@ func clientErrorOfServer(e *server.Error) error {
 	}
 	return refuse(reason, e.Error(), "leader", fmt.Sprint(e.Leader), protocol.LeaderAddress, e.LeaderAddress)
 }
-
-// reasonOf returns the reason and the metadata of an error for clients. Other errors have none.
-func reasonOf(err error) (string, map[string]string) {
-	if err == nil {
-		return "", nil
-	}
-	for _, detail := range status.Convert(err).Details() {
-		if info, is := detail.(*errdetails.ErrorInfo); is && info.GetDomain() == protocol.ErrorDomain {
-			return info.GetReason(), info.GetMetadata()
-		}
-	}
-	return "", nil
-}

@@ -5,6 +5,8 @@ import (
 	"net/http"
 
 	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // An errorResponse is an error in JSON.
@@ -20,7 +22,7 @@ type errorResponse struct {
 
 // errorJSON converts an error, and returns the HTTP status that goes with it.
 func errorJSON(err error) (int, *errorResponse) {
-	reason, metadata := reasonOf(err)
+	reason, metadata := protocol.ReasonOf(err)
 	r := errorReasonFor(reason)
 	response := &errorResponse{}
 	response.Error.Code, response.Error.Reason, response.Error.Message = r.code.String(), r.reason, status.Convert(err).Message()

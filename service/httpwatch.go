@@ -26,7 +26,7 @@ func (g *gateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		request.After = &revision
 	}
 	after, err := g.values.firstRevision(ctx, request)
-	for reason, _ := reasonOf(err); reason == protocol.NoLeader && pause(ctx, errorReasonFor(reason).retry) == nil; reason, _ = reasonOf(err) {
+	for reason, _ := protocol.ReasonOf(err); reason == protocol.NoLeader && pause(ctx, errorReasonFor(reason).retry) == nil; reason, _ = protocol.ReasonOf(err) {
 		after, err = g.values.firstRevision(ctx, request)
 	}
 	if err != nil {

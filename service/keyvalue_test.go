@@ -12,7 +12,7 @@ func TestCommandsBeyondTheLimitForPendingOnesAreRefused(t *testing.T) {
 	k.clusterID.Store(1)
 	k.pending.Store(pendingBytesMax)
 	_, err := k.Put(t.Context(), &api.PutRequest{Key: "key"})
-	if why, _ := reasonOf(err); why != protocol.Busy || k.pending.Load() != pendingBytesMax {
+	if why, _ := protocol.ReasonOf(err); why != protocol.Busy || k.pending.Load() != pendingBytesMax {
 		t.Errorf("%v, and %d bytes wait", err, k.pending.Load())
 	}
 }

@@ -99,7 +99,7 @@ type refusedChange struct {
 
 // check returns the refusal if it is final, and nil if the change has started or should be retried.
 func (c *refusedChange) check(refusal error, status *server.Status, members []server.MemberStatus) error {
-	switch reason, _ := reasonOf(refusal); reason {
+	switch reason, _ := protocol.ReasonOf(refusal); reason {
 	case protocol.ChangePending, protocol.Busy:
 	case protocol.NotCaughtUp:
 		if c.learners.stalled(status) {

@@ -84,7 +84,7 @@ func (p *proxy) unary(ctx context.Context, request any, call *grpc.UnaryServerIn
 // forwardingError returns the error of a forwarded request. If it does not come from the other server, the answer was
 // lost, and the outcome is unknown.
 func forwardingError(ctx context.Context, err error) error {
-	if reason, _ := reasonOf(err); reason != "" {
+	if reason, _ := protocol.ReasonOf(err); reason != "" {
 		return err
 	}
 	message := status.Convert(err).Message()

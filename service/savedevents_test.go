@@ -40,7 +40,7 @@ func watchedKeys(t *testing.T, s *Service, prefix string, after uint64) (keys []
 		return nil
 	})
 	if ctx.Err() == nil {
-		reason, _ = reasonOf(err)
+		reason, _ = protocol.ReasonOf(err)
 	}
 	return keys, reason
 }

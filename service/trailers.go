@@ -12,7 +12,7 @@ import (
 // trailersOf repeats the reason of an error, and the leader's address, as text. Most gRPC libraries decode the details
 // of a status only with further packages.
 func trailersOf(err error) metadata.MD {
-	reason, details := reasonOf(err)
+	reason, details := protocol.ReasonOf(err)
 	if reason == "" {
 		return nil
 	}

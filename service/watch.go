@@ -174,7 +174,7 @@ func (w *watcher) deliver(ctx context.Context, response *api.WatchResponse, resp
 			return ctx.Err()
 		case <-ticker.C:
 			if _, err := w.pull(ctx, 0); err != nil {
-				if reason, _ := reasonOf(err); reason == protocol.Forgotten {
+				if reason, _ := protocol.ReasonOf(err); reason == protocol.Forgotten {
 					return refuse(protocol.TooSlow, "the watcher was too slow, and the next change is forgotten: read again, and watch from there")
 				}
 				return err

@@ -68,11 +68,16 @@ func (t *target) checkNotInContext(ctx context.Context) error {
 	}
 	for _, m := range now.Servers {
 		if m.Role == "" && slices.ContainsFunc(t.servers, func(p serverAddress) bool { return p.address == m.ClientAddress }) {
-			return fmt.Errorf("no cluster was created: server %d of cluster %s is at %s: if it has lost its disk, run 'driftless cluster replace %d=%s'",
-				m.ID, now.Cluster, m.ClientAddress, m.ID, m.ClientAddress)
+			return otherClusterError(m.ID, now.Cluster, m.ClientAddress)
 		}
 	}
 	return nil
+}
+
+// otherClusterError says that a named server is a member of another cluster.
+func otherClusterError(id uint32, cluster, address string) error {
+	return fmt.Errorf("no cluster was created: server %d of cluster %s is at %s: if it has lost its disk, run 'driftless cluster replace %d=%s'",
+		id, cluster, address, id, address)
 }
 
 // askBriefly returns the status of each server, or nil.
@@ -93,8 +98,7 @@ func checkNotDialled(ctx context.Context, c *client.Client, addresses []string, 
 			advice := fmt.Sprintf("if that cluster is lost for good, stop its server at %s first", one.GetDialledBy()[k])
 			for _, m := range dialer.GetMembers() {
 				if m.GetAddress() == one.GetAddress() {
-					return true, fmt.Errorf("no cluster was created: server %d of cluster %s is at %s: if it has lost its disk, run 'driftless cluster replace %d=%s'; %s",
-						m.GetId(), clusterName(dialer.GetCluster()), addresses[i], m.GetId(), addresses[i], advice)
+					return true, fmt.Errorf("%w; %s", otherClusterError(m.GetId(), clusterName(dialer.GetCluster()), addresses[i]), advice)
 				}
 			}
 			err = fmt.Errorf("no cluster was created: another cluster takes the server at %s for a member: if it has lost its disk, see 'driftless cluster replace'; %s",

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -25,14 +24,6 @@ func messageOf(err error) string {
 func isOutcomeUnknown(err error) bool {
 	failed, is := status.FromError(err)
 	return is && slices.Contains([]codes.Code{codes.DeadlineExceeded, codes.Canceled, codes.Unavailable, codes.Unknown}, failed.Code())
-}
-
-// hasReason reports whether a server has refused a call of gRPC's for a reason.
-func hasReason(err error, reason string) bool {
-	return slices.ContainsFunc(status.Convert(err).Details(), func(detail any) bool {
-		info, is := detail.(*errdetails.ErrorInfo)
-		return is && info.GetReason() == reason
-	})
 }
 
 // A partialError means that a command was done in part. Its message says what is left to do.

@@ -13,7 +13,7 @@ import (
 
 func TestAJoinThatLeavesALearnerIsPartlyDone(t *testing.T) {
 	for reason, want := range map[string]bool{protocol.NotCaughtUp: true, protocol.TooManyMembers: false} {
-		refusal, err := status.New(codes.FailedPrecondition, "refused").WithDetails(&errdetails.ErrorInfo{Reason: reason})
+		refusal, err := status.New(codes.FailedPrecondition, "refused").WithDetails(&errdetails.ErrorInfo{Reason: reason, Domain: protocol.ErrorDomain})
 		if err != nil {
 			t.Fatal(err)
 		}
