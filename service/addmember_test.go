@@ -71,7 +71,8 @@ func TestLeadershipIsTransferredToTheRequestedServer(t *testing.T) {
 	for _, to := range others {
 		tasks.Go(func() {
 			done, err := leader.Transfer(t.Context(), &api.TransferRequest{To: to})
-			if err == nil && done.GetLeader() != to || err != nil && reasonIn(err) != "NOT_LEADER" {
+			// The second request may arrive during the election that the first one has caused.
+			if reason := reasonIn(err); err == nil && done.GetLeader() != to || err != nil && reason != "NOT_LEADER" && reason != "NO_LEADER" {
 				t.Errorf("instead of server %d: %v, %v", to, done, err)
 			}
 		})

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -128,7 +129,7 @@ func (c *cluster) restore(stream grpc.ServerStream, view kv.View, whole *api.Bac
 				r, err := c.restoreItem(stream.Context(), &item)
 				switch {
 				case err != nil:
-					if reason, _ := protocol.ReasonOf(err); reason == protocol.OutcomeUnknown {
+					if reason, _ := errorinfo.Reason(err); reason == protocol.OutcomeUnknown {
 						unknown.Store(true)
 					}
 					failed <- err
@@ -163,7 +164,7 @@ func (c *cluster) restore(stream grpc.ServerStream, view kv.View, whole *api.Bac
 func (c *cluster) restoreItem(ctx context.Context, item *kv.Item) (*api.CompareAndSwapResponse, error) {
 	for {
 		answer, err := c.values.write(ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}})
-		if reason, _ := protocol.ReasonOf(err); reason != protocol.Busy || pause(ctx, errorReasonFor(protocol.Busy).retry) != nil {
+		if reason, _ := errorinfo.Reason(err); reason != protocol.Busy || pause(ctx, errorReasonFor(protocol.Busy).retry) != nil {
 			return answer.GetCompareAndSwap(), err
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/apistatus"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -145,7 +146,7 @@ func (c *cluster) Join(ctx context.Context, r *api.JoinRequest) (*api.JoinRespon
 		if err == nil {
 			return &api.JoinResponse{Cluster: own.Cluster, Incarnation: own.Self.Incarnation}, nil
 		}
-		reason, details := protocol.ReasonOf(err)
+		reason, details := errorinfo.Reason(err)
 		if at = cmp.Or(details[protocol.LeaderAddress], r.GetThrough()); reason != "" && errorReasonFor(reason).retry == 0 {
 			return nil, err
 		}
@@ -210,7 +211,7 @@ func (c *cluster) Transfer(ctx context.Context, r *api.TransferRequest) (*api.Tr
 				return false, refuse(protocol.NoSuchMember, "there is no such voter that could take over leadership")
 			}
 			err := c.server.Transfer(ctx, target)
-			if reason, _ := protocol.ReasonOf(clientError(err)); err != nil && reason != protocol.ChangePending {
+			if reason, _ := errorinfo.Reason(clientError(err)); err != nil && reason != protocol.ChangePending {
 				return false, clientError(err)
 			}
 			started = true

@@ -7,11 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -126,12 +125,8 @@ func TestAServerThatHasLostItsDiskJoinsAgainWithTheSameID(t *testing.T) {
 
 // reasonIn returns the reason of an error, or nothing.
 func reasonIn(err error) string {
-	for _, detail := range status.Convert(err).Details() {
-		if info, is := detail.(*errdetails.ErrorInfo); is {
-			return info.GetReason()
-		}
-	}
-	return ""
+	reason, _ := errorinfo.Reason(err)
+	return reason
 }
 
 func TestASnapshotIsStoredWhenItsRequestIsAnswered(t *testing.T) {

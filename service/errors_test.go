@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -51,12 +52,12 @@ func TestEachRefusalOfTheCoreHasAReason(t *testing.T) {
 		raft.SnapshotOutOfRange: true, raft.ClockUnfit: true, raft.BadSettings: true, raft.NoLease: true,
 	}
 	for code := raft.NotLeader; code <= raft.NotEmpty; code++ {
-		why, _ := protocol.ReasonOf(clientError(&server.Error{Code: code}))
+		why, _ := errorinfo.Reason(clientError(&server.Error{Code: code}))
 		if why == protocol.Internal && !startup[code] && code != raft.WrongCluster && code != raft.WrongMember {
 			t.Errorf("%v has no explanation", code)
 		}
 	}
-	if why, _ := protocol.ReasonOf(clientError(&server.Error{Code: raft.NotLeader, Unknown: true})); why != protocol.OutcomeUnknown {
+	if why, _ := errorinfo.Reason(clientError(&server.Error{Code: raft.NotLeader, Unknown: true})); why != protocol.OutcomeUnknown {
 		t.Errorf("an unknown outcome is explained as %s", why)
 	}
 }

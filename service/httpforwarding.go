@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -28,13 +29,13 @@ func serveOrForward[Q, A any](ctx context.Context, g *gateway, request Q, local 
 ) (A, error) {
 	for logFull := 0; ; {
 		answer, err := local(ctx, request)
-		switch reason, details := protocol.ReasonOf(err); {
+		switch reason, details := errorinfo.Reason(err); {
 		case reason == protocol.Stopped:
 			return answer, err
 		case reason == protocol.NotLeader && details[protocol.LeaderAddress] != "":
 			answer, err = forward(ctx, g, details[protocol.LeaderAddress], request, remote)
 		}
-		reason, _ := protocol.ReasonOf(err)
+		reason, _ := errorinfo.Reason(err)
 		if reason == protocol.LogFull {
 			logFull++
 		}
@@ -58,7 +59,7 @@ func forward[Q, A any](ctx context.Context, g *gateway, leader string, request Q
 	if answer, err = remote(memberClient{api.NewKeyValueClient(connection), api.NewMachineClient(connection)}, withTrace(leading), request); err == nil {
 		return answer, nil
 	}
-	if reason, _ := protocol.ReasonOf(err); reason == protocol.WrongCluster {
+	if reason, _ := errorinfo.Reason(err); reason == protocol.WrongCluster {
 		return answer, refuse(protocol.NoLeader, fmt.Sprintf("the leader's client address is %s, but a server of another cluster answers there: %s", leader, status.Convert(err).Message()))
 	}
 	return answer, forwardingError(leading, err)

@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/grpc/status"
 
-	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 )
 
 // An errorResponse is an error in JSON.
@@ -22,7 +22,7 @@ type errorResponse struct {
 
 // errorJSON converts an error, and returns the HTTP status that goes with it.
 func errorJSON(err error) (int, *errorResponse) {
-	reason, metadata := protocol.ReasonOf(err)
+	reason, metadata := errorinfo.Reason(err)
 	r := errorReasonFor(reason)
 	response := &errorResponse{}
 	response.Error.Code, response.Error.Reason, response.Error.Message = r.code.String(), r.reason, status.Convert(err).Message()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -26,7 +27,7 @@ func (g *gateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		request.After = &revision
 	}
 	after, err := g.values.firstRevision(ctx, request)
-	for reason, _ := protocol.ReasonOf(err); reason == protocol.NoLeader && pause(ctx, errorReasonFor(reason).retry) == nil; reason, _ = protocol.ReasonOf(err) {
+	for reason, _ := errorinfo.Reason(err); reason == protocol.NoLeader && pause(ctx, errorReasonFor(reason).retry) == nil; reason, _ = errorinfo.Reason(err) {
 		after, err = g.values.firstRevision(ctx, request)
 	}
 	if err != nil {

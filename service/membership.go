@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -99,7 +100,7 @@ type refusedChange struct {
 
 // check returns the refusal if it is final, and nil if the change has started or should be retried.
 func (c *refusedChange) check(refusal error, status *server.Status, members []server.MemberStatus) error {
-	switch reason, _ := protocol.ReasonOf(refusal); reason {
+	switch reason, _ := errorinfo.Reason(refusal); reason {
 	case protocol.ChangePending, protocol.Busy:
 	case protocol.NotCaughtUp:
 		if c.learners.stalled(status) {

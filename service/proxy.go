@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -84,7 +85,7 @@ func (p *proxy) unary(ctx context.Context, request any, call *grpc.UnaryServerIn
 // forwardingError returns the error of a forwarded request. If it does not come from the other server, the answer was
 // lost, and the outcome is unknown.
 func forwardingError(ctx context.Context, err error) error {
-	if reason, _ := protocol.ReasonOf(err); reason != "" {
+	if reason, _ := errorinfo.Reason(err); reason != "" {
 		return err
 	}
 	message := status.Convert(err).Message()

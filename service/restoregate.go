@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -111,7 +112,7 @@ func (k *keyValue) awaitRestored(ctx context.Context) error {
 // checkSource returns an error if the cluster waits for another backup than the one that is being restored.
 func (k *keyValue) checkSource(ctx context.Context, backup *api.BackupSummary) error {
 	err := k.awaitRestored(ctx)
-	if reason, _ := protocol.ReasonOf(err); reason != protocol.Restoring && (err != nil || backup == nil) {
+	if reason, _ := errorinfo.Reason(err); reason != protocol.Restoring && (err != nil || backup == nil) {
 		return err
 	}
 	if record := k.restoreRecord(); record != nil && (backup.GetItems() != record.Items || !bytes.Equal(backup.GetDigest(), record.Digest)) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/leaks"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
@@ -77,11 +78,11 @@ func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
 		}
 	}
 	_, err := s.cluster.Add(t.Context(), &api.AddRequest{Id: 2, Incarnation: 1, Address: "127.0.0.1:1"})
-	if reason, _ := protocol.ReasonOf(err); reason != protocol.Restoring {
+	if reason, _ := errorinfo.Reason(err); reason != protocol.Restoring {
 		t.Errorf("a new member: %v", err)
 	}
 	for _, other := range []*api.BackupSummary{nil, {Items: 2, Digest: []byte{2}}} {
-		if reason, _ := protocol.ReasonOf(s.cluster.values.checkSource(t.Context(), other)); reason != protocol.BadBackup {
+		if reason, _ := errorinfo.Reason(s.cluster.values.checkSource(t.Context(), other)); reason != protocol.BadBackup {
 			t.Errorf("the backup %v is refused with %q", other, reason)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -40,7 +41,7 @@ func watchedKeys(t *testing.T, s *Service, prefix string, after uint64) (keys []
 		return nil
 	})
 	if ctx.Err() == nil {
-		reason, _ = protocol.ReasonOf(err)
+		reason, _ = errorinfo.Reason(err)
 	}
 	return keys, reason
 }

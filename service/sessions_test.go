@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/session"
@@ -57,7 +58,7 @@ func leading(t *testing.T) *Service {
 	s := single(t)
 	for why := protocol.NoLeader; why != ""; {
 		_, err := s.cluster.values.view(t.Context(), api.Freshness_LINEARIZABLE, 0)
-		if why, _ = protocol.ReasonOf(err); pause(t.Context(), pollInterval) != nil {
+		if why, _ = errorinfo.Reason(err); pause(t.Context(), pollInterval) != nil {
 			t.Fatal(err)
 		}
 	}
@@ -68,7 +69,7 @@ func leading(t *testing.T) *Service {
 func put(t *testing.T, s *Service, key string, number, sequence uint64) (uint64, string) {
 	t.Helper()
 	answer, err := s.cluster.values.Put(t.Context(), &api.PutRequest{Key: key, Session: &api.Session{Id: number, Sequence: sequence}})
-	why, _ := protocol.ReasonOf(err)
+	why, _ := errorinfo.Reason(err)
 	return answer.GetRevision(), why
 }
 

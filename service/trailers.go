@@ -6,13 +6,14 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // trailersOf repeats the reason of an error, and the leader's address, as text. Most gRPC libraries decode the details
 // of a status only with further packages.
 func trailersOf(err error) metadata.MD {
-	reason, details := protocol.ReasonOf(err)
+	reason, details := errorinfo.Reason(err)
 	if reason == "" {
 		return nil
 	}

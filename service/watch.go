@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -174,7 +175,7 @@ func (w *watcher) deliver(ctx context.Context, response *api.WatchResponse, resp
 			return ctx.Err()
 		case <-ticker.C:
 			if _, err := w.pull(ctx, 0); err != nil {
-				if reason, _ := protocol.ReasonOf(err); reason == protocol.Forgotten {
+				if reason, _ := errorinfo.Reason(err); reason == protocol.Forgotten {
 					return refuse(protocol.TooSlow, "the watcher was too slow, and the next change is forgotten: read again, and watch from there")
 				}
 				return err

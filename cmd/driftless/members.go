@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -79,7 +80,7 @@ func join(ctx context.Context, s streams, c *client.Client, t *target, newMember
 // joinError says how far a failed join has come.
 func joinError(address string, err error) error {
 	const again = "run the same command again to continue"
-	switch reason, _ := protocol.ReasonOf(err); {
+	switch reason, _ := errorinfo.Reason(err); {
 	case isOutcomeUnknown(err):
 		return partialError{fmt.Errorf("the server at %s may have become a member: %s; %s", address, messageOf(err), again)}
 	case reason == protocol.NotCaughtUp:

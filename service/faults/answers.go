@@ -13,12 +13,12 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -87,12 +87,8 @@ func (e *experiment) direct(p *process, do func(api.KeyValueClient) error) (reas
 		return "", err
 	}
 	err = do(api.NewKeyValueClient(connection))
-	for _, detail := range status.Convert(err).Details() {
-		if info, is := detail.(*errdetails.ErrorInfo); is {
-			return info.GetReason(), err
-		}
-	}
-	return "", err
+	reason, _ = errorinfo.Reason(err)
+	return reason, err
 }
 
 func overHTTP(ctx context.Context, p *process, method, key string) (reason string, err error) {
