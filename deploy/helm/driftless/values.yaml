@@ -21,8 +21,8 @@ bootstrap: true
 scaleDownHook: true
 
 # A pod of the chart replaces the servers' pods in an upgrade, each only while no other server is missing. It
-# needs a Role in the namespace, and an image of 0.7.0 or newer. Without it Kubernetes replaces them, also
-# while another is missing.
+# needs a Role in the namespace, and an image of 0.7.0 or newer: with a tag such as v0.6.0 it is left out.
+# Without it Kubernetes replaces the pods, also while another is missing.
 rollout:
   enabled: true
   keep: 0                 # so many servers, from the first on, stay as they are

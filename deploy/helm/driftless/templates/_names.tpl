@@ -24,8 +24,12 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 
 {{- define "driftless.tag" -}}{{ .Values.image.tag | default .Chart.AppVersion }}{{- end -}}
 
-{{- /* Not empty if the chart replaces pods itself. 'helm upgrade --reuse-values' from 0.6.0 has no such value. */ -}}
-{{- define "driftless.rollout" -}}{{ if ne (.Values.rollout).enabled false }}true{{ end }}{{- end -}}
+{{- /* Not empty if the chart replaces pods itself. 'helm upgrade --reuse-values' from 0.6.0 has no such value, and
+images up to 0.6 have no such command. */ -}}
+{{- define "driftless.rollout" -}}
+{{- $tooOld := regexMatch `^v?0\.[1-6]\.[0-9]+$` (include "driftless.tag" .) -}}
+{{- if and (ne (.Values.rollout).enabled false) (not $tooOld) }}true{{ end -}}
+{{- end -}}
 
 {{- /* Where the servers are: the domain under which each has its name, and that of them all. */ -}}
 {{- define "driftless.peers" -}}
