@@ -110,7 +110,9 @@ func TestCurlWorksAtAnyServer(t *testing.T) {
 		{"HEAD", "/v1/watch", "", nil, 405, ""},
 		{"POST", "/v1/keys/long", "", nil, 405, `"reason":"WRONG_METHOD"`},
 		{"PUT", "/v1/keys/part", "b", []string{"Content-Range", "bytes 1-1/2"}, 400, `whole value`},
-		{"GET", "/v1/watch?after=", "", nil, 400, `must be a revision`},
+		{"GET", "/v1/watch?after=-1", "", nil, 400, `must be a revision`},
+		{"GET", "/v1/watch?revision=1", "", nil, 400, `?after=REVISION`},
+		{"GET", "/v1/watch?prefix=a&After=1", "", nil, 400, `?after=REVISION`},
 		{"GET", "/nowhere", "", nil, 404, `/v1/keys/KEY`},
 		{"GET", "/health", "", nil, 200, `{"status":"SERVING"}`},
 	} {
@@ -175,6 +177,16 @@ func TestCurlWatchesInLines(t *testing.T) {
 	}
 	if status, answer := curl(t, "GET", at+"/v1/watch?after=never", ""); status != 400 {
 		t.Errorf("a watch from nowhere: %d %s", status, answer)
+	}
+	request, _ = http.NewRequestWithContext(ctx, http.MethodGet, at+"/v1/watch?after=", nil)
+	fromNow, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer fromNow.Body.Close()
+	curl(t, "PUT", at+"/v1/keys/name", "Edsger")
+	if line, err := bufio.NewReader(fromNow.Body).ReadString('\n'); !strings.Contains(line, `"revision":4`) {
+		t.Errorf("a watch with an empty revision: %s, %v", line, err)
 	}
 }
 

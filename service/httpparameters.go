@@ -3,6 +3,7 @@ package service
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -90,6 +91,28 @@ func condition(r *http.Request) (expected uint64, conditional bool, err error) {
 		return 0, false, refuse(protocol.BadRequest, fmt.Sprintf("%q is not a revision", revisions[0]))
 	}
 	return expected, true, nil
+}
+
+// watchStart returns the revision of ?after=7, or nil for a watch that starts now. It refuses a revision under a
+// name that other stores use: the watch would silently miss the changes since then.
+func watchStart(r *http.Request) (*uint64, error) {
+	query := r.URL.Query()
+	if !query.Has("after") {
+		for _, name := range slices.Sorted(maps.Keys(query)) {
+			if slices.Contains([]string{"after", "from", "index", "rev", "revision", "since", "start", "start_revision"}, strings.ToLower(name)) {
+				return nil, refuse(protocol.BadRequest, fmt.Sprintf("a watch has no parameter %q: it starts by ?after=REVISION", name))
+			}
+		}
+		return nil, nil
+	}
+	if query.Get("after") == "" { // the first pass of a loop with after=$last, which works with 0.6.0
+		return nil, nil
+	}
+	revision, err := strconv.ParseUint(query.Get("after"), 10, 64)
+	if err != nil {
+		return nil, refuse(protocol.BadRequest, fmt.Sprintf("after is %q, but must be a revision", query.Get("after")))
+	}
+	return &revision, nil
 }
 
 // freshnessOf returns how recent a read must be: by ?stale, ?stale=5s or ?lease.

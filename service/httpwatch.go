@@ -3,9 +3,7 @@ package service
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
-	"strconv"
 	"sync"
 	"time"
 
@@ -18,13 +16,10 @@ import (
 // to find the first revision, it waits for one until the context ends.
 func (g *gateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Request, cluster uint64) {
 	request := &api.WatchRequest{Prefix: r.URL.Query().Get("prefix"), Cluster: cluster}
-	if after := r.URL.Query().Get("after"); r.URL.Query().Has("after") { // an empty one is an error: a script has lost its number
-		revision, err := strconv.ParseUint(after, 10, 64)
-		if err != nil {
-			respondError(w, refuse(protocol.BadRequest, fmt.Sprintf("after is %q, but must be a revision", after)))
-			return
-		}
-		request.After = &revision
+	var err error
+	if request.After, err = watchStart(r); err != nil {
+		respondError(w, err)
+		return
 	}
 	after, err := g.values.firstRevision(ctx, request)
 	for reason, _ := errorinfo.Reason(err); reason == protocol.NoLeader && pause(ctx, errorReasonFor(reason).retry) == nil; reason, _ = errorinfo.Reason(err) {
