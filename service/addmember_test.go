@@ -57,6 +57,17 @@ func (c cluster) unknownServer(id raft.ID) api.ClusterClient {
 	return api.NewClusterClient(c.Dial(id))
 }
 
+func TestAServerWithoutAConfigurationReportsItsVersion(t *testing.T) {
+	t.Parallel()
+	c := cluster{servicetest.StartCluster(t, nil, nil)}
+	c.Start(4, service.Config{Server: server.Config{
+		Directory: c.TempDir(), Address: "127.0.0.1:0", Storage: wal.Options{SegmentBytes: 1 << 22}, Version: "v9.8.7",
+	}})
+	if status, err := api.NewClusterClient(c.Dial(4)).Status(t.Context(), &api.StatusRequest{}); status.GetVersion() != "v9.8.7" {
+		t.Errorf("%v, %v", status, err)
+	}
+}
+
 func TestLeadershipIsTransferredToTheRequestedServer(t *testing.T) {
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}

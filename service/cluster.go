@@ -51,13 +51,9 @@ func (c *cluster) Status(ctx context.Context, _ *api.StatusRequest) (*api.Status
 	if c.config.Warnings != nil {
 		response.Warnings = c.config.Warnings()
 	}
-	if build, known := debug.ReadBuildInfo(); known {
+	response.Version = c.config.Server.Version
+	if build, known := debug.ReadBuildInfo(); known && response.Version == "" {
 		response.Version = build.Main.Version
-	}
-	for i := range status.Members { // the program's own version is more precise
-		if m := &status.Members[i]; m.Member == status.Identity.Self && m.Version != "" {
-			response.Version = m.Version
-		}
 	}
 	if status.Identity.Cluster != 0 {
 		view, err := c.values.view(ctx, api.Freshness_STALE, 0)
