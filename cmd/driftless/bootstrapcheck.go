@@ -84,7 +84,7 @@ func otherClusterError(id uint32, cluster, address string) error {
 func askBriefly(ctx context.Context, c *client.Client, addresses []string) []*api.StatusResponse {
 	ctx, end := context.WithTimeout(ctx, askOldClusterFor)
 	defer end()
-	return statusOfEach(ctx, c, addresses)
+	return statusOfEach(ctx, c, addresses, nil)
 }
 
 // checkNotDialled returns an error if one of the empty servers was dialled lately by a cluster that may still have a

@@ -40,12 +40,19 @@ func requestStatus(ctx context.Context, connect connector, address string, optio
 	return api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{}, options...)
 }
 
-// statusOfEach requests the status of servers concurrently, and returns an answer or nil for each.
-func statusOfEach(ctx context.Context, c *client.Client, addresses []string) []*api.StatusResponse {
+// statusOfEach requests the status of servers concurrently, and returns an answer or nil for each. It stops waiting
+// once an answer suffices, if that function is given.
+func statusOfEach(ctx context.Context, c *client.Client, addresses []string, suffices func(*api.StatusResponse) bool) []*api.StatusResponse {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	answers := make([]*api.StatusResponse, len(addresses))
 	var tasks sync.WaitGroup
 	for i, address := range addresses {
-		tasks.Go(func() { answers[i], _ = statusAt(ctx, c.At, address) })
+		tasks.Go(func() {
+			if answers[i], _ = statusAt(ctx, c.At, address); suffices != nil && suffices(answers[i]) {
+				cancel()
+			}
+		})
 	}
 	tasks.Wait()
 	return answers

@@ -26,7 +26,8 @@ func (f *freshness) missedEntries(ctx context.Context, c *client.Client, known *
 	if f.Stale == nil {
 		return 0
 	}
-	answers := statusOfEach(ctx, c, known.Servers)
+	// One answer that names a leader settles it, so a silent server delays no read.
+	answers := statusOfEach(ctx, c, known.Servers, func(answer *api.StatusResponse) bool { return answer.GetLeader() != 0 })
 	return unapplied(answers)
 }
 
