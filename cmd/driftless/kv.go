@@ -94,6 +94,9 @@ const inputBytesMax = 8 << 20
 // value returns the argument or, without one, standard input. It refuses empty input that could replace another value.
 func (s streams) value(given *string, replaces bool) ([]byte, error) {
 	if given != nil {
+		if *given == "-" { // for backups it means standard input, but 0.6.0 stores it
+			fmt.Fprintln(s.err, `warning: the value is the text "-": omit it to read standard input`)
+		}
 		return []byte(*given), nil
 	}
 	if input, is := s.in.(*os.File); is && isTerminal(input) {
