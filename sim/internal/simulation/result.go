@@ -104,6 +104,9 @@ func (r *Result) Replay(nodes int) string {
 	if !r.Options.Histories {
 		command += " --no-histories"
 	}
+	if !r.Options.Scans {
+		command += " --no-scans"
+	}
 	if r.Options.Outcomes {
 		command += " --outcomes"
 	}
