@@ -32,6 +32,8 @@ type Salvaged struct {
 	// Damage is why a part of the log can't be read, or nil. The machine then has what was written before the
 	// damage. If the newest snapshot has more, the machine has that, and all of the above is zero.
 	Damage error
+	// TornBytes is how much follows the last entry and can't be read: a write that a crash has interrupted, or damage.
+	TornBytes uint64
 	// Doubt is why the directory is known to be outdated, incomplete or wrong, or nil.
 	Doubt error
 }
@@ -103,6 +105,7 @@ func (s *Salvaged) open(files *osfile.Reader) (*wal.Log, error) {
 		if err == nil && s.Damage != nil && slices.ContainsFunc(report.Removed, func(f wal.File) bool { return f.Kind == wal.SnapshotFile }) {
 			return nil, &wal.DamageError{}
 		}
+		s.TornBytes = report.TornBytes
 		return log, err
 	}
 }

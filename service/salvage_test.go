@@ -118,6 +118,24 @@ func TestSalvageReadsALogWhoseCopyHasBrokenOff(t *testing.T) {
 	}
 }
 
+func TestSalvageReportsAnOverwrittenEndOfTheLog(t *testing.T) {
+	t.Parallel()
+	directory, whole, segment, log := releasedLog(t)
+	end := len(strings.TrimRight(string(log), "\x00"))
+	start := (end/4096 - 4) * 4096
+	copy(log[start:end], strings.Repeat("garbage", end))
+	if err := os.WriteFile(segment, log, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	left, err := service.Salvage(directory)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if whole.TornBytes != 0 || left.Last >= whole.Last || left.TornBytes < uint64(end-start) {
+		t.Errorf("of %+v, with %d bytes overwritten, %+v was read", whole.Salvaged, end-start, left.Salvaged)
+	}
+}
+
 func TestSalvageFailsInADirectoryWithoutAStore(t *testing.T) {
 	t.Parallel()
 	if _, err := service.Salvage(t.TempDir()); !errors.Is(err, server.ErrNoStore) {

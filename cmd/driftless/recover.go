@@ -45,21 +45,22 @@ func (r *recoverCommand) Validate() error {
 
 // A recovery is the output of `cluster recover`.
 type recovery struct {
-	Directory string `json:"directory"`          // the directory that was read
-	Cluster   string `json:"cluster"`            // the server's cluster, in hexadecimal
-	Server    uint32 `json:"server"`             // the server's ID
-	Term      uint64 `json:"term"`               // the server's last term
-	Committed uint64 `json:"committed"`          // index of the last entry that is certainly committed
-	Last      uint64 `json:"last"`               // index of the last entry of its log
-	LastTerm  uint64 `json:"last_term"`          // of that entry
-	Read      uint64 `json:"read"`               // index of the last entry that could be read
-	Keys      uint64 `json:"keys"`               // the number of keys after that entry
-	Uncertain uint64 `json:"uncertain"`          // keys that were written or deleted by entries that may not be committed
-	Damage    string `json:"damage,omitempty"`   // why not all could be read, or the data may be outdated or wrong
-	Backup    string `json:"backup,omitempty"`   // the file that was written
-	Created   string `json:"created,omitempty"`  // the number of the new cluster, in hexadecimal
-	Restored  uint64 `json:"restored,omitempty"` // keys that were put there
-	Present   uint64 `json:"present,omitempty"`  // keys that an interrupted attempt or a client had already stored
+	Directory string `json:"directory"`            // the directory that was read
+	Cluster   string `json:"cluster"`              // the server's cluster, in hexadecimal
+	Server    uint32 `json:"server"`               // the server's ID
+	Term      uint64 `json:"term"`                 // the server's last term
+	Committed uint64 `json:"committed"`            // index of the last entry that is certainly committed
+	Last      uint64 `json:"last"`                 // index of the last entry of its log
+	LastTerm  uint64 `json:"last_term"`            // of that entry
+	Read      uint64 `json:"read"`                 // index of the last entry that could be read
+	Keys      uint64 `json:"keys"`                 // the number of keys after that entry
+	Uncertain uint64 `json:"uncertain"`            // keys that were written or deleted by entries that may not be committed
+	TornBytes uint64 `json:"torn_bytes,omitempty"` // unreadable bytes after the last entry
+	Damage    string `json:"damage,omitempty"`     // why not all could be read, or the data may be outdated or wrong
+	Backup    string `json:"backup,omitempty"`     // the file that was written
+	Created   string `json:"created,omitempty"`    // the number of the new cluster, in hexadecimal
+	Restored  uint64 `json:"restored,omitempty"`   // keys that were put there
+	Present   uint64 `json:"present,omitempty"`    // keys that an interrupted attempt or a client had already stored
 }
 
 func (r *recovery) writeText(out io.Writer) {
@@ -73,6 +74,10 @@ func (r *recovery) writeText(out io.Writer) {
 			r.Committed, r.Committed+1, r.Last, plural(r.Uncertain, "key"))
 	case r.Last > 0:
 		fmt.Fprintf(out, "All %d entries are certainly committed.\n", r.Last)
+	}
+	if r.TornBytes > 0 {
+		fmt.Fprintf(out, "After the last entry, %s can't be read. Unless the server crashed while it wrote them, they are damage, and later entries are missing.\n",
+			plural(r.TornBytes, "byte"))
 	}
 	switch {
 	case r.Backup != "":
@@ -123,7 +128,7 @@ func (r *recoverCommand) report(left *service.Salvaged) *recovery {
 	found := &recovery{
 		Directory: r.Directory, Cluster: clusterName(left.Identity.Cluster), Server: uint32(left.Identity.Self.ID), Term: uint64(left.Term),
 		Committed: uint64(left.Committed), Last: uint64(left.Last), LastTerm: uint64(left.LastTerm), Read: uint64(left.Applied),
-		Keys: uint64(left.All.Items()), Uncertain: differences(left.Certain, left.All),
+		Keys: uint64(left.All.Items()), Uncertain: differences(left.Certain, left.All), TornBytes: left.TornBytes,
 	}
 	switch {
 	case left.Damage != nil && left.Identity.Cluster == 0:
