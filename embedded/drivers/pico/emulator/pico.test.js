@@ -18,11 +18,11 @@ const root = fileURLToPath(new URL('../../../..', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'pico-'));
 after(() => rmSync(folder, { recursive: true }));
 
-const manual = readFileSync(join(root, 'docs/boards.md'), 'utf8');
+const manual = readFileSync(join(root, 'docs/boards.md'), 'utf8').replace(/NUMBER/g, '1');
 
 /** Builds a program with the manual's command. @param {string} program @param {string} number the cluster's */
 function build(program, number = '1') {
-	const flags = manual.replace('pico.cluster=1 ', `pico.cluster=${number} `).match(/^tinygo (build .*) -o pico.uf2 .\/embedded\/firmware$/m)?.[1].split(' ') ?? [];
+	const flags = manual.replace('pico.cluster=$cluster ', `pico.cluster=${number} `).match(/^tinygo (build .*) -o pico.uf2 .\/embedded\/firmware$/m)?.[1].split(' ') ?? [];
 	const tinygo = execFileSync('embedded/tinygo/find', { cwd: root, encoding: 'utf8' }).trim();
 	const file = join(folder, 'program.uf2');
 	execFileSync(tinygo, [...flags, '-o', file, program], { cwd: root, stdio: 'pipe' });
