@@ -12,7 +12,7 @@
 // A server with an empty directory belongs to no cluster. [Server.Bootstrap] makes it an initial member of
 // a new one. [Server.Join] makes it a new member, which takes part once the cluster has added it.
 //
-// One goroutine, in member.go, owns the driver, the log and the state machine, so a machine needs no locks.
+// One goroutine, in mainloop.go, owns the driver, the log and the state machine, so a machine needs no locks.
 // Messages of peers, results of the disk and requests of callers are passed to it as events. It waits for none
 // of them.
 //
