@@ -18,7 +18,7 @@ func checksInvariants() bool {
 	return known && build.Main.Path == "github.com/driftless-raft/driftless"
 }
 
-// An inspected is a service as its file inspection.go shows it.
+// An inspected is a service as its file testhooks.go shows it.
 type inspected interface {
 	InUse() map[string]int64
 	OpenConnections() int64

@@ -74,7 +74,7 @@
  * @property {Period[]} history The newest last.
  */
 
-/** The length of a period, and how many the server keeps (admin/history.go). */
+/** The length of a period, and how many the server keeps (admin/metricshistory.go). */
 export const periodMs = 10000;
 export const periodsMax = 360;
 
