@@ -72,7 +72,7 @@ func TestAPlaygroundWhoseAddressIsTakenNamesTheWayOut(t *testing.T) {
 }
 
 func TestAProgramWithoutSimulatorAndSourceNamesTheWayOut(t *testing.T) {
-	for _, file := range []string{"github.com/driftless-raft/driftless/cmd/driftless/simulator.go", "/nowhere/cmd/driftless/simulator.go"} {
+	for _, file := range []string{"github.com/driftless-raft/driftless/cmd/driftless/playgroundbuild.go", "/nowhere/cmd/driftless/playgroundbuild.go"} {
 		if root, err := sourceOf(file); err == nil || !strings.Contains(err.Error(), "released") {
 			t.Errorf("%s: %q, %v", file, root, err)
 		}
