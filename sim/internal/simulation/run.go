@@ -10,6 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/membership"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/rules"
+	"github.com/driftless-raft/driftless/sim/internal/workload"
 	"github.com/driftless-raft/driftless/trace"
 )
 
@@ -151,4 +152,23 @@ func (r *Result) Tape() trace.Tape {
 		t.Rule, t.What = r.Failure.Rule, r.Failure.What
 	}
 	return t
+}
+
+// RunCustom runs one seed with a custom workload. Options.Clients is the number of its clients,
+// and Options.SnapshotBytes must be enough for its state.
+func RunCustom(seed uint64, options options.Options, custom workload.Custom) Result {
+	var w Simulation
+	options.CheckHistories, options.ScanStores = false, false // there are no registers, and stores are not what is tested
+	w.Reset(&options, decisions.Random(seed))
+	w.Workload.Custom = custom
+	w.Custom = custom.Machine
+	custom.Begin(&workload.Run{Workload: &w.Workload})
+	return w.finish(seed, &options)
+}
+
+// Trace is like [Run], and passes every event to emit. An event is valid only during that call.
+func Trace(seed uint64, options options.Options, emit func(*trace.Event)) Result {
+	var w Simulation
+	w.Emit = emit
+	return w.Run(seed, &options, decisions.Random(seed))
 }
