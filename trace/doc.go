@@ -41,7 +41,7 @@
 // A field is its number in raft.Node.Fields, plus 256 times the element. Numbers never change their meaning, so journals
 // survive a renamed or moved field. Unknown fields are ignored, and missing ones are zero. Package record has the
 // encoding of inputs and effects. Version 1, of release 0.6.0, has copies of a node's memory instead of fields, which
-// layout.go translates.
+// oldlayout.go translates.
 //
 // # Compatibility
 //
