@@ -52,7 +52,7 @@ func (r *recovery) readSegments() error {
 			return err
 		}
 		if !follows {
-			if err := r.checkFileSize(&s, i == 1); err != nil {
+			if err := cmp.Or(r.checkNotTruncated(&s, r.log.end, i == 1), r.checkNotTruncated(&next, 0, false)); err != nil {
 				return err
 			}
 			if err := r.checkEmptySegments(run[min(i+1, len(run)):], next.file); err != nil {
@@ -85,11 +85,20 @@ func (r *recovery) readSalt(s *loadedFile) error {
 	return err
 }
 
-// checkFileSize returns an error if the last segment's file was truncated. A segment has its full size before
-// its first batch is written, and the first segment before the identity file is.
-func (r *recovery) checkFileSize(s *loadedFile, first bool) error {
-	if size := len(s.content); size%segmentUnit != 0 && (r.log.end > 0 || first && r.hasMarker) {
-		return &DamageError{s.file, uint64(size), "a multiple of 65,536 bytes", "the end of the file"}
+// checkNotTruncated returns an error if a segment's file, whose valid batches end at an offset, was cut short. No crash does
+// that: a segment has its full size before its first batch is written, and the first segment before the identity file is.
+func (r *recovery) checkNotTruncated(s *loadedFile, end uint64, first bool) error {
+	size := uint64(len(s.content))
+	rest := s.content[min(end, size):]
+	hadFullSize, endsInBatch := end > 0 || first && r.hasMarker, false
+	var h header
+	if status, _ := h.parse(rest); status == goodHeader {
+		endsInBatch = h.salt == r.log.salt && uint64(h.segment) == s.file.Number && uint64(h.offset) == end && uint64(h.batchBytes) > uint64(len(rest))
+	} else if len(rest) >= 4 && binary.LittleEndian.Uint32(rest) == magic { // a part of a header
+		hadFullSize = true
+	}
+	if endsInBatch || hadFullSize && size%segmentUnit != 0 {
+		return &DamageError{s.file, size, "the rest of the segment", "the end of the file"}
 	}
 	return nil
 }
@@ -221,9 +230,6 @@ func (r *recovery) checkTail(s, next *loadedFile) error {
 	if at := r.findBatchAfter(next, 0); at != 0 {
 		return &DamageError{next.file, 0, "a valid copy of a batch header", fmt.Sprintf("none, but a later batch at offset %d", at)}
 	}
-	if err := cmp.Or(r.checkBatchFits(s, l.end), r.checkBatchFits(next, 0)); err != nil {
-		return err
-	}
 	for _, s := range []*loadedFile{s, next} {
 		if s.unreadableEnd > l.end || s == next && s.unreadableEnd != 0 {
 			return &DamageError{s.file, s.unreadableEnd - blockBytesMin, "the end of the log", "a block that can't be read"}
@@ -234,21 +240,6 @@ func (r *recovery) checkTail(s, next *loadedFile) error {
 		r.reportTornTail(next, 0)
 	}
 	return r.keepOrDropLastBatch(s)
-}
-
-// checkBatchFits returns an error if the file ends within a batch that begins at an offset. No crash does that: a segment
-// has its full size before it is written.
-func (r *recovery) checkBatchFits(s *loadedFile, offset uint64) error {
-	rest := s.content[min(offset, uint64(len(s.content))):]
-	var h header
-	cut := len(rest) >= 4 && binary.LittleEndian.Uint32(rest) == magic && len(s.content)%segmentUnit != 0 // within its header
-	if status, _ := h.parse(rest); status == goodHeader {
-		cut = h.salt == r.log.salt && uint64(h.segment) == s.file.Number && uint64(h.offset) == offset && uint64(h.batchBytes) > uint64(len(rest))
-	}
-	if cut {
-		return &DamageError{s.file, uint64(len(s.content)), "the rest of a batch", "the end of the file"}
-	}
-	return nil
 }
 
 // keepOrDropLastBatch keeps the last batch if it is complete. No later batch proves that it was durable, so an
