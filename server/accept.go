@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/wire"
 )
@@ -89,8 +90,8 @@ func (s *Server) acceptHandshake(in *bufio.Reader, out io.Writer) (*handshake, e
 	if err != nil {
 		return nil, err
 	}
-	protocol, err := s.replyToHandshake(out, h)
-	if err != nil || protocol < peerInfoProtocol {
+	version, err := s.replyToHandshake(out, h)
+	if err != nil || version < peerInfoProtocol {
 		return h, err
 	}
 	var first inboundMessage
@@ -183,38 +184,34 @@ func (in *inboundMessage) read(from *bufio.Reader, maxBytes uint32) error {
 // replyToHandshake answers a handshake, and returns the protocol to speak. A member of another cluster gets the reason, rather
 // than being ignored.
 func (s *Server) replyToHandshake(to io.Writer, h *handshake) (uint16, error) {
-	protocol := h.commonProtocol()
+	version := h.commonProtocol()
 	var rest string
 	own := s.member.identity.Load()
 	switch {
 	case own == nil:
 		own = new(raft.Identity)
 		s.member.dialers.add(h.addresses.client)
-		protocol, rest = 0, "this server belongs to no cluster yet: found one or join one"
+		version, rest = 0, "this server belongs to no cluster yet: found one or join one"
 	case h.identity.Cluster != own.Cluster:
-		protocol, rest = 0, fmt.Sprintf("this server belongs to cluster %016x, not to %016x", own.Cluster, h.identity.Cluster)
-	case protocol == 0:
+		version, rest = 0, fmt.Sprintf("this server belongs to cluster %016x, not to %016x", own.Cluster, h.identity.Cluster)
+	case version == 0:
 		rest = fmt.Sprintf("this server speaks the protocols %d to %d, not %d to %d", oldestProtocol, newestProtocol, h.oldest, h.newest)
 	default:
 		h.directory = s.member.history.peer(h.identity.Self)
 		h.reportedRecord = s.member.history.recordOf(h.directory)
 		rest = s.config.timeouts().encode() + encodePeerRecord(&h.reportedRecord) + s.member.linkedProcesses.encodeFor(h.identity.Self.ID)
 	}
-	if err := writeHandshakeReply(to, own.Self.ID, protocol, rest); err != nil {
+	if err := writeHandshakeReply(to, own.Self.ID, version, rest); err != nil {
 		return 0, err
 	}
 	switch {
 	case own.Cluster == 0:
 		return 0, io.EOF // no fault: this server may be about to join
-	case protocol == 0:
+	case version == 0:
 		return 0, fmt.Errorf("server %d was refused: %s", h.identity.Self.ID, rest)
 	}
-	return protocol, nil
+	return version, nil
 }
-
-// dialledWindow is for how long a peer counts as dialling. It dials a member again after an election timeout, or
-// [maxReconnectDelay] later if it has nothing to send.
-const dialledWindow = 8 * time.Second
 
 // dialers are the servers that have dialled this one while it belongs to no cluster. They probably take it for a member,
 // whose disk is lost.
@@ -242,7 +239,7 @@ func (d *dialers) recent() (addresses []string) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	for _, one := range d.latest {
-		if time.Since(one.at) < dialledWindow {
+		if time.Since(one.at) < protocol.DialledByWindow {
 			addresses = append(addresses, one.clientAddress)
 		}
 	}

@@ -8,13 +8,11 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // askOldClusterFor is how long the servers of another cluster may take to answer. Those of a lost one may be silent.
 const askOldClusterFor = 2 * time.Second
-
-// dialledWindow is for how long an address stays in [api.StatusResponse.DialledBy].
-const dialledWindow = 8 * time.Second
 
 // checkNotMembers returns an error if a named server is a member of another cluster that has lost its disk. A new cluster
 // on it would receive the writes of some of that cluster's clients.
@@ -32,7 +30,7 @@ func (t *target) checkNotMembers(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	// A server that can't be asked is either stopped or out of this command's reach. Only in the second case it dials again.
-	for end := time.Now().Add(dialledWindow); ; {
+	for end := time.Now().Add(protocol.DialledByWindow); ; {
 		waited := time.Now().After(end)
 		empty := askBriefly(ctx, c, addresses)
 		certain, err := checkNotDialled(ctx, c, addresses, empty)

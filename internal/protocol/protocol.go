@@ -2,6 +2,8 @@
 // errors, the metadata of requests and errors, and the limits of keys and values.
 package protocol
 
+import "time"
+
 // The metadata of requests.
 const (
 	// ForMetadata holds the client address of the member that a request is for. Any other member forwards it.
@@ -80,3 +82,7 @@ const (
 
 // QuotaWarningPercent is the share of the quota from which the log, the status and the console warn.
 const QuotaWarningPercent = 80
+
+// DialledByWindow is for how long the status of a server without a cluster lists a peer that has dialled it. A peer dials a
+// member again after an election timeout, or a reconnect delay later if it has nothing to send.
+const DialledByWindow = 8 * time.Second
