@@ -58,16 +58,21 @@ func awaitingVoters() error {
 	return refuse(protocol.NoLeader, "this server is joining its cluster, or waits for other members to join")
 }
 
-// checkItem returns an error if a key is invalid, or else how many bytes to reserve for the item. The store checks
-// the value.
-func checkItem(key string, value []byte) (int, error) {
+// checkWrittenKey is checkKey for a write, whose key must also be UTF-8.
+func checkWrittenKey(key string) error {
 	if err := checkKey(key); err != nil {
-		return 0, err
+		return err
 	}
 	if !utf8.ValidString(key) {
-		return 0, refuse(protocol.BadKey, fmt.Sprintf("the key %q is not UTF-8", key))
+		return refuse(protocol.BadKey, fmt.Sprintf("the key %q is not UTF-8", key))
 	}
-	return len(key) + min(len(value), kv.ValueBytesMax), nil
+	return nil
+}
+
+// bytesToReserve returns how many bytes to reserve for an item. A value above the limit is refused when its command is
+// encoded: see checkSizeLimits in package kv.
+func bytesToReserve(key string, value []byte) int {
+	return len(key) + min(len(value), kv.ValueBytesMax)
 }
 
 // commandHeader returns what precedes a command of the machine: a byte that is free for the server, the command's kind,

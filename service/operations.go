@@ -69,7 +69,9 @@ type putOperation struct{ *api.PutRequest }
 
 func (putOperation) method() string { return api.KeyValue_Put_FullMethodName }
 
-func (o putOperation) check() (int, error) { return checkItem(o.GetKey(), o.GetValue()) }
+func (o putOperation) check() (int, error) {
+	return bytesToReserve(o.GetKey(), o.GetValue()), checkWrittenKey(o.GetKey())
+}
 
 func (o putOperation) appendCommand(header []byte) ([]byte, error) {
 	return kv.AppendPut(header, o.GetKey(), o.GetValue())
@@ -90,7 +92,9 @@ type deleteOperation struct{ *api.DeleteRequest }
 
 func (deleteOperation) method() string { return api.KeyValue_Delete_FullMethodName }
 
-func (o deleteOperation) check() (int, error) { return checkItem(o.GetKey(), nil) }
+func (o deleteOperation) check() (int, error) {
+	return bytesToReserve(o.GetKey(), nil), checkWrittenKey(o.GetKey())
+}
 
 func (o deleteOperation) appendCommand(header []byte) ([]byte, error) {
 	command, err := kv.Delete(o.GetKey())
@@ -112,7 +116,9 @@ type swapOperation struct{ *api.CompareAndSwapRequest }
 
 func (swapOperation) method() string { return api.KeyValue_CompareAndSwap_FullMethodName }
 
-func (o swapOperation) check() (int, error) { return checkItem(o.GetKey(), o.GetValue()) }
+func (o swapOperation) check() (int, error) {
+	return bytesToReserve(o.GetKey(), o.GetValue()), checkWrittenKey(o.GetKey())
+}
 
 func (o swapOperation) appendCommand(header []byte) ([]byte, error) {
 	return kv.AppendCompareAndSwap(header, o.GetKey(), o.GetExpected(), o.GetValue())

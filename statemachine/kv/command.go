@@ -123,12 +123,20 @@ func AppendCompareAndSwap(to []byte, key string, expected uint64, value []byte) 
 	return encode(to, compareAndSwap, expected, key, value)
 }
 
-func encode(to []byte, what byte, expected uint64, key string, value []byte) ([]byte, error) {
+// checkSizeLimits returns an error if a key is empty, or if it or the value is too long.
+func checkSizeLimits(key string, value []byte) error {
 	if len(key) == 0 || len(key) > KeyBytesMax {
-		return nil, &KeySizeError{len(key)}
+		return &KeySizeError{len(key)}
 	}
 	if len(value) > ValueBytesMax {
-		return nil, &ValueSizeError{len(value)}
+		return &ValueSizeError{len(value)}
+	}
+	return nil
+}
+
+func encode(to []byte, what byte, expected uint64, key string, value []byte) ([]byte, error) {
+	if err := checkSizeLimits(key, value); err != nil {
+		return nil, err
 	}
 	command := append(slices.Grow(to, headBytesMost+len(key)+len(value)), what)
 	if what == compareAndSwap {
