@@ -68,12 +68,12 @@ var metrics = []metric{
 			e(float64(r.SpareVoters))
 		}
 	}},
-	{name: "driftless_elections_total", label: "cause", counter: true, help: "Campaigns of this server, without pre-votes: timeout or transfer.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_elections_total", label: "cause", counter: true, help: "Campaigns that sent vote requests, not pre-votes: timeout or transfer.", read: func(r *scrape, e emitFunc) {
 		e(float64(r.CampaignsByTimeout), "timeout")
 		e(float64(r.CampaignsByTransfer), "transfer")
 	}},
 	{name: "driftless_elections_won_total", counter: true, help: "Elections that this server has won.", read: func(r *scrape, e emitFunc) { e(float64(r.Won)) }},
-	{name: "driftless_leaderless_seconds_total", unit: "s", counter: true, help: "Time during which the server knew no leader.", read: func(r *scrape, e emitFunc) { e(r.Leaderless.Seconds()) }},
+	{name: "driftless_leaderless_seconds_total", unit: "s", counter: true, help: "Time without a known leader. Learners keep their last one.", read: func(r *scrape, e emitFunc) { e(r.Leaderless.Seconds()) }},
 
 	{name: "driftless_log_last_index", help: "The log's last index.", read: func(r *scrape, e emitFunc) { e(float64(r.Last)) }},
 	{name: "driftless_log_durable_index", help: "The last durable index.", read: func(r *scrape, e emitFunc) { e(float64(r.Durable)) }},
@@ -81,7 +81,7 @@ var metrics = []metric{
 	{name: "driftless_applied_index", help: "The last applied index.", read: func(r *scrape, e emitFunc) { e(float64(r.Applied)) }},
 	{name: "driftless_snapshot_index", help: "The last index that the current snapshot covers.", read: func(r *scrape, e emitFunc) { e(float64(r.Snapshot)) }},
 
-	{name: "driftless_commands_total", label: "outcome", counter: true, help: "Commands: committed, refused, abandoned by the caller, superseded by another leader's, or unknown. Reads that find the queue full count as refused.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_commands_total", label: "outcome", counter: true, help: "Commands that passed the service's checks: committed, refused, abandoned, superseded or unknown. Reads that find the queue full count as refused.", read: func(r *scrape, e emitFunc) {
 		e(float64(r.Committed), "committed")
 		e(float64(r.Refused+r.RefusedRequests), "refused")
 		e(float64(r.Abandoned), "abandoned")
@@ -95,14 +95,14 @@ var metrics = []metric{
 	{name: "driftless_commit_duration_seconds", unit: "s", help: "Time from proposal to commit.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.CommitTimes) }},
 	{name: "driftless_fsync_duration_seconds", unit: "s", help: "Time to make data durable.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.FsyncTimes) }},
 	{name: "driftless_apply_duration_seconds", unit: "s", help: "Time to apply a batch of entries.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.ApplyTimes) }},
-	{name: "driftless_read_duration_seconds", unit: "s", label: "mode", help: "Time to serve a read: linearizable, lease or stale. Status requests and readiness checks count too.", durations: func(r *scrape, e func(*server.Durations, ...string)) {
+	{name: "driftless_read_duration_seconds", unit: "s", label: "mode", help: "Time to serve a read: linearizable, lease or stale. Watches, status and readiness checks count too.", durations: func(r *scrape, e func(*server.Durations, ...string)) {
 		for mode, name := range []string{raft.Linearizable: "linearizable", raft.Lease: "lease", raft.Stale: "stale"} {
 			e(&r.ReadTimes[mode], name)
 		}
 	}},
 
 	{name: "driftless_peer_lag_entries", label: "peer", help: "At the leader: entries that a peer is not known to hold.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Lag) })},
-	{name: "driftless_peer_silence_seconds", unit: "s", label: "peer", help: "At the leader: time since the last message from a peer.", read: peers(func(p *server.PeerMetrics) float64 { return p.Silence.Seconds() })},
+	{name: "driftless_peer_silence_seconds", unit: "s", label: "peer", help: "At the leader: time since a peer's last message, or the election.", read: peers(func(p *server.PeerMetrics) float64 { return p.Silence.Seconds() })},
 	{name: "driftless_peer_queue_bytes", unit: "B", label: "peer", help: "At the leader: bytes that wait to be sent to a peer.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Waiting) })},
 	{name: "driftless_peer_lost_messages_total", label: "peer", counter: true, help: "At the leader: messages dropped for a full queue or a missing connection.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Lost) })},
 	{name: "driftless_peer_data_differs", label: "peer", help: "Whether a peer's data differs from this server's. Missing until compared.", read: func(r *scrape, e emitFunc) {
@@ -120,8 +120,8 @@ var metrics = []metric{
 	}},
 	{name: "driftless_log_bytes", unit: "B", help: "Data of the entries in the log.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytes)) }},
 	{name: "driftless_log_limit_bytes", unit: "B", help: "Data that may be in the log. A snapshot is taken before it is full.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytesMost)) }},
-	{name: "driftless_log_segments", help: "Files of the log.", read: func(r *scrape, e emitFunc) { e(float64(r.Segments)) }},
-	{name: "driftless_log_segment_bytes", unit: "B", help: "Disk space of the log's files.", read: func(r *scrape, e emitFunc) { e(float64(r.SegmentBytes)) }},
+	{name: "driftless_log_segments", help: "Segment files of the log.", read: func(r *scrape, e emitFunc) { e(float64(r.Segments)) }},
+	{name: "driftless_log_segment_bytes", unit: "B", help: "Size of the segment files.", read: func(r *scrape, e emitFunc) { e(float64(r.SegmentBytes)) }},
 	{name: "driftless_stored_bytes", unit: "B", help: "Stored data, as the quota counts it.", read: func(r *scrape, e emitFunc) {
 		if r.service != nil && !r.service.GetProgram() {
 			e(float64(r.service.GetStoredBytes()))

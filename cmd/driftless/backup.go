@@ -83,7 +83,7 @@ type backupResult struct {
 	Cluster  string `json:"cluster,omitempty"`  // the cluster's number, in hexadecimal; servers of 0.6.0 don't report it
 	Revision uint64 `json:"revision,omitempty"` // of the store
 
-	Unapplied uint64 `json:"unapplied,omitempty"` // the last entries of its log that are not in the file, because there is no leader
+	Unapplied uint64 `json:"unapplied,omitempty"` // with --from: entries that the file lacks, because there is no leader
 }
 
 func (b *backupResult) writeText(out io.Writer) {

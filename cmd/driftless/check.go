@@ -24,7 +24,7 @@ import (
 type checkCommand struct {
 	Disk  diskCommand  `cmd:"" help:"Measure how long this disk takes to make a write durable."`
 	Clock clockCommand `cmd:"" help:"Check whether this machine's clock is fit for lease reads."`
-	Ports portsCommand `cmd:"" help:"Check whether the ports of 'driftless up' and 'driftless serve' are free."`
+	Ports portsCommand `cmd:"" help:"Check whether the default ports of 'driftless up' and 'driftless serve' are free."`
 }
 
 type diskCommand struct {
@@ -44,7 +44,7 @@ type diskReport struct {
 	ManyCallers     float64 `json:"writes_per_second_many_callers"` // with 64 such callers
 	Verdict         string  `json:"verdict"`                        // good, slow, unsteady, or not a disk
 	ElectionTimeout string  `json:"election_timeout"`               // the one advised for this disk, 500ms at least
-	// The kind of file system, such as NFS, if other machines may have mounted it, too.
+	// Its kind, such as NFS, if other machines may have mounted it.
 	SharedFileSystem string `json:"shared_file_system,omitempty"`
 }
 

@@ -20,7 +20,7 @@ type clusterCommand struct {
 	Rollout   rolloutCommand   `cmd:"" help:"Replace outdated pods on Kubernetes, a running one only while no other voter is missing. The Helm chart runs it."`
 	Backup    backupCommand    `cmd:"" help:"Write a consistent backup of all keys to a file."`
 	Restore   restoreCommand   `cmd:"" help:"Create a cluster from a backup, or add its missing keys to one."`
-	Recover   recoverCommand   `cmd:"" help:"Last resort when most disks are lost: read one stopped server's directory, and create a new cluster from it."`
+	Recover   recoverCommand   `cmd:"" help:"Last resort when most disks are lost: read one stopped server's directory and, given empty servers, create a new cluster from it."`
 }
 
 // clusterName formats a cluster's number.

@@ -16,9 +16,9 @@ import (
 const (
 	exitOK          = 0   // success
 	exitFailed      = 1   // negative result, such as a broken rule, a missing key or another revision
-	exitUsage       = 2   // bad usage or, without a proxy, no reachable server
+	exitUsage       = 2   // bad usage, an unusable input file or, without a proxy, no reachable server
 	exitOutput      = 3   // the result could not be written
-	exitRefused     = 4   // nothing was done: no answer came in time, or the request was refused
+	exitRefused     = 4   // refused, or no answer in time: nothing was done, except perhaps part of a membership change
 	exitUnknown     = 5   // the outcome is unknown, or only a part was done
 	exitInterrupted = 130 // interrupted by Ctrl-C; standard error says if a change may have been made
 )
@@ -35,7 +35,7 @@ type commands struct {
 	Certificates certificatesCommand `cmd:"" help:"Create or renew the certificates of a cluster."`
 	Check        checkCommand        `cmd:"" help:"Check this machine's disk, clock and ports."`
 	Bench        benchCommand        `cmd:"" help:"Measure a cluster's throughput and latency."`
-	Soak         soakCommand         `cmd:"" help:"Run a cluster on this machine through upgrades, failures and restores, and check what clients see."`
+	Soak         soakCommand         `cmd:"" help:"Run a cluster on this machine through failures, restores and an optional upgrade, and check what clients see."`
 
 	Sim        simCommand        `cmd:"" help:"Run clusters of the real core in an adversarial simulator."`
 	Replay     replayCommand     `cmd:"" help:"Replay a recording, up to any event."`

@@ -53,7 +53,7 @@ type recovery struct {
 	Last      uint64 `json:"last"`                 // index of the last entry of its log
 	LastTerm  uint64 `json:"last_term"`            // of that entry
 	Read      uint64 `json:"read"`                 // index of the last entry that could be read
-	Keys      uint64 `json:"keys"`                 // the number of keys after that entry
+	Keys      uint64 `json:"keys"`                 // the number of keys once that entry is applied
 	Uncertain uint64 `json:"uncertain"`            // keys that were written or deleted by entries that may not be committed
 	TornBytes uint64 `json:"torn_bytes,omitempty"` // unreadable bytes after the last entry
 	Damage    string `json:"damage,omitempty"`     // why not all could be read, or the data may be outdated or wrong

@@ -69,7 +69,7 @@ type replayResult struct {
 	Halted   bool             `json:"halted,omitempty"`            // it was stopped before its end
 	Rule     string           `json:"rule,omitempty"`              // the broken rule
 	What     string           `json:"what,omitempty"`              // how the failure showed
-	Seconds  float64          `json:"simulated_seconds,omitempty"` // simulated time
+	Seconds  float64          `json:"simulated_seconds,omitempty"` // simulated or recorded time
 	Servers  []replayedServer `json:"servers,omitempty"`           // as they were at the end
 	Files    []string         `json:"files,omitempty"`             // the files written
 

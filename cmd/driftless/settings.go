@@ -42,7 +42,7 @@ type settings struct {
 	PeerName        string `group:"Certificates" placeholder:"NAME" help:"DNS name that all server certificates contain and no client certificate does."`
 	Plaintext       bool   `group:"Certificates" help:"Serve without certificates on an address that other machines can reach: they can then read and write everything."`
 
-	Operators []string `group:"Certificates" placeholder:"NAME,NAME" help:"Common names or DNS names of the certificates that may change members, leader or release, and take snapshots, backups and restores. The servers' own must be among them. Every client may if unset."`
+	Operators []string `group:"Certificates" placeholder:"NAME,NAME" help:"Common names or DNS names of the certificates that may change members, leader or release, and take snapshots, backups and restores; include the servers' own. Every client may if unset."`
 
 	ElectionTimeout time.Duration `group:"Time" default:"500ms" placeholder:"TIME" help:"Shortest time without a leader before a server starts an election (${default}). Use the same on all servers."`
 	Heartbeat       time.Duration `group:"Time" placeholder:"TIME" help:"Interval of the leader's heartbeats: at most a third of --election-timeout (a fifth of it). Use the same on all servers."`

@@ -25,12 +25,12 @@ import (
 // simCommand is `driftless sim`.
 type simCommand struct {
 	Seeds     seedRange     `default:"1-200" placeholder:"A-B" help:"Range of seeds to run (${default})."`
-	For       time.Duration `placeholder:"TIME" help:"Run seeds from the first one on for this long, such as 10m, and show how many new abstract states were found over time."`
+	For       time.Duration `placeholder:"TIME" help:"Run seeds from the first one on for this long, such as 10m, and show the new abstract states over time."`
 	Nodes     int           `default:"0" placeholder:"N" help:"Initial number of nodes of every cluster, 1 to 16 (chosen by each seed)."`
 	Spec      bool          `help:"Also check every step against the specification (package spec)."`
 	Lemmas    bool          `help:"Like --spec, and also evaluate the lemmas of the specification's proof."`
 	Histories bool          `default:"true" negatable:"" help:"Check that the clients' operations were linearizable (on)."`
-	Outcomes  bool          `help:"Check only what users can see: the clients' results, the state machines and progress, not Raft's invariants."`
+	Outcomes  bool          `help:"Check only the clients' results, the state machines and progress; turns off Raft's invariants, --spec, --lemmas and --scans."`
 	Scans     bool          `default:"true" negatable:"" help:"After about every hundredth event, read all stores and check their contents (on)."`
 	failureFlags
 

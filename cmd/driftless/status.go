@@ -41,7 +41,7 @@ type clusterStatus struct {
 	Cluster   string         `json:"cluster"`  // the cluster's number, in hexadecimal
 	Leader    uint32         `json:"leader"`   // 0: none is known
 	Term      uint64         `json:"term"`     // the current term
-	Settled   bool           `json:"settled"`  // no membership change is in progress
+	Settled   bool           `json:"settled"`  // the configuration is committed, and not joint
 	Release   uint32         `json:"release"`  // the release in force
 	Revision  uint64         `json:"revision"` // of the store
 	Items     uint64         `json:"items"`    // keys in the store
@@ -55,7 +55,7 @@ type clusterStatus struct {
 	StoredBytes uint64   `json:"stored_bytes,omitempty"` // the size of the store
 	QuotaBytes  uint64   `json:"quota_bytes,omitempty"`  // its limit
 	Restoring   bool     `json:"restoring,omitempty"`    // clients are refused until a restore has ended
-	Removed     []string `json:"removed,omitempty"`      // addresses of former members in the context
+	Removed     []string `json:"removed,omitempty"`      // the context's addresses at which former members answer
 	Warnings    []string `json:"warnings,omitempty"`     // what needs attention
 }
 

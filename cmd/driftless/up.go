@@ -177,7 +177,7 @@ type readyCluster struct {
 
 type readyNode struct {
 	ID      uint32 `json:"id"`      // from 1 on
-	Process int64  `json:"process"` // the process ID; it changes when the node is restarted
+	Process int64  `json:"process"` // its process ID, until it is restarted
 	Clients string `json:"clients"` // the address for clients
 	Peers   string `json:"peers"`   // the address for other nodes
 	Console string `json:"console"` // the URL of its console

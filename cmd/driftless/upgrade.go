@@ -18,7 +18,7 @@ import (
 
 // A finalizeResult is the output of `cluster finalize-upgrade`.
 type finalizeResult struct {
-	Release uint32 `json:"release"` // the one in force: servers with programs that support only earlier ones can't rejoin
+	Release uint32 `json:"release"` // the release in force
 }
 
 func (f *finalizeResult) writeText(out io.Writer) {
