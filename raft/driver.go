@@ -29,6 +29,7 @@ type Driver struct {
 	jitter        Duration
 	jitterDraws   uint32 // since a leader was last known
 	sending       bool   // a call of Transport.Send is in progress
+	releasing     bool   // a call of releaseHeld is in progress
 	durable       uint64 // the last durable write, from Storage.Durable
 	failure       Code   // from Storage.Durable
 	applied       Index
@@ -333,8 +334,10 @@ func (d *Driver) stepUntilIdle(now Instant) {
 	for d.node.role != Stopped {
 		d.input.Kind = Tick
 		d.durable, d.failure = d.storage.Durable()
-		if d.heldCount > 0 {
+		if d.heldCount > 0 && (!reentrant || !d.releasing) { // during its Send, a message is still in the queue
+			d.releasing = reentrant
 			d.releaseHeld()
+			d.releasing = false
 		}
 		switch {
 		case d.failure != OK:

@@ -78,3 +78,30 @@ func TestATransportMayCallThePeerWhileItSends(t *testing.T) {
 		tc.check(s.node().Commit() == leader.node().Last(), "server %d should have everything", s.member.ID)
 	}
 }
+
+// With asynchronous storage, the message that is being sent is still in the queue of held ones.
+func TestAHeldMessageIsSentOnceThroughATransportThatCallsThePeer(t *testing.T) {
+	if raft.MaxMembers < 16 {
+		t.Skip("a board has one server")
+	}
+	tc := newTestCluster(t, 3)
+	s := tc.server(1)
+	tc.advance(timeout)
+	s.slow = true
+	tc.deliver(kind(raft.PreVote))
+	tc.deliver(kind(raft.PreVoteReply)) // a candidate, whose requests wait for its disk
+	requests := map[raft.ID]int{}
+	tc.sent = func(p *packet) {
+		if p.Kind == raft.Vote {
+			if requests[p.To.ID]++; requests[p.To.ID] > 1 {
+				t.Fatalf("sent again: %s", p)
+			}
+		}
+		tc.inFlight = nil
+		tc.server(p.To.ID).driver.Receive(&p.Message, &raft.Payload{Entries: p.entries})
+	}
+	s.persist()
+	if role := s.driver.Node().Role(); role != raft.Leader {
+		t.Errorf("after the requests %v the candidate is %v", requests, role)
+	}
+}
