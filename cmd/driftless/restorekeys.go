@@ -59,7 +59,7 @@ func (r *keyRestore) run(s streams, backup kv.View, emit func(*restoreResult) er
 		}
 		now, err := statusOf(ctx, c, known.Servers)
 		if err != nil {
-			return err
+			return partialError{fmt.Errorf("all keys are there, but then no server answered: %w", err)}
 		}
 		done.Cluster = now.Cluster
 		if err := emit(done); err != nil || !isOpen {
