@@ -67,7 +67,7 @@ func (s *Server) serve(connection net.Conn) error {
 	if err != nil {
 		return err
 	}
-	defer s.member.history.save() //nolint:errcheck // what the peer has acknowledged meanwhile: it is in memory, too
+	defer s.loop.rollbackState.save() //nolint:errcheck // what the peer has acknowledged meanwhile: it is in memory, too
 	if err := connection.SetDeadline(time.Time{}); err != nil {
 		return err
 	}
@@ -101,12 +101,12 @@ func (s *Server) acceptHandshake(in *bufio.Reader, out io.Writer) (*handshake, e
 	if h.info, err = decodePeerInfo(first.bytes); err != nil {
 		return nil, err
 	}
-	isLater, err := s.member.history.acceptHandshake(h)
+	isLater, err := s.loop.rollbackState.acceptHandshake(h)
 	if err != nil {
 		return nil, fmt.Errorf("server %d: %w", h.identity.Self.ID, err)
 	}
 	if isLater {
-		_ = s.member.history.save() // before anything relies on the peer; a full disk is no reason to ignore it
+		_ = s.loop.rollbackState.save() // before anything relies on the peer; a full disk is no reason to ignore it
 	}
 	return h, nil
 }
@@ -150,12 +150,12 @@ func (s *Server) updatePeerInfo(from *handshake, frame []byte) error {
 	if err != nil {
 		return err
 	}
-	isLater, err := s.member.history.updatePeer(from.directory, &now)
+	isLater, err := s.loop.rollbackState.updatePeer(from.directory, &now)
 	if err != nil {
 		return fmt.Errorf("server %d: %w", from.identity.Self.ID, err)
 	}
 	if isLater {
-		s.tasks.Go(func() { _ = s.member.history.save() })
+		s.tasks.Go(func() { _ = s.loop.rollbackState.save() })
 	}
 	return nil
 }
@@ -186,20 +186,20 @@ func (in *inboundMessage) read(from *bufio.Reader, maxBytes uint32) error {
 func (s *Server) replyToHandshake(to io.Writer, h *handshake) (uint16, error) {
 	version := h.commonProtocol()
 	var rest string
-	own := s.member.identity.Load()
+	own := s.loop.identity.Load()
 	switch {
 	case own == nil:
 		own = new(raft.Identity)
-		s.member.dialers.add(h.addresses.client)
+		s.loop.recentDialers.add(h.addresses.client)
 		version, rest = 0, "this server belongs to no cluster yet: found one or join one"
 	case h.identity.Cluster != own.Cluster:
 		version, rest = 0, fmt.Sprintf("this server belongs to cluster %016x, not to %016x", own.Cluster, h.identity.Cluster)
 	case version == 0:
 		rest = fmt.Sprintf("this server speaks the protocols %d to %d, not %d to %d", oldestProtocol, newestProtocol, h.oldest, h.newest)
 	default:
-		h.directory = s.member.history.peer(h.identity.Self)
-		h.reportedRecord = s.member.history.recordOf(h.directory)
-		rest = s.config.timeouts().encode() + encodePeerRecord(&h.reportedRecord) + s.member.linkedProcesses.encodeFor(h.identity.Self.ID)
+		h.directory = s.loop.rollbackState.peer(h.identity.Self)
+		h.reportedRecord = s.loop.rollbackState.recordOf(h.directory)
+		rest = s.config.timeouts().encode() + encodePeerRecord(&h.reportedRecord) + s.loop.cloneDetector.encodeFor(h.identity.Self.ID)
 	}
 	if err := writeHandshakeReply(to, own.Self.ID, version, rest); err != nil {
 		return 0, err
@@ -213,29 +213,29 @@ func (s *Server) replyToHandshake(to io.Writer, h *handshake) (uint16, error) {
 	return version, nil
 }
 
-// dialers are the servers that have dialled this one while it belongs to no cluster. They probably take it for a member,
+// recentDialers are the servers that have dialled this one while it belongs to no cluster. They probably take it for a member,
 // whose disk is lost.
-type dialers struct {
+type recentDialers struct {
 	since time.Time // when the server began to listen
 
 	mutex  sync.Mutex
-	latest []dialer // oldest first
+	latest []recentDialer // oldest first
 }
 
-type dialer struct {
+type recentDialer struct {
 	clientAddress string
 	at            time.Time
 }
 
-func (d *dialers) add(clientAddress string) {
+func (d *recentDialers) add(clientAddress string) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
-	d.latest = slices.DeleteFunc(d.latest, func(one dialer) bool { return one.clientAddress == clientAddress })
-	d.latest = append(d.latest[max(0, len(d.latest)+1-raft.MaxMembers):], dialer{clientAddress, time.Now()})
+	d.latest = slices.DeleteFunc(d.latest, func(one recentDialer) bool { return one.clientAddress == clientAddress })
+	d.latest = append(d.latest[max(0, len(d.latest)+1-raft.MaxMembers):], recentDialer{clientAddress, time.Now()})
 }
 
 // recent returns the client addresses of those that may still be dialling.
-func (d *dialers) recent() (addresses []string) {
+func (d *recentDialers) recent() (addresses []string) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	for _, one := range d.latest {

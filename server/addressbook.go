@@ -76,7 +76,7 @@ func (b *addressBook) handshakeOf(m raft.Member) *handshake {
 
 // readLoggedMetadata reads addresses and releases from entries that may be uncommitted. After a start only entries from before the
 // last election are known to be committed, and servers that have all restarted must find each other to commit more.
-func (m *member) readLoggedMetadata() {
+func (m *mainLoop) readLoggedMetadata() {
 	for index := m.driver.Node().Commit() + 1; index <= m.stored.Last; {
 		count := m.log.Entries(index, m.stored.Last, chunkBytes, m.entries[:])
 		for i := range m.entries[:count] {
@@ -93,7 +93,7 @@ func (m *member) readLoggedMetadata() {
 
 // addHandshake takes in what a peer has said about itself, unless another incarnation has replaced it. The leader is
 // always believed: a server that is catching up may still know its predecessor, and must answer it to learn more.
-func (m *member) addHandshake(h *handshake) {
+func (m *mainLoop) addHandshake(h *handshake) {
 	self := h.identity.Self
 	members, _ := m.driver.Node().Configuration()
 	replaced := members.Find(self) == 0 && slices.ContainsFunc(members.Members[:], func(other raft.Member) bool { return other.ID == self.ID })
@@ -107,7 +107,7 @@ func (m *member) addHandshake(h *handshake) {
 
 // refreshAddresses applies the handshake of a connected peer again if it was ignored earlier, or if an entry of the log
 // has overwritten its addresses since. Late messages of older connections change nothing.
-func (m *member) refreshAddresses(h *handshake) {
+func (m *mainLoop) refreshAddresses(h *handshake) {
 	id := h.identity.Self.ID
 	if last := m.addresses.handshakes[id]; last == nil || h.sequence > last.sequence || h == last && h.addresses != m.addresses.latest[id] {
 		m.addHandshake(h)
@@ -115,10 +115,10 @@ func (m *member) refreshAddresses(h *handshake) {
 }
 
 // setAddresses notes a member's latest addresses, and has the link to it use them.
-func (m *member) setAddresses(id raft.ID, to addresses) {
+func (m *mainLoop) setAddresses(id raft.ID, to addresses) {
 	m.addresses.latest[id] = to
-	m.links.connected = false
-	if peer := m.links.byPeer[id]; peer != nil {
+	m.transport.connected = false
+	if peer := m.transport.byPeer[id]; peer != nil {
 		peer.setAddress(to.peer)
 	}
 }

@@ -151,7 +151,7 @@ func TestALateMessageDoesNotRestoreAnOldAddress(t *testing.T) {
 		}
 		late := new(inboundMessage)
 		late.frame.Message.From = s.member()
-		if err := leader.server.inLoop(ctx, func(m *member) { late.sender = m.addresses.handshakes[s.member().ID] }); err != nil {
+		if err := leader.server.inLoop(ctx, func(m *mainLoop) { late.sender = m.addresses.handshakes[s.member().ID] }); err != nil {
 			return err
 		}
 		s.crash()
@@ -162,7 +162,7 @@ func TestALateMessageDoesNotRestoreAnOldAddress(t *testing.T) {
 		if err := catchUp(ctx, s, leader); err != nil {
 			return err
 		}
-		if err := leader.server.inLoop(ctx, func(m *member) { m.observe(late) }); err != nil {
+		if err := leader.server.inLoop(ctx, func(m *mainLoop) { m.observe(late) }); err != nil {
 			return err
 		}
 		return catchUp(ctx, s, leader)

@@ -97,13 +97,13 @@ func (c *Calls) answered(r *request) {
 		r.call.Err = r.err
 	}
 	if len(c.ended) == 0 {
-		c.server.member.answeredCalls = append(c.server.member.answeredCalls, c)
+		c.server.loop.answeredCalls = append(c.server.loop.answeredCalls, c)
 	}
 	c.ended = append(c.ended, r.call)
 }
 
 // notifyCallers hands answered calls to their callers.
-func (m *member) notifyCallers() {
+func (m *mainLoop) notifyCallers() {
 	if len(m.answeredCalls) == 0 {
 		return
 	}

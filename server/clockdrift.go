@@ -14,13 +14,13 @@ type clockDrift struct {
 	term   raft.Term
 	begun  time.Time // when the present minute began
 
-	fastest, previous sample // of the present minute, and of the previous one
+	fastest, previous driftSample // of the present minute, and of the previous one
 	ratio             float64
 	known             bool
 }
 
-// A sample is how far the follower's clock was ahead of the leader's, and when.
-type sample struct {
+// A driftSample is how far the follower's clock was ahead of the leader's, and when.
+type driftSample struct {
 	ahead time.Duration
 	at    time.Time
 }
@@ -37,9 +37,9 @@ func (d *clockDrift) addHeartbeat(m *raft.Message, now time.Time, local raft.Ins
 			d.ratio = float64(d.fastest.ahead-d.previous.ahead) / float64(d.fastest.at.Sub(d.previous.at))
 			d.known = true
 		}
-		d.previous, d.fastest, d.begun = d.fastest, sample{}, now
+		d.previous, d.fastest, d.begun = d.fastest, driftSample{}, now
 	}
 	if ahead := time.Duration(local - m.Stamp); d.fastest.at.IsZero() || ahead < d.fastest.ahead {
-		d.fastest = sample{ahead, now}
+		d.fastest = driftSample{ahead, now}
 	}
 }

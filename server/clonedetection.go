@@ -8,9 +8,9 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// linkedProcesses distinguish a restarted server from a copy of one that still runs: in the second case peers have a
+// A cloneDetector distinguishes a restarted server from a copy of one that still runs: in the second case peers have a
 // link to the original. Each process has a random number.
-type linkedProcesses struct {
+type cloneDetector struct {
 	process uint64
 
 	mutex  sync.Mutex
@@ -21,7 +21,7 @@ type linkedProcesses struct {
 var errAlreadyRunning = errors.New("refused: this server runs already, and this one was started from a copy of its data directory: stop this one")
 
 // set notes the process at the other end of a link, or 0 when the link has ended.
-func (d *linkedProcesses) set(peer raft.ID, process uint64) {
+func (d *cloneDetector) set(peer raft.ID, process uint64) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	if d.linked == nil {
@@ -31,7 +31,7 @@ func (d *linkedProcesses) set(peer raft.ID, process uint64) {
 }
 
 // encodeFor returns the part of a handshake's reply that says which processes run.
-func (d *linkedProcesses) encodeFor(peer raft.ID) string {
+func (d *cloneDetector) encodeFor(peer raft.ID) string {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	return encodeProcesses(d.process, d.linked[peer])

@@ -12,7 +12,7 @@ type proposedMetadata struct {
 
 // proposeMetadata has a leader replicate addresses of members that the replicated state lacks, and in a new cluster the
 // first release.
-func (m *member) proposeMetadata() {
+func (m *mainLoop) proposeMetadata() {
 	n, p := m.driver.Node(), &m.metadata
 	if n.Role() != raft.Leader || m.state.applied < n.Commit() || n.Fate(m.state.applied, n.Term()) != raft.Committed {
 		return // the proposals of earlier leaders may not be applied yet
@@ -37,7 +37,7 @@ func (m *member) proposeMetadata() {
 }
 
 // proposeInternal proposes a command of the server's own, and reports whether the core has accepted it.
-func (m *member) proposeInternal(command []byte) bool {
+func (m *mainLoop) proposeInternal(command []byte) bool {
 	m.entries[0] = raft.Entry{Data: command}
 	_, _, refusal := m.driver.Propose(m.entries[:1])
 	return refusal.Code == raft.OK

@@ -16,7 +16,7 @@ const mismatchFile = "differs"
 var errUnverified = errors.New("the data of this server differed from that of a majority, and it has not repeated its log yet")
 
 // loadMismatch reads the file, if there is one.
-func (m *member) loadMismatch() {
+func (m *mainLoop) loadMismatch() {
 	frame, _ := os.ReadFile(filepath.Join(m.config.Directory, mismatchFile)) // without the file the peers' digests show the same
 	if c := decodeIndexDigest(frame); c != nil {
 		m.comparison.unverified = *c
@@ -24,12 +24,12 @@ func (m *member) loadMismatch() {
 }
 
 // storeMismatch writes the file.
-func (m *member) storeMismatch(majority indexDigest) {
+func (m *mainLoop) storeMismatch(majority indexDigest) {
 	m.warnOfMismatchFile(m.directory.WriteFile(mismatchFile, majority.encode(nil)))
 }
 
 // verifyDigest compares this server's digest with the majority's, once that entry or a later snapshot is applied.
-func (m *member) verifyDigest() {
+func (m *mainLoop) verifyDigest() {
 	if majority := &m.comparison.unverified; m.state.applied == majority.index && !m.config.incompatible(&m.state.digest, &majority.digest) {
 		m.clearMismatch()
 	} else {
@@ -40,7 +40,7 @@ func (m *member) verifyDigest() {
 // clearMismatch lets the server continue normally. The file is emptied before it is removed, because that is durable at
 // once. If it came back after a power failure, together with a later snapshot, the server would be taken for one with
 // wrong data.
-func (m *member) clearMismatch() {
+func (m *mainLoop) clearMismatch() {
 	m.comparison.unverified = indexDigest{}
 	err := m.directory.WriteFile(mismatchFile, nil)
 	m.warnOfMismatchFile(errors.Join(err, os.Remove(filepath.Join(m.config.Directory, mismatchFile))))
@@ -48,7 +48,7 @@ func (m *member) clearMismatch() {
 
 // warnOfMismatchFile logs that the file could not be written. After a restart the server then needs its peers to find
 // the difference.
-func (m *member) warnOfMismatchFile(err error) {
+func (m *mainLoop) warnOfMismatchFile(err error) {
 	if err != nil {
 		m.config.Logger.Warn("the result of comparing this server's data can't be stored", "error", err)
 	}

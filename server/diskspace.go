@@ -19,7 +19,7 @@ type diskSpace struct {
 const spaceMargin = 64 << 10
 
 // updateDiskSpace takes in how many bytes of the disk are free.
-func (m *member) updateDiskSpace(done *osfile.Completion) {
+func (m *mainLoop) updateDiskSpace(done *osfile.Completion) {
 	s, full := &m.diskSpace, done.Err != nil
 	segments, bytes := m.log.Segments()
 	m.log.Stored(&m.stored)
@@ -36,7 +36,7 @@ func (m *member) updateDiskSpace(done *osfile.Completion) {
 }
 
 // unappliedBytes estimates how much data the unapplied entries have. After a start that may be all of the log.
-func (m *member) unappliedBytes() uint64 {
+func (m *mainLoop) unappliedBytes() uint64 {
 	held, _ := m.log.Bytes()
 	entries := m.stored.Last - m.stored.Base
 	if entries == 0 {
@@ -47,7 +47,7 @@ func (m *member) unappliedBytes() uint64 {
 
 // hasSpaceFor reports whether there is space for a message. A snapshot that does not fit would use up the space of the
 // log, or end the server.
-func (m *member) hasSpaceFor(in *inboundMessage) bool {
+func (m *mainLoop) hasSpaceFor(in *inboundMessage) bool {
 	snapshot := in.frame.Payload.Snapshot
 	if in.frame.Message.Kind != raft.SnapshotChunk || snapshot == nil {
 		return true
@@ -63,7 +63,7 @@ func (m *member) hasSpaceFor(in *inboundMessage) bool {
 
 // shouldCompactForSpace reports whether a snapshot is worth taking because the disk is filling up: once all entries of the older
 // segments are applied.
-func (m *member) shouldCompactForSpace() bool {
+func (m *mainLoop) shouldCompactForSpace() bool {
 	if !m.diskSpace.tight || m.state.applied < m.diskSpace.last {
 		return false
 	}
@@ -74,7 +74,7 @@ func (m *member) shouldCompactForSpace() bool {
 // allowReserve lets the core use the last entries of a full log when the cluster needs them to have a leader: one must be
 // elected, and commit an entry of its own, before reads are served and the log can be cut. Commands are still refused.
 // Servers with space get the first chance.
-func (m *member) allowReserve() {
+func (m *mainLoop) allowReserve() {
 	n := m.driver.Node()
 	switch {
 	case m.lastRole.leader == 0 && m.now.Sub(m.lastRoleAt) >= 3*m.config.ElectionTimeout,

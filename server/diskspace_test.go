@@ -240,7 +240,7 @@ func TestASnapshotIsAcceptedIfTheRestOfItFits(t *testing.T) {
 		}
 		s.disk.resize(volumeBytes)
 		snapshot := raft.Snapshot{Index: 1 << 20, Size: volumeBytes}
-		return s.server.inLoop(ctx, func(m *member) {
+		return s.server.inLoop(ctx, func(m *mainLoop) {
 			free, _ := m.disk.Free()
 			for _, c := range []struct {
 				offset uint64

@@ -55,7 +55,7 @@ const howToReplace = "To replace it, move its directory away, start it with an e
 const maxConflicting = 4 * raft.MaxMembers
 
 // recordDigest records the digest after the entry or the snapshot that was applied last, once digestRelease is in force.
-func (m *member) recordDigest() {
+func (m *mainLoop) recordDigest() {
 	if m.state.hasDigest {
 		m.comparison.history.add(m.state.applied, m.state.digest)
 	}
@@ -65,7 +65,7 @@ func (m *member) recordDigest() {
 }
 
 // receiveDigest compares a peer's digest, now or once its entry is applied here.
-func (m *member) receiveDigest(s *peerDigest) {
+func (m *mainLoop) receiveDigest(s *peerDigest) {
 	c := &m.comparison
 	if members, _ := m.driver.Node().Configuration(); members.Find(s.from) == 0 {
 		return
@@ -83,7 +83,7 @@ func (m *member) receiveDigest(s *peerDigest) {
 }
 
 // compareDigests compares pending digests whose entries are applied now, and sends this server's own if it is time.
-func (m *member) compareDigests() {
+func (m *mainLoop) compareDigests() {
 	c := &m.comparison
 	for from, d := range c.pending {
 		if d.index <= c.history.last {
@@ -107,16 +107,16 @@ func (c *divergenceCheck) pause(now time.Time) time.Duration {
 }
 
 // sendDigest sends all peers this server's digest of an index.
-func (m *member) sendDigest(index raft.Index) {
+func (m *mainLoop) sendDigest(index raft.Index) {
 	if own, known := m.comparison.history.at(index); known {
-		for _, peer := range m.links.byPeer {
+		for _, peer := range m.transport.byPeer {
 			peer.sendDigest(indexDigest{index, own})
 		}
 	}
 }
 
 // compare compares a peer's digest with this server's, and reports if they began or ceased to differ.
-func (m *member) compare(s *peerDigest) {
+func (m *mainLoop) compare(s *peerDigest) {
 	c := &m.comparison
 	own, known := c.history.at(s.index)
 	if !known {
@@ -143,7 +143,7 @@ func (m *member) compare(s *peerDigest) {
 }
 
 // checkMajority stops this server if a majority has the digest that a peer has instead of this server's.
-func (m *member) checkMajority(s *peerDigest, own digest) {
+func (m *mainLoop) checkMajority(s *peerDigest, own digest) {
 	c, self := &m.comparison, m.driver.Node().Self()
 	members, _ := m.driver.Node().Configuration()
 	sent, agreeing := false, members.Find(s.from)
@@ -219,7 +219,7 @@ type queuedDigest struct {
 }
 
 // sendDigest queues a digest in place of the previous one.
-func (l *link) sendDigest(c indexDigest) {
+func (l *peerLink) sendDigest(c indexDigest) {
 	l.mutex.Lock()
 	l.digest.indexDigest, l.digest.queued = c, true
 	l.mutex.Unlock()
@@ -227,7 +227,7 @@ func (l *link) sendDigest(c indexDigest) {
 }
 
 // takeDigest appends the queued digest to the frames that are sent now. The caller holds the mutex.
-func (l *link) takeDigest(into net.Buffers) net.Buffers {
+func (l *peerLink) takeDigest(into net.Buffers) net.Buffers {
 	if !l.digest.queued || l.protocol < peerInfoProtocol {
 		return into
 	}

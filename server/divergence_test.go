@@ -24,7 +24,7 @@ func (s divergedMachine) Apply(index raft.Index, command []byte) []byte {
 // diverge has the machines of servers respond wrongly from now on.
 func diverge(ctx context.Context, players ...*testServer) error {
 	for _, s := range players {
-		if err := s.server.inLoop(ctx, func(*member) { s.machine.Machine = divergedMachine{s.machine.Machine} }); err != nil {
+		if err := s.server.inLoop(ctx, func(*mainLoop) { s.machine.Machine = divergedMachine{s.machine.Machine} }); err != nil {
 			return err
 		}
 	}
@@ -132,7 +132,7 @@ func TestDifferentResponsesAreOnlyReportedUnlessTheyAreStable(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		leader := c.leader(ctx)
 		for _, s := range c.servers {
-			if err := s.server.inLoop(ctx, func(m *member) { m.config.StableResponses = false }); err != nil {
+			if err := s.server.inLoop(ctx, func(m *mainLoop) { m.config.StableResponses = false }); err != nil {
 				return err
 			}
 		}
@@ -152,7 +152,7 @@ func TestNothingIsComparedBeforeTheReleaseIsInForce(t *testing.T) {
 		leader := c.leader(ctx)
 		time.Sleep(time.Second)
 		for _, s := range c.servers { // as if they had been created by 0.6.0
-			err := s.server.inLoop(ctx, func(m *member) { m.state.release, m.state.hasDigest, m.comparison = 1, false, divergenceCheck{} })
+			err := s.server.inLoop(ctx, func(m *mainLoop) { m.state.release, m.state.hasDigest, m.comparison = 1, false, divergenceCheck{} })
 			if err != nil {
 				return err
 			}
@@ -171,12 +171,12 @@ func TestNothingIsComparedBeforeTheReleaseIsInForce(t *testing.T) {
 }
 
 // tamper changes what a stopped server has stored, as a software fault might.
-func tamper(folder string, change func(*member) error) error {
+func tamper(folder string, change func(*mainLoop) error) error {
 	directory, err := osfile.Open(folder)
 	if err != nil {
 		return err
 	}
-	m := member{config: &Config{Directory: folder}, directory: directory, disk: osfile.NewWorker(directory)}
+	m := mainLoop{config: &Config{Directory: folder}, directory: directory, disk: osfile.NewWorker(directory)}
 	err = errors.Join(m.config.complete(), m.open())
 	if err == nil {
 		err = change(&m)
@@ -185,7 +185,7 @@ func tamper(folder string, change func(*member) error) error {
 }
 
 // rewriteEntry replaces the data of the last command.
-func rewriteEntry(m *member) error {
+func rewriteEntry(m *mainLoop) error {
 	m.log.Entries(m.stored.Last, m.stored.Last, 1<<20, m.entries[:1])
 	e := m.entries[0]
 	e.Data = append([]byte(nil), e.Data...)

@@ -22,7 +22,7 @@ type election struct {
 }
 
 // updateRole logs and counts a change of the leader or of this server's role.
-func (m *member) updateRole() {
+func (m *mainLoop) updateRole() {
 	n := m.driver.Node()
 	now := role{n.Role(), n.Term(), n.Leader().ID}
 	if now == m.lastRole {
@@ -42,7 +42,7 @@ func (m *member) updateRole() {
 }
 
 // trackElection notes the phases of an election in which this server is a candidate.
-func (m *member) trackElection(before, now role) {
+func (m *mainLoop) trackElection(before, now role) {
 	e := &m.election
 	if before.leader != 0 || e.lost.IsZero() {
 		e.lost = m.now
@@ -83,7 +83,7 @@ type Leadership struct {
 const maxLeaderships = 16
 
 // addLeadership remembers a new leader.
-func (m *member) addLeadership(now role, leaderless time.Duration) {
+func (m *mainLoop) addLeadership(now role, leaderless time.Duration) {
 	if count := len(m.leaderships); count > 0 && m.leaderships[count-1].Term == now.term {
 		return // only this server's role has changed
 	}
@@ -96,7 +96,7 @@ func (m *member) addLeadership(now role, leaderless time.Duration) {
 }
 
 // span returns the trace of an election that this server has won.
-func (e *election) span(m *member, won role) *Span {
+func (e *election) span(m *mainLoop, won role) *Span {
 	s := &Span{Name: "election", Begin: e.lost, End: m.now, Server: won.leader, Term: won.term, Index: m.driver.Node().Last()}
 	part := func(name string, begin, end time.Time) {
 		s.Parts = append(s.Parts, Span{Name: name, Begin: begin, End: end, Server: won.leader, Term: won.term})

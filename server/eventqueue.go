@@ -2,7 +2,7 @@ package server
 
 import "sync"
 
-// An event is something for the goroutine that owns the member: exactly one of its fields is set.
+// An event is something for the main loop: exactly one of its fields is set.
 type event struct {
 	message    *inboundMessage // from a peer
 	handshake  *handshake      // a peer has connected
@@ -22,7 +22,7 @@ func (e *event) requestCount() int {
 	return len(e.requests)
 }
 
-// An eventQueue passes events to the goroutine that owns the member. If it is full, messages are dropped, and
+// An eventQueue passes events to the main loop. If it is full, messages are dropped, and
 // requests are refused.
 type eventQueue struct {
 	mutex    sync.Mutex

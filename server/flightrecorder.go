@@ -18,10 +18,10 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A recorder is the flight recorder. It writes every input of the core to journal files, of which the newest are kept.
+// A flightRecorder writes every input of the core to journal files, of which the newest are kept.
 // `driftless replay` gives the inputs to a core again. The recorder never blocks the server: if the disk is too slow, it
 // drops what does not fit and starts another file.
-type recorder struct {
+type flightRecorder struct {
 	directory string
 	maxBytes  int64 // of all files together
 	version   string
@@ -48,7 +48,7 @@ const (
 )
 
 // start starts the first file, when the node starts.
-func (r *recorder) start(n *raft.Node) {
+func (r *flightRecorder) start(n *raft.Node) {
 	r.node = n
 	if r.number == 0 {
 		if files := r.files(); len(files) > 0 {
@@ -59,7 +59,7 @@ func (r *recorder) start(n *raft.Node) {
 }
 
 // Stepped implements [raft.Observer].
-func (r *recorder) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
+func (r *flightRecorder) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
 	if r.spool != nil {
 		r.journal.Stepped(r.node, now, in, out)
 		if !r.spool.full() {
@@ -70,7 +70,7 @@ func (r *recorder) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) 
 }
 
 // flush writes out buffered records, at most once every journalFlush.
-func (r *recorder) flush() {
+func (r *flightRecorder) flush() {
 	if r.spool == nil {
 		return
 	}
@@ -85,7 +85,7 @@ func (r *recorder) flush() {
 
 // rotate ends the present file, and starts another one with the node's present state. begin says whether the node has
 // just started.
-func (r *recorder) rotate(begin func(*trace.Journal, *raft.Node)) {
+func (r *flightRecorder) rotate(begin func(*trace.Journal, *raft.Node)) {
 	r.end()
 	if time.Now().Before(r.retryAt) {
 		return
@@ -99,7 +99,7 @@ func (r *recorder) rotate(begin func(*trace.Journal, *raft.Node)) {
 }
 
 // write writes a journalWriter to its file, and marks the journalWriter as failed if it can't.
-func (r *recorder) write(s *journalWriter, number uint64) {
+func (r *flightRecorder) write(s *journalWriter, number uint64) {
 	err := r.save(s, number)
 	if err == nil {
 		return
@@ -114,7 +114,7 @@ func (r *recorder) write(s *journalWriter, number uint64) {
 }
 
 // save writes blocks to a file of its own until the journalWriter is closed.
-func (r *recorder) save(s *journalWriter, number uint64) error {
+func (r *flightRecorder) save(s *journalWriter, number uint64) error {
 	file, err := r.create(number)
 	if err != nil {
 		return err
@@ -130,13 +130,13 @@ func (r *recorder) save(s *journalWriter, number uint64) error {
 }
 
 // create creates a file, and removes old ones.
-func (r *recorder) create(number uint64) (*os.File, error) {
+func (r *flightRecorder) create(number uint64) (*os.File, error) {
 	r.trim(number)
 	return os.OpenFile(r.name(number), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
 }
 
 // setLowSpace removes all earlier files for the log, and keeps only the present one, until there is space again.
-func (r *recorder) setLowSpace(low bool) {
+func (r *flightRecorder) setLowSpace(low bool) {
 	if r.lowSpace.Swap(low) != low && low {
 		present := r.number
 		r.writers.Go(func() { r.trim(present) })
@@ -144,7 +144,7 @@ func (r *recorder) setLowSpace(low bool) {
 }
 
 // trim removes files before the given one that are too old or too many.
-func (r *recorder) trim(number uint64) {
+func (r *flightRecorder) trim(number uint64) {
 	others := slices.DeleteFunc(r.files(), func(other uint64) bool { return other >= number })
 	room := r.maxBytes - r.maxBytes/journalShare
 	if r.lowSpace.Load() {
@@ -164,7 +164,7 @@ func (r *recorder) trim(number uint64) {
 }
 
 // size returns a file's size, or 0 if there is none.
-func (r *recorder) size(number uint64) int64 {
+func (r *flightRecorder) size(number uint64) int64 {
 	info, err := os.Stat(r.name(number))
 	if err != nil {
 		return 0
@@ -173,7 +173,7 @@ func (r *recorder) size(number uint64) int64 {
 }
 
 // end ends the present file. Its last blocks may be written later.
-func (r *recorder) end() {
+func (r *flightRecorder) end() {
 	if r.spool != nil {
 		_ = r.journal.Close() // a journal may lack its end
 		r.spool.close()
@@ -181,12 +181,12 @@ func (r *recorder) end() {
 	}
 }
 
-func (r *recorder) name(number uint64) string {
+func (r *flightRecorder) name(number uint64) string {
 	return filepath.Join(r.directory, fmt.Sprintf("%s%016x", journalPrefix, number))
 }
 
 // files returns the numbers of the existing files, the oldest first.
-func (r *recorder) files() []uint64 {
+func (r *flightRecorder) files() []uint64 {
 	entries, _ := os.ReadDir(r.directory) // if it can't be read, no file can be made there either
 	var numbers []uint64
 	for _, e := range entries {
@@ -202,7 +202,7 @@ func (r *recorder) files() []uint64 {
 // Journals returns the files of the flight recorder in a server's directory, the oldest first. The newest lacks about
 // the last second.
 func Journals(directory string) []string {
-	r := recorder{directory: directory}
+	r := flightRecorder{directory: directory}
 	var paths []string
 	for _, number := range r.files() {
 		paths = append(paths, r.name(number))

@@ -32,7 +32,7 @@ func (f *fullLog) update(full bool, now time.Time) {
 }
 
 // isLogFull reports whether the log has no space for a command.
-func (m *member) isLogFull() bool {
+func (m *mainLoop) isLogFull() bool {
 	room := m.log.Room()
 	return room.Entries == 0 || room.Bytes == 0
 }
@@ -40,7 +40,7 @@ func (m *member) isLogFull() bool {
 // transferIfFull logs that the log stays full, as when the disk hangs or has no space, and has another server lead. The
 // core does not notice, since nothing is written, or only a few entries after each snapshot. The next leader may soon be
 // full as well, and do the same, so transfers are rare.
-func (m *member) transferIfFull() {
+func (m *mainLoop) transferIfFull() {
 	f, now := &m.fullLog, time.Now()
 	switch f.update(m.isLogFull(), now); {
 	case f.excess == 0:

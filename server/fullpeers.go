@@ -50,7 +50,7 @@ func (f fullPeers) fullFor(peer raft.Member, now time.Time, duration time.Durati
 // blockedByFullPeers reports whether this server leads, hears from a quorum, and still can't commit anything because of
 // full peers. A peer that needs a snapshot first counts as full as well: it may have no space for that, and does not say
 // so.
-func (m *member) blockedByFullPeers() bool {
+func (m *mainLoop) blockedByFullPeers() bool {
 	n := m.driver.Node()
 	if len(m.fullPeers) == 0 || n.Role() != raft.Leader {
 		clear(m.fullPeers) // the next leader learns it again
@@ -75,7 +75,7 @@ func (m *member) blockedByFullPeers() bool {
 }
 
 // transferTargetWithSpace returns the best server to lead next among those with space, or the zero Member.
-func (m *member) transferTargetWithSpace() raft.Member {
+func (m *mainLoop) transferTargetWithSpace() raft.Member {
 	status := m.status()
 	for i := range status.Members {
 		if _, full := m.fullPeers[status.Members[i].Member]; full {

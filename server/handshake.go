@@ -118,7 +118,7 @@ func (h *handshake) commonProtocol() uint16 {
 // A handshakeReply is the answer to a handshake.
 type handshakeReply struct {
 	protocol      uint16
-	timeouts      timeouts
+	timeouts      leaseTimeouts
 	remembered    rollback.PeerRecord // of the dialling server's data directory
 	process       uint64              // number of the answering process
 	linkedProcess uint64              // to which the answering server has a link under the dialling server's ID; 0: none

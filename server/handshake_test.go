@@ -38,7 +38,7 @@ func TestHandshakesAreCompatibleWith060(t *testing.T) {
 	}
 
 	said, _ = hex.DecodeString(releasedReply)
-	settings := timeouts{500 * time.Millisecond, 100 * time.Millisecond}
+	settings := leaseTimeouts{500 * time.Millisecond, 100 * time.Millisecond}
 	if theirs, err := readHandshakeReply(bytes.NewReader(said), 2); theirs != (handshakeReply{protocol: 1, timeouts: settings}) || err != nil {
 		t.Errorf("their reply is understood as %+v (%v)", theirs, err)
 	}
@@ -64,7 +64,7 @@ func TestTheFieldsOfProtocol2StayWhereTheyAre(t *testing.T) {
 		sampleDetails = "4401" + "240000" + "06" + "76302e372e30" + "8877665544332211" + "0500000000000000" + "2c01000000000000"
 	)
 	said := handshakeReply{
-		protocol: 2, timeouts: timeouts{500 * time.Millisecond, 100 * time.Millisecond},
+		protocol: 2, timeouts: leaseTimeouts{500 * time.Millisecond, 100 * time.Millisecond},
 		remembered: rollback.PeerRecord{Generation: rollback.Generation{BootID: 0x1122334455667788, Count: 5}, Term: 7, Index: 300},
 	}
 	var put bytes.Buffer
@@ -91,7 +91,7 @@ func TestTheFieldsOfProtocol2StayWhereTheyAre(t *testing.T) {
 func TestFieldsOfNewerProgramsAreIgnored(t *testing.T) {
 	const news = "\x01\x02\x03"
 	said := handshakeReply{
-		protocol: newestProtocol, timeouts: timeouts{time.Second, 100 * time.Millisecond},
+		protocol: newestProtocol, timeouts: leaseTimeouts{time.Second, 100 * time.Millisecond},
 		remembered: rollback.PeerRecord{Generation: rollback.Generation{BootID: 1, Count: 2}, Term: 3, Index: 4}, process: 5, linkedProcess: 6,
 	}
 	var longer bytes.Buffer

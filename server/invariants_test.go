@@ -26,7 +26,7 @@ func (c *testCluster) checkRunning() error {
 		if !s.up {
 			continue
 		}
-		_ = s.server.inLoop(context.Background(), func(m *member) { // it fails if the server has ended by itself
+		_ = s.server.inLoop(context.Background(), func(m *mainLoop) { // it fails if the server has ended by itself
 			if commands, reads := m.proposals.count(), len(m.reads.waiting); commands+reads > 0 {
 				failed = errors.Join(failed, fmt.Errorf("after the test, %d commands and %d reads still wait at server %d", commands, reads, s.number))
 			}
@@ -56,7 +56,7 @@ func (c *testCluster) checkEnded() error {
 	var ledgers []*ledger
 	for _, run := range c.runs {
 		ledgers = append(ledgers, run.server.ledger)
-		for _, l := range run.server.member.links.byPeer {
+		for _, l := range run.server.loop.transport.byPeer {
 			failed = errors.Join(failed, l.checkCounters())
 		}
 	}
@@ -65,7 +65,7 @@ func (c *testCluster) checkEnded() error {
 
 // checkCounters compares what a link counts with what it holds. Its goroutine must have ended. A count that is too high
 // would in the end have the link drop every message.
-func (l *link) checkCounters() error {
+func (l *peerLink) checkCounters() error {
 	queued, free := len(l.chunk), 0
 	for _, frame := range l.frames {
 		queued += len(frame)

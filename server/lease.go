@@ -7,21 +7,21 @@ import (
 	"time"
 )
 
-// timeouts are settings that decide for how long a voter protects a leader that it has heard from. A leader that serves
+// leaseTimeouts are settings that decide for how long a voter protects a leader that it has heard from. A leader that serves
 // reads by its lease relies on its own settings (dissertation, §6.4.1), so servers tell theirs in the reply to a
 // handshake. Zero stands for programs that do not.
-type timeouts struct{ electionTimeout, heartbeat time.Duration }
+type leaseTimeouts struct{ electionTimeout, heartbeat time.Duration }
 
 const timeoutsBytes = 16
 
-func (c *Config) timeouts() timeouts { return timeouts{c.ElectionTimeout, c.Heartbeat} }
+func (c *Config) timeouts() leaseTimeouts { return leaseTimeouts{c.ElectionTimeout, c.Heartbeat} }
 
-func (p timeouts) encode() string {
+func (p leaseTimeouts) encode() string {
 	into := binary.LittleEndian.AppendUint64(nil, uint64(p.electionTimeout))
 	return string(binary.LittleEndian.AppendUint64(into, uint64(p.heartbeat)))
 }
 
-func decodeTimeouts(from []byte) (p timeouts) {
+func decodeTimeouts(from []byte) (p leaseTimeouts) {
 	if len(from) >= timeoutsBytes {
 		p.electionTimeout = time.Duration(binary.LittleEndian.Uint64(from))
 		p.heartbeat = time.Duration(binary.LittleEndian.Uint64(from[8:]))
@@ -32,9 +32,9 @@ func decodeTimeouts(from []byte) (p timeouts) {
 var errUnknownTimeouts = errors.New("its program does not tell its election timeout")
 
 // checkLease returns why a leader with other settings can't rely on a voter with these, or nil.
-func (p timeouts) checkLease(leader timeouts) error {
+func (p leaseTimeouts) checkLease(leader leaseTimeouts) error {
 	switch {
-	case p == timeouts{}:
+	case p == leaseTimeouts{}:
 		return errUnknownTimeouts
 	case p.electionTimeout < leader.electionTimeout || p.heartbeat > leader.heartbeat:
 		return fmt.Errorf("its election timeout is %v and its heartbeat %v, and those here are %v and %v: they must be the same",
@@ -45,10 +45,10 @@ func (p timeouts) checkLease(leader timeouts) error {
 
 // canUseLease reports whether all voters that may have granted this leader's lease protect it for long enough. A voter
 // that was never reached has granted nothing.
-func (m *member) canUseLease() bool {
+func (m *mainLoop) canUseLease() bool {
 	configuration, _ := m.driver.Node().Configuration()
 	for slot, voter := range configuration.Members {
-		peer := m.links.byPeer[voter.ID]
+		peer := m.transport.byPeer[voter.ID]
 		if (configuration.Voters|configuration.Outgoing)>>slot&1 == 0 || peer == nil || peer.timeouts.Load() == nil {
 			continue
 		}

@@ -7,13 +7,13 @@ import (
 )
 
 func TestALeaseNeedsVotersThatDoNotElectSooner(t *testing.T) {
-	leader := timeouts{time.Second, 200 * time.Millisecond}
+	leader := leaseTimeouts{time.Second, 200 * time.Millisecond}
 	for said, counts := range map[string]bool{
 		"":              false, // by programs up to 0.5.0
 		leader.encode(): true,
-		timeouts{2 * time.Second, 100 * time.Millisecond}.encode():        true,
-		timeouts{999 * time.Millisecond, 200 * time.Millisecond}.encode(): false,
-		timeouts{time.Second, 201 * time.Millisecond}.encode():            false,
+		leaseTimeouts{2 * time.Second, 100 * time.Millisecond}.encode():        true,
+		leaseTimeouts{999 * time.Millisecond, 200 * time.Millisecond}.encode(): false,
+		leaseTimeouts{time.Second, 201 * time.Millisecond}.encode():            false,
 	} {
 		var reply bytes.Buffer
 		if err := writeHandshakeReply(&reply, 3, newestProtocol, said); err != nil {

@@ -15,9 +15,10 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// A member is what one goroutine owns: the driver with its log, the state machine, and the requests that wait for them.
-// Only identity, initialMembers, history, linkedProcesses and dialers are shared with the goroutines of connections.
-type member struct {
+// A mainLoop is the server's main goroutine and what it owns: the driver with its log, the state machine, and the
+// requests that wait for them. Only identity, initialMembers, rollbackState, cloneDetector and recentDialers are shared
+// with the goroutines of connections.
+type mainLoop struct {
 	config     *Config
 	directory  *osfile.Directory
 	disk       disk
@@ -27,11 +28,11 @@ type member struct {
 	background backgroundTasks
 	warnings   *ratelog.Logger
 
-	identity        atomic.Pointer[raft.Identity] // nil: the server belongs to no cluster
-	initialMembers  initialMembers
-	history         directoryHistory
-	linkedProcesses linkedProcesses
-	dialers         dialers
+	identity       atomic.Pointer[raft.Identity] // nil: the server belongs to no cluster
+	initialMembers initialMembers
+	rollbackState  rollbackState
+	cloneDetector  cloneDetector
+	recentDialers  recentDialers
 
 	running       bool      // it belongs to a cluster and takes part
 	now           time.Time // when the loop last woke up
@@ -46,7 +47,7 @@ type member struct {
 	answeredCalls []*Calls
 
 	// Peers.
-	links         links
+	transport     transport
 	addresses     addressBook
 	loggedRelease loggedRelease
 	metadata      proposedMetadata
@@ -70,11 +71,11 @@ type member struct {
 	clockDrift   clockDrift
 	traced       tracedCommands
 	counters     Tally
-	sent         sentMessages
-	recorder     *recorder // or nil
+	sent         lastSentMessages
+	recorder     *flightRecorder // or nil
 }
 
-// backgroundTasks runs what would block the member's goroutine. The server waits for it when it ends.
+// backgroundTasks runs what would block the main loop. The server waits for it when it ends.
 type backgroundTasks struct {
 	context context.Context // ends with the server
 	tasks   *sync.WaitGroup
@@ -82,7 +83,7 @@ type backgroundTasks struct {
 }
 
 // open reads the log.
-func (m *member) open() error {
+func (m *mainLoop) open() error {
 	options := m.config.Storage
 	options.SnapshotLater = true // start loads it
 	options.Salt = rand.Uint64()
@@ -100,7 +101,7 @@ func (m *member) open() error {
 }
 
 // start starts the core, if the log has an identity. isNew: it was written just now.
-func (m *member) start(isNew bool) error {
+func (m *mainLoop) start(isNew bool) error {
 	settings := m.config.settings()
 	refusal := m.driver.Start(&settings, m.config.environment.clock, m.log, m)
 	if refusal.Code == raft.EmptyStore {
@@ -113,7 +114,7 @@ func (m *member) start(isNew bool) error {
 	m.now = time.Now()
 	m.lastRoleAt = m.now
 	m.log.Stored(&m.stored)
-	if err := m.openHistory(); err != nil {
+	if err := m.openRollbackState(); err != nil {
 		return err
 	}
 	m.startRollbackCheck(isNew)
@@ -121,7 +122,7 @@ func (m *member) start(isNew bool) error {
 	m.readLoggedMetadata()
 	m.loadMismatch()
 	if m.config.JournalBytes > 0 {
-		m.recorder = &recorder{directory: m.config.Directory, maxBytes: m.config.JournalBytes, version: m.config.Version, logger: m.config.Logger}
+		m.recorder = &flightRecorder{directory: m.config.Directory, maxBytes: m.config.JournalBytes, version: m.config.Version, logger: m.config.Logger}
 		m.recorder.start(m.driver.Node())
 		m.driver.Observe(m.recorder)
 	}
@@ -135,8 +136,8 @@ func (m *member) start(isNew bool) error {
 	return nil
 }
 
-// loop handles events until the context ends, or the member can't continue: then it returns the reason.
-func (m *member) loop(ctx context.Context, queue *eventQueue) error {
+// run handles events until the context ends, or the server can't continue: then it returns the reason.
+func (m *mainLoop) run(ctx context.Context, queue *eventQueue) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var events []event
@@ -166,7 +167,7 @@ func (m *member) loop(ctx context.Context, queue *eventQueue) error {
 
 // handle takes in an event. Messages go to the core at once; commands and reads are only queued, and settle handles all
 // that have arrived together.
-func (m *member) handle(e *event) {
+func (m *mainLoop) handle(e *event) {
 	switch {
 	case e.message != nil:
 		if m.running {
@@ -198,7 +199,7 @@ func (m *member) handle(e *event) {
 	}
 }
 
-func (m *member) enqueue(r *request) {
+func (m *mainLoop) enqueue(r *request) {
 	switch {
 	case r.read != nil:
 		m.reads.arrived = append(m.reads.arrived, r)
@@ -218,7 +219,7 @@ func (m *member) enqueue(r *request) {
 //  3. answer is skipped if this server's data is known to be wrong.
 //  4. maintain does what no caller waits for.
 //  5. finish notifies callers last: it is the only phase that runs code of theirs.
-func (m *member) settle() {
+func (m *mainLoop) settle() {
 	if m.running && m.rollbackCheck.pending() {
 		if m.awaitRollbackCheck(); m.rollbackCheck.pending() {
 			return // requests wait until it is known that this directory is no old copy
@@ -237,7 +238,7 @@ func (m *member) settle() {
 }
 
 // submit gives the core everything that callers have asked for.
-func (m *member) submit() {
+func (m *mainLoop) submit() {
 	m.startReads()
 	if m.running {
 		m.driver.Wake()
@@ -248,14 +249,14 @@ func (m *member) submit() {
 }
 
 // answer answers reads, and the commands that will not be applied soon. apply has answered the others.
-func (m *member) answer() {
+func (m *mainLoop) answer() {
 	m.traced.update(m.driver.Node(), m.log, m.state.applied)
 	m.expireProposals()
 	m.answerReads()
 }
 
 // maintain keeps the log short, the peers informed, and the records of this server up to date.
-func (m *member) maintain() {
+func (m *mainLoop) maintain() {
 	m.advanceSnapshot()
 	m.transferIfFull()
 	m.connectMembers()
@@ -270,7 +271,7 @@ func (m *member) maintain() {
 }
 
 // finish notifies callers, and starts the writes that the other phases have left.
-func (m *member) finish() {
+func (m *mainLoop) finish() {
 	m.notifyCallers()
 	m.markLogEnd()
 	m.log.Flush()
@@ -280,7 +281,7 @@ func (m *member) finish() {
 // torn write.
 const endMarkerAfter = 100 * time.Millisecond
 
-func (m *member) markLogEnd() {
+func (m *mainLoop) markLogEnd() {
 	switch needed := m.log.NeedsEndMarker() || m.running && m.log.Room().Entries == 0; {
 	case !needed:
 		m.endMarkerPending = false
@@ -293,7 +294,7 @@ func (m *member) markLogEnd() {
 }
 
 // pause returns how long the loop may sleep if there are no events.
-func (m *member) pause() time.Duration {
+func (m *mainLoop) pause() time.Duration {
 	pause := time.Hour
 	if m.running && m.rollbackCheck.pending() {
 		return max(0, time.Duration(m.rollbackCheck.until-m.config.environment.clock.Now()))
@@ -320,8 +321,8 @@ func (m *member) pause() time.Duration {
 	return pause
 }
 
-// failure returns why the member can't continue, or nil.
-func (m *member) failure() error {
+// failure returns why the server can't continue, or nil.
+func (m *mainLoop) failure() error {
 	if cause := m.log.Cause(); cause != nil {
 		m.config.Logger.Error("the disk has failed: this server stops, and must be started again", "error", cause)
 		return cause
@@ -351,11 +352,11 @@ func (m *member) failure() error {
 }
 
 // needsNewerProgram reports whether the release in force is newer than this program supports.
-func (m *member) needsNewerProgram() bool { return m.state.release > m.config.environment.release }
+func (m *mainLoop) needsNewerProgram() bool { return m.state.release > m.config.environment.release }
 
 // apply applies the committed entries and answers their commands. It stops at an entry that puts a release in force
 // which this program does not support: it might apply later entries wrongly.
-func (m *member) apply() {
+func (m *mainLoop) apply() {
 	var begun time.Time
 	for m.snapshot.unreadable == nil && !m.needsNewerProgram() {
 		count, snapshot := m.driver.Next(m.entries[:])
@@ -384,7 +385,7 @@ func (m *member) apply() {
 }
 
 // load replaces the state by that of the present snapshot.
-func (m *member) load(s *raft.Snapshot) error {
+func (m *mainLoop) load(s *raft.Snapshot) error {
 	begun := time.Now()
 	image := &snapshotReader{log: m.log, bytesLeft: s.Size}
 	switch damage := image.load(m.state.load); {
@@ -406,7 +407,7 @@ func (m *member) load(s *raft.Snapshot) error {
 }
 
 // completeOperation takes in the result of a disk operation.
-func (m *member) completeOperation(done *osfile.Completion) {
+func (m *mainLoop) completeOperation(done *osfile.Completion) {
 	m.log.Complete(done.Number, done.Err)
 	if done.Synced > 0 {
 		m.counters.FsyncTimes.add(done.Synced)
@@ -417,7 +418,7 @@ func (m *member) completeOperation(done *osfile.Completion) {
 }
 
 // completeOperations takes in all results that there are.
-func (m *member) completeOperations() {
+func (m *mainLoop) completeOperations() {
 	for {
 		select {
 		case done := <-m.disk.Done():
@@ -429,12 +430,12 @@ func (m *member) completeOperations() {
 }
 
 // close writes what it can, ends the disk's goroutine, and releases the directory.
-func (m *member) close() error {
+func (m *mainLoop) close() error {
 	if m.log != nil {
 		m.flushAll(time.After(10 * m.config.ElectionTimeout)) // more than a healthy disk needs
 	}
 	if m.running {
-		_ = m.history.save() // the last acknowledgements of peers
+		_ = m.rollbackState.save() // the last acknowledgements of peers
 	}
 	if m.recorder != nil {
 		m.recorder.end()
@@ -447,7 +448,7 @@ func (m *member) close() error {
 }
 
 // flushAll returns when the whole log is durable, the disk has failed, or the timeout has expired. nil: no timeout.
-func (m *member) flushAll(timeout <-chan time.Time) {
+func (m *mainLoop) flushAll(timeout <-chan time.Time) {
 	for m.log.Flush(); m.log.Cause() == nil; m.log.Flush() {
 		m.log.Stored(&m.stored)
 		if durable, _ := m.log.Durable(); durable == m.stored.Written {

@@ -10,27 +10,27 @@ import (
 // configuration, with the same random cluster number and random incarnations. It is refused with [raft.NotEmpty] where a
 // server belongs to a cluster already.
 func (s *Server) Bootstrap(ctx context.Context, identity *raft.Identity, founders *raft.Configuration) error {
-	return s.setIdentity(ctx, func(m *member) raft.Refusal { return m.driver.Bootstrap(m.log, identity, founders) })
+	return s.setIdentity(ctx, func(m *mainLoop) raft.Refusal { return m.driver.Bootstrap(m.log, identity, founders) })
 }
 
 // Locate tells this server alone the addresses of a member. It is for initial members, which have no other way to find
 // each other if Config.Peers does not say. The address is durable when Locate returns.
 func (s *Server) Locate(ctx context.Context, id raft.ID, address, clientAddress string) error {
-	if err := s.member.initialMembers.add(id, addresses{address, clientAddress}); err != nil {
+	if err := s.loop.initialMembers.add(id, addresses{address, clientAddress}); err != nil {
 		return &Error{Err: err}
 	}
-	return s.inLoop(ctx, func(m *member) { m.setAddresses(id, addresses{address, clientAddress}) })
+	return s.inLoop(ctx, func(m *mainLoop) { m.setAddresses(id, addresses{address, clientAddress}) })
 }
 
 // Join makes an empty server a new member, which takes part once the cluster has added it, by [Server.Change] at the
 // leader. A server that has lost its disk joins again, with another incarnation.
 func (s *Server) Join(ctx context.Context, identity *raft.Identity) error {
-	return s.setIdentity(ctx, func(m *member) raft.Refusal { return m.driver.Join(m.log, identity) })
+	return s.setIdentity(ctx, func(m *mainLoop) raft.Refusal { return m.driver.Join(m.log, identity) })
 }
 
-func (s *Server) setIdentity(ctx context.Context, begin func(*member) raft.Refusal) error {
+func (s *Server) setIdentity(ctx context.Context, begin func(*mainLoop) raft.Refusal) error {
 	var refusal error
-	err := s.inLoop(ctx, func(m *member) {
+	err := s.inLoop(ctx, func(m *mainLoop) {
 		if m.running { // a driver that runs must not be asked
 			refusal = &Error{Code: raft.NotEmpty}
 			return
@@ -51,7 +51,7 @@ func (s *Server) setIdentity(ctx context.Context, begin func(*member) raft.Refus
 // Change asks the leader to change the members: see [raft.Driver.Change]. It returns when the change has begun;
 // [Server.Status] shows its progress.
 func (s *Server) Change(ctx context.Context, c *raft.Configuration) error {
-	return s.askCore(ctx, func(m *member) raft.Code {
+	return s.askCore(ctx, func(m *mainLoop) raft.Code {
 		_, refusal := m.driver.Change(c)
 		return refusal.Code
 	})
@@ -59,13 +59,13 @@ func (s *Server) Change(ctx context.Context, c *raft.Configuration) error {
 
 // Transfer transfers leadership to a voter. The zero Member cancels a transfer. It returns when the transfer has begun.
 func (s *Server) Transfer(ctx context.Context, to raft.Member) error {
-	return s.askCore(ctx, func(m *member) raft.Code { return m.driver.Transfer(to).Code })
+	return s.askCore(ctx, func(m *mainLoop) raft.Code { return m.driver.Transfer(to).Code })
 }
 
 // askCore calls a function of the core, and returns its refusal as an error.
-func (s *Server) askCore(ctx context.Context, do func(*member) raft.Code) error {
+func (s *Server) askCore(ctx context.Context, do func(*mainLoop) raft.Code) error {
 	var refused *Error
-	err := s.inLoop(ctx, func(m *member) {
+	err := s.inLoop(ctx, func(m *mainLoop) {
 		code := raft.EmptyStore
 		if m.running {
 			code = do(m)
@@ -84,7 +84,7 @@ func (s *Server) askCore(ctx context.Context, do func(*member) raft.Code) error 
 // It is refused with [raft.NoRoom] if there was no space for a snapshot lately.
 func (s *Server) Compact(ctx context.Context) error {
 	var refusal error
-	err := s.inLoop(ctx, func(m *member) {
+	err := s.inLoop(ctx, func(m *mainLoop) {
 		if !m.running {
 			refusal = &Error{Code: raft.EmptyStore}
 			return

@@ -36,7 +36,7 @@ func TestJoinReturnsOnceTheIdentityIsDurable(t *testing.T) {
 		if err := s.open(); err != nil {
 			return err
 		}
-		if s.server.member.identity.Load() == nil {
+		if s.server.loop.identity.Load() == nil {
 			return errors.New("it has forgotten its identity")
 		}
 		return nil

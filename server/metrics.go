@@ -81,7 +81,7 @@ type Exemplar struct {
 // Metrics returns the server's present metrics.
 func (s *Server) Metrics(ctx context.Context) (*Metrics, error) {
 	var f *Metrics
-	err := s.inLoop(ctx, func(m *member) { f = m.metrics() })
+	err := s.inLoop(ctx, func(m *mainLoop) { f = m.metrics() })
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func (s *Server) Metrics(ctx context.Context) (*Metrics, error) {
 	return f, nil
 }
 
-func (m *member) metrics() *Metrics {
+func (m *mainLoop) metrics() *Metrics {
 	f := &Metrics{Status: m.status(), Tally: m.counters}
 	f.WaitingCommands, f.WaitingReads = m.proposals.count(), len(m.reads.waiting)
 	f.Segments, f.SegmentBytes = m.log.Segments()
@@ -110,7 +110,7 @@ func (m *member) metrics() *Metrics {
 }
 
 // addPeerMetrics adds what a leader knows about its peers.
-func (m *member) addPeerMetrics(f *Metrics) {
+func (m *mainLoop) addPeerMetrics(f *Metrics) {
 	configuration, _ := m.driver.Node().Configuration()
 	heard := raft.Slots(0)
 	for slot := range configuration.Members {
@@ -123,7 +123,7 @@ func (m *member) addPeerMetrics(f *Metrics) {
 			continue
 		}
 		peer := PeerMetrics{ID: id, Lag: f.Last - min(f.Last, m.driver.Node().Match(slot)), Silence: m.silence(id)}
-		if l := m.links.byPeer[id]; l != nil {
+		if l := m.transport.byPeer[id]; l != nil {
 			peer.Waiting, peer.Lost = l.queueMetrics()
 		}
 		if peer.Silence < 2*m.config.ElectionTimeout {

@@ -16,15 +16,15 @@ import (
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// A link sends frames to one peer, in a goroutine of its own. Frames that the peer does not take are dropped: Raft sends
+// A peerLink sends frames to one peer, in a goroutine of its own. Frames that the peer does not take are dropped: Raft sends
 // again.
-type link struct {
+type peerLink struct {
 	peer           raft.ID
 	config         *Config
 	handshake      *handshake
 	maxQueuedBytes int
 
-	timeouts atomic.Pointer[timeouts] // the peer's, of the latest handshake; nil: there was none
+	timeouts atomic.Pointer[leaseTimeouts] // the peer's, of the latest handshake; nil: there was none
 	// checkPeerRecord is called with the reply to a handshake, before anything else is sent. It returns the
 	// peerInfo to send next, or an error if nothing may be sent.
 	checkPeerRecord func(context.Context, raft.ID, *handshakeReply) (peerInfo, error)
@@ -54,15 +54,15 @@ type link struct {
 	dropped        uint64
 }
 
-func newLink(to raft.ID, c *Config, own *handshake, address string) *link {
-	return &link{
+func newLink(to raft.ID, c *Config, own *handshake, address string) *peerLink {
+	return &peerLink{
 		peer: to, config: c, handshake: own, address: address, disconnect: func() {}, wake: make(chan struct{}, 1), addressChanged: make(chan struct{}, 1),
 		maxQueuedBytes: int(c.settings().MaxInflightBytes) + 4*chunkBytes + int(c.frameBytes()),
 	}
 }
 
 // send queues a message, or drops it if the queue is full.
-func (l *link) send(m *raft.Message, payload *raft.Payload) {
+func (l *peerLink) send(m *raft.Message, payload *raft.Payload) {
 	size := 1024 + int(m.Bytes) + 64*len(payload.Entries) + 16*raft.MaxMembers
 	l.mutex.Lock()
 	if l.queuedBytes+size > l.maxQueuedBytes {
@@ -86,7 +86,7 @@ func (l *link) send(m *raft.Message, payload *raft.Payload) {
 }
 
 // signal wakes up the link's goroutine.
-func (l *link) signal() {
+func (l *peerLink) signal() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -94,7 +94,7 @@ func (l *link) signal() {
 }
 
 // sendTraced queues the frame that names a sampled command, if there is space.
-func (l *link) sendTraced(one *tracedCommand) {
+func (l *peerLink) sendTraced(one *tracedCommand) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.queuedBytes+tracedFrameBytes > l.maxQueuedBytes {
@@ -108,7 +108,7 @@ func (l *link) sendTraced(one *tracedCommand) {
 
 // sendPeerInfo queues a new peerInfo, if the peer's program supports it. It needs so little space that it is never
 // dropped.
-func (l *link) sendPeerInfo(d *peerInfo) {
+func (l *peerLink) sendPeerInfo(d *peerInfo) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.protocol < peerInfoProtocol {
@@ -121,14 +121,14 @@ func (l *link) sendPeerInfo(d *peerInfo) {
 }
 
 // queueMetrics returns how many bytes are queued, and how many messages were dropped.
-func (l *link) queueMetrics() (waiting int, lost uint64) {
+func (l *peerLink) queueMetrics() (waiting int, lost uint64) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	return l.queuedBytes, l.dropped
 }
 
 // newFrame returns memory for a frame, reused if possible.
-func (l *link) newFrame(size int) []byte {
+func (l *peerLink) newFrame(size int) []byte {
 	if n := len(l.freeFrames); n > 0 {
 		frame := l.freeFrames[n-1]
 		l.freeFrames = l.freeFrames[:n-1]
@@ -141,7 +141,7 @@ func (l *link) newFrame(size int) []byte {
 }
 
 // dequeue returns the frames that may be sent now, and for how long the next chunk has to wait.
-func (l *link) dequeue(into net.Buffers, rate int) (net.Buffers, time.Duration) {
+func (l *peerLink) dequeue(into net.Buffers, rate int) (net.Buffers, time.Duration) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	into = l.takeDigest(append(into, l.frames...))
@@ -162,7 +162,7 @@ func (l *link) dequeue(into net.Buffers, rate int) (net.Buffers, time.Duration) 
 const maxFreeBytes = 4 << 20
 
 // recycle takes back the memory of frames.
-func (l *link) recycle(frames net.Buffers) {
+func (l *peerLink) recycle(frames net.Buffers) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	for _, f := range frames {
@@ -178,7 +178,7 @@ func (l *link) recycle(frames net.Buffers) {
 const maxReconnectDelay = 5 * time.Second
 
 // setMember says whether the peer is a member.
-func (l *link) setMember(member bool) {
+func (l *peerLink) setMember(member bool) {
 	l.mutex.Lock()
 	joined := member && !l.member
 	l.member = member
@@ -190,7 +190,7 @@ func (l *link) setMember(member bool) {
 
 // reconnectTimer fires when the link is reconnected although there is nothing to send. For a peer that is no member it
 // never does.
-func (l *link) reconnectTimer(pause time.Duration) <-chan time.Time {
+func (l *peerLink) reconnectTimer(pause time.Duration) <-chan time.Time {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if !l.member {
@@ -200,7 +200,7 @@ func (l *link) reconnectTimer(pause time.Duration) <-chan time.Time {
 }
 
 // run connects the link whenever there is something to send, and to a member at once, until the context ends.
-func (l *link) run(ctx context.Context) {
+func (l *peerLink) run(ctx context.Context) {
 	for pause := time.Duration(0); ; {
 		select {
 		case <-ctx.Done():
@@ -244,7 +244,7 @@ func (l *link) run(ctx context.Context) {
 }
 
 // logState logs a change of the link's state once.
-func (l *link) logState(level slog.Level, event string, why error) {
+func (l *peerLink) logState(level slog.Level, event string, why error) {
 	reason, now := "", event
 	if why != nil {
 		reason, now = why.Error(), event+ratelog.StableMessage(why)
@@ -256,14 +256,14 @@ func (l *link) logState(level slog.Level, event string, why error) {
 	l.config.Logger.Log(context.Background(), level, event, "peer", l.peer, "address", l.currentAddress(), "reason", reason)
 }
 
-func (l *link) currentAddress() string {
+func (l *peerLink) currentAddress() string {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	return l.address
 }
 
 // switchAddress has the link use the fallback address, if there is one.
-func (l *link) switchAddress() bool {
+func (l *peerLink) switchAddress() bool {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.fallbackAddress == "" || l.fallbackAddress == l.address {
@@ -274,7 +274,7 @@ func (l *link) switchAddress() bool {
 }
 
 // setAddress has the link connect to another address at once, even if the old one still answers.
-func (l *link) setAddress(address string) {
+func (l *peerLink) setAddress(address string) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.fallbackAddress = ""
@@ -289,7 +289,7 @@ func (l *link) setAddress(address string) {
 }
 
 // dropQueue drops everything that is queued.
-func (l *link) dropQueue() {
+func (l *peerLink) dropQueue() {
 	frames := net.Buffers(nil)
 	l.mutex.Lock()
 	frames = append(frames, l.frames...)
@@ -305,7 +305,7 @@ func (l *link) dropQueue() {
 
 // connect opens a connection. It gives up after a timeout, since a process that is stopped accepts connections and never
 // answers.
-func (l *link) connect(parent context.Context) (net.Conn, error) {
+func (l *peerLink) connect(parent context.Context) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(parent, l.ioTimeout())
 	defer cancel()
 	plain, err := l.config.environment.dial(ctx, l.currentAddress())
@@ -334,16 +334,16 @@ func (l *link) connect(parent context.Context) (net.Conn, error) {
 }
 
 // startProtocol notes which protocol a new connection uses. From now on a changed peerInfo is sent on it.
-func (l *link) startProtocol(protocol uint16) {
+func (l *peerLink) startProtocol(protocol uint16) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.protocol, l.digest.queued = protocol, l.digest.index > 0
 }
 
 // ioTimeout is how long a peer may take to answer, or to accept data, before the connection is given up.
-func (l *link) ioTimeout() time.Duration { return max(4*l.config.ElectionTimeout, time.Second) }
+func (l *peerLink) ioTimeout() time.Duration { return max(4*l.config.ElectionTimeout, time.Second) }
 
-func (l *link) performHandshake(ctx context.Context, connection net.Conn) error {
+func (l *peerLink) performHandshake(ctx context.Context, connection net.Conn) error {
 	if err := connection.SetDeadline(time.Now().Add(l.ioTimeout())); err != nil {
 		return err
 	}
@@ -368,7 +368,7 @@ func (l *link) performHandshake(ctx context.Context, connection net.Conn) error 
 }
 
 // sendFrames sends what is queued until the connection fails.
-func (l *link) sendFrames(ctx context.Context, connection net.Conn) error {
+func (l *peerLink) sendFrames(ctx context.Context, connection net.Conn) error {
 	stop := context.AfterFunc(ctx, func() { _ = connection.Close() })
 	defer stop()
 	defer connection.Close() //nolint:errcheck // what was lost is sent again
@@ -415,7 +415,7 @@ func waitForClose(connection net.Conn) error {
 }
 
 // write sends frames in as few writes as possible.
-func (l *link) write(connection net.Conn, frames net.Buffers) error {
+func (l *peerLink) write(connection net.Conn, frames net.Buffers) error {
 	if err := connection.SetWriteDeadline(time.Now().Add(l.ioTimeout())); err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ type proposals struct {
 func (p *proposals) count() int { return len(p.queue) + len(p.waiting) + len(p.staleTerm) }
 
 // submitProposals proposes the queued commands in batches. Commands stay in the queue while too much is uncommitted.
-func (m *member) submitProposals() {
+func (m *mainLoop) submitProposals() {
 	p := &m.proposals
 	for len(p.queue) >= raft.MaxBatch || len(p.queue) > 0 && !m.shouldWaitForBatch() {
 		taken := p.fillBatch(m.config.messageBytes())
@@ -67,7 +67,7 @@ func (m *member) submitProposals() {
 // shouldWaitForBatch reports whether new commands should wait, to be proposed together with later ones: while neither
 // this server's disk nor a quorum has finished the last batch. They would not start the next one earlier, and a few
 // large messages and writes cost less than many small ones.
-func (m *member) shouldWaitForBatch() bool {
+func (m *mainLoop) shouldWaitForBatch() bool {
 	n := m.driver.Node()
 	last := min(m.proposals.last, n.Last()) // entries of an earlier term may have been truncated
 	return m.running && n.Role() == raft.Leader && n.Durable() < last && n.Commit() < last
@@ -120,7 +120,7 @@ func (p *proposals) setTerm(term raft.Term) {
 // expireProposals answers commands that may never be applied or overwritten: those of a leader that was lost an
 // election timeout ago, since there may be no majority, or no later command. So does a leader answer its own, while a
 // majority has no space for them.
-func (m *member) expireProposals() {
+func (m *mainLoop) expireProposals() {
 	p := &m.proposals
 	if m.blockedByFullPeers() {
 		for _, r := range p.waiting {

@@ -14,7 +14,7 @@ type reads struct {
 
 // startReads asks the core for the read points of the reads that have arrived. Consecutive reads of one mode share one:
 // all of them arrived before the core is asked.
-func (m *member) startReads() {
+func (m *mainLoop) startReads() {
 	var point raft.ReadPoint
 	var refused *Error
 	for i, r := range m.reads.arrived {
@@ -36,7 +36,7 @@ func (m *member) startReads() {
 }
 
 // readPoint returns what a read that starts now must wait for.
-func (m *member) readPoint(mode raft.ReadMode) (raft.ReadPoint, *Error) {
+func (m *mainLoop) readPoint(mode raft.ReadMode) (raft.ReadPoint, *Error) {
 	if mode > raft.Stale { // the core would serve it like a stale read
 		return raft.ReadPoint{}, &Error{Err: errReadMode}
 	}
@@ -57,14 +57,14 @@ func (m *member) readPoint(mode raft.ReadMode) (raft.ReadPoint, *Error) {
 }
 
 // isFresh reports whether everything that was committed until the given time ago is applied.
-func (m *member) isFresh(staleness time.Duration) bool {
+func (m *mainLoop) isFresh(staleness time.Duration) bool {
 	since, index := m.driver.Node().Fresh()
 	return since != 0 && m.state.applied >= index && m.config.environment.clock.Now()-since <= raft.Instant(staleness)
 }
 
 // answerReads serves the reads whose points are reached, and refuses those that can't be served here. Reads that share a
 // point share the outcome, so it is determined once for each group.
-func (m *member) answerReads() {
+func (m *mainLoop) answerReads() {
 	if len(m.reads.waiting) == 0 {
 		return
 	}
@@ -97,14 +97,14 @@ func (m *member) answerReads() {
 
 // lostLeaderContact reports whether this server has heard no leader for two election timeouts. The core notices that
 // itself only where it may campaign: a learner or a removed member keeps the last leader that it knew.
-func (m *member) lostLeaderContact() bool {
+func (m *mainLoop) lostLeaderContact() bool {
 	n := m.driver.Node()
 	return n.Role() != raft.Leader && m.silence(n.Leader().ID) >= 2*m.config.ElectionTimeout
 }
 
 // missesEntries reports whether a read needs entries that this server has no space for, or has not received within an
 // election timeout. Other servers have them.
-func (m *member) missesEntries(point *raft.ReadPoint, waited time.Duration) bool {
+func (m *mainLoop) missesEntries(point *raft.ReadPoint, waited time.Duration) bool {
 	if !m.isLogFull() && waited < m.config.ElectionTimeout {
 		return false
 	}
@@ -114,7 +114,7 @@ func (m *member) missesEntries(point *raft.ReadPoint, waited time.Duration) bool
 }
 
 // refusal returns the error for a code of the core's, with the leader if it is another server.
-func (m *member) refusal(code raft.Code) *Error {
+func (m *mainLoop) refusal(code raft.Code) *Error {
 	err := &Error{Code: code}
 	if m.running {
 		n := m.driver.Node()

@@ -8,9 +8,9 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A caller is a goroutine that waits for the member's. Either the member claims what it has asked for, or the caller
+// A waitingCaller is a goroutine that waits for the main loop. Either the loop claims what it has asked for, or the caller
 // cancels it: a cancelled command is certainly not proposed, and a cancelled function not called.
-type caller struct {
+type waitingCaller struct {
 	claimed atomic.Uint32
 	done    chan struct{} // closed by the member when there is an answer
 }
@@ -21,26 +21,26 @@ const (
 	claimedByCaller
 )
 
-func newCaller() caller { return caller{done: make(chan struct{})} }
+func newCaller() waitingCaller { return waitingCaller{done: make(chan struct{})} }
 
 // claim is called by the member, and returns false if the caller has cancelled.
-func (c *caller) claim() bool {
+func (c *waitingCaller) claim() bool {
 	return c.claimed.CompareAndSwap(unclaimed, claimedByMember) || c.claimed.Load() == claimedByMember
 }
 
 // cancel returns false if the member has claimed the request before.
-func (c *caller) cancel() bool { return c.claimed.CompareAndSwap(unclaimed, claimedByCaller) }
+func (c *waitingCaller) cancel() bool { return c.claimed.CompareAndSwap(unclaimed, claimedByCaller) }
 
-// A loopCall is a function that the member's goroutine calls.
+// A loopCall is a function that the main loop calls.
 type loopCall struct {
-	caller
-	run func(*member)
+	waitingCaller
+	run func(*mainLoop)
 }
 
 // A request is a command or a read. One type serves both because a [Call] may be either and embeds its request, so that
 // starting calls allocates nothing for each. A command uses the second group of fields, a read the third.
 type request struct {
-	caller
+	waitingCaller
 	since time.Time
 
 	command       []byte // with its header, as in the log; nil: this is a read
@@ -62,7 +62,7 @@ type request struct {
 	calls *Calls
 }
 
-func newRequest() *request { return &request{caller: newCaller()} }
+func newRequest() *request { return &request{waitingCaller: newCaller()} }
 
 // answer ends the request.
 func (r *request) answer(response []byte, err *Error) {
@@ -84,7 +84,7 @@ func (r *request) serve() {
 
 // wait queues an event and waits until the member has answered its caller. If it returns an error there may be no
 // answer.
-func (s *Server) wait(ctx context.Context, e event, c *caller, isCommand bool) error {
+func (s *Server) wait(ctx context.Context, e event, c *waitingCaller, isCommand bool) error {
 	if err := s.events.push(e); err != nil {
 		return &Error{Err: err}
 	}
@@ -111,7 +111,7 @@ func (s *Server) wait(ctx context.Context, e event, c *caller, isCommand bool) e
 // submit waits for the answer to a request.
 func (s *Server) submit(ctx context.Context, r *request) error {
 	r.since = time.Now()
-	if err := s.wait(ctx, event{request: r}, &r.caller, r.command != nil); err != nil {
+	if err := s.wait(ctx, event{request: r}, &r.waitingCaller, r.command != nil); err != nil {
 		return err
 	}
 	if r.err != nil {
@@ -120,10 +120,10 @@ func (s *Server) submit(ctx context.Context, r *request) error {
 	return nil
 }
 
-// inLoop has the member's goroutine call a function, and waits until it has returned.
-func (s *Server) inLoop(ctx context.Context, do func(*member)) error {
+// inLoop has the main loop call a function, and waits until it has returned.
+func (s *Server) inLoop(ctx context.Context, do func(*mainLoop)) error {
 	a := &loopCall{newCaller(), do}
-	return s.wait(ctx, event{action: a}, &a.caller, false)
+	return s.wait(ctx, event{action: a}, &a.waitingCaller, false)
 }
 
 // Propose has a command replicated and returns the state machine's response, once this
@@ -164,7 +164,7 @@ func (s *Server) reportReply(ctx context.Context, r *request, failed error, now 
 		}
 	}
 	if failed == nil && r.trace != (Trace{}) {
-		s.config.Tracer.Ended(&Span{Trace: r.trace, Name: "reply", Begin: r.answeredAt, End: now, Server: s.member.identity.Load().Self.ID, Term: r.term, Index: r.index})
+		s.config.Tracer.Ended(&Span{Trace: r.trace, Name: "reply", Begin: r.answeredAt, End: now, Server: s.loop.identity.Load().Self.ID, Term: r.term, Index: r.index})
 	}
 }
 

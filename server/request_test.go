@@ -73,7 +73,7 @@ func TestACommandAtARemovedLeaderIsAnswered(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		r, begun := newRequest(), time.Now()
-		err := leader.server.inLoop(ctx, func(m *member) { // as if it had come too late to be committed
+		err := leader.server.inLoop(ctx, func(m *mainLoop) { // as if it had come too late to be committed
 			r.index, r.term = m.driver.Node().Last()+1, m.driver.Node().Term()
 			m.proposals.waiting = append(m.proposals.waiting, r)
 		})

@@ -25,7 +25,7 @@ type rollbackCheck struct {
 }
 
 // startRollbackCheck has a restarted server wait for its peers. A new one has nothing to forget.
-func (m *member) startRollbackCheck(isNew bool) {
+func (m *mainLoop) startRollbackCheck(isNew bool) {
 	n := m.driver.Node()
 	m.rollbackCheck = rollbackCheck{}
 	m.generation = generationSchedule{advancedFor: logEnd{n.Term(), n.Last()}, advancedAt: m.now}
@@ -38,7 +38,7 @@ func (m *member) startRollbackCheck(isNew bool) {
 func (a *rollbackCheck) pending() bool { return a.oldCopy != nil || a.Pending() }
 
 // awaitRollbackCheck does what a server may do before it takes part.
-func (m *member) awaitRollbackCheck() {
+func (m *mainLoop) awaitRollbackCheck() {
 	m.apply() // first, since it may take long, and the wait for peers has a limit
 	m.connectMembers()
 	m.rollbackCheck.until = m.rollbackCheck.Wait(m.config.environment.clock.Now(), raft.Duration(m.config.ElectionTimeout))
@@ -47,7 +47,7 @@ func (m *member) awaitRollbackCheck() {
 
 // dialBack connects to a peer that has dialled this server and is no member in its log. It may have joined after this
 // directory was copied, and may send nothing that this server would answer.
-func (m *member) dialBack(h *handshake) {
+func (m *mainLoop) dialBack(h *handshake) {
 	peer := h.identity.Self
 	switch members, _ := m.driver.Node().Configuration(); {
 	case slotsOf(members, peer.ID) == 0:
@@ -57,7 +57,7 @@ func (m *member) dialBack(h *handshake) {
 	case members.Find(peer) == 0:
 		// The link of that ID belongs to the incarnation in the log, so this one gets a connection that only reads its
 		// reply. The peer does not count that as a handshake, so it does not dial back in turn.
-		link, compare := newLink(peer.ID, m.config, m.links.handshake, h.addresses.peer), m.links.comparePeerRecord
+		link, compare := newLink(peer.ID, m.config, m.transport.handshake, h.addresses.peer), m.transport.comparePeerRecord
 		link.checkPeerRecord = func(ctx context.Context, id raft.ID, reply *handshakeReply) (peerInfo, error) {
 			return peerInfo{}, cmp.Or(compare(ctx, id, reply.remembered), io.EOF)
 		}
@@ -67,17 +67,17 @@ func (m *member) dialBack(h *handshake) {
 
 // comparePeerRecord ends this server if its directory lacks what a peer remembers of it.
 func (s *Server) comparePeerRecord(ctx context.Context, peer raft.ID, remembered rollback.PeerRecord) error {
-	return s.inLoop(ctx, func(m *member) { m.checkNotRolledBack(peer, remembered) })
+	return s.inLoop(ctx, func(m *mainLoop) { m.checkNotRolledBack(peer, remembered) })
 }
 
 // checkPeerRecord is called by a link with what its peer remembers of this server's directory. It returns the peerInfo
 // to send to the peer, or an error if nothing may be sent.
 func (s *Server) checkPeerRecord(ctx context.Context, peer raft.ID, reply *handshakeReply) (own peerInfo, err error) {
-	if reply.linkedProcess != 0 && reply.linkedProcess != s.member.linkedProcesses.process {
+	if reply.linkedProcess != 0 && reply.linkedProcess != s.loop.cloneDetector.process {
 		return own, errAlreadyRunning
 	}
 	var oldCopy error
-	err = s.inLoop(ctx, func(m *member) {
+	err = s.inLoop(ctx, func(m *mainLoop) {
 		m.checkNotRolledBack(peer, reply.remembered)
 		members, _ := m.driver.Node().Configuration()
 		m.rollbackCheck.Answered(slotsOf(members, peer))
@@ -87,9 +87,9 @@ func (s *Server) checkPeerRecord(ctx context.Context, peer raft.ID, reply *hands
 }
 
 // checkNotRolledBack ends this server if its directory lacks what a peer remembers of it.
-func (m *member) checkNotRolledBack(peer raft.ID, remembered rollback.PeerRecord) {
+func (m *mainLoop) checkNotRolledBack(peer raft.ID, remembered rollback.PeerRecord) {
 	n := m.driver.Node()
-	if m.rollbackCheck.oldCopy == nil && m.history.older(remembered, n.Term(), n.Last()) {
+	if m.rollbackCheck.oldCopy == nil && m.rollbackState.older(remembered, n.Term(), n.Last()) {
 		why := fmt.Sprintf("server %d remembers a later state of it", peer)
 		switch {
 		case remembered.Index > n.Last():
@@ -97,7 +97,7 @@ func (m *member) checkNotRolledBack(peer raft.ID, remembered rollback.PeerRecord
 		case remembered.Term > n.Term():
 			why = fmt.Sprintf("server %d remembers term %d, and this directory knows terms up to %d", peer, remembered.Term, n.Term())
 		}
-		m.history.refuse(why)
+		m.rollbackState.refuse(why)
 		m.rollbackCheck.oldCopy = oldCopyError(why, n.Self().ID)
 	}
 }
@@ -112,21 +112,21 @@ func slotsOf(members *raft.Configuration, id raft.ID) (slots raft.Slots) {
 	return slots
 }
 
-// openHistory adds this start to the history of the directory, or returns an error if a peer has refused the directory
+// openRollbackState adds this start to the history of the directory, or returns an error if a peer has refused the directory
 // before.
-func (m *member) openHistory() error {
+func (m *mainLoop) openRollbackState() error {
 	n := m.driver.Node()
 	members, _ := n.Configuration()
-	m.history.open(m.directory, m.config, &m.stored.Identity, members)
-	if m.history.refused != "" {
-		return oldCopyError(m.history.refused, n.Self().ID)
+	m.rollbackState.open(m.directory, m.config, &m.stored.Identity, members)
+	if m.rollbackState.refused != "" {
+		return oldCopyError(m.rollbackState.refused, n.Self().ID)
 	}
-	_ = m.history.advance() // on a full disk the earlier generation serves as well, and the next advance tries again
+	_ = m.rollbackState.advance() // on a full disk the earlier generation serves as well, and the next advance tries again
 	return nil
 }
 
 // recordAcknowledged has a leader remember which committed entries its peers have acknowledged.
-func (m *member) recordAcknowledged() {
+func (m *mainLoop) recordAcknowledged() {
 	n := m.driver.Node()
 	if n.Role() != raft.Leader {
 		return

@@ -25,14 +25,15 @@ const historyFile = "history.json"
 // maxBoots is how many starts of a server its history holds.
 const maxBoots = 256
 
-// A directoryHistory is the contents of the file, and what is not written yet.
-type directoryHistory struct {
+// A rollbackState is what detects that a data directory was replaced by an older copy: the contents of historyFile, and
+// what is not written yet.
+type rollbackState struct {
 	logger   *slog.Logger
 	identity raft.Identity
 	begun    bool // the present boot is in the file
 
 	writing sync.Mutex // locked while the file is written
-	file    historySlots
+	file    rollbackStateFile
 	written []byte // the history in the file
 	failed  bool   // the last write has failed
 
@@ -44,14 +45,14 @@ type directoryHistory struct {
 
 // A peerDirectory is what this server remembers of a peer's data directory.
 type peerDirectory struct {
-	generation rollback.Generation // guarded by history.mutex
+	generation rollback.Generation // guarded by rollbackState.mutex
 	bootID     atomic.Uint64       // of the generation
 	term       atomic.Uint64
 	index      atomic.Uint64
 }
 
-// storedHistory is the format of a history in the file.
-type storedHistory struct {
+// storedRollbackState is the format of a history in the file.
+type storedRollbackState struct {
 	Cluster     uint64       `json:"cluster"`
 	ID          raft.ID      `json:"id"`
 	Incarnation uint32       `json:"incarnation"`
@@ -77,14 +78,14 @@ type storedPeer struct {
 
 // open reads the file, if there is one for this identity. Directories of programs up to 0.6.0 have none. Peers that are
 // no longer members are dropped.
-func (h *directoryHistory) open(directory *osfile.Directory, c *Config, identity *raft.Identity, members *raft.Configuration) {
-	h.file, h.logger, h.identity = historySlots{directory: directory}, c.Logger, *identity
+func (h *rollbackState) open(directory *osfile.Directory, c *Config, identity *raft.Identity, members *raft.Configuration) {
+	h.file, h.logger, h.identity = rollbackStateFile{directory: directory}, c.Logger, *identity
 	h.own, h.peers = rollback.History{Boots: make([]rollback.Boot, 0, maxBoots)}, map[raft.Member]*peerDirectory{}
 	text, err := h.file.read(c.Directory)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	var stored storedHistory
+	var stored storedRollbackState
 	if err == nil {
 		err = json.Unmarshal(text, &stored)
 	}
@@ -111,7 +112,7 @@ func (h *directoryHistory) open(directory *osfile.Directory, c *Config, identity
 }
 
 // peer returns what is remembered of a peer's directory.
-func (h *directoryHistory) peer(member raft.Member) *peerDirectory {
+func (h *rollbackState) peer(member raft.Member) *peerDirectory {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	peer := h.peers[member]
@@ -123,28 +124,28 @@ func (h *directoryHistory) peer(member raft.Member) *peerDirectory {
 }
 
 // recordOf returns what a peer learns about its directory from the reply to its handshake.
-func (h *directoryHistory) recordOf(peer *peerDirectory) rollback.PeerRecord {
+func (h *rollbackState) recordOf(peer *peerDirectory) rollback.PeerRecord {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	return rollback.PeerRecord{Generation: peer.generation, Term: raft.Term(peer.term.Load()), Index: raft.Index(peer.index.Load())}
 }
 
 // generation returns the present generation, which is in the file.
-func (h *directoryHistory) generation() rollback.Generation {
+func (h *rollbackState) generation() rollback.Generation {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	return h.own.Generation()
 }
 
 // older reports whether this directory is in an older state than a peer remembers.
-func (h *directoryHistory) older(m rollback.PeerRecord, term raft.Term, last raft.Index) bool {
+func (h *rollbackState) older(m rollback.PeerRecord, term raft.Term, last raft.Index) bool {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	return h.own.Older(m, term, last)
 }
 
 // advance replaces the generation by a later one. If that can't be written, nothing changes.
-func (h *directoryHistory) advance() error {
+func (h *rollbackState) advance() error {
 	h.writing.Lock()
 	defer h.writing.Unlock()
 	h.mutex.Lock()
@@ -166,7 +167,7 @@ func (h *directoryHistory) advance() error {
 }
 
 // refuse stores why this directory is refused, so that every later start fails as well.
-func (h *directoryHistory) refuse(why string) {
+func (h *rollbackState) refuse(why string) {
 	h.mutex.Lock()
 	h.refused = why
 	h.mutex.Unlock()
@@ -174,7 +175,7 @@ func (h *directoryHistory) refuse(why string) {
 }
 
 // save writes the file if anything has changed.
-func (h *directoryHistory) save() error {
+func (h *rollbackState) save() error {
 	h.writing.Lock()
 	defer h.writing.Unlock()
 	h.mutex.Lock()
@@ -184,7 +185,7 @@ func (h *directoryHistory) save() error {
 }
 
 // write stores the history. If that fails, the server continues.
-func (h *directoryHistory) write(own *rollback.History) error {
+func (h *rollbackState) write(own *rollback.History) error {
 	text, err := json.Marshal(h.stored(own))
 	if err == nil && bytes.Equal(text, h.written) {
 		return nil
@@ -204,11 +205,11 @@ func (h *directoryHistory) write(own *rollback.History) error {
 }
 
 // stored returns what the file is to hold.
-func (h *directoryHistory) stored(own *rollback.History) *storedHistory {
+func (h *rollbackState) stored(own *rollback.History) *storedRollbackState {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	self := h.identity.Self
-	s := &storedHistory{Cluster: h.identity.Cluster, ID: self.ID, Incarnation: self.Incarnation, Count: own.Count, Refused: h.refused}
+	s := &storedRollbackState{Cluster: h.identity.Cluster, ID: self.ID, Incarnation: self.Incarnation, Count: own.Count, Refused: h.refused}
 	for _, run := range own.Boots {
 		s.Boots = append(s.Boots, storedBoot(run))
 	}
@@ -226,7 +227,7 @@ func (h *directoryHistory) stored(own *rollback.History) *storedHistory {
 
 // acceptHandshake is updatePeer for a new connection. If another copy of the peer's directory has acknowledged something
 // since the peer was told what is remembered, the peer may lack that, and must repeat the handshake.
-func (h *directoryHistory) acceptHandshake(from *handshake) (isLater bool, err error) {
+func (h *rollbackState) acceptHandshake(from *handshake) (isLater bool, err error) {
 	now, run := h.recordOf(from.directory), from.info.generation.BootID
 	if run != 0 && run != now.Generation.BootID && (now.Term > from.reportedRecord.Term || now.Index > from.reportedRecord.Index) {
 		return false, errSuperseded
@@ -236,7 +237,7 @@ func (h *directoryHistory) acceptHandshake(from *handshake) (isLater bool, err e
 
 // updatePeer takes in what a peer says about its directory, and reports whether the directory has a later generation now. It
 // returns an error if another copy of the directory was heard from since the peer's handshake.
-func (h *directoryHistory) updatePeer(peer *peerDirectory, reported *peerInfo) (isLater bool, err error) {
+func (h *rollbackState) updatePeer(peer *peerDirectory, reported *peerInfo) (isLater bool, err error) {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	isLater, refused := peer.generation.Observe(reported.generation)

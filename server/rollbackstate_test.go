@@ -14,7 +14,7 @@ func TestACopyMustRepeatItsHandshakeIfTheOriginalHasAcknowledgedSomething(t *tes
 		"an entry": func(p *peerDirectory) { p.acknowledge(11) },
 		"a term":   func(p *peerDirectory) { p.observeTerm(&raft.Message{Kind: raft.VoteReply, Term: 3}) },
 	} {
-		h := directoryHistory{peers: map[raft.Member]*peerDirectory{}}
+		h := rollbackState{peers: map[raft.Member]*peerDirectory{}}
 		peer := h.peer(raft.Member{ID: 2, Incarnation: 7})
 		connect := func(generation rollback.Generation, meanwhile func(*peerDirectory)) (*handshake, error) {
 			from := &handshake{directory: peer, reportedRecord: h.recordOf(peer), info: peerInfo{generation: generation}}

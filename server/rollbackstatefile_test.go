@@ -26,7 +26,7 @@ func TestAHistorySurvivesAWriteThatIsTornAnywhere(t *testing.T) {
 	}
 	for i, length := range []int{1, 20, 3, 2 * historySlotBytes, 4, 5} {
 		next := fmt.Sprintf(`{"count":%d,"refused":%q}`, i, strings.Repeat("x", length))
-		slots := historySlots{directory: directory}
+		slots := rollbackStateFile{directory: directory}
 		if got, err := slots.read(path); err != nil || string(got) != previous {
 			t.Fatalf("write %d is read as %.50s, %v", i-1, got, err)
 		}
@@ -39,7 +39,7 @@ func TestAHistorySurvivesAWriteThatIsTornAnywhere(t *testing.T) {
 		for cut := 0; cut < 100 && len(before) == len(after); cut++ { // a file of another size is replaced as a whole
 			torn := bytes.Clone(before)
 			copy(torn, after[:int(slots.sequence%2)*slots.slotBytes+cut])
-			if got := string(new(historySlots).newest(torn)); got != previous && got != next {
+			if got := string(new(rollbackStateFile).newest(torn)); got != previous && got != next {
 				t.Fatalf("write %d, torn after %d bytes, is read as %.50s", i, cut, got)
 			}
 		}
@@ -51,7 +51,7 @@ func FuzzHistorySlots(f *testing.F) {
 	f.Add([]byte(`{"count":3}`))
 	f.Add(bytes.Repeat(paddedLine([]byte(`{"sequence":1,"checksum":1}`), 40), 2))
 	f.Fuzz(func(t *testing.T, file []byte) {
-		var slots historySlots
+		var slots rollbackStateFile
 		if history := slots.newest(file); !bytes.Contains(file, history) || 2*slots.slotBytes > len(file) {
 			t.Errorf("%q in slots of %d bytes is not in the file", history, slots.slotBytes)
 		}

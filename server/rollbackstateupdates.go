@@ -44,13 +44,13 @@ type logEnd struct {
 type generationWritten struct{ err error }
 
 // durableCommit returns the last committed entry that is durable here.
-func (m *member) durableCommit() raft.Index {
+func (m *mainLoop) durableCommit() raft.Index {
 	n := m.driver.Node()
 	return min(n.Durable(), n.Commit())
 }
 
 // advanceGeneration starts the next generation, and tells peers what is durable here, if anything has changed and it is time.
-func (m *member) advanceGeneration() {
+func (m *mainLoop) advanceGeneration() {
 	n := m.driver.Node()
 	if m.durableCommit() > m.generation.reported && m.now.Sub(m.generation.reportedAt) >= reportInterval {
 		m.generation.reported, m.generation.reportedAt = m.durableCommit(), m.now
@@ -64,7 +64,7 @@ func (m *member) advanceGeneration() {
 	m.background.tasks.Go(func() { // the disk may be slow
 		err := checkNotEmptied(m.config.Directory)
 		if err == nil {
-			err = m.history.advance()
+			err = m.rollbackState.advance()
 		}
 		_ = m.background.events.push(event{generation: &generationWritten{err}}) // it fails only when the server ends
 	})
@@ -81,7 +81,7 @@ func checkNotEmptied(directory string) error {
 }
 
 // generationAdvanced takes in the result of advanceGeneration.
-func (m *member) generationAdvanced(r *generationWritten) {
+func (m *mainLoop) generationAdvanced(r *generationWritten) {
 	switch {
 	case r.err == nil:
 		m.sendPeerInfo()
@@ -91,7 +91,7 @@ func (m *member) generationAdvanced(r *generationWritten) {
 }
 
 // generationPause returns how long advanceGeneration has nothing to do.
-func (m *member) generationPause() time.Duration {
+func (m *mainLoop) generationPause() time.Duration {
 	pause, n := time.Hour, m.driver.Node()
 	if m.durableCommit() > m.generation.reported {
 		pause = max(0, reportInterval-time.Since(m.generation.reportedAt))

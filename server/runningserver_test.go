@@ -62,7 +62,7 @@ func startServer(directory string, earlier bool, config *Config) (*runningServer
 
 // identify makes an empty server an initial member, or a new member if there are no founders.
 func (s *runningServer) identify(self contract.Member, founders []contract.Member) error {
-	if s.server.member.identity.Load() != nil {
+	if s.server.loop.identity.Load() != nil {
 		return nil
 	}
 	identity := raft.Identity{Cluster: clusterNumber, Self: raftMember(self)}
@@ -210,7 +210,7 @@ func (s *runningServer) status() (contract.Status, error) {
 // appliedAfter returns what the machine has applied after an index.
 func (s *runningServer) appliedAfter(after uint64) ([]contract.Applied, error) {
 	var list []contract.Applied
-	err := s.server.inLoop(context.Background(), func(m *member) { list = s.machine.appliedAfter(after, uint64(m.state.applied)) })
+	err := s.server.inLoop(context.Background(), func(m *mainLoop) { list = s.machine.appliedAfter(after, uint64(m.state.applied)) })
 	return list, err
 }
 

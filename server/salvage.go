@@ -77,8 +77,8 @@ func Salvage(directory string, machine statemachine.Machine, committed func()) (
 
 // doubtOf returns what other servers have found against a directory.
 func doubtOf(directory string) error {
-	var stored storedHistory
-	if text, err := new(historySlots).read(directory); err == nil && json.Unmarshal(text, &stored) == nil && stored.Refused != "" {
+	var stored storedRollbackState
+	if text, err := new(rollbackStateFile).read(directory); err == nil && json.Unmarshal(text, &stored) == nil && stored.Refused != "" {
 		return fmt.Errorf("it is an old copy: %s", stored.Refused)
 	}
 	if frame, _ := os.ReadFile(filepath.Join(directory, mismatchFile)); decodeIndexDigest(frame) != nil {

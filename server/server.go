@@ -23,13 +23,13 @@ type Server struct {
 	config   Config
 	listener net.Listener
 	events   *eventQueue
-	member   *member
+	loop     *mainLoop
 	warnings ratelog.Logger
 	slowAt   atomic.Int64 // the second in which a slow command was last logged
 
 	cancel  context.CancelFunc
 	closing sync.Once
-	tasks   sync.WaitGroup // all goroutines but the member's
+	tasks   sync.WaitGroup // all goroutines but the main loop
 	ended   chan struct{}  // closed when all of them have ended
 	cause   error          // why the server has ended; set before ended is closed
 }
@@ -57,17 +57,17 @@ func (s *Server) open(machine statemachine.Machine) error {
 		return err
 	}
 	s.config.warnOfPlatform()
-	s.member = &member{
+	s.loop = &mainLoop{
 		config: &s.config, directory: directory, disk: s.config.environment.disk(directory), state: newReplicatedState(machine), warnings: &s.warnings,
-		traced: tracedCommands{tracer: s.config.Tracer}, sent: sentMessages{snapshots: map[raft.Member]raft.Index{}}, lastContact: map[raft.ID]time.Time{},
+		traced: tracedCommands{tracer: s.config.Tracer}, sent: lastSentMessages{snapshots: map[raft.Member]raft.Index{}}, lastContact: map[raft.ID]time.Time{},
 	}
-	m := s.member
-	m.linkedProcesses.process, m.dialers.since = rand.Uint64()|1, time.Now()
+	m := s.loop
+	m.cloneDetector.process, m.recentDialers.since = rand.Uint64()|1, time.Now()
 	m.proposals.counters = &m.counters
 	m.initialMembers.open(directory, &s.config)
 	m.addresses = newAddressBook(&s.config, m.state, &m.initialMembers)
-	m.links = links{
-		byPeer: map[raft.ID]*link{}, comparePeerRecord: s.comparePeerRecord, checkPeerRecord: s.checkPeerRecord, reportProcess: m.linkedProcesses.set,
+	m.transport = transport{
+		byPeer: map[raft.ID]*peerLink{}, comparePeerRecord: s.comparePeerRecord, checkPeerRecord: s.checkPeerRecord, reportProcess: m.cloneDetector.set,
 	}
 	if err := s.start(); err != nil {
 		return errors.Join(err, m.close())
@@ -77,7 +77,7 @@ func (s *Server) open(machine statemachine.Machine) error {
 
 // start opens the log and the listener, and starts the goroutines.
 func (s *Server) start() error {
-	if err := s.member.open(); err != nil {
+	if err := s.loop.open(); err != nil {
 		return err
 	}
 	if err := s.listen(); err != nil {
@@ -85,8 +85,8 @@ func (s *Server) start() error {
 	}
 	var ctx context.Context
 	ctx, s.cancel = context.WithCancel(context.Background())
-	s.member.background = backgroundTasks{ctx, &s.tasks, s.events}
-	if err := s.member.start(false); err != nil {
+	s.loop.background = backgroundTasks{ctx, &s.tasks, s.events}
+	if err := s.loop.start(false); err != nil {
 		s.cancel()
 		s.tasks.Wait()
 		return err
@@ -117,9 +117,9 @@ func (s *Server) listen() error {
 // Address returns the address at which the server listens for peers.
 func (s *Server) Address() string { return s.listener.Addr().String() }
 
-// run runs the member's loop, and ends all other goroutines after it.
+// run runs the main loop, and ends all other goroutines after it.
 func (s *Server) run(ctx context.Context) {
-	cause := s.member.loop(ctx, s.events)
+	cause := s.loop.run(ctx, s.events)
 	s.events.close()
 	if errors.Is(cause, ErrDiffers) {
 		time.Sleep(s.config.Heartbeat) // the links still have to send the peers this server's digest
@@ -127,7 +127,7 @@ func (s *Server) run(ctx context.Context) {
 	s.cancel()
 	err := s.listener.Close()
 	s.tasks.Wait()
-	s.cause = errors.Join(cause, err, s.member.close())
+	s.cause = errors.Join(cause, err, s.loop.close())
 	close(s.ended)
 }
 

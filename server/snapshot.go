@@ -15,9 +15,9 @@ const keepEntries = 10_000
 // it piece by piece and makes it durable, and then the core cuts the log.
 type snapshotTask struct {
 	active    bool
-	requested bool         // by Compact: a caller may wait for it
-	index     raft.Index   // of the last entry in the snapshot
-	state     *stateStream // nil once the log has all of it
+	requested bool            // by Compact: a caller may wait for it
+	index     raft.Index      // of the last entry in the snapshot
+	state     *snapshotStream // nil once the log has all of it
 	result    raft.Snapshot
 	cutAt     raft.Index // up to where the core may cut the log
 	since     time.Time
@@ -31,7 +31,7 @@ type snapshotTask struct {
 }
 
 // advanceSnapshot does the next step of the snapshot that is being taken, or starts one if the log is filling up.
-func (m *member) advanceSnapshot() {
+func (m *mainLoop) advanceSnapshot() {
 	switch s := &m.snapshot; {
 	case s.state != nil:
 		m.storeState()
@@ -52,7 +52,7 @@ func (s *snapshotTask) willFreeSpace() bool { return s.active && s.noSpace == ni
 
 // isLogHalfFull reports whether a snapshot could free at least half of the used log, and half of the log is used. The core
 // asks for a snapshot only when the log is full, and then refuses commands until there is one.
-func (m *member) isLogHalfFull() bool {
+func (m *mainLoop) isLogHalfFull() bool {
 	if m.log.Room().Entries == 0 {
 		return false // the core asks for one
 	}
@@ -63,7 +63,7 @@ func (m *member) isLogHalfFull() bool {
 }
 
 // logUsage is the used share of the log's entries or of its bytes, whichever is greater. It updates stored.
-func (m *member) logUsage() float64 {
+func (m *mainLoop) logUsage() float64 {
 	m.log.Stored(&m.stored)
 	entries, room := float64(m.stored.Last-m.stored.Base), float64(m.log.Room().Entries)
 	bytes, most := m.log.Bytes()
@@ -72,7 +72,7 @@ func (m *member) logUsage() float64 {
 
 // startSnapshot starts a snapshot of the present state. It returns an error if one is being taken, or nothing was applied
 // since the last one.
-func (m *member) startSnapshot(cutAt raft.Index) error {
+func (m *mainLoop) startSnapshot(cutAt raft.Index) error {
 	s := &m.snapshot
 	if s.active {
 		return &Error{Code: raft.SnapshotPending}
@@ -91,7 +91,7 @@ func (m *member) startSnapshot(cutAt raft.Index) error {
 }
 
 // storeState gives the log the pieces of the state that are ready.
-func (m *member) storeState() {
+func (m *mainLoop) storeState() {
 	s := &m.snapshot
 	ended, complete := s.state.writeTo(m.log, &s.result, m.snapshotPause())
 	if !ended {
@@ -119,7 +119,7 @@ const piecePause = 10 * time.Millisecond
 //
 // A snapshot starts when the log is half full. It pauses only while it is on course to end before the log is three
 // quarters full, so the rest of it never has less room, in proportion, than the whole had.
-func (m *member) snapshotPause() time.Duration {
+func (m *mainLoop) snapshotPause() time.Duration {
 	s := &m.snapshot
 	behind := m.logUsage() > 0.5+s.state.progress()/4
 	obsolete := m.stored.Snapshot.Index >= s.index // the leader's was installed: this one only holds memory
@@ -130,7 +130,7 @@ func (m *member) snapshotPause() time.Duration {
 }
 
 // completeSnapshot has the core cut the log once the snapshot is durable.
-func (m *member) completeSnapshot() {
+func (m *mainLoop) completeSnapshot() {
 	s := &m.snapshot
 	switch durable, err := m.log.Taken(); {
 	case err != nil:
@@ -154,7 +154,7 @@ func (m *member) completeSnapshot() {
 }
 
 // reportNoSpace notes why there is no space for a snapshot, and logs it once.
-func (m *member) reportNoSpace(cause error) {
+func (m *mainLoop) reportNoSpace(cause error) {
 	if m.snapshot.noSpace == nil {
 		m.config.Logger.Warn("there is no space for a snapshot", "error", cause)
 	}
@@ -162,7 +162,7 @@ func (m *member) reportNoSpace(cause error) {
 }
 
 // compact starts a snapshot for [Server.Compact].
-func (m *member) compact() error {
+func (m *mainLoop) compact() error {
 	if s := &m.snapshot; s.noSpace != nil && (m.diskSpace.noSnapshotSpace || time.Now().Before(s.retryAt)) {
 		return &Error{Code: raft.NoRoom, Err: fmt.Errorf("there is no space for a snapshot: %w", s.noSpace)}
 	}
@@ -172,7 +172,7 @@ func (m *member) compact() error {
 }
 
 // reportInstalled counts and traces a snapshot of the leader's that was loaded.
-func (m *member) reportInstalled(loaded *raft.Snapshot, begun time.Time) {
+func (m *mainLoop) reportInstalled(loaded *raft.Snapshot, begun time.Time) {
 	s := &m.snapshot
 	if s.arrivingSince.IsZero() {
 		return // it was here when the server started

@@ -25,7 +25,7 @@ func TestAFailedSnapshotKeepsTheLog(t *testing.T) {
 		if _, err := s.server.Propose(ctx, []byte("kept")); err != nil {
 			return err
 		}
-		if err := s.server.inLoop(ctx, func(*member) { s.machine.Machine = unsavedMachine{s.machine.Machine} }); err != nil {
+		if err := s.server.inLoop(ctx, func(*mainLoop) { s.machine.Machine = unsavedMachine{s.machine.Machine} }); err != nil {
 			return err
 		}
 		if err := s.server.Compact(ctx); err != nil {
@@ -73,7 +73,7 @@ func (l *largeMachine) Load(from []byte) statemachine.Damage {
 // It returns the leader's machine.
 func (c *testCluster) startWithoutSnapshot(ctx context.Context, s, leader *testServer) (*largeMachine, error) {
 	grow := func(s *testServer) (machine *largeMachine, err error) {
-		return machine, s.server.inLoop(ctx, func(m *member) {
+		return machine, s.server.inLoop(ctx, func(m *mainLoop) {
 			machine = &largeMachine{Machine: s.machine.Machine}
 			s.machine.Machine, m.config.SnapshotRate = machine, chunkBytes
 		})
@@ -163,7 +163,7 @@ func (s slowState) Save(into []byte) int {
 func TestCommandsAreRefusedAsTooManyWhileASnapshotIsAboutToFreeTheLog(t *testing.T) {
 	withCluster(t, 1, func(ctx context.Context, c *testCluster) error {
 		p := c.leader(ctx)
-		if err := p.server.inLoop(ctx, func(m *member) { m.state.program = slowMachine{m.state.program} }); err != nil {
+		if err := p.server.inLoop(ctx, func(m *mainLoop) { m.state.program = slowMachine{m.state.program} }); err != nil {
 			return err
 		}
 		err := proposeMany(p, 3*4096) // thrice what fits into the log
@@ -199,7 +199,7 @@ func TestASnapshotPausesUnlessItIsUrgent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withCluster(t, 1, func(ctx context.Context, c *testCluster) error {
 				s := c.leader(ctx)
-				err := s.server.inLoop(ctx, func(m *member) { m.state.program = pacedMachine{m.state.program} })
+				err := s.server.inLoop(ctx, func(m *mainLoop) { m.state.program = pacedMachine{m.state.program} })
 				if err := errors.Join(err, proposeMany(s, 4096/2)); err != nil {
 					return err
 				}
@@ -223,7 +223,7 @@ func TestASnapshotPausesUnlessItIsUrgent(t *testing.T) {
 func TestASnapshotUnderLoadRestoresTheStateAtItsIndex(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		leader, s := c.leader(ctx), c.follower(ctx)
-		err := s.server.inLoop(ctx, func(m *member) { m.state.program = slowMachine{m.state.program} })
+		err := s.server.inLoop(ctx, func(m *mainLoop) { m.state.program = slowMachine{m.state.program} })
 		if err := errors.Join(err, c.proposeFor(ctx, time.Second), s.server.Compact(ctx), c.proposeFor(ctx, 11*time.Second)); err != nil {
 			return err
 		}

@@ -13,9 +13,9 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// A stateStream is a snapshot on its way to the log. A goroutine encodes it and hands it over piece by piece, so that
+// A snapshotStream is a snapshot on its way to the log. A goroutine encodes it and hands it over piece by piece, so that
 // there is never a whole copy of it in memory.
-type stateStream struct {
+type snapshotStream struct {
 	length    uint64
 	bytesLeft uint64                // that the log has not taken
 	piece     []byte                // the present piece, or the part of it that the log has not taken
@@ -29,14 +29,14 @@ type stateStream struct {
 const pieceBytes = 256 << 10
 
 // streamState starts to encode a state of the given length.
-func (b *backgroundTasks) streamState(length uint64, write func(io.Writer) error) *stateStream {
+func (b *backgroundTasks) streamState(length uint64, write func(io.Writer) error) *snapshotStream {
 	pieces, taken := make(chan []byte, 1), make(chan time.Duration, 1)
 	ctx, stop := context.WithCancel(b.context)
-	s := &stateStream{length: length, bytesLeft: length, pieces: pieces, taken: taken, stop: stop}
+	s := &snapshotStream{length: length, bytesLeft: length, pieces: pieces, taken: taken, stop: stop}
 	b.tasks.Go(func() {
 		defer b.events.signal()
 		defer close(pieces)
-		to := bufio.NewWriterSize(chunkWriter{ctx, b.events, pieces, taken}, pieceBytes)
+		to := bufio.NewWriterSize(snapshotStreamWriter{ctx, b.events, pieces, taken}, pieceBytes)
 		if err := write(to); err == nil {
 			_ = to.Flush() // it fails only when the server ends
 		} else if ctx.Err() == nil {
@@ -47,11 +47,11 @@ func (b *backgroundTasks) streamState(length uint64, write func(io.Writer) error
 }
 
 // progress is the share of the state that the log has taken, from 0 to 1.
-func (s *stateStream) progress() float64 { return 1 - float64(s.bytesLeft)/float64(s.length) }
+func (s *snapshotStream) progress() float64 { return 1 - float64(s.bytesLeft)/float64(s.length) }
 
 // writeTo gives a log the pieces that are ready, and has the goroutine pause after each. ended: there are no more.
 // complete: their length is the expected one.
-func (s *stateStream) writeTo(log *wal.Log, result *raft.Snapshot, pause time.Duration) (ended, complete bool) {
+func (s *snapshotStream) writeTo(log *wal.Log, result *raft.Snapshot, pause time.Duration) (ended, complete bool) {
 	for s.bytesLeft > 0 {
 		if s.piece == nil {
 			select {
@@ -75,9 +75,9 @@ func (s *stateStream) writeTo(log *wal.Log, result *raft.Snapshot, pause time.Du
 	return true, true
 }
 
-// A chunkWriter is the writer's end of a stateStream. Write returns when the log has taken all of its bytes, since the
+// A snapshotStreamWriter is the writer's end of a snapshotStream. Write returns when the log has taken all of its bytes, since the
 // memory is reused.
-type chunkWriter struct {
+type snapshotStreamWriter struct {
 	context context.Context
 	events  *eventQueue
 	pieces  chan<- []byte
@@ -85,7 +85,7 @@ type chunkWriter struct {
 }
 
 // Write implements [io.Writer].
-func (w chunkWriter) Write(b []byte) (int, error) {
+func (w snapshotStreamWriter) Write(b []byte) (int, error) {
 	for rest := b; len(rest) > 0; {
 		piece := rest[:min(len(rest), pieceBytes)]
 		rest = rest[len(piece):]
@@ -106,7 +106,7 @@ type snapshotReader struct {
 	log       *wal.Log
 	offset    uint64
 	bytesLeft uint64
-	piece     []byte // that was read from the log, and not from this reader
+	chunk     []byte // that was read from the log, and not from this reader
 	failed    bool   // the log could not read it
 }
 
@@ -129,18 +129,18 @@ func (s *snapshotReader) load(load func(io.Reader) statemachine.Damage) statemac
 // next reads the next piece from the log, once the last one is used up.
 func (s *snapshotReader) next() error {
 	switch {
-	case len(s.piece) > 0:
+	case len(s.chunk) > 0:
 		return nil
 	case s.bytesLeft == 0:
 		return io.EOF
 	}
-	s.piece = s.log.Chunk(s.offset, uint32(min(s.bytesLeft, chunkBytes)))
-	if len(s.piece) == 0 {
+	s.chunk = s.log.Chunk(s.offset, uint32(min(s.bytesLeft, chunkBytes)))
+	if len(s.chunk) == 0 {
 		s.failed = true
 		return io.ErrUnexpectedEOF
 	}
-	s.offset += uint64(len(s.piece))
-	s.bytesLeft -= uint64(len(s.piece))
+	s.offset += uint64(len(s.chunk))
+	s.bytesLeft -= uint64(len(s.chunk))
 	return nil
 }
 
@@ -149,20 +149,20 @@ func (s *snapshotReader) Read(into []byte) (int, error) {
 	if err := s.next(); err != nil {
 		return 0, err
 	}
-	n := copy(into, s.piece)
-	s.piece = s.piece[n:]
+	n := copy(into, s.chunk)
+	s.chunk = s.chunk[n:]
 	return n, nil
 }
 
 // WriteTo implements [io.WriterTo]. It does not copy the pieces.
 func (s *snapshotReader) WriteTo(to io.Writer) (written int64, err error) {
 	for err = s.next(); err == nil; err = s.next() {
-		n, err := to.Write(s.piece)
+		n, err := to.Write(s.chunk)
 		written += int64(n)
 		if err != nil {
 			return written, err
 		}
-		s.piece = nil
+		s.chunk = nil
 	}
 	if errors.Is(err, io.EOF) {
 		err = nil

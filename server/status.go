@@ -61,15 +61,15 @@ type MemberStatus struct {
 // Status returns the server's view of itself and its cluster.
 func (s *Server) Status(ctx context.Context) (Status, error) {
 	var status Status
-	err := s.inLoop(ctx, func(m *member) { status = m.status() })
+	err := s.inLoop(ctx, func(m *mainLoop) { status = m.status() })
 	return status, err
 }
 
-func (m *member) status() Status {
+func (m *mainLoop) status() Status {
 	m.log.Stored(&m.stored)
 	status := Status{Identity: m.stored.Identity, Release: m.state.release, NewestRelease: m.config.environment.release}
 	if status.Identity.Cluster == 0 {
-		status.DialledBy, status.JustStarted = m.dialers.recent(), time.Since(m.dialers.since) < 2*m.config.ElectionTimeout
+		status.DialledBy, status.JustStarted = m.recentDialers.recent(), time.Since(m.recentDialers.since) < 2*m.config.ElectionTimeout
 	}
 	if !m.running {
 		return status

@@ -85,8 +85,8 @@ func (s *storeCluster) put(key, value string) {
 
 // rewriteSnapshot replaces a value in the snapshot by another one of the same length, and corrects the checksums of the
 // nested frames.
-func rewriteSnapshot(before, after string, frames ...string) func(*member) error {
-	return func(m *member) error {
+func rewriteSnapshot(before, after string, frames ...string) func(*mainLoop) error {
+	return func(m *mainLoop) error {
 		snapshot, taken := m.stored.Snapshot, raft.Snapshot{}
 		image := bytes.Replace(m.log.Chunk(0, uint32(snapshot.Size)), []byte(before), []byte(after), 1)
 		for i, frame := range frames {

@@ -115,7 +115,7 @@ func (s *testServer) crash() {
 func (s *testServer) pause() {
 	resume, server := make(chan struct{}), s.server
 	s.resume = resume
-	go func() { _ = server.inLoop(context.Background(), func(*member) { <-resume }) }()
+	go func() { _ = server.inLoop(context.Background(), func(*mainLoop) { <-resume }) }()
 }
 
 func (s *testServer) unpause() {

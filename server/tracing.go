@@ -110,7 +110,7 @@ func (p *tracedCommands) addFromLeader(named *tracedCommand) {
 }
 
 // announce names the sampled entries of a message to its receiver, before the message is sent.
-func (p *tracedCommands) announce(m *raft.Message, to *link) {
+func (p *tracedCommands) announce(m *raft.Message, to *peerLink) {
 	if m.Index >= p.newest {
 		return // most messages, if few commands are sampled
 	}

@@ -21,7 +21,7 @@ func TestALeaderWithAFullDiskTransfersLeadership(t *testing.T) {
 			for _, s := range c.servers {
 				if _, err := s.server.Propose(ctx, make([]byte, 1000)); err == nil && s != full {
 					said := false
-					err := full.server.inLoop(ctx, func(*member) { said = full.machine.reportedFull }) // it must not have ended
+					err := full.server.inLoop(ctx, func(*mainLoop) { said = full.machine.reportedFull }) // it must not have ended
 					if err == nil && !said {
 						err = errors.New("the server without space does not say why it does not lead")
 					}

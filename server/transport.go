@@ -8,10 +8,10 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Links are the connections to peers, on which this server sends.
-type links struct {
+// A transport holds the links to peers, on which this server sends.
+type transport struct {
 	handshake *handshake // of this server
-	byPeer    map[raft.ID]*link
+	byPeer    map[raft.ID]*peerLink
 	members   raft.Configuration // whose members have links
 	connected bool               // all of them, as far as their addresses are known
 
@@ -23,19 +23,19 @@ type links struct {
 }
 
 // setIdentity has the server present itself to peers from now on.
-func (m *member) setIdentity(identity *raft.Identity) {
+func (m *mainLoop) setIdentity(identity *raft.Identity) {
 	own := *identity
 	at := addresses{m.config.Advertise, m.config.ClientAddress}
-	m.links.handshake = &handshake{
+	m.transport.handshake = &handshake{
 		oldest: oldestProtocol, newest: newestProtocol, identity: own, release: m.config.environment.release, addresses: at,
 		info: peerInfo{version: m.config.Version},
 	}
-	m.addresses.handshakes[own.Self.ID], m.addresses.latest[own.Self.ID] = m.links.handshake, at
+	m.addresses.handshakes[own.Self.ID], m.addresses.latest[own.Self.ID] = m.transport.handshake, at
 	m.identity.Store(&own)
 }
 
 // Send implements [raft.Transport].
-func (m *member) Send(message *raft.Message, payload *raft.Payload) {
+func (m *mainLoop) Send(message *raft.Message, payload *raft.Payload) {
 	peer := m.linkTo(message.To.ID)
 	if peer == nil || m.rollbackCheck.pending() {
 		return
@@ -48,15 +48,15 @@ func (m *member) Send(message *raft.Message, payload *raft.Payload) {
 }
 
 // linkTo returns the link to a peer, or nil if its address is not known.
-func (m *member) linkTo(id raft.ID) *link {
-	peer := m.links.byPeer[id]
+func (m *mainLoop) linkTo(id raft.ID) *peerLink {
+	peer := m.transport.byPeer[id]
 	if address := m.addresses.of(id).peer; peer == nil && address != "" {
-		peer = newLink(id, m.config, m.links.handshake, address)
-		peer.checkPeerRecord, peer.reportProcess = m.links.checkPeerRecord, m.links.reportProcess
+		peer = newLink(id, m.config, m.transport.handshake, address)
+		peer.checkPeerRecord, peer.reportProcess = m.transport.checkPeerRecord, m.transport.reportProcess
 		if _, known := m.addresses.latest[id]; !known {
 			peer.fallbackAddress = m.addresses.stored(id).peer
 		}
-		m.links.byPeer[id] = peer
+		m.transport.byPeer[id] = peer
 		m.background.tasks.Go(func() { peer.run(m.background.context) })
 	}
 	return peer
@@ -64,8 +64,8 @@ func (m *member) linkTo(id raft.ID) *link {
 
 // connectMembers opens links to all members, even if there is nothing to send. Once the leader is lost, names may be
 // slow to resolve, or not resolve at all. And a learner that has moved is found only by its own handshake.
-func (m *member) connectMembers() {
-	l, n := &m.links, m.driver.Node()
+func (m *mainLoop) connectMembers() {
+	l, n := &m.transport, m.driver.Node()
 	members, _ := n.Configuration()
 	if l.connected && *members == l.members {
 		return
@@ -83,14 +83,14 @@ func (m *member) connectMembers() {
 	}
 }
 
-// sentMessages are the last messages of their kinds, so that repeated ones are counted once.
-type sentMessages struct {
+// lastSentMessages are the last messages of their kinds, so that repeated ones are counted once.
+type lastSentMessages struct {
 	campaignTerm raft.Term                  // of this server's last campaign
 	snapshots    map[raft.Member]raft.Index // the last that each peer was sent completely
 }
 
 // countSent counts campaigns and snapshots by the messages that leave.
-func (m *member) countSent(message *raft.Message, payload *raft.Payload) {
+func (m *mainLoop) countSent(message *raft.Message, payload *raft.Payload) {
 	switch {
 	case message.Kind == raft.SnapshotChunk:
 		if last := message.Offset+uint64(message.Bytes) == payload.Snapshot.Size; last && m.sent.snapshots[message.To] != message.Index {
@@ -109,23 +109,23 @@ func (m *member) countSent(message *raft.Message, payload *raft.Payload) {
 }
 
 // ownPeerInfo returns what this server reports to its peers now.
-func (m *member) ownPeerInfo() peerInfo {
-	d := m.links.handshake.info
-	d.generation, d.index = m.history.generation(), m.durableCommit()
+func (m *mainLoop) ownPeerInfo() peerInfo {
+	d := m.transport.handshake.info
+	d.generation, d.index = m.rollbackState.generation(), m.durableCommit()
 	return d
 }
 
 // sendPeerInfo tells all peers what has changed about this server.
-func (m *member) sendPeerInfo() {
+func (m *mainLoop) sendPeerInfo() {
 	details := m.ownPeerInfo()
-	for _, peer := range m.links.byPeer {
+	for _, peer := range m.transport.byPeer {
 		peer.sendPeerInfo(&details)
 	}
 }
 
 // receive gives the core a message, unless this server does not take part yet, another run of the sender is heard
 // instead, it is an outdated program's part in an election, or there is no space for what the message brings.
-func (m *member) receive(in *inboundMessage) {
+func (m *mainLoop) receive(in *inboundMessage) {
 	message, n := &in.frame.Message, m.driver.Node()
 	if m.rollbackCheck.pending() {
 		members, _ := n.Configuration()
@@ -138,7 +138,7 @@ func (m *member) receive(in *inboundMessage) {
 }
 
 // observe takes in what a message says besides what the core makes of it.
-func (m *member) observe(in *inboundMessage) {
+func (m *mainLoop) observe(in *inboundMessage) {
 	message := &in.frame.Message
 	m.lastContact[message.From.ID] = m.now
 	in.sender.directory.observeTerm(message)
@@ -155,7 +155,7 @@ func (m *member) observe(in *inboundMessage) {
 }
 
 // silence returns for how long a peer was not heard, but not since before the leader last changed.
-func (m *member) silence(id raft.ID) time.Duration {
+func (m *mainLoop) silence(id raft.ID) time.Duration {
 	contact := m.lastContact[id]
 	if contact.Before(m.lastRoleAt) {
 		contact = m.lastRoleAt

@@ -32,7 +32,7 @@ var ErrNotUpgraded = errors.New("the upgrade is not complete")
 // support that release, and does nothing if the release is in force already. Only the leader can do it.
 func (s *Server) FinalizeUpgrade(ctx context.Context) (release uint32, err error) {
 	var status Status
-	err = s.askCore(ctx, func(m *member) raft.Code {
+	err = s.askCore(ctx, func(m *mainLoop) raft.Code {
 		if m.driver.Node().Role() != raft.Leader {
 			return raft.NotLeader
 		}
@@ -82,7 +82,7 @@ func (s *Status) finalRelease() (uint32, error) {
 
 // chooseFirstRelease has the first leader of a new cluster put the newest release in force that all initial members
 // support. None of them has run an older program there that it could go back to.
-func (m *member) chooseFirstRelease() {
+func (m *mainLoop) chooseFirstRelease() {
 	release, complete := m.config.environment.release, true
 	configuration, _ := m.driver.Node().Configuration()
 	for slot, member := range configuration.Members {
@@ -112,7 +112,7 @@ type loggedRelease struct {
 // isOutdatedVoter reports whether a message is a vote, or a request for one, from a program that does not support the
 // release in force. All members did when it was proposed, so that machine was rolled back, and may have forgotten entries.
 // A program of 0.6.0 does not notice that itself.
-func (m *member) isOutdatedVoter(in *inboundMessage) bool {
+func (m *mainLoop) isOutdatedVoter(in *inboundMessage) bool {
 	inForce := m.state.release
 	if m.loggedRelease.index > m.state.applied {
 		inForce = max(inForce, m.loggedRelease.release)
