@@ -58,7 +58,7 @@ type Admin struct {
 	config   Config
 	listener net.Listener
 	http     http.Server
-	observer *observer
+	observer *clusterObserver
 	cancel   context.CancelFunc // ends the observer
 	tasks    sync.WaitGroup
 
@@ -73,7 +73,7 @@ const (
 // New starts to serve the admin port.
 func New(config *Config) (*Admin, error) {
 	a := &Admin{config: *config, listener: config.Listener}
-	a.observer = &observer{config: &a.config, began: make(chan struct{})}
+	a.observer = &clusterObserver{config: &a.config, began: make(chan struct{})}
 	if a.config.Logger == nil {
 		a.config.Logger = slog.New(slog.DiscardHandler)
 	}

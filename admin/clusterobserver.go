@@ -12,19 +12,19 @@ import (
 // pollInterval is the time between polls. A server that needs longer to apply an entry is behind, as for /readyz.
 const pollInterval = staleness
 
-// An observer polls the cluster whether or not a console is open, so that it can tell what happened earlier.
-type observer struct {
+// A clusterObserver polls the cluster whether or not a console is open, so that it can tell what happened earlier.
+type clusterObserver struct {
 	config *Config
 	began  chan struct{} // closed after the first poll
 	commit uint64        // the cluster's commit index at the previous poll
 
 	mutex   sync.Mutex
 	verdict *clusterHealth // nil: there was no poll yet
-	history history
+	history metricsHistory
 }
 
 // run polls the cluster until the context ends.
-func (o *observer) run(ctx context.Context) {
+func (o *clusterObserver) run(ctx context.Context) {
 	o.observe(ctx)
 	close(o.began)
 	for {
@@ -37,7 +37,7 @@ func (o *observer) run(ctx context.Context) {
 	}
 }
 
-func (o *observer) observe(ctx context.Context) {
+func (o *clusterObserver) observe(ctx context.Context) {
 	metrics, err := o.config.Server.Metrics(ctx)
 	if err != nil {
 		return // the server has ended: the console says so, and the history has a gap
@@ -67,7 +67,7 @@ func (o *observer) observe(ctx context.Context) {
 }
 
 // latest waits for the first poll, and returns the newest verdict and the history. The verdict is nil if there is none.
-func (o *observer) latest(ctx context.Context) (*clusterHealth, []historyPeriod) {
+func (o *clusterObserver) latest(ctx context.Context) (*clusterHealth, []historyPeriod) {
 	select {
 	case <-ctx.Done():
 	case <-o.began:

@@ -31,14 +31,14 @@ type counterSample struct {
 	commits, fsyncs server.Durations
 }
 
-// A history is the latest periods, the newest last.
-type history struct {
+// A metricsHistory is the latest periods, the newest last.
+type metricsHistory struct {
 	periods  []historyPeriod
 	readings []*counterSample // those of about one period's length
 }
 
 // add records a poll.
-func (h *history) add(r *counterSample, v *clusterHealth) {
+func (h *metricsHistory) add(r *counterSample, v *clusterHealth) {
 	for len(h.readings) > 1 && r.at.Sub(h.readings[1].at) >= periodLength {
 		h.readings = h.readings[1:]
 	}
@@ -54,7 +54,7 @@ func (h *history) add(r *counterSample, v *clusterHealth) {
 }
 
 // rate returns how fast the commit index has grown over the readings, or nil if that is not known.
-func (h *history) rate() *float64 {
+func (h *metricsHistory) rate() *float64 {
 	last := h.readings[len(h.readings)-1]
 	i := slices.IndexFunc(h.readings, func(r *counterSample) bool { return r.commit != 0 && r.commit <= last.commit && r.at.Before(last.at) })
 	if i < 0 {

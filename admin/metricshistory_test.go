@@ -6,7 +6,7 @@ import (
 )
 
 func TestTheHistoryKeepsAnHourAndTheWorstOfEachPeriod(t *testing.T) {
-	var h history
+	var h metricsHistory
 	const hour = 3600
 	for second := int64(0); second < 2*hour; second += 2 {
 		v := &clusterHealth{Level: healthy, Summary: "in order"}
@@ -30,7 +30,7 @@ func TestTheHistoryKeepsAnHourAndTheWorstOfEachPeriod(t *testing.T) {
 }
 
 func TestAnElectionIsNoBurstOfCommits(t *testing.T) {
-	var h history
+	var h metricsHistory
 	for i, commit := range []uint64{0, 0, 1_000_000, 1_000_000, 0} {
 		h.add(&counterSample{at: time.Unix(2*int64(i), 0), commit: commit}, &clusterHealth{Level: healthy})
 		if rate := h.periods[0].Rate; rate != nil && *rate != 0 {

@@ -187,6 +187,7 @@ func (x *PipelineRequest) GetCluster() uint64 {
 	return 0
 }
 
+// A Question is one request in a pipeline, and an Answer is its response.
 type Question struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Number uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // repeated in the answer

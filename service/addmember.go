@@ -14,7 +14,7 @@ import (
 )
 
 // Add implements [api.ClusterServer].
-func (c *cluster) Add(ctx context.Context, r *api.AddRequest) (*api.AddResponse, error) {
+func (c *clusterServer) Add(ctx context.Context, r *api.AddRequest) (*api.AddResponse, error) {
 	newMember := raft.Member{ID: raft.ID(r.GetId()), Incarnation: r.GetIncarnation()}
 	if newMember.ID == 0 || newMember.Incarnation == 0 || r.GetAddress() == "" {
 		return nil, refuse(protocol.BadRequest, "a member needs an id, an incarnation and an address; Join fills them in")
@@ -54,7 +54,7 @@ func (c *cluster) Add(ctx context.Context, r *api.AddRequest) (*api.AddResponse,
 
 // awaitFreeID returns nil once no other member has a new member's ID, or only one that has been silent for a while. A
 // server that was added just now, with the same ID, is not replaced before it could answer.
-func (c *cluster) awaitFreeID(ctx context.Context, newMember raft.Member) error {
+func (c *clusterServer) awaitFreeID(ctx context.Context, newMember raft.Member) error {
 	started := time.Now()
 	_, err := c.pollStatus(ctx, func(status *server.Status) (bool, error) {
 		if status.Role != raft.Leader {

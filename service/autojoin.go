@@ -28,7 +28,7 @@ import (
 // incarnation, and never votes as its former self. A cluster is created only if all members answer and are empty,
 // because a silent one may hold the data.
 type autoJoin struct {
-	*cluster
+	*clusterServer
 	members  []string // sorted
 	own      string
 	marker   string                // the path of votersMarker
@@ -57,8 +57,8 @@ var (
 	errReplaced = errors.New("this server was replaced by another one: to join again, start it with an empty directory")
 )
 
-func newAutoJoin(c *cluster) *autoJoin {
-	a := &autoJoin{cluster: c, members: c.config.Members, own: c.config.Server.ClientAddress, done: make(chan struct{})}
+func newAutoJoin(c *clusterServer) *autoJoin {
+	a := &autoJoin{clusterServer: c, members: c.config.Members, own: c.config.Server.ClientAddress, done: make(chan struct{})}
 	a.marker = filepath.Join(c.config.Server.Directory, votersMarker)
 	_, missing := os.Stat(a.marker)
 	c.values.awaitsVoters.Store(missing != nil)

@@ -27,7 +27,7 @@ const (
 )
 
 // Backup implements [api.ClusterServer].
-func (c *cluster) Backup(r *api.BackupRequest, stream grpc.ServerStreamingServer[api.BackupResponse]) error {
+func (c *clusterServer) Backup(r *api.BackupRequest, stream grpc.ServerStreamingServer[api.BackupResponse]) error {
 	if err := c.values.checkMachine(false); err != nil {
 		return err
 	}
@@ -46,21 +46,21 @@ func (c *cluster) Backup(r *api.BackupRequest, stream grpc.ServerStreamingServer
 	if err != nil {
 		return err
 	}
-	out := bufio.NewWriterSize(chunkWriter{stream, own, view.Revision()}, pieceBytes)
+	out := bufio.NewWriterSize(backupWriter{stream, own, view.Revision()}, pieceBytes)
 	if _, err := view.WriteTo(out); err != nil {
 		return err
 	}
 	return out.Flush()
 }
 
-// A chunkWriter sends a backup piece by piece.
-type chunkWriter struct {
+// A backupWriter sends a backup piece by piece.
+type backupWriter struct {
 	to                grpc.ServerStreamingServer[api.BackupResponse]
 	cluster, revision uint64
 }
 
 // Write implements [io.Writer].
-func (p chunkWriter) Write(piece []byte) (int, error) {
+func (p backupWriter) Write(piece []byte) (int, error) {
 	if err := p.to.Send(&api.BackupResponse{Piece: piece, Cluster: p.cluster, Revision: p.revision}); err != nil {
 		return 0, err
 	}
@@ -72,7 +72,7 @@ func (p chunkWriter) Write(piece []byte) (int, error) {
 const uploadSlack = 4 << 20
 
 // Restore implements [api.ClusterServer]. It puts nothing before the whole backup has been checked.
-func (c *cluster) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest, api.RestoreResponse]) error {
+func (c *clusterServer) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest, api.RestoreResponse]) error {
 	own, err := c.server.Status(stream.Context())
 	if err != nil {
 		return clientError(err)
@@ -112,7 +112,7 @@ func (c *cluster) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest, 
 
 // restore puts the items of a view whose keys the store does not have. The view may be a part of the backup that the
 // cluster was created for.
-func (c *cluster) restore(stream grpc.ServerStream, view kv.View, whole *api.BackupSummary) (*api.RestoreResponse, error) {
+func (c *clusterServer) restore(stream grpc.ServerStream, view kv.View, whole *api.BackupSummary) (*api.RestoreResponse, error) {
 	items, failed := make(chan kv.Item), make(chan error, restorers)
 	var restored, present atomic.Uint64
 	var unknown atomic.Bool // a put has failed, and may still take effect
@@ -161,7 +161,7 @@ func (c *cluster) restore(stream grpc.ServerStream, view kv.View, whole *api.Bac
 
 // restoreItem puts an item unless the store has its key. It retries while too many commands are pending, because
 // concurrent puts of long values can exceed the limit by themselves.
-func (c *cluster) restoreItem(ctx context.Context, item *kv.Item) (*api.CompareAndSwapResponse, error) {
+func (c *clusterServer) restoreItem(ctx context.Context, item *kv.Item) (*api.CompareAndSwapResponse, error) {
 	for {
 		answer, err := c.values.write(ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}})
 		if reason, _ := errorinfo.Reason(err); reason != protocol.Busy || pause(ctx, errorReasonFor(protocol.Busy).retry) != nil {

@@ -23,7 +23,7 @@ func TestARestoreWaitsWhileTooManyCommandsArePending(t *testing.T) {
 	t.Parallel()
 	s := single(t)
 	values := s.cluster.values
-	if _, err := serveOrForward(t.Context(), &gateway{values: values, connections: s.connections, started: time.Now()}, &api.PutRequest{Key: "key"}, values.Put, memberClient.Put); err != nil {
+	if _, err := serveOrForward(t.Context(), &httpGateway{values: values, connections: s.connections, started: time.Now()}, &api.PutRequest{Key: "key"}, values.Put, memberClient.Put); err != nil {
 		t.Fatal(err)
 	}
 	backup := kv.New(1)

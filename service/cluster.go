@@ -22,12 +22,12 @@ import (
 	"github.com/driftless-raft/driftless/server"
 )
 
-// cluster implements [api.ClusterServer]. Clients may repeat all its requests until they succeed.
-type cluster struct {
+// clusterServer implements [api.ClusterServer]. Clients may repeat all its requests until they succeed.
+type clusterServer struct {
 	api.UnimplementedClusterServer
 	server      *server.Server
-	values      *keyValue
-	connections *connections
+	values      *keyValueServer
+	connections *memberConnections
 	limit       *connectionLimit
 	config      *Config
 
@@ -37,7 +37,7 @@ type cluster struct {
 }
 
 // Status implements [api.ClusterServer].
-func (c *cluster) Status(ctx context.Context, _ *api.StatusRequest) (*api.StatusResponse, error) {
+func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.StatusResponse, error) {
 	status, err := c.server.Status(ctx)
 	if err != nil {
 		return nil, clientError(err)
@@ -67,7 +67,7 @@ func (c *cluster) Status(ctx context.Context, _ *api.StatusRequest) (*api.Status
 }
 
 // Bootstrap implements [api.ClusterServer].
-func (c *cluster) Bootstrap(ctx context.Context, r *api.BootstrapRequest) (*api.BootstrapResponse, error) {
+func (c *clusterServer) Bootstrap(ctx context.Context, r *api.BootstrapRequest) (*api.BootstrapResponse, error) {
 	identity := raft.Identity{Cluster: r.GetCluster()}
 	var founders raft.Configuration
 	if r.GetCluster() == 0 || len(r.GetMembers()) > raft.MaxMembers {
@@ -105,7 +105,7 @@ func (c *cluster) Bootstrap(ctx context.Context, r *api.BootstrapRequest) (*api.
 }
 
 // expectRestore closes the gate of an empty server if the cluster is created for a backup.
-func (c *cluster) expectRestore(ctx context.Context, r *api.BootstrapRequest) error {
+func (c *clusterServer) expectRestore(ctx context.Context, r *api.BootstrapRequest) error {
 	const digestBytesMax = 64
 	if r.GetRestore() == nil {
 		return nil
@@ -121,10 +121,12 @@ func (c *cluster) expectRestore(ctx context.Context, r *api.BootstrapRequest) er
 }
 
 // address returns the address at which peers reach this server.
-func (c *cluster) address() string { return cmp.Or(c.config.Server.Advertise, c.server.Address()) }
+func (c *clusterServer) address() string {
+	return cmp.Or(c.config.Server.Advertise, c.server.Address())
+}
 
 // Join implements [api.ClusterServer].
-func (c *cluster) Join(ctx context.Context, r *api.JoinRequest) (*api.JoinResponse, error) {
+func (c *clusterServer) Join(ctx context.Context, r *api.JoinRequest) (*api.JoinResponse, error) {
 	own, err := c.identify(ctx, r)
 	if err != nil {
 		return nil, err
@@ -153,7 +155,7 @@ func (c *cluster) Join(ctx context.Context, r *api.JoinRequest) (*api.JoinRespon
 }
 
 // identify gives an empty server an identity in the cluster of another one. It returns the identity that the server has.
-func (c *cluster) identify(ctx context.Context, r *api.JoinRequest) (raft.Identity, error) {
+func (c *clusterServer) identify(ctx context.Context, r *api.JoinRequest) (raft.Identity, error) {
 	status, err := c.server.Status(ctx)
 	own := status.Identity
 	if err != nil {
@@ -190,7 +192,7 @@ func (c *cluster) identify(ctx context.Context, r *api.JoinRequest) (raft.Identi
 }
 
 // Transfer implements [api.ClusterServer].
-func (c *cluster) Transfer(ctx context.Context, r *api.TransferRequest) (*api.TransferResponse, error) {
+func (c *clusterServer) Transfer(ctx context.Context, r *api.TransferRequest) (*api.TransferResponse, error) {
 	started := false
 	status, err := c.pollStatus(ctx, func(status *server.Status) (bool, error) {
 		switch {
@@ -242,7 +244,7 @@ func notLeaderError(status *server.Status) error {
 }
 
 // Snapshot implements [api.ClusterServer].
-func (c *cluster) Snapshot(ctx context.Context, _ *api.SnapshotRequest) (*api.SnapshotResponse, error) {
+func (c *clusterServer) Snapshot(ctx context.Context, _ *api.SnapshotRequest) (*api.SnapshotResponse, error) {
 	before, err := c.server.Status(ctx)
 	if err != nil {
 		return nil, clientError(err)
@@ -263,7 +265,7 @@ func (c *cluster) Snapshot(ctx context.Context, _ *api.SnapshotRequest) (*api.Sn
 }
 
 // FinalizeUpgrade implements [api.ClusterServer].
-func (c *cluster) FinalizeUpgrade(ctx context.Context, _ *api.FinalizeUpgradeRequest) (*api.FinalizeUpgradeResponse, error) {
+func (c *clusterServer) FinalizeUpgrade(ctx context.Context, _ *api.FinalizeUpgradeRequest) (*api.FinalizeUpgradeResponse, error) {
 	started, response := time.Now(), &api.FinalizeUpgradeResponse{}
 	err := poll(ctx, func() (done bool, err error) {
 		response.Release, err = c.server.FinalizeUpgrade(ctx)

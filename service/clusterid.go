@@ -12,13 +12,13 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// A clusterCheck refuses requests for another cluster, and names this server's cluster in its own requests to others.
+// A clusterIDCheck refuses requests for another cluster, and names this server's cluster in its own requests to others.
 // A member's address may belong to a server of another cluster, because it was reassigned or mistyped, and nothing may
 // be carried out there.
-type clusterCheck struct{ *keyValue }
+type clusterIDCheck struct{ *keyValueServer }
 
 // admit returns an error if a request is for another cluster. Status is for everyone: it tells which cluster this is.
-func (c clusterCheck) admit(ctx context.Context, method string) error {
+func (c clusterIDCheck) admit(ctx context.Context, method string) error {
 	values := metadata.ValueFromIncomingContext(ctx, protocol.ClusterMetadata)
 	if len(values) == 0 || method == api.Cluster_Status_FullMethodName {
 		return nil
@@ -31,14 +31,14 @@ func (c clusterCheck) admit(ctx context.Context, method string) error {
 	return err
 }
 
-func (c clusterCheck) unary(ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+func (c clusterIDCheck) unary(ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	if err := c.admit(ctx, call.FullMethod); err != nil {
 		return nil, err
 	}
 	return handle(ctx, request)
 }
 
-func (c clusterCheck) stream(service any, stream grpc.ServerStream, call *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+func (c clusterIDCheck) stream(service any, stream grpc.ServerStream, call *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 	if err := c.admit(stream.Context(), call.FullMethod); err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func (c clusterCheck) stream(service any, stream grpc.ServerStream, call *grpc.S
 }
 
 // withCluster names the cluster in a request to another server, unless this server has none yet and asks to join.
-func (c clusterCheck) withCluster(ctx context.Context) context.Context {
+func (c clusterIDCheck) withCluster(ctx context.Context) context.Context {
 	own, err := c.cluster(ctx)
 	if err != nil {
 		return ctx
@@ -55,7 +55,7 @@ func (c clusterCheck) withCluster(ctx context.Context) context.Context {
 }
 
 // dialOptions apply withCluster to all requests of a connection.
-func (c clusterCheck) dialOptions() []grpc.DialOption {
+func (c clusterIDCheck) dialOptions() []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithUnaryInterceptor(func(ctx context.Context, method string, request, response any, to *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
 			return invoke(c.withCluster(ctx), method, request, response, to, options...)

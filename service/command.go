@@ -11,7 +11,7 @@ import (
 )
 
 // commandOf checks a write and returns its command. The first byte is left free for the server's header.
-func (k *keyValue) commandOf(w write, codec sessionCodec) ([]byte, error) {
+func (k *keyValueServer) commandOf(w write, codec sessionCodec) ([]byte, error) {
 	_, isForProgram := w.(applyOperation)
 	if err := k.checkMachine(isForProgram); err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (k *keyValue) commandOf(w write, codec sessionCodec) ([]byte, error) {
 }
 
 // admit returns an error if the state of the cluster forbids a valid write.
-func (k *keyValue) admit(w write, bytes int) error {
+func (k *keyValueServer) admit(w write, bytes int) error {
 	if _, restores := w.(restoreOperation); !restores {
 		if err := k.checkRestored(); err != nil {
 			return err

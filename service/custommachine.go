@@ -26,7 +26,7 @@ type customMachine struct {
 func newCustomMachine(program statemachine.Machine) *customMachine {
 	m := &customMachine{program: program}
 	m.Format(&session.Memory{
-		Slots:     make([]session.Slot, programSessions),
+		Slots:     make([]session.TableEntry, programSessions),
 		Responses: make([]byte, programSessions*session.CellBytes(protocol.ResponseBytesMax)),
 	}, program)
 	return m
@@ -40,18 +40,18 @@ func (m *customMachine) Apply(index raft.Index, command []byte) []byte {
 // Freeze implements [statemachine.Freezer].
 func (m *customMachine) Freeze() statemachine.State {
 	state := m.Machine.Freeze()
-	return frozenProgram{state, state.(io.WriterTo), m} //nolint:errcheck // that of sessions is one
+	return frozenCustomMachine{state, state.(io.WriterTo), m} //nolint:errcheck // that of sessions is one
 }
 
-// A frozenProgram names its machine, or [statemachine.Freeze] would have the program measure its state a second time.
-type frozenProgram struct {
+// A frozenCustomMachine names its machine, or [statemachine.Freeze] would have the program measure its state a second time.
+type frozenCustomMachine struct {
 	statemachine.State
 	io.WriterTo
 	machine *customMachine
 }
 
 // Source returns the machine.
-func (f frozenProgram) Source() statemachine.Machine { return f.machine }
+func (f frozenCustomMachine) Source() statemachine.Machine { return f.machine }
 
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *customMachine) LoadFrom(from io.Reader) statemachine.Damage { return m.LoadStream(from) }
@@ -65,7 +65,7 @@ func (m *customMachine) Digest() uint64 {
 }
 
 // checkMachine returns an error if a request is for the store and the server runs a program's machine, or the reverse.
-func (k *keyValue) checkMachine(isForProgram bool) error {
+func (k *keyValueServer) checkMachine(isForProgram bool) error {
 	switch {
 	case isForProgram && k.program == nil:
 		return refuse(protocol.WrongMachine, "this server runs the key-value store, not a program's own state machine")
@@ -76,7 +76,7 @@ func (k *keyValue) checkMachine(isForProgram bool) error {
 }
 
 // Apply implements [api.MachineServer].
-func (k *keyValue) Apply(ctx context.Context, r *api.ApplyRequest) (*api.ApplyResponse, error) {
+func (k *keyValueServer) Apply(ctx context.Context, r *api.ApplyRequest) (*api.ApplyResponse, error) {
 	answer, err := k.write(ctx, applyOperation{r})
 	return answer.GetApply(), err
 }
@@ -118,7 +118,7 @@ type queryOperation struct{ *api.QueryRequest }
 func (queryOperation) method() string { return api.Machine_Query_FullMethodName }
 
 // Query implements [api.MachineServer].
-func (k *keyValue) Query(ctx context.Context, r *api.QueryRequest) (*api.QueryResponse, error) {
+func (k *keyValueServer) Query(ctx context.Context, r *api.QueryRequest) (*api.QueryResponse, error) {
 	if err := k.checkMachine(true); err != nil {
 		return nil, err
 	}

@@ -20,17 +20,17 @@ import (
 	"github.com/driftless-raft/driftless/server"
 )
 
-// A proxy forwards gRPC requests to another member, for clients that can't reach it. Their metadata name the member,
+// A grpcForwarder forwards gRPC requests to another member, for clients that can't reach it. Their metadata name the member,
 // or the leader; see [protocol.ForMetadata]. A forwarded request lacks them, so it is not forwarded again.
-type proxy struct {
-	values      *keyValue
-	connections *connections
+type grpcForwarder struct {
+	values      *keyValueServer
+	connections *memberConnections
 	own         string // this server's client address
 }
 
 // target returns the connection to the member that a request is for, or nil if that is this server. If the member
 // leads, target returns its address, too.
-func (p *proxy) target(ctx context.Context) (connection *grpc.ClientConn, leader string, err error) {
+func (p *grpcForwarder) target(ctx context.Context) (connection *grpc.ClientConn, leader string, err error) {
 	addresses := metadata.ValueFromIncomingContext(ctx, protocol.ForMetadata)
 	if len(addresses) == 0 || addresses[0] == p.own {
 		return nil, "", nil
@@ -60,7 +60,7 @@ func (p *proxy) target(ctx context.Context) (connection *grpc.ClientConn, leader
 }
 
 // unary is a [grpc.UnaryServerInterceptor].
-func (p *proxy) unary(ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+func (p *grpcForwarder) unary(ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	connection, leader, err := p.target(ctx)
 	if err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func forwardingError(ctx context.Context, err error) error {
 }
 
 // stream is a [grpc.StreamServerInterceptor].
-func (p *proxy) stream(service any, client grpc.ServerStream, call *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+func (p *grpcForwarder) stream(service any, client grpc.ServerStream, call *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 	connection, _, err := p.target(client.Context())
 	if err != nil {
 		return err

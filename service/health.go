@@ -11,11 +11,11 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// health implements [grpc_health_v1.HealthServer]. A server is healthy if it has a leader and has applied everything
+// healthServer implements [grpc_health_v1.HealthServer]. A server is healthy if it has a leader and has applied everything
 // committed up to two seconds ago.
-type health struct {
+type healthServer struct {
 	grpc_health_v1.UnimplementedHealthServer
-	values *keyValue
+	values *keyValueServer
 }
 
 const (
@@ -24,7 +24,7 @@ const (
 	healthInterval = time.Second // between the checks for a watcher
 )
 
-func (h *health) status(ctx context.Context) grpc_health_v1.HealthCheckResponse_ServingStatus {
+func (h *healthServer) status(ctx context.Context) grpc_health_v1.HealthCheckResponse_ServingStatus {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	if _, err := h.values.view(ctx, api.Freshness_STALE, healthStaleMs); err != nil {
@@ -34,12 +34,12 @@ func (h *health) status(ctx context.Context) grpc_health_v1.HealthCheckResponse_
 }
 
 // Check implements [grpc_health_v1.HealthServer]. The answer is the same for all services.
-func (h *health) Check(ctx context.Context, _ *grpc_health_v1.HealthCheckRequest) (*grpc_health_v1.HealthCheckResponse, error) {
+func (h *healthServer) Check(ctx context.Context, _ *grpc_health_v1.HealthCheckRequest) (*grpc_health_v1.HealthCheckResponse, error) {
 	return &grpc_health_v1.HealthCheckResponse{Status: h.status(ctx)}, nil
 }
 
 // Watch implements [grpc_health_v1.HealthServer].
-func (h *health) Watch(_ *grpc_health_v1.HealthCheckRequest, stream grpc.ServerStreamingServer[grpc_health_v1.HealthCheckResponse]) error {
+func (h *healthServer) Watch(_ *grpc_health_v1.HealthCheckRequest, stream grpc.ServerStreamingServer[grpc_health_v1.HealthCheckResponse]) error {
 	ctx := stream.Context()
 	ticker := time.NewTicker(healthInterval)
 	defer ticker.Stop()

@@ -17,11 +17,11 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// A gateway serves the store, or a program's machine, to clients that speak HTTP and JSON, such as curl. Clients may use any server: a
+// An httpGateway serves the store, or a program's machine, to clients that speak HTTP and JSON, such as curl. Clients may use any server: a
 // follower forwards requests that only the leader can serve.
-type gateway struct {
-	values      *keyValue
-	connections *connections
+type httpGateway struct {
+	values      *keyValueServer
+	connections *memberConnections
 	origins     allowedOrigins
 	started     time.Time
 }
@@ -33,7 +33,7 @@ const usage = `the paths are /v1/keys/KEY (GET, PUT, DELETE), /v1/keys?prefix=P 
 	`/v1/sessions, /v1/apply, /v1/query (POST) and /health (GET)`
 
 // ServeHTTP implements [http.Handler]. It does not clean paths, because keys may contain any slashes.
-func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if g.origins.answerPreflight(w, r) {
 		return
 	}
@@ -136,7 +136,7 @@ const clusterHeader = "Driftless-Cluster"
 
 // requestedCluster returns the cluster of the parameter ?cluster=, or 0 if the request is for any. It also sets the
 // header that names the server's own cluster.
-func (g *gateway) requestedCluster(ctx context.Context, w http.ResponseWriter, r *http.Request) (uint64, error) {
+func (g *httpGateway) requestedCluster(ctx context.Context, w http.ResponseWriter, r *http.Request) (uint64, error) {
 	if own, err := g.values.cluster(ctx); err == nil { // otherwise the request fails where it needs the cluster
 		w.Header().Set(clusterHeader, fmt.Sprintf("%016x", own))
 	}
@@ -156,7 +156,7 @@ type openedSession struct {
 	Session uint64 `json:"session"`
 }
 
-func (g *gateway) openSession(ctx context.Context) (any, error) {
+func (g *httpGateway) openSession(ctx context.Context) (any, error) {
 	opened, err := serveOrForward(ctx, g, &api.OpenSessionRequest{}, g.values.OpenSession, memberClient.OpenSession)
 	// A bare number says that members may run 0.6.0, which ignores a session's parameters and applies a repeated change again.
 	if err == nil && !isEncoded(opened.GetId()) {
@@ -165,8 +165,8 @@ func (g *gateway) openSession(ctx context.Context) (any, error) {
 	return openedSession{opened.GetId()}, err
 }
 
-func (g *gateway) health(ctx context.Context) (any, error) {
-	server := health{values: g.values}
+func (g *httpGateway) health(ctx context.Context) (any, error) {
+	server := healthServer{values: g.values}
 	if server.status(ctx) != grpc_health_v1.HealthCheckResponse_SERVING {
 		return nil, refuse(protocol.NoLeader, "this server has no leader, or lags behind it")
 	}

@@ -24,7 +24,7 @@ type memberClient struct {
 // context ends, but only if the request has had no effect. If the log is full it retries once: if that does not
 // help, the disks are full, too. It does not retry if there has been no leader for so long that a majority must have
 // failed.
-func serveOrForward[Q, A any](ctx context.Context, g *gateway, request Q, local func(context.Context, Q) (A, error),
+func serveOrForward[Q, A any](ctx context.Context, g *httpGateway, request Q, local func(context.Context, Q) (A, error),
 	remote func(memberClient, context.Context, Q, ...grpc.CallOption) (A, error),
 ) (A, error) {
 	for logFull := 0; ; {
@@ -47,7 +47,7 @@ func serveOrForward[Q, A any](ctx context.Context, g *gateway, request Q, local 
 }
 
 // forward sends a request to the leader.
-func forward[Q, A any](ctx context.Context, g *gateway, leader string, request Q,
+func forward[Q, A any](ctx context.Context, g *httpGateway, leader string, request Q,
 	remote func(memberClient, context.Context, Q, ...grpc.CallOption) (A, error),
 ) (answer A, err error) {
 	connection, err := g.connections.connect(ctx, leader)

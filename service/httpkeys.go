@@ -41,7 +41,7 @@ type readResult struct {
 	Unapplied uint64 `json:"unapplied,omitempty"`
 }
 
-func (g *gateway) get(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
+func (g *httpGateway) get(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
 	request := &api.GetRequest{Key: key}
 	var err error
 	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
@@ -77,7 +77,7 @@ type changeResult struct {
 	Found    *bool  `json:"found,omitempty"`
 }
 
-func (g *gateway) put(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
+func (g *httpGateway) put(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
 	value, err := bodyOf(w, r)
 	if err != nil {
 		return nil, err
@@ -102,7 +102,7 @@ func (g *gateway) put(ctx context.Context, w http.ResponseWriter, r *http.Reques
 	return changeResult{Key: key, Revision: done.GetRevision()}, err
 }
 
-func (g *gateway) delete(ctx context.Context, r *http.Request, key string) (any, error) {
+func (g *httpGateway) delete(ctx context.Context, r *http.Request, key string) (any, error) {
 	switch _, conditional, err := condition(r); {
 	case err != nil:
 		return nil, err
@@ -130,7 +130,7 @@ type page struct {
 	Unapplied uint64 `json:"unapplied,omitempty"`
 }
 
-func (g *gateway) list(ctx context.Context, r *http.Request) (any, error) {
+func (g *httpGateway) list(ctx context.Context, r *http.Request) (any, error) {
 	query := r.URL.Query()
 	request := &api.RangeRequest{Prefix: query.Get("prefix"), After: query.Get("after"), KeysOnly: query.Has("keys")}
 	if limit := query.Get("limit"); limit != "" {
@@ -157,7 +157,7 @@ func (g *gateway) list(ctx context.Context, r *http.Request) (any, error) {
 
 // unapplied returns how many entries of this server's log a stale read does not show. Without a leader, the server
 // does not know whether they are committed.
-func (g *gateway) unapplied(ctx context.Context, freshness api.Freshness) uint64 {
+func (g *httpGateway) unapplied(ctx context.Context, freshness api.Freshness) uint64 {
 	if freshness != api.Freshness_STALE {
 		return 0
 	}

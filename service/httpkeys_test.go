@@ -12,9 +12,9 @@ import (
 func TestAPutWhoseValueNeverArrivesEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clients := newMuxListener(&net.TCPAddr{})
-		values := &keyValue{}
+		values := &keyValueServer{}
 		values.clusterID.Store(1)
-		s := http.Server{Handler: &gateway{values: values}}
+		s := http.Server{Handler: &httpGateway{values: values}}
 		ended := make(chan error, 1)
 		go func() { ended <- s.Serve(clients) }()
 		client, end := net.Pipe()

@@ -9,7 +9,7 @@ import (
 )
 
 // apply passes the body to the program's machine as a command, and answers with its response.
-func (g *gateway) apply(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
+func (g *httpGateway) apply(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
 	if _, conditional, err := condition(r); conditional || err != nil {
 		return refuse(protocol.BadRequest, "a command has no revision, and nothing was applied: put the condition into the command")
 	}
@@ -29,7 +29,7 @@ func (g *gateway) apply(ctx context.Context, w http.ResponseWriter, r *http.Requ
 }
 
 // query passes the body to the program's machine as a question, and answers with its answer.
-func (g *gateway) query(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
+func (g *httpGateway) query(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
 	question, err := bodyOf(w, r)
 	if err != nil {
 		return err

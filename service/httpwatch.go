@@ -14,7 +14,7 @@ import (
 
 // watch answers with a line of JSON for each change, until the client closes the connection. If it needs a leader
 // to find the first revision, it waits for one until the context ends.
-func (g *gateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Request, cluster uint64) {
+func (g *httpGateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Request, cluster uint64) {
 	request := &api.WatchRequest{Prefix: r.URL.Query().Get("prefix"), Cluster: cluster}
 	var err error
 	if request.After, err = watchStart(r); err != nil {

@@ -15,12 +15,12 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// keyValue implements [api.KeyValueServer] and [api.MachineServer], which share sessions, limits and the pipeline.
-type keyValue struct {
+// keyValueServer implements [api.KeyValueServer] and [api.MachineServer], which share sessions, limits and the pipeline.
+type keyValueServer struct {
 	api.UnimplementedKeyValueServer
 	api.UnimplementedMachineServer
 	server       *server.Server
-	machine      *machine        // the store; empty if there is a program
+	machine      *storeMachine   // the store; empty if there is a program
 	program      *customMachine  // nil: the server runs the store
 	ended        <-chan struct{} // closed when the server has ended
 	pending      atomic.Int64    // bytes of commands whose outcome is not known yet
@@ -30,8 +30,8 @@ type keyValue struct {
 	leader       knownLeader
 	bootstrapped atomic.Pointer[time.Time] // when; nil: not since the server was started
 	gate         restoreGate
-	saved        atomic.Pointer[savedEvents] // nil: none
-	quiet        unchangedPrefixes
+	saved        atomic.Pointer[savedWatchHistory] // nil: none
+	quiet        watchProgress
 	quota        int64 // of the store, in bytes; 0: none
 	// awaitsVoters: writes are refused, because the cluster starts with one voter, and too few have joined it.
 	awaitsVoters atomic.Bool
@@ -49,7 +49,7 @@ const (
 )
 
 // cluster returns the number of the server's cluster, which never changes while the server runs.
-func (k *keyValue) cluster(ctx context.Context) (uint64, error) {
+func (k *keyValueServer) cluster(ctx context.Context) (uint64, error) {
 	if cluster := k.clusterID.Load(); cluster != 0 {
 		return cluster, nil
 	}
@@ -68,7 +68,7 @@ func (k *keyValue) cluster(ctx context.Context) (uint64, error) {
 }
 
 // clusterFor is cluster for a request that names the cluster that it is for. 0 stands for any.
-func (k *keyValue) clusterFor(ctx context.Context, requested uint64) (uint64, error) {
+func (k *keyValueServer) clusterFor(ctx context.Context, requested uint64) (uint64, error) {
 	own, err := k.cluster(ctx)
 	if err == nil && requested != 0 && requested != own {
 		err = refuse(protocol.WrongCluster, fmt.Sprintf("this server belongs to cluster %016x, and the request is for cluster %016x", own, requested),
@@ -78,7 +78,7 @@ func (k *keyValue) clusterFor(ctx context.Context, requested uint64) (uint64, er
 }
 
 // write replicates a write, and returns its answer once it is applied.
-func (k *keyValue) write(ctx context.Context, w write) (*api.Answer, error) {
+func (k *keyValueServer) write(ctx context.Context, w write) (*api.Answer, error) {
 	cluster, err := k.cluster(ctx)
 	if _, restores := w.(restoreOperation); err == nil && !restores {
 		err = k.awaitRestored(ctx)
@@ -98,7 +98,7 @@ func (k *keyValue) write(ctx context.Context, w write) (*api.Answer, error) {
 }
 
 // propose replicates a command, unless too many are pending.
-func (k *keyValue) propose(ctx context.Context, command []byte) ([]byte, error) {
+func (k *keyValueServer) propose(ctx context.Context, command []byte) ([]byte, error) {
 	if !k.addPending(command) {
 		return nil, tooManyPending()
 	}
@@ -112,7 +112,7 @@ func (k *keyValue) propose(ctx context.Context, command []byte) ([]byte, error) 
 }
 
 // addPending counts a command as pending, or returns false if that would exceed the limit.
-func (k *keyValue) addPending(command []byte) bool {
+func (k *keyValueServer) addPending(command []byte) bool {
 	if k.pending.Add(int64(len(command))) > pendingBytesMax {
 		k.removePending(command)
 		return false
@@ -120,14 +120,14 @@ func (k *keyValue) addPending(command []byte) bool {
 	return true
 }
 
-func (k *keyValue) removePending(command []byte) { k.pending.Add(-int64(len(command))) }
+func (k *keyValueServer) removePending(command []byte) { k.pending.Add(-int64(len(command))) }
 
 func tooManyPending() error {
 	return refuse(protocol.Busy, fmt.Sprintf("commands of more than %d bytes are pending", pendingBytesMax))
 }
 
 // acquire waits until the server can take another request. The caller then calls release.
-func (k *keyValue) acquire(ctx context.Context) error {
+func (k *keyValueServer) acquire(ctx context.Context) error {
 	select {
 	case k.inProgress <- struct{}{}:
 		return nil
@@ -138,10 +138,10 @@ func (k *keyValue) acquire(ctx context.Context) error {
 	}
 }
 
-func (k *keyValue) release() { <-k.inProgress }
+func (k *keyValueServer) release() { <-k.inProgress }
 
 // read answers a read.
-func (k *keyValue) read(ctx context.Context, r read) (*api.Answer, error) {
+func (k *keyValueServer) read(ctx context.Context, r read) (*api.Answer, error) {
 	view, err := k.viewFor(ctx, r)
 	if err != nil {
 		return nil, err
@@ -154,7 +154,7 @@ func (k *keyValue) read(ctx context.Context, r read) (*api.Answer, error) {
 }
 
 // viewFor checks a read, and waits for a state of the store that is fresh enough for it.
-func (k *keyValue) viewFor(ctx context.Context, r read) (kv.View, error) {
+func (k *keyValueServer) viewFor(ctx context.Context, r read) (kv.View, error) {
 	if err := cmp.Or(k.checkMachine(false), r.check()); err != nil {
 		return kv.View{}, err
 	}
@@ -177,14 +177,14 @@ func itemOf(item *kv.Item) *api.Item {
 }
 
 // view returns the store's state, once it has the given freshness.
-func (k *keyValue) view(ctx context.Context, freshness api.Freshness, staleMs uint32) (kv.View, error) {
+func (k *keyValueServer) view(ctx context.Context, freshness api.Freshness, staleMs uint32) (kv.View, error) {
 	var view kv.View
 	err := k.readMachine(ctx, freshness, staleMs, func() { view = k.machine.view() })
 	return view, err
 }
 
 // readMachine calls a function in the server's goroutine, once the machine has the given freshness.
-func (k *keyValue) readMachine(ctx context.Context, freshness api.Freshness, staleMs uint32, look func()) error {
+func (k *keyValueServer) readMachine(ctx context.Context, freshness api.Freshness, staleMs uint32, look func()) error {
 	_, err := k.cluster(ctx)
 	if err == nil {
 		err = k.acquire(ctx)

@@ -9,7 +9,7 @@ import (
 )
 
 func TestCommandsBeyondTheLimitForPendingOnesAreRefused(t *testing.T) {
-	var k keyValue
+	var k keyValueServer
 	k.clusterID.Store(1)
 	k.pending.Store(pendingBytesMax)
 	_, err := k.Put(t.Context(), &api.PutRequest{Key: "key"})

@@ -49,7 +49,7 @@ func leaderAddress(status *server.Status) string {
 
 // whileLeading returns a context for a request to the leader at an address. It ends some time after another server
 // has become the leader, with a cause that names both.
-func (k *keyValue) whileLeading(ctx context.Context, address string) (context.Context, context.CancelFunc) {
+func (k *keyValueServer) whileLeading(ctx context.Context, address string) (context.Context, context.CancelFunc) {
 	return untilReplaced(ctx, address, func(ctx context.Context) string { return k.leader.check(ctx, k.server) })
 }
 

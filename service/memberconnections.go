@@ -23,8 +23,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// connections are those to the services of other members, for forwarded requests.
-type connections struct {
+// memberConnections lead to the services of other members, for forwarded requests.
+type memberConnections struct {
 	security  credentials.TransportCredentials
 	options   []grpc.DialOption
 	mutex     sync.Mutex
@@ -34,8 +34,8 @@ type connections struct {
 // connectionsMax is how many connections are kept: more than a cluster has members.
 const connectionsMax = 32
 
-func newConnections(settings func() *tls.Config, options ...grpc.DialOption) *connections {
-	c := &connections{security: insecure.NewCredentials(), options: options, byAddress: map[string]*grpc.ClientConn{}}
+func newConnections(settings func() *tls.Config, options ...grpc.DialOption) *memberConnections {
+	c := &memberConnections{security: insecure.NewCredentials(), options: options, byAddress: map[string]*grpc.ClientConn{}}
 	if settings != nil {
 		c.security = reloadedCredentials{protocol.Credentials(settings()), settings}
 	}
@@ -57,7 +57,7 @@ func (r reloadedCredentials) ClientHandshake(ctx context.Context, authority stri
 func (r reloadedCredentials) Clone() credentials.TransportCredentials { return r }
 
 // at returns the connection to an address, which may not be open yet.
-func (c *connections) at(address string) (*grpc.ClientConn, error) {
+func (c *memberConnections) at(address string) (*grpc.ClientConn, error) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if c.byAddress == nil {
@@ -85,7 +85,7 @@ func (c *connections) at(address string) (*grpc.ClientConn, error) {
 
 // connect returns the connection to an address once it is open. A request that fails after that may have had an
 // effect; one that was never sent has none.
-func (c *connections) connect(ctx context.Context, address string) (*grpc.ClientConn, error) {
+func (c *memberConnections) connect(ctx context.Context, address string) (*grpc.ClientConn, error) {
 	connection, err := c.at(address)
 	if err != nil {
 		return nil, err
@@ -105,14 +105,14 @@ func (c *connections) connect(ctx context.Context, address string) (*grpc.Client
 }
 
 // closeAll closes all connections. The caller holds the mutex.
-func (c *connections) closeAll() {
+func (c *memberConnections) closeAll() {
 	for address, connection := range c.byAddress {
 		_ = connection.Close()
 		delete(c.byAddress, address)
 	}
 }
 
-func (c *connections) close() {
+func (c *memberConnections) close() {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	c.closeAll()

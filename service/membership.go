@@ -29,7 +29,7 @@ const voterTimeout = time.Second
 type memberChange func(now []server.MemberStatus) ([]server.MemberStatus, error)
 
 // Promote implements [api.ClusterServer].
-func (c *cluster) Promote(ctx context.Context, r *api.PromoteRequest) (*api.PromoteResponse, error) {
+func (c *clusterServer) Promote(ctx context.Context, r *api.PromoteRequest) (*api.PromoteResponse, error) {
 	_, err := c.changeMembers(ctx, func(now []server.MemberStatus) ([]server.MemberStatus, error) {
 		at := slices.IndexFunc(now, func(m server.MemberStatus) bool { return m.ID == raft.ID(r.GetId()) })
 		if at < 0 {
@@ -43,7 +43,7 @@ func (c *cluster) Promote(ctx context.Context, r *api.PromoteRequest) (*api.Prom
 
 // Remove implements [api.ClusterServer]. A leader that is to be removed transfers its leadership first. Then the client
 // has to repeat the request at the new leader, which the error names.
-func (c *cluster) Remove(ctx context.Context, r *api.RemoveRequest) (*api.RemoveResponse, error) {
+func (c *clusterServer) Remove(ctx context.Context, r *api.RemoveRequest) (*api.RemoveResponse, error) {
 	status, err := c.server.Status(ctx)
 	if err != nil {
 		return nil, clientError(err)
@@ -63,7 +63,7 @@ func (c *cluster) Remove(ctx context.Context, r *api.RemoveRequest) (*api.Remove
 }
 
 // changeMembers takes one step after the other until the wanted members are committed.
-func (c *cluster) changeMembers(ctx context.Context, wanted memberChange) (server.Status, error) {
+func (c *clusterServer) changeMembers(ctx context.Context, wanted memberChange) (server.Status, error) {
 	var refused refusedChange
 	started := time.Now()
 	return c.pollStatus(ctx, func(status *server.Status) (bool, error) {
@@ -82,7 +82,7 @@ func (c *cluster) changeMembers(ctx context.Context, wanted memberChange) (serve
 }
 
 // startChange starts a change to other members.
-func (c *cluster) startChange(ctx context.Context, now, members []server.MemberStatus, requested time.Time) error {
+func (c *clusterServer) startChange(ctx context.Context, now, members []server.MemberStatus, requested time.Time) error {
 	switch {
 	case len(members) > raft.MaxMembers:
 		return refuse(protocol.TooManyMembers, fmt.Sprintf("the cluster has %d members, which is the maximum", raft.MaxMembers))
@@ -121,7 +121,7 @@ func (c *refusedChange) check(refusal error, status *server.Status, members []se
 
 // contactTimeout is how long it takes a leader to notice that a voter is silent. To remove another voter before could
 // stop the cluster for good.
-func (c *cluster) contactTimeout() time.Duration {
+func (c *clusterServer) contactTimeout() time.Duration {
 	return cmp.Or(c.config.Server.ElectionTimeout, 500*time.Millisecond) // the server's default
 }
 

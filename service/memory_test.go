@@ -50,7 +50,7 @@ func TestUnreadAnswersKeepNoValuesInMemory(t *testing.T) {
 	}
 
 	values := s.cluster.values
-	patient := &gateway{values: values, connections: s.connections, started: time.Now()} // the server first has to elect itself
+	patient := &httpGateway{values: values, connections: s.connections, started: time.Now()} // the server first has to elect itself
 	var stored []weak.Pointer[byte]
 	for i := range 40 {
 		put := &api.PutRequest{Key: "key", Value: bytes.Repeat([]byte{byte(i)}, 256<<10)}

@@ -60,7 +60,7 @@ func operationOf(q *api.Question) operation {
 }
 
 // Put implements [api.KeyValueServer].
-func (k *keyValue) Put(ctx context.Context, r *api.PutRequest) (*api.PutResponse, error) {
+func (k *keyValueServer) Put(ctx context.Context, r *api.PutRequest) (*api.PutResponse, error) {
 	answer, err := k.write(ctx, putOperation{r})
 	return answer.GetPut(), err
 }
@@ -83,7 +83,7 @@ func (putOperation) answer(response []byte) (*api.Answer, error) {
 }
 
 // Delete implements [api.KeyValueServer].
-func (k *keyValue) Delete(ctx context.Context, r *api.DeleteRequest) (*api.DeleteResponse, error) {
+func (k *keyValueServer) Delete(ctx context.Context, r *api.DeleteRequest) (*api.DeleteResponse, error) {
 	answer, err := k.write(ctx, deleteOperation{r})
 	return answer.GetDelete(), err
 }
@@ -107,7 +107,7 @@ func (deleteOperation) answer(response []byte) (*api.Answer, error) {
 }
 
 // CompareAndSwap implements [api.KeyValueServer].
-func (k *keyValue) CompareAndSwap(ctx context.Context, r *api.CompareAndSwapRequest) (*api.CompareAndSwapResponse, error) {
+func (k *keyValueServer) CompareAndSwap(ctx context.Context, r *api.CompareAndSwapRequest) (*api.CompareAndSwapResponse, error) {
 	answer, err := k.write(ctx, swapOperation{r})
 	return answer.GetCompareAndSwap(), err
 }
@@ -130,7 +130,7 @@ func (swapOperation) answer(response []byte) (*api.Answer, error) {
 }
 
 // Get implements [api.KeyValueServer].
-func (k *keyValue) Get(ctx context.Context, r *api.GetRequest) (*api.GetResponse, error) {
+func (k *keyValueServer) Get(ctx context.Context, r *api.GetRequest) (*api.GetResponse, error) {
 	answer, err := k.read(ctx, getOperation{r})
 	return answer.GetGet(), err
 }
@@ -150,7 +150,7 @@ func (o getOperation) answer(view kv.View, _ uint64) *api.Answer {
 }
 
 // Range implements [api.KeyValueServer].
-func (k *keyValue) Range(ctx context.Context, r *api.RangeRequest) (*api.RangeResponse, error) {
+func (k *keyValueServer) Range(ctx context.Context, r *api.RangeRequest) (*api.RangeResponse, error) {
 	answer, err := k.read(ctx, rangeOperation{r})
 	return answer.GetRange(), err
 }
@@ -194,7 +194,7 @@ func (o rangeOperation) answer(view kv.View, cluster uint64) *api.Answer {
 	return &api.Answer{Response: &api.Answer_Range{Range: page}}
 }
 
-// An openSessionOperation is a command for the table of sessions, not for the store: see [keyValue.OpenSession].
+// An openSessionOperation is a command for the table of sessions, not for the store: see [keyValueServer.OpenSession].
 type openSessionOperation struct{ *api.OpenSessionRequest }
 
 func (openSessionOperation) method() string { return api.KeyValue_OpenSession_FullMethodName }

@@ -28,7 +28,7 @@ const queriesMax = 128
 // A pipeline answers the requests of one stream. Nearly all of them are calls of the server, which need no goroutine
 // each.
 type pipeline struct {
-	values     *keyValue
+	values     *keyValueServer
 	stream     grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]
 	calls      *server.Calls
 	inProgress chan struct{} // holds an element for each request whose answer is not sent
@@ -51,7 +51,7 @@ type pipelinedRequest struct {
 }
 
 // Pipeline implements [api.KeyValueServer].
-func (k *keyValue) Pipeline(stream grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]) error {
+func (k *keyValueServer) Pipeline(stream grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]) error {
 	p := &pipeline{values: k, stream: stream, inProgress: make(chan struct{}, pipelinedMax), ready: make(chan struct{}, 1)}
 	p.queries = make(chan struct{}, queriesMax)
 	p.calls = k.server.Calls(p.callsDone)

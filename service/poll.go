@@ -33,7 +33,7 @@ func poll(ctx context.Context, step func() (done bool, err error)) error {
 }
 
 // pollStatus is poll for a step that depends on the server's status. It returns the last status.
-func (c *cluster) pollStatus(ctx context.Context, step func(*server.Status) (done bool, err error)) (server.Status, error) {
+func (c *clusterServer) pollStatus(ctx context.Context, step func(*server.Status) (done bool, err error)) (server.Status, error) {
 	var status server.Status
 	err := poll(ctx, func() (done bool, err error) {
 		if status, err = c.server.Status(ctx); err != nil {

@@ -37,7 +37,7 @@ type storingOperation interface {
 
 // checkQuota returns an error if a write would make the store grow beyond the quota. The leader decides before it proposes the
 // command, so members may have different quotas, and still apply the same log.
-func (k *keyValue) checkQuota(w write, bytes int) error {
+func (k *keyValueServer) checkQuota(w write, bytes int) error {
 	if k.quota == 0 {
 		return nil
 	}

@@ -73,7 +73,7 @@ func (g *restoreGate) close(cluster uint64, backup *api.BackupSummary) error {
 }
 
 // restoreRecord returns the record of this server's cluster, or nil. A bootstrap that failed may have left another's.
-func (k *keyValue) restoreRecord() *restoreRecord {
+func (k *keyValueServer) restoreRecord() *restoreRecord {
 	if record := k.gate.record.Load(); record != nil && record.Cluster == k.clusterID.Load() {
 		return record
 	}
@@ -81,8 +81,8 @@ func (k *keyValue) restoreRecord() *restoreRecord {
 }
 
 // checkRestored returns an error unless this server has applied all of the restore. The caller has called
-// [keyValue.cluster].
-func (k *keyValue) checkRestored() error {
+// [keyValueServer.cluster].
+func (k *keyValueServer) checkRestored() error {
 	record := k.restoreRecord()
 	if record == nil || record.Complete {
 		return nil
@@ -99,7 +99,7 @@ func (k *keyValue) checkRestored() error {
 }
 
 // awaitRestored is checkRestored for a server that may lag behind.
-func (k *keyValue) awaitRestored(ctx context.Context) error {
+func (k *keyValueServer) awaitRestored(ctx context.Context) error {
 	if _, err := k.cluster(ctx); err != nil || k.checkRestored() == nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (k *keyValue) awaitRestored(ctx context.Context) error {
 }
 
 // checkSource returns an error if the cluster waits for another backup than the one that is being restored.
-func (k *keyValue) checkSource(ctx context.Context, backup *api.BackupSummary) error {
+func (k *keyValueServer) checkSource(ctx context.Context, backup *api.BackupSummary) error {
 	err := k.awaitRestored(ctx)
 	if reason, _ := errorinfo.Reason(err); reason != protocol.Restoring && (err != nil || backup == nil) {
 		return err

@@ -94,13 +94,13 @@ const (
 // A Service is a server that serves clients. Its methods may be called by any goroutine.
 type Service struct {
 	server      *server.Server
-	cluster     *cluster
+	cluster     *clusterServer
 	logger      *slog.Logger
 	mux         *protocolMux
 	grpc        *grpc.Server
 	http        *http.Server
-	gateway     *gateway
-	connections *connections
+	gateway     *httpGateway
+	connections *memberConnections
 	autoJoin    *autoJoin          // nil without Config.Members
 	cancel      context.CancelFunc // ends the mux, the monitor and autoJoin
 	tasks       sync.WaitGroup
@@ -137,7 +137,7 @@ func New(config *Config) (*Service, error) {
 		c.Events = defaultEvents
 	}
 	c.Server.CommandBytes = commandBytes
-	values := &keyValue{inProgress: make(chan struct{}, requestsMax), traces: newTracing(c.Tracing, c.TraceRate)}
+	values := &keyValueServer{inProgress: make(chan struct{}, requestsMax), traces: newTracing(c.Tracing, c.TraceRate)}
 	if values.traces != nil {
 		c.Server.Tracer = values.traces
 	}
@@ -167,7 +167,7 @@ func (c *Config) prepare() error {
 }
 
 // startServer starts the server with the store, or with the program's machine.
-func (k *keyValue) startServer(c *Config) (err error) {
+func (k *keyValueServer) startServer(c *Config) (err error) {
 	if c.Machine != nil {
 		k.machine, k.program = newMachine(1, 1), newCustomMachine(c.Machine)
 		k.server, err = server.New(&c.Server, k.program)
@@ -185,7 +185,7 @@ func (k *keyValue) startServer(c *Config) (err error) {
 }
 
 // serve starts the services for clients.
-func (s *Service) serve(c *Config, values *keyValue) {
+func (s *Service) serve(c *Config, values *keyValueServer) {
 	var ctx context.Context
 	ctx, s.cancel = context.WithCancel(context.Background())
 	ended := make(chan struct{})
@@ -197,10 +197,10 @@ func (s *Service) serve(c *Config, values *keyValue) {
 		c.ForwardTLS = func() *tls.Config { return c.TLS }
 	}
 	values.ended = ended
-	check := clusterCheck{values}
+	check := clusterIDCheck{values}
 	s.connections = newConnections(c.ForwardTLS, check.dialOptions()...)
 	// Forwarded requests carry this server's certificate, which is an operator's: so the client is authorized first.
-	authorized, forwarded := operatorNames(c.Operators), &proxy{values: values, connections: s.connections, own: c.Server.ClientAddress}
+	authorized, forwarded := operatorNames(c.Operators), &grpcForwarder{values: values, connections: s.connections, own: c.Server.ClientAddress}
 	s.grpc = grpc.NewServer(
 		grpc.MaxConcurrentStreams(streamsMax), grpc.MaxRecvMsgSize(messageBytes), grpc.ConnectionTimeout(detectTimeout),
 		grpc.StaticStreamWindowSize(windowBytes), grpc.StaticConnWindowSize(windowBytes),
@@ -212,11 +212,11 @@ func (s *Service) serve(c *Config, values *keyValue) {
 	)
 	api.RegisterKeyValueServer(s.grpc, values)
 	api.RegisterMachineServer(s.grpc, values)
-	s.cluster = &cluster{server: s.server, values: values, connections: s.connections, limit: s.mux.limit, config: c}
+	s.cluster = &clusterServer{server: s.server, values: values, connections: s.connections, limit: s.mux.limit, config: c}
 	api.RegisterClusterServer(s.grpc, s.cluster)
-	grpc_health_v1.RegisterHealthServer(s.grpc, &health{values: values})
+	grpc_health_v1.RegisterHealthServer(s.grpc, &healthServer{values: values})
 	reflection.Register(s.grpc)
-	s.gateway = &gateway{values: values, connections: s.connections, origins: c.Origins, started: time.Now()}
+	s.gateway = &httpGateway{values: values, connections: s.connections, origins: c.Origins, started: time.Now()}
 	s.http = &http.Server{
 		Handler:           withHostCheck(s.gateway, c, s.mux.listener.Addr()),
 		ReadHeaderTimeout: detectTimeout, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,

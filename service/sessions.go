@@ -61,7 +61,7 @@ func (c sessionCodec) decode(s *api.Session) (index, sequence uint64, err error)
 }
 
 // OpenSession implements [api.KeyValueServer].
-func (k *keyValue) OpenSession(ctx context.Context, _ *api.OpenSessionRequest) (*api.OpenSessionResponse, error) {
+func (k *keyValueServer) OpenSession(ctx context.Context, _ *api.OpenSessionRequest) (*api.OpenSessionResponse, error) {
 	if err := k.awaitRestored(ctx); err != nil {
 		return nil, err
 	}

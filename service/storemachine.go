@@ -30,9 +30,9 @@ const (
 	headerBytes  = 1 + session.HeaderBytes + 16
 )
 
-// A machine is the store with a table of sessions. Commands reach the store directly or in a session. A snapshot holds
+// A storeMachine is the store with a table of sessions. Commands reach the store directly or in a session. A snapshot holds
 // both.
-type machine struct {
+type storeMachine struct {
 	session.Machine
 	store       *kv.Store
 	storedBytes atomic.Int64 // the size of a snapshot of the store
@@ -41,8 +41,8 @@ type machine struct {
 	change chan struct{} // closed by the next change; nil: no goroutine waits for it
 }
 
-func newMachine(events, sessions int) *machine {
-	m := &machine{store: kv.New(events)}
+func newMachine(events, sessions int) *storeMachine {
+	m := &storeMachine{store: kv.New(events)}
 	m.Machine = withSessions(m.store, sessions)
 	return m
 }
@@ -51,14 +51,14 @@ func newMachine(events, sessions int) *machine {
 func withSessions(store *kv.Store, sessions int) session.Machine {
 	var m session.Machine
 	m.Format(&session.Memory{
-		Slots:     make([]session.Slot, sessions),
+		Slots:     make([]session.TableEntry, sessions),
 		Responses: make([]byte, sessions*session.CellBytes(kv.ResponseBytes)),
 	}, streamedStore{store})
 	return m
 }
 
 // Apply implements [statemachine.Machine].
-func (m *machine) Apply(index raft.Index, command []byte) []byte {
+func (m *storeMachine) Apply(index raft.Index, command []byte) []byte {
 	m.mutex.Lock()
 	defer m.changed()
 	return dispatch(index, command, m.store, &m.Machine)
@@ -76,10 +76,10 @@ func dispatch(index raft.Index, command []byte, inner statemachine.Machine, sess
 }
 
 // Digest implements [statemachine.Digester].
-func (m *machine) Digest() uint64 { return m.store.Digest() }
+func (m *storeMachine) Digest() uint64 { return m.store.Digest() }
 
 // Load implements [statemachine.Machine]. If the snapshot has memory for more sessions, so has the machine then.
-func (m *machine) Load(from []byte) statemachine.Damage {
+func (m *storeMachine) Load(from []byte) statemachine.Damage {
 	m.mutex.Lock()
 	defer m.changed()
 	damage := m.Machine.Load(from)
@@ -92,7 +92,7 @@ func (m *machine) Load(from []byte) statemachine.Damage {
 }
 
 // LoadFrom implements [statemachine.StreamLoader].
-func (m *machine) LoadFrom(from io.Reader) statemachine.Damage {
+func (m *storeMachine) LoadFrom(from io.Reader) statemachine.Damage {
 	m.mutex.Lock()
 	defer m.changed()
 	in := bufio.NewReader(from)
@@ -105,7 +105,7 @@ func (m *machine) LoadFrom(from io.Reader) statemachine.Damage {
 
 // enlargedFor returns a machine with the same store and memory for the sessions of a snapshot, or nil if that does not
 // have more sessions than usual.
-func (m *machine) enlargedFor(snapshot []byte) *session.Machine {
+func (m *storeMachine) enlargedFor(snapshot []byte) *session.Machine {
 	sessions := session.CapacityOf(snapshot)
 	if sessions <= sessionsMax || sessions > snapshotSessionsMax {
 		return nil
@@ -121,7 +121,7 @@ type streamedStore struct{ *kv.Store }
 func (s streamedStore) LoadFrom(from io.Reader) statemachine.Damage { return s.LoadStream(from) }
 
 // changed ends a change: it notifies the goroutines that wait for one, and unlocks the machine.
-func (m *machine) changed() {
+func (m *storeMachine) changed() {
 	m.storedBytes.Store(int64(m.store.SnapshotBytes()))
 	if m.change != nil {
 		close(m.change)
@@ -131,7 +131,7 @@ func (m *machine) changed() {
 }
 
 // nextChange returns a channel that is closed by the next change.
-func (m *machine) nextChange() <-chan struct{} {
+func (m *storeMachine) nextChange() <-chan struct{} {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	if m.change == nil {
@@ -141,14 +141,14 @@ func (m *machine) nextChange() <-chan struct{} {
 }
 
 // view returns the present state of the store. Any goroutine may call it.
-func (m *machine) view() kv.View {
+func (m *storeMachine) view() kv.View {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	return m.store.View()
 }
 
 // Freeze implements [statemachine.Freezer].
-func (m *machine) Freeze() statemachine.State {
+func (m *storeMachine) Freeze() statemachine.State {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	return m.Machine.Freeze()

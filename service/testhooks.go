@@ -12,15 +12,15 @@ import (
 // These methods are for package servicetest, which reaches them through [Service.Cluster] and checks them after each test.
 
 // InUse returns by name the counters that limit requests. They are zero while there is no request.
-func (c *cluster) InUse() map[string]int64 {
+func (c *clusterServer) InUse() map[string]int64 {
 	return map[string]int64{"pending bytes": c.values.pending.Load(), "unary requests": int64(len(c.values.inProgress))}
 }
 
 // OpenConnections returns how many connections of clients count towards their limit.
-func (c *cluster) OpenConnections() int64 { return c.limit.open.Load() }
+func (c *clusterServer) OpenConnections() int64 { return c.limit.open.Load() }
 
 // StateHash returns a hash of a snapshot of the state machine and its sessions.
-func (c *cluster) StateHash(ctx context.Context) (string, error) {
+func (c *clusterServer) StateHash(ctx context.Context) (string, error) {
 	var machine statemachine.Machine = c.values.machine
 	if c.values.program != nil {
 		machine = c.values.program

@@ -32,13 +32,13 @@ const (
 )
 
 // Watch implements [api.KeyValueServer].
-func (k *keyValue) Watch(r *api.WatchRequest, stream grpc.ServerStreamingServer[api.WatchResponse]) error {
+func (k *keyValueServer) Watch(r *api.WatchRequest, stream grpc.ServerStreamingServer[api.WatchResponse]) error {
 	return k.watch(stream.Context(), r, false, stream.Send)
 }
 
 // A watcher pulls its changes from the store's history, so that a slow watcher costs no more than a fast one.
 type watcher struct {
-	*keyValue
+	*keyValueServer
 	prefix  string
 	after   uint64 // all changes up to this revision are sent, or of other keys
 	sent    uint64 // the revision of the last response
@@ -50,12 +50,12 @@ type watcher struct {
 
 // watch sends changes until the context or the server ends, sending fails, or the watcher is too slow. The last send
 // may still be in progress when it returns.
-func (k *keyValue) watch(ctx context.Context, r *api.WatchRequest, keepAlive bool, send func(*api.WatchResponse) error) error {
+func (k *keyValueServer) watch(ctx context.Context, r *api.WatchRequest, keepAlive bool, send func(*api.WatchResponse) error) error {
 	after, err := k.firstRevision(ctx, r)
 	if err != nil {
 		return err
 	}
-	w := watcher{keyValue: k, prefix: r.GetPrefix(), after: k.quiet.skip(r.GetPrefix(), after), matched: after, keepAlive: keepAlive}
+	w := watcher{keyValueServer: k, prefix: r.GetPrefix(), after: k.quiet.skip(r.GetPrefix(), after), matched: after, keepAlive: keepAlive}
 	responses, failed := make(chan *api.WatchResponse), make(chan error, 1)
 	defer close(responses)
 	go func() {
@@ -71,7 +71,7 @@ func (k *keyValue) watch(ctx context.Context, r *api.WatchRequest, keepAlive boo
 
 // firstRevision returns the revision after which a watch begins. A revision that the store has not reached, or of
 // another cluster, is refused: the watcher would miss all changes until the store reaches it.
-func (k *keyValue) firstRevision(ctx context.Context, r *api.WatchRequest) (uint64, error) {
+func (k *keyValueServer) firstRevision(ctx context.Context, r *api.WatchRequest) (uint64, error) {
 	own, err := k.cluster(ctx)
 	if err := cmp.Or(err, k.checkMachine(false)); err != nil {
 		return 0, err
@@ -142,7 +142,7 @@ func (w *watcher) run(ctx context.Context, responses chan<- *api.WatchResponse, 
 }
 
 // checkLeader returns an error if this server may miss changes for good: it was cut off from the others, or removed.
-func (k *keyValue) checkLeader(ctx context.Context) error {
+func (k *keyValueServer) checkLeader(ctx context.Context) error {
 	if !k.hearsLeader(ctx) && ctx.Err() == nil {
 		return refuse(protocol.NoLeader, "this server has not heard from a leader for a while: continue at another one")
 	}
@@ -150,7 +150,7 @@ func (k *keyValue) checkLeader(ctx context.Context) error {
 }
 
 // hearsLeader reports whether this server has heard from a leader within the last seconds.
-func (k *keyValue) hearsLeader(ctx context.Context) bool {
+func (k *keyValueServer) hearsLeader(ctx context.Context) bool {
 	limited, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	_, err := k.view(limited, api.Freshness_STALE, uint32(leaderSilence.Milliseconds()))
@@ -213,7 +213,7 @@ func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
 func (w *watcher) pull(ctx context.Context, limit int) ([]kv.Event, error) {
 	var forgotten error
 	err := w.server.Read(ctx, raft.Stale, func() {
-		w.events, forgotten = w.keyValue.events(w.events[:0], w.after, limit)
+		w.events, forgotten = w.keyValueServer.events(w.events[:0], w.after, limit)
 	})
 	if err == nil {
 		err = forgotten

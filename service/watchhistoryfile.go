@@ -24,14 +24,14 @@ const eventsFile = "events"
 // savedEventsBytesMax limits the keys and values in the file.
 const savedEventsBytesMax = 64 << 20
 
-// savedEvents are consecutive changes of a cluster.
-type savedEvents struct {
+// A savedWatchHistory holds consecutive changes of a cluster.
+type savedWatchHistory struct {
 	cluster uint64
 	events  []kv.Event
 }
 
 // loadEvents returns the events of the file, or nil.
-func loadEvents(directory string) *savedEvents {
+func loadEvents(directory string) *savedWatchHistory {
 	content, _ := os.ReadFile(filepath.Join(directory, eventsFile))
 	return decodeEvents(content, directoryChecksum(directory))
 }
@@ -49,14 +49,14 @@ func directoryChecksum(directory string) uint32 {
 	return sum.Sum32()
 }
 
-func decodeEvents(content []byte, seed uint32) *savedEvents {
+func decodeEvents(content []byte, seed uint32) *savedWatchHistory {
 	var message api.WatchResponse
 	end := len(content) - crc32.Size
 	if end < 0 || crc32.Update(seed, crc32.IEEETable, content[:end]) != binary.LittleEndian.Uint32(content[end:]) ||
 		proto.Unmarshal(content[:end], &message) != nil || len(message.GetEvents()) == 0 {
 		return nil
 	}
-	saved := &savedEvents{cluster: message.GetCluster()}
+	saved := &savedWatchHistory{cluster: message.GetCluster()}
 	for i, event := range message.GetEvents() {
 		item := event.GetItem()
 		if item.GetRevision() == 0 || i > 0 && item.GetRevision() != saved.events[i-1].Revision+1 {
@@ -68,7 +68,7 @@ func decodeEvents(content []byte, seed uint32) *savedEvents {
 }
 
 // events is [kv.Store.Events] with the saved events in front of the store's. It runs in the server's goroutine.
-func (k *keyValue) events(into []kv.Event, after uint64, limit int) ([]kv.Event, error) {
+func (k *keyValueServer) events(into []kv.Event, after uint64, limit int) ([]kv.Event, error) {
 	into, err := k.machine.store.Events(into, after, limit)
 	forgotten, is := errors.AsType[*kv.CompactedError](err)
 	saved := k.saved.Load()
@@ -88,14 +88,14 @@ func (k *keyValue) events(into []kv.Event, after uint64, limit int) ([]kv.Event,
 }
 
 // dropSavedEvents frees the saved events once the store remembers as many newer ones.
-func (k *keyValue) dropSavedEvents(remembered int) {
+func (k *keyValueServer) dropSavedEvents(remembered int) {
 	if saved := k.saved.Load(); saved != nil && k.machine.view().Revision() > saved.events[len(saved.events)-1].Revision+uint64(remembered) {
 		k.saved.Store(nil)
 	}
 }
 
 // saveEvents writes the file after the server has ended.
-func (k *keyValue) saveEvents(directory string, remembered int) error {
+func (k *keyValueServer) saveEvents(directory string, remembered int) error {
 	revision := k.machine.view().Revision()
 	events, err := k.events(nil, revision-min(revision, uint64(remembered)), remembered)
 	if forgotten, is := errors.AsType[*kv.CompactedError](err); is {

@@ -117,8 +117,8 @@ func TestAWatcherCatchesUpWithoutWaitingForFurtherChanges(t *testing.T) {
 	}
 	writers.Wait()
 	putKeys(t, s, "mine")
-	w, responses := watcher{keyValue: s.cluster.values, prefix: "mine"}, make(chan *api.WatchResponse, 2)
-	w.keyValue = &keyValue{server: w.server, machine: w.machine, ended: closedChannel()} // so that the watcher ends once it waits
+	w, responses := watcher{keyValueServer: s.cluster.values, prefix: "mine"}, make(chan *api.WatchResponse, 2)
+	w.keyValueServer = &keyValueServer{server: w.server, machine: w.machine, ended: closedChannel()} // so that the watcher ends once it waits
 	if _ = w.run(t.Context(), responses, nil); w.matched == 0 {
 		t.Errorf("the watcher waits at revision %d", w.after)
 	}

@@ -2,12 +2,12 @@ package service
 
 import "sync"
 
-// quietPrefixesMax is how many prefixes are remembered. Beyond it, any one is dropped.
-const quietPrefixesMax = 4096
+// watchedPrefixesMax is how many prefixes are remembered. Beyond it, any one is dropped.
+const watchedPrefixesMax = 4096
 
-// unchangedPrefixes remembers for how long watched prefixes had no change. A watcher over HTTP that does not ask for progress
+// watchProgress remembers up to which revision watched prefixes had no change. A watcher over HTTP that does not ask for progress
 // resumes after the last change that it was sent, which the store may have forgotten although nothing was missed.
-type unchangedPrefixes struct {
+type watchProgress struct {
 	mutex sync.Mutex
 	spans map[string]unchangedRange
 }
@@ -15,7 +15,7 @@ type unchangedPrefixes struct {
 // An unchangedRange says that no key of a prefix has changed after one revision and up to another.
 type unchangedRange struct{ after, until uint64 }
 
-func (q *unchangedPrefixes) note(prefix string, span unchangedRange) {
+func (q *watchProgress) note(prefix string, span unchangedRange) {
 	q.mutex.Lock()
 	defer q.mutex.Unlock()
 	known, is := q.spans[prefix]
@@ -26,7 +26,7 @@ func (q *unchangedPrefixes) note(prefix string, span unchangedRange) {
 		span = unchangedRange{min(span.after, known.after), max(span.until, known.until)}
 	case is && span.until < known.until:
 		return
-	case !is && len(q.spans) >= quietPrefixesMax:
+	case !is && len(q.spans) >= watchedPrefixesMax:
 		for other := range q.spans {
 			delete(q.spans, other)
 			break
@@ -36,7 +36,7 @@ func (q *unchangedPrefixes) note(prefix string, span unchangedRange) {
 }
 
 // skip returns the latest revision after which a watch of a prefix has the same changes as after the given one.
-func (q *unchangedPrefixes) skip(prefix string, after uint64) uint64 {
+func (q *watchProgress) skip(prefix string, after uint64) uint64 {
 	q.mutex.Lock()
 	defer q.mutex.Unlock()
 	if span := q.spans[prefix]; span.after <= after {

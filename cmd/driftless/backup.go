@@ -18,7 +18,7 @@ import (
 )
 
 type snapshotCommand struct {
-	target `embed:""`
+	targetCluster `embed:""`
 }
 
 // A snapshotResult is the output of `cluster snapshot` for one server.
@@ -70,9 +70,9 @@ func snapshotAt(ctx context.Context, c *client.Client, one *serverStatus) (*snap
 }
 
 type backupCommand struct {
-	File   string `arg:"" help:"New file, a directory, or - for standard output. In a directory, the file is named after the cluster and its revision."`
-	From   string `placeholder:"HOST:PORT" help:"Back up what this server alone has applied, however old. Last resort when there is no leader any more."`
-	target `embed:"" set:"timeout=Time to wait for each step"`
+	File          string `arg:"" help:"New file, a directory, or - for standard output. In a directory, the file is named after the cluster and its revision."`
+	From          string `placeholder:"HOST:PORT" help:"Back up what this server alone has applied, however old. Last resort when there is no leader any more."`
+	targetCluster `embed:"" set:"timeout=Time to wait for each step"`
 }
 
 // A backupResult is the output of `cluster backup`.
@@ -162,7 +162,7 @@ func (b *backupCommand) save(ctx context.Context, c *client.Client, out io.Write
 	}
 	var err error
 	if b.File == "-" {
-		done.Bytes, err = copyPieces(untimedWriter{out, &b.target}, first, pieces)
+		done.Bytes, err = copyPieces(untimedWriter{out, &b.targetCluster}, first, pieces)
 	} else {
 		done.File, done.Bytes, err = b.download(done.File, first, pieces)
 	}
@@ -187,7 +187,7 @@ func (b *backupCommand) download(name string, piece *api.BackupResponse, more gr
 	if err != nil {
 		return name, 0, &outputError{err}
 	}
-	length, err := copyPieces(untimedWriter{file, &b.target}, piece, more)
+	length, err := copyPieces(untimedWriter{file, &b.targetCluster}, piece, more)
 	if err == nil {
 		name = freeBackupName(name, file.Name())
 	}
@@ -232,7 +232,7 @@ func copyPieces(to io.Writer, piece *api.BackupResponse, more grpc.ServerStreami
 // An untimedWriter suspends --timeout during each write: a slow output is not the cluster's fault.
 type untimedWriter struct {
 	to io.Writer
-	*target
+	*targetCluster
 }
 
 // Write implements [io.Writer].

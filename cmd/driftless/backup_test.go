@@ -53,11 +53,11 @@ func (s *slowFile) Write(piece []byte) (int, error) {
 func TestABackupTimesOutOnlyWithoutProgress(t *testing.T) {
 	for each, whole := range map[time.Duration]bool{9 * time.Second: true, 11 * time.Second: false} {
 		synctest.Test(t, func(t *testing.T) {
-			b := backupCommand{target: target{Timeout: 10 * time.Second, timeoutPerStep: true}}
+			b := backupCommand{targetCluster: targetCluster{Timeout: 10 * time.Second, timeoutPerStep: true}}
 			ctx, end := b.withTimeout(t.Context())
 			defer end()
 			var file slowFile
-			_, err := copyPieces(untimedWriter{&file, &b.target}, &api.BackupResponse{Piece: []byte("first")}, &slowPieces{ctx: ctx, left: 100, each: each})
+			_, err := copyPieces(untimedWriter{&file, &b.targetCluster}, &api.BackupResponse{Piece: []byte("first")}, &slowPieces{ctx: ctx, left: 100, each: each})
 			if whole != (err == nil) || whole != (file.Len() == 5+100*5) {
 				t.Errorf("of pieces that take %v each %d bytes have come, %v", each, file.Len(), err)
 			}
@@ -275,7 +275,7 @@ func TestARepeatedRestoreLeavesAKeyThatIsDeletedMeanwhile(t *testing.T) {
 	}
 	defer c.Close()
 	backup, err := (&restoreCommand{File: file}).read(streams{})
-	again := keyRestore{target: &target{servers: []serverAddress{{1, address(places[0])}}}}
+	again := keyRestore{targetCluster: &targetCluster{servers: []serverAddress{{1, address(places[0])}}}}
 	if err := cmp.Or(err, again.ensureCluster(t.Context(), c, backup, summaryOf(backup))); err != nil {
 		t.Fatal(err)
 	}

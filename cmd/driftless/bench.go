@@ -14,11 +14,11 @@ import (
 
 // benchCommand is `driftless bench`.
 type benchCommand struct {
-	Clients int           `default:"64" placeholder:"N" help:"Number of concurrent callers (${default}). Each sends its next request when it has the answer."`
-	For     time.Duration `default:"10s" placeholder:"TIME" help:"Duration (${default})."`
-	Reads   int           `default:"0" placeholder:"PERCENT" help:"Percentage of requests that read (${default}); the others write."`
-	Bytes   int           `default:"128" placeholder:"BYTES" help:"Size of the values (${default})."`
-	target  `embed:""`
+	Clients       int           `default:"64" placeholder:"N" help:"Number of concurrent callers (${default}). Each sends its next request when it has the answer."`
+	For           time.Duration `default:"10s" placeholder:"TIME" help:"Duration (${default})."`
+	Reads         int           `default:"0" placeholder:"PERCENT" help:"Percentage of requests that read (${default}); the others write."`
+	Bytes         int           `default:"128" placeholder:"BYTES" help:"Size of the values (${default})."`
+	targetCluster `embed:""`
 }
 
 // Help returns the long description for `driftless bench --help`.

@@ -85,9 +85,9 @@ func (f *clusterPlan) bootstrap(ctx context.Context, c *client.Client, server se
 }
 
 type bootstrapCommand struct {
-	Servers []serverAddress `arg:"" placeholder:"ID=HOST:PORT" help:"All first members, each with an ID of your choice and its client address."`
-	Once    string          `placeholder:"NAME" help:"For scripts: a unique name for this cluster. The command can then be repeated until it succeeds, and does nothing if the cluster exists."`
-	target  `embed:""`
+	Servers       []serverAddress `arg:"" placeholder:"ID=HOST:PORT" help:"All first members, each with an ID of your choice and its client address."`
+	Once          string          `placeholder:"NAME" help:"For scripts: a unique name for this cluster. The command can then be repeated until it succeeds, and does nothing if the cluster exists."`
+	targetCluster `embed:""`
 }
 
 // Validate is called by kong.

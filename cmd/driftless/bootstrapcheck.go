@@ -16,7 +16,7 @@ const askOldClusterFor = 2 * time.Second
 
 // checkNotMembers returns an error if a named server is a member of another cluster that has lost its disk. A new cluster
 // on it would receive the writes of some of that cluster's clients.
-func (t *target) checkNotMembers(ctx context.Context, c *client.Client) error {
+func (t *targetCluster) checkNotMembers(ctx context.Context, c *client.Client) error {
 	var addresses []string
 	for _, one := range t.servers {
 		if now, err := awaitStatus(ctx, c, one.address); err != nil || now.GetCluster() != 0 {
@@ -48,7 +48,7 @@ func (t *target) checkNotMembers(ctx context.Context, c *client.Client) error {
 }
 
 // checkNotInContext asks the context's cluster, which knows its members even before it has dialled them, and if they run 0.6.0.
-func (t *target) checkNotInContext(ctx context.Context) error {
+func (t *targetCluster) checkNotInContext(ctx context.Context) error {
 	known, err := loadContext(t.Context)
 	if err != nil {
 		return nil // there is no current cluster

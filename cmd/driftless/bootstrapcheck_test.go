@@ -66,7 +66,7 @@ func TestABootScriptWaitsUntilPeersCanHaveDialled(t *testing.T) {
 	u := newUser(t)
 	places, _ := u.servers(1, 1)
 	c := u.clientOf(places[0])
-	script := &target{servers: []serverAddress{{1, address(places[0])}}}
+	script := &targetCluster{servers: []serverAddress{{1, address(places[0])}}}
 	script.Context = t.Name() // there is no such context
 	if err := script.checkNotMembers(t.Context(), c); err != nil {
 		t.Fatal(err)

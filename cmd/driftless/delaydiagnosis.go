@@ -43,7 +43,7 @@ func (d *delayDiagnosis) latest() string {
 }
 
 // run examines the cluster until the context ends. The first result is ready before the first notice and the timeout.
-func (d *delayDiagnosis) run(ctx context.Context, t *target, known *clusterContext) {
+func (d *delayDiagnosis) run(ctx context.Context, t *targetCluster, known *clusterContext) {
 	step := firstNoticeAfter * 2 / 5
 	if t.Timeout > 0 {
 		step = min(step, t.Timeout*2/5)
@@ -90,7 +90,7 @@ func causeOfDelay(now *clusterStatus, err error) string {
 }
 
 // accompany prints notices while a command is slow. The returned function ends them, and returns the cause, if known.
-func (t *target) accompany(s streams, known *clusterContext) (stop func() string) {
+func (t *targetCluster) accompany(s streams, known *clusterContext) (stop func() string) {
 	if t.endless {
 		return func() string { return "" }
 	}

@@ -26,11 +26,11 @@ var update = flag.Bool("update", false, "write docs/cli.md anew")
 // is declared.
 var printed = map[string]string{
 	"bench": "benchResult", "soak": "Report", "certificates": "certificatesResult",
-	"up": "readyCluster", "version": "versionReport", "sim": "report", "replay": "replayResult", "explain": "explainResult", "explore": "exploration",
+	"up": "readyCluster", "version": "versionReport", "sim": "simReport", "replay": "replayResult", "explain": "explainResult", "explore": "exploreResult",
 	"kv put": "writeResult", "kv get": "item", "kv del": "writeResult", "kv cas": "writeResult", "kv list": "item", "kv watch": "item",
 	"cluster status": "clusterStatus", "cluster bootstrap": "membershipResult", "cluster add": "membershipResult", "cluster replace": "membershipResult",
 	"cluster finalize-upgrade": "finalizeResult", "cluster promote": "membershipResult", "cluster remove": "membershipResult", "cluster transfer": "membershipResult", "cluster snapshot": "snapshotResult",
-	"cluster backup": "backupResult", "cluster restore": "restoreResult", "cluster recover": "recovery", "config check": "configCheckResult", "context list": "contextListResult", "context use": "contextResult", "context add": "contextResult",
+	"cluster backup": "backupResult", "cluster restore": "restoreResult", "cluster recover": "recoverResult", "config check": "configCheckResult", "context list": "contextListResult", "context use": "contextResult", "context add": "contextResult",
 	"check disk": "diskReport", "check clock": "clockReport", "check ports": "portsReport",
 }
 

@@ -115,8 +115,8 @@ func (c *exploreCommand) Run(s streams) error {
 	return nil
 }
 
-// An exploration is the output of `explore`.
-type exploration struct {
+// An exploreResult is the output of `explore`.
+type exploreResult struct {
 	Distinct      uint64   `json:"distinct"`        // states
 	Generated     uint64   `json:"generated"`       // steps that were made
 	Depth         int      `json:"depth"`           // most steps from the first state
@@ -135,8 +135,8 @@ type exploration struct {
 	Core         string `json:"core"`            // the fingerprint of the Raft core
 }
 
-func newExploration(result *explore.Result, watch stopwatch) *exploration {
-	r := &exploration{
+func newExploration(result *explore.Result, watch stopwatch) *exploreResult {
+	r := &exploreResult{
 		Distinct: result.Distinct, Generated: result.Generated, Depth: result.Depth,
 		Seconds:       time.Since(watch.start).Seconds(),
 		CPUSeconds:    (processor.Time() - watch.cpu).Seconds(),
@@ -154,7 +154,7 @@ func newExploration(result *explore.Result, watch stopwatch) *exploration {
 	return r
 }
 
-func (r *exploration) writeText(out io.Writer) {
+func (r *exploreResult) writeText(out io.Writer) {
 	verdict := "all rules hold in all of them"
 	switch {
 	case r.Violations > 0:

@@ -155,7 +155,7 @@ func TestABrokenRuleExitsWithOneAndPrintsThePath(t *testing.T) {
 	if !errors.As(err, &failed) || failed.ExitCode() != exitFailed {
 		t.Fatalf("%v, want exit code %d", err, exitFailed)
 	}
-	var r exploration
+	var r exploreResult
 	if err := json.Unmarshal(out, &r); err != nil {
 		t.Fatalf("%v in %q", err, out)
 	}

@@ -113,9 +113,9 @@ func (s streams) value(given *string, replaces bool) ([]byte, error) {
 }
 
 type putCommand struct {
-	Key    string  `arg:"" help:"Key: 1 to 1,024 bytes of UTF-8."`
-	Value  *string `arg:"" optional:"" help:"Value of up to 1 MiB; read from standard input if omitted. Quote variables: an unset one is no value."`
-	target `embed:""`
+	Key           string  `arg:"" help:"Key: 1 to 1,024 bytes of UTF-8."`
+	Value         *string `arg:"" optional:"" help:"Value of up to 1 MiB; read from standard input if omitted. Quote variables: an unset one is no value."`
+	targetCluster `embed:""`
 }
 
 // Help returns the long description for `driftless kv put --help`.
@@ -139,13 +139,13 @@ func (p *putCommand) Run(s streams) error {
 	})
 }
 
-// freshness holds the flags that choose the kind of read.
-type freshness struct {
+// freshnessFlags holds the flags that choose the kind of read.
+type freshnessFlags struct {
 	Lease bool           `xor:"freshness" help:"Let the leader answer from its lease, if it has one. Linearizable as long as clock drift stays within its --clock-error."`
 	Stale *time.Duration `xor:"freshness" placeholder:"TIME" help:"Read from any server, accepting data up to TIME old, such as 5s, or of any age with 0."`
 }
 
-func (f *freshness) mode() client.Freshness {
+func (f *freshnessFlags) mode() client.Freshness {
 	switch {
 	case f.Stale != nil:
 		return client.Stale(*f.Stale)
@@ -156,9 +156,9 @@ func (f *freshness) mode() client.Freshness {
 }
 
 type getCommand struct {
-	Key       string `arg:"" help:"The key."`
-	freshness `embed:""`
-	target    `embed:""`
+	Key            string `arg:"" help:"The key."`
+	freshnessFlags `embed:""`
+	targetCluster  `embed:""`
 }
 
 // Run prints a value unchanged. On a terminal it adds a newline.
@@ -196,8 +196,8 @@ func (g *getCommand) show(s streams, found *client.Item) error {
 }
 
 type deleteCommand struct {
-	Key    string `arg:"" help:"The key."`
-	target `embed:""`
+	Key           string `arg:"" help:"The key."`
+	targetCluster `embed:""`
 }
 
 // Run removes a key.
@@ -216,10 +216,10 @@ func (d *deleteCommand) Run(s streams) error {
 }
 
 type casCommand struct {
-	Key      string  `arg:"" help:"The key."`
-	Expected uint64  `arg:"" help:"Revision that the key must have; 0 if it must not exist."`
-	Value    *string `arg:"" optional:"" help:"New value; read from standard input if omitted."`
-	target   `embed:""`
+	Key           string  `arg:"" help:"The key."`
+	Expected      uint64  `arg:"" help:"Revision that the key must have; 0 if it must not exist."`
+	Value         *string `arg:"" optional:"" help:"New value; read from standard input if omitted."`
+	targetCluster `embed:""`
 }
 
 // Run stores a value on a condition.
@@ -246,10 +246,10 @@ func (p *casCommand) Run(s streams) error {
 }
 
 type listCommand struct {
-	Prefix    string `arg:"" optional:"" help:"Prefix of the keys (all keys)."`
-	Keys      bool   `help:"Print keys without values."`
-	freshness `embed:""`
-	target    `embed:""`
+	Prefix         string `arg:"" optional:"" help:"Prefix of the keys (all keys)."`
+	Keys           bool   `help:"Print keys without values."`
+	freshnessFlags `embed:""`
+	targetCluster  `embed:""`
 }
 
 // Run prints items page by page. Concurrent changes may or may not appear.

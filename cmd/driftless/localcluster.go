@@ -289,10 +289,10 @@ func (c *localCluster) configure(nodes []localNode) error {
 }
 
 // process runs a node. After each start, the caller makes sure that the node is a member.
-func (c *localCluster) process(n localNode, started func(context.Context)) *process {
+func (c *localCluster) process(n localNode, started func(context.Context)) *serverProcess {
 	name := fmt.Sprintf("node%d", n.id)
 	_ = os.Remove(c.path(name + ".log")) // of the previous run; if that fails, the new log is appended
-	return &process{
+	return &serverProcess{
 		name: fmt.Sprintf("node %d", n.id), log: c.path(name + ".log"), started: started,
 		arguments: []string{"serve", "--with-parent", "--config", c.path(name + ".yaml")},
 	}

@@ -14,9 +14,9 @@ import (
 	"time"
 )
 
-// A process is a server of a local cluster. It is restarted whenever it exits. It stops when its standard input is
+// A serverProcess is a server of a local cluster. It is restarted whenever it exits. It stops when its standard input is
 // closed, so it never outlives its parent.
-type process struct {
+type serverProcess struct {
 	name      string
 	arguments []string
 	log       string                // the path of its log
@@ -31,7 +31,7 @@ const (
 )
 
 // run keeps the process running until the context ends, and reports restarts.
-func (p *process) run(ctx context.Context, notify func(string)) {
+func (p *serverProcess) run(ctx context.Context, notify func(string)) {
 	pause, reported := restartPause, ""
 	for {
 		since := time.Now()
@@ -54,7 +54,7 @@ func (p *process) run(ctx context.Context, notify func(string)) {
 }
 
 // runOnce starts the process and waits until it ends.
-func (p *process) runOnce(ctx context.Context) error {
+func (p *serverProcess) runOnce(ctx context.Context) error {
 	log, err := os.OpenFile(p.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -96,7 +96,7 @@ func withoutSettings(environment []string) []string {
 }
 
 // exitReason returns why the process has ended: its last log line if it exited with an error.
-func (p *process) exitReason(err error) string {
+func (p *serverProcess) exitReason(err error) string {
 	var ended *exec.ExitError
 	if errors.As(err, &ended) && ended.Exited() {
 		if line := lastLine(p.log); line != "" {

@@ -26,9 +26,9 @@ type membershipResult struct {
 func (a *membershipResult) writeText(out io.Writer) { fmt.Fprintln(out, a.message) }
 
 type addCommand struct {
-	Server  serverAddress `arg:"" placeholder:"ID=HOST:PORT" help:"ID that no member has, and the client address of the empty server."`
-	Learner bool          `help:"Add it as a learner, without a vote."`
-	target  `embed:""`
+	Server        serverAddress `arg:"" placeholder:"ID=HOST:PORT" help:"ID that no member has, and the client address of the empty server."`
+	Learner       bool          `help:"Add it as a learner, without a vote."`
+	targetCluster `embed:""`
 }
 
 // Run adds a member.
@@ -38,13 +38,13 @@ func (a *addCommand) Run(s streams) error {
 		if err != nil {
 			return err
 		}
-		return join(ctx, s, c, &a.target, a.Server, &api.JoinRequest{Through: through, Id: a.Server.id, Learner: a.Learner})
+		return join(ctx, s, c, &a.targetCluster, a.Server, &api.JoinRequest{Through: through, Id: a.Server.id, Learner: a.Learner})
 	})
 }
 
 type replaceCommand struct {
-	Server serverAddress `arg:"" placeholder:"ID=HOST:PORT" help:"ID of the member to replace, and the client address of the empty server."`
-	target `embed:""`
+	Server        serverAddress `arg:"" placeholder:"ID=HOST:PORT" help:"ID of the member to replace, and the client address of the empty server."`
+	targetCluster `embed:""`
 }
 
 // Run replaces a member by a new incarnation with the same ID.
@@ -54,12 +54,12 @@ func (r *replaceCommand) Run(s streams) error {
 		if err != nil {
 			return err
 		}
-		return join(ctx, s, c, &r.target, r.Server, &api.JoinRequest{Through: through, Id: r.Server.id})
+		return join(ctx, s, c, &r.targetCluster, r.Server, &api.JoinRequest{Through: through, Id: r.Server.id})
 	})
 }
 
 // join makes an empty server a member.
-func join(ctx context.Context, s streams, c *client.Client, t *target, newMember serverAddress, wanted *api.JoinRequest) error {
+func join(ctx context.Context, s streams, c *client.Client, t *targetCluster, newMember serverAddress, wanted *api.JoinRequest) error {
 	if _, err := awaitStatus(ctx, c, newMember.address); err != nil {
 		return fmt.Errorf("no member was added: no server answers at %s: %s", newMember.address, messageOf(err))
 	}
@@ -121,8 +121,8 @@ func leaderToJoin(ctx context.Context, c *client.Client, servers []string, newMe
 }
 
 type promoteCommand struct {
-	ID     uint32 `arg:"" help:"ID of the learner."`
-	target `embed:""`
+	ID            uint32 `arg:"" help:"ID of the learner."`
+	targetCluster `embed:""`
 }
 
 // Run gives a learner a vote.
@@ -140,9 +140,9 @@ func (p *promoteCommand) Run(s streams) error {
 }
 
 type removeCommand struct {
-	ID     uint32 `arg:"" optional:"" help:"ID of the member. A leader transfers leadership first."`
-	Above  uint32 `placeholder:"ID" help:"For scripts: remove all members with a higher ID instead, if there are any."`
-	target `embed:""`
+	ID            uint32 `arg:"" optional:"" help:"ID of the member. A leader transfers leadership first."`
+	Above         uint32 `placeholder:"ID" help:"For scripts: remove all members with a higher ID instead, if there are any."`
+	targetCluster `embed:""`
 }
 
 // Validate is called by kong.
@@ -203,8 +203,8 @@ func membersLeft(servers []serverStatus) string {
 }
 
 type transferCommand struct {
-	To     uint32 `arg:"" optional:"" help:"ID of the next leader (the other reachable voter with the longest log)."`
-	target `embed:""`
+	To            uint32 `arg:"" optional:"" help:"ID of the next leader (the other reachable voter with the longest log)."`
+	targetCluster `embed:""`
 }
 
 // Run transfers leadership.

@@ -14,10 +14,10 @@ import (
 )
 
 type recoverCommand struct {
-	Directory string          `arg:"" help:"Data directory of a stopped server. It is not changed."`
-	Servers   []serverAddress `arg:"" optional:"" placeholder:"ID=HOST:PORT" help:"Empty servers to create a new cluster of, with the directory's readable keys."`
-	Backup    string          `placeholder:"FILE" help:"Write the readable keys to a new file instead, for 'driftless cluster restore'."`
-	target    `embed:"" set:"timeout=Time to wait for each step"`
+	Directory     string          `arg:"" help:"Data directory of a stopped server. It is not changed."`
+	Servers       []serverAddress `arg:"" optional:"" placeholder:"ID=HOST:PORT" help:"Empty servers to create a new cluster of, with the directory's readable keys."`
+	Backup        string          `placeholder:"FILE" help:"Write the readable keys to a new file instead, for 'driftless cluster restore'."`
+	targetCluster `embed:"" set:"timeout=Time to wait for each step"`
 }
 
 // Help returns the long description for `driftless cluster recover --help`.
@@ -43,8 +43,8 @@ func (r *recoverCommand) Validate() error {
 	return checkDistinctIDs(r.Servers)
 }
 
-// A recovery is the output of `cluster recover`.
-type recovery struct {
+// A recoverResult is the output of `cluster recover`.
+type recoverResult struct {
 	Directory string `json:"directory"`            // the directory that was read
 	Cluster   string `json:"cluster"`              // the server's cluster, in hexadecimal
 	Server    uint32 `json:"server"`               // the server's ID
@@ -63,7 +63,7 @@ type recovery struct {
 	Present   uint64 `json:"present,omitempty"`    // keys that an interrupted attempt or a client had already stored
 }
 
-func (r *recovery) writeText(out io.Writer) {
+func (r *recoverResult) writeText(out io.Writer) {
 	if r.Cluster != clusterName(0) {
 		fmt.Fprintf(out, "%s belongs to server %d of cluster %s. Its last entry is %d, of term %d.\n", r.Directory, r.Server, r.Cluster, r.Last, r.LastTerm)
 	}
@@ -109,7 +109,7 @@ func (r *recoverCommand) Run(s streams) error {
 	switch {
 	case len(r.Servers) > 0:
 		r.servers = r.Servers
-		into := keyRestore{target: &r.target, soleSource: r.Directory}
+		into := keyRestore{targetCluster: &r.targetCluster, soleSource: r.Directory}
 		return into.run(s, left.All, func(done *restoreResult) error {
 			found.Created, found.Restored, found.Present = done.Cluster, done.Restored, done.Present
 			return r.finish(s, found)
@@ -124,8 +124,8 @@ func (r *recoverCommand) Run(s streams) error {
 }
 
 // report describes the salvaged data.
-func (r *recoverCommand) report(left *service.Salvaged) *recovery {
-	found := &recovery{
+func (r *recoverCommand) report(left *service.Salvaged) *recoverResult {
+	found := &recoverResult{
 		Directory: r.Directory, Cluster: clusterName(left.Identity.Cluster), Server: uint32(left.Identity.Self.ID), Term: uint64(left.Term),
 		Committed: uint64(left.Committed), Last: uint64(left.Last), LastTerm: uint64(left.LastTerm), Read: uint64(left.Applied),
 		Keys: uint64(left.All.Items()), Uncertain: differences(left.Certain, left.All), TornBytes: left.TornBytes,
@@ -145,7 +145,7 @@ func (r *recoverCommand) report(left *service.Salvaged) *recovery {
 }
 
 // finish prints what was found, and returns the exit code.
-func (r *recoverCommand) finish(s streams, found *recovery) error {
+func (r *recoverCommand) finish(s streams, found *recoverResult) error {
 	if err := s.print(r.JSON, found); err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
 	}
 	ends[0]()
 
-	var found recovery
+	var found recoverResult
 	if err := json.Unmarshal([]byte(u.mustRun("cluster recover --json "+u.disk(3))), &found); err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
 	fresh, _ := u.servers(4, 1)
 	u.mustRun("context add new " + address(fresh[0]))
 	for range 2 { // the second time everything is there
-		var created recovery
+		var created recoverResult
 		if err := json.Unmarshal([]byte(u.mustRun("cluster recover --json "+u.disk(3)+" "+fresh[0])), &created); err != nil {
 			t.Fatal(err)
 		}

@@ -10,9 +10,9 @@ import (
 )
 
 type restoreCommand struct {
-	File    string          `arg:"" help:"Backup of 'driftless cluster backup', or - for standard input."`
-	Servers []serverAddress `arg:"" optional:"" placeholder:"ID=HOST:PORT" help:"Create a new cluster of these empty servers first: see 'driftless cluster bootstrap'."`
-	target  `embed:"" set:"timeout=Time to wait for each step"`
+	File          string          `arg:"" help:"Backup of 'driftless cluster backup', or - for standard input."`
+	Servers       []serverAddress `arg:"" optional:"" placeholder:"ID=HOST:PORT" help:"Create a new cluster of these empty servers first: see 'driftless cluster bootstrap'."`
+	targetCluster `embed:"" set:"timeout=Time to wait for each step"`
 }
 
 // Help returns the long description for `driftless cluster restore --help`.
@@ -81,6 +81,6 @@ func (r *restoreCommand) Run(s streams) error {
 		return s.fail(exitUsage, err)
 	}
 	r.servers = r.Servers
-	into := keyRestore{target: &r.target}
+	into := keyRestore{targetCluster: &r.targetCluster}
 	return into.run(s, backup, func(done *restoreResult) error { return s.print(r.JSON, done) })
 }

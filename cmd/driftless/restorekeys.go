@@ -19,7 +19,7 @@ import (
 
 // A keyRestore puts keys into a cluster: into a new one if the target names its servers.
 type keyRestore struct {
-	*target
+	*targetCluster
 	soleSource string // names the source if the new cluster must hold nothing else; empty: existing keys may stay
 
 	awaited *api.BackupSummary // the cluster serves no clients until this backup is restored; nil: it does

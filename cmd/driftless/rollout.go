@@ -143,7 +143,7 @@ func currentStatus(ctx context.Context) (*clusterStatus, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := new(target).client(known)
+	c, err := new(targetCluster).client(known)
 	if err != nil {
 		return nil, err
 	}

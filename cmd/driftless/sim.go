@@ -77,7 +77,7 @@ func (c *simCommand) Run(s streams) error {
 	r, sum, states := c.sweep(interrupted, out, s.err)
 	r.measure()
 	if sum.First != nil {
-		r.failure = c.explain(interrupted, sum.First)
+		r.simFailure = c.explain(interrupted, sum.First)
 		r.warn(s.err)
 	}
 	if c.JSON {
@@ -105,7 +105,7 @@ func (c *simCommand) Run(s streams) error {
 }
 
 // sweep runs the seeds, or as many as there is time for.
-func (c *simCommand) sweep(interrupted context.Context, out *bufio.Writer, terminal *os.File) (*report, *sim.Summary, *coverageCurve) {
+func (c *simCommand) sweep(interrupted context.Context, out *bufio.Writer, terminal *os.File) (*simReport, *sim.Summary, *coverageCurve) {
 	watch := stopwatch{start: time.Now(), cpu: processor.Time()}
 	within, last := interrupted, c.Seeds.last
 	bar := progress.New(terminal, c.Seeds.count(), "seeds")

@@ -10,10 +10,10 @@ import (
 )
 
 // runSim is the JSON object that a command prints.
-func runSim(t *testing.T, line string) *report {
+func runSim(t *testing.T, line string) *simReport {
 	t.Helper()
 	code, out, err := command(t, line)
-	var r report
+	var r simReport
 	if failure := json.Unmarshal([]byte(out), &r); failure != nil || code != exitOK {
 		t.Fatalf("driftless %s: exit code %d, %v in %q, stderr %q", line, code, failure, out, err)
 	}
@@ -94,7 +94,7 @@ func TestWhatCouldBeWrittenOfAFailureIsListed(t *testing.T) {
 		"a.tape": "a.tape", "a_test.go.txt": "", "a.tape a-short.tape a_test.go.txt": "a-short.tape",
 	} {
 		var out strings.Builder
-		(&failure{Files: strings.Fields(files)}).writeText(&out)
+		(&simFailure{Files: strings.Fields(files)}).writeText(&out)
 		if _, replay, _ := strings.Cut(out.String(), "replay --verbose "); strings.TrimSpace(replay) != replayed {
 			t.Errorf("of %s: %s", files, out.String())
 		}

@@ -21,8 +21,8 @@ type failureFlags struct {
 	Out        string        `default:"driftless-failures" placeholder:"DIR" help:"Directory for the shrunk failure's recordings and regression test (${default}). An empty name writes none."`
 }
 
-// A failure describes the first seed that failed.
-type failure struct {
+// A simFailure describes the first seed that failed.
+type simFailure struct {
 	ShrunkSteps      int      `json:"shrunk_steps,omitempty"`     // steps of the shrunk failure
 	Story            string   `json:"story,omitempty"`            // a description of these steps
 	Files            []string `json:"files,omitempty"`            // the files written
@@ -33,18 +33,18 @@ type failure struct {
 
 // explain runs a failed seed again, shrinks it and saves the result. If the context ends, it uses the shortest failure
 // so far.
-func (f *failureFlags) explain(c context.Context, failed *sim.Result) *failure {
+func (f *failureFlags) explain(c context.Context, failed *sim.Result) *simFailure {
 	switch {
 	case !f.Shrink:
-		return &failure{}
+		return &simFailure{}
 	case failed.Failure.Rule == "nondeterminism":
-		return &failure{Nondeterministic: failed.Failure.What}
+		return &simFailure{Nondeterministic: failed.Failure.What}
 	}
 	shrunk, err := sim.Shrink(c, failed, f.ShrinkTime)
 	if err != nil {
-		return &failure{Nondeterministic: err.Error()}
+		return &simFailure{Nondeterministic: err.Error()}
 	}
-	summary := &failure{ShrunkSteps: shrunk.Steps, Story: shrunk.Story}
+	summary := &simFailure{ShrunkSteps: shrunk.Steps, Story: shrunk.Story}
 	if f.Out != "" {
 		summary.save(f.Out, shrunk)
 	}
@@ -52,7 +52,7 @@ func (f *failureFlags) explain(c context.Context, failed *sim.Result) *failure {
 }
 
 // save writes the files of a failure. Write errors are only collected, so that they don't hide the failure.
-func (f *failure) save(directory string, s *sim.ShrunkFailure) {
+func (f *simFailure) save(directory string, s *sim.ShrunkFailure) {
 	if err := os.MkdirAll(directory, 0o755); err != nil {
 		f.problems = append(f.problems, err.Error())
 		return
@@ -75,7 +75,7 @@ func writeTape(to io.Writer, t *trace.Tape) error {
 }
 
 // write writes a file atomically, and records its name or the error.
-func (f *failure) write(name string, write func(io.Writer) error) {
+func (f *simFailure) write(name string, write func(io.Writer) error) {
 	if err := writeFile(name, write); err != nil {
 		f.problems = append(f.problems, err.Error())
 		return
@@ -102,7 +102,7 @@ func writeFile(name string, write func(io.Writer) error) error {
 	return nil
 }
 
-func (f *failure) writeText(out io.Writer) {
+func (f *simFailure) writeText(out io.Writer) {
 	switch {
 	case f.Nondeterministic != "":
 		fmt.Fprintf(out, "\n%s.\nA decision is missing from the tape: that is a bug of the simulator.\n", f.Nondeterministic)
@@ -124,7 +124,7 @@ func (f *failure) writeText(out io.Writer) {
 }
 
 // warn prints the write errors.
-func (f *failure) warn(to io.Writer) {
+func (f *simFailure) warn(to io.Writer) {
 	for _, problem := range f.problems {
 		fmt.Fprintf(to, "driftless sim: %s\n", problem)
 	}

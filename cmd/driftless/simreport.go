@@ -15,8 +15,8 @@ import (
 	"github.com/driftless-raft/driftless/sim"
 )
 
-// A report is the output of `sim`.
-type report struct {
+// A simReport is the output of `sim`.
+type simReport struct {
 	Seeds                uint64  `json:"seeds"`                              // the number of seeds run
 	Failed               uint64  `json:"failed"`                             // seeds that broke a rule
 	Messages             uint64  `json:"messages"`                           // delivered between servers
@@ -55,7 +55,7 @@ type report struct {
 	Options     string  `json:"options,omitempty"`     // of that seed
 	Replay      string  `json:"replay,omitempty"`      // the command that runs it again
 
-	*failure // of the first seed that failed
+	*simFailure // of the first seed that failed
 }
 
 // A rareEventCount is how often a rare event occurred.
@@ -66,10 +66,10 @@ type rareEventCount struct {
 	First     *uint64 `json:"first_seed,omitempty"` // in which it occurred
 }
 
-func (c *simCommand) report(sum *sim.Summary, watch stopwatch) *report {
+func (c *simCommand) report(sum *sim.Summary, watch stopwatch) *simReport {
 	cpu := (processor.Time() - watch.cpu).Seconds()
 	milestones := sum.Coverage.Milestones()
-	r := &report{
+	r := &simReport{
 		Seeds: sum.Seeds, Failed: sum.Failed, Messages: sum.Messages,
 		SimulatedSeconds: float64(sum.Simulated) / 1e9,
 		CPUSeconds:       cpu,
@@ -104,7 +104,7 @@ func (c *simCommand) report(sum *sim.Summary, watch stopwatch) *report {
 }
 
 // addRareEvents adds how often each rare event occurred.
-func (r *report) addRareEvents(sum *sim.Summary) {
+func (r *simReport) addRareEvents(sum *sim.Summary) {
 	r.Sometimes = map[string]rareEventCount{}
 	for name, met := range sum.RareEvents() {
 		rare := rareEventCount{Count: met.Count, Seeds: met.Seeds}
@@ -149,7 +149,7 @@ const (
 
 // measure measures two speeds that the sweep does not show: with Raft's invariants alone (stores in memory, no
 // histories, no scans), and of an idle cluster.
-func (r *report) measure() {
+func (r *simReport) measure() {
 	before := processor.Time()
 	sum := sim.Sweep(context.Background(), 1, bareSeeds, func(seed uint64) sim.Options {
 		options := sim.Expand(seed, 0)
@@ -171,7 +171,7 @@ func (r *report) measure() {
 	}
 }
 
-func (r *report) writeText(out io.Writer, sum *sim.Summary) {
+func (r *simReport) writeText(out io.Writer, sum *sim.Summary) {
 	verdict := "all rules held"
 	if r.Failed > 0 {
 		verdict = fmt.Sprintf("%d FAILED", r.Failed)
@@ -202,7 +202,7 @@ func (r *report) writeText(out io.Writer, sum *sim.Summary) {
 	}
 	fmt.Fprintf(out, "\nseed %d breaks %s at %.6f s:\n  %s\n\noptions: %s\n\nSee all that happened:\n  %s\n",
 		*r.Seed, r.Rule, r.AtSeconds, r.What, r.Options, r.Replay)
-	r.failure.writeText(out)
+	r.simFailure.writeText(out)
 }
 
 // clusterTime formats a number of days in a fitting unit.
@@ -218,7 +218,7 @@ func clusterTime(days float64) string {
 }
 
 // writeChecks sums up what was evaluated.
-func (r *report) writeChecks(out io.Writer) {
+func (r *simReport) writeChecks(out io.Writer) {
 	total, evaluated := uint64(0), 0
 	for _, count := range r.Checks {
 		total += count
@@ -233,7 +233,7 @@ func (r *report) writeChecks(out io.Writer) {
 const rarest = 8
 
 // writeRareEvents shows the rarest of the rare events, and those that are missing.
-func (r *report) writeRareEvents(out io.Writer, sum *sim.Summary) {
+func (r *simReport) writeRareEvents(out io.Writer, sum *sim.Summary) {
 	all := sum.RareEvents()
 	names := slices.SortedFunc(maps.Keys(all), func(a, b string) int {
 		return cmp.Or(cmp.Compare(all[a].Seeds, all[b].Seeds), strings.Compare(a, b))

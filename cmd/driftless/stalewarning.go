@@ -22,7 +22,7 @@ func unapplied(answers []*api.StatusResponse) uint64 {
 }
 
 // missedEntries returns how many unapplied entries a stale read may have missed. Other reads miss none.
-func (f *freshness) missedEntries(ctx context.Context, c *client.Client, known *clusterContext) uint64 {
+func (f *freshnessFlags) missedEntries(ctx context.Context, c *client.Client, known *clusterContext) uint64 {
 	if f.Stale == nil {
 		return 0
 	}

@@ -124,7 +124,7 @@ func briefProblem(problem string) string {
 }
 
 type statusCommand struct {
-	target `embed:"" set:"timeout=Time to wait for every server; if omitted, 2s after the first answer"`
+	targetCluster `embed:"" set:"timeout=Time to wait for every server; if omitted, 2s after the first answer"`
 }
 
 // Help returns the long description for `driftless cluster status --help`.

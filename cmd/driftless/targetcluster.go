@@ -17,8 +17,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// A target says which cluster a command is for, and how long it may take.
-type target struct {
+// A targetCluster says which cluster a command is for, and how long it may take.
+type targetCluster struct {
 	Context string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context of the cluster to use: see 'driftless context list' (the current one)."`
 	Proxy   string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or none (that of HTTPS_PROXY, then directly)."`
 	Timeout time.Duration `default:"10s" placeholder:"TIME" help:"${timeout} (${default})."`
@@ -37,7 +37,7 @@ type target struct {
 }
 
 // withTimeout applies --timeout to a context.
-func (t *target) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+func (t *targetCluster) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	switch {
 	case t.Timeout <= 0:
 		return context.WithCancel(ctx)
@@ -50,21 +50,21 @@ func (t *target) withTimeout(ctx context.Context) (context.Context, context.Canc
 }
 
 // resetTimer restarts the timeout after progress.
-func (t *target) resetTimer() {
+func (t *targetCluster) resetTimer() {
 	if t.timer != nil {
 		t.timer.Reset(t.Timeout)
 	}
 }
 
 // stopTimer stops the timer until the next step.
-func (t *target) stopTimer() {
+func (t *targetCluster) stopTimer() {
 	if t.timer != nil {
 		t.timer.Stop()
 	}
 }
 
 // explainError explains the error of a command with a timeout per step.
-func (t *target) explainError(ctx context.Context, err error) string {
+func (t *targetCluster) explainError(ctx context.Context, err error) string {
 	message := messageOf(err)
 	if !errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
 		return message
@@ -87,7 +87,7 @@ func sleep(ctx context.Context, duration time.Duration) bool {
 }
 
 // chosenContext returns the command's context. If servers are named, only its certificates apply.
-func (t *target) chosenContext() (*clusterContext, error) {
+func (t *targetCluster) chosenContext() (*clusterContext, error) {
 	var named []string
 	for _, one := range t.servers {
 		named = append(named, one.address)
@@ -105,7 +105,7 @@ func (t *target) chosenContext() (*clusterContext, error) {
 }
 
 // withClient calls a function with a client of the cluster, and converts its error into an exit code.
-func (t *target) withClient(s streams, do func(context.Context, *client.Client, *clusterContext) error) error {
+func (t *targetCluster) withClient(s streams, do func(context.Context, *client.Client, *clusterContext) error) error {
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	known, err := t.chosenContext()
@@ -151,7 +151,7 @@ func (t *target) withClient(s streams, do func(context.Context, *client.Client, 
 }
 
 // perform runs a command's requests and reports their error, with its cause if the cluster is unwell.
-func (t *target) perform(interrupted context.Context, s streams, known *clusterContext, do func() error) error {
+func (t *targetCluster) perform(interrupted context.Context, s streams, known *clusterContext, do func() error) error {
 	stop := t.accompany(s, known)
 	err := do()
 	cause := stop()
@@ -175,7 +175,7 @@ func (t *target) perform(interrupted context.Context, s streams, known *clusterC
 }
 
 // client returns a client of a context's cluster.
-func (t *target) client(known *clusterContext) (*client.Client, error) {
+func (t *targetCluster) client(known *clusterContext) (*client.Client, error) {
 	security, err := known.TLS()
 	if err != nil {
 		return nil, err
@@ -184,7 +184,7 @@ func (t *target) client(known *clusterContext) (*client.Client, error) {
 }
 
 // proxyFor returns [client.Config.Proxy] for a context.
-func (t *target) proxyFor(known *clusterContext) string {
+func (t *targetCluster) proxyFor(known *clusterContext) string {
 	if known.Directory != "" { // the cluster is on this machine
 		return protocol.NoProxy
 	}
@@ -192,7 +192,7 @@ func (t *target) proxyFor(known *clusterContext) string {
 }
 
 // usesProxy reports whether connections may go through a proxy, so that a direct one proves nothing.
-func (t *target) usesProxy(known *clusterContext) bool {
+func (t *targetCluster) usesProxy(known *clusterContext) bool {
 	if proxy := t.proxyFor(known); proxy != "" {
 		return proxy != protocol.NoProxy
 	}

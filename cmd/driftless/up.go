@@ -124,7 +124,7 @@ func (u *upCommand) supervise(interrupted context.Context, s streams, c *localCl
 	line := newStatusLine(s)
 	alive, end := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	processes := make([]*process, len(nodes))
+	processes := make([]*serverProcess, len(nodes))
 	for i, n := range nodes {
 		processes[i] = c.process(n, func(ctx context.Context) { c.admitWithRetry(ctx, asking, n, nodes, line.print) })
 		running.Go(func() { processes[i].run(alive, line.print) })
@@ -185,7 +185,7 @@ type readyNode struct {
 }
 
 // printReady prints the cluster's addresses, and commands to try.
-func (u *upCommand) printReady(s streams, c *localCluster, known *clusterContext, nodes []localNode, processes []*process, leader uint32) error {
+func (u *upCommand) printReady(s streams, c *localCluster, known *clusterContext, nodes []localNode, processes []*serverProcess, leader uint32) error {
 	ready := &readyCluster{Context: known.Name, Directory: c.directory, Cluster: clusterName(c.Plan.Cluster), Leader: leader, curl: c.path("curl")}
 	for i, n := range nodes {
 		ready.Nodes = append(ready.Nodes, readyNode{n.id, processes[i].id.Load(), n.clients, n.peers, "http://" + n.console, processes[i].log})

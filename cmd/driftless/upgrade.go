@@ -26,7 +26,7 @@ func (f *finalizeResult) writeText(out io.Writer) {
 }
 
 type finalizeCommand struct {
-	target `embed:""`
+	targetCluster `embed:""`
 }
 
 // Run makes an upgrade final.
