@@ -192,13 +192,13 @@ func TestABugIsFoundAndWhatBreaksNothingIsNot(t *testing.T) {
 	if found.err != nil || !found.Caught || !found.AsExpected || found.Oracle != "own-term-commit" || found.Seeds == 0 || found.CPUSeconds == 0 {
 		t.Errorf("the bug: %+v", found)
 	}
-	if harmless.err != nil || harmless.Caught || !harmless.good() {
+	if harmless.err != nil || harmless.Caught || !harmless.hasExpectedVerdict() {
 		t.Errorf("what breaks nothing: %+v", harmless)
 	}
 	if broken.err == nil || !strings.Contains(broken.err.Error(), "c.diff") || !strings.Contains(broken.err.Error(), "nothing") {
 		t.Errorf("what does not compile: %+v", broken)
 	}
-	if !other.Caught || other.AsExpected || other.good() {
+	if !other.Caught || other.AsExpected || other.hasExpectedVerdict() {
 		t.Errorf("a bug that another oracle than expected notices: %+v", other)
 	}
 }

@@ -111,7 +111,7 @@ func (o *options) run() int {
 	switch {
 	case len(failures) > 0:
 		return exitBroken
-	case o.Strict && slices.ContainsFunc(results, func(r *result) bool { return !r.good() }):
+	case o.Strict && slices.ContainsFunc(results, func(r *result) bool { return !r.hasExpectedVerdict() }):
 		return exitMissed
 	}
 	return 0

@@ -126,8 +126,8 @@ func (r *result) tryOutcomes(w *mutantBuilder, mutant *build) error {
 	return nil
 }
 
-// good reports whether the harness did what it should.
-func (r *result) good() bool {
+// hasExpectedVerdict reports whether the harness did what it should.
+func (r *result) hasExpectedVerdict() bool {
 	if r.bug.kind == preserving {
 		return !r.Caught
 	}

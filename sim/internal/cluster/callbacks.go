@@ -27,8 +27,8 @@ type observer interface {
 	SnapshotSaved(*Server, uint64)
 }
 
-// Users are the clients and operators of a cluster.
-type users interface {
+// A workload is the clients and operators of a cluster.
+type workload interface {
 	// Answer resolves the requests that wait at a server. DropRequests discards them when it goes
 	// down.
 	Answer(*Server)

@@ -52,7 +52,7 @@ type Cluster struct {
 	AnyDead    bool            // a server has ended for good
 
 	observer observer
-	Users    users
+	Workload workload
 	// Custom makes the state machine of a scenario or a custom workload for a server; or nil.
 	Custom func(server int) statemachine.Machine
 
@@ -77,8 +77,8 @@ type wipedMember struct {
 }
 
 // Reset prepares the servers for a run with the engine's options.
-func (w *Cluster) Reset(o observer, u users) {
-	w.observer, w.Users = o, u
+func (w *Cluster) Reset(o observer, u workload) {
+	w.observer, w.Workload = o, u
 	w.Sends, w.Messages = 0, 0
 	w.Network.Reset()
 	w.Wiped = w.Wiped[:0]
@@ -105,8 +105,8 @@ func (w *Cluster) resetServer(i int) {
 	s.RollbackCheck.reset(w)
 	s.Disk.Run, s.Disk.Owner, s.Disk.Host = &w.Engine, &s.Process, w.observer
 	s.Disk.Format(&w.Options)
-	w.Users.DropRequests(s)
-	s.LastState, s.Activity = LastState{}, activity{}
+	w.Workload.DropRequests(s)
+	s.LastState, s.RareEventState = LastState{}, rareEventState{}
 }
 
 // Bootstrap creates the cluster and starts its servers.

@@ -18,7 +18,7 @@ func (s *Server) Send(m *raft.Message, payload *raft.Payload) {
 	w.Sends++
 	w.observer.Sent(s, m)
 	if m.Kind == raft.TimeoutNow {
-		w.Users.Transferring(s)
+		w.Workload.Transferring(s)
 	}
 	w.AddToHash(uint64(m.Kind)|uint64(s.Slot)<<8|uint64(m.To.ID)<<16, uint64(m.Term)^uint64(m.Index)<<20)
 	to := w.Find(m.To.ID)

@@ -37,13 +37,13 @@ type Server struct {
 	ReadSoon    bool   // it has just been elected and is to be asked
 	snapshotAt  uint64 // no snapshot before
 
-	LastState     LastState
-	Activity      activity
-	Custom        *machine.RecordingMachine // the state machine of a scenario or a custom workload, or nil
-	Earlier       bool                      // runs the release before
-	Dead          bool                      // it has ended for good
-	Timeout       uint64                    // its election timeout
-	RollbackCheck rollbackCheck
+	LastState      LastState
+	RareEventState rareEventState
+	Custom         *machine.RecordingMachine // the state machine of a scenario or a custom workload, or nil
+	Earlier        bool                      // runs the release before
+	Dead           bool                      // it has ended for good
+	Timeout        uint64                    // its election timeout
+	RollbackCheck  rollbackCheck
 }
 
 // LastState is the node's state after its last step.
@@ -165,8 +165,8 @@ func (s *Server) EndProcess() {
 	s.Up = false
 	s.Boot++
 	s.CrashAfter, s.PausedUntil = -1, 0
-	s.Activity, s.Wrote = activity{}, 0
-	s.Cluster.Users.DropRequests(s)
+	s.RareEventState, s.Wrote = rareEventState{}, 0
+	s.Cluster.Workload.DropRequests(s)
 }
 
 // Wipe replaces the disk of a server that is down by an empty one. It is another
@@ -217,14 +217,14 @@ func (s *Server) AfterDriverCall() {
 			return
 		}
 	}
-	w.Users.Answer(s)
+	w.Workload.Answer(s)
 	if s.Driver.WantsSnapshot() && w.Now >= s.snapshotAt {
 		s.TakeSnapshot()
 	}
 	s.Schedule()
 	if s.ReadSoon {
 		s.ReadSoon = false
-		w.Users.ReadAtNewLeader(s)
+		w.Workload.ReadAtNewLeader(s)
 	}
 }
 
@@ -317,7 +317,7 @@ func (s *Server) Apply() {
 				s.Custom.Apply(e)
 			}
 			if w.observer.Applied(s) && w.Options.CheckHistories {
-				w.Users.Executed(s, e)
+				w.Workload.Executed(s, e)
 			}
 		}
 		s.Driver.Applied(s.Machine.Index)
@@ -435,7 +435,7 @@ func (s *Server) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
 // election timeout. The core has no write pending then, so it can't detect the hung disk itself.
 func (s *Server) awaitSnapshot() {
 	if s.LastState.Role == raft.Leader && s.Cluster.Now >= s.Disk.Wal.Since+s.Cluster.Options.ElectionTimeout {
-		s.Cluster.Users.TransferToAny(s)
+		s.Cluster.Workload.TransferToAny(s)
 	}
 }
 

@@ -87,8 +87,8 @@ func (w *Cluster) Fresh(mode raft.ReadMode) bool {
 	return mode == raft.Linearizable || mode == raft.Lease && w.Options.ClocksWithinBound()
 }
 
-// activity is what a server has done since its start, as far as rare events depend on it.
-type activity struct {
+// rareEventState is what a server has done since its start, as far as rare events depend on it.
+type rareEventState struct {
 	LeaseTerm    raft.Term // the last in which it served a read by lease
 	TransferTerm raft.Term // the last in which it told another to campaign
 	ForcedTerm   raft.Term // the last in which it campaigned because it was told to

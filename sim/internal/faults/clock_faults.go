@@ -39,7 +39,7 @@ func (w *Faults) jump() {
 	for i := range w.Count {
 		s := w.Servers[i]
 		if all && s != w.Leader || !all && s == one {
-			if s.Up && s.LastState.Role == raft.Leader && s.Activity.LeaseTerm == s.LastState.Term {
+			if s.Up && s.LastState.Role == raft.Leader && s.RareEventState.LeaseTerm == s.LastState.Term {
 				w.CountRare(coverage.LeaseJump)
 			}
 			s.Clock.Jump(length)

@@ -129,7 +129,7 @@ func (l *Checker) recordLeader(s *cluster.Server, term raft.Term) {
 		l.Elected = term
 		l.Leader = s
 	}
-	l.Users.Elected(s)
+	l.Workload.Elected(s)
 }
 
 // checkLeaderCompleteness checks that a new leader has all that was committed in earlier terms

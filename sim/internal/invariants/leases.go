@@ -23,7 +23,7 @@ func (l *Checker) wouldVote(s *cluster.Server) bool {
 		return false
 	}
 	n := s.Driver.Node()
-	_, out := l.Probe(s, &raft.Message{
+	_, out := l.DryRun(s, &raft.Message{
 		Kind: raft.PreVote, Cluster: cluster.ClusterNumber, From: raft.Member{ID: s.ID + 1, Incarnation: 1}, To: s.Member,
 		Term: n.Term() + 1, LogTerm: n.Term(), Index: n.Last(),
 	})

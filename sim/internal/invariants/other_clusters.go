@@ -23,7 +23,7 @@ func init() {
 			}
 			foreign := v.in.Message
 			foreign.Cluster, foreign.Term = foreign.Cluster+1, v.node.Term()+1
-			if node, out := v.Probe(v.server, &foreign); out.Refusal.Code == raft.WrongCluster && node.Term() == v.node.Term() {
+			if node, out := v.DryRun(v.server, &foreign); out.Refusal.Code == raft.WrongCluster && node.Term() == v.node.Term() {
 				return ""
 			}
 			return fmt.Sprintf("server %d would accept %s from another cluster", v.server.ID, cluster.Brief(&foreign))

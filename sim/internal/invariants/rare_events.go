@@ -36,7 +36,7 @@ var (
 		{coverage.NewRare("backpressure refuses"), func(v *stepView) bool { return v.out.Refusal.Code == raft.TooMuchUncommitted }},
 		{coverage.NewRare("proposal refused in a transfer"), func(v *stepView) bool { return v.out.Refusal.Code == raft.Transferring }},
 		{coverage.NewRare("in-flight window full"), func(v *stepView) bool {
-			return v.out.Refusal.Code == raft.OK && v.server.Activity.Pipelining&^v.receivers() != 0
+			return v.out.Refusal.Code == raft.OK && v.server.RareEventState.Pipelining&^v.receivers() != 0
 		}},
 	}
 	inChange = []rareEvent{
@@ -45,7 +45,7 @@ var (
 	inCompaction = []rareEvent{
 		{coverage.NewRare("snapshot refused, one is being sent"), func(v *stepView) bool { return v.out.Refusal.Code == raft.SnapshotPinned }},
 		{coverage.NewRare("snapshot replaced while it is sent"), func(v *stepView) bool {
-			return v.out.Refusal.Code == raft.OK && v.before.Role == raft.Leader && v.server.Activity.Snapshotting != 0
+			return v.out.Refusal.Code == raft.OK && v.before.Role == raft.Leader && v.server.RareEventState.Snapshotting != 0
 		}},
 	}
 	inAppend = []rareEvent{
@@ -148,9 +148,9 @@ func (l *Checker) rememberForced() {
 	if v.node.Role() != raft.Candidate {
 		return
 	}
-	v.server.Activity.ForcedTerm = 0
+	v.server.RareEventState.ForcedTerm = 0
 	if v.in.Kind == raft.Receive && v.in.Message.Kind == raft.TimeoutNow {
-		v.server.Activity.ForcedTerm = v.node.Term()
+		v.server.RareEventState.ForcedTerm = v.node.Term()
 	}
 }
 
@@ -221,21 +221,21 @@ func (l *Checker) splitVote(term raft.Term) bool {
 func (l *Checker) CountRareInSent(s *cluster.Server, m *raft.Message, to uint8) {
 	switch bit := uint16(1) << to; m.Kind {
 	case raft.Append:
-		s.Activity.Snapshotting &^= bit
-		s.Activity.Pipelining |= bit
+		s.RareEventState.Snapshotting &^= bit
+		s.RareEventState.Pipelining |= bit
 		if m.Probe {
-			s.Activity.Pipelining &^= bit
+			s.RareEventState.Pipelining &^= bit
 		}
 	case raft.SnapshotChunk:
-		s.Activity.Pipelining &^= bit
-		s.Activity.Snapshotting |= bit
+		s.RareEventState.Pipelining &^= bit
+		s.RareEventState.Snapshotting |= bit
 		last := cluster.SentChunk{Index: m.Index, Offset: m.Offset}
-		if m.Offset > 0 && s.Activity.Chunks[to] == last {
+		if m.Offset > 0 && s.RareEventState.Chunks[to] == last {
 			l.CountRare(coverage.SnapshotResumed)
 		}
-		s.Activity.Chunks[to] = last
+		s.RareEventState.Chunks[to] = last
 	case raft.TimeoutNow:
-		s.Activity.TransferTerm = m.Term
+		s.RareEventState.TransferTerm = m.Term
 	default:
 	}
 }
@@ -243,13 +243,13 @@ func (l *Checker) CountRareInSent(s *cluster.Server, m *raft.Message, to uint8) 
 // countRareInElection looks at a new leader.
 func (l *Checker) countRareInElection(s *cluster.Server, term raft.Term) {
 	w := l.Cluster
-	s.Activity.Pipelining, s.Activity.Snapshotting = 0, 0
+	s.RareEventState.Pipelining, s.RareEventState.Snapshotting = 0, 0
 	if s.LastState.Configuration.Outgoing != 0 {
 		w.CountRare(coverage.LeaderOfJoint)
 	} else if !s.IsVoter() {
 		w.CountRare(coverage.LeaderOutside)
 	}
-	if s.Activity.ForcedTerm == term {
+	if s.RareEventState.ForcedTerm == term {
 		w.CountRare(coverage.LeaderByTransfer)
 	}
 	for _, other := range w.Servers[:w.Count] {
@@ -311,9 +311,9 @@ func (l *Checker) CountRareInLease(s *cluster.Server) {
 		return
 	}
 	switch {
-	case s.Activity.TransferTerm == s.LastState.Term:
+	case s.RareEventState.TransferTerm == s.LastState.Term:
 		l.CountRare(coverage.LeaseHandedOver)
-	case s.Activity.LeaseTerm == s.LastState.Term:
+	case s.RareEventState.LeaseTerm == s.LastState.Term:
 		l.CountRare(coverage.LeaseExpired)
 	}
 }

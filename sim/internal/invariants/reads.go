@@ -58,7 +58,7 @@ func (l *Checker) CheckLease(s *cluster.Server) {
 		return
 	}
 	l.Evaluated[rules.AtLease]++
-	s.Activity.LeaseTerm = s.Driver.Node().Term()
+	s.RareEventState.LeaseTerm = s.Driver.Node().Term()
 	switch term := s.Driver.Node().Term(); {
 	case l.Elected <= term && l.Options.ClocksWithinBound():
 		l.checkLeaseQuorum(s)

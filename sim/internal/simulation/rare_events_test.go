@@ -94,7 +94,7 @@ var occurrences = []struct {
 		w.Invariants.CountRareEvents(leader, &raft.Input{Kind: raft.Propose}, &raft.Effects{})
 	}},
 	{"a proposal that does not go to a peer that is probed", rareNamed("in-flight window full"), false, func(w *Simulation, leader, follower *cluster.Server) {
-		leader.Activity.Pipelining = 0
+		leader.RareEventState.Pipelining = 0
 		w.Invariants.CountRareInSent(leader, &raft.Message{Kind: raft.Append, Probe: true}, follower.Slot)
 		w.Invariants.CountRareEvents(leader, &raft.Input{Kind: raft.Propose}, &raft.Effects{})
 	}},
@@ -108,11 +108,11 @@ var occurrences = []struct {
 		w.Invariants.CountRareInTruncation(follower, follower.Disk.WrittenLog.Last)
 	}},
 	{"a lease that was served by and is gone", coverage.LeaseExpired, true, func(w *Simulation, leader, _ *cluster.Server) {
-		leader.Activity.LeaseTerm = leader.LastState.Term
+		leader.RareEventState.LeaseTerm = leader.LastState.Term
 		w.Invariants.CountRareInLease(leader)
 	}},
 	{"a lease that was never served by", coverage.LeaseExpired, false, func(w *Simulation, leader, _ *cluster.Server) {
-		leader.Activity.LeaseTerm = leader.LastState.Term - 1
+		leader.RareEventState.LeaseTerm = leader.LastState.Term - 1
 		w.Invariants.CountRareInLease(leader)
 	}},
 }

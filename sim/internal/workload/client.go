@@ -18,7 +18,7 @@ type Client struct {
 	Session  uint64 // 0: it has none
 	Sequence uint64 // of its last command
 	Serial   uint64 // counts its operations, so that an answer to an earlier one is known
-	Doing    activity
+	Doing    clientState
 	Since    uint64    // when it began
 	retryAt  uint64    // when it asks again
 	Attempts int       // how many of its proposals a leader took
@@ -33,12 +33,12 @@ type Client struct {
 	customLost int    // and how many before it were given up and are perhaps not over
 }
 
-// activity is what a client is doing.
-type activity uint8
+// clientState is what a client is doing.
+type clientState uint8
 
 // What clients do.
 const (
-	Idle activity = iota
+	Idle clientState = iota
 	opening
 	Commanding
 	reading
