@@ -19,7 +19,7 @@ const (
 func NewMachine() statemachine.Machine {
 	cell := session.CellBytes(register.ResponseBytes)
 	m := new(session.Machine)
-	m.Format(&session.Memory{Slots: make([]session.Slot, sessionsMax), Responses: make([]byte, sessionsMax*cell)}, new(register.Machine))
+	m.Format(&session.Memory{Slots: make([]session.TableEntry, sessionsMax), Responses: make([]byte, sessionsMax*cell)}, new(register.Machine))
 	return m
 }
 

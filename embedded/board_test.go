@@ -45,7 +45,7 @@ type board struct {
 	store    store
 	flash    *flash.Device // nil: the store is in memory
 	log      nor.Log       // there
-	program  program       // which knows of notes there
+	program  program       // which knows of the rollback state there
 	random   *rand.Rand
 	deadline raft.Instant // by its clock
 	polls    int
@@ -119,7 +119,7 @@ var settings = embedded.Settings{
 func (b *board) power() {
 	ports := &embedded.Ports{Clock: b, Store: &b.store, Link: cable{b}, Transport: &b.node, Machine: b.machine(), Client: b.client, Observer: b}
 	if b.flash != nil {
-		ports.Store, ports.Notebook = b.openFlash()
+		ports.Store, ports.RollbackStore = b.openFlash()
 	}
 	b.Format(&b.settings, ports,
 		&embedded.Memory{

@@ -32,8 +32,8 @@ type Ports struct {
 	// Machine must be in its initial state whenever the node starts.
 	Machine statemachine.Machine
 	Client  Client
-	// Notebook may be nil. A rollback of the store then goes undetected.
-	Notebook Notebook
+	// RollbackStore may be nil. A rollback of the store then goes undetected.
+	RollbackStore RollbackStore
 	// Flash may be nil. While it is crowded, the node compacts all that is applied: see
 	// the method of that name in package nor.
 	Flash interface{ Crowded() bool }
@@ -72,19 +72,19 @@ type Settings struct {
 type Node struct {
 	// The driver is the largest field and comes last, because small offsets
 	// need shorter instructions.
-	history    history
-	running    bool
-	refusal    raft.Refusal // of the last start
-	unreadable bool         // a required snapshot failed to load
-	applied    raft.Index
-	snapshotAt raft.Instant // earliest time of the next automatic snapshot
-	cell       int          // bytes for each applied entry that is remembered
-	counts     Counts
-	pending    pendingIdentity
-	ports      Ports
-	memory     Memory
-	settings   Settings
-	notes      notes
+	rollbackCheck rollbackCheck
+	running       bool
+	refusal       raft.Refusal // of the last start
+	unreadable    bool         // a required snapshot failed to load
+	applied       raft.Index
+	snapshotAt    raft.Instant // earliest time of the next automatic snapshot
+	cell          int          // bytes for each applied entry that is remembered
+	counts        Counts
+	pending       pendingIdentity
+	ports         Ports
+	memory        Memory
+	settings      Settings
+	rollbackState rollbackState
 
 	// Scratch variables that are too large for the stack or would escape
 	// through a port.
@@ -121,7 +121,7 @@ func (n *Node) Format(settings *Settings, ports *Ports, memory *Memory) bool {
 	n.cell = len(memory.Bytes) / len(memory.Applied)
 	n.counts = Counts{}
 	n.pending.until, n.pending.unanswered = 0, 0
-	n.history.claimed.Generation.BootID = 0
+	n.rollbackCheck.claimed.Generation.BootID = 0
 	n.resetVolatile()
 	return true
 }
@@ -148,7 +148,7 @@ func (n *Node) Start() raft.Refusal {
 		n.ports.Observer.Started(n.driver.Node())
 	}
 	n.running = true
-	if n.beginRun() {
+	if n.beginBoot() {
 		n.applyAndAnswer()
 	}
 	return n.refusal
@@ -231,7 +231,7 @@ func (n *Node) Send(m *raft.Message, payload *raft.Payload) {
 		return
 	}
 	n.counts.Sent++
-	n.ports.Link.Send(m.To.ID, n.memory.Frame[:wire.PutBootID(n.memory.Frame, size, uint32(n.history.claimed.Generation.BootID))])
+	n.ports.Link.Send(m.To.ID, n.memory.Frame[:wire.PutBootID(n.memory.Frame, size, uint32(n.rollbackCheck.claimed.Generation.BootID))])
 }
 
 // Poll implements [Task]. Poll a node after every other call to it, because
@@ -242,7 +242,7 @@ func (n *Node) Poll(now raft.Instant) raft.Instant {
 	}
 	n.driver.Wake()
 	n.applyAndAnswer()
-	deadline := min(n.driver.Deadline(), n.renewMark(now))
+	deadline := min(n.driver.Deadline(), n.advanceGeneration(now))
 	if deadline > now && n.ports.Store.Tidy() {
 		return now
 	}

@@ -8,25 +8,25 @@ import (
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// A Notebook stores a node's rollback detection state, the notes. It must use
+// A RollbackStore stores a node's rollback detection state. It must use
 // the same flash as the log, so that both are rolled back together. The log
 // must be synchronous.
-type Notebook interface {
+type RollbackStore interface {
 	// Sequence rises with each start, and regularly as the log is written.
 	Sequence() uint64
-	// Notes reads the notes that were made durable last, and reports whether there are any.
-	Notes(into []byte) bool
-	// Note makes at most NotesBytes of notes durable.
-	Note(notes []byte)
+	// ReadUserData reads the state that was made durable last, and reports whether there is any.
+	ReadUserData(into []byte) bool
+	// WriteUserData makes at most RollbackStateBytes of state durable.
+	WriteUserData(state []byte)
 }
 
-// NotesBytes is the most that a [Notebook] is given.
-const NotesBytes = uint32(unsafe.Sizeof(notes{}))
+// RollbackStateBytes is the most that a [RollbackStore] is given.
+const RollbackStateBytes = uint32(unsafe.Sizeof(rollbackState{}))
 
-// notes hold the history of this store and the known state of the peers'
-// stores. They are stored in memory layout, so every field has the same size
+// A rollbackState holds the history of this store and the known state of the peers'
+// stores. It is stored in memory layout, so every field has the same size
 // on all machines.
-type notes struct {
+type rollbackState struct {
 	outdated uint64 // not 0: a peer remembers what this store lacks
 	runs     [8]rollback.Boot
 	peers    [raft.MaxMembers]peerStore // by slot
@@ -37,12 +37,12 @@ type peerStore struct {
 	rollback.PeerRecord
 }
 
-// A history detects that the node's store was rolled back to an old copy.
+// A rollbackCheck detects that the node's store was rolled back to an old copy.
 // Peers remember the store's run, term and commit index. They drop messages
 // from a later run until it has checked itself against those values. The node
 // asks them during its first election timeout, when the core grants no votes.
-type history struct {
-	own         rollback.History    // of this store; without a notebook it has none
+type rollbackCheck struct {
+	own         rollback.History    // of this store; without a RollbackStore it has none
 	claimed     rollback.PeerRecord // this store's state as last sent to the peers
 	term        raft.Term           // of the store when the run began
 	last        raft.Index          // its last entry then
@@ -50,67 +50,67 @@ type history struct {
 	claimAt     raft.Instant        // earliest time of the next claim
 }
 
-// beginRun begins a run of the store. It returns false if the store was found to be outdated before.
-func (n *Node) beginRun() bool {
-	p, core, book := &n.history, n.driver.Node(), n.ports.Notebook
-	*p, n.notes = history{}, notes{}
+// beginBoot begins a boot (a run) of the store. It returns false if the store was found to be outdated before.
+func (n *Node) beginBoot() bool {
+	p, core, store := &n.rollbackCheck, n.driver.Node(), n.ports.RollbackStore
+	*p, n.rollbackState = rollbackCheck{}, rollbackState{}
 	n.ports.Store.Stored(&n.stored)
-	if book == nil {
+	if store == nil {
 		return true
 	}
-	_ = book.Notes(unsafe.Slice((*byte)(unsafe.Pointer(&n.notes)), NotesBytes))
-	if n.notes.outdated != 0 {
+	_ = store.ReadUserData(unsafe.Slice((*byte)(unsafe.Pointer(&n.rollbackState)), RollbackStateBytes))
+	if n.rollbackState.outdated != 0 {
 		n.stopOutdated()
 		return false
 	}
-	p.own.Boots = n.notes.runs[:]
-	p.own.Count = max(book.Sequence(), n.notes.runs[len(n.notes.runs)-1].From)
+	p.own.Boots = n.rollbackState.runs[:]
+	p.own.Count = max(store.Sequence(), n.rollbackState.runs[len(n.rollbackState.runs)-1].From)
 	p.own.Start(uint64(n.ports.Clock.Jitter(1<<32-1)) + 1)
 	p.claimed.Generation = p.own.Generation()
-	n.saveNotes()
+	n.saveRollbackState()
 	p.term, p.last = core.Term(), core.Last()
 	p.startupEnds = n.ports.Clock.Now() + raft.Instant(n.settings.ElectionTimeout)
 	return true
 }
 
-// saveNotes makes the notes durable, without the zeros at their end.
-func (n *Node) saveNotes() {
-	if n.ports.Notebook == nil {
+// saveRollbackState makes the state durable, without the zeros at its end.
+func (n *Node) saveRollbackState() {
+	if n.ports.RollbackStore == nil {
 		return
 	}
-	bytes := unsafe.Slice((*byte)(unsafe.Pointer(&n.notes)), NotesBytes)
+	bytes := unsafe.Slice((*byte)(unsafe.Pointer(&n.rollbackState)), RollbackStateBytes)
 	for bytes[len(bytes)-1] == 0 {
 		bytes = bytes[:len(bytes)-1]
 	}
-	n.ports.Notebook.Note(bytes)
+	n.ports.RollbackStore.WriteUserData(bytes)
 }
 
 // stopOutdated stops a node whose store is outdated. Restarts do not undo
 // this.
 func (n *Node) stopOutdated() {
 	n.running, n.refusal = false, raft.Refusal{Code: raft.Code(StoreOutdated)}
-	n.notes.outdated = 1
-	n.saveNotes()
+	n.rollbackState.outdated = 1
+	n.saveRollbackState()
 	n.abandon()
 	n.refuse(0, StoreOutdated)
 }
 
-// renewMark advances the store's mark when the log reaches a new sector, and
+// advanceGeneration advances the store's generation when the log reaches a new sector, and
 // sends changes to the peers. It returns its next deadline.
 //
 //go:noinline
-func (n *Node) renewMark(now raft.Instant) raft.Instant {
-	p, core := &n.history, n.driver.Node()
-	if n.ports.Notebook == nil || now >= p.startupEnds && p.claimed.Index == core.Commit() {
+func (n *Node) advanceGeneration(now raft.Instant) raft.Instant {
+	p, core := &n.rollbackCheck, n.driver.Node()
+	if n.ports.RollbackStore == nil || now >= p.startupEnds && p.claimed.Index == core.Commit() {
 		return Never
 	}
 	if now < p.claimAt {
 		return p.claimAt
 	}
-	if sequence := n.ports.Notebook.Sequence(); sequence > p.own.Count {
+	if sequence := n.ports.RollbackStore.Sequence(); sequence > p.own.Count {
 		stores := sequence/storeEvery != p.own.Count/storeEvery
 		if p.own.Count = sequence; stores {
-			n.saveNotes()
+			n.saveRollbackState()
 		}
 	}
 	p.claimed.Generation.Count, p.claimed.Term, p.claimed.Index = p.own.Count, core.Term(), core.Commit()
@@ -121,7 +121,7 @@ func (n *Node) renewMark(now raft.Instant) raft.Instant {
 	configuration, _ := core.Configuration()
 	for slot := range configuration.Members {
 		if member := &configuration.Members[slot]; member.ID != 0 && *member != n.stored.Identity.Self {
-			n.sendStore(wire.RollbackCheck, *member, &p.claimed, 0)
+			n.sendPeerRecord(wire.RollbackCheck, *member, &p.claimed, 0)
 		}
 	}
 	return p.claimAt
@@ -131,12 +131,12 @@ const (
 	// claimInterval is the minimum time between updates to the peers.
 	claimInterval = 1_000_000_000
 	// storeEvery is the number of log sectors between saves of the peers'
-	// state. The mark of a peer's new run is saved at once.
+	// state. The generation of a peer's new run is saved at once.
 	storeEvery = 4
 )
 
-// sendStore sends a claim or a recall.
-func (n *Node) sendStore(kind raft.MessageKind, to raft.Member, store *rollback.PeerRecord, remembered raft.Instant) {
+// sendPeerRecord sends this store's state (a claim), or in reply what is remembered of the peer's.
+func (n *Node) sendPeerRecord(kind raft.MessageKind, to raft.Member, store *rollback.PeerRecord, remembered raft.Instant) {
 	m := &n.frame.Message
 	*m = raft.Message{}
 	m.Kind, m.Offset = kind, uint64(remembered)
@@ -155,7 +155,7 @@ func (n *Node) admits(run uint32, ofStores bool) bool {
 		return !ofStores // the core refuses it with a reason
 	}
 	if m.Kind == wire.RollbackCheckReply {
-		n.checkRecall(m)
+		n.comparePeerRecord(m)
 		return false
 	}
 	p := n.peer(m.From)
@@ -164,11 +164,11 @@ func (n *Node) admits(run uint32, ofStores bool) bool {
 	}
 	if run != 0 && uint64(run) != p.Generation.BootID {
 		if !ofStores || m.Offset != p.Generation.Count || uint64(m.Stamp) <= p.Generation.Count {
-			n.sendStore(wire.RollbackCheckReply, m.From, &p.PeerRecord, 0)
+			n.sendPeerRecord(wire.RollbackCheckReply, m.From, &p.PeerRecord, 0)
 			return false
 		}
 		p.Generation = rollback.Generation{BootID: uint64(run), Count: uint64(m.Stamp)}
-		n.saveNotes()
+		n.saveRollbackState()
 	}
 	if ofStores {
 		p.Generation.Count = max(p.Generation.Count, uint64(m.Stamp))
@@ -177,19 +177,19 @@ func (n *Node) admits(run uint32, ofStores bool) bool {
 		p.Term = max(p.Term, m.Term)
 	}
 	p.Index = max(p.Index, m.Commit)
-	return !ofStores && (!m.Force || n.ports.Clock.Now() >= n.history.startupEnds) // else this board might vote too early
+	return !ofStores && (!m.Force || n.ports.Clock.Now() >= n.rollbackCheck.startupEnds) // else this board might vote too early
 }
 
-// checkRecall compares this store with a peer's record of it. The node stops
+// comparePeerRecord compares this store with a peer's record of it. The node stops
 // if the store is older, and otherwise confirms with a claim.
-func (n *Node) checkRecall(m *raft.Message) {
+func (n *Node) comparePeerRecord(m *raft.Message) {
 	recalled := rollback.PeerRecord{Generation: rollback.Generation{BootID: m.Round, Count: uint64(m.Stamp)}, Term: m.Term, Index: m.Commit}
 	switch {
-	case recalled.Generation.BootID == n.history.claimed.Generation.BootID: // the peer already knows this run
-	case n.history.own.Older(recalled, n.history.term, n.history.last):
+	case recalled.Generation.BootID == n.rollbackCheck.claimed.Generation.BootID: // the peer already knows this run
+	case n.rollbackCheck.own.Older(recalled, n.rollbackCheck.term, n.rollbackCheck.last):
 		n.stopOutdated()
 	default:
-		n.sendStore(wire.RollbackCheck, m.From, &n.history.claimed, m.Stamp)
+		n.sendPeerRecord(wire.RollbackCheck, m.From, &n.rollbackCheck.claimed, m.Stamp)
 	}
 }
 
@@ -200,7 +200,7 @@ func (n *Node) peer(m raft.Member) *peerStore {
 		if configuration.Members[slot] != m {
 			continue
 		}
-		p := &n.notes.peers[slot]
+		p := &n.rollbackState.peers[slot]
 		if p.member != m {
 			*p = peerStore{member: m}
 		}

@@ -1,6 +1,6 @@
 package raft
 
-// Slots is a set of members, with one bit for each position (slot) in
+// Slots is a set of members as a bit mask: bit i stands for the member at index i (its slot) of
 // [Configuration.Members].
 type Slots uint16
 

@@ -71,7 +71,7 @@ func (v *subjectRun) Machine(server int) statemachine.Machine {
 		v.fail(panicRule, "New made no machine")
 	}
 	memory := session.Memory{
-		Slots:     make([]session.Slot, v.options.Sessions),
+		Slots:     make([]session.TableEntry, v.options.Sessions),
 		Responses: make([]byte, int(v.options.Sessions)*session.CellBytes(v.subject.ResponseBytes)),
 	}
 	wrapped := new(session.Machine)

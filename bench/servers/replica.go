@@ -22,7 +22,7 @@ func newReplica() *replica {
 	const sessionsMost = 1 << 16 // as in our service
 	r := &replica{store: kv.New(10_000)}
 	r.sessions.Format(&session.Memory{
-		Slots:     make([]session.Slot, sessionsMost),
+		Slots:     make([]session.TableEntry, sessionsMost),
 		Responses: make([]byte, sessionsMost*session.CellBytes(kv.ResponseBytes)),
 	}, r.store)
 	r.show()

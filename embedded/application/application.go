@@ -79,9 +79,9 @@ func StartProgram(b *Board, p *Program) {
 	}
 	settings.ElectionTimeout, settings.Heartbeat = board.Timing.ElectionTimeout, board.Timing.Heartbeat
 	ports.Clock, ports.Store, ports.Link, ports.Transport = port{}, board.Log, link{}, port{}
-	ports.Machine, ports.Client, ports.Notebook, ports.Flash = program.Machine, port{}, nil, nil
+	ports.Machine, ports.Client, ports.RollbackStore, ports.Flash = program.Machine, port{}, nil, nil
 	if _, is := board.Log.(embedded.StoreIn[inFlash, *nor.Log]); is {
-		ports.Notebook, ports.Flash = notebook{}, inFlash{}
+		ports.RollbackStore, ports.Flash = rollbackStore{}, inFlash{}
 	}
 	parts.Frame, parts.State, parts.Requests = frame[:], program.Snapshot, requestSlots[:]
 	parts.Applied, parts.Bytes = appliedSlots[:], appliedCells[:]

@@ -22,7 +22,7 @@ var (
 	table            session.Machine
 	values           bank.Machine
 	backing          session.Memory
-	sessionSlots     [sessions]session.Slot
+	sessionSlots     [sessions]session.TableEntry
 	sessionResponses [sessions * responseBytes]byte
 
 	bankProgram = Program{

@@ -136,16 +136,16 @@ func (p peerLink) Send(to raft.ID, frame []byte) { p.cluster.send(p.now, uint32(
 func (p *peer) start(c *cluster, self int, timing application.Timing) {
 	p.cluster = c
 	p.log.Open(c.flash(&p.now, &c.inbox[self]), &nor.Memory{
-		Sectors: make([]nor.Sector, 16), Entries: make([]nor.Place, 256), Bytes: 16384, Configurations: 4,
-		SnapshotBytes: application.StateBytes, Pieces: [2][]nor.Place{make([]nor.Place, 7), make([]nor.Place, 7)},
-		Buffer: make([]byte, 256), Notes: embedded.NotesBytes,
+		Sectors: make([]nor.Sector, 16), Entries: make([]nor.Address, 256), Bytes: 16384, Configurations: 4,
+		SnapshotBytes: application.StateBytes, Pieces: [2][]nor.Address{make([]nor.Address, 7), make([]nor.Address, 7)},
+		Buffer: make([]byte, 256), UserDataBytes: embedded.RollbackStateBytes,
 	})
 	p.Format(
 		&embedded.Settings{Keep: 16, Settings: raft.Settings{
 			ElectionTimeout: timing.ElectionTimeout, Heartbeat: timing.Heartbeat, MaxMessageBytes: 256, MaxInflightBytes: 512,
 			MaxUncommittedBytes: 1024, ChunkBytes: 256, Reserve: 28, LeaseReads: true, MaxClockErrorPPM: 500,
 		}},
-		&embedded.Ports{Clock: p, Store: &p.log, Notebook: &p.log, Flash: &p.log, Link: peerLink{p}, Transport: &p.Node, Machine: &p.machine, Client: p},
+		&embedded.Ports{Clock: p, Store: &p.log, RollbackStore: &p.log, Flash: &p.log, Link: peerLink{p}, Transport: &p.Node, Machine: &p.machine, Client: p},
 		&embedded.Memory{Frame: make([]byte, application.FrameBytes), State: make([]byte, application.StateBytes), Applied: make([]embedded.AppliedSlot, 1)})
 	p.Start()
 	configuration := raft.Configuration{Voters: 0b111}

@@ -18,10 +18,10 @@ const (
 var (
 	flash       nor.Log
 	flashMemory nor.Memory
-	flashDevice counted
+	flashDevice eraseCounter
 	flashSector [flashSectors]nor.Sector
-	flashPlaces [flashEntries]nor.Place
-	flashSides  [2][flashPieces]nor.Place
+	flashPlaces [flashEntries]nor.Address
+	flashSides  [2][flashPieces]nor.Address
 	flashBuffer [flashPieceBytes]byte
 )
 
@@ -33,17 +33,17 @@ func (inFlash) Store() *nor.Log { return &flash }
 // Crowded is [nor.Log.Crowded].
 func (inFlash) Crowded() bool { return flash.Crowded() }
 
-// notebook stores the node's rollback detection state in the flash log.
-type notebook struct{}
+// rollbackStore stores the node's rollback detection state in the flash log.
+type rollbackStore struct{}
 
-// Sequence implements [embedded.Notebook].
-func (notebook) Sequence() uint64 { return flash.Sequence() }
+// Sequence implements [embedded.RollbackStore].
+func (rollbackStore) Sequence() uint64 { return flash.Sequence() }
 
-// Notes implements [embedded.Notebook].
-func (notebook) Notes(into []byte) bool { return flash.Notes(into) }
+// ReadUserData implements [embedded.RollbackStore].
+func (rollbackStore) ReadUserData(into []byte) bool { return flash.ReadUserData(into) }
 
-// Note implements [embedded.Notebook].
-func (notebook) Note(notes []byte) { flash.Note(notes) }
+// WriteUserData implements [embedded.RollbackStore].
+func (rollbackStore) WriteUserData(state []byte) { flash.WriteUserData(state) }
 
 // FlashLog opens the log in the first sixteen sectors of a NOR flash, so a
 // board keeps its identity across a power loss. An erased flash has no
@@ -56,25 +56,25 @@ func FlashLog(d nor.Device) (embedded.Store, nor.Refusal) {
 	return FlashLogIn(d, &flashMemory)
 }
 
-// FlashLogIn is [FlashLog] with sizes of your own. It fills in the Buffer and Notes of m.
+// FlashLogIn is [FlashLog] with sizes of your own. It fills in the Buffer and UserDataBytes of m.
 // Snapshots come in pieces of 256 bytes, and the leader reserves 28 entries of the log.
 func FlashLogIn(d nor.Device, m *nor.Memory) (embedded.Store, nor.Refusal) {
 	flashDevice.Device, flashDevice.erases = d, 0
-	m.Buffer, m.Notes = flashBuffer[:], embedded.NotesBytes
+	m.Buffer, m.UserDataBytes = flashBuffer[:], embedded.RollbackStateBytes
 	return embedded.StoreIn[inFlash, *nor.Log]{}, flash.Open(&flashDevice, m)
 }
 
 // Erases is how many sectors were erased since FlashLog.
 func Erases() uint32 { return flashDevice.erases }
 
-// counted wraps a device and counts erased sectors, a measure of wear.
-type counted struct {
+// eraseCounter wraps a device and counts erased sectors, a measure of wear.
+type eraseCounter struct {
 	nor.Device
 	erases uint32
 }
 
 // EraseBlocks implements [nor.Device].
-func (c *counted) EraseBlocks(start, count int64) error {
+func (c *eraseCounter) EraseBlocks(start, count int64) error {
 	c.erases += uint32(count)
 	return c.Device.EraseBlocks(start, count)
 }

@@ -18,8 +18,8 @@ func TestAProgramWithSizesOfItsOwnComesBackFromItsSnapshot(t *testing.T) {
 	power := func() (state []byte) {
 		state = make([]byte, size-statemachine.FrameBytes)
 		log, refusal := application.FlashLogIn(device, &nor.Memory{
-			Sectors: make([]nor.Sector, 32), Entries: make([]nor.Place, 64), Bytes: 4096, Configurations: 2,
-			SnapshotBytes: size, Pieces: [2][]nor.Place{make([]nor.Place, size/256+1), make([]nor.Place, size/256+1)},
+			Sectors: make([]nor.Sector, 32), Entries: make([]nor.Address, 64), Bytes: 4096, Configurations: 2,
+			SnapshotBytes: size, Pieces: [2][]nor.Address{make([]nor.Address, size/256+1), make([]nor.Address, size/256+1)},
 		})
 		if refusal.Reason != nor.Opened {
 			t.Fatal(refusal.Reason)

@@ -26,8 +26,8 @@ type flashState struct {
 
 	memory   nor.Memory
 	sectors  [flashSectors]nor.Sector
-	entries  [flashEntries]nor.Place
-	pieces   [2][flashPieces]nor.Place
+	entries  [flashEntries]nor.Address
+	pieces   [2][flashPieces]nor.Address
 	buffer   [flashBuffer]byte
 	state    [flashSnapshot]byte
 	stored   raft.Stored

@@ -14,7 +14,7 @@ var replicas [2]struct {
 	registers register.Machine
 	machine   session.Machine
 	memory    session.Memory
-	slots     [sessionsMax]session.Slot
+	slots     [sessionsMax]session.TableEntry
 	responses [sessionsMax * (1 + register.ResponseBytes)]byte
 }
 

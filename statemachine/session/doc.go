@@ -8,7 +8,7 @@
 // is answered with the response it had the first time.
 //
 //	var registers register.Machine
-//	var slots [16]session.Slot
+//	var slots [16]session.TableEntry
 //	var responses [16 * session.CellBytes(register.ResponseBytes)]byte
 //	var machine session.Machine
 //	machine.Format(&session.Memory{Slots: slots[:], Responses: responses[:]}, &registers)

@@ -14,7 +14,7 @@ func Example() {
 	var registers register.Machine
 	var machine session.Machine
 	machine.Format(&session.Memory{
-		Slots:     make([]session.Slot, 16),
+		Slots:     make([]session.TableEntry, 16),
 		Responses: make([]byte, 16*session.CellBytes(register.ResponseBytes)),
 	}, &registers)
 

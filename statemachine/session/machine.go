@@ -8,8 +8,8 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// Slot is the memory of one session.
-type Slot struct {
+// TableEntry is the memory of one session.
+type TableEntry struct {
 	id       uint64 // the index of the entry that opened it
 	used     uint64 // the index of its last command
 	sequence uint64 // of its last command; 0: none yet
@@ -21,7 +21,7 @@ type Slot struct {
 type Memory struct {
 	// Slots: one for each session that can be open at a time. At least one. A machine that
 	// loads a snapshot continues with the capacity of the one that saved it.
-	Slots []Slot
+	Slots []TableEntry
 	// Responses is divided evenly among the sessions: len(Slots) times
 	// [CellBytes] of the longest response.
 	Responses []byte
@@ -35,7 +35,7 @@ func CellBytes(response int) int { return 1 + response }
 // [statemachine.Machine].
 type Machine struct {
 	wrapped   statemachine.Machine
-	slots     []Slot // as many as sessions may be open; the first count are in use, by rising id
+	slots     []TableEntry // as many as sessions may be open; the first count are in use, by rising id
 	count     int
 	responses []byte
 	cell      int // the length of each
@@ -53,7 +53,7 @@ func (m *Machine) Format(memory *Memory, wrapped statemachine.Machine) bool {
 	m.cell = len(memory.Responses) / len(memory.Slots)
 	m.responses = memory.Responses
 	for i := range m.slots {
-		m.slots[i] = Slot{cell: uint32(i)}
+		m.slots[i] = TableEntry{cell: uint32(i)}
 	}
 	return true
 }
@@ -84,7 +84,7 @@ func (m *Machine) Apply(index raft.Index, command []byte) []byte {
 }
 
 // perform carries a command out and keeps its response.
-func (m *Machine) perform(slot *Slot, index raft.Index, sequence uint64, wrapped []byte) {
+func (m *Machine) perform(slot *TableEntry, index raft.Index, sequence uint64, wrapped []byte) {
 	response := m.wrapped.Apply(index, wrapped)
 	cell := m.cellOf(slot)
 	slot.sequence = sequence
@@ -114,7 +114,7 @@ func (m *Machine) open(index uint64) []byte {
 	} else {
 		m.count++
 	}
-	m.slots[at] = Slot{id: index, used: index, cell: m.slots[at].cell}
+	m.slots[at] = TableEntry{id: index, used: index, cell: m.slots[at].cell}
 	m.answer[0] = byte(Opened)
 	binary.LittleEndian.PutUint64(m.answer[1:], index)
 	return m.answer[:]
@@ -140,13 +140,13 @@ func (m *Machine) refuse(status Status) []byte {
 	return m.answer[:1]
 }
 
-func (m *Machine) cellOf(slot *Slot) []byte {
+func (m *Machine) cellOf(slot *TableEntry) []byte {
 	start := int(slot.cell) * m.cell
 	return m.responses[start : start+m.cell]
 }
 
 // kept is the response to a session's last command.
-func (m *Machine) kept(slot *Slot) []byte { return m.cellOf(slot)[:slot.length] }
+func (m *Machine) kept(slot *TableEntry) []byte { return m.cellOf(slot)[:slot.length] }
 
 // Query implements [statemachine.Machine]: it asks the wrapped machine. Questions
 // need no session, because repeating one does no harm.

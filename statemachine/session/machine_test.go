@@ -31,7 +31,7 @@ func newSubject(t failer) *subject {
 	t.Helper()
 	s := &subject{}
 	memory := session.Memory{
-		Slots:     make([]session.Slot, capacity),
+		Slots:     make([]session.TableEntry, capacity),
 		Responses: make([]byte, capacity*session.CellBytes(register.ResponseBytes)),
 	}
 	if !s.Format(&memory, &s.registers) {
@@ -154,7 +154,7 @@ func TestBytesThatAreNoCommandAreRefused(t *testing.T) {
 func TestAResponseThatIsTooLongIsNotKeptButTheCommandRunsOnce(t *testing.T) {
 	var registers register.Machine
 	var m session.Machine
-	m.Format(&session.Memory{Slots: make([]session.Slot, 1), Responses: make([]byte, 4)}, &registers)
+	m.Format(&session.Memory{Slots: make([]session.TableEntry, 1), Responses: make([]byte, 4)}, &registers)
 	s := &subject{}
 	command := s.buffer[:session.PutCommand(s.buffer[:], 1, 1, register.PutAdd(s.buffer[session.HeaderBytes:], 0, 1))]
 	m.Apply(1, []byte{1})
@@ -172,7 +172,7 @@ func TestAResponseThatIsTooLongIsNotKeptButTheCommandRunsOnce(t *testing.T) {
 func TestMemoryForNothingIsRefused(t *testing.T) {
 	var m session.Machine
 	var registers register.Machine
-	for _, memory := range []session.Memory{{}, {Slots: make([]session.Slot, 2), Responses: make([]byte, 1)}} {
+	for _, memory := range []session.Memory{{}, {Slots: make([]session.TableEntry, 2), Responses: make([]byte, 1)}} {
 		if m.Format(&memory, &registers) {
 			t.Errorf("%d slots with %d bytes were taken", len(memory.Slots), len(memory.Responses))
 		}
@@ -187,8 +187,8 @@ func TestAMachineContinuesWithTheCapacityOfItsSnapshot(t *testing.T) {
 	saved := make([]byte, old.SnapshotBytes())
 	old.Save(saved)
 	for name, memory := range map[string]session.Memory{
-		"more sessions":    {Slots: make([]session.Slot, 2*capacity), Responses: make([]byte, 2*capacity*10)},
-		"longer responses": {Slots: make([]session.Slot, capacity), Responses: make([]byte, capacity*20)},
+		"more sessions":    {Slots: make([]session.TableEntry, 2*capacity), Responses: make([]byte, 2*capacity*10)},
+		"longer responses": {Slots: make([]session.TableEntry, capacity), Responses: make([]byte, capacity*20)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			next := &subject{index: old.index}
@@ -216,8 +216,8 @@ func TestASnapshotThatNeedsMoreMemoryIsRefusedAndChangesNothing(t *testing.T) {
 	saved := make([]byte, s.SnapshotBytes())
 	s.Save(saved)
 	for name, memory := range map[string]session.Memory{
-		"fewer sessions":    {Slots: make([]session.Slot, capacity-1), Responses: make([]byte, capacity*20)},
-		"shorter responses": {Slots: make([]session.Slot, capacity), Responses: make([]byte, capacity*9)},
+		"fewer sessions":    {Slots: make([]session.TableEntry, capacity-1), Responses: make([]byte, capacity*20)},
+		"shorter responses": {Slots: make([]session.TableEntry, capacity), Responses: make([]byte, capacity*9)},
 	} {
 		var other subject
 		other.Format(&memory, &other.registers)

@@ -134,7 +134,7 @@ func (m *Machine) take(table []byte) {
 	at := tableBytes
 	for i := range m.slots {
 		slot := &m.slots[i]
-		*slot = Slot{cell: uint32(i)}
+		*slot = TableEntry{cell: uint32(i)}
 		if i >= m.count {
 			continue
 		}

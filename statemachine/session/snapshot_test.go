@@ -91,7 +91,7 @@ func TestOnlyACommandInASessionIsParsedAsOne(t *testing.T) {
 
 func TestAMachineTakesOverASnapshotWithFewerAndLargerCells(t *testing.T) {
 	s := new(subject)
-	if !s.Format(&session.Memory{Slots: make([]session.Slot, 40), Responses: make([]byte, 40)}, &s.registers) {
+	if !s.Format(&session.Memory{Slots: make([]session.TableEntry, 40), Responses: make([]byte, 40)}, &s.registers) {
 		t.Fatal("a byte for each session is refused")
 	}
 	for range 60 { // the first slots get late cells

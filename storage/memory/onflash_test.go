@@ -24,8 +24,8 @@ func (s *onFlash) open() {
 	s.tb.Helper()
 	if refusal := s.Open(s.device, &nor.Memory{
 		Sectors: make([]nor.Sector, 8),
-		Entries: make([]nor.Place, entriesMax), Bytes: bytesMax, Configurations: configurationsMax,
-		SnapshotBytes: snapshotBytesMax, Pieces: [2][]nor.Place{make([]nor.Place, snapshotBytesMax), make([]nor.Place, snapshotBytesMax)},
+		Entries: make([]nor.Address, entriesMax), Bytes: bytesMax, Configurations: configurationsMax,
+		SnapshotBytes: snapshotBytesMax, Pieces: [2][]nor.Address{make([]nor.Address, snapshotBytesMax), make([]nor.Address, snapshotBytesMax)},
 		Buffer: make([]byte, bytesMax),
 	}); refusal != (nor.Refusal{}) {
 		s.tb.Fatalf("%v at %d", refusal.Reason, refusal.At)

@@ -172,11 +172,11 @@ func TestARecordThatNoLogWritesIsRefusedUnchanged(t *testing.T) {
 
 func TestACorruptConfigurationOrNoteIsNotRead(t *testing.T) {
 	r := filled(t)
-	r.shape.notes = 8
+	r.shape.userData = 8
 	r.open()
-	r.note("noted")
+	r.writeUserData("noted")
 	r.corrupt(uint32(strings.Index(contentsOf(t, r.device), "noted")))
-	equal(t, "there are notes", r.Notes(make([]byte, 8)), false)
+	equal(t, "there is user data", r.ReadUserData(make([]byte, 8)), false)
 	r.lose(4)
 	equal(t, "the last entry is damaged", r.Room().Damaged, 4)
 	equal(t, "there is a configuration", r.Configuration(4, new(raft.Configuration)), false)

@@ -28,11 +28,11 @@ type Sector struct {
 // worn is the sequence of a sector that has failed since the log was opened.
 const worn = 1<<32 - 1
 
-// A Place is the flash address of an entry or a snapshot piece.
-type Place uint32
+// An Address is the flash address of an entry or a snapshot piece.
+type Address uint32
 
-// lost marks the place of a record whose body can't be read.
-const lost Place = 1 << 31
+// lost marks the address of a record whose body can't be read.
+const lost Address = 1 << 31
 
 // Memory holds the buffers and limits of a [Log]. A program without a heap
 // declares the arrays as variables. The limits should be the same on all
@@ -42,7 +42,7 @@ type Memory struct {
 	// 4. It can't be changed once the flash holds a log.
 	Sectors []Sector
 	// Entries has an element for each entry that the log can hold.
-	Entries []Place
+	Entries []Address
 	// Bytes is how much data all entries together can have.
 	Bytes uint32
 	// Configurations is how many configuration changes the log can hold: at
@@ -53,9 +53,9 @@ type Memory struct {
 	SnapshotBytes uint32
 	// Pieces has an element for each piece of the present snapshot, and of one that is
 	// being taken or received: at least as many as the largest has chunks.
-	Pieces [2][]Place
-	// Notes is how many bytes [Log.Note] may be given.
-	Notes uint32
+	Pieces [2][]Address
+	// UserDataBytes is how many bytes [Log.WriteUserData] may be given.
+	UserDataBytes uint32
 	// Buffer holds the result of a read until the next call. It must fit an
 	// entry's data, the entries of a message, a chunk, and a snapshot piece.
 	Buffer []byte
@@ -77,11 +77,11 @@ func (l *Log) checkGeometry() Reason {
 	}
 	// Up to one record's size can be wasted at the end of each sector. One
 	// extra sector holds only obsolete records.
-	usable := size - int64(l.recordBytes(stateBytes)+l.recordBytes(max(uint32(len(m.Buffer)), stateBytes, m.Notes))+tailBytes)
+	usable := size - int64(l.recordBytes(stateBytes)+l.recordBytes(max(uint32(len(m.Buffer)), stateBytes, m.UserDataBytes))+tailBytes)
 	needed := int64(len(m.Entries))*(headerBytes+2*block) + int64(m.Bytes) + int64(m.Configurations)*configurationBytes +
 		2*(int64(m.SnapshotBytes)+pieces*(headerBytes+2*block))
-	if m.Notes > 0 {
-		needed += int64(l.recordBytes(m.Notes))
+	if m.UserDataBytes > 0 {
+		needed += int64(l.recordBytes(m.UserDataBytes))
 	}
 	if usable <= 0 || needed > usable*int64(l.maxSectors()-1) {
 		return TooLittleFlash

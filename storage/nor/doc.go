@@ -6,7 +6,7 @@
 //	var (
 //		log     nor.Log
 //		sectors [16]nor.Sector
-//		entries [256]nor.Place
+//		entries [256]nor.Address
 //		…
 //	)
 //
@@ -47,7 +47,7 @@
 //	3 hard state            commit                                term                              vote (a member)
 //	4 piece of a snapshot   offset 4, number of the piece 4       number of the image               bytes
 //	5 write without effect
-//	5 notes, without 128                                                                            bytes
+//	5 user data, without 128                                                                        bytes
 //	6 command               index                                 term                              data
 //	7 no-op                 index                                 term
 //	8 configuration         index                                 term                              configuration
@@ -59,7 +59,7 @@
 //	member         id 4, incarnation 4
 //
 // An entry that appears again, relocated or repaired, replaces the earlier copy. The pieces of an image become the
-// snapshot with the state record that names it. Notes ([Log.Note]) belong to no numbered write, so 0.6.0 skips them.
+// snapshot with the state record that names it. User data belongs to no numbered write, so 0.6.0 skips it.
 //
 // A commit mark is a block whose first byte is zero. A write counts only once its mark follows it, so no acknowledged
 // record can be half programmed. Restarts may disagree about a half-programmed mark. That is harmless: the write was not

@@ -35,8 +35,8 @@ func Example() {
 func openOn(device nor.Device) *nor.Log {
 	log := new(nor.Log)
 	if refusal := log.Open(device, &nor.Memory{
-		Sectors: make([]nor.Sector, 8), Entries: make([]nor.Place, 64), Bytes: 2048, Configurations: 4,
-		SnapshotBytes: 256, Pieces: [2][]nor.Place{make([]nor.Place, 4), make([]nor.Place, 4)},
+		Sectors: make([]nor.Sector, 8), Entries: make([]nor.Address, 64), Bytes: 2048, Configurations: 4,
+		SnapshotBytes: 256, Pieces: [2][]nor.Address{make([]nor.Address, 4), make([]nor.Address, 4)},
 		Buffer: make([]byte, 256),
 	}); refusal.Reason != nor.Opened {
 		panic(refusal.Reason)

@@ -38,14 +38,14 @@ func TestADeviceOrAMemoryThatCannotHoldALogIsRefusedUnchanged(t *testing.T) {
 		"no pieces":               {func(_ *claimed, m *nor.Memory) { m.Pieces[1], m.SnapshotBytes = nil, 0 }, nor.TooLittleMemory},
 		"too few pieces":          {func(_ *claimed, m *nor.Memory) { m.SnapshotBytes++ }, nor.TooLittleMemory},
 		"too many bytes":          {func(_ *claimed, m *nor.Memory) { m.Bytes = 8000 }, nor.TooLittleFlash},
-		"too many notes":          {func(_ *claimed, m *nor.Memory) { m.Notes = 2500 }, nor.TooLittleFlash},
+		"too much user data":      {func(_ *claimed, m *nor.Memory) { m.UserDataBytes = 2500 }, nor.TooLittleFlash},
 		"a buffer of a sector":    {func(_ *claimed, m *nor.Memory) { m.Buffer = make([]byte, 4096) }, nor.TooLittleFlash},
 		"just enough of it, else": {func(*claimed, *nor.Memory) {}, nor.Opened},
 	} {
 		d := &claimed{flash.New(small.Options, always(0)), 4 * 4096, 4096, 4}
 		m := &nor.Memory{
-			Sectors: make([]nor.Sector, 4), Entries: make([]nor.Place, 1), Bytes: 100, Configurations: 2,
-			SnapshotBytes: 200, Pieces: [2][]nor.Place{make([]nor.Place, 2), make([]nor.Place, 2)}, Buffer: make([]byte, 100),
+			Sectors: make([]nor.Sector, 4), Entries: make([]nor.Address, 1), Bytes: 100, Configurations: 2,
+			SnapshotBytes: 200, Pieces: [2][]nor.Address{make([]nor.Address, 2), make([]nor.Address, 2)}, Buffer: make([]byte, 100),
 		}
 		c.change(d, m)
 		var log nor.Log
@@ -57,7 +57,7 @@ func TestADeviceOrAMemoryThatCannotHoldALogIsRefusedUnchanged(t *testing.T) {
 	}
 }
 
-func TestTheLargestLogThatAFlashAcceptsStaysWholeWithItsNotesAsSectorsAreReused(t *testing.T) {
+func TestTheLargestLogThatAFlashAcceptsStaysWholeWithItsUserDataAsSectorsAreReused(t *testing.T) {
 	s := shape{flash.Options{Sectors: 8, SectorBytes: 1024, BlockBytes: 4}, 16, 4000, 100, 100, 60}
 	r := &testLog{tb: t, shape: s, device: flash.New(s.Options, always(0))}
 	for r.tryOpen().Reason == nor.TooLittleFlash {
@@ -65,7 +65,7 @@ func TestTheLargestLogThatAFlashAcceptsStaysWholeWithItsNotesAsSectorsAreReused(
 	}
 	r = newTestLog(t, r.shape, always(0))
 	r.do(founded())
-	r.note(strings.Repeat("n", 60))
+	r.writeUserData(strings.Repeat("n", 60))
 	for r.Room().Entries > 0 {
 		r.do(r.entries(1, strings.Repeat("e", int(r.Room().Bytes))))
 	}
@@ -74,7 +74,7 @@ func TestTheLargestLogThatAFlashAcceptsStaysWholeWithItsNotesAsSectorsAreReused(
 		if r.do(hardState(term, 1, 0)); term%100 == 99 {
 			r.open()
 			r.agree(fmt.Sprint("in term ", term))
-			equal(t, "the notes", r.notes(), strings.Repeat("n", 60))
+			equal(t, "the user data", r.userData(), strings.Repeat("n", 60))
 		}
 	}
 }

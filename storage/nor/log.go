@@ -17,13 +17,13 @@ type Log struct {
 	used        uint32     // the data of entries, in bytes
 	changes     uint32     // how many of them are configuration changes
 	damaged     raft.Index // the first entry whose body is lost, or 0
-	notesAt     Place      // where the notes are, or 0
+	userDataAt  Address    // where the user data is, or 0
 	durable     uint64
 	failure     raft.Code
 
-	images [2]image
+	images [2]snapshotImage
 	side   uint8 // index of the current snapshot's image
-	staged staged
+	staged stagedSnapshot
 
 	sectorBytes uint32
 	blockBytes  uint32
@@ -225,7 +225,7 @@ func (l *Log) appendAll(entries []raft.Entry) {
 		}
 		body := l.bodyOf(e)
 		h.size = uint32(len(body))
-		*l.entry(e.Index) = Place(l.append(&h, body))
+		*l.entry(e.Index) = Address(l.append(&h, body))
 		l.lastWritten = e.Index
 		l.used += dataBytes(&h)
 		l.changes += changes(&h)
@@ -251,7 +251,7 @@ func (l *Log) repair(e *raft.Entry) {
 	if l.holds(e.Index) && *l.entry(e.Index)&lost != 0 && l.entryHeader(e.Index, &h) && h.term == uint64(e.Term) && entryKind(&h) == e.Kind {
 		if body := l.bodyOf(e); h.size == uint32(len(body)) && h.sum == checksum.CRC32C(0, body) {
 			h.kind = h.kind&^flags | endsWrite
-			*l.entry(e.Index) = Place(l.append(&h, body))
+			*l.entry(e.Index) = Address(l.append(&h, body))
 			l.findDamage()
 			return
 		}
@@ -293,7 +293,7 @@ const maxProgramFailures = 4
 func (l *Log) holds(i raft.Index) bool { return l.stored.Base < i && i <= l.stored.Last }
 
 // entry returns the slot that holds an entry's flash address.
-func (l *Log) entry(i raft.Index) *Place {
+func (l *Log) entry(i raft.Index) *Address {
 	return &l.memory.Entries[uint64(i)%uint64(len(l.memory.Entries))]
 }
 

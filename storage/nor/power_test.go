@@ -140,8 +140,8 @@ func (r *testLog) writeOne(draw func(uint64) uint64) bool {
 	case 9:
 		r.Tidy()
 	case 10:
-		if r.shape.notes > 0 {
-			return r.note("n" + text(r.shape.notes-1))
+		if r.shape.userData > 0 {
+			return r.writeUserData("n" + text(r.shape.userData-1))
 		}
 	default:
 		room := r.Room()

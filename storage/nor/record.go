@@ -13,7 +13,7 @@ const (
 	stateRecord                          // all metadata: see contents
 	hardStateRecord                      // its body is the vote
 	pieceRecord                          // of a snapshot
-	emptyRecord                          // a no-op write, or notes, which have no write number
+	emptyRecord                          // a no-op write, or user data, which has no write number
 	entryRecord                          // and two more: one for each of raft's kinds
 	entryRecordsEnd     = entryRecord + 3
 	configurationRecord = entryRecordsEnd - 1
@@ -42,7 +42,7 @@ type header struct {
 	term    uint64
 }
 
-// complete reports whether the record ends a write or holds notes. A commit
+// complete reports whether the record ends a write or holds user data. A commit
 // mark follows such a record.
 func (h *header) complete() bool { return h.kind&endsWrite != 0 || h.kind == emptyRecord }
 

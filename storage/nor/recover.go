@@ -54,7 +54,7 @@ func (l *Log) recover() Reason {
 		}
 	}
 	l.lastWritten = l.stored.Last
-	l.images[l.side^1] = image{}
+	l.images[l.side^1] = snapshotImage{}
 	// Drop an incomplete write: its last record may have read correctly by
 	// chance.
 	l.ordinal = l.complete
@@ -297,14 +297,14 @@ func (l *Log) apply(h *header, at uint32) Reason {
 			return TooLittleMemory
 		}
 		p := l.entry(i)
-		*p = Place(at) | *p&lost
+		*p = Address(at) | *p&lost
 		if h.kind&endsWrite != 0 {
 			l.stored.Last = max(l.stored.Last, i)
 		}
 	case kind != emptyRecord:
 		return RecordLost
 	case h.size != 0:
-		l.notesAt = Place(at)
+		l.userDataAt = Address(at)
 	}
 	if h.kind&endsWrite != 0 {
 		l.stored.Written++

@@ -8,12 +8,12 @@ import "github.com/driftless-raft/driftless/raft"
 // marked when the next sector starts, so a marked sector cannot be the newest.
 const tailBytes = 2 * headerBytes
 
-func (l *Log) sectorOf(p Place) *Sector {
+func (l *Log) sectorOf(p Address) *Sector {
 	return &l.memory.Sectors[uint32(p&^lost)/l.sectorBytes]
 }
 
 // liveRecordAddress returns the address of the i-th live record, or nil after the last.
-func (l *Log) liveRecordAddress(i int) *Place {
+func (l *Log) liveRecordAddress(i int) *Address {
 	entries := int(l.lastWritten - l.stored.Base)
 	if i < entries {
 		return l.entry(l.stored.Base + 1 + raft.Index(i))
@@ -26,8 +26,8 @@ func (l *Log) liveRecordAddress(i int) *Place {
 		}
 		i -= count
 	}
-	if i == 0 && l.notesAt != 0 {
-		return &l.notesAt
+	if i == 0 && l.userDataAt != 0 {
+		return &l.userDataAt
 	}
 	return nil
 }

@@ -2,15 +2,15 @@ package nor
 
 import "github.com/driftless-raft/driftless/raft"
 
-// An image is the bytes of a snapshot, in pieces. There is the present one, and one that
+// A snapshotImage is the bytes of a snapshot, in pieces. There is the present one, and one that
 // is being taken or received.
-type image struct {
+type snapshotImage struct {
 	number uint32 // 0: none
 	pieces uint32
 }
 
-// A staged snapshot is the one that is being taken or received.
-type staged struct {
+// A stagedSnapshot is the one that is being taken or received.
+type stagedSnapshot struct {
 	index   raft.Index
 	digest  uint64
 	size    uint64
@@ -19,8 +19,8 @@ type staged struct {
 
 // stageSnapshot starts a new staged image and discards the previous one.
 func (l *Log) stageSnapshot(index raft.Index, digest, size uint64) {
-	l.staged = staged{index: index, digest: digest, size: size}
-	l.images[l.side^1] = image{number: l.ordinal} // ordinals are unique
+	l.staged = stagedSnapshot{index: index, digest: digest, size: size}
+	l.images[l.side^1] = snapshotImage{number: l.ordinal} // ordinals are unique
 }
 
 // addPiece writes the next piece of the staged image.
@@ -44,7 +44,7 @@ func (l *Log) indexPiece(h *header, at uint32) bool {
 	}
 	m, places := &l.images[side], l.memory.Pieces[side]
 	if m.number != number {
-		*m = image{number: number}
+		*m = snapshotImage{number: number}
 	}
 	if uint64(piece) >= uint64(len(places)) {
 		return false
@@ -52,7 +52,7 @@ func (l *Log) indexPiece(h *header, at uint32) bool {
 	for ; m.pieces <= piece; m.pieces++ {
 		places[m.pieces] = 0
 	}
-	places[piece] = Place(at)
+	places[piece] = Address(at)
 	return true
 }
 
@@ -61,10 +61,10 @@ func (l *Log) promote() {
 	if l.images[l.side^1].number == l.image {
 		l.side ^= 1
 	} else {
-		l.images[l.side] = image{number: l.image} // its pieces were relocated and come later in the log
+		l.images[l.side] = snapshotImage{number: l.image} // its pieces were relocated and come later in the log
 	}
-	l.images[l.side^1] = image{}
-	l.staged = staged{}
+	l.images[l.side^1] = snapshotImage{}
+	l.staged = stagedSnapshot{}
 }
 
 // receive stores a snapshot chunk. It ignores one that is out of order or does

@@ -34,7 +34,7 @@ func (a always) Draw(bound uint64) uint64 { return min(uint64(a), bound-1) }
 type shape struct {
 	flash.Options
 	entries, bytes, snapshot, buffer uint32
-	notes                            uint32
+	userData                         uint32
 }
 
 // small is the least a log works on.
@@ -44,11 +44,11 @@ var small = shape{flash.Options{Sectors: 4, SectorBytes: 4096, BlockBytes: 4}, 1
 // same writes.
 type testLog struct {
 	nor.Log
-	tb     testing.TB
-	shape  shape
-	device *flash.Device
-	twin   *memory.Queue
-	noted  []string // the notes that are durable, and those that may be
+	tb      testing.TB
+	shape   shape
+	device  *flash.Device
+	twin    *memory.Queue
+	written []string // the user data that is durable, and that may be
 }
 
 func newTestLog(tb testing.TB, s shape, choices flash.Choices) *testLog {
@@ -66,9 +66,9 @@ func (r *testLog) tryOpenOn(d nor.Device) nor.Refusal {
 	pieces := s.snapshot/s.buffer + 2
 	return r.Open(d, &nor.Memory{
 		Sectors: make([]nor.Sector, s.Sectors),
-		Entries: make([]nor.Place, s.entries), Bytes: s.bytes, Configurations: 4,
-		SnapshotBytes: s.snapshot, Pieces: [2][]nor.Place{make([]nor.Place, pieces), make([]nor.Place, pieces)},
-		Buffer: make([]byte, s.buffer), Notes: s.notes,
+		Entries: make([]nor.Address, s.entries), Bytes: s.bytes, Configurations: 4,
+		SnapshotBytes: s.snapshot, Pieces: [2][]nor.Address{make([]nor.Address, pieces), make([]nor.Address, pieces)},
+		Buffer: make([]byte, s.buffer), UserDataBytes: s.userData,
 	})
 }
 
@@ -103,24 +103,24 @@ func (r *testLog) try(w raft.Write) bool {
 	return true
 }
 
-// note notes something, and reports whether there still is power.
-func (r *testLog) note(text string) bool {
-	if r.noted == nil {
-		r.noted = []string{""}
+// writeUserData writes user data, and reports whether there still is power.
+func (r *testLog) writeUserData(text string) bool {
+	if r.written == nil {
+		r.written = []string{""}
 	}
-	r.noted = append(r.noted, text)
-	r.Note([]byte(text))
+	r.written = append(r.written, text)
+	r.WriteUserData([]byte(text))
 	if r.device.Off() {
 		return false
 	}
-	r.noted = []string{text}
+	r.written = []string{text}
 	return true
 }
 
-// notes are those that the log has, or empty.
-func (r *testLog) notes() string {
-	into := make([]byte, r.shape.notes)
-	if !r.Notes(into) {
+// userData is what the log has, or empty.
+func (r *testLog) userData() string {
+	into := make([]byte, r.shape.userData)
+	if !r.ReadUserData(into) {
 		return ""
 	}
 	return strings.TrimRight(string(into), "\x00")
@@ -260,14 +260,14 @@ func (r *testLog) recover(when string, again func() (steps uint64, cut bool)) {
 	}
 	r.twin.CrashKeeping(stored.Written)
 	r.agree(when)
-	if r.noted == nil {
+	if r.written == nil {
 		return
 	}
-	has := r.notes()
-	if !slices.Contains(r.noted, has) {
-		r.tb.Fatalf("%s: the notes are %q, and were %q", when, has, r.noted)
+	has := r.userData()
+	if !slices.Contains(r.written, has) {
+		r.tb.Fatalf("%s: the user data is %q, and was %q", when, has, r.written)
 	}
-	r.noted = []string{has}
+	r.written = []string{has}
 }
 
 func equal[T comparable](tb testing.TB, what string, got, want T) {

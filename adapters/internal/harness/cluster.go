@@ -62,7 +62,7 @@ func (c *cluster) Machine(server int) statemachine.Machine {
 		c.diskCount++
 		c.disks[server] = c.diskCount
 	}
-	memory := session.Memory{Slots: make([]session.Slot, sessions), Responses: make([]byte, sessions*session.CellBytes(0))}
+	memory := session.Memory{Slots: make([]session.TableEntry, sessions), Responses: make([]byte, sessions*session.CellBytes(0))}
 	wrapped := new(session.Machine)
 	wrapped.Format(&memory, &recorder{cluster: c, server: c.disks[server]})
 	return wrapped

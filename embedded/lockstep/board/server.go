@@ -39,7 +39,7 @@ var (
 	registers register.Machine
 	recorder  record.Recorder
 
-	sessionSlots     [sessions]session.Slot
+	sessionSlots     [sessions]session.TableEntry
 	sessionResponses [sessions * (1 + register.ResponseBytes)]byte
 	frame            [frameBytes]byte
 	state            [stateBytes]byte

@@ -14,8 +14,8 @@ var (
 	store nor.Memory
 
 	sectors [flashSectors]nor.Sector
-	places  [logEntries]nor.Place
-	pieces  [2][statePieces]nor.Place
+	places  [logEntries]nor.Address
+	pieces  [2][statePieces]nor.Address
 	piece   [pieceBytes]byte
 )
 

@@ -20,7 +20,7 @@ type Machine struct {
 	Hash      uint64
 	Registers trackedRegisters
 	sessions  session.Machine
-	slots     [options.SessionsMax]session.Slot
+	slots     [options.SessionsMax]session.TableEntry
 	responses [options.SessionsMax * (1 + register.ResponseBytes)]byte
 	Recent    [RecentMax]response
 }

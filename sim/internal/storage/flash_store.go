@@ -39,8 +39,8 @@ func (f *flashStore) format() {
 	snapshotBytes := max(o.SnapshotBytes, machine.SnapshotBytesMax)
 	pieces := int(snapshotBytes/max(o.ChunkBytes/4, 1)) + 2 // earlier releases send smaller chunks
 	f.memory = nor.Memory{
-		Entries: make([]nor.Place, o.StoreEntries), Bytes: o.StoreBytes, Configurations: flashConfigurations,
-		SnapshotBytes: snapshotBytes, Pieces: [2][]nor.Place{make([]nor.Place, pieces), make([]nor.Place, pieces)},
+		Entries: make([]nor.Address, o.StoreEntries), Bytes: o.StoreBytes, Configurations: flashConfigurations,
+		SnapshotBytes: snapshotBytes, Pieces: [2][]nor.Address{make([]nor.Address, pieces), make([]nor.Address, pieces)},
 		Buffer: make([]byte, max(snapshotBytes, o.MaxMessageBytes, o.ChunkBytes)),
 	}
 	size := int64(flashSectorBytes)
