@@ -12,7 +12,7 @@ import (
 const root = "../.."
 
 func TestEveryDiffAppliesAndSaysWhatItIsAbout(t *testing.T) {
-	for _, directory := range []string{"corpus", "preserving"} {
+	for _, directory := range []string{"corpus", "behaviour-preserving"} {
 		bugs, failures := readBugs(directory)
 		for _, failure := range failures {
 			t.Error(failure)
