@@ -26,6 +26,7 @@ spec:
               app.kubernetes.io/instance: driftless
               app.kubernetes.io/component: server
     - ports: [{port: clients}]
+
 ---
 # Source: driftless/templates/protection.yaml
 # Nobody connects to the pods of jobs.
@@ -62,6 +63,7 @@ spec:
       app.kubernetes.io/name: driftless
       app.kubernetes.io/instance: driftless
       app.kubernetes.io/component: server
+
 ---
 # Source: driftless/templates/protection.yaml
 apiVersion: v1
@@ -73,6 +75,7 @@ metadata:
     app.kubernetes.io/instance: driftless
     app.kubernetes.io/version: "v0.7.0-dev"
 automountServiceAccountToken: false
+
 ---
 # Source: driftless/templates/rollout.yaml
 apiVersion: v1
@@ -84,6 +87,7 @@ metadata:
     app.kubernetes.io/instance: driftless
     app.kubernetes.io/version: "v0.7.0-dev"
 automountServiceAccountToken: false
+
 ---
 # Source: driftless/templates/settings.yaml
 apiVersion: v1
@@ -155,6 +159,7 @@ rules:
     - pods/eviction
     verbs:
     - create
+
 ---
 # Source: driftless/templates/rollout.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -167,6 +172,7 @@ metadata:
     app.kubernetes.io/version: "v0.7.0-dev"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: driftless-rollout}
 subjects: [{kind: ServiceAccount, name: driftless-rollout}]
+
 ---
 # Source: driftless/templates/services.yaml
 # For clients: the servers that have a leader and are caught up.
@@ -185,6 +191,7 @@ spec:
     app.kubernetes.io/component: server
   ports:
     - {name: clients, port: 7400, targetPort: clients}
+
 ---
 # Source: driftless/templates/services.yaml
 # For the servers, who must find each other before there is a leader, and for monitoring.
