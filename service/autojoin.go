@@ -136,6 +136,10 @@ func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 		return errNoLeader
 	case a.own != a.members[0]:
 		return fmt.Errorf("the member at %s has not created the cluster yet", a.members[0])
+	case len(own.DialledBy) > 0:
+		return fmt.Errorf("the server at %s takes this one for a member of its cluster: list that cluster's servers in Config.Members", own.DialledBy[0])
+	case own.JustStarted && len(a.members) < votersMin: // these may be a minority of a cluster that has grown
+		return errors.New("it waits whether a cluster takes it for a member")
 	}
 	request := &api.BootstrapRequest{Cluster: 1 + rand.Uint64N(1<<64-1), Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1 + rand.Uint32N(1<<32-1)}}}
 	if _, err := a.Bootstrap(ctx, request); err != nil {

@@ -197,6 +197,24 @@ func TestEmptyMembersCreateNoClusterWhileOneWithDataIsDownOrAlone(t *testing.T) 
 	}
 }
 
+func TestAFirstMemberWithAnOldListCreatesNoSecondCluster(t *testing.T) {
+	t.Parallel()
+	m := startWithKey(t)
+	peerAddress := m.Services[1].Server().Address()
+	m.Kill(1)
+	m.Until("another leader", func() bool {
+		status, err := m.Services[2].Server().Status(t.Context())
+		return err == nil && status.Leader.ID > 1
+	})
+	m.Start(1, service.Config{Address: m.addresses[0], Members: m.addresses[:1], Server: server.Config{
+		Directory: t.TempDir(), Address: peerAddress, Storage: wal.Options{SegmentBytes: 1 << 22}, ElectionTimeout: servicetest.Timeout,
+	}})
+	m.awaitObstacle(1, "takes this one for a member")
+	if identity := m.identity(1); identity.Cluster != 0 {
+		t.Errorf("the empty server has become %+v", identity)
+	}
+}
+
 func TestAReplacedDirectoryIsRefused(t *testing.T) {
 	t.Parallel()
 	m := startWithKey(t)
