@@ -57,6 +57,7 @@ func (c *contextListCommand) Run(s streams) error {
 		}
 		list.Contexts = append(list.Contexts, shown)
 	}
+	s.warnOfContextVariable(used)
 	return s.print(c.JSON, list)
 }
 
@@ -96,6 +97,7 @@ func (c *contextUseCommand) Run(s streams) error {
 	if err := useContext(known.Name); err != nil {
 		return s.fail(exitRefused, err)
 	}
+	s.warnOfContextVariable(known.Name)
 	return s.print(c.JSON, &contextResult{known.Name})
 }
 
@@ -153,6 +155,7 @@ func (c *contextAddCommand) Run(s streams) error {
 	if err := useContext(added.Name); err != nil {
 		return s.fail(exitRefused, err)
 	}
+	s.warnOfContextVariable(added.Name)
 	return s.print(c.JSON, &contextResult{added.Name})
 }
 

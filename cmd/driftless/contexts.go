@@ -37,6 +37,13 @@ func useContext(name string) error {
 	return replaceFile(path, []byte(name+"\n"))
 }
 
+// warnOfContextVariable says so if the environment overrides the context in use: commands would change another cluster.
+func (s streams) warnOfContextVariable(used string) {
+	if named := os.Getenv("DRIFTLESS_CONTEXT"); named != "" && named != used {
+		fmt.Fprintf(s.err, "driftless: DRIFTLESS_CONTEXT is %q, so commands use that context until you unset it\n", named)
+	}
+}
+
 // save writes a context. It accepts any cluster until its first use.
 func (c *clusterContext) save() error {
 	path, err := contexts.Path(c.Name)

@@ -101,3 +101,17 @@ func TestAContextSwitchesToTheClusterThatReplacedItsOwn(t *testing.T) {
 	}
 	u.mustRun("kv cas a 1 3") // as was read there
 }
+
+func TestChoosingAContextSaysIfTheEnvironmentOverridesIt(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	for _, line := range []string{"context add staging 127.0.0.1:1", "context use staging", "context list"} {
+		for named, warns := range map[string]bool{"production": true, "staging": false, "": false} {
+			c := u.command(strings.Fields(line)...)
+			c.Env = append(c.Env, "DRIFTLESS_CONTEXT="+named)
+			if said, err := c.CombinedOutput(); err != nil || strings.Contains(string(said), "DRIFTLESS_CONTEXT") != warns {
+				t.Errorf("%s with %q: %s, %v", line, named, said, err)
+			}
+		}
+	}
+}

@@ -95,7 +95,7 @@ const inputBytesMax = 8 << 20
 func (s streams) value(given *string, replaces bool) ([]byte, error) {
 	if given != nil {
 		if *given == "-" { // for backups it means standard input, but 0.6.0 stores it
-			fmt.Fprintln(s.err, `warning: the value is the text "-": omit it to read standard input`)
+			fmt.Fprintln(s.err, `driftless: the value is the text "-": omit it to read standard input`)
 		}
 		return []byte(*given), nil
 	}

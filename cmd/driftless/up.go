@@ -107,6 +107,7 @@ func (u *upCommand) Run(s streams) error {
 	if err := errors.Join(known.save(), useContext(name), c.writePID()); err != nil {
 		return s.fail(exitRefused, fmt.Errorf("the context can't be saved: %w", err))
 	}
+	s.warnOfContextVariable(name)
 	return u.supervise(interrupted, s, c, known, nodes)
 }
 
