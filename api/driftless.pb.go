@@ -1450,7 +1450,7 @@ type WatchRequest struct {
 	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"` // empty: all keys
 	// The last revision that the client has seen. If it is not set, the watch starts now. It fails
 	// with OUT_OF_RANGE if later changes are no longer kept, or the store has not reached the
-	// revision: read the keys again, and watch after the revision of that read.
+	// revision: read the keys again, and watch after the revision of the first page.
 	After *uint64 `protobuf:"varint,2,opt,name=after,proto3,oneof" json:"after,omitempty"`
 	// The cluster that `after` belongs to, as responses name it. Another cluster refuses it with
 	// OUT_OF_RANGE. 0: not known.

@@ -135,7 +135,8 @@ type Range struct {
 // A Page is a part of a range.
 type Page struct {
 	Items []Item
-	// Revision is the store's revision at the time of the read. A watch after it misses nothing.
+	// Revision is the store's revision at the time of the read. Each page has its own: to miss no change, watch after
+	// the lowest, which is the first page's unless the reads are stale.
 	Revision uint64
 	// Cluster is the number of the cluster that the revision belongs to; 0 if the server is of 0.6.0.
 	Cluster uint64

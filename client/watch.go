@@ -15,14 +15,14 @@ type Event struct {
 	Deleted bool
 }
 
-// Now stands for the present revision in [Client.Watch].
+// Now stands for the revision at the start of the iteration in [Client.Watch].
 const Now = ^uint64(0)
 
 // Watch yields all changes of keys with a prefix after a revision, in order and without a gap, even if servers fail
 // meanwhile. It ends with an error: that of the context, or one with reason FORGOTTEN or TOO_SLOW if the servers no
-// longer remember the next change. Then read the keys again, and watch after that page with [Client.WatchAfter].
+// longer remember the next change. Then read the keys again, and watch after the first page with [Client.WatchAfter].
 //
-// The revision belongs to the client's cluster at the time of the call.
+// The revision belongs to the client's cluster at the start of the iteration.
 func (c *Client) Watch(ctx context.Context, prefix string, after uint64) iter.Seq2[Event, error] {
 	return c.WatchAfter(ctx, prefix, Page{Revision: after})
 }
