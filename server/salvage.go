@@ -54,7 +54,11 @@ func Salvage(directory string, machine statemachine.Machine, committed func()) (
 	}
 	defer files.Close() //nolint:errcheck // nothing was written
 	committed = sync.OnceFunc(committed)
-	s, to := &Salvaged{Doubt: doubtOf(directory)}, newReplicatedState(machine)
+	var history storedRollbackState
+	if text, err := new(rollbackStateFile).read(directory); err == nil {
+		_ = json.Unmarshal(text, &history) // without it there is less reason for doubt
+	}
+	s, to := &Salvaged{Doubt: doubtOf(directory, &history)}, newReplicatedState(machine)
 	log, err := s.open(files)
 	if _, is := errors.AsType[*wal.DamageError](err); is {
 		if !loadNewest(files, to) {
@@ -69,6 +73,9 @@ func Salvage(directory string, machine statemachine.Machine, committed func()) (
 	if err := s.readLog(log, to, committed); err != nil {
 		return nil, fmt.Errorf("server: %s: %w", directory, err)
 	}
+	if known := history.committedAtPeers(); s.Doubt == nil && history.Cluster == s.Identity.Cluster && known > s.Last {
+		s.Doubt = fmt.Errorf("it had fallen behind: other servers had committed entries up to %d, and its last is %d", known, s.Last)
+	}
 	if to.release > newestRelease {
 		return nil, fmt.Errorf("server: release %d is in force in %s, and this program supports up to %d: use a newer one", to.release, directory, newestRelease)
 	}
@@ -76,15 +83,22 @@ func Salvage(directory string, machine statemachine.Machine, committed func()) (
 }
 
 // doubtOf returns what other servers have found against a directory.
-func doubtOf(directory string) error {
-	var stored storedRollbackState
-	if text, err := new(rollbackStateFile).read(directory); err == nil && json.Unmarshal(text, &stored) == nil && stored.Refused != "" {
-		return fmt.Errorf("it is an old copy: %s", stored.Refused)
+func doubtOf(directory string, history *storedRollbackState) error {
+	if history.Refused != "" {
+		return fmt.Errorf("it is an old copy: %s", history.Refused)
 	}
 	if frame, _ := os.ReadFile(filepath.Join(directory, mismatchFile)); decodeIndexDigest(frame) != nil {
 		return errors.New("its data differed from that of a majority")
 	}
 	return nil
+}
+
+// committedAtPeers returns the last entry that a peer has reported as committed.
+func (s *storedRollbackState) committedAtPeers() (last raft.Index) {
+	for _, peer := range s.Peers {
+		last = max(last, peer.Index)
+	}
+	return last
 }
 
 // open opens the log, without the parts that are damaged and later. It returns a *wal.DamageError if nothing is left, or

@@ -3,6 +3,7 @@ package service_test
 import (
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/released"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 )
@@ -63,6 +65,20 @@ func TestSalvageDoubtsADirectoryThatWasRefusedAsOld(t *testing.T) {
 		}
 		if left, err := service.Salvage(directory); err != nil || (left.Doubt != nil) != (refused != "") {
 			t.Errorf("refused %q: %+v, %v", refused, left, err)
+		}
+	}
+}
+
+func TestSalvageDoubtsADirectoryWhosePeersHadCommittedMore(t *testing.T) {
+	t.Parallel()
+	directory, whole, _, _ := releasedLog(t)
+	for _, index := range []raft.Index{whole.Last, whole.Last + 1} {
+		history := fmt.Sprintf(`{"cluster":%d,"peers":[{"id":2,"index":%d},{"id":3,"index":1}]}`, whole.Identity.Cluster, index)
+		if err := os.WriteFile(filepath.Join(directory, "history.json"), []byte(history), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if left, err := service.Salvage(directory); err != nil || (left.Doubt != nil) != (index > whole.Last) {
+			t.Errorf("a peer at %d: %+v, %v", index, left, err)
 		}
 	}
 }

@@ -54,6 +54,7 @@ type recoverResult struct {
 	LastTerm  uint64 `json:"last_term"`            // of that entry
 	Read      uint64 `json:"read"`                 // index of the last entry that could be read
 	Keys      uint64 `json:"keys"`                 // the number of keys once that entry is applied
+	Revision  uint64 `json:"revision"`             // the store's revision after that entry
 	Uncertain uint64 `json:"uncertain"`            // keys that were written or deleted by entries that may not be committed
 	TornBytes uint64 `json:"torn_bytes,omitempty"` // unreadable bytes after the last entry
 	Damage    string `json:"damage,omitempty"`     // why not all could be read, or the data may be outdated or wrong
@@ -67,7 +68,7 @@ func (r *recoverResult) writeText(out io.Writer) {
 	if r.Cluster != clusterName(0) {
 		fmt.Fprintf(out, "%s belongs to server %d of cluster %s. Its last entry is %d, of term %d.\n", r.Directory, r.Server, r.Cluster, r.Last, r.LastTerm)
 	}
-	fmt.Fprintf(out, "It holds %s.\n", plural(r.Keys, "key"))
+	fmt.Fprintf(out, "It holds %s, at revision %d.\n", plural(r.Keys, "key"), r.Revision)
 	switch {
 	case r.Last > r.Committed:
 		fmt.Fprintf(out, "Certainly committed: entries up to %d. Entries %d to %d may be committed or not; they have changed %s.\n",
@@ -128,7 +129,7 @@ func (r *recoverCommand) report(left *service.Salvaged) *recoverResult {
 	found := &recoverResult{
 		Directory: r.Directory, Cluster: clusterName(left.Identity.Cluster), Server: uint32(left.Identity.Self.ID), Term: uint64(left.Term),
 		Committed: uint64(left.Committed), Last: uint64(left.Last), LastTerm: uint64(left.LastTerm), Read: uint64(left.Applied),
-		Keys: uint64(left.All.Items()), Uncertain: differences(left.Certain, left.All), TornBytes: left.TornBytes,
+		Keys: uint64(left.All.Items()), Revision: left.All.Revision(), Uncertain: differences(left.Certain, left.All), TornBytes: left.TornBytes,
 	}
 	switch {
 	case left.Damage != nil && left.Identity.Cluster == 0:

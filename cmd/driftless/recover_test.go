@@ -50,7 +50,7 @@ func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
 	if err := json.Unmarshal([]byte(u.mustRun("cluster recover --json "+u.disk(3))), &found); err != nil {
 		t.Fatal(err)
 	}
-	if found.Keys != 3 || found.Server != 3 || found.Committed > found.Last || found.Read != found.Last {
+	if found.Keys != 3 || found.Revision != 4 || found.Server != 3 || found.Committed > found.Last || found.Read != found.Last {
 		t.Errorf("found %+v", found)
 	}
 	fresh, _ := u.servers(4, 1)
