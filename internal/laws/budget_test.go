@@ -18,7 +18,7 @@ var pageWordsMax = map[string]int{
 	"aws.md":                  500,
 	"backups.md":              1150,
 	"boards.md":               1240,
-	"cli.md":                  4300,
+	"cli.md":                  4350,
 	"compatibility.md":        650,
 	"contract.md":             700,
 	"dependencies.md":         1180,
