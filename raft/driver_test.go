@@ -105,3 +105,73 @@ func TestAHeldMessageIsSentOnceThroughATransportThatCallsThePeer(t *testing.T) {
 		t.Errorf("after the requests %v the candidate is %v", requests, role)
 	}
 }
+
+func TestAFullQueueOfHeldMessagesLosesOnlySupersededAcknowledgementsAndNewcomers(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.server(3)
+	s.slow = true
+	others := func(term raft.Term) {
+		s.receive(raft.Message{Kind: raft.Heartbeat, From: memberOf(1), Term: term})
+		s.receiveAppend(1, term, 999, 1, 0)
+	}
+	s.receiveAppend(1, 1, 0, 0, 0, commands(1, 1, "x")...)
+	others(2)
+	for index := raft.Index(2); index <= 100; index++ {
+		s.receiveAppend(1, 2, index-1, min(raft.Term(index-1), 2), 0, commands(index, 2, "x")...)
+	}
+	others(2)
+	s.persist()
+	sent := tc.inFlight
+	tc.check(len(sent) > 3 && sent[0].Term == 1 && sent[1].Kind == raft.HeartbeatReply && sent[2].Reject, "it sends %v", sent)
+	for i, p := range sent[3:] {
+		tc.check(p.Kind == raft.AppendReply && int(p.Index) == 100-len(sent)+4+i, "it sends %v", sent)
+	}
+}
+
+func TestAStoppedServerDropsTheMessagesThatItHolds(t *testing.T) {
+	for name, stop := range map[string]func(*server){
+		"its storage fails": func(s *server) { s.completeAll(); s.Fail(raft.StorageFailed); s.driver.Wake() },
+		"it has diverged":   func(s *server) { s.receive(raft.Message{Kind: raft.Heartbeat, From: memberOf(2), Term: 1}) },
+	} {
+		tc := newTestCluster(t, 3)
+		s := tc.server(3)
+		s.slow = true
+		s.receiveAppend(1, 1, 0, 0, 0, commands(1, 1, "x")...)
+		stop(s)
+		held := s.driver.Fields(new(fieldRecorder))
+		tc.check(s.node().Role() == raft.Stopped && len(held)+len(tc.inFlight) == 0, "%s: it holds %v, and has sent %v", name, held, tc.inFlight)
+	}
+}
+
+func TestMessagesThatArriveWhileOneIsSentDisplaceNoOther(t *testing.T) {
+	if raft.MaxMembers < 16 {
+		t.Skip("a board has one server")
+	}
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	tc.sent = func(*packet) {
+		tc.sent = nil
+		for range 2 {
+			leader.receive(raft.Message{Kind: raft.VoteReply, From: memberOf(2), Term: 1})
+		}
+	}
+	tc.advance(heartbeat)
+	tc.check(len(leader.replies(raft.Heartbeat)) == 2, "a follower gets no heartbeat")
+}
+
+func TestASnapshotIsCheckedThoughAMessageArrivesWhileAHeldOneIsSent(t *testing.T) {
+	if raft.MaxMembers < 16 {
+		t.Skip("a board has one server")
+	}
+	tc := newTestCluster(t, 3)
+	s, beat := tc.server(3), raft.Message{Kind: raft.Heartbeat, From: memberOf(2), Term: 2}
+	s.slow = true
+	s.receive(beat)
+	s.completeAll()
+	tc.sent = func(*packet) {
+		tc.sent = nil
+		s.receive(beat)
+	}
+	tc.deliverTo(s, wholeSnapshot())
+	tc.check(s.applied == 9, "the snapshot is not installed")
+}

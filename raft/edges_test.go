@@ -157,6 +157,10 @@ func TestAServerAsksForASnapshotWhenItNeedsOne(t *testing.T) {
 			s.full = true
 			tc.advance(2 * timeout)
 		},
+		"a heartbeat finds it full": func(_ *testCluster, s *server) {
+			s.full = true
+			s.receive(raft.Message{Kind: raft.Heartbeat, From: memberOf(1), Term: 1})
+		},
 		"the last entry that it applied is lost": func(_ *testCluster, s *server) {
 			s.damaged = 1
 			s.receive(raft.Message{Kind: raft.Heartbeat, From: memberOf(1), Term: 1})
@@ -173,6 +177,9 @@ func TestAServerAsksForASnapshotWhenItNeedsOne(t *testing.T) {
 		s.receiveAppend(1, 1, 0, 0, 1, commands(1, 1, "a")...)
 		c(tc, s)
 		tc.check(s.driver.WantsSnapshot(), "it does not ask when %s", name)
+		s.full = false
+		s.snapshotAt(1)
+		tc.check(!s.driver.WantsSnapshot(), "it still asks after a snapshot, when %s", name)
 	}
 }
 

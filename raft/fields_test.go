@@ -82,3 +82,24 @@ func TestEveryFieldHasANumberOfItsOwn(t *testing.T) {
 		t.Errorf("field %d is beyond the numbers that recordings have place for", last)
 	}
 }
+
+// Recordings name fields by their numbers, so none may go.
+func TestADriverShowsTheFieldsThatRecordingsHoldAndKeepsWhatItIsGiven(t *testing.T) {
+	driver, shown := new(raft.Driver), new(fieldRecorder)
+	driver.Fields(&fieldRecorder{invents: true})
+	driver.Fields(shown)
+	kept := map[int]bool{}
+	for i, field := range shown.fields {
+		kept[field>>16] = kept[field>>16] || shown.values[i] != 0
+	}
+	for _, numbers := range [][2]int{
+		{0, 7}, {16, 25}, {32, 42}, {48, 57}, {64, 71}, {80, 82}, {88, 89}, {92, 94}, {96, 107}, {112, 116},
+		{128, 144}, {148, 156}, {160, 168}, {176, 181}, {192, 202}, {208, 210}, {224, 230},
+	} {
+		for field := numbers[0]; field <= numbers[1]; field++ {
+			if !kept[field] {
+				t.Errorf("field %d is not shown, or not kept", field)
+			}
+		}
+	}
+}

@@ -288,3 +288,26 @@ func TestANewLeaderDoesNotCountOnAVoterThatHasNotAnsweredItYet(t *testing.T) {
 	_, refusal := tc.server(2).driver.Change(&wanted)
 	tc.check(refusal.Code == raft.NoQuorum, "got %v", refusal.Code)
 }
+
+func TestALeaderThatWasTooFullToLeaveAJointConfigurationLeavesItOnceItHasRoom(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	joint := configurationOf(3)
+	joint.Voters, joint.Outgoing = 0b011, 0b111
+	tc.server(1).receiveAppend(2, 1, 0, 0, 0, raft.Entry{Index: 1, Term: 1, Kind: raft.ConfigurationChange, Configuration: &joint})
+	leader := tc.lead()
+	for _, leader.full = range []bool{true, false} {
+		tc.run(2 * heartbeat)
+		c, _ := leader.node().Configuration()
+		tc.check(leader.node().Commit() >= 2 && (*c == configurationOf(2)) != leader.full, "full: %v; the configuration: %+v", leader.full, c)
+	}
+}
+
+// §4.1: a change is only proposed once the one before it is committed.
+func TestASecondConfigurationTellsAFollowerThatTheFirstIsCommitted(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s, c := tc.server(3), configurationOf(3)
+	for prev := range raft.Index(2) {
+		s.receiveAppend(1, 1, prev, raft.Term(prev), 0, raft.Entry{Index: prev + 1, Term: 1, Kind: raft.ConfigurationChange, Configuration: &c})
+		tc.check(s.node().Commit() == prev, "after %d configurations", prev+1)
+	}
+}

@@ -88,6 +88,9 @@ func TestAStorageThatContradictsItselfIsRefusedWithTheContradiction(t *testing.T
 			}
 		}}, raft.Refusal{Code: raft.TermsOutOfOrder, Index: 1}},
 		{"a snapshot of another term than its entry", inconsistentStore{stored: func(s *raft.Stored) { s.Snapshot.Index, s.Snapshot.Term = 2, 2 }}, raft.Refusal{Code: raft.TermsOutOfOrder, Index: 2, Term: 1}},
+		{"a snapshot of a later term than the log's base", inconsistentStore{stored: func(s *raft.Stored) {
+			s.Base, s.BaseTerm, s.Snapshot.Index, s.Snapshot.Term = 2, 1, 2, 2
+		}}, raft.Refusal{Code: raft.TermsOutOfOrder, Index: 2, Term: 1}},
 		{"more runs of terms than fit", inconsistentStore{
 			stored: func(s *raft.Stored) { s.Last, s.HardState.Term = raft.MaxTermRuns+1, raft.MaxTermRuns+1 },
 			header: func(i raft.Index, term *raft.Term, kind *raft.EntryKind, ok *bool) {

@@ -116,6 +116,7 @@ func (tc *testCluster) start(s *server) {
 	if refusal := s.driver.Start(&tc.settings, s, s, s); refusal.Code != raft.OK {
 		tc.t.Fatalf("start of %d: %v", s.member.ID, refusal)
 	}
+	s.driver.Observe(s)
 	s.down, s.machine, s.applied = false, nil, 0
 	s.applyCommitted()
 }

@@ -25,6 +25,7 @@ type server struct {
 	corruptSnapshot bool          // its snapshot can't be read
 	machine         []string      // the commands applied
 	applied         raft.Index
+	idleTicks       int // steps that it asked for as leader, and that sent nothing
 }
 
 func (s *server) Now() raft.Instant                  { return s.tc.now }

@@ -36,3 +36,45 @@ func TestATransferGoesToAVoterOnly(t *testing.T) {
 		tc.check(refusal.Code == raft.NotVoter, "to %v: got %v", m, refusal)
 	}
 }
+
+func TestTimeoutNowFollowsTheLastAcknowledgementAtOnceAndIsRepeatedWithEachHeartbeat(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader, sent := tc.elect(1), tc.record()
+	leader.propose("the target lacks this")
+	leader.driver.Transfer(memberOf(3))
+	for want := 1; want <= 3; want++ {
+		tc.deliverWhere(func(p *packet) bool { return p.Kind != raft.TimeoutNow })
+		count, _ := tally(*sent, raft.TimeoutNow, 3)
+		tc.check(count == want, "%d were sent, want %d", count, want)
+		tc.advance(heartbeat)
+	}
+}
+
+func TestAnAbortedTransferSendsNoTimeoutNowThatWasOwed(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	leader.driver.Transfer(memberOf(2))
+	b := leader.bare()
+	b.Step(b.Deadline(), &raft.Input{Kind: raft.Tick, Room: raft.Room{Damaged: 1}}, &b.out)
+	tc.check(len(b.sent(raft.TimeoutNow)) == 0, "the request for the entry should have gone first")
+	b.step(raft.Input{Kind: raft.Transfer})
+	tc.check(len(b.sent(raft.TimeoutNow)) == 0, "it is sent after the abort")
+}
+
+func TestALeaderWhoseDiskHangsChoosesTheFirstBestVoterInContactAndThenStepsDown(t *testing.T) {
+	tc := newTestCluster(t, 4)
+	leader := tc.elect(2)
+	leader.slow = true
+	leader.propose("no other server gets this")
+	heartbeats := func(p *packet) bool { return cutOff(1)(p) && p.Kind != raft.Append }
+	tc.runWhere(timeout, heartbeats)
+	_, _, refusal := leader.tryPropose("x")
+	tc.check(refusal.Code == raft.Transferring && refusal.Node == 3, "after one election timeout: %v", refusal)
+	tc.runWhere(timeout, heartbeats)
+	tc.check(leader.node().Role() == raft.Follower, "it still leads after two")
+
+	leader.slow, leader.idleTicks = false, 0
+	leader.persist()
+	tc.winAmong(2, cutOff())
+	tc.check(leader.idleTicks == 0, "a timer of the old transfer fires in the next term")
+}

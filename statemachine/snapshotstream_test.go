@@ -9,6 +9,7 @@ import (
 	"testing/iotest"
 
 	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 func TestAStreamIsJudgedLikeTheSameBytesInMemory(t *testing.T) {
@@ -101,5 +102,35 @@ func (f *freezing) Freeze() statemachine.State { return f }
 func TestAMachineThatCanFreezeItsStateIsNotCopied(t *testing.T) {
 	if m := new(freezing); statemachine.Freeze(m) != m {
 		t.Error("the state is another one")
+	}
+}
+
+func TestAFrameIsStreamedAsItIsSealedAndHasToEndCleanly(t *testing.T) {
+	var frame bytes.Buffer
+	written, err := format.Write(&frame, 4, func(to io.Writer) error {
+		_, err := to.Write([]byte("body"))
+		return err
+	})
+	if want := sealed("body"); !bytes.Equal(frame.Bytes(), want) || written != int64(len(want)) || err != nil {
+		t.Errorf("%d bytes are written as % x, %v", written, &frame, err)
+	}
+	got := format.Read(io.MultiReader(&frame, iotest.ErrReader(io.ErrClosedPipe)), func(_ uint32, body io.Reader) statemachine.Damage {
+		io.Copy(io.Discard, body)
+		return statemachine.Intact
+	})
+	if got != statemachine.Truncated {
+		t.Errorf("a stream that fails after the checksum: %v", got)
+	}
+}
+
+func TestAMachineThatCannotFreezeIsSavedAsItWasAndOnlyWhole(t *testing.T) {
+	var m register.Machine
+	want, command := make([]byte, m.SnapshotBytes()), make([]byte, register.CommandBytes)
+	m.Save(want)
+	frozen := statemachine.Freeze(&m)
+	m.Apply(1, command[:register.PutAdd(command, 0, 1)])
+	got := make([]byte, frozen.SnapshotBytes())
+	if frozen.Save(got[1:]) != 0 || frozen.Save(got) != len(want) || !bytes.Equal(got, want) {
+		t.Errorf("saved is % x, want % x", got, want)
 	}
 }

@@ -164,3 +164,21 @@ func TestFitAllowsBothKindsOfMessagesOrNeither(t *testing.T) {
 		t.Errorf("messages of %d bytes and chunks of %d exceed the length in a header", limit, chunk)
 	}
 }
+
+func TestOnlyACommandHasDataAndOnlyTheLastEntryIsAConfiguration(t *testing.T) {
+	m, change := &raft.Message{Kind: raft.Append, Last: 2}, raft.Entry{Kind: raft.ConfigurationChange, Configuration: &withGap}
+	sized := encoded(m, &raft.Payload{Entries: []raft.Entry{{Kind: raft.NoOp}, {}}})
+	sized[33] += 4 // the length of the no-op
+	for _, frame := range [][]byte{sealed(sized), encoded(m, &raft.Payload{Entries: []raft.Entry{change, change}})} {
+		if got := new(wire.Frame).Decode(frame); got != wire.Malformed {
+			t.Errorf("% x: %v", frame, got)
+		}
+	}
+}
+
+// Cheshire and Baker: no empty block follows a full one at the end.
+func TestAFrameOfOneFullBlockTakesTwoBytesMoreOnASerialLine(t *testing.T) {
+	if length := wire.EncodeSerial(bytes.Repeat([]byte{7}, 254), make([]byte, 300)); length != 256 {
+		t.Errorf("it takes %d bytes", length)
+	}
+}

@@ -50,3 +50,25 @@ func TestAWriteCopiesNoNodeUnlessAViewSharesIt(t *testing.T) {
 		t.Errorf("a write allocates %v times, and %v times after a view", alone, shared)
 	}
 }
+
+func TestARangeOverManyLeavesHoldsEachKeyBetweenItsBounds(t *testing.T) {
+	const keys = 1100 // three levels
+	store, key := kv.New(1), func(i int) string { return fmt.Sprintf("%04d", i) }
+	for i := range keys {
+		command, _ := kv.Put(key(i), nil)
+		store.Apply(1, command)
+	}
+	for from := 0; from < keys; from += 95 {
+		for to := from; to <= keys; to += 31 {
+			next := from
+			for item := range store.View().Range(key(from), key(to)) {
+				if item.Key == key(next) {
+					next++
+				}
+			}
+			if next != to {
+				t.Fatalf("the range from %d to %d ends at %d", from, to, next)
+			}
+		}
+	}
+}

@@ -84,3 +84,17 @@ func TestASnapshotHoldsTheLargestItemAndNoLargerOne(t *testing.T) {
 		}
 	}
 }
+
+func TestASnapshotThatEndsAnywhereIsTruncated(t *testing.T) {
+	store := kv.New(1)
+	for _, key := range []string{"a", "b"} {
+		put, _ := kv.Put(key, []byte("value"))
+		store.Apply(1, put)
+	}
+	saved := make([]byte, store.SnapshotBytes())
+	for length := range store.Save(saved) {
+		if damage := kv.New(1).Load(saved[:length]); damage != statemachine.Truncated {
+			t.Errorf("with %d bytes: %v", length, damage)
+		}
+	}
+}

@@ -143,3 +143,10 @@ func FuzzAnyBytes(f *testing.F) {
 		}
 	})
 }
+
+func TestASnapshotThatDoesNotFitIsNotSaved(t *testing.T) {
+	var m register.Machine
+	if saved := m.Save(make([]byte, m.SnapshotBytes()-1)); saved != 0 {
+		t.Errorf("%d bytes are saved", saved)
+	}
+}

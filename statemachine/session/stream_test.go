@@ -19,7 +19,7 @@ func TestAStreamHoldsTheSameAsASnapshot(t *testing.T) {
 	if err := statemachine.WriteState(s.Freeze(), &got); err != nil || !bytes.Equal(got.Bytes(), want) {
 		t.Fatalf("%v, streamed:\n%x\nsaved:\n%x", err, got.Bytes(), want)
 	}
-	if n := session.CapacityOf(want); n != capacity {
+	if n := session.CapacityOf(want[:session.CapacityBytes]); n != capacity || session.CapacityOf(want[:session.CapacityBytes-1]) != 0 {
 		t.Errorf("a capacity of %d", n)
 	}
 	other := newSubject(t)

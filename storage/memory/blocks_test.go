@@ -140,3 +140,18 @@ func TestASnapshotIsLoadedWholeOrNotAtAll(t *testing.T) {
 	equal(t, "bytes loaded into just enough", blocks.LoadSnapshot(make([]byte, 5)), 5)
 	equal(t, "bytes loaded into too little", blocks.LoadSnapshot(make([]byte, 4)), 0)
 }
+
+func TestTheSmallerOfTwoBuffersBoundsEverySnapshot(t *testing.T) {
+	for _, buffers := range [][2][]byte{{make([]byte, 4), make([]byte, 9)}, {make([]byte, 9), make([]byte, 4)}} {
+		blocks := new(memory.Blocks)
+		blocks.Format(&memory.Memory{
+			Blocks: 1, Entries: make([]memory.EntrySlot, 2), Bytes: make([]byte, 2), Configurations: make([]memory.ConfigurationSlot, 2), Snapshots: buffers,
+		})
+		s := &testStore{T: t, store: blocks}
+		for index := range raft.Index(2) {
+			equal(t, "five bytes are taken", s.TakeSnapshot(index, []byte("large"), new(raft.Snapshot)), false)
+			s.append(1, "a")
+			s.snapshot(index+1, "fits")
+		}
+	}
+}

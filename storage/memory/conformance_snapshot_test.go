@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/storage/memory"
 )
 
 func TestASnapshotLeavesTheLogAsItIs(t *testing.T) {
@@ -162,4 +163,43 @@ func TestTheNextSnapshotThatArrivesLeavesThePresentOneAsItIs(t *testing.T) {
 			equal(s, "its index", s.stored().Snapshot.Index, 2)
 		})
 	}
+}
+
+func TestAReceivedSnapshotIsIntactOnlyAsWhatWasAnnounced(t *testing.T) {
+	onEach(t, func(s *testStore) {
+		sent := leaderSnapshot(9, 2, "state")
+		for name, change := range map[string]func(*raft.Snapshot){
+			"index":  func(other *raft.Snapshot) { other.Index++ },
+			"digest": func(other *raft.Snapshot) { other.Digest++ },
+			"size":   func(other *raft.Snapshot) { other.Size++ },
+		} {
+			announced := sent
+			change(&announced)
+			s.stage(announced, 0, "state")
+			equal(s, "intact, with another "+name+" announced", s.Intact(&sent), false)
+			equal(s, "intact as announced, with another "+name, s.Intact(&announced), name == "index")
+		}
+	})
+}
+
+func TestASnapshotThatWasStagedOrReplacedLeavesNoTrace(t *testing.T) {
+	onEach(t, func(s *testStore) {
+		var before []raft.Snapshot
+		for index := range raft.Index(3) {
+			sent := leaderSnapshot(9+index, 2, "state")
+			if q, is := s.store.(*memory.Queue); is {
+				q.CrashKeeping(s.stored().Written) // so that it uses replaced buffers again
+			}
+			s.stage(sent, 0, "state")
+			s.do(raft.Write{Kind: raft.WriteInstall, Snapshot: &sent})
+			before = append(before, sent)
+		}
+		for _, old := range before {
+			equal(s, "an installed snapshot is still being received", s.Intact(&old), false)
+		}
+		s.stage(leaderSnapshot(20, 3, "state"), 0, "st")
+		var taken raft.Snapshot
+		s.TakeSnapshot(11, []byte("state"), &taken)
+		equal(s, "the snapshot that is taken", taken, raft.Snapshot{Index: 11, Digest: before[0].Digest, Size: 5})
+	})
 }

@@ -47,10 +47,15 @@ func TestDamageIsReportedAsLongAsItsEntryIsInTheLog(t *testing.T) {
 		write func(*testLog) raft.Write
 		want  raft.Index
 	}{
-		"a compaction":                  {func(r *testLog) raft.Write { return r.compaction(1) }, 3},
-		"its repair":                    {func(*testLog) raft.Write { return repairOf(1, 1, "alpha") }, 3},
-		"a repair with another term":    {func(*testLog) raft.Write { return repairOf(1, 2, "alpha") }, 1},
-		"a repair with other data":      {func(*testLog) raft.Write { return repairOf(1, 1, "Alpha") }, 1},
+		"a compaction":               {func(r *testLog) raft.Write { return r.compaction(1) }, 3},
+		"its repair":                 {func(*testLog) raft.Write { return repairOf(1, 1, "alpha") }, 3},
+		"a repair with another term": {func(*testLog) raft.Write { return repairOf(1, 2, "alpha") }, 1},
+		"a repair with other data":   {func(*testLog) raft.Write { return repairOf(1, 1, "Alpha") }, 1},
+		"a repair of another kind": {func(*testLog) raft.Write {
+			w := repairOf(1, 1, "alpha")
+			w.Entries[0].Kind = raft.NoOp
+			return w
+		}, 1},
 		"a repair of an entry far away": {func(*testLog) raft.Write { return repairOf(9, 1, "alpha") }, 1},
 	} {
 		r := filled(t)
@@ -145,6 +150,7 @@ func TestARecordThatNoLogWritesIsRefusedUnchanged(t *testing.T) {
 		"other member slots":        {state, func(_, body []byte) { body[1]++ }, nor.OtherFormat},
 		"a state of another size":   {vote, func(header, _ []byte) { header[7]-- }, nor.OtherFormat},
 		"an end before the base":    {state, func(_, body []byte) { body[len(body)-base] = 5 }, nor.TooLittleMemory},
+		"a base at the last index":  {state, func(_, body []byte) { copy(body[len(body)-base:], bytes.Repeat([]byte{0xff}, 8)) }, nor.TooLittleMemory},
 		"indexes near overflow":     {state, func(_, body []byte) { body[len(body)-base+7], body[len(body)-last+7] = 0x80, 0x80 }, nor.TooLittleMemory},
 		"an entry that is missing":  {state, func(_, body []byte) { body[len(body)-last]++ }, nor.EntryLost},
 		"an unknown kind":           {vote, func(header, _ []byte) { header[7] = 0x80 + 9 }, nor.RecordLost},
@@ -157,6 +163,7 @@ func TestARecordThatNoLogWritesIsRefusedUnchanged(t *testing.T) {
 		"a piece at another offset": {piece, func(header, _ []byte) { header[12]++ }, nor.SnapshotLost},
 		"other bytes in a piece":    {piece, func(_, body []byte) { body[0]++ }, nor.SnapshotLost},
 		"a sector after itself":     {sector, func(header, _ []byte) { header[12] = header[20] }, nor.SectorLost},
+		"a sector that claims wear": {sector, func(header, _ []byte) { copy(header[20:], "\xff\xff\xff\xff") }, nor.SectorLost},
 		"a sector after none":       {sector, func(header, _ []byte) { header[12] = 0 }, nor.SectorLost},
 		"a sector that is too long": {sector, func(header, _ []byte) { header[17] = 8 }, nor.SectorLost},
 	} {

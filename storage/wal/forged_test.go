@@ -84,6 +84,11 @@ func TestAWriteThatCannotFollowThoseBeforeItIsRefused(t *testing.T) {
 		{"cut short", entry, func(header []byte) { header[record+9] = 2 }},
 		{"cut short", entry, func(header []byte) { header[record], header[12] = 99, record+1 }},
 		{"cut short", snapshot, func(header []byte) { header[record+41] = raft.MaxMembers + 1 }},
+		{"cut short", entry, func(header []byte) {
+			header[record+21], header[record+30] = byte(raft.ConfigurationChange), raft.MaxMembers+1
+			header[12]++
+		}},
+		{"in the middle of a segment", truncation, func(header []byte) { header[record], header[12] = 0x80, 255 }},
 		{"only an empty store", snapshot, func(header []byte) {
 			copy(header[record+17:], header[record+1:])
 			header[record], header[12] = byte(raft.WriteIdentity), header[12]+16

@@ -1,6 +1,7 @@
 package osfile_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -26,7 +27,7 @@ func TestASmallFileIsReplacedAsAWhole(t *testing.T) {
 	if files, err := d.List(); err != nil || len(files) > 0 {
 		t.Errorf("the log has %v, %v", files, err)
 	}
-	if err := d.WriteFile("no/such/directory", nil); err == nil {
-		t.Error("a file in a directory that is missing was written")
+	if err := d.WriteFile("no/such/directory", nil); !errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrInvalid) {
+		t.Errorf("a file in a directory that is missing: %v", err)
 	}
 }

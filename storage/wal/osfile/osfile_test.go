@@ -235,10 +235,10 @@ func TestAWorkerTellsHowMuchSpaceThereIsAndLeavesWhatIsToStayFree(t *testing.T) 
 	for c := range w.Done() {
 		done = append(done, c)
 	}
-	if !done[1].Measured {
+	if _, known := w.Free(); !known {
 		t.Skip("how much space there is can't be asked on this system")
 	}
-	if done[0].Err != nil || done[1].Err != nil || done[1].Free == 0 || !errors.Is(done[2].Err, wal.ErrNoSpace) {
+	if done[0].Err != nil || done[1].Err != nil || !done[1].Measured || done[1].Free == 0 || !errors.Is(done[2].Err, wal.ErrNoSpace) {
 		t.Errorf("got %+v", done)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -100,13 +101,14 @@ func TestAReaderAndAServerExcludeEachOtherUntilTheyAreClosed(t *testing.T) {
 func TestWhatIsNoDirectoryOfAStoreIsAnError(t *testing.T) {
 	path := withFiles(t, segment(1))
 	file := filepath.Join(path, segment(1).String())
-	if _, err := osfile.Open(file); err == nil {
-		t.Error("a file is opened as a directory")
+	if _, err := osfile.Open(file); err == nil || !strings.Contains(err.Error(), "making the directory") {
+		t.Errorf("opening a file: %v", err)
 	}
-	for _, wrong := range []string{file, filepath.Join(path, "missing")} {
-		if _, err := osfile.Read(wrong); err == nil {
-			t.Errorf("%s is read as a directory", wrong)
-		}
+	if _, err := osfile.Read(file); err == nil || !strings.Contains(err.Error(), "is no directory") {
+		t.Errorf("reading a file: %v", err)
+	}
+	if _, err := osfile.Read(filepath.Join(path, "missing")); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("reading a missing directory: %v", err)
 	}
 	if err := os.Mkdir(filepath.Join(path, "lock"), 0o700); err != nil {
 		t.Fatal(err)

@@ -1,0 +1,133 @@
+package raft_test
+
+import (
+	"testing"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// wholeSnapshot is a snapshot of entry 9 in one chunk, from the leader of term 2 to server 3.
+func wholeSnapshot() *packet {
+	var taken raft.Snapshot
+	p := validPackets()[raft.SnapshotChunk]
+	newQueue(1).TakeSnapshot(p.Index, p.chunk, &taken)
+	p.snapshot.Size, p.snapshot.Digest = taken.Size, taken.Digest
+	return p
+}
+
+// receiveTerms gives a server one entry from each of the terms 1 to count.
+func (s *server) receiveTerms(count raft.Term, commit raft.Index) {
+	for term := raft.Term(1); term <= count; term++ {
+		index := raft.Index(term)
+		s.receiveAppend(2, term, index-1, term-1, min(commit, index), commands(index, term, "")...)
+	}
+}
+
+func TestASnapshotThatReplacesTheOneBeingSentIsSentFromItsStart(t *testing.T) {
+	tc, leader := withLaggingFollower(t)
+	tc.deliver(kind(raft.SnapshotChunk))
+	tc.deliver(kind(raft.SnapshotReply))
+	index, _ := leader.propose("more")
+	tc.deliverWhere(cutOff(3))
+	leader.fewBytes = true
+	leader.snapshotAt(index)
+	leader.driver.Transfer(memberOf(3)) // which does not wait for a heartbeat
+	chunk := leader.reply(raft.SnapshotChunk)
+	tc.check(chunk.Index == index && chunk.Offset == 0, "it sends %s", chunk)
+}
+
+func TestOnlyAReplyThatAsksForMoreOfTheSameSnapshotGetsAChunk(t *testing.T) {
+	for _, term := range []raft.Term{0, 1, 2} {
+		tc, leader := withLaggingFollower(t)
+		s := leader.reply(raft.SnapshotChunk).snapshot
+		from(leader, raft.Message{Kind: raft.SnapshotReply, Term: 1, Index: s.Index, LogTerm: term, Offset: s.Size})
+		tc.check(len(leader.replies(raft.SnapshotChunk)) == 1 == (term == s.Term), "a reply about a snapshot of term %d", term)
+	}
+}
+
+func TestASnapshotForADamagedEntryIsNotInterruptedByLateMessages(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader, s, sent := tc.elect(1), tc.server(3), tc.record()
+	index, _ := leader.propose("a long state")
+	tc.deliverAll()
+	leader.snapshotAt(index)
+	s.damaged = index
+	fetch := raft.Message{Kind: raft.FetchEntry, Term: 1, Index: index, LogTerm: 1}
+	from(leader, fetch)
+	tc.deliverPacket(leader.reply(raft.SnapshotChunk))
+	for _, p := range *sent {
+		if p.Kind == raft.AppendReply {
+			tc.deliverPacket(p)
+		}
+	}
+	from(leader, fetch)
+	leader.expectNone(raft.SnapshotChunk)
+	tc.deliverAll()
+	tc.check(s.damaged == 0, "the snapshot has not replaced its own last entry")
+}
+
+func TestALeaderThatHasForgottenTermsBeyondItsSnapshotAsksForAnotherAndWaits(t *testing.T) {
+	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries = 1000 })
+	const terms = raft.MaxTermRuns + 1
+	tc.server(1).receiveTerms(terms, terms)
+	b := tc.lead().bare()
+	b.step(raft.Input{Kind: raft.Tick})
+	for _, m := range []raft.Message{
+		{Kind: raft.AppendReply, From: memberOf(3), Term: terms + 1, Index: terms, Reject: true},
+		{Kind: raft.AppendReply, From: memberOf(2), Term: terms + 1, Index: terms + 1},
+	} {
+		b.receive(m)
+		tc.check(b.out.WantSnapshot && len(b.sent(raft.SnapshotChunk)) == 0 && b.Deadline() > tc.now, "after %s", &packet{Message: m})
+	}
+}
+
+func TestALeaderAppendsItsNoOpAtOnceIfTheOldestOfManyTermsIsCommitted(t *testing.T) {
+	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries = 1000 })
+	tc.server(1).receiveTerms(raft.MaxTermRuns-1, 1)
+	tc.check(tc.lead().node().Last() == raft.MaxTermRuns, "it waits")
+}
+
+func TestAChunkFromBeforeTheLogIsAcknowledgedAndOneBeyondItCommitsNothing(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s, p := tc.server(3), validPackets()[raft.SnapshotChunk]
+	p.LogTerm, p.snapshot.Term = 0, 0
+	tc.deliverTo(s, p)
+	tc.check(s.node().Commit() == 0, "a chunk of term 0 matches the empty log")
+	tc.deliverTo(s, wholeSnapshot())
+	tc.inFlight = nil
+	p.Index, p.LogTerm, p.snapshot.Index, p.snapshot.Term, p.snapshot.ConfigurationIndex = 5, 1, 5, 1, 0
+	tc.deliverTo(s, p)
+	tc.check(s.reply(raft.AppendReply).Index == 9, "the leader does not learn how far the log is committed")
+}
+
+func TestTheResultOfACheckCountsOnlyForTheSnapshotThatWaitsForIt(t *testing.T) {
+	p := wholeSnapshot()
+	for name, c := range map[string]struct {
+		meanwhile func(*bareNode, *raft.Snapshot)
+		want      raft.WriteKind
+	}{
+		"nothing":        {func(*bareNode, *raft.Snapshot) {}, raft.WriteInstall},
+		"another digest": {func(_ *bareNode, s *raft.Snapshot) { s.Digest++ }, 0},
+		"another index":  {func(_ *bareNode, s *raft.Snapshot) { s.Index++ }, 0},
+		"the transfer has ended": {func(b *bareNode, s *raft.Snapshot) {
+			b.receive(raft.Message{Kind: raft.Append, From: p.From, Term: 2, Last: 9, EntryTerm: 2})
+			b.receive(p.Message, *s)
+		}, 0},
+	} {
+		tc := newTestCluster(t, 3)
+		b, checked := tc.server(3).bare(), *p.snapshot
+		b.receive(p.Message, checked)
+		c.meanwhile(b, &checked)
+		b.step(raft.Input{Kind: raft.SnapshotChecked, Snapshot: checked, Intact: true})
+		tc.check(b.out.SaveSnapshot == c.want, "%s: the write is of kind %d", name, b.out.SaveSnapshot)
+	}
+}
+
+func TestAServerAsksForNoSnapshotUntilItHasLoadedTheOneThatItReceived(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s, p := tc.server(3), wholeSnapshot()
+	s.full = true
+	s.receive(raft.Message{Kind: raft.Heartbeat, From: p.From, Term: p.Term})
+	s.driver.Receive(&p.Message, &raft.Payload{Snapshot: p.snapshot, Chunk: p.chunk})
+	tc.check(s.node().Commit() == 9 && !s.driver.WantsSnapshot(), "it asks for one that it would refuse")
+}

@@ -1,0 +1,122 @@
+package raft_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// These tests give a server messages that are late, repeated or about something else.
+
+func TestAPreVoteForATermThatHasBegunIsRefusedWithTheCurrentOne(t *testing.T) {
+	for _, term := range []raft.Term{4, 5} {
+		s := inRole(t, raft.PreCandidate)
+		from(s, raft.Message{Kind: raft.PreVote, Term: term})
+		reply := s.reply(raft.PreVoteReply)
+		s.tc.check(reply.Reject && reply.Term == 5, "a pre-vote for term %d gets %s", term, reply)
+	}
+}
+
+func TestARepeatedRequestForAVoteWaitsForNoWrite(t *testing.T) {
+	s := inRole(t, raft.PreCandidate)
+	for _, s.slow = range []bool{false, true} {
+		from(s, raft.Message{Kind: raft.Vote, Term: 5})
+		s.tc.check(!s.reply(raft.VoteReply).Reject, "the vote is denied")
+	}
+}
+
+func TestALateAppendIsAnsweredWithTheCommitIndexUnlessItsLastEntryConflicts(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s, entries := tc.server(3), commands(1, 1, "a", "b")
+	for _, count := range []int{2, 1} {
+		s.receiveAppend(1, 1, 0, 0, 2, entries[:count]...)
+		tc.check(s.reply(raft.AppendReply).Index == 2, "an Append of %d entries", count)
+	}
+	refusal := s.receiveAppend(2, 2, 0, 0, 2, commands(1, 2, "c", "d")...)
+	tc.check(refusal == raft.Refusal{Code: raft.Diverged, Node: 3, Index: 2, Term: 2}, "got %v", refusal)
+}
+
+func TestNumbersAtTheirLimitsAreAccepted(t *testing.T) {
+	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.settings.ElectionTimeout = 1 << 50 })
+	refusal := tc.server(3).receive(raft.Message{Kind: raft.Heartbeat, From: memberOf(1), Term: 1 << 62, Index: 1 << 62, Offset: 1 << 62})
+	tc.check(refusal.Code == raft.OK, "got %v", refusal)
+}
+
+func TestALeaderThatHasSteppedDownIgnoresRepliesOfItsTerm(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.elect(1)
+	tc.advance(timeout)
+	before := fieldsOf(s.node()).values
+	for _, k := range []raft.MessageKind{raft.AppendReply, raft.HeartbeatReply, raft.SnapshotReply} {
+		s.receive(raft.Message{Kind: k, From: memberOf(2), Term: 1, Index: 1, Last: 1, LogTerm: 1})
+		tc.check(slices.Equal(fieldsOf(s.node()).values, before), "a %s changes the node", kindNames[k])
+	}
+}
+
+func TestAReplyThatAcknowledgesNothingMovesNoMatchIndex(t *testing.T) {
+	for _, m := range []raft.Message{
+		{Kind: raft.HeartbeatReply, Term: 5, Index: 1, Last: 1, LogTerm: 6},
+		{Kind: raft.AppendReply, Term: 5, Index: 9, Reject: true},
+	} {
+		s := inRole(t, raft.Leader)
+		from(s, m)
+		s.tc.check(s.node().Role() == raft.Leader && s.node().Match(2) == 0, "after %s", &packet{Message: m})
+	}
+}
+
+func TestOnlyTheDamagedEntryIsRepairedAndOnlyAStoredOneIsSent(t *testing.T) {
+	for _, c := range []struct {
+		damaged raft.Index
+		m       raft.Message
+		repairs bool
+	}{
+		{3, raft.Message{Kind: raft.FetchEntryReply, Index: 3, LogTerm: 1}, true},
+		{3, raft.Message{Kind: raft.FetchEntryReply, Index: 2, LogTerm: 1}, false},
+		{0, raft.Message{Kind: raft.FetchEntryReply}, false},
+		{0, raft.Message{Kind: raft.FetchEntry, Index: 9}, false},
+	} {
+		tc, s := damagedCluster(t)
+		b := s.bare()
+		c.m.Cluster, c.m.From, c.m.To, c.m.Term = clusterID, memberOf(2), s.member, 1
+		b.Step(tc.now, &raft.Input{Kind: raft.Receive, Message: c.m, Room: raft.Room{Damaged: c.damaged}}, &b.out)
+		tc.check(b.out.Repair == c.repairs && b.out.Count == 0, "with entry %d damaged, after %s", c.damaged, &packet{Message: c.m})
+	}
+}
+
+func TestOnlyAFollowerThatCouldLeadCampaignsForACompactedEntry(t *testing.T) {
+	for _, c := range []struct {
+		id   raft.ID
+		full bool
+		want raft.Role
+	}{{3, false, raft.PreCandidate}, {3, true, raft.Follower}, {1, false, raft.Leader}} {
+		tc := newTestCluster(t, 3)
+		tc.elect(1)
+		s := tc.server(c.id)
+		s.damaged, s.full = 1, c.full
+		p := &packet{entries: []raft.Entry{{Index: 1}}}
+		p.Message = raft.Message{Kind: raft.FetchEntryReply, Cluster: clusterID, From: memberOf(2), To: s.member, Term: 1, Index: 1}
+		p.Reject, p.Force = true, true // as if no leader were alive
+		tc.deliverTo(s, p)
+		tc.check(s.node().Role() == c.want, "%+v", c)
+	}
+}
+
+func TestRefusalsSayWhatIsInTheWay(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader, joint, two := tc.elect(1), configurationOf(3), configurationOf(2)
+	joint.Outgoing = 1
+	expect := func(got, want raft.Refusal) {
+		t.Helper()
+		tc.check(got == want, "got %+v, want %+v", got, want)
+	}
+	expect(tc.server(2).driver.Transfer(memberOf(3)), raft.Refusal{Code: raft.NotLeader, Node: 1, Term: 1})
+	_, refusal := leader.driver.Change(&joint)
+	expect(refusal, raft.Refusal{Code: raft.BadConfiguration, Node: 1, Term: 1})
+	index := leader.change(two)
+	_, refusal = leader.driver.Change(&two)
+	expect(refusal, raft.Refusal{Code: raft.ChangePending, Node: 1, Index: index, Term: 1})
+	for _, initial := range []*raft.Configuration{&joint, &two} {
+		expect(new(raft.Driver).Bootstrap(newQueue(8), &raft.Identity{Self: memberOf(3)}, initial), raft.Refusal{Code: raft.BadConfiguration, Node: 3})
+	}
+}
