@@ -32,7 +32,7 @@ type options struct {
 	Tests     *regexp.Regexp `default:"." placeholder:"REGEXP" help:"Run only the tests that match."`
 	Budget    time.Duration  `default:"1m" help:"For each mutation and judge, run tests that take this much processor time unmutated (${default})."`
 	Jobs      int            `default:"2" help:"Mutations tried at the same time (${default})."`
-	State     string         `type:"path" placeholder:"DIRECTORY" help:"Keep verdicts here, and resume from them. Use a new directory when code or tests have changed."`
+	State     string         `type:"path" placeholder:"DIRECTORY" help:"Keep verdicts here, and resume from them. Use a new directory when code, tests, judges or budget have changed."`
 	Survivors string         `default:"tools/mutate/survivors.txt" help:"The list of known survivors (${default})."`
 	List      bool           `help:"Print the mutations that are drawn, and try none."`
 }

@@ -135,6 +135,8 @@ func TestASurvivorOfAllJudgesFailsTheRunUntilItIsListed(t *testing.T) {
 	expect(t, o, above, nil, "1 are open", "66.7 %")
 	write(t, map[string]string{"survivors.txt": "# A comment.\nlow Count: omit C++\tNothing reads C.\n"})
 	expect(t, o, above, nil, "1 change nothing", "100.0 %")
+	write(t, map[string]string{"survivors.txt": "low Count: omit A++\tNothing reads A.\n"})
+	expect(t, o, above, errSurvivors, "Remove from the list, since low TestA catches it: low Count: omit A++")
 }
 
 func TestATestThatFailsByChanceCatchesNothing(t *testing.T) {
@@ -202,5 +204,12 @@ func TestARunCanBeNarrowedToAChangeOrAList(t *testing.T) {
 	write(t, map[string]string{"list": "low Gone: omit B++\n"})
 	if err := o.run(t.Context(), nil, new(strings.Builder)); err == nil {
 		t.Error("a list of which nothing exists passes")
+	}
+}
+
+func TestStartingAProcessOnABusyMachineUsesNoBudget(t *testing.T) {
+	quick := test{Cost: cost{11 * time.Millisecond, 400 * time.Millisecond}, start: 10 * time.Millisecond}
+	if got := quick.weight(); got != time.Millisecond {
+		t.Errorf("a test of 1 ms weighs %v", got)
 	}
 }

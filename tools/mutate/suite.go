@@ -30,10 +30,15 @@ type test struct {
 	Cost    cost
 	Reaches []int // numbers of mutations, ascending
 	Fails   bool
+	start   time.Duration // the processor time of a process that runs no test
 }
 
-// weight orders tests. Waiting counts for little, because other jobs run meanwhile.
-func (t *test) weight() time.Duration { return t.Cost.Processor + t.Cost.Elapsed/20 }
+// weight orders tests, and counts against the budget. The start of the process does not count,
+// because tests share one. Waiting counts for little, because other jobs run meanwhile, and its
+// first second for nothing, because a busy machine causes that much.
+func (t *test) weight() time.Duration {
+	return max(t.Cost.Processor-t.start, 0) + max(t.Cost.Elapsed-time.Second, 0)/20
+}
 
 // A suite is a judge's tests, built with the mutations. It is built when first needed.
 type suite struct {
@@ -84,8 +89,12 @@ func (s *suite) prepare(ctx context.Context) ([]*test, error) {
 	if err != nil {
 		return nil, err
 	}
+	empty, err := s.process(0, nil, unmutatedLimit).run(ctx)
+	for _, t := range tests {
+		t.start = empty.Processor
+	}
 	slices.SortStableFunc(tests, func(a, b *test) int { return cmp.Compare(a.weight(), b.weight()) })
-	return tests, nil
+	return tests, err
 }
 
 // list returns the names of the judge's tests that --tests allows.

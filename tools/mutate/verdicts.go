@@ -37,8 +37,8 @@ func appendVerdict(file string, v verdict) error {
 	return errors.Join(json.NewEncoder(out).Encode(v), out.Close())
 }
 
-// report prints the survivors that have no remark, as lines for the list of survivors, and
-// the rate. It returns their number. It stops at the first mutation without a verdict:
+// report prints what the list of survivors lacks or wrongly holds, and the rate. It returns
+// the number of survivors that it lacks. It stops at the first mutation without a verdict:
 // catches are quicker than survivals, so later verdicts would flatter the rate.
 func report(out io.Writer, drawn []*mutation, verdicts map[string]verdict, remarks map[string]string) int {
 	var caught, harmless, open int
@@ -53,6 +53,9 @@ func report(out io.Writer, drawn []*mutation, verdicts map[string]verdict, remar
 		case v.Judge != "":
 			caught++
 			byJudge[v.Judge]++
+			if remark != "" {
+				fmt.Fprintf(out, "# Remove from the list, since %s %.80s catches it: %s\n", v.Judge, v.Test, m.name)
+			}
 		case remark == "":
 			unlisted = append(unlisted, fmt.Sprintf("%s\topen: line %d; %d tests passed, %d were beyond the budget", m.name, m.line, v.Passed, v.Skipped))
 		case strings.HasPrefix(remark, "open"):
