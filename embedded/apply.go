@@ -77,8 +77,13 @@ func (n *Node) compact(through raft.Index) Reason {
 	}
 	size := n.ports.Machine.Save(n.memory.State)
 	if size == 0 || !n.ports.Store.TakeSnapshot(n.applied, n.memory.State[:size], &n.taken) {
+		if _, failure := n.ports.Store.Durable(); failure != raft.OK {
+			return Reason(failure)
+		}
+		n.oversized = true
 		return SnapshotTooLarge
 	}
+	n.oversized = false
 	refusal := n.driver.Compact(&n.taken, through)
 	if refusal.Code == raft.OK {
 		n.counts.Snapshots++

@@ -76,6 +76,7 @@ type Node struct {
 	running       bool
 	refusal       raft.Refusal // of the last start
 	unreadable    bool         // a required snapshot failed to load
+	oversized     bool         // the last snapshot did not fit
 	applied       raft.Index
 	snapshotAt    raft.Instant // earliest time of the next automatic snapshot
 	cell          int          // bytes for each applied entry that is remembered
@@ -127,8 +128,9 @@ func (n *Node) Format(settings *Settings, ports *Ports, memory *Memory) bool {
 }
 
 // Start starts the node from its store. It returns the refusals of
-// [raft.Driver.Start], BadSettings if a message could exceed a frame, or the
-// code of StoreOutdated after a detected rollback. A node that has not started
+// [raft.Driver.Start], BadSettings if a message could exceed a frame, the code
+// of SnapshotTooLarge if the machine's initial state exceeds [Memory.State], or
+// that of StoreOutdated after a detected rollback. A node that has not started
 // stays out of the cluster and refuses all requests.
 func (n *Node) Start() raft.Refusal {
 	n.running, n.unreadable = false, false
@@ -137,6 +139,10 @@ func (n *Node) Start() raft.Refusal {
 	message, chunk := wire.Fit(uint32(min(len(n.memory.Frame), 1<<24)))
 	if n.settings.MaxMessageBytes > message || n.settings.ChunkBytes > chunk {
 		n.refusal = raft.Refusal{Code: raft.BadSettings}
+		return n.refusal
+	}
+	if n.ports.Machine.SnapshotBytes() > len(n.memory.State) {
+		n.refusal = raft.Refusal{Code: raft.Code(SnapshotTooLarge)}
 		return n.refusal
 	}
 	n.refusal = n.driver.Start(&n.settings.Settings, n.ports.Clock, n.ports.Store, n.ports.Transport)
@@ -156,7 +162,7 @@ func (n *Node) Start() raft.Refusal {
 
 // resetVolatile clears the state that does not survive a restart.
 func (n *Node) resetVolatile() {
-	n.applied = 0
+	n.applied, n.oversized = 0, false
 	for i := range n.memory.Requests {
 		n.memory.Requests[i].kind = free
 	}

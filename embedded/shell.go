@@ -45,6 +45,12 @@ type Console interface {
 //	leads term=3 us=7204113
 //	follows term=4 us=9731022
 //
+// When the machine has outgrown the room for its snapshot, the shell says so
+// once, and in each status until a snapshot fits. Meanwhile the log fills up,
+// and a full log takes no commands:
+//
+//	the snapshot does not fit term=4 us=9912007
+//
 // The shell allocates nothing, and no line can harm it.
 type Shell struct {
 	node    *Node
@@ -65,6 +71,7 @@ type Shell struct {
 	executor   *Executor
 	vocabulary Vocabulary
 	leads      raft.Term // the last announced term of leadership; 0 if not leading
+	oversized  bool      // a snapshot that does not fit was announced
 }
 
 // A Vocabulary extends a shell with text commands for the program's state
@@ -88,17 +95,21 @@ type Vocabulary interface {
 // Format connects the shell to a node and a console.
 func (s *Shell) Format(n *Node, c Console) {
 	s.node, s.console = n, c
-	s.length, s.long, s.leads = 0, false, 0
+	s.length, s.long, s.leads, s.oversized = 0, false, 0, false
 }
 
 // Extend adds an executor's statistics and a program's own commands to the
 // shell.
 func (s *Shell) Extend(e *Executor, v Vocabulary) { s.executor, s.vocabulary = e, v }
 
-// Announce prints a line if the node has gained or lost leadership. Call it
-// after polling the node.
+// Announce prints a line if the node has gained or lost leadership, or its
+// snapshot has ceased to fit. Call it after polling the node.
 func (s *Shell) Announce() {
 	term, leads := s.node.Leads()
+	if s.node.oversized && !s.oversized {
+		s.announce(SnapshotTooLarge.String(), term)
+	}
+	s.oversized = s.node.oversized
 	if !leads {
 		if s.leads != 0 {
 			s.leads = 0

@@ -107,9 +107,13 @@ func (s *Shell) printStatus(tag uint32) {
 	}
 	s.write(" core=")
 	s.write(raft.Fingerprint)
-	if t.Reason != OK {
+	reason := t.Reason
+	if reason == OK && s.node.oversized {
+		reason = SnapshotTooLarge
+	}
+	if reason != OK {
 		s.write(" ")
-		s.write(t.Reason.String())
+		s.write(reason.String())
 	}
 	s.write("\n")
 }

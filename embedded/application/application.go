@@ -3,6 +3,7 @@ package application
 import (
 	"github.com/driftless-raft/driftless/embedded"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/storage/memory"
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 
@@ -80,10 +81,15 @@ func StartProgram(b *Board, p *Program) {
 	settings.ElectionTimeout, settings.Heartbeat = board.Timing.ElectionTimeout, board.Timing.Heartbeat
 	ports.Clock, ports.Store, ports.Link, ports.Transport = port{}, board.Log, link{}, port{}
 	ports.Machine, ports.Client, ports.RollbackStore, ports.Flash = program.Machine, port{}, nil, nil
-	if _, is := board.Log.(embedded.StoreIn[inFlash, *nor.Log]); is {
+	room := len(program.Snapshot) // for a snapshot, in the log too
+	switch board.Log.(type) {
+	case embedded.StoreIn[inFlash, *nor.Log]:
 		ports.RollbackStore, ports.Flash = rollbackStore{}, inFlash{}
+		room = min(room, flashSnapshotBytes)
+	case embedded.StoreIn[inRAM, *memory.Blocks]:
+		room = min(room, StateBytes)
 	}
-	parts.Frame, parts.State, parts.Requests = frame[:], program.Snapshot, requestSlots[:]
+	parts.Frame, parts.State, parts.Requests = frame[:], program.Snapshot[:room], requestSlots[:]
 	parts.Applied, parts.Bytes = appliedSlots[:], appliedCells[:]
 	node.Format(&settings, &ports, &parts)
 	output = embedded.Output{Hold: board.Timing.Hold + board.Timing.LateRelease}
@@ -91,8 +97,11 @@ func StartProgram(b *Board, p *Program) {
 	shell.Format(&node, board.Serial)
 	shell.Extend(&executor, port{})
 	shell.Greet()
-	if node.Start().Code == raft.EmptyStore && len(board.Founders) > 0 {
+	switch code := node.Start().Code; {
+	case code == raft.EmptyStore && len(board.Founders) > 0:
 		found()
+	case code == raft.Code(embedded.SnapshotTooLarge):
+		refuse(embedded.SnapshotTooLarge)
 	}
 	updateAddress()
 	for task := taskID(nodeTask); task <= watchdogTask; task++ {
@@ -105,20 +114,23 @@ func found() {
 	founders = raft.Configuration{}
 	for slot, member := range board.Founders {
 		if slot == raft.MaxMembers || founders.Find(member) != 0 {
-			shell.Answered(&badFounders)
+			refuse(embedded.Reason(raft.BadConfiguration))
 			return
 		}
 		founders.Members[slot] = member
 		founders.Voters |= 1 << slot
 	}
 	if founders.Find(board.Identity.Self) == 0 {
-		shell.Answered(&badFounders)
+		refuse(embedded.Reason(raft.BadConfiguration))
 		return
 	}
 	node.FoundTogether(0, &board.Identity, &founders)
 }
 
-var badFounders = embedded.Answer{Outcome: embedded.Refused, Reason: embedded.Reason(raft.BadConfiguration)}
+// refuse says on the console why the board does not start.
+func refuse(reason embedded.Reason) {
+	shell.Answered(&embedded.Answer{Outcome: embedded.Refused, Reason: reason})
+}
 
 // Turn polls the ready tasks once, or sleeps if there are none.
 func Turn() { executor.Turn() }

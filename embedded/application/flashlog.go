@@ -23,6 +23,8 @@ var (
 	flashPlaces [flashEntries]nor.Address
 	flashSides  [2][flashPieces]nor.Address
 	flashBuffer [flashPieceBytes]byte
+
+	flashSnapshotBytes int // of the log that was opened
 )
 
 type inFlash struct{}
@@ -61,6 +63,7 @@ func FlashLog(d nor.Device) (embedded.Store, nor.Refusal) {
 func FlashLogIn(d nor.Device, m *nor.Memory) (embedded.Store, nor.Refusal) {
 	flashDevice.Device, flashDevice.erases = d, 0
 	m.Buffer, m.UserDataBytes = flashBuffer[:], embedded.RollbackStateBytes
+	flashSnapshotBytes = int(m.SnapshotBytes)
 	return embedded.StoreIn[inFlash, *nor.Log]{}, flash.Open(&flashDevice, m)
 }
 

@@ -12,7 +12,9 @@ type Program struct {
 	// Machine must be in its initial state at the start. [Bytes] is a simple one.
 	Machine statemachine.Machine
 	// Snapshot is room for the machine's largest snapshot, [StateBytes] if nil. For more,
-	// open the log with [FlashLogIn].
+	// also open the log with [FlashLogIn], or on a Pico with pico.BoardIn. A board whose
+	// machine does not fit says "the snapshot does not fit": at the start, and then stays
+	// out of the cluster, or once the machine has grown, and then its log fills up.
 	Snapshot []byte
 	// Relays returns the relays that the leader is to drive, a bit each.
 	Relays func() uint16
