@@ -1,7 +1,9 @@
 // Lights keeps the LEDs of three boards alike. The button of any board switches them all.
 //
+// Build it with the cluster's number in $cluster (docs/boards.md):
+//
 //	embedded/tinygo/build -o lights.uf2 -board pico \
-//		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=1 ./examples/lights
+//		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=$cluster ./examples/lights
 package main
 
 import (

@@ -1,8 +1,10 @@
 // Sensor runs a fan on relay 0 while two of three boards are hot, so that one faulty sensor
 // can neither start nor stop it. A board that is off keeps its last vote.
 //
+// Build it with the cluster's number in $cluster (docs/boards.md):
+//
 //	embedded/tinygo/build -o sensor.uf2 -board pico \
-//		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=1 ./examples/sensor
+//		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=$cluster ./examples/sensor
 package main
 
 import (

@@ -5,6 +5,7 @@ package pico
 import (
 	"unsafe"
 
+	"github.com/driftless-raft/driftless/embedded"
 	"github.com/driftless-raft/driftless/embedded/application"
 	"github.com/driftless-raft/driftless/embedded/tinygo/target"
 	"github.com/driftless-raft/driftless/raft"
@@ -29,6 +30,32 @@ var cluster string
 // founds a cluster with the members 1/1, 2/1 and 3/1, and with the number that the build
 // gave it (docs/boards.md). Without an ID or a number it waits for the shell's bootstrap or join.
 func Board() *application.Board {
+	startChip()
+	return assemble(application.FlashLog(flash{}))
+}
+
+// BoardIn is [Board] with a log of other sizes: see [application.FlashLogIn]. The log has
+// sixteen sectors of 4 KiB at most. Sizes that do not fit are refused on the console.
+//
+//	const size = 4096 // of Program.Snapshot, too
+//
+//	var sizes = nor.Memory{
+//		Sectors: make([]nor.Sector, 16), Entries: make([]nor.Address, 128), Bytes: 8192, Configurations: 4,
+//		SnapshotBytes: size, Pieces: [2][]nor.Address{make([]nor.Address, size/256), make([]nor.Address, size/256)},
+//	}
+//
+// A larger snapshot takes longer to write, so the timeouts grow with it. All boards of a
+// cluster need the same sizes.
+func BoardIn(m *nor.Memory) *application.Board {
+	const snapshotBytesInSector = 11 * 256 // pieces with their headers, beside the log's own records
+	startChip()
+	b := assemble(application.FlashLogIn(flash{}, m))
+	rest := raft.Duration(max(m.SnapshotBytes, 1) - 1)
+	setTiming(eraseMax*(1+rest/snapshotBytesInSector), programMax*(1+rest/application.StateBytes))
+	return b
+}
+
+func startChip() {
 	target.PaintStack()
 	startClocks()
 	startWatchdog()
@@ -39,16 +66,16 @@ func Board() *application.Board {
 	connectInput(firstIDPin+1, functionSIO)
 	startPIO()
 	startLines()
+}
 
-	log, refusal := application.FlashLog(flash{})
+func assemble(log embedded.Store, refusal nor.Refusal) *application.Board {
 	if refusal.Reason != nor.Opened {
 		say(refusal.Reason.String())
 		say("\n")
 	}
 	board.Processor, board.Serial, board.Network, board.Relays = processor{}, console{}, network{}, relays{}
 	board.Log, board.Seed, board.Figure = log, seed(), metric
-	board.Timing = application.TimingFor(eraseMax, programMax)
-	board.Timing.LateRelease = 0 // the state machine does not depend on interrupts
+	setTiming(eraseMax, programMax)
 	if id := ^get(gpioIn) >> firstIDPin & 3; id != 0 {
 		if number := clusterNumber(); number != 0 {
 			board.Identity.Cluster, board.Identity.Self, board.Founders = uint64(number), founders[id-1], founders[:]
@@ -57,6 +84,11 @@ func Board() *application.Board {
 		}
 	}
 	return &board
+}
+
+func setTiming(erase, program raft.Duration) {
+	board.Timing = application.TimingFor(erase, program)
+	board.Timing.LateRelease = 0 // the state machine does not depend on interrupts
 }
 
 // clusterNumber returns 0 unless cluster is one to eight digits of 0-9 and a-f.

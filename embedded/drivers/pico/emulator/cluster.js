@@ -32,6 +32,8 @@ export class Pico {
 	/** Whether the pin of relay 0 is high. */
 	drives = false;
 	cutAt = Infinity;
+	/** Whether cutAt is a reset by the watchdog, after which the board starts again. */
+	resets = false;
 
 	/** @param {Cluster} cluster @param {number} id @param {Flash} flash */
 	constructor(cluster, id, flash) {
@@ -48,7 +50,7 @@ export class Pico {
 		[this.chip, this.lines] = [chip, []];
 		chip.onWatchdog = () => {
 			cluster.events.push({ at: chip.now, id: this.id, what: 'watchdog' });
-			this.cutAt = chip.now;
+			[this.cutAt, this.resets] = [chip.now, true];
 		};
 		this.terminal = new Terminal(chip, (line) => {
 			this.lines.push(line);
@@ -74,6 +76,16 @@ export class Pico {
 		if (torn) this.cluster.torn[torn]++;
 		this.cluster.events.push({ at, id: this.id, what: 'off' });
 		[this.chip, this.terminal, this.leads, this.drives, this.cutAt] = [undefined, undefined, false, false, Infinity];
+	}
+
+	/** Ends a run at cutAt. A reset leaves the RAM below the boot loader's as it is. */
+	stop() {
+		const kept = this.resets ? this.chip?.sram.subarray(0, 256 << 10) : undefined;
+		this.resets = false;
+		this.powerOff();
+		if (!kept) return;
+		this.powerOn();
+		this.chip?.sram.set(kept);
 	}
 
 	/** Brings the clock of a board that sleeps up to the cluster's. */
@@ -135,7 +147,7 @@ export class Cluster {
 		}
 		this.now = Math.max(this.now, Math.min(next, limit));
 		if (next > limit) return;
-		if (first.cutAt <= next) first.powerOff();
+		if (first.cutAt <= next) first.stop();
 		else first.chip?.run(Math.min(next + byteTime - 1000, first.cutAt));
 	}
 

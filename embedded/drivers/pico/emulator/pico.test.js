@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
@@ -18,12 +18,12 @@ const root = fileURLToPath(new URL('../../../..', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'pico-'));
 after(() => rmSync(folder, { recursive: true }));
 
+const tinygo = execFileSync('embedded/tinygo/find', { cwd: root, encoding: 'utf8' }).trim();
 const manual = readFileSync(join(root, 'docs/boards.md'), 'utf8').replace(/NUMBER/g, '1');
 
 /** Builds a program with the manual's command. @param {string} program @param {string} number the cluster's */
 function build(program, number = '1') {
 	const flags = manual.replace('pico.cluster=$cluster ', `pico.cluster=${number} `).match(/^tinygo (build .*) -o pico.uf2 .\/embedded\/firmware$/m)?.[1].split(' ') ?? [];
-	const tinygo = execFileSync('embedded/tinygo/find', { cwd: root, encoding: 'utf8' }).trim();
 	const file = join(folder, 'program.uf2');
 	execFileSync(tinygo, [...flags, '-o', file, program], { cwd: root, stdio: 'pipe' });
 	return readFileSync(file);
@@ -135,15 +135,19 @@ test('a board says so if its cluster number is missing or invalid', () => {
 	}
 });
 
-test('a leader that locks up releases its relay before another drives it, and its watchdog fires', () => {
+test('a leader that locks up releases its relay before another drives it, and returns after its watchdog has fired', () => {
 	const cluster = start();
-	const { chip, id } = driver(cluster);
+	const board = driver(cluster);
+	const { chip, id } = board;
 	assert.ok(chip);
 	// Its UARTs would overflow, which is no fault of the driver here.
 	for (const uart of chip.lines) uart.receive = () => {};
 	chip.lockedUp = true;
 	cluster.until(() => cluster.events.some(({ what }) => what === 'watchdog'), 'the watchdog');
-	cluster.until(() => cluster.boards.some((board) => board.id !== id && board.drives), 'the next relay');
+	cluster.until(() => cluster.boards.some((other) => other.id !== id && other.drives), 'the next relay');
+	request(cluster, 'set limit 72');
+	cluster.pass(2 * second);
+	assert.match(board.ask('status') ?? 'off', new RegExp(` role=follower .* applied=${cluster.leader().figure('status', 'applied')} `));
 	const { drops, overlaps, resets } = judge(cluster.events);
 	assert.deepEqual([drops.length, overlaps.length, resets.length], [1, 0, 1]);
 });
@@ -170,6 +174,28 @@ test('the example sensor drives its fan once two chips are hot', () => {
 		cluster.pass(3 * second);
 		assert.equal(cluster.leader().drives, hot === 2);
 	}
+});
+
+test("a module of one's own builds by the manual, and its large snapshots cost no relay and survive a power cut", () => {
+	const cwd = join(folder, 'own');
+	cpSync(join(root, 'embedded/drivers/pico/testdata/own'), cwd, { recursive: true });
+	const PATH = `${dirname(tinygo)}:${process.env.PATH}`;
+	const module = 'github.com/driftless-raft/driftless';
+	const commands = manual.match(/^driftless=.*\ntinygo build .*$/m)?.[0];
+	const script = `go mod init own; go mod edit -require=${module}@v0.0.0 "-replace=${module}=$0"; go get .; ${commands}`;
+	execFileSync('sh', ['-ec', script, root], { cwd, env: { ...process.env, PATH, cluster: '1' }, stdio: 'pipe' });
+
+	const cluster = start({ uf2: readFileSync(join(cwd, 'pico.uf2')), times: dataSheet.maximum });
+	const leader = cluster.until(() => cluster.boards.find((board) => board.drives), 'the relay');
+	let count = 0;
+	for (; leader.figure('stats', 'snapshots') < 3 && count < 1000; count += 10) {
+		for (let i = 0; i < 10; i++) request(cluster, 'propose 00');
+	}
+	assert.deepEqual(Object.values(judge(cluster.events)).flat(), []);
+	for (const board of cluster.boards) board.powerOff();
+	for (const board of cluster.boards) board.powerOn();
+	assert.equal(parseInt(request(cluster, 'propose 00'), 16), count + 1);
+	assert.equal(cluster.leader().figure('stats', 'loads'), 1);
 });
 
 test('a seed gives the same run each time, and another seed another', () => {
@@ -210,6 +236,15 @@ test('a late leader is noticed', () => {
 	const cluster = start();
 	const { failures } = run(cluster, 1, () => (cluster.silentUntil = cluster.now + 6 * second));
 	assert.match(failures.join('\n'), /^late: 1 of 1/m);
+});
+
+test('cuts that miss the flash operations are noticed', () => {
+	const cluster = start();
+	for (const { flash } of cluster.boards) {
+		const stop = flash.stop.bind(flash);
+		flash.stop = (at) => stop(at + second);
+	}
+	assert.match(run(cluster, 2).failures.join('\n'), /^untorn: .* program, and 0 did\nuntorn: .* erase, and 0 did$/);
 });
 
 test('two boards that drive at once are noticed', () => {

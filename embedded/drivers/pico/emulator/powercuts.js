@@ -114,10 +114,12 @@ export function run(cluster, rounds, afterCut = () => {}) {
 	/** @type {Record<'leader' | 'relay', number[]>} */
 	const delays = { leader: [], relay: [] };
 	const moments = /** @type {const} */ (['program', 'erase', 'time']);
+	const aimed = { program: 0, erase: 0, time: 0 };
+	const aim = (/** @type {number} */ number) => (aimed[moments[number % 3]]++, moments[number % 3]);
 	recover(cluster);
 	const timeout = cluster.leader().figure('stats', 'timeoutms') * 1e6;
 	for (let round = 0; round < rounds; round++) {
-		const at = cut(cluster, client, [cluster.leader()], moments[round % 3]);
+		const at = cut(cluster, client, [cluster.leader()], aim(round));
 		afterCut();
 		cluster.leader();
 		delays.leader.push(cluster.now - at);
@@ -127,7 +129,7 @@ export function run(cluster, rounds, afterCut = () => {}) {
 		recover(cluster);
 		if (round % 2 === 1) continue;
 		const followers = cluster.boards.filter((board) => !board.leads);
-		cut(cluster, client, round % 4 === 0 ? [cluster.leader(), ...followers] : followers.slice(0, 1), moments[(round >> 2) % 3]);
+		cut(cluster, client, round % 4 === 0 ? [cluster.leader(), ...followers] : followers.slice(0, 1), aim(round >> 2));
 		afterCut();
 		recover(cluster);
 		client.verify(cluster);
@@ -136,5 +138,9 @@ export function run(cluster, rounds, afterCut = () => {}) {
 	const found = { lost: client.lost, ...judge(cluster.events) };
 	const failures = Object.entries(found).flatMap(([kind, cases]) => cases.map((text) => `${kind}: ${text}`));
 	if (late > 0.05 * rounds) failures.push(`late: ${late} of ${rounds} leaders came after more than 2 election timeouts`);
+	for (const operation of /** @type {const} */ (['program', 'erase'])) {
+		const [torn, cuts] = [cluster.torn[operation], aimed[operation]];
+		if (torn < 0.75 * cuts) failures.push(`untorn: ${cuts} cuts were to tear a flash ${operation}, and ${torn} did`);
+	}
 	return { failures, timeout, delays, late, acknowledged: client.acknowledged };
 }
