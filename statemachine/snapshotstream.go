@@ -84,7 +84,7 @@ func (f *Format) Read(from io.Reader, load func(version uint32, body io.Reader) 
 	return Intact
 }
 
-// A checksumStream stream keeps the checksum of what was written or read.
+// A checksumStream keeps the checksum of what was written or read.
 type checksumStream struct {
 	io.Writer
 	io.Reader

@@ -61,7 +61,7 @@ const (
 	watchdogTask
 )
 
-// RunProgram runs a program on a board, for ever.
+// RunProgram runs a program on a board, for ever. The main loop is [embedded.Executor.Run].
 func RunProgram(b *Board, p *Program) {
 	StartProgram(b, p)
 	executor.Run()

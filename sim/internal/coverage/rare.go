@@ -1,6 +1,6 @@
 package coverage
 
-// A RareEvent event is an interleaving that a long sweep must reach, or the rules about it were never
+// A RareEvent is an interleaving that a long sweep must reach, or the rules about it were never
 // tested.
 type RareEvent uint8
 

@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A RecordingMachine machine is the state machine of a scenario or a custom workload on one server, with
+// A RecordingMachine is the state machine of a scenario or a custom workload on one server, with
 // all that it has applied.
 type RecordingMachine struct {
 	Machine statemachine.Machine

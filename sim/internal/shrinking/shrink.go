@@ -17,7 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// A ShrunkFailure failure is a short list of actions that breaks the same rule as a run
+// A ShrunkFailure is a short list of actions that breaks the same rule as a run
 // that failed.
 type ShrunkFailure struct {
 	Seed    uint64

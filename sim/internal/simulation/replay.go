@@ -23,14 +23,14 @@ type ReplayOptions struct {
 	Journal func(raft.ID) *trace.Journal
 }
 
-// A Replayed recording is one that was run again.
+// Replayed is the result of replaying a recording.
 type Replayed struct {
 	Result
 	Halted  bool // before its end, as asked for
 	Servers []ReplayedServer
 }
 
-// A ReplayedServer server is one as it was when a replay ended.
+// A ReplayedServer is a server as it was when a replay ended.
 type ReplayedServer struct {
 	ID    raft.ID
 	Up    bool
