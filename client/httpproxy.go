@@ -12,7 +12,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/clientconn"
 )
 
 // A dialer connects to the server at an address.
@@ -23,7 +23,7 @@ func dialerFor(setting string) (dialer, error) {
 	switch setting {
 	case "":
 		return dialByEnvironment, nil
-	case protocol.NoProxy:
+	case clientconn.NoProxy:
 		return dialDirectly, nil
 	}
 	proxy, err := url.Parse(setting)
@@ -40,7 +40,7 @@ func dialDirectly(ctx context.Context, address string) (net.Conn, error) {
 // dialByEnvironment uses the proxy of HTTPS_PROXY, and connects directly if that fails or is silent for three quarters of the
 // time: most such proxies are meant for the internet.
 func dialByEnvironment(ctx context.Context, address string) (net.Conn, error) {
-	proxy := protocol.EnvironmentProxy(address)
+	proxy := clientconn.EnvironmentProxy(address)
 	if proxy == nil {
 		return dialDirectly(ctx, address)
 	}

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/clientconn"
 )
 
 // servers are the servers that a client knows: those of its configuration, and those that were named as leaders
@@ -63,7 +63,7 @@ func (s *servers) begin(ctx context.Context, tasks *sync.WaitGroup, config *Conf
 	s.pinned = config.Cluster != 0
 	s.security = insecure.NewCredentials()
 	if config.TLS != nil {
-		s.security = protocol.Credentials(config.TLS)
+		s.security = clientconn.Credentials(config.TLS)
 	}
 }
 

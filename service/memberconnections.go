@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -37,7 +38,7 @@ const connectionsMax = 32
 func newConnections(settings func() *tls.Config, options ...grpc.DialOption) *memberConnections {
 	c := &memberConnections{security: insecure.NewCredentials(), options: options, byAddress: map[string]*grpc.ClientConn{}}
 	if settings != nil {
-		c.security = reloadedCredentials{protocol.Credentials(settings()), settings}
+		c.security = reloadedCredentials{clientconn.Credentials(settings()), settings}
 	}
 	return c
 }
@@ -50,7 +51,7 @@ type reloadedCredentials struct {
 
 // ClientHandshake implements [credentials.TransportCredentials].
 func (r reloadedCredentials) ClientHandshake(ctx context.Context, authority string, plain net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return protocol.Credentials(r.settings()).ClientHandshake(ctx, authority, plain)
+	return clientconn.Credentials(r.settings()).ClientHandshake(ctx, authority, plain)
 }
 
 // Clone implements [credentials.TransportCredentials].

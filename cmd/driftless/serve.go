@@ -15,8 +15,8 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/garbage"
-	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 )
@@ -193,7 +193,7 @@ func (c *serveCommand) join(ctx context.Context, running *service.Service, throu
 
 // joinClient returns a client of the cluster that the server is to join.
 func (c *serveCommand) joinClient(security func() *tls.Config) (*client.Client, error) {
-	config := &client.Config{Servers: []string{c.Join}, Proxy: protocol.NoProxy}
+	config := &client.Config{Servers: []string{c.Join}, Proxy: clientconn.NoProxy}
 	if security != nil {
 		config.TLS = security()
 	}

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/contexts"
-	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // A targetCluster says which cluster a command is for, and how long it may take.
@@ -186,7 +186,7 @@ func (t *targetCluster) client(known *clusterContext) (*client.Client, error) {
 // proxyFor returns [client.Config.Proxy] for a context.
 func (t *targetCluster) proxyFor(known *clusterContext) string {
 	if known.Directory != "" { // the cluster is on this machine
-		return protocol.NoProxy
+		return clientconn.NoProxy
 	}
 	return t.Proxy
 }
@@ -194,9 +194,9 @@ func (t *targetCluster) proxyFor(known *clusterContext) string {
 // usesProxy reports whether connections may go through a proxy, so that a direct one proves nothing.
 func (t *targetCluster) usesProxy(known *clusterContext) bool {
 	if proxy := t.proxyFor(known); proxy != "" {
-		return proxy != protocol.NoProxy
+		return proxy != clientconn.NoProxy
 	}
-	return slices.ContainsFunc(known.Servers, func(address string) bool { return protocol.EnvironmentProxy(address) != nil })
+	return slices.ContainsFunc(known.Servers, func(address string) bool { return clientconn.EnvironmentProxy(address) != nil })
 }
 
 // checkReachable returns an error if nothing listens at any of the servers' addresses.

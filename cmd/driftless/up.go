@@ -16,8 +16,8 @@ import (
 	"text/tabwriter"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/contexts"
-	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // defaultNodes is how many nodes a new cluster on this machine has.
@@ -117,7 +117,7 @@ func (u *upCommand) supervise(interrupted context.Context, s streams, c *localCl
 	if err != nil {
 		return s.fail(exitRefused, err)
 	}
-	asking, err := client.New(&client.Config{Servers: known.Servers, TLS: security, Proxy: protocol.NoProxy})
+	asking, err := client.New(&client.Config{Servers: known.Servers, TLS: security, Proxy: clientconn.NoProxy})
 	if err != nil {
 		return s.fail(exitRefused, err)
 	}

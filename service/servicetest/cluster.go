@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -160,7 +160,7 @@ func (c *Cluster) Dial(id raft.ID) *grpc.ClientConn {
 	c.Helper()
 	security := insecure.NewCredentials()
 	if c.tls != nil {
-		security = protocol.Credentials(c.tls)
+		security = clientconn.Credentials(c.tls)
 	}
 	connection, err := grpc.NewClient("passthrough:///"+c.Services[id].Address(), grpc.WithTransportCredentials(security))
 	if err != nil {

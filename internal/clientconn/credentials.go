@@ -1,4 +1,6 @@
-package protocol
+// Package clientconn holds how a client connects to a server: its TLS credentials and its proxy. It stands apart from
+// package protocol, so that state machines and package server compile without gRPC and HTTP.
+package clientconn
 
 import (
 	"crypto/tls"

@@ -1,4 +1,4 @@
-package protocol
+package clientconn
 
 import (
 	"net/http"
