@@ -126,9 +126,8 @@ func (u *user) backupOf(keys ...string) (file string) {
 		}
 		store.Apply(1, put)
 	}
-	backup, file := make([]byte, store.SnapshotBytes()), filepath.Join(u.home, "backup")
-	store.Save(backup)
-	if err := os.WriteFile(file, backup, 0o600); err != nil {
+	file = filepath.Join(u.home, "backup")
+	if err := os.WriteFile(file, saved(store), 0o600); err != nil {
 		u.Fatal(err)
 	}
 	return file
@@ -143,6 +142,20 @@ func TestARestoreNamesAKeyThatAClientHasCreatedFirst(t *testing.T) {
 	code, _, said := u.run("cluster restore " + u.backupOf("a", "b", "counter") + " 1=" + localAddress(u.port+101))
 	if code != exitUnknown || !strings.Contains(said, `written 1 key meanwhile, such as "counter"`) {
 		t.Errorf("exit code %d, %s", code, said)
+	}
+}
+
+func TestASecondBackupIsNotMergedWithTheOneThatCreatedTheCluster(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, _ := u.servers(1, 1)
+	u.mustRun("context add new " + address(places[0]))
+	for range 2 {
+		u.mustRun("cluster restore " + u.backupOf("deleted", "kept") + " " + places[0])
+	}
+	u.expect("cluster restore "+u.backupOf("added", "kept")+" "+places[0], exitRefused, "created for another backup")
+	if keys := u.mustRun("kv list --keys"); keys != "deleted\nkept" {
+		t.Errorf("the keys are %q", keys)
 	}
 }
 

@@ -141,8 +141,11 @@ func (r *keyRestore) ensureCluster(ctx context.Context, c *client.Client, backup
 			return nil
 		case r.hasOnlyNewKeys(ctx, c):
 			// A key that this does not find must not be a deleted one.
-			if err := r.findPresent(ctx, c, backup); err != nil || r.hasOnlyNewKeys(ctx, c) {
+			if err := r.findPresent(ctx, c, backup); err != nil {
 				return err
+			}
+			if r.hasOnlyNewKeys(ctx, c) {
+				return r.checkSameBackup(ctx, c, summary)
 			}
 		}
 	}
@@ -156,6 +159,19 @@ func (r *keyRestore) ensureCluster(ctx context.Context, c *client.Client, backup
 		err = fmt.Errorf("%w: %s; %s", err, r.existingClusterAdvice(), inUseAdvice)
 	}
 	return err
+}
+
+// checkSameBackup returns an error if the cluster was created for another backup: the two together would have keys that
+// were deleted between them. It sends a part without keys, which the leader compares with its record.
+func (r *keyRestore) checkSameBackup(ctx context.Context, c *client.Client, summary *api.BackupSummary) error {
+	err := c.Cluster(ctx, func(leader api.ClusterClient) error {
+		_, err := upload(ctx, leader, saved(kv.New(1)), summary)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("nothing was restored: %s; %s", r.explainError(ctx, err), inUseAdvice)
+	}
+	return nil
 }
 
 // existingClusterAdvice says what to do if the named servers are a cluster already. It may not be the current context's.
@@ -268,15 +284,21 @@ func (r *keyRestore) put(ctx context.Context, c *client.Client, backup kv.View, 
 	return nil
 }
 
+// saved returns a store as a backup.
+func saved(store *kv.Store) []byte {
+	backup := make([]byte, store.SnapshotBytes())
+	store.Save(backup)
+	return backup
+}
+
 // parts splits a backup into smaller backups, without some keys.
 func parts(backup kv.View, without map[string]bool) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		part, length := kv.New(1), 0
 		cut := func() bool {
-			saved := make([]byte, part.SnapshotBytes())
-			part.Save(saved)
+			full := part
 			part, length = kv.New(1), 0
-			return yield(saved)
+			return yield(saved(full))
 		}
 		for item := range backup.Range("", "") {
 			if without[item.Key] {
