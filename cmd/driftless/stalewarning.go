@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"math"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
@@ -28,10 +29,24 @@ func (f *freshnessFlags) missedEntries(ctx context.Context, c *client.Client, kn
 	}
 	// One answer that names a leader settles it, so a silent server delays no read.
 	answers := statusOfEach(ctx, c, known.Servers, func(answer *api.StatusResponse) bool { return answer.GetLeader() != 0 })
-	return unapplied(answers)
+	return unappliedByAny(answers)
+}
+
+// unappliedByAny is unapplied for the member that has applied least, since any of them may have answered a read.
+func unappliedByAny(answers []*api.StatusResponse) uint64 {
+	last, applied := uint64(0), uint64(math.MaxUint64)
+	for _, answer := range answers {
+		switch {
+		case answer.GetLeader() != 0:
+			return 0
+		case answer.GetCluster() != 0:
+			last, applied = max(last, answer.GetLast()), min(applied, answer.GetApplied())
+		}
+	}
+	return last - min(last, applied)
 }
 
 // unappliedWarning returns the warning about unapplied entries.
 func unappliedWarning(entries uint64) string {
-	return fmt.Sprintf("acknowledged changes may be missing: there is no leader, and the last %d entries of the log are not applied", entries)
+	return fmt.Sprintf("acknowledged changes may be missing: there is no leader, and the last %d entries of the log are not applied by every server", entries)
 }
