@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 func TestAServerWhoseDirectoryWasRemovedStops(t *testing.T) {
@@ -35,6 +37,21 @@ func TestAServerWhoseDirectoryWasRenamedContinues(t *testing.T) {
 		_, err := s.server.Status(ctx)
 		return errors.Join(err, os.Rename(s.directory()+".moved", s.directory()))
 	})
+}
+
+func TestRemovedSegmentsAreNoticed(t *testing.T) {
+	directory := t.TempDir()
+	for _, file := range []wal.File{{Kind: wal.IdentityFile}, {Kind: wal.SnapshotFile, Number: 1}, {Kind: wal.SegmentFile, Number: 1}} {
+		if err := os.WriteFile(filepath.Join(directory, file.String()), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if lacks := lacksSegments(directory); lacks != (file.Kind != wal.SegmentFile) {
+			t.Errorf("with %v: %v", file, lacks)
+		}
+	}
+	if lacksSegments(directory + ".moved") {
+		t.Error("a path that leads nowhere proves nothing")
+	}
 }
 
 func expectStopAfter(t *testing.T, remove func(directory string) error) {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -66,6 +67,9 @@ func (m *mainLoop) advanceGeneration() {
 		if err == nil {
 			err = m.rollbackState.advance()
 		}
+		if err == nil && lacksSegments(m.config.Directory) { // to stop would lose them for good, perhaps on all servers
+			m.config.Logger.Error("the files of the log were removed", "directory", m.config.Directory)
+		}
 		_ = m.background.events.push(event{generation: &generationWritten{err}}) // it fails only when the server ends
 	})
 }
@@ -78,6 +82,15 @@ func checkNotEmptied(directory string) error {
 		return err
 	}
 	return nil
+}
+
+// lacksSegments reports whether a directory can be listed, and has no segment of a log.
+func lacksSegments(directory string) bool {
+	entries, err := os.ReadDir(directory)
+	return err == nil && !slices.ContainsFunc(entries, func(entry fs.DirEntry) bool {
+		file, is := wal.ParseFile(entry.Name())
+		return is && file.Kind == wal.SegmentFile
+	})
 }
 
 // generationAdvanced takes in the result of advanceGeneration.
