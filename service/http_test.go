@@ -111,6 +111,8 @@ func TestCurlWorksAtAnyServer(t *testing.T) {
 		{"POST", "/v1/keys/long", "", nil, 405, `"reason":"WRONG_METHOD"`},
 		{"PUT", "/v1/keys/part", "b", []string{"Content-Range", "bytes 1-1/2"}, 400, `whole value`},
 		{"GET", "/v1/watch?after=-1", "", nil, 400, `must be a revision`},
+		{"PUT", "/v1/keys/lock?revision=0&lease=30", "mine", nil, 400, `keys don't expire`},
+		{"DELETE", "/v1/keys/a?prefix", "", nil, 400, `concerns one key`},
 		{"GET", "/v1/watch?revision=1", "", nil, 400, `?after=REVISION`},
 		{"GET", "/v1/watch?prefix=a&After=1", "", nil, 400, `?after=REVISION`},
 		{"GET", "/nowhere", "", nil, 404, `/v1/keys/KEY`},

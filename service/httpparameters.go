@@ -28,6 +28,9 @@ func checkParameters(r *http.Request) error {
 	if r.Method == http.MethodGet {
 		return nil
 	}
+	if strings.HasPrefix(r.URL.Path, "/v1/keys/") && (query.Get("lease") != "" || query.Has("prefix")) { // as with etcd
+		return refuse(protocol.BadRequest, "nothing was changed: a change concerns one key, and keys don't expire")
+	}
 	for name := range query {
 		if !slices.Contains(parameters, name) {
 			return refuse(protocol.BadRequest, fmt.Sprintf("unknown parameter %q, and nothing was changed: a condition is ?revision=NUMBER", name))
