@@ -119,7 +119,9 @@ func (s *Salvaged) open(files *osfile.Reader) (*wal.Log, error) {
 		if err == nil && s.Damage != nil && slices.ContainsFunc(report.Removed, func(f wal.File) bool { return f.Kind == wal.SnapshotFile }) {
 			return nil, &wal.DamageError{}
 		}
-		s.TornBytes = report.TornBytes
+		if err == nil {
+			s.TornBytes = report.TornBytes
+		}
 		return log, err
 	}
 }
@@ -159,7 +161,11 @@ func (s *Salvaged) readLog(log *wal.Log, to *replicatedState, committed func()) 
 		return ErrNoStore
 	}
 	s.Identity, s.Term = stored.Identity, stored.HardState.Term
-	s.Snapshot, s.Last, s.Committed = stored.Snapshot.Index, stored.Last, certainlyCommitted(log, &stored)
+	committedUpTo, newest := certainlyCommitted(log, &stored)
+	s.Snapshot, s.Last, s.Committed = stored.Snapshot.Index, stored.Last, committedUpTo
+	if s.Doubt == nil && newest.Find(stored.Identity.Self)&(newest.Voters|newest.Learners) == 0 {
+		s.Doubt = errors.New("its server was removed from the cluster, or had not caught up after joining")
+	}
 	s.LastTerm = stored.BaseTerm
 	if term, _, _, holds := log.Header(stored.Last); holds {
 		s.LastTerm = term
@@ -198,21 +204,21 @@ func (s *Salvaged) readLog(log *wal.Log, to *replicatedState, committed func()) 
 
 // certainlyCommitted returns the last entry that is certainly committed. That is as far as the server has noted it, and
 // at least the configuration before the newest, since a configuration is proposed only when the previous one is
-// committed. A server that is the only voter has committed all that it has.
-func certainlyCommitted(log *wal.Log, stored *raft.Stored) raft.Index {
+// committed. A server that is the only voter has committed all that it has. It also returns the newest configuration.
+func certainlyCommitted(log *wal.Log, stored *raft.Stored) (raft.Index, raft.Configuration) {
 	newest, index := stored.Snapshot.Configuration, stored.Snapshot.ConfigurationIndex
 	previous, onlyVoter := index, isOnlyVoter(&newest, stored.Identity.Self)
 	for i := stored.Snapshot.Index + 1; i <= stored.Last; i++ {
 		var c raft.Configuration
 		if log.Configuration(i, &c) {
-			previous, index = index, i
+			previous, index, newest = index, i, c
 			onlyVoter = onlyVoter && isOnlyVoter(&c, stored.Identity.Self)
 		}
 	}
 	if onlyVoter {
-		return stored.Last
+		return stored.Last, newest
 	}
-	return min(stored.Last, max(stored.Snapshot.Index, stored.Base, stored.HardState.Commit, previous))
+	return min(stored.Last, max(stored.Snapshot.Index, stored.Base, stored.HardState.Commit, previous)), newest
 }
 
 // isOnlyVoter reports whether a server is the only voter.

@@ -152,6 +152,20 @@ func TestSalvageReportsAnOverwrittenEndOfTheLog(t *testing.T) {
 	}
 }
 
+func TestSalvageSurvivesTheLossOfEachFile(t *testing.T) {
+	t.Parallel()
+	for name := range digests(t, released.Unpack(t, "0.6.0/server1")) {
+		directory, whole, _, _ := releasedLog(t)
+		if err := os.Remove(filepath.Join(directory, name)); err != nil {
+			t.Fatal(err)
+		}
+		left, err := service.Salvage(directory)
+		if err == nil && left.Damage == nil && left.All.Revision() != whole.All.Revision() {
+			t.Errorf("without %s, revision %d of %d is read, and no damage", name, left.All.Revision(), whole.All.Revision())
+		}
+	}
+}
+
 func TestSalvageFailsInADirectoryWithoutAStore(t *testing.T) {
 	t.Parallel()
 	if _, err := service.Salvage(t.TempDir()); !errors.Is(err, server.ErrNoStore) {

@@ -110,12 +110,13 @@ func (b *backupCommand) Run(s streams) error {
 	}
 	return b.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
 		left := uint64(0) // entries that the server of --from has not applied, because it has no leader
+		removed := false
 		if b.From != "" {
 			now, err := awaitStatus(ctx, c, b.From)
 			if err != nil {
 				return fmt.Errorf("no backup was made: the server does not report how much of its log it has applied: %s", messageOf(err))
 			}
-			left = unapplied([]*api.StatusResponse{now})
+			left, removed = unapplied([]*api.StatusResponse{now}), now.GetRemoved()
 		}
 		done, err := b.save(ctx, c, s.out, directory)
 		if unwritten, is := errors.AsType[*outputError](err); is {
@@ -128,6 +129,9 @@ func (b *backupCommand) Run(s streams) error {
 			if err := s.print(b.JSON, done); err != nil {
 				return err
 			}
+		}
+		if removed {
+			return partialError{errors.New("the server was removed from its cluster, so the backup lacks all later changes")}
 		}
 		if left > 0 {
 			return partialError{fmt.Errorf("the last %d entries of the server's log are not in the backup, because there is no leader, and they may hold "+

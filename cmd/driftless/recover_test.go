@@ -71,3 +71,19 @@ func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
 		t.Errorf("the new cluster has %q", keys)
 	}
 }
+
+func TestTheDataOfARemovedServerIsDoubted(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, ends := u.servers(1, 2) // so that the removal needs the removed server, which then knows of it
+	u.mustRun("context add first " + address(places[0]))
+	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
+	u.awaitVoters(2)
+	u.mustRun("cluster remove 2")
+	u.until("a backup from it exits with 5", func() bool {
+		code, _, said := u.run("cluster backup - --from " + address(places[1]))
+		return code == exitUnknown && strings.Contains(said, "was removed")
+	})
+	ends[1]()
+	u.expect("cluster recover "+u.disk(2), exitUnknown, "was removed")
+}
