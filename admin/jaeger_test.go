@@ -73,7 +73,7 @@ func jaeger(t *testing.T) (collector, answers string) {
 	}
 	ctx, kill := context.WithCancel(context.WithoutCancel(t.Context())) // servers tell it of their last spans
 	process := exec.CommandContext(ctx, program, arguments...)
-	process.Env = append(os.Environ(), "SPAN_STORAGE_TYPE=memory")
+	process.Env = append(os.Environ(), "SPAN_STORAGE_TYPE=memory", "OTEL_TRACES_SAMPLER=always_off") // or it sends its own spans to the default port
 	process.Stdout, process.Stderr = t.Output(), t.Output()
 	if err := process.Start(); err != nil {
 		t.Fatal(err)

@@ -192,6 +192,7 @@ func prometheus(t *testing.T, c *cluster, more ...string) string {
 // getJSON decodes a JSON response, or returns false if there is none yet.
 func getJSON(t *testing.T, address string, into any) bool {
 	t.Helper()
+	defer http.DefaultClient.CloseIdleConnections() // or they count as leaked
 	response, err := http.Get(address)
 	if err != nil {
 		return false
