@@ -140,7 +140,8 @@ func (r *recoverCommand) report(left *service.Salvaged) *recoverResult {
 		found.Damage = fmt.Sprintf("entry %d is damaged, so it and all later ones are left out", left.Applied+1)
 	}
 	if left.Doubt != nil {
-		found.Damage = strings.TrimPrefix(fmt.Sprintf("%s; use another directory or a backup if you have one, because %v", found.Damage, left.Doubt), "; ")
+		doubt := fmt.Sprintf("%v; compare its revision, %d, with those of this cluster's other directories and backups", left.Doubt, found.Revision)
+		found.Damage = strings.TrimPrefix(found.Damage+"; the directory is in doubt: "+doubt, "; ")
 	}
 	return found
 }
