@@ -119,7 +119,7 @@ var metrics = []metric{
 		e(float64(r.SnapshotsInstalled), "installed")
 	}},
 	{name: "driftless_log_bytes", unit: "B", help: "Data of the entries in the log.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytes)) }},
-	{name: "driftless_log_limit_bytes", unit: "B", help: "Data that may be in the log. A snapshot is taken before it is full.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytesMost)) }},
+	{name: "driftless_log_limit_bytes", unit: "B", help: "Data that may be in the log. A snapshot normally starts before it is full.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytesMost)) }},
 	{name: "driftless_log_segments", help: "Segment files of the log.", read: func(r *scrape, e emitFunc) { e(float64(r.Segments)) }},
 	{name: "driftless_log_segment_bytes", unit: "B", help: "Size of the segment files.", read: func(r *scrape, e emitFunc) { e(float64(r.SegmentBytes)) }},
 	{name: "driftless_stored_bytes", unit: "B", help: "Stored data, as the quota counts it.", read: func(r *scrape, e emitFunc) {
@@ -143,7 +143,7 @@ var metrics = []metric{
 		}
 	}},
 
-	{name: "driftless_clock_drift_ratio", help: "How much faster a follower's clock runs than its leader's: 0.0001 is 100 ppm. Known two minutes after an election.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_clock_drift_ratio", help: "How much faster a follower's clock runs than its leader's: 0.0001 is 100 ppm. Known after two minutes in one term.", read: func(r *scrape, e emitFunc) {
 		if r.ClockDriftKnown {
 			e(r.ClockDrift)
 		}

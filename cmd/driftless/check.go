@@ -209,7 +209,7 @@ type portsReport struct {
 
 type portReport struct {
 	Port int    `json:"port"` // its number
-	For  string `json:"for"`  // the program or protocol that uses it
+	For  string `json:"for"`  // what it is used for
 	Free bool   `json:"free"` // it is available on 127.0.0.1
 }
 

@@ -39,7 +39,7 @@ type settings struct {
 	PeerCA          string `group:"Certificates" name:"peer-ca" placeholder:"FILE" help:"CA certificate that the other servers' certificates are checked against. Use another authority than --ca, or set --peer-name."`
 	PeerCertificate string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to the other servers."`
 	PeerKey         string `group:"Certificates" placeholder:"FILE" help:"Its private key, if in a separate file."`
-	PeerName        string `group:"Certificates" placeholder:"NAME" help:"DNS name that all server certificates contain and no client certificate does."`
+	PeerName        string `group:"Certificates" placeholder:"NAME" help:"DNS name that each --peer-certificate must contain, and no client certificate may."`
 	Plaintext       bool   `group:"Certificates" help:"Serve without certificates on an address that other machines can reach: they can then read and write everything."`
 
 	Operators []string `group:"Certificates" placeholder:"NAME,NAME" help:"Common names or DNS names of the certificates that may change members, leader or release, and take snapshots, backups and restores; include the servers' own. Every client may if unset."`
@@ -51,7 +51,7 @@ type settings struct {
 	ClockError      uint32        `group:"Time" default:"500" placeholder:"PPM" help:"Largest clock drift to allow for, in parts per million (${default}). What a time service can slew is added."`
 
 	Join    string `group:"Membership" placeholder:"HOST:PORT" help:"Client address of a member of the cluster to join, as --id, if the data directory is empty."`
-	ID      uint32 `group:"Membership" name:"id" placeholder:"ID" help:"Member ID to join as: above 0, and unused unless --replace is set."`
+	ID      uint32 `group:"Membership" name:"id" placeholder:"ID" help:"Member ID to join as: above 0, and no member's unless --replace is set."`
 	Replace bool   `group:"Membership" help:"Replace the member that has this ID. That is one that is lost for good, or this server before it lost its disk."`
 	Learner bool   `group:"Membership" help:"Join as a learner, without a vote."`
 	Wait    bool   `group:"Membership" help:"Keep trying to join, also when restarted after a removal. For programs that start servers: it waits while there is no cluster at --join or the ID is in use."`

@@ -38,7 +38,7 @@ type simReport struct {
 	CrashRestarts        uint64  `json:"crash_restarts"`        // of servers
 	Truncations          uint64  `json:"truncations"`           // of logs that conflicted with a leader's
 	SnapshotInstalls     uint64  `json:"snapshot_installs"`     // of snapshots from a leader
-	ConfigurationChanges uint64  `json:"configuration_changes"` // committed configuration changes
+	ConfigurationChanges uint64  `json:"configuration_changes"` // configurations that leaders appended, joint ones included; 0 with --outcomes
 	ClusterDays          float64 `json:"cluster_days"`          // the simulated time in days
 
 	Faults           map[string]uint64         `json:"faults"`            // how many there were of each kind
