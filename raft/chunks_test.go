@@ -131,3 +131,16 @@ func TestAServerAsksForNoSnapshotUntilItHasLoadedTheOneThatItReceived(t *testing
 	s.driver.Receive(&p.Message, &raft.Payload{Snapshot: p.snapshot, Chunk: p.chunk})
 	tc.check(s.node().Commit() == 9 && !s.driver.WantsSnapshot(), "it asks for one that it would refuse")
 }
+
+func TestAServerDoesNotReceiveTheSnapshotThatItHasForADamagedEntry(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s, p := tc.server(3), wholeSnapshot()
+	s.receiveAppend(2, 2, 0, 0, 3, commands(1, 2, "a", "b", "c")...)
+	var taken raft.Snapshot
+	s.TakeSnapshot(3, p.chunk, &taken)
+	s.driver.Compact(&taken, 1)
+	tc.inFlight, s.damaged = nil, 2
+	p.Index, p.snapshot.Index, p.snapshot.ConfigurationIndex = 3, 3, 0
+	tc.deliverTo(s, p)
+	s.reply(raft.AppendReply)
+}

@@ -175,3 +175,20 @@ func TestASnapshotIsCheckedThoughAMessageArrivesWhileAHeldOneIsSent(t *testing.T
 	tc.deliverTo(s, wholeSnapshot())
 	tc.check(s.applied == 9, "the snapshot is not installed")
 }
+
+func TestEntriesCountAsDurableAsTheirWritesCompleteHoweverManyWaitAndAcrossAStart(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.server(3)
+	s.receive(raft.Message{Kind: raft.Heartbeat, From: memberOf(1), Term: 1})
+	s.slow = true
+	for index := raft.Index(1); index <= 20; index++ {
+		s.receiveAppend(1, 1, index-1, min(raft.Term(index-1), 1), 0, commands(index, 1, "x")...)
+	}
+	s.Complete(s.Pending()[0])
+	s.driver.Wake()
+	tc.check(s.node().Durable() == 1, "after the first write")
+	tc.start(s)
+	tc.check(s.node().Durable() <= 1, "after a start with pending writes")
+	s.persist()
+	tc.check(s.node().Durable() == 20, "after all writes")
+}

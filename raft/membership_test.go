@@ -311,3 +311,12 @@ func TestASecondConfigurationTellsAFollowerThatTheFirstIsCommitted(t *testing.T)
 		tc.check(s.node().Commit() == prev, "after %d configurations", prev+1)
 	}
 }
+
+func TestAServerWhoseRemovalIsTruncatedIsAVoterAgain(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s, without := tc.server(3), configurationOf(2)
+	s.receiveAppend(1, 1, 0, 0, 0, raft.Entry{Index: 1, Term: 1, Kind: raft.ConfigurationChange, Configuration: &without})
+	s.receiveAppend(2, 2, 0, 0, 0, commands(1, 2, "a")...)
+	s.receive(raft.Message{Kind: raft.TimeoutNow, From: memberOf(2), Term: 2})
+	tc.check(s.node().Role() == raft.Candidate, "it does not campaign")
+}

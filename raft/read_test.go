@@ -377,3 +377,23 @@ func leaseWithout(t *testing.T, shorter raft.Duration) {
 	tc.check(leader.node().Role() == raft.Leader, "server 1 should still lead")
 	tc.check(lease() == raft.NoLease, "two of three could elect another leader before the lease ends")
 }
+
+func TestRoundsOfAnotherTermConfirmNoRead(t *testing.T) {
+	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.now = 0 }) // server 1 numbers its requests from 1, like rounds
+	s := tc.elect(1)
+	led := s.read(raft.Linearizable)
+	tc.inFlight = nil
+	s.driver.Transfer(memberOf(2))
+	tc.deliverAll()
+	asked := s.read(raft.Linearizable)
+	tc.check(s.driver.Resolve(&asked) == raft.ReadPending, "a former leader does not wait for the reply")
+	tc.server(2).driver.Transfer(s.member)
+	tc.run(2 * heartbeat)
+	tc.check(s.node().Role() == raft.Leader && s.driver.Resolve(&led) == raft.ReadLost, "a read of its first term is not lost")
+}
+
+func TestAStaleReadNeedsNoLeader(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	point := tc.server(1).read(raft.Stale)
+	tc.check(tc.server(1).driver.Resolve(&point) == raft.ReadReady, "it waits")
+}

@@ -120,3 +120,13 @@ func TestRefusalsSayWhatIsInTheWay(t *testing.T) {
 		expect(new(raft.Driver).Bootstrap(newQueue(8), &raft.Identity{Self: memberOf(3)}, initial), raft.Refusal{Code: raft.BadConfiguration, Node: 3})
 	}
 }
+
+func TestALateAppendIsAnsweredIfItHasEntriesAndStopsTheNodeIfItEndsBeforeItBegins(t *testing.T) {
+	for last, replies := range []int{0, 0, 1} {
+		tc := newTestCluster(t, 3)
+		tc.server(3).receiveAppend(1, 1, 0, 0, 2, commands(1, 1, "a", "b")...)
+		b := tc.server(3).bare()
+		b.receive(raft.Message{Kind: raft.Append, From: memberOf(1), Term: 1, Index: 1, LogTerm: 1, Last: raft.Index(last), EntryTerm: 1})
+		tc.check(len(b.sent(raft.AppendReply)) == replies && (b.Role() == raft.Stopped) == (last == 0), "an Append from 1 to %d", last)
+	}
+}

@@ -107,3 +107,22 @@ func checkDensity(t *testing.T, n *node) {
 		checkDensity(t, b.below)
 	}
 }
+
+func TestALeafThatIsFullOfReplacedRecordsAtEachInsertionKeepsItsValues(t *testing.T) {
+	for _, size := range []int{200, 2 * smallBytesMax} {
+		var l leaf
+		revision := uint64(0)
+		next := func(at int) record {
+			revision++
+			return recordOf(&Item{Key: string(rune('A' + at)), Value: make([]byte, size), Revision: revision})
+		}
+		for at := range fanOut {
+			l.insert(at, next(at))
+			for replaced := 0; replaced == 0 || size < smallBytesMax && l.hasRoomFor(l.at(at)); replaced++ {
+				if l.replace(at, next(at)); l.at(at).revision() != revision {
+					t.Fatalf("record %d, of %d bytes, is not replaced", at, size)
+				}
+			}
+		}
+	}
+}

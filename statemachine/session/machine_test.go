@@ -284,3 +284,11 @@ func TestAFrozenStateIsThatOfItsMomentWhateverFollows(t *testing.T) {
 		t.Errorf("%d bytes were saved:\n%x\nwant\n%x", n, got, want)
 	}
 }
+
+func TestSequenceNumbersBeginAtOne(t *testing.T) {
+	s, command := newSubject(t), make([]byte, session.HeaderBytes)
+	session.PutCommand(command, 99, 0, 0)
+	if response := s.Apply(1, command); len(response) != 1 || session.Status(response[0]) != session.Malformed {
+		t.Errorf("the response is % x", response)
+	}
+}

@@ -207,3 +207,10 @@ func TestACommandOfAConfigurationsSizeIsNoConfigurationAndALargerChunkIsNotStore
 	r.do(raft.Write{Kind: raft.WriteChunk, Snapshot: leaderSnapshot(9, 2, chunk), Chunk: []byte(chunk)})
 	equal(t, "the chunk is on the flash", strings.Contains(contentsOf(t, r.device), chunk), false)
 }
+
+func TestACorruptVoteIsRefused(t *testing.T) {
+	r := filled(t)
+	r.do(hardState(3, 0x65746f76, 0))
+	r.corrupt(uint32(strings.Index(contentsOf(t, r.device), "vote")))
+	equal(t, "the reason", r.tryOpen().Reason, nor.RecordLost)
+}

@@ -79,3 +79,14 @@ func TestAWriteFindsItsSectorErasedAheadIfTheLogIsTidied(t *testing.T) {
 		equal(t, "more to tidy", r.Tidy(), false)
 	}
 }
+
+func TestALogIsCrowdedFromOneSectorBeforeItsLimitUnlessThatHasASnapshot(t *testing.T) {
+	r := newTestLog(t, shapes[3], always(0)) // it may span six of its eight sectors
+	for sectors := 1; sectors <= 6; sectors++ {
+		r.do(r.entries(1, "entry"))
+		equal(t, "crowded", r.Crowded(), sectors >= 5)
+		r.do(r.taken(r.stored().Last, "state"))
+		equal(t, "crowded after a snapshot", r.Crowded(), false)
+		r.open()
+	}
+}

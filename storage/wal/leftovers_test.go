@@ -146,3 +146,42 @@ func TestADurableBatchThatExceedsTheCacheIsReadFromTheDisk(t *testing.T) {
 	r.rot(5)
 	equal(t, "entries read", r.Entries(5, 5, 100, make([]raft.Entry, 1)), 0)
 }
+
+func TestATornBatchIsErasedIfAnIntactOneFollowsTheDamage(t *testing.T) {
+	r := written(t, true)
+	r.do(r.entries(2, "torn"))
+	r.rot(5)
+	r.rot(6)
+	r.reopen()
+	r.reopen()
+	equal(t, "torn bytes after another restart", r.report.TornBytes, 0)
+}
+
+func TestABodyThatBecomesUnreadableIsLostThoughItWasReadBefore(t *testing.T) {
+	r := written(t, true)
+	file, offset, _, _ := r.Body(5)
+	for _, want := range []int{1, 0} {
+		equal(t, "entries read", r.Entries(5, 5, 100, make([]raft.Entry, 1)), want)
+		r.disk.FailReads(file, offset)
+	}
+}
+
+func TestASnapshotThatIsLeftForLaterIsCheckedWhenItIsRead(t *testing.T) {
+	r := written(t, true)
+	r.disk.FlipBits(r.filesOf(wal.SnapshotFile)[0], 0, 1)
+	r.options.SnapshotLater = true
+	r.open()
+	r.Chunk(0, 100)
+	damage(t, r.Cause())
+}
+
+func TestAnIdentityFileWithAWrongMagicNumberIsWrittenAgain(t *testing.T) {
+	r, magic := written(t, true), make([]byte, 4)
+	for _, at := range []uint64{0, 8192} {
+		r.put(wal.Operation{Kind: wal.Write, File: wal.File{Kind: wal.IdentityFile}, Offset: at, Bytes: []byte("d")})
+	}
+	r.open()
+	r.drain()
+	r.disk.ReadAt(wal.File{Kind: wal.IdentityFile}, magic, 0)
+	equal(t, "the magic number", string(magic), "DWAM")
+}

@@ -175,13 +175,14 @@ func TestReceivingASnapshotAllocatesNothingForEachChunk(t *testing.T) {
 	}), 0)
 }
 
-func TestAWriteIsCheckedThoughASnapshotLiesBeyondTheLog(t *testing.T) {
+func TestOnlyAnEmptyStoreTakesAnIdentityAndNoneACompactionBeyondItsLog(t *testing.T) {
 	beyond := func(r *rig) raft.Write { return r.taken(5, "state") }
 	for name, c := range map[string]struct {
 		first  func(*rig) raft.Write
 		second raft.Write
 	}{
 		"an identity after an entry":   {func(r *rig) raft.Write { return r.entries(1, "a") }, founded()},
+		"a second identity":            {func(*rig) raft.Write { return founded() }, founded()},
 		"an identity after a snapshot": {beyond, founded()},
 		"a compaction beyond the log":  {beyond, raft.Write{Kind: raft.WriteCompact, Index: 5}},
 	} {
@@ -199,4 +200,21 @@ func TestAnIdentityReplacesASnapshotOfTheEmptyLog(t *testing.T) {
 	r.do(r.taken(0, "state"))
 	r.do(founded())
 	equal(t, "the snapshot", string(r.Chunk(0, 5)), "")
+}
+
+func TestABodyHasAPlaceOnceItIsDurableThoughItReplacedOneOfAWaitingBatch(t *testing.T) {
+	r := fresh(t)
+	r.options.BatchBytes = 4
+	r.reopen()
+	r.give(r.entries(1, "old"))
+	r.give(raft.Write{Kind: raft.WriteTruncate, Index: 1})
+	r.give(r.entries(2, "new"))
+	for r.Flush(); len(r.disk.Waiting()) > 0; r.step() {
+		durable, _ := r.Durable()
+		_, _, _, placed := r.Body(1)
+		equal(t, "placed", placed, durable == 3)
+	}
+	_, _, _, placed := r.Body(1)
+	equal(t, "placed in the end", placed, true)
+	equal(t, "the body", r.bodies()[1], "new")
 }
