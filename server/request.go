@@ -181,7 +181,7 @@ func (s *Server) Read(ctx context.Context, mode raft.ReadMode, look func()) erro
 }
 
 // ReadWithin is [Server.Read] of a state that contains everything committed until the given time ago. The server answers
-// itself if it has heard from the leader since then. Otherwise it asks the leader, as for [raft.Linearizable].
+// itself if a read that it began since then was confirmed. Otherwise it reads as for [raft.Linearizable].
 func (s *Server) ReadWithin(ctx context.Context, staleness time.Duration, look func()) error {
 	if staleness <= 0 { // which would mean any staleness
 		return s.Read(ctx, raft.Linearizable, look)
