@@ -1,0 +1,92 @@
+package client
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// retryAtLeader makes attempts at the leader until one succeeds or no further one can. If any attempt may
+// have had an effect, the outcome of a failure is unknown.
+func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.Answer, error)) (*api.Answer, *Error) {
+	var last *Error
+	var fullSince time.Time // the leader's log; zero: it is not full
+	unknown := false
+	for overload := retryPause; ; {
+		s, searching, err := c.servers.leader(ctx)
+		if err != nil {
+			return nil, gaveUp(err, last, unknown)
+		}
+		answer, failure := attempt(s)
+		if failure == nil {
+			c.servers.found(s, searching)
+			return answer, nil
+		}
+		last = errorOf(failure)
+		c.servers.checkCluster(s, last)
+		unknown = unknown || last.Unknown
+		if last.Reason != protocol.LogFull {
+			fullSince = time.Time{}
+		} else if fullSince.IsZero() {
+			fullSince = time.Now()
+		}
+		switch {
+		case ctx.Err() != nil:
+			c.servers.endSearch(searching)
+			return nil, gaveUp(context.Cause(ctx), last, unknown)
+		case last.permanent(), !fullSince.IsZero() && time.Since(fullSince) >= logFullTimeout:
+			c.servers.endSearch(searching)
+			last.Unknown = unknown
+			return nil, last
+		case last.overloaded():
+			c.servers.found(s, searching)
+			overload = min(2*overload, time.Second)
+			_ = pause(ctx, overload/2+rand.N(overload)) // the loop ends with the context
+		default:
+			c.servers.failed(ctx, s, searching, last)
+		}
+	}
+}
+
+// retryAtAnyServer makes attempts at one server after another until one succeeds or no further one can.
+func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*api.Answer, error)) (*api.Answer, *Error) {
+	for failed := (*server)(nil); ; {
+		s, err := c.servers.next(failed)
+		if err != nil {
+			return nil, gaveUp(err, nil, false)
+		}
+		failed = s
+		answer, failure := attempt(s)
+		if failure == nil {
+			return answer, nil
+		}
+		last := errorOf(failure)
+		c.servers.checkCluster(s, last)
+		if last.permanent() {
+			return nil, last
+		}
+		if pause(ctx, max(last.retry, retryPause)) != nil {
+			return nil, gaveUp(context.Cause(ctx), last, false)
+		}
+	}
+}
+
+// logFullTimeout is how long a change is retried while the leader's log is full. Compacting the log takes less,
+// unless the disks are full, too.
+const logFullTimeout = time.Second
+
+// retryPause is the shortest pause after a failed attempt.
+const retryPause = 10 * time.Millisecond
+
+// pause waits, or returns the error of a context that ends first.
+func pause(ctx context.Context, duration time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(duration):
+		return nil
+	}
+}
