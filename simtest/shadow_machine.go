@@ -77,8 +77,8 @@ func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 	}
 }
 
-// feedGarbage passes truncated and corrupted commands, queries and snapshots to a machine. It
-// must not panic, nor change its state when it refuses a snapshot.
+// feedGarbage passes truncated and corrupted commands and snapshots to a machine, the commands also as
+// questions. It must not panic, nor change its state when it refuses a snapshot.
 func (v *subjectRun) feedGarbage(index raft.Index, command, state []byte) {
 	m := v.load("a saved state", state)
 	for _, garbage := range corruptions(uint64(index), command) {
