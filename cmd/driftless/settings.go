@@ -47,7 +47,7 @@ type settings struct {
 	ElectionTimeout time.Duration `group:"Time" default:"500ms" placeholder:"TIME" help:"Shortest time without a leader before a server starts an election (${default}). Use the same on all servers."`
 	Heartbeat       time.Duration `group:"Time" placeholder:"TIME" help:"Interval of the leader's heartbeats: at most a third of --election-timeout (a fifth of it). Use the same on all servers."`
 	LeaseReads      bool          `group:"Time" help:"On Linux, let the leader answer lease reads without asking the other servers. All must have the same --election-timeout and --heartbeat. Relies on clocks: see 'driftless check clock'."`
-	TrustVMClock    bool          `group:"Time" name:"trust-vm-clock" help:"Use --lease-reads in a virtual machine, too. Safe only if its clock never stops while it is paused or migrated."`
+	TrustVMClock    bool          `group:"Time" name:"trust-vm-clock" help:"Use --lease-reads in a virtual machine, too: safe only if its clock never stops while it is paused or migrated."`
 	ClockError      uint32        `group:"Time" default:"500" placeholder:"PPM" help:"Largest clock drift to allow for, in parts per million (${default}). What a time service can slew is added."`
 
 	Join    string `group:"Membership" placeholder:"HOST:PORT" help:"Client address of a member of the cluster to join, as --id, if the data directory is empty."`
