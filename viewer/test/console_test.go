@@ -124,8 +124,10 @@ func (t *tab) shows(part string, texts ...string) {
 	content := fmt.Sprintf(`(document.querySelector(%q)?.textContent ?? "")`, part)
 	for _, text := range texts {
 		holds := fmt.Sprintf(`%s.includes(%q)`, content, text)
-		if !t.eventually(holds) && !t.eventually(holds) && !t.eventually(holds) { // a timeout and an election may come first
-			t.Fatalf("%s lacks %q: %q", part, text, ask[string](t, "%s", content))
+		for attempt := 1; !t.eventually(holds); attempt++ {
+			if attempt == 3 { // a timeout and an election may come first
+				t.Fatalf("%s lacks %q: %q", part, text, ask[string](t, "%s", content))
+			}
 		}
 	}
 }
