@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -75,6 +76,10 @@ func TestReadsAreServedByLeaseUnlessAVoterHasAShorterElectionTimeout(t *testing.
 			cluster{c}.atLeader(func(s api.ClusterClient) error {
 				_, err := s.Transfer(t.Context(), &api.TransferRequest{To: 1})
 				return err
+			})
+			c.Until("the leader has reached server 3, and so knows its timeouts", func() bool {
+				status, err := c.Services[1].Server().Status(t.Context())
+				return err == nil && slices.ContainsFunc(status.Members, func(m server.MemberStatus) bool { return m.ID == 3 && m.Match > 0 })
 			})
 			values := api.NewKeyValueClient(c.Dial(1))
 			for _, freshness := range []api.Freshness{api.Freshness_LINEARIZABLE, api.Freshness_LEASE, api.Freshness_LEASE} {

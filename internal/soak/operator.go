@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
@@ -27,6 +29,9 @@ func (r *run) execute(ctx context.Context, program string, words ...string) ([]b
 	var complaint bytes.Buffer
 	command.Stderr = &complaint
 	out, err := command.Output()
+	if wasInterrupted(err) {
+		<-ctx.Done() // Ctrl-C has reached it before it had its own process group, and will end the run, too
+	}
 	if err != nil {
 		return nil, fmt.Errorf("'driftless %s' fails with %w: %s", strings.Join(words, " "), err, bytes.TrimSpace(append(complaint.Bytes(), out...)))
 	}
@@ -158,4 +163,14 @@ func (r *run) create(ctx context.Context, words ...string) error {
 		return err
 	}
 	return r.cluster(ctx, words...)
+}
+
+// wasInterrupted reports whether a command has failed because of SIGINT.
+func wasInterrupted(err error) bool {
+	ended, is := errors.AsType[*exec.ExitError](err)
+	if !is {
+		return false
+	}
+	status, is := ended.Sys().(syscall.WaitStatus)
+	return is && status.Signal() == syscall.SIGINT
 }
