@@ -2,6 +2,7 @@ package server
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -136,16 +137,14 @@ func (n *network) forwardMessages(from, to net.Conn, receiver int) {
 		}
 	}
 	out := &sync.Mutex{}
-	for {
-		var a inboundMessage
-		if a.read(in, 1<<24) != nil {
-			return
-		}
+	var a inboundMessage
+	for a.read(in, 1<<24) == nil {
+		frame := bytes.Clone(a.bytes)
 		for _, delay := range n.delays(int(h.identity.Self.ID), receiver) {
 			write := func() {
 				out.Lock()
 				defer out.Unlock()
-				_, _ = to.Write(a.bytes)
+				_, _ = to.Write(frame)
 			}
 			if delay == 0 {
 				write()

@@ -26,7 +26,7 @@ type testDisk struct {
 }
 
 func newTestDisk(directory *osfile.Directory) *testDisk {
-	d := &testDisk{worker: osfile.NewWorker(directory), done: make(chan osfile.Completion, 1<<16), free: map[uint64]uint64{}}
+	d := &testDisk{worker: osfile.NewWorker(directory), done: make(chan osfile.Completion, 1<<12), free: map[uint64]uint64{}}
 	go func() {
 		for c := range d.worker.Done() {
 			d.mutex.Lock()
