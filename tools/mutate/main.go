@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -33,6 +34,7 @@ type options struct {
 	Budget    time.Duration  `default:"1m" help:"For each mutation and judge, run tests that take this much processor time unmutated (${default})."`
 	Jobs      int            `default:"2" help:"Mutations tried at the same time (${default})."`
 	State     string         `type:"path" placeholder:"DIRECTORY" help:"Keep verdicts here, and resume from them. Use a new directory when code, tests, judges or budget have changed."`
+	Earlier   string         `type:"existingfile" placeholder:"FILE" help:"The verdicts.jsonl of an earlier --state. The test that caught a mutation then runs first."`
 	Survivors string         `default:"tools/mutate/survivors.txt" help:"The list of known survivors (${default})."`
 	List      bool           `help:"Print the mutations that are drawn, and try none."`
 }
@@ -115,6 +117,13 @@ func (t *trial) tryAll(ctx context.Context, all, drawn []*mutation) (verdicts ma
 	file := filepath.Join(t.State, "verdicts.jsonl")
 	if verdicts, err = readVerdicts(file); err != nil {
 		return nil, err
+	}
+	earlier, err := readVerdicts(t.Earlier)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(earlier)) {
+		t.catchers.add(earlier[name])
 	}
 	pending := slices.DeleteFunc(slices.Clone(drawn), func(m *mutation) bool { _, judged := verdicts[m.name]; return judged })
 	err = inParallel(t.Jobs, len(pending), func(i int) error {

@@ -4,6 +4,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -211,5 +212,32 @@ func TestStartingAProcessOnABusyMachineUsesNoBudget(t *testing.T) {
 	quick := test{Cost: cost{11 * time.Millisecond, 400 * time.Millisecond}, start: 10 * time.Millisecond}
 	if got := quick.weight(); got != time.Millisecond {
 		t.Errorf("a test of 1 ms weighs %v", got)
+	}
+}
+
+func TestTestsThatHaveCaughtMutationsRunFirstAndTheRestFitsTheBudget(t *testing.T) {
+	var tests []*test
+	for i, milliseconds := range []time.Duration{10, 20, 30, 40, 50, 60, 70, 500} {
+		tests = append(tests, &test{Name: string(rune('a' + i)), Cost: cost{Processor: milliseconds * time.Millisecond}})
+	}
+	var known catchers
+	for mutation, name := range map[string]string{"low F: omit A++": "g", "low G: omit A++": "h", "low H: omit A++": "b|f"} {
+		known.add(verdict{Mutation: mutation, Judge: "low", Test: name})
+	}
+	for mutation, want := range map[string]string{
+		"low E: omit A++": "[[a b c] [d] [e]] 3",
+		"low F: omit A++": "[[g] [a b c] [d] [e]] 2",
+		"low F: omit B++": "[[g] [a b c] [d] [e]] 2",
+		"low G: omit A++": "[[a b c] [d] [e]] 3",
+		"low H: omit A++": "[[b] [f] [a c] [d] [e] [g]] 1",
+	} {
+		groups, skipped := groupTests(tests, known.likely(mutation), 200*time.Millisecond)
+		var names [][]string
+		for _, group := range groups {
+			names = append(names, namesOf(group))
+		}
+		if got := fmt.Sprint(names, skipped); got != want {
+			t.Errorf("%s: got %s, want %s", mutation, got, want)
+		}
 	}
 }

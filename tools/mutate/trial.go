@@ -44,6 +44,7 @@ type trial struct {
 	mutex      sync.Mutex
 	suites     map[string]*suite
 	unreliable sync.Map // of *test: it has failed without a mutation
+	catchers   catchers
 }
 
 func (t *trial) printf(format string, arguments ...any) {
@@ -65,13 +66,14 @@ func (t *trial) try(ctx context.Context, m *mutation) (verdict, error) {
 			err = s.try(ctx, m, &v)
 		}
 		if err != nil || v.Judge != "" {
+			t.catchers.add(v)
 			return v, err
 		}
 	}
 	return v, nil
 }
 
-// try runs the tests that reach a mutation, quickest first and within the budget.
+// try runs the tests that reach a mutation and fit the budget, in groups that share a process.
 func (s *suite) try(ctx context.Context, m *mutation, v *verdict) error {
 	tests, err := s.tests()
 	if err != nil {
@@ -82,31 +84,49 @@ func (s *suite) try(ctx context.Context, m *mutation, v *verdict) error {
 		_, unreliable := s.unreliable.Load(t)
 		return !reaches || t.Fails || unreliable
 	})
-	var spent time.Duration
-	for len(tests) > 0 && spent+tests[0].weight() <= s.Budget {
-		count, weight := 1, tests[0].weight()
-		for count < len(tests) && weight+tests[count].weight() <= min(max(firstGroupWeight, spent), s.Budget-spent) {
-			count, weight = count+1, weight+tests[count].weight()
+	groups, skipped := groupTests(tests, s.catchers.likely(m.name), s.Budget)
+	v.Skipped += skipped
+	for _, group := range groups {
+		for len(group) > 0 {
+			result, err := s.run(ctx, m.number, group)
+			if err != nil {
+				return err
+			}
+			if !result.failed {
+				v.Passed += len(group)
+				break
+			}
+			suspects := s.suspects(group, result.output)
+			caught, err := s.confirm(ctx, m, suspects, result.hung)
+			if caught || err != nil {
+				v.Judge, v.Test, v.Hung = s.name, strings.Join(namesOf(suspects), "|"), result.hung
+				return err
+			}
+			group = slices.DeleteFunc(group, func(t *test) bool { return slices.Contains(suspects, t) })
 		}
-		group := tests[:count]
-		result, err := s.run(ctx, m.number, group)
-		if err != nil {
-			return err
-		}
-		if !result.failed {
-			tests, spent, v.Passed = tests[count:], spent+weight, v.Passed+count
-			continue
-		}
-		suspects := s.suspects(group, result.output)
-		caught, err := s.confirm(ctx, m, suspects, result.hung)
-		if caught || err != nil {
-			v.Judge, v.Test, v.Hung = s.name, strings.Join(namesOf(suspects), "|"), result.hung
-			return err
-		}
-		tests = slices.DeleteFunc(tests, func(t *test) bool { return slices.Contains(suspects, t) })
 	}
-	v.Skipped += len(tests)
 	return nil
+}
+
+// groupTests takes tests that are sorted by weight. The likely ones come first, each alone, and then as
+// many of the others as fit the budget. It also returns how many are left out.
+func groupTests(tests []*test, likely []string, budget time.Duration) (groups [][]*test, skipped int) {
+	var group []*test
+	var before, weight time.Duration // of the earlier groups, and of this one
+	var first, others [][]*test
+	for _, t := range tests {
+		switch {
+		case slices.Contains(likely, t.Name) && t.weight() <= budget:
+			first = append(first, []*test{t})
+		case before+weight+t.weight() > budget:
+			skipped++
+		case len(group) > 0 && weight+t.weight() > max(firstGroupWeight, before):
+			others, group, before, weight = append(others, group), []*test{t}, before+weight, t.weight()
+		default:
+			group, weight = append(group, t), weight+t.weight()
+		}
+	}
+	return append(append(first, others...), group), skipped
 }
 
 var failedTest = regexp.MustCompile(`--- FAIL: (?:\w+/)?(\w+) `)
