@@ -125,6 +125,7 @@ func (c *Config) complete() error {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
+	c.environment.adopt(c.Listener)
 	c.environment.complete(c.LeaseReads)
 	switch {
 	case c.Directory == "":

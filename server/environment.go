@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/memnet"
 	"github.com/driftless-raft/driftless/internal/platform"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -33,6 +34,19 @@ type disk interface {
 // maxSilence is for how long a peer's system may acknowledge nothing. A host without power does not close its
 // connections, and without this limit the system would go on sending to its old address for a quarter of an hour.
 const maxSilence = 2 * time.Second
+
+// adopt has a server that listens on a network in memory dial there too, and use the time of its test.
+func (w *environment) adopt(listener net.Listener) {
+	if dial := memnet.DialerOf(listener); dial != nil && w.dial == nil {
+		w.dial, w.clock = dial, virtualClock{newClock(false)}
+	}
+}
+
+// A virtualClock is Go's, which a test may replace by one that is never suspended.
+type virtualClock struct{ clock }
+
+// CountsSuspendedTime implements [raft.Clock].
+func (virtualClock) CountsSuspendedTime() bool { return true }
 
 // complete fills in the real parts.
 func (w *environment) complete(leases bool) {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
+	"github.com/driftless-raft/driftless/internal/memnet"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -198,7 +199,11 @@ func (s *Service) serve(c *Config, values *keyValueServer) {
 	}
 	values.ended = ended
 	check := clusterIDCheck{values}
-	s.connections = newConnections(c.ForwardTLS, check.dialOptions()...)
+	options := check.dialOptions()
+	if dial := memnet.DialerOf(c.Listener); dial != nil {
+		options = append(options, grpc.WithContextDialer(dial))
+	}
+	s.connections = newConnections(c.ForwardTLS, options...)
 	// Forwarded requests carry this server's certificate, which is an operator's: so the client is authorized first.
 	authorized, forwarded := operatorNames(c.Operators), &grpcForwarder{values: values, connections: s.connections, own: c.Server.ClientAddress}
 	s.grpc = grpc.NewServer(

@@ -1,0 +1,287 @@
+// Package memcluster runs services in virtual time on a network in memory, for tests. It does not import package service,
+// so that the tests within that package can use it.
+package memcluster
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/memnet"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/storage/wal"
+)
+
+const (
+	// ID is that of the cluster that Bootstrap creates.
+	ID = 7
+	// ClientHost is the host from which a test connects.
+	ClientHost = "192.0.2.200"
+	// Timeout is the virtual time after which a test's context ends, and waiting for a condition fails.
+	Timeout = 5 * time.Minute
+)
+
+// Host returns the host of a server. It is reserved for documentation (RFC 5737).
+func Host(id raft.ID) string { return fmt.Sprint("192.0.2.", uint32(id)) }
+
+// Address returns a server's address for clients.
+func Address(id raft.ID) string { return Host(id) + ":7400" }
+
+// PeerAddress returns a server's address for peers.
+func PeerAddress(id raft.ID) string { return Host(id) + ":7300" }
+
+// VirtualTime runs a test in a bubble of package synctest, which fails it if it leaves a goroutine behind. It skips the
+// test if the race detector is on, which sometimes crashes there.
+func VirtualTime(t *testing.T, test func(t *testing.T)) {
+	t.Helper()
+	if racing {
+		t.Skip("the race detector and virtual time don't go together: go.dev/issue/78156")
+	}
+	synctest.Test(t, test)
+}
+
+// A Service is a *service.Service.
+type Service interface {
+	Server() *server.Server
+	Cluster() api.ClusterServer
+	Close(ctx context.Context) error
+}
+
+// A Starter starts a service with a listener for clients and the configuration of its server.
+type Starter[S Service] func(id raft.ID, clients net.Listener, config server.Config) (S, error)
+
+// A Cluster is some services that run until their test ends. Then their counters must return to zero, and servers that
+// have applied the same entries must have equal states.
+type Cluster[S Service] struct {
+	*testing.T
+
+	Ctx      context.Context // ends with the test, or after Timeout
+	Network  *memnet.Network
+	Services map[raft.ID]S // also those that were killed
+	Starter  Starter[S]
+
+	size    int
+	folder  string
+	logs    map[raft.ID]*Log
+	started []S
+	clients []func()
+}
+
+// New returns a cluster whose servers, 1 to size, know each other's addresses for peers. None is started yet. It is
+// called within [VirtualTime].
+func New[S Service](t *testing.T, size int, starter Starter[S]) *Cluster[S] {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
+	c := &Cluster[S]{
+		T: t, Ctx: ctx, Network: memnet.New(), Services: map[raft.ID]S{}, Starter: starter,
+		size: size, folder: t.TempDir(), logs: map[raft.ID]*Log{},
+	}
+	t.Cleanup(func() {
+		cancel()
+		c.end()
+	})
+	return c
+}
+
+// Directory returns a server's data directory.
+func (c *Cluster[S]) Directory(id raft.ID) string {
+	return filepath.Join(c.folder, fmt.Sprint(uint32(id)))
+}
+
+// Logged returns what a server has logged in all its runs.
+func (c *Cluster[S]) Logged(id raft.ID) *Log {
+	if c.logs[id] == nil {
+		c.logs[id] = &Log{}
+	}
+	return c.logs[id]
+}
+
+// TryStart starts a service on its directory. Its ID may be beyond the cluster's size.
+func (c *Cluster[S]) TryStart(id raft.ID) error {
+	config := server.Config{
+		Directory: c.Directory(id), Listener: c.Network.Listen(PeerAddress(id)), Peers: map[raft.ID]string{},
+		Storage: wal.Options{SegmentBytes: 2 << 20, Entries: 1 << 14}, JournalBytes: -1, Logger: slog.New(c.Logged(id).Handler()),
+	}
+	for peer := raft.ID(1); int(peer) <= c.size; peer++ {
+		config.Peers[peer] = PeerAddress(peer)
+	}
+	s, err := c.Starter(id, c.Network.Listen(Address(id)), config)
+	if err != nil {
+		_ = config.Listener.Close() // it may be closed already
+		return err
+	}
+	c.Services[id], c.started = s, append(c.started, s)
+	return nil
+}
+
+// Start starts services, by default all.
+func (c *Cluster[S]) Start(ids ...raft.ID) {
+	c.Helper()
+	for _, id := range c.orAll(ids) {
+		if err := c.TryStart(id); err != nil {
+			c.Fatal(err)
+		}
+	}
+}
+
+func (c *Cluster[S]) orAll(ids []raft.ID) []raft.ID {
+	if len(ids) == 0 {
+		for id := raft.ID(1); int(id) <= c.size; id++ {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// Bootstrap creates a cluster of empty services, by default all, and waits until they follow a leader. The incarnation
+// of each is 100 more than its ID.
+func (c *Cluster[S]) Bootstrap(cluster uint64, ids ...raft.ID) {
+	c.Helper()
+	ids = c.orAll(ids)
+	var members []*api.Member
+	for _, id := range ids {
+		members = append(members, &api.Member{Id: uint32(id), Incarnation: 100 + uint32(id)})
+	}
+	for _, id := range ids {
+		if _, err := c.Services[id].Cluster().Bootstrap(c.Ctx, &api.BootstrapRequest{Cluster: cluster, Id: uint32(id), Members: members}); err != nil {
+			c.Fatal(err)
+		}
+	}
+	for _, id := range ids {
+		c.Until("a leader that has committed an entry", func() bool { s := c.Status(id); return s.Leader.ID != 0 && s.Settled && s.Applied > 0 })
+	}
+	time.Sleep(200 * time.Millisecond) // the addresses spread
+	synctest.Wait()
+}
+
+// Kill stops a service without transferring leadership.
+func (c *Cluster[S]) Kill(id raft.ID) {
+	c.Helper()
+	if err := kill(c.Services[id]); err != nil {
+		c.Error(err)
+	}
+}
+
+func kill(s Service) error {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	return s.Close(ended)
+}
+
+// Restart kills a service and starts it again.
+func (c *Cluster[S]) Restart(id raft.ID) {
+	c.Helper()
+	c.Kill(id)
+	c.Start(id)
+}
+
+// Cut lets nothing pass between two servers until Network.Heal. The test still reaches both.
+func (c *Cluster[S]) Cut(a, b raft.ID) { c.Network.Cut(Host(a), Host(b)) }
+
+// Isolate cuts the links between a server and all others.
+func (c *Cluster[S]) Isolate(id raft.ID) {
+	for other := range c.Services {
+		if other != id {
+			c.Cut(id, other)
+		}
+	}
+}
+
+// Dial connects to a service until the test ends, in plaintext unless an option says otherwise.
+func (c *Cluster[S]) Dial(id raft.ID, options ...grpc.DialOption) *grpc.ClientConn {
+	c.Helper()
+	connection, err := grpc.NewClient("passthrough:///"+Address(id), append([]grpc.DialOption{
+		grpc.WithContextDialer(c.Network.Dialer(ClientHost)), grpc.WithTransportCredentials(insecure.NewCredentials()),
+	}, options...)...)
+	if err != nil {
+		c.Fatal(err)
+	}
+	c.clients = append(c.clients, func() { _ = connection.Close() })
+	return connection
+}
+
+// HTTP returns a client that reaches all services. The settings are for https, and may be nil.
+func (c *Cluster[S]) HTTP(settings *tls.Config) *http.Client {
+	dial := c.Network.Dialer(ClientHost)
+	transport := &http.Transport{
+		TLSClientConfig: settings,
+		DialContext:     func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, address) },
+	}
+	c.clients = append(c.clients, transport.CloseIdleConnections)
+	return &http.Client{Transport: transport, Timeout: Timeout}
+}
+
+// Until waits for a condition, and fails the test after [Timeout].
+func (c *Cluster[S]) Until(what string, holds func() bool) {
+	c.Helper()
+	for begun := time.Now(); !holds(); time.Sleep(10*time.Millisecond + time.Since(begun)/20) {
+		if time.Since(begun) > Timeout {
+			c.Fatalf("timed out after %v waiting for: %s", Timeout, what)
+		}
+	}
+}
+
+// Status returns the status of a server, which is empty if it has ended.
+func (c *Cluster[S]) Status(id raft.ID) server.Status {
+	status, _ := c.Services[id].Server().Status(context.Background())
+	return status
+}
+
+// Leader waits until a service leads, and returns its ID. Of several, it is the one with the latest term.
+func (c *Cluster[S]) Leader() raft.ID {
+	c.Helper()
+	return c.one("a leader", func(s *server.Status) bool { return s.Role == raft.Leader })
+}
+
+// Follower waits until a service follows a leader, and returns its ID.
+func (c *Cluster[S]) Follower() raft.ID {
+	c.Helper()
+	return c.one("a follower of a leader", func(s *server.Status) bool { return s.Role == raft.Follower && s.Leader.ID != 0 })
+}
+
+func (c *Cluster[S]) one(what string, is func(*server.Status) bool) (found raft.ID) {
+	c.Helper()
+	c.Until(what, func() bool {
+		var term raft.Term
+		for _, id := range slices.Sorted(maps.Keys(c.Services)) {
+			if status := c.Status(id); is(&status) && status.Term > term {
+				found, term = id, status.Term
+			}
+		}
+		return found != 0
+	})
+	return found
+}
+
+// end checks the invariants, and stops everything.
+func (c *Cluster[S]) end() {
+	c.Network.Heal()
+	ExpectIdleAndEqual(c.T, c.Services)
+	for _, closeClient := range c.clients {
+		closeClient()
+	}
+	for _, s := range c.started {
+		_ = kill(s) // a test may have made it fail
+		ExpectNoConnections(c.T, s)
+	}
+	if c.Failed() {
+		for _, id := range slices.Sorted(maps.Keys(c.logs)) {
+			c.Logf("server %d has logged:\n%s", id, c.logs[id])
+		}
+	}
+	time.Sleep(time.Minute) // time stands still after the test, and net/http waits before it closes some connections
+}

@@ -1,0 +1,5 @@
+//go:build !race
+
+package memcluster
+
+const racing = false
