@@ -5,7 +5,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/processor"
+	"github.com/driftless-raft/driftless/internal/cputime"
 )
 
 // puts has 64 callers put 5,000 times together.
@@ -30,9 +30,9 @@ func (c *cluster) puts() {
 func BenchmarkScrape(b *testing.B) {
 	c := startCluster(b, nil, 0)
 	c.puts()
-	before := processor.Time()
+	before := cputime.Used()
 	for b.Loop() {
 		c.request(1, http.MethodGet, "/metrics", "")
 	}
-	b.ReportMetric(float64(processor.Time()-before)/float64(b.N), "cpu-ns/op")
+	b.ReportMetric(float64(cputime.Used()-before)/float64(b.N), "cpu-ns/op")
 }

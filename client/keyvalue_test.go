@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/processor"
+	"github.com/driftless-raft/driftless/internal/cputime"
 )
 
 func TestWhatIsPutCanBeRead(t *testing.T) {
@@ -32,7 +32,7 @@ func BenchmarkPut(b *testing.B) {
 				b.Fatal(err)
 			}
 			b.SetParallelism(max(load.callers/2, 1))
-			before := processor.Time()
+			before := cputime.Used()
 			b.ResetTimer()
 			b.RunParallel(func(pb *testing.PB) {
 				for pb.Next() {
@@ -42,7 +42,7 @@ func BenchmarkPut(b *testing.B) {
 					}
 				}
 			})
-			b.ReportMetric(float64((processor.Time()-before).Nanoseconds())/float64(b.N), "cpu-ns/op")
+			b.ReportMetric(float64((cputime.Used()-before).Nanoseconds())/float64(b.N), "cpu-ns/op")
 		})
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/garbage"
+	"github.com/driftless-raft/driftless/internal/gctuning"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -49,7 +49,7 @@ func serveDriftless(s *nodeConfig) (func() error, error) {
 	if err != nil {
 		return nil, err
 	}
-	unlimited := garbage.Limit() // as `driftless serve` has it
+	unlimited := gctuning.Limit() // as `driftless serve` has it
 	return func() error {
 		defer unlimited()
 		return node.Close(context.Background())

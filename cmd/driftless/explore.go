@@ -10,7 +10,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/processor"
+	"github.com/driftless-raft/driftless/internal/cputime"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/explore"
 )
@@ -94,7 +94,7 @@ func (c *exploreCommand) Run(s streams) error {
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(o.Memory)))
 	}
 	counter := newStateCounter(s.err)
-	watch := stopwatch{start: time.Now(), cpu: processor.Time()}
+	watch := stopwatch{start: time.Now(), cpu: cputime.Used()}
 	result, err := explore.Run(interrupted, o, counter.show)
 	counter.clear()
 	if err != nil {
@@ -139,7 +139,7 @@ func newExploration(result *explore.Result, watch stopwatch) *exploreResult {
 	r := &exploreResult{
 		Distinct: result.Distinct, Generated: result.Generated, Depth: result.Depth,
 		Seconds:       time.Since(watch.start).Seconds(),
-		CPUSeconds:    (processor.Time() - watch.cpu).Seconds(),
+		CPUSeconds:    (cputime.Used() - watch.cpu).Seconds(),
 		BytesPerState: float64(result.Bytes) / float64(max(result.Distinct, 1)),
 		Path:          []string{},
 		Limit:         result.Limit,

@@ -16,7 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/clientconn"
-	"github.com/driftless-raft/driftless/internal/garbage"
+	"github.com/driftless-raft/driftless/internal/gctuning"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 )
@@ -73,7 +73,7 @@ func (c *serveCommand) Run(s streams) error {
 	signal.Notify(signals, c.signals()...)
 	defer signal.Stop(signals)
 	defer c.handleHangups(signals, logger)()
-	defer garbage.Limit()()
+	defer gctuning.Limit()()
 	running, stopAdmin, err := c.startService(configuration, level)
 	if err != nil {
 		return s.fail(exitFailed, err)

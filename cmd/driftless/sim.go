@@ -15,7 +15,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/driftless-raft/driftless/internal/processor"
+	"github.com/driftless-raft/driftless/internal/cputime"
 	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
@@ -106,7 +106,7 @@ func (c *simCommand) Run(s streams) error {
 
 // sweep runs the seeds, or as many as there is time for.
 func (c *simCommand) sweep(interrupted context.Context, out *bufio.Writer, terminal *os.File) (*simReport, *sim.Summary, *coverageCurve) {
-	watch := stopwatch{start: time.Now(), cpu: processor.Time()}
+	watch := stopwatch{start: time.Now(), cpu: cputime.Used()}
 	within, last := interrupted, c.Seeds.last
 	bar := progress.New(terminal, c.Seeds.count(), "seeds")
 	var states *coverageCurve

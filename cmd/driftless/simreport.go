@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/processor"
+	"github.com/driftless-raft/driftless/internal/cputime"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
 )
@@ -67,7 +67,7 @@ type rareEventCount struct {
 }
 
 func (c *simCommand) report(sum *sim.Summary, watch stopwatch) *simReport {
-	cpu := (processor.Time() - watch.cpu).Seconds()
+	cpu := (cputime.Used() - watch.cpu).Seconds()
 	milestones := sum.Coverage.Milestones()
 	r := &simReport{
 		Seeds: sum.Seeds, Failed: sum.Failed, Messages: sum.Messages,
@@ -150,7 +150,7 @@ const (
 // measure measures two speeds that the sweep does not show: with Raft's invariants alone (stores in memory, no
 // histories, no scans), and of an idle cluster.
 func (r *simReport) measure() {
-	before := processor.Time()
+	before := cputime.Used()
 	sum := sim.Sweep(context.Background(), 1, bareSeeds, func(seed uint64) sim.Options {
 		options := sim.Expand(seed, 0)
 		options.Histories, options.Scans = false, false
@@ -163,10 +163,10 @@ func (r *simReport) measure() {
 		}
 		return options
 	}, nil)
-	r.InvariantsRate = rate(&sum, (processor.Time() - before).Seconds())
-	before = processor.Time()
+	r.InvariantsRate = rate(&sum, (cputime.Used() - before).Seconds())
+	before = cputime.Used()
 	idle := sim.Idle(idleSeconds)
-	if cpu := (processor.Time() - before).Seconds(); cpu > 0 && idle.Failure == nil {
+	if cpu := (cputime.Used() - before).Seconds(); cpu > 0 && idle.Failure == nil {
 		r.IdleSpeedup = idleSeconds / cpu
 	}
 }

@@ -189,8 +189,8 @@ var forBoards = map[string][]string{
 	"embedded/tinygo/target":        {"tinygo", "cortexm"},
 }
 
-// isFenced says whether a package promises only what 0.6.0 had, by its comment.
-func isFenced(t *testing.T, folder string) bool {
+// isUnstable says whether a package promises only what 0.6.0 had, by its comment.
+func isUnstable(t *testing.T, folder string) bool {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(root, folder, "*.go"))
 	if err != nil {
@@ -206,8 +206,8 @@ func isFenced(t *testing.T, folder string) bool {
 			comment += "\n\n" + file.Doc.Text()
 		}
 	}
-	fence := Fence(comment)
-	return fence == Experimental || fence == Own
+	stability := Stability(comment)
+	return stability == Experimental || stability == Own
 }
 
 func TestGoKeepsItsPromises(t *testing.T) {
@@ -233,13 +233,13 @@ func TestGoKeepsItsPromises(t *testing.T) {
 	for _, one := range packages {
 		described := Promises{}
 		d.describe(one, described)
-		fenced := isFenced(t, strings.TrimPrefix(one.Path(), modulePath))
+		unstable := isUnstable(t, strings.TrimPrefix(one.Path(), modulePath))
 		for name, meaning := range described {
 			before, known := released[name]
-			if known && fenced && keeps(before, meaning) {
+			if known && unstable && keeps(before, meaning) {
 				meaning = before
 			}
-			if known || !fenced {
+			if known || !unstable {
 				now[name] = meaning
 			}
 		}

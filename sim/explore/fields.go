@@ -10,7 +10,7 @@ import (
 // position. The explorer compares and rewrites this form, never the driver's memory.
 type driverState [driverStateWords]uint64
 
-// The numbers of the fields that are normalized. They come from raft/fields.go and never
+// The numbers of the fields that are normalized. They come from raft/state_visitor.go and never
 // change. All other fields are compared as they are.
 const (
 	fieldReleasedBytes = 6 // bytes counted before the first uncommitted entry

@@ -29,11 +29,11 @@ type options struct {
 	Seed      uint64         `default:"1" help:"Seed of the draw (${default})."`
 	Changed   string         `placeholder:"COMMIT" help:"Mutate only the functions that have changed since this commit."`
 	Only      string         `placeholder:"FILE" help:"Try only the mutations that this file lists."`
-	Judges    []string       `placeholder:"NAME" help:"After the mutated package's tests, ask only these judges of judges.go; 'none' asks none."`
+	TestSets  []string       `placeholder:"NAME" help:"After the mutated package's tests, run only these test sets of testsets.go; 'none' runs none."`
 	Tests     *regexp.Regexp `default:"." placeholder:"REGEXP" help:"Run only the tests that match."`
-	Budget    time.Duration  `default:"1m" help:"For each mutation and judge, run tests that take this much processor time unmutated (${default})."`
+	Budget    time.Duration  `default:"1m" help:"For each mutation and test set, run tests that take this much processor time unmutated (${default})."`
 	Jobs      int            `default:"2" help:"Mutations tried at the same time (${default})."`
-	State     string         `type:"path" placeholder:"DIRECTORY" help:"Keep verdicts here, and resume from them. Use a new directory when code, tests, judges or budget have changed."`
+	State     string         `type:"path" placeholder:"DIRECTORY" help:"Keep verdicts here, and resume from them. Use a new directory when code, tests, test sets or budget have changed."`
 	Earlier   string         `type:"existingfile" placeholder:"FILE" help:"The verdicts.jsonl of an earlier --state. The test that caught a mutation then runs first."`
 	Survivors string         `default:"tools/mutate/survivors.txt" help:"The list of known survivors (${default})."`
 	List      bool           `help:"Print the mutations that are drawn, and try none."`
@@ -44,9 +44,9 @@ func (o *options) Validate() error {
 	if o.Jobs < 1 || o.Sample < 0 || o.Budget <= 0 {
 		return errors.New("--jobs, --sample and --budget have to be positive")
 	}
-	for _, name := range o.Judges {
-		if name != "none" && name != "race" && !slices.ContainsFunc(judges(), func(j judge) bool { return j.name == name }) {
-			return fmt.Errorf("there is no judge %q: see tools/mutate/judges.go", name)
+	for _, name := range o.TestSets {
+		if name != "none" && name != "race" && !slices.ContainsFunc(testSets(), func(set testSet) bool { return set.name == name }) {
+			return fmt.Errorf("there is no test set %q: see tools/mutate/testsets.go", name)
 		}
 	}
 	return nil
@@ -59,12 +59,12 @@ func main() {
 	var o options
 	parsed := kong.Parse(&o, kong.Name("mutate"), kong.Description("Change the code in small ways, and report the changes that no test notices."))
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := o.run(ctx, judges(), os.Stdout)
+	err := o.run(ctx, testSets(), os.Stdout)
 	stop()
 	parsed.FatalIfErrorf(err)
 }
 
-func (o *options) run(ctx context.Context, judges []judge, out io.Writer) error {
+func (o *options) run(ctx context.Context, testSets []testSet, out io.Writer) error {
 	module, err := findModule(ctx)
 	if err != nil {
 		return err
@@ -91,50 +91,50 @@ func (o *options) run(ctx context.Context, judges []judge, out io.Writer) error 
 		}
 		return nil
 	}
-	t := &trial{options: o, module: module, judges: judges, out: out, suites: map[string]*suite{}}
-	verdicts, err := t.tryAll(ctx, all, drawn)
+	r := &runner{options: o, module: module, testSets: testSets, out: out, suites: map[string]*suite{}}
+	verdicts, err := r.tryAll(ctx, all, drawn)
 	if report(out, drawn, verdicts, remarks) > 0 && err == nil {
 		return errSurvivors
 	}
 	return err
 }
 
-// tryAll judges the drawn mutations that have no verdict yet, and returns all verdicts.
-func (t *trial) tryAll(ctx context.Context, all, drawn []*mutation) (verdicts map[string]verdict, err error) {
+// tryAll tries the drawn mutations that have no verdict yet, and returns all verdicts.
+func (r *runner) tryAll(ctx context.Context, all, drawn []*mutation) (verdicts map[string]verdict, err error) {
 	scratch, err := os.MkdirTemp("", "mutate")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
-	t.State, t.temporary = cmp.Or(t.State, scratch), filepath.Join(scratch, "t")
-	if err := errors.Join(os.MkdirAll(t.State, 0o700), os.Mkdir(t.temporary, 0o700)); err != nil {
+	r.State, r.temporary = cmp.Or(r.State, scratch), filepath.Join(scratch, "t")
+	if err := errors.Join(os.MkdirAll(r.State, 0o700), os.Mkdir(r.temporary, 0o700)); err != nil {
 		return nil, err
 	}
 	inBuild := slices.DeleteFunc(slices.Clone(all), func(m *mutation) bool { return !slices.Contains(drawn, m) })
-	if t.overlay, err = t.module.writeOverlay(t.State, inBuild); err != nil {
+	if r.overlay, err = r.module.writeOverlay(r.State, inBuild); err != nil {
 		return nil, err
 	}
-	file := filepath.Join(t.State, "verdicts.jsonl")
+	file := filepath.Join(r.State, "verdicts.jsonl")
 	if verdicts, err = readVerdicts(file); err != nil {
 		return nil, err
 	}
-	earlier, err := readVerdicts(t.Earlier)
+	earlier, err := readVerdicts(r.Earlier)
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(earlier)) {
-		t.catchers.add(earlier[name])
+		r.catchers.add(earlier[name])
 	}
-	pending := slices.DeleteFunc(slices.Clone(drawn), func(m *mutation) bool { _, judged := verdicts[m.name]; return judged })
-	err = inParallel(t.Jobs, len(pending), func(i int) error {
-		v, err := t.try(ctx, pending[i])
+	pending := slices.DeleteFunc(slices.Clone(drawn), func(m *mutation) bool { _, tried := verdicts[m.name]; return tried })
+	err = inParallel(r.Jobs, len(pending), func(i int) error {
+		v, err := r.try(ctx, pending[i])
 		if err != nil {
 			return err
 		}
-		t.mutex.Lock()
-		defer t.mutex.Unlock()
+		r.mutex.Lock()
+		defer r.mutex.Unlock()
 		if verdicts[v.Mutation] = v; len(verdicts)%100 == 0 {
-			fmt.Fprintf(t.out, "# %d are judged.\n", len(verdicts))
+			fmt.Fprintf(r.out, "# %d are done.\n", len(verdicts))
 		}
 		return appendVerdict(file, v)
 	})

@@ -41,10 +41,10 @@ func write(t *testing.T, files map[string]string) {
 }
 
 // expect runs the command, and compares its error and parts of its output.
-func expect(t *testing.T, o *options, judges []judge, want error, parts ...string) string {
+func expect(t *testing.T, o *options, testSets []testSet, want error, parts ...string) string {
 	t.Helper()
 	var out strings.Builder
-	if err := o.run(t.Context(), judges, &out); !errors.Is(err, want) {
+	if err := o.run(t.Context(), testSets, &out); !errors.Is(err, want) {
 		t.Fatalf("the run ends with %v, want %v:\n%s", err, want, &out)
 	}
 	for _, part := range parts {
@@ -108,7 +108,7 @@ func TestAll(t *testing.T) {
 
 func TestEachKindOfMutationChangesWhatTheCodeDoesOnlyIfItIsChosen(t *testing.T) {
 	o := inModule(t, map[string]string{"low/low.go": everyKind, "low/low_test.go": everyKindTest})
-	o.Judges = []string{"none"}
+	o.TestSets = []string{"none"}
 	expect(t, o, nil, nil, "draws 17 of 17", "17 caught by low")
 	o.List = true
 	expect(t, o, nil, nil,
@@ -122,13 +122,13 @@ func TestEachKindOfMutationChangesWhatTheCodeDoesOnlyIfItIsChosen(t *testing.T) 
 
 const counting = "package low\n\nvar A, B, C int\n\nfunc Count() {\n\tA++\n\tB++\n\tC++\n}\n"
 
-func TestASurvivorOfAllJudgesFailsTheRunUntilItIsListed(t *testing.T) {
+func TestASurvivorOfAllTestSetsFailsTheRunUntilItIsListed(t *testing.T) {
 	o := inModule(t, map[string]string{
 		"low/low.go":        counting,
 		"low/low_test.go":   "package low\nimport \"testing\"\nfunc TestA(t *testing.T) { if Count(); A == 0 { t.Fail() } }\nfunc TestNothing(*testing.T) {}",
 		"high/high_test.go": "package high\nimport (\"testing\"; \"example.com/m/low\")\nfunc TestAB(t *testing.T) { if low.Count(); low.A*low.B == 0 { panic(0) } }",
 	})
-	above := []judge{{name: "high", folder: "high"}}
+	above := []testSet{{name: "high", folder: "high"}}
 	expect(t, o, above, errSurvivors, "1 caught by low", "1 caught by high", "low Count: omit C++\topen: line 8; 2 tests passed", "66.7 %")
 
 	// These runs resume: they would fail if they built the tests.
@@ -222,7 +222,7 @@ func TestTestsThatHaveCaughtMutationsRunFirstAndTheRestFitsTheBudget(t *testing.
 	}
 	var known catchers
 	for mutation, name := range map[string]string{"low F: omit A++": "g", "low G: omit A++": "h", "low H: omit A++": "b|f"} {
-		known.add(verdict{Mutation: mutation, Judge: "low", Test: name})
+		known.add(verdict{Mutation: mutation, TestSet: "low", Test: name})
 	}
 	for mutation, want := range map[string]string{
 		"low E: omit A++": "[[a b c] [d] [e]] 3",

@@ -56,7 +56,7 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// run returns an error only if the process could not be judged.
+// run returns an error only if the process could not be run.
 func (p *process) run(ctx context.Context) (outcome, error) {
 	limited, cancel := context.WithTimeout(ctx, p.limit.Elapsed)
 	defer cancel()

@@ -40,29 +40,29 @@ func (t *test) weight() time.Duration {
 	return max(t.Cost.Processor-t.start, 0) + max(t.Cost.Elapsed-time.Second, 0)/20
 }
 
-// A suite is a judge's tests, built with the mutations. It is built when first needed.
+// A suite is a test set, built with the mutations. It is built when first needed.
 type suite struct {
-	judge
-	*trial
+	testSet
+	*runner
 	imports func() ([]string, error)
 	tests   func() ([]*test, error) // quickest first
 	program string
 }
 
-func (t *trial) suiteOf(ctx context.Context, j judge) *suite {
-	t.mutex.Lock()
-	defer t.mutex.Unlock()
-	key := strings.ReplaceAll(j.name+"@"+j.folder, "/", "+")
-	if t.suites[key] == nil {
-		s := &suite{judge: j, trial: t, program: filepath.Join(t.State, key+".test")}
+func (r *runner) suiteOf(ctx context.Context, set testSet) *suite {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	key := strings.ReplaceAll(set.name+"@"+set.folder, "/", "+")
+	if r.suites[key] == nil {
+		s := &suite{testSet: set, runner: r, program: filepath.Join(r.State, key+".test")}
 		s.imports = sync.OnceValues(func() ([]string, error) {
-			out, err := output(ctx, t.module.root, "go", "list", "-deps", "-test", "-f", "{{.ImportPath}}", "./"+j.folder)
+			out, err := output(ctx, r.module.root, "go", "list", "-deps", "-test", "-f", "{{.ImportPath}}", "./"+set.folder)
 			return strings.Fields(out), err
 		})
 		s.tests = sync.OnceValues(func() ([]*test, error) { return s.prepare(ctx) })
-		t.suites[key] = s
+		r.suites[key] = s
 	}
-	return t.suites[key]
+	return r.suites[key]
 }
 
 // prepare builds the tests, and runs each without a mutation.
@@ -97,15 +97,15 @@ func (s *suite) prepare(ctx context.Context) ([]*test, error) {
 	return tests, err
 }
 
-// list returns the names of the judge's tests that --tests allows.
+// list returns the names of the set's tests that --tests allows.
 func (s *suite) list(ctx context.Context) ([]string, error) {
 	out, err := output(ctx, filepath.Join(s.module.root, s.folder), s.program, "-test.list="+cmp.Or(s.pattern, "^(Test|Fuzz|Example)"))
 	names := slices.DeleteFunc(strings.Fields(out), func(name string) bool {
 		return !s.Tests.MatchString(name) ||
-			s.pattern == "" && slices.ContainsFunc(s.judges, func(j judge) bool { return j.folder == s.folder && j.pattern == name })
+			s.pattern == "" && slices.ContainsFunc(s.testSets, func(set testSet) bool { return set.folder == s.folder && set.pattern == name })
 	})
 	if err == nil && out == "" && s.pattern != "" {
-		err = fmt.Errorf("%s has no %s: correct the list of judges", s.folder, s.pattern)
+		err = fmt.Errorf("%s has no %s: correct the list of test sets", s.folder, s.pattern)
 	}
 	if len(names) > 0 && s.parts != nil {
 		names = s.parts

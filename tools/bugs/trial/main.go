@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
-	"github.com/driftless-raft/driftless/internal/processor"
+	"github.com/driftless-raft/driftless/internal/cputime"
 	"github.com/driftless-raft/driftless/sim"
 	"github.com/driftless-raft/driftless/sim/explore"
 )
@@ -110,7 +110,7 @@ func (t *trial) run() {
 func (t *trial) done(budget time.Duration) bool {
 	t.lock.Lock()
 	defer t.lock.Unlock()
-	now := processor.Time()
+	now := cputime.Used()
 	return t.over || now >= budget || t.found != 0 && now >= t.found+t.grace
 }
 
@@ -122,7 +122,7 @@ func (t *trial) report(f finding) {
 		return
 	}
 	t.rules = append(t.rules, f.Rule)
-	now := processor.Time()
+	now := cputime.Used()
 	if t.found == 0 {
 		t.found = now
 	}
@@ -138,7 +138,7 @@ func (t *trial) report(f finding) {
 func (t *trial) end() {
 	t.lock.Lock()
 	defer t.lock.Unlock()
-	f := finding{Seeds: t.seeds, CPUSeconds: processor.Time().Seconds(), Over: true}
+	f := finding{Seeds: t.seeds, CPUSeconds: cputime.Used().Seconds(), Over: true}
 	if t.failed != nil && t.shrink > 0 {
 		if shrunk, err := sim.Shrink(context.Background(), t.failed, t.shrink); err == nil && len(shrunk.Actions) > 0 {
 			f.Steps = shrunk.Steps
@@ -156,7 +156,7 @@ func write(f *finding) {
 }
 
 // resetWatchdog marks the start of a piece of work that takes under a second.
-func (t *trial) resetWatchdog() { t.active.Store(int64(processor.Time())) }
+func (t *trial) resetWatchdog() { t.active.Store(int64(cputime.Used())) }
 
 const (
 	// stuckAfter is more processor time than any piece of work takes: it takes
@@ -176,7 +176,7 @@ func (t *trial) watchdog() {
 		switch {
 		case memory[0].Value.Uint64() > memoryMax:
 			t.stuck("memory is used without end")
-		case began != 0 && processor.Time()-time.Duration(began) > stuckAfter:
+		case began != 0 && cputime.Used()-time.Duration(began) > stuckAfter:
 			t.stuck("a piece of work that takes milliseconds does not end")
 		}
 	}

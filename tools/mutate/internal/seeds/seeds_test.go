@@ -9,7 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/mutate/internal/switches"
 )
 
-// The subtests are numbered as the simulator's entry in tools/mutate/judges.go expects.
+// The subtests are numbered as the simulator's entry in tools/mutate/testsets.go expects.
 const blocks, seedsPerBlock = 40, 20
 
 func TestEveryRuleHolds(t *testing.T) {

@@ -1,4 +1,4 @@
-package garbage
+package gctuning
 
 import (
 	"os"

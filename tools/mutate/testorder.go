@@ -25,7 +25,7 @@ func functionOf(mutation string) string {
 }
 
 func (c *catchers) add(v verdict) {
-	if v.Judge == "" {
+	if v.TestSet == "" {
 		return
 	}
 	c.mutex.Lock()

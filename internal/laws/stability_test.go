@@ -30,11 +30,11 @@ func comments(t *testing.T, files map[string]string) map[string]string {
 	return found
 }
 
-// fenceViolations finds packages that don't say what importing them leads to.
-func fenceViolations(comments map[string]string) []string {
+// stabilityViolations finds packages that don't say what importing them leads to.
+func stabilityViolations(comments map[string]string) []string {
 	var found []string
 	for _, folder := range slices.Sorted(maps.Keys(comments)) {
-		if surface.Fence(comments[folder]) == "" {
+		if surface.Stability(comments[folder]) == "" {
 			found = append(found, fmt.Sprintf("the comment of package %s must end with a paragraph that is one of:\n\t%s\n\t%s\n\t%s",
 				folder, surface.Stable, surface.Experimental, surface.Own))
 		}
@@ -49,7 +49,7 @@ func TestEveryPackageSaysWhatImportingItLeadsTo(t *testing.T) {
 			files[name] = readFile(t, name)
 		}
 	})
-	for _, violation := range fenceViolations(comments(t, files)) {
+	for _, violation := range stabilityViolations(comments(t, files)) {
 		t.Error(violation)
 	}
 }
@@ -70,7 +70,7 @@ func TestAPackageThatDoesNotSayWhatImportingItLeadsToIsFound(t *testing.T) {
 		{"a part of another package", "storage/internal/wal/wal.go", about + "package wal", nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			expectViolations(t, fenceViolations(comments(t, map[string]string{c.file: c.text})), c.want...)
+			expectViolations(t, stabilityViolations(comments(t, map[string]string{c.file: c.text})), c.want...)
 		})
 	}
 }

@@ -43,18 +43,18 @@ func appendVerdict(file string, v verdict) error {
 func report(out io.Writer, drawn []*mutation, verdicts map[string]verdict, remarks map[string]string) int {
 	var caught, harmless, open int
 	var unlisted []string
-	byJudge := map[string]int{}
+	bySet := map[string]int{}
 	for _, m := range drawn {
-		v, judged := verdicts[m.name]
-		if !judged {
+		v, tried := verdicts[m.name]
+		if !tried {
 			break
 		}
 		switch remark := remarks[m.name]; {
-		case v.Judge != "":
+		case v.TestSet != "":
 			caught++
-			byJudge[v.Judge]++
+			bySet[v.TestSet]++
 			if remark != "" {
-				fmt.Fprintf(out, "# Remove from the list, since %s %.80s catches it: %s\n", v.Judge, v.Test, m.name)
+				fmt.Fprintf(out, "# Remove from the list, since %s %.80s catches it: %s\n", v.TestSet, v.Test, m.name)
 			}
 		case remark == "":
 			unlisted = append(unlisted, fmt.Sprintf("%s\topen: line %d; %d tests passed, %d were beyond the budget", m.name, m.line, v.Passed, v.Skipped))
@@ -68,11 +68,11 @@ func report(out io.Writer, drawn []*mutation, verdicts map[string]verdict, remar
 	for _, line := range unlisted {
 		fmt.Fprintln(out, line)
 	}
-	for _, name := range slices.Sorted(maps.Keys(byJudge)) {
-		fmt.Fprintf(out, "%6d caught by %s\n", byJudge[name], name)
+	for _, name := range slices.Sorted(maps.Keys(bySet)) {
+		fmt.Fprintf(out, "%6d caught by %s\n", bySet[name], name)
 	}
 	counted := caught + open + len(unlisted)
-	fmt.Fprintf(out, "Of %d mutations judged, %d are caught, %d change nothing, %d are open and %d are new survivors.\n", counted+harmless, caught, harmless, open, len(unlisted))
+	fmt.Fprintf(out, "Of %d mutations tried, %d are caught, %d change nothing, %d are open and %d are new survivors.\n", counted+harmless, caught, harmless, open, len(unlisted))
 	if counted > 0 {
 		fmt.Fprintf(out, "That is %.1f %% of those that may change behaviour.\n", 100*float64(caught)/float64(counted))
 	}

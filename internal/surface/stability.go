@@ -12,8 +12,8 @@ const (
 	Own          = "The project's own: programs written for 0.6.0 keep working; build nothing new on it."
 )
 
-// Fence returns the stability sentence that ends a package comment, or "".
-func Fence(comment string) string {
+// Stability returns the stability sentence that ends a package comment, or "".
+func Stability(comment string) string {
 	paragraphs := strings.Split(strings.TrimSpace(comment), "\n\n")
 	last := strings.Join(strings.Fields(paragraphs[len(paragraphs)-1]), " ")
 	if slices.Contains([]string{Stable, Experimental, Own}, last) {

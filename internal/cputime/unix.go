@@ -1,14 +1,14 @@
 //go:build unix
 
-package processor
+package cputime
 
 import (
 	"syscall"
 	"time"
 )
 
-// Time is the processor time this process has used.
-func Time() time.Duration {
+// Used is the processor time this process has used.
+func Used() time.Duration {
 	var usage syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &usage) != nil {
 		return 0

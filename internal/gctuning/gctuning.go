@@ -1,8 +1,8 @@
-// Package garbage has a process with much data keep less memory for garbage.
+// Package gctuning makes the garbage collector run more often when the heap is large.
 //
 // Go's collector lets a heap grow to twice of what is in use. A store of gigabytes is collected so seldom that a third
 // of this growth costs little.
-package garbage
+package gctuning
 
 import (
 	"os"

@@ -1,6 +1,6 @@
 //go:build !unix
 
-package processor
+package cputime
 
 import (
 	"runtime"
@@ -9,8 +9,8 @@ import (
 
 var started = time.Now()
 
-// Time is an upper bound of the processor time this process has used: all of every
+// Used is an upper bound of the processor time this process has used: all of every
 // processor.
-func Time() time.Duration {
+func Used() time.Duration {
 	return time.Since(started) * time.Duration(runtime.GOMAXPROCS(0))
 }

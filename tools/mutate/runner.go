@@ -26,18 +26,18 @@ const firstGroupWeight = 60 * time.Millisecond
 // A verdict is what became of a mutation.
 type verdict struct {
 	Mutation string
-	Judge    string `json:",omitempty"` // empty: it survived
+	TestSet  string `json:",omitempty"` // empty: it survived
 	Test     string `json:",omitempty"`
 	Hung     bool   `json:",omitempty"`
 	Passed   int    // tests that reach it and noticed nothing
 	Skipped  int    // tests that reach it and were beyond the budget
 }
 
-// A trial judges the mutations of one build.
-type trial struct {
+// A runner tries the mutations of one build.
+type runner struct {
 	*options
 	module             module
-	judges             []judge
+	testSets           []testSet
 	overlay, temporary string
 	out                io.Writer
 
@@ -47,26 +47,26 @@ type trial struct {
 	catchers   catchers
 }
 
-func (t *trial) printf(format string, arguments ...any) {
-	t.mutex.Lock()
-	defer t.mutex.Unlock()
-	fmt.Fprintf(t.out, format, arguments...)
+func (r *runner) printf(format string, arguments ...any) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	fmt.Fprintf(r.out, format, arguments...)
 }
 
-// try puts a mutation before one judge after another, until one catches it.
-func (t *trial) try(ctx context.Context, m *mutation) (verdict, error) {
+// try runs one test set after another with a mutation, until one catches it.
+func (r *runner) try(ctx context.Context, m *mutation) (verdict, error) {
 	v := verdict{Mutation: m.name}
-	for _, j := range judgesOf(m, t.judges) {
-		if j.name != m.file.folder && len(t.Judges) > 0 && !slices.Contains(t.Judges, j.name) {
+	for _, set := range testSetsOf(m, r.testSets) {
+		if set.name != m.file.folder && len(r.TestSets) > 0 && !slices.Contains(r.TestSets, set.name) {
 			continue
 		}
-		s := t.suiteOf(ctx, j)
+		s := r.suiteOf(ctx, set)
 		imports, err := s.imports()
-		if err == nil && slices.Contains(imports, t.module.path+"/"+m.file.folder) {
+		if err == nil && slices.Contains(imports, r.module.path+"/"+m.file.folder) {
 			err = s.try(ctx, m, &v)
 		}
-		if err != nil || v.Judge != "" {
-			t.catchers.add(v)
+		if err != nil || v.TestSet != "" {
+			r.catchers.add(v)
 			return v, err
 		}
 	}
@@ -99,7 +99,7 @@ func (s *suite) try(ctx context.Context, m *mutation, v *verdict) error {
 			suspects := s.suspects(group, result.output)
 			caught, err := s.confirm(ctx, m, suspects, result.hung)
 			if caught || err != nil {
-				v.Judge, v.Test, v.Hung = s.name, strings.Join(namesOf(suspects), "|"), result.hung
+				v.TestSet, v.Test, v.Hung = s.name, strings.Join(namesOf(suspects), "|"), result.hung
 				return err
 			}
 			group = slices.DeleteFunc(group, func(t *test) bool { return slices.Contains(suspects, t) })

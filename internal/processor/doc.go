@@ -1,2 +1,0 @@
-// Package processor reports the CPU time of this process.
-package processor
