@@ -2,11 +2,14 @@ package service
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"testing"
+	"time"
 )
 
 func TestClientsLeaveOpenFilesToTheLog(t *testing.T) {
@@ -55,4 +58,33 @@ func TestClientsLeaveOpenFilesToTheLog(t *testing.T) {
 			return
 		}
 	}
+}
+
+func TestHalfOfTheOpenFilesButAtMost256AreReserved(t *testing.T) {
+	for files, want := range map[uint64]int64{0: 0, 4: 2, 512: 256, 1024: 768, math.MaxUint64: 1<<30 - 256} {
+		if most := limitConnections(files).most; most != want {
+			t.Errorf("%d files allow %d connections, want %d", files, most, want)
+		}
+	}
+}
+
+func TestAConnectionCountsTowardsTheLimitUntilItIsFirstClosed(t *testing.T) {
+	admit := func(limit *connectionLimit, want error) net.Conn {
+		t.Helper()
+		accepted, client := net.Pipe()
+		admitted, err := limit.admit(accepted)
+		if closed := client.SetDeadline(time.Time{}) != nil; !errors.Is(err, want) || closed != (want != nil) {
+			t.Fatalf("got %v, want %v; closed: %v", err, want, closed)
+		}
+		return admitted
+	}
+	admit(limitConnections(0), nil)
+	two := limitConnections(4)
+	first := admit(two, nil)
+	admit(two, nil)
+	admit(two, errTooManyConnections)
+	first.Close()
+	first.Close()
+	admit(two, nil)
+	admit(two, errTooManyConnections)
 }

@@ -1,12 +1,22 @@
 package service
 
 import (
+	"bytes"
 	"context"
+	"crypto/ed25519"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"log/slog"
+	"math/big"
 	"net"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/memcluster"
 )
 
 // A lateListener accepts a connection just as the service is closed.
@@ -39,4 +49,191 @@ func TestAConnectionThatArrivesDuringCloseIsClosed(t *testing.T) {
 	if _, err := client.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Error(err)
 	}
+}
+
+// A runningMux is a protocolMux in virtual time, and the listener that it accepts from.
+type runningMux struct {
+	*muxListener
+	mux      *protocolMux
+	failures chan error // for Accept to return
+	closeErr error      // what Accept returns after Close
+	log      bytes.Buffer
+	stop     context.CancelFunc
+	ended    bool
+}
+
+func startMux(t *testing.T, settings *tls.Config) *runningMux {
+	m := &runningMux{muxListener: newMuxListener(&net.TCPAddr{}), failures: make(chan error), closeErr: errors.New("use of a closed listener")}
+	m.mux = newProtocolMux(m, settings, slog.New(slog.NewTextHandler(&m.log, nil)))
+	ctx, stop := context.WithCancel(t.Context())
+	m.stop = stop
+	go func() { m.mux.run(ctx); m.ended = true }()
+	t.Cleanup(func() { m.mux.grpc.Close(); m.mux.http.Close() })
+	return m
+}
+
+func (m *runningMux) Accept() (net.Conn, error) {
+	select {
+	case connection := <-m.connections:
+		return connection, nil
+	case err := <-m.failures:
+		return nil, err
+	case <-m.closed:
+		return nil, m.closeErr
+	}
+}
+
+// A remoteConnection comes from a host, and may refuse deadlines.
+type remoteConnection struct {
+	net.Conn
+	deadlineErr error
+}
+
+func (remoteConnection) RemoteAddr() net.Addr {
+	return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1}
+}
+
+func (c remoteConnection) SetDeadline(at time.Time) error {
+	return errors.Join(c.deadlineErr, c.Conn.SetDeadline(at))
+}
+
+func (m *runningMux) connect(deadlineErr error) net.Conn {
+	accepted, client := net.Pipe()
+	m.deliver(remoteConnection{accepted, deadlineErr})
+	return client
+}
+
+// served returns the connection that waits to be served, and its protocol.
+func (m *runningMux) served() (net.Conn, string) {
+	synctest.Wait()
+	select {
+	case connection := <-m.mux.grpc.connections:
+		return connection, "gRPC"
+	case connection := <-m.mux.http.connections:
+		return connection, "HTTP"
+	default:
+		return nil, "none"
+	}
+}
+
+// pipeIsClosed reports whether one of the ends of a pipe is closed once all goroutines wait.
+func pipeIsClosed(end net.Conn) bool {
+	synctest.Wait()
+	return end.SetDeadline(time.Time{}) != nil
+}
+
+func muxTLS(t *testing.T) *tls.Config {
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	der, err := x509.CreateCertificate(nil, &x509.Certificate{SerialNumber: big.NewInt(1)}, &x509.Certificate{}, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, SessionTicketsDisabled: true}
+}
+
+func TestAConnectionReachesTheServerOfItsProtocolWithAllItsBytes(t *testing.T) {
+	plain := muxTLS(t)
+	chosen, declined := &tls.Config{}, plain.Clone()
+	chosen.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return plain, nil }
+	declined.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return nil, nil }
+	for name, c := range map[string]struct {
+		settings    *tls.Config
+		offered     []string
+		first, want string
+	}{
+		"plaintext gRPC":            {nil, nil, http2Preface, "gRPC"},
+		"plaintext HTTP":            {nil, nil, "PUT", "HTTP"},
+		"TLS with HTTP/2":           {plain, []string{"h2"}, "", "gRPC"},
+		"TLS with both":             {plain, []string{"h2", "http/1.1"}, "", "HTTP"},
+		"TLS without an offer":      {plain, nil, http2Preface, "gRPC"},
+		"settings for this client":  {chosen, []string{"h2"}, "", "gRPC"},
+		"no settings for it itself": {declined, []string{"h2"}, "", "gRPC"},
+	} {
+		memcluster.VirtualTime(t, func(t *testing.T) {
+			m := startMux(t, c.settings)
+			pipe := m.connect(nil)
+			defer pipe.Close()
+			client := pipe
+			if c.settings != nil {
+				client = tls.Client(pipe, &tls.Config{InsecureSkipVerify: true, NextProtos: c.offered, CurvePreferences: []tls.CurveID{tls.X25519}})
+			}
+			io.WriteString(client, c.first)
+			served, got := m.served()
+			if got != c.want {
+				t.Fatalf("%s: it is served as %s; the log: %s", name, got, &m.log)
+			}
+			m.stop() // neither this nor the timeout concerns the connection any longer
+			time.Sleep(2 * detectTimeout)
+			go func() { io.WriteString(client, "rest"); client.Close() }()
+			if read, err := io.ReadAll(io.LimitReader(served, 100)); string(read) != c.first+"rest" || err != nil {
+				t.Errorf("%s: read %q, %v", name, read, err)
+			}
+		})
+	}
+	if plain.NextProtos != nil {
+		t.Errorf("the caller's settings got the protocols %q", plain.NextProtos)
+	}
+}
+
+func TestAClientWhoseProtocolStaysUnknownIsDisconnectedAndLogged(t *testing.T) {
+	for _, c := range []struct {
+		settings    *tls.Config
+		deadlineErr error
+		client      func(net.Conn)
+		logged      string
+	}{
+		{nil, nil, func(net.Conn) { time.Sleep(detectTimeout) }, "i/o timeout"},
+		{nil, errors.New("no deadlines"), func(net.Conn) {}, "no deadlines"},
+		{muxTLS(t), nil, func(c net.Conn) { io.WriteString(c, "GET / HTTP/1.1") }, "does not speak TLS"},
+		{nil, nil, func(c net.Conn) { io.WriteString(c, "P"); c.Close() }, ""}, // as a probe of the port does
+	} {
+		memcluster.VirtualTime(t, func(t *testing.T) {
+			m := startMux(t, c.settings)
+			client := m.connect(c.deadlineErr)
+			c.client(client)
+			closed, log := pipeIsClosed(client), m.log.String()
+			if !closed || m.mux.limit.open.Load() != 0 || !strings.Contains(log, c.logged) ||
+				strings.Contains(log, `msg="a client was refused" from=192.0.2.1`) != (c.logged != "") {
+				t.Errorf("closed: %v, %d open, and the log is %q, want %q", closed, m.mux.limit.open.Load(), log, c.logged)
+			}
+		})
+	}
+}
+
+func TestTheMuxContinuesAfterAClientCouldNotBeAccepted(t *testing.T) {
+	memcluster.VirtualTime(t, func(t *testing.T) {
+		m := startMux(t, nil)
+		m.mux.limit.most = 1
+		m.failures <- errors.New("too many open files")
+		first, second := m.connect(nil), m.connect(nil)
+		io.WriteString(first, "GET")
+		if _, got := m.served(); got != "HTTP" || !pipeIsClosed(second) {
+			t.Errorf("the first is served as %s; the second is closed: %v", got, pipeIsClosed(second))
+		}
+		if log := m.log.String(); strings.Count(log, "no client can be served") != 2 || !strings.Contains(log, "too many open files") || !strings.Contains(log, "ulimit -n") {
+			t.Errorf("the log is %s", log)
+		}
+		m.closeErr = net.ErrClosed
+		m.Close()
+		if time.Sleep(time.Second); !m.ended {
+			t.Error("the mux continues with a closed listener")
+		}
+	})
+}
+
+func TestTheMuxEndsQuietlyOnceItHasClosedAllConnectionsThatWait(t *testing.T) {
+	memcluster.VirtualTime(t, func(t *testing.T) {
+		m := startMux(t, nil)
+		silent, detected := m.connect(nil), m.connect(nil)
+		io.WriteString(detected, "GET")
+		synctest.Wait()
+		m.stop()
+		if !pipeIsClosed(silent) || pipeIsClosed(detected) || m.ended {
+			t.Errorf("closed: %v and %v; ended: %v", pipeIsClosed(silent), pipeIsClosed(detected), m.ended)
+		}
+		m.mux.http.Close()
+		if !pipeIsClosed(detected) || !m.ended || m.log.Len() > 0 {
+			t.Errorf("closed: %v; ended: %v; the log: %s", pipeIsClosed(detected), m.ended, &m.log)
+		}
+	})
 }

@@ -101,18 +101,23 @@ func (k *keyValueServer) saveEvents(directory string, remembered int) error {
 	if forgotten, is := errors.AsType[*kv.CompactedError](err); is {
 		events, _ = k.events(nil, forgotten.Oldest, remembered) // these are remembered
 	}
-	message, bytes := &api.WatchResponse{Cluster: k.clusterID.Load()}, 0
-	for i := len(events) - 1; i >= 0 && bytes < savedEventsBytesMax; i-- {
-		message.Events = append(message.Events, &api.Event{Item: itemOf(&events[i].Item), Deleted: events[i].Deleted})
-		bytes += len(events[i].Key) + len(events[i].Value)
-	}
+	message := &api.WatchResponse{Cluster: k.clusterID.Load(), Events: latestEvents(events, savedEventsBytesMax)}
 	if len(events) == 0 || message.GetCluster() == 0 {
 		return nil
 	}
-	slices.Reverse(message.Events)
 	content, err := proto.Marshal(message)
 	if err != nil {
 		return err
 	}
 	return replaceFile(directory, eventsFile, binary.LittleEndian.AppendUint32(content, crc32.Update(directoryChecksum(directory), crc32.IEEETable, content)))
+}
+
+// latestEvents returns the last events, back to the one with which their keys and values reach a number of bytes.
+func latestEvents(events []kv.Event, bytesMax int) (latest []*api.Event) {
+	for i, bytes := len(events)-1, 0; i >= 0 && bytes < bytesMax; i-- {
+		latest = append(latest, &api.Event{Item: itemOf(&events[i].Item), Deleted: events[i].Deleted})
+		bytes += len(events[i].Key) + len(events[i].Value)
+	}
+	slices.Reverse(latest)
+	return latest
 }
