@@ -17,6 +17,9 @@ type environment struct {
 	clock raft.Clock
 	dial  func(ctx context.Context, address string) (net.Conn, error)
 	disk  func(*osfile.Directory) disk
+	// machine and sharedFileSystem are the answers of package platform.
+	machine          func() platform.Machine
+	sharedFileSystem func(directory string) string
 	// clockMayStop: it may be that of a virtual machine.
 	clockMayStop bool
 	// release is the newest that this program supports.
@@ -50,8 +53,14 @@ func (virtualClock) CountsSuspendedTime() bool { return true }
 
 // complete fills in the real parts.
 func (w *environment) complete(leases bool) {
+	if w.machine == nil {
+		w.machine = platform.ThisMachine
+	}
+	if w.sharedFileSystem == nil {
+		w.sharedFileSystem = platform.SharedFileSystem
+	}
 	if w.clock == nil {
-		w.clock, w.clockMayStop = newClock(leases), leases && platform.ThisMachine() != platform.Physical
+		w.clock, w.clockMayStop = newClock(leases), leases && w.machine() != platform.Physical
 	}
 	if w.dial == nil {
 		dialer := &net.Dialer{

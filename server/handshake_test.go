@@ -3,6 +3,9 @@ package server
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -112,5 +115,60 @@ func TestFieldsOfNewerProgramsAreIgnored(t *testing.T) {
 	own.version = strings.Repeat("ö", 200) // the last one is cut in two
 	if told, err := decodePeerInfo(own.encode()); err != nil || told.version != own.version[:maxVersionBytes-1] {
 		t.Errorf("a version of %d bytes is understood as %q (%v)", len(own.version), told.version, err)
+	}
+}
+
+func TestAHandshakeIsReadOnlyIfItIsWholeAndWithinItsLimits(t *testing.T) {
+	encode := func(id raft.ID, peerBytes, clientBytes int) []byte {
+		h := peerHandshake(firstIncarnation(id))
+		h.addresses = addresses{strings.Repeat("p", peerBytes), strings.Repeat("c", clientBytes)}
+		return h.encode(nil)
+	}
+	for name, test := range map[string]struct {
+		said []byte
+		want error
+	}{
+		"the longest addresses":   {encode(2, 1024, 1024), nil},
+		"a longer one for peers":  {encode(2, 1025, 0), errNoHandshake},
+		"a longer one for others": {encode(2, 0, 1025), errNoHandshake},
+		"no ID":                   {encode(0, 1, 1), errNoHandshake},
+		"another magic":           {append([]byte("X"), encode(2, 1, 1)[1:]...), errNoHandshake},
+		"nothing":                 {nil, io.EOF},
+		"half of the addresses":   {encode(2, 1, 1)[:handshakeBytes+1], io.ErrUnexpectedEOF},
+	} {
+		if _, err := readHandshake(bytes.NewReader(test.said)); !errors.Is(err, test.want) {
+			t.Errorf("%s: got %v, want %v", name, err, test.want)
+		}
+	}
+}
+
+func TestNoProtocolIsSpokenWithAProgramThatHasNoneInCommon(t *testing.T) {
+	for _, h := range []handshake{{oldest: 0, newest: 0}, {oldest: newestProtocol + 1, newest: newestProtocol + 2}} {
+		if spoken := h.commonProtocol(); spoken != 0 {
+			t.Errorf("with the protocols %d to %d protocol %d is spoken", h.oldest, h.newest, spoken)
+		}
+	}
+}
+
+func TestAReplyThatOpensNoLinkSaysWhy(t *testing.T) {
+	encode := func(from raft.ID, protocol uint16, rest string) string {
+		var reply strings.Builder
+		_ = writeHandshakeReply(&reply, from, protocol, rest)
+		return reply.String()
+	}
+	long := strings.Repeat("x", maxReplyBytes)
+	for _, test := range [][2]string{
+		{"", "the peer has not answered the handshake: EOF"},
+		{"X" + encode(2, 1, "")[1:], errNotAPeer.Error()},
+		{"DRFT\x01\x00\x01\x04\x02\x00\x00\x00" + long + "x", errNotAPeer.Error()},
+		{encode(2, 1, "cut")[:handshakeReplyBytes+1], "unexpected EOF"},
+		{encode(2, 0, long+"and more"), "refused: " + long},
+		{encode(2, newestProtocol+1, "too new"), "refused: too new"},
+		{encode(3, 1, ""), "this is the address of server 3"},
+		{encode(2, 1, ""), "<nil>"},
+	} {
+		if _, err := readHandshakeReply(strings.NewReader(test[0]), 2); fmt.Sprint(err) != test[1] {
+			t.Errorf("%.40q: got %.80v, want %.80s", test[0], err, test[1])
+		}
 	}
 }

@@ -30,7 +30,7 @@ func (c *Config) warnOfPlatform() {
 	if c.distrustsClock() {
 		c.Logger.Warn("no read is served by lease", "from", "this machine", "error", errClockMayStop)
 	}
-	if kind := platform.SharedFileSystem(c.Directory); kind != "" {
+	if kind := c.environment.sharedFileSystem(c.Directory); kind != "" {
 		c.Logger.Warn("the data directory may be on a network file system", "kind", kind,
 			"advice", "use a local disk or a block volume: only the file system's locks keep a second machine out, and they can be off or expire")
 	}

@@ -106,3 +106,30 @@ func TestALeaderWhoseClockMayStopServesNoStaleReadUnlessItIsTrusted(t *testing.T
 		})
 	}
 }
+
+func TestAServerWarnsOfAClockAndAFileSystemThatItCannotRelyOn(t *testing.T) {
+	withTimeline(t, func(l *timeline) {
+		warn := func(leases, mayStop, trusted bool, fileSystem string) {
+			c := Config{Directory: "data", Logger: l.logger(), LeaseReads: leases, TrustVMClock: trusted}
+			c.environment.clockMayStop = mayStop
+			c.environment.sharedFileSystem = func(directory string) string { return map[string]string{"data": fileSystem}[directory] }
+			c.warnOfPlatform()
+		}
+		warn(false, true, false, "")
+		warn(true, false, false, "")
+		warn(true, true, true, "")
+		l.expect("")
+		warn(true, true, false, "NFS")
+		l.expect("", fmt.Sprintf(`0s WARN msg="no read is served by lease" from="this machine" error=%q`, errClockMayStop),
+			`0s WARN msg="the data directory may be on a network file system" kind=NFS advice="use a local disk or a block volume: `+
+				`only the file system's locks keep a second machine out, and they can be off or expire"`)
+	})
+}
+
+func TestSlewIsAddedToTheClockErrorWithoutHidingAnInvalidOne(t *testing.T) {
+	for configured, want := range map[uint32]uint32{500: 226_500, 900_000: 999_999, 999_999: 999_999, 1_000_000: 1_000_000} {
+		if got := (&Config{MaxClockErrorPPM: configured}).settings().MaxClockErrorPPM; got != want {
+			t.Errorf("for %d ppm the core gets %d, not %d", configured, got, want)
+		}
+	}
+}

@@ -31,7 +31,7 @@ type initialMemberAddresses struct {
 
 // open reads the file, if there is one. The server also starts without it.
 func (f *initialMembers) open(directory *osfile.Directory, c *Config) {
-	f.directory, f.addresses = directory, map[raft.ID]initialMemberAddresses{}
+	f.directory = directory
 	text, err := os.ReadFile(filepath.Join(c.Directory, foundersFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return
@@ -48,6 +48,9 @@ func (f *initialMembers) open(directory *osfile.Directory, c *Config) {
 func (f *initialMembers) add(id raft.ID, a addresses) error {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
+	if f.addresses == nil { // there is no file, or it holds null
+		f.addresses = map[raft.ID]initialMemberAddresses{}
+	}
 	f.addresses[id] = initialMemberAddresses{a.peer, a.client}
 	text, err := json.Marshal(f.addresses)
 	if err == nil {

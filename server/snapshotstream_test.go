@@ -1,10 +1,19 @@
 package server
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
+	"hash/fnv"
 	"io"
 	"sync"
 	"testing"
+	"testing/iotest"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 func TestAStreamKeepsWhyItsStateWasNotWritten(t *testing.T) {
@@ -17,4 +26,103 @@ func TestAStreamKeepsWhyItsStateWasNotWritten(t *testing.T) {
 	if failure := s.failure.Load(); !ended || complete || failure == nil || !errors.Is(*failure, io.ErrShortWrite) {
 		t.Errorf("ended %t, complete %t, failure %v", ended, complete, failure)
 	}
+}
+
+// twoPieces returns a state of a whole piece and a part of another one.
+func twoPieces() []byte { return bytes.Repeat([]byte("0123456"), pieceBytes*3/2/7) }
+
+func TestAStateReachesTheLogInPiecesAsFastAsPausesAndTheDiskAllow(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		const queued = 8 // writes that the disk has to do already
+		state, result := twoPieces(), new(raft.Snapshot)
+		s.log.BeginSnapshot(1, uint64(len(state)))
+		for i := range queued {
+			s.log.AddSnapshot(state[i:i+1], result)
+		}
+		last := uint64(len(state) - queued - pieceBytes)
+		stream := s.background.streamState(last+pieceBytes, func(to io.Writer) error {
+			_, err := to.Write(state[queued:])
+			return err
+		})
+		step := func(when string, after time.Duration, want ...any) {
+			t.Helper()
+			s.pass(after)
+			woken := len(s.server.events.wake) > 0
+			if woken {
+				<-s.server.events.wake
+			}
+			ended, complete := stream.writeTo(s.log, result, time.Second)
+			s.same(when+": woken, bytes left, ended, complete", []any{woken, stream.bytesLeft, ended, complete}, want)
+		}
+		step("with a busy disk", 0, true, last+pieceBytes, false, false)
+		s.completeWrites()
+		step("with an idle disk", 0, false, last, false, false)
+		step("during the pause", time.Second-1, false, last, false, false)
+		step("after it", 1, true, 0, true, true)
+		step("when the writer has ended", time.Second, true, 0, true, true)
+		hash := fnv.New64a()
+		hash.Write(state)
+		s.same("the digest, and pieces left", []any{result.Digest, len(stream.pieces)}, []any{hash.Sum64(), 0})
+	})
+}
+
+// A chunkWriter takes a number of writes, none longer than a chunk.
+type chunkWriter struct {
+	taken  []byte
+	writes int
+}
+
+func (w *chunkWriter) Write(b []byte) (int, error) {
+	if w.writes--; w.writes < 0 || len(b) > chunkBytes {
+		return 0, errInjected
+	}
+	w.taken = append(w.taken, b...)
+	return len(b), nil
+}
+
+// snapshotInTwoChunks takes a snapshot, and returns its bytes and a function that opens it.
+func (s *steppedServer) snapshotInTwoChunks() ([]byte, func() *snapshotReader) {
+	s.machine.state = twoPieces()
+	s.replicate(1, commandsOf(1, 1)...)
+	s.compactNow()
+	want := snapshotOf(s.state)
+	return want, func() *snapshotReader { return &snapshotReader{log: s.log, bytesLeft: uint64(len(want))} }
+}
+
+func TestASnapshotIsReadInChunksUntilItOrItsWriterEnds(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		want, open := s.snapshotInTwoChunks()
+		to := &chunkWriter{writes: 2}
+		written, err := open().WriteTo(to)
+		s.same("written", []any{written, err, bytes.Equal(to.taken, want)}, []any{len(want), nil, true})
+		s.same("to a writer that fails", fmt.Sprint(open().WriteTo(&chunkWriter{writes: 1})), fmt.Sprint(chunkBytes, errInjected))
+
+		from, got := open(), make([]byte, len(want))
+		_, err = io.ReadFull(iotest.HalfReader(from), got)
+		s.same("read", []any{err, bytes.Equal(got, want)}, "[<nil> true]")
+		s.same("at the end", fmt.Sprint(from.Read(got)), "0 EOF")
+	})
+}
+
+func TestLoadingASnapshotEndsWithItsReaderAndReportsDamage(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		_, open := s.snapshotInTwoChunks()
+		s.files.readDelay = time.Second
+		damage := open().load(func(io.Reader) statemachine.Damage { return statemachine.WrongFormat })
+		s.same("a refused one, after the read that was under way", []any{damage, time.Since(s.begun)}, []any{statemachine.WrongFormat, time.Second})
+
+		files, _ := s.files.List()
+		for _, file := range files {
+			if file.Kind == wal.SnapshotFile {
+				s.files.FlipBits(file, chunkBytes+1, 1)
+			}
+		}
+		var err error
+		from := open()
+		from.load(func(from io.Reader) statemachine.Damage {
+			_, err = io.CopyN(io.Discard, from, 2*chunkBytes)
+			return statemachine.Truncated
+		})
+		s.same("a damaged one", []any{err, from.failed}, []any{io.ErrUnexpectedEOF, true})
+	})
 }

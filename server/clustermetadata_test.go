@@ -1,0 +1,67 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// expectMetadata has the server propose metadata, and compares the entries that this adds.
+func (s *steppedServer) expectMetadata(when string, want ...string) {
+	s.t.Helper()
+	before := s.driver.Node().Last()
+	s.proposeMetadata()
+	var got []string
+	for index := before + 1; index <= s.driver.Node().Last(); index++ {
+		var entry [1]raft.Entry
+		s.log.Entries(index, index, chunkBytes, entry[:])
+		if id, a, valid := decodeAddressCommand(entry[0].Data); valid {
+			got = append(got, fmt.Sprint(id, " at ", a.peer))
+		} else {
+			release, _ := decodeReleaseCommand(entry[0].Data)
+			got = append(got, fmt.Sprint("release ", release))
+		}
+	}
+	s.same(when, got, want)
+}
+
+func TestTheFirstLeaderProposesTheReleaseAndEachMembersAddressOnce(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.sender(3)
+		s.setAddresses(0, addresses{peer: "of no member"})
+		s.lead()
+		s.expectMetadata("before its first entry is committed")
+		s.commitAll()
+		s.expectMetadata("afterwards", fmt.Sprint("release ", newestRelease), "1 at peer1", "2 at peer2", "3 at peer3")
+		s.same("the first leader", s.status().FirstLeader, true)
+		s.hear(2, raft.Message{Kind: raft.AppendReply, Index: 1}, raft.Payload{})
+		s.expectMetadata("while they are not committed")
+		s.commitAll()
+
+		s.proposeInternal(encodeAddressCommand(3, addresses{peer: "outdated"}))
+		s.completeWrites()
+		s.deliver(s.sender(2), raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()}, raft.Payload{})
+		s.setAddresses(2, addresses{peer: "moved"})
+		s.expectMetadata("while a committed entry is not applied")
+		s.apply()
+		s.greet(peerHandshake(firstIncarnation(3)))
+		s.expectMetadata("after a new handshake", "2 at moved", "3 at peer3")
+	})
+}
+
+func TestALaterLeaderProposesOnlyAddressesThatItKnowsBetter(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.replicate(2, encodeAddressCommand(2, s.sender(2).addresses), encodeAddressCommand(3, addresses{peer: "logged"}))
+		delete(s.addresses.latest, 3) // as after a restart
+		s.expectMetadata("as a follower")
+		s.same("the term in which it has proposed", s.metadata.term, 0)
+		s.lead()
+		s.commitAll()
+		s.driver.Transfer(firstIncarnation(2))
+		s.expectMetadata("during a transfer")
+		s.driver.Transfer(raft.Member{})
+		s.expectMetadata("after it", "1 at peer1")
+		s.same("the first leader", s.status().FirstLeader, false)
+	})
+}

@@ -1,0 +1,242 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/storage/wal"
+	"github.com/driftless-raft/driftless/wire"
+)
+
+// cuts returns the index of the log's snapshot, and up to where the log is cut.
+func (s *steppedServer) cuts() [2]raft.Index {
+	var stored raft.Stored
+	s.log.Stored(&stored)
+	return [2]raft.Index{stored.Snapshot.Index, stored.Base}
+}
+
+// compactNow takes a snapshot of everything that is applied.
+func (s *steppedServer) compactNow() {
+	s.t.Helper()
+	s.same("compact", s.compact(), nil)
+	s.finishSnapshot()
+}
+
+// overflowLog sends the server a command that does not fit, so that its core asks for a snapshot.
+func (s *steppedServer) overflowLog() { s.replicate(0, commandsOf(1, 65<<10)...) }
+
+// fillLog commits 256 entries. Only the first entry of a term may use the last ones.
+func (s *steppedServer) fillLog() {
+	s.replicate(224, commandsOf(224, 1)...)
+	for term := range raft.Term(32) {
+		m, payload := s.appendOf(2+term, 256, raft.Entry{Kind: raft.NoOp})
+		s.hear(2, m, payload)
+	}
+}
+
+func TestASnapshotStartsWhenItFreesEnoughAndCutsWhatPeersCanSpare(t *testing.T) {
+	applied := func(commit raft.Index, count, bytes int, then func(*steppedServer)) func(*steppedServer) {
+		return func(s *steppedServer) {
+			if s.replicate(commit, commandsOf(count, bytes)...); then != nil {
+				then(s)
+			}
+		}
+	}
+	for name, test := range map[string]struct {
+		prepare func(*steppedServer)
+		want    [2]raft.Index
+	}{
+		"half of the entries":        {applied(128, 128, 1, nil), [2]raft.Index{}},
+		"more, and half is applied":  {applied(65, 130, 1, nil), [2]raft.Index{}},
+		"more, and more is applied":  {applied(66, 130, 1, nil), [2]raft.Index{66, 34}},
+		"over half of the bytes":     {applied(10, 10, 4000, nil), [2]raft.Index{10, 8}},
+		"the core asks":              {applied(10, 10, 1, (*steppedServer).overflowLog), [2]raft.Index{10, 8}},
+		"the disk is filling up":     {applied(10, 10, 1, func(s *steppedServer) { s.diskSpace = diskSpace{tight: true, last: 10} }), [2]raft.Index{10, 10}},
+		"it would not fit":           {applied(10, 10, 4000, func(s *steppedServer) { s.diskSpace.noSnapshotSpace = true }), [2]raft.Index{}},
+		"full, before the core asks": {(*steppedServer).fillLog, [2]raft.Index{}},
+		"full, and the core asks": {func(s *steppedServer) {
+			s.fillLog()
+			s.overflowLog()
+		}, [2]raft.Index{256, 256}},
+	} {
+		withSteppedServer(t, Config{}, func(s *steppedServer) {
+			test.prepare(s)
+			s.advanceSnapshot()
+			s.finishSnapshot()
+			s.same(name, s.cuts(), test.want)
+		})
+	}
+}
+
+func TestASnapshotCutsTheLogOnlyOnceItIsDurable(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.same("nothing is applied", s.compact(), &Error{Err: ErrNothingToCompact})
+		s.replicate(10, commandsOf(10, 1)...)
+		s.same("compact", s.compact(), nil)
+		s.same("a second one", s.compact(), &Error{Code: raft.SnapshotPending})
+		for range 3 {
+			s.advanceSnapshot()
+			s.pass(10 * time.Millisecond)
+		}
+		s.same("before it is durable", []any{s.cuts(), s.snapshot.willFreeSpace()}, "[[0 0] true]")
+		s.finishSnapshot()
+		s.same("afterwards", []any{s.cuts(), s.snapshot.willFreeSpace(), s.counters.SnapshotsTaken}, "[[10 10] false 1]")
+		s.expect("snapshot", fmt.Sprintf(`30ms INFO msg="took a snapshot" index=10 bytes=%d took=30ms`, len(snapshotOf(s.state))))
+		s.same("nothing more is applied", s.compact(), &Error{Err: ErrNothingToCompact})
+	})
+}
+
+func TestSnapshotsStartAtLeastAnElectionTimeoutApart(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.replicate(10, commandsOf(10, 1)...)
+		s.overflowLog()
+		s.advanceSnapshot()
+		s.finishSnapshot()
+		s.replicate(20, commandsOf(10, 1)...)
+		s.overflowLog() // the core first cuts what the last snapshot covers
+		s.overflowLog()
+		s.pass(s.config.ElectionTimeout - 1)
+		for _, want := range []bool{false, true} {
+			s.advanceSnapshot()
+			s.same("the next one has started", s.snapshot.active, want)
+			s.pass(1)
+		}
+	})
+}
+
+func TestASnapshotPausesOnlyWhileNothingNeedsIt(t *testing.T) {
+	install := func(s *steppedServer) {
+		send, length := s.leadersSnapshot(200)
+		send(0, length)
+	}
+	for name, test := range map[string]struct {
+		meanwhile func(*steppedServer)
+		want      time.Duration
+	}{
+		"it is on course":           {func(*steppedServer) {}, piecePause},
+		"the log grows faster":      {func(s *steppedServer) { s.replicate(0, commandsOf(1, 1)...) }, 0},
+		"a caller asks for it":      {func(s *steppedServer) { _ = s.compact() }, 0},
+		"the core asks for it":      {(*steppedServer).overflowLog, 0},
+		"the disk is filling up":    {func(s *steppedServer) { s.diskSpace.tight = true }, 0},
+		"the leader's is installed": {install, 0},
+		"that has the same index":   {func(s *steppedServer) { install(s); s.snapshot.index = 200 }, 0},
+	} {
+		withSteppedServer(t, Config{}, func(s *steppedServer) {
+			_ = s.compact() // refused: it must not hurry the next one
+			s.replicate(128, commandsOf(128, 1)...)
+			s.same("the start", s.startSnapshot(0), nil)
+			test.meanwhile(s)
+			s.same(name, s.snapshotPause(), test.want)
+		})
+	}
+}
+
+func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
+	const event = `0s ERROR msg="the state machine has not saved as many bytes as it said" index=10 reason=`
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.replicate(10, commandsOf(10, 1)...)
+		save := func(write func(io.Writer) error, want ...string) {
+			t.Helper()
+			s.same("compact", s.compact(), nil)
+			s.snapshot.state.stop()
+			s.snapshot.state = s.background.streamState(s.snapshot.state.length, write)
+			s.finishSnapshot()
+			s.expect("save", want...)
+			s.same("the log, and a snapshot under way", []any{s.cuts(), s.snapshot.active}, "[[0 0] false]")
+		}
+		save(func(io.Writer) error { return errInjected }, event+"injected")
+		save(func(io.Writer) error { return nil }, event+`"it wrote another length"`)
+		var ended error
+		save(func(to io.Writer) error {
+			_, ended = to.Write(make([]byte, pieceBytes+1))
+			return ended
+		}, event+`"it wrote another length"`)
+		s.same("the writer of too much", ended, "context canceled")
+		s.server.cancel()
+		save(func(io.Writer) error { return errInjected })
+	})
+}
+
+func TestWithoutSpaceASnapshotIsReportedOnceAndTriedAgainLater(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		refused := func(when string) {
+			t.Helper()
+			err := s.compact()
+			if e, is := errors.AsType[*Error](err); !is || e.Code != raft.NoRoom || !errors.Is(err, wal.ErrNoSpace) {
+				s.t.Fatalf("%s: %v", when, err)
+			}
+		}
+		s.replicate(10, commandsOf(10, 1)...)
+		s.files.Limit(s.files.Used())
+		for range 2 {
+			s.compactNow()
+			s.pass(10*s.config.ElectionTimeout - 1)
+			refused("within ten election timeouts")
+			s.pass(1)
+		}
+		if got := s.take("snapshot"); len(got) != 1 || !strings.HasPrefix(got[0], `0s WARN msg="there is no space for a snapshot" error=`) {
+			s.t.Errorf("the log is %q", got)
+		}
+		s.diskSpace.noSnapshotSpace = true
+		refused("while too little is free")
+		s.diskSpace.noSnapshotSpace = false
+		s.files.Limit(0)
+		s.same("compact", s.compact(), nil)
+		s.same("it will free space", s.snapshot.willFreeSpace(), false)
+		s.finishSnapshot()
+		s.same("with space", []any{s.cuts(), s.compact()}, []any{"[10 10]", &Error{Err: ErrNothingToCompact}})
+	})
+}
+
+func TestASnapshotWaitsWhileAPeerReceivesTheEarlierOne(t *testing.T) {
+	withSteppedServer(t, Config{Storage: wal.Options{Entries: 256, SegmentBytes: 1280 << 10}}, func(s *steppedServer) {
+		s.replicate(10, commandsOf(10, 1)...)
+		s.compactNow()
+		s.sender(3)
+		s.lead()
+		s.commitAll()
+		answer := func(reply raft.Message) {
+			frames, last := s.takeFrames(3), new(wire.Frame)
+			last.Decode(frames[len(frames)-1])
+			reply.Kind, reply.Round = raft.AppendReply, last.Message.Round
+			s.hear(3, reply, raft.Payload{})
+		}
+		answer(raft.Message{Reject: true, Index: 10})
+		s.compactNow()
+		answer(raft.Message{Index: 10})
+		s.pass(s.config.Heartbeat - 1)
+		for _, want := range []raft.Index{10, 11} {
+			s.finishSnapshot()
+			s.same("the snapshot", s.cuts()[0], want)
+			s.pass(1)
+		}
+	})
+}
+
+func TestTheLeadersSnapshotIsCountedAndTracedAndReplacesTheOwnOne(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.config.Tracer = timelineTracer{s.timeline}
+		s.replicate(10, commandsOf(10, 1)...)
+		s.same("compact", s.compact(), nil)
+		s.snapshot.noSpace = wal.ErrNoSpace
+		send, length := s.leadersSnapshot(20)
+		s.pass(time.Millisecond)
+		send(0, 10)
+		s.pass(time.Millisecond)
+		s.files.readDelay = time.Millisecond
+		send(10, length)
+		const rest = ", trace 0, server 1, term 1, index 20"
+		s.expect("span", "3ms span install snapshot from 1ms to 3ms"+rest, "3ms span receive from 1ms to 2ms"+rest, "3ms span load from 2ms to 3ms"+rest)
+		s.same("the state", []any{string(s.machine.state), s.snapshot.noSpace, s.snapshot.arrivingSince.IsZero()}, "[the leader's <nil> true]")
+		s.finishSnapshot()
+		s.expect("snapshot", fmt.Sprintf(`3ms DEBUG msg="a snapshot was refused" index=10 reason=%q`, raft.SnapshotOutOfRange))
+		s.same("installed and taken", []uint64{s.counters.SnapshotsInstalled, s.counters.SnapshotsTaken}, "[1 0]")
+		s.restart()
+		s.same("applied and installed after a restart", []any{s.state.applied, s.counters.SnapshotsInstalled}, "[20 0]")
+	})
+}

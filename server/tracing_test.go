@@ -1,0 +1,137 @@
+package server
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// A timelineTracer notes spans and their parts in a timeline.
+type timelineTracer struct{ *timeline }
+
+func (timelineTracer) Sampled(context.Context) Trace { return Trace{} }
+
+func (l timelineTracer) Ended(s *Span) {
+	l.note("span %s from %v to %v, trace %d, server %d, term %d, index %d",
+		s.Name, s.Begin.Sub(l.begun), s.End.Sub(l.begun), s.Trace.ID[0], s.Server, s.Term, s.Index)
+	for i := range s.Parts {
+		l.Ended(&s.Parts[i])
+	}
+}
+
+var sampledTrace = Trace{ID: [16]byte{9}}
+
+// updateTraces lets a millisecond pass, does something, and reports the spans that have ended.
+func (s *steppedServer) updateTraces(after func()) {
+	s.pass(time.Millisecond)
+	after()
+	for range 2 { // the second time has nothing to report
+		s.traced.update(s.driver.Node(), s.log, s.state.applied)
+	}
+}
+
+func TestALeaderReportsEachStepOfASampledCommandWhenItEnds(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.traced.tracer = timelineTracer{s.timeline}
+		s.lead()
+		s.commitAll()
+		s.takeFrames(2)
+		plain, sampled := newRequest(), newRequest()
+		plain.command, sampled.command, sampled.trace, sampled.since = []byte{programCommand}, []byte{programCommand}, sampledTrace, time.Now()
+		s.proposals.queue = []*request{plain, sampled}
+		s.updateTraces(s.submitProposals)
+		s.updateTraces(s.completeWrites)
+		s.updateTraces(func() { s.deliver(s.sender(2), raft.Message{Kind: raft.AppendReply, Index: 3}, raft.Payload{}) })
+		s.updateTraces(s.apply)
+		const rest = ", trace 9, server 1, term 2, index 3"
+		s.expect("span", "1ms span append from 0s to 1ms"+rest, "2ms span fsync from 1ms to 2ms"+rest,
+			"3ms span quorum from 1ms to 3ms"+rest, "4ms span apply from 3ms to 4ms"+rest)
+		s.same("commands in flight", len(s.traced.current), 0)
+
+		s.takeFrames(2)
+		s.Send(&raft.Message{Kind: raft.Append, To: firstIncarnation(2), Index: 2, Last: 3, EntryTerm: 2}, &raft.Payload{})
+		frames := s.takeFrames(2)
+		s.same("a peer that lags gets", []any{len(frames), describeFrame(frames[0])}, "[2 traced 3]")
+	})
+}
+
+func TestAFollowerReportsTheStepsOfEntriesThatTheLeaderHasNamed(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.traced.tracer = timelineTracer{s.timeline}
+		for _, named := range []tracedCommand{{index: 1, term: 2}, {index: 1, term: 1}, {index: 1, term: 3}, {index: 2, term: 0}} {
+			named.trace, named.since = sampledTrace, time.Now()
+			s.traced.addFromLeader(&named)
+		}
+		s.updateTraces(func() {})
+		s.updateTraces(func() {
+			m, payload := s.appendOf(2, 1, raft.Entry{Data: []byte{programCommand}})
+			s.deliver(s.sender(2), m, payload)
+			s.apply()
+		})
+		s.updateTraces(s.completeWrites)
+		const rest = ", trace 9, server 1, term 2, index 1"
+		s.expect("span", "2ms span append from 0s to 2ms"+rest, "2ms span apply from 2ms to 2ms"+rest, "3ms span fsync from 2ms to 3ms"+rest)
+		s.pass(traceExpiry - 5*time.Millisecond)
+		for _, want := range []int{3, 0} {
+			s.updateTraces(func() {})
+			s.same("commands that never arrived", len(s.traced.current), want)
+		}
+	})
+}
+
+func TestALeaderNamesTheLast64SampledCommandsToAPeerThatLags(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.traced.tracer = timelineTracer{s.timeline}
+		s.traced.addBatch(slices.Repeat([]*request{{trace: sampledTrace}}, maxRecentCommands+1), 1, 2)
+		s.traced.update(s.driver.Node(), s.log, 0) // they have expired
+		s.traced.addFromLeader(&tracedCommand{index: 66, term: 2})
+		s.traced.addBatch([]*request{{trace: sampledTrace}}, 67, 2)
+		for _, test := range []struct {
+			after, last raft.Index
+			term        raft.Term
+			want        string
+		}{
+			{0, 3, 2, "[traced 2 traced 3]"}, {64, 70, 2, "[traced 65 traced 67]"}, {0, 70, 1, "[]"}, {0, 70, 3, "[]"}, {67, 70, 2, "[]"},
+		} {
+			link := idleLink()
+			s.traced.announce(&raft.Message{Index: test.after, Last: test.last, EntryTerm: test.term}, link)
+			s.same(fmt.Sprintf("%+v", test), describeFrames(link.frames), test.want)
+		}
+	})
+}
+
+func TestCommandsAreTracedOnceWithATracerAndUpToALimit(t *testing.T) {
+	batch := slices.Repeat([]*request{{trace: sampledTrace}}, maxTracedCommands)
+	for tracer, want := range map[Tracer]string{nil: "0 0", timelineTracer{}: "4 1024"} {
+		p := tracedCommands{tracer: tracer}
+		for _, named := range []tracedCommand{{index: 1, term: 2}, {index: 1, term: 2}, {index: 1, term: 1}, {index: 1, term: 3}, {index: 2, term: 2}} {
+			p.addFromLeader(&named)
+		}
+		before := p.addBatch(batch, 3, 4)
+		p.addFromLeader(&tracedCommand{index: 5000, term: 5})
+		if got := fmt.Sprint(before, len(p.current)); got != want {
+			t.Errorf("with the tracer %v: got %s commands, want %s", tracer, got, want)
+		}
+	}
+}
+
+func TestTheFrameOfASampledCommandKeepsItsFormat(t *testing.T) {
+	const want = "54012d0000" + "2c01000000000000" + "0700000000000000" + "01000000000000000000000000000002" + "0300000000000004"
+	one := tracedCommand{index: 300, term: 7, trace: Trace{[16]byte{1, 15: 2}, [8]byte{3, 7: 4}}}
+	frame := make([]byte, tracedFrameBytes)
+	one.encode(frame)
+	got := decodeTracedCommand(frame)
+	if hex.EncodeToString(frame) != want || got == nil || got.index != one.index || got.term != one.term || got.trace != one.trace {
+		t.Errorf("%x is understood as %+v", frame, got)
+	}
+	for _, other := range [][]byte{append(slices.Clone(frame), 0), append([]byte{'X'}, frame[1:]...)} {
+		if got := decodeTracedCommand(other); got != nil {
+			t.Errorf("%x is understood as %+v", other, got)
+		}
+	}
+}
