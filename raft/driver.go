@@ -234,18 +234,18 @@ func (d *Driver) Propose(entries []Entry) (Index, Term, Refusal) {
 	for i := range entries {
 		bytes += uint64(len(entries[i].Data))
 	}
-	d.input.Kind = Propose
+	d.input.Kind, d.payload = Propose, Payload{Entries: entries}
 	d.input.Count = uint32(min(len(entries), MaxBatch+1))
 	d.input.Bytes = uint32(min(bytes, 1<<32-1))
-	d.payload = Payload{Entries: entries}
+	term := d.node.term // a reply that is received inside Send may raise it
 	refusal, first, _ := d.step(&d.payload)
-	return first, d.node.term, refusal
+	return first, term, refusal
 }
 
 // Change starts a membership change to the Voters and Learners of c. The node assigns the
-// slots itself. It returns the index of the change's first entry, and refuses with
-// NotLeader, Transferring, TermNotCommitted, ChangePending, BadConfiguration,
-// NotCaughtUp, NoSlot, NoQuorum, TooMuchUncommitted or NoRoom.
+// slots itself. It returns the index of the change's first entry, whose term is the node's
+// before the call. It refuses with NotLeader, Transferring, TermNotCommitted, ChangePending,
+// BadConfiguration, NotCaughtUp, NoSlot, NoQuorum, TooMuchUncommitted or NoRoom.
 func (d *Driver) Change(c *Configuration) (Index, Refusal) {
 	d.input.Kind = Change
 	d.input.Configuration = *c
@@ -377,7 +377,8 @@ func (d *Driver) stepOnce(now Instant, payload *Payload) {
 	if d.node.writes.issued >= out.FirstWrite {
 		d.submitWrites(payload)
 	}
-	for i := int32(0); i < out.Count; i++ {
+	// If a message that is received inside Send raises the term, the log may no longer hold what the others describe.
+	for i, term := int32(0), d.node.term; i < out.Count && (!reentrant || d.node.term == term); i++ {
 		d.sendWhenDurable(&out.Messages[i])
 	}
 }

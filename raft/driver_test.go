@@ -79,6 +79,26 @@ func TestATransportMayCallThePeerWhileItSends(t *testing.T) {
 	}
 }
 
+func TestAProposalKeepsItsTermThoughTheLeaderIsDeposedWhileItSends(t *testing.T) {
+	if raft.MaxMembers < 16 {
+		t.Skip("a board has one server")
+	}
+	tc := newTestCluster(t, 3)
+	old := tc.elect(1)
+	oldTerm := old.node().Term()
+	tc.server(2).receive(raft.Message{Kind: raft.Heartbeat, From: memberOf(3), Term: oldTerm + 1})
+	tc.sent = func(p *packet) {
+		if p.From.ID == 1 && p.Term < old.node().Term() {
+			t.Errorf("a deposed leader sends %s", p)
+		}
+		tc.inFlight = nil
+		tc.server(p.To.ID).driver.Receive(&p.Message, &raft.Payload{Entries: p.entries})
+	}
+	_, term, refusal := old.driver.Propose([]raft.Entry{{Data: []byte("x")}})
+	tc.check(old.node().Term() == oldTerm+1, "the reply should have raised the term, which is %d", old.node().Term())
+	tc.check(refusal.Code == raft.OK && term == oldTerm, "the proposal of term %d is reported with term %d and %v", oldTerm, term, refusal)
+}
+
 // With asynchronous storage, the message that is being sent is still in the queue of held ones.
 func TestAHeldMessageIsSentOnceThroughATransportThatCallsThePeer(t *testing.T) {
 	if raft.MaxMembers < 16 {
