@@ -58,6 +58,7 @@ func (r *recovery) readSegments() error {
 			if err := r.checkEmptySegments(run[min(i+1, len(run)):], next.file); err != nil {
 				return err
 			}
+			r.log.reservedBefore = len(next.content) >= int(r.log.options.SegmentBytes)
 			return r.checkTail(&s, &next)
 		}
 		if r.log.end < end {

@@ -18,6 +18,7 @@ type segments struct {
 	previousEnd    uint64            // where the batches of the one before end
 	next           operationSequence // reserves the one after it
 	full           bool              // there was no space for it, and has not been since
+	reservedBefore bool              // its space was reserved before the restart
 	retryReserve   bool              // there may be space now
 	cautious       uint32            // for so many more segments, because the disk was full, Room counts only on reserved space
 	allowedReserve uint32            // entries that may be written all the same
@@ -36,11 +37,15 @@ func (l *Log) reserve() {
 	if l.full && !l.retryReserve || l.next.begun() || !l.repairSteps.idle() {
 		return
 	}
-	l.retryReserve = false
+	spare := cmp.Or(l.spare, l.snapshot.Size+l.slots.bytes)
+	if l.reservedBefore {
+		spare = 0 // it takes back what Create frees, or a restart on a full disk would lose that space
+	}
+	l.retryReserve, l.reservedBefore = false, false
 	file := File{SegmentFile, uint64(l.segment) + 1}
 	l.begin(&l.next,
 		Operation{Kind: Create, File: file},
-		Operation{Kind: Allocate, File: file, Size: uint64(l.options.SegmentBytes), Spare: cmp.Or(l.spare, l.snapshot.Size+l.slots.bytes)},
+		Operation{Kind: Allocate, File: file, Size: uint64(l.options.SegmentBytes), Spare: spare},
 		Operation{Kind: Sync, File: file},
 		Operation{Kind: SyncDirectory})
 }

@@ -125,3 +125,18 @@ func TestABacklogAfterAFullDiskTakesOnlyTheSpaceThatIsReserved(t *testing.T) {
 	}
 	r.do(raft.Write{Kind: raft.WriteHardState, HardState: raft.HardState{Term: 2}})
 }
+
+func TestARestartOnAFullDiskKeepsTheSegmentThatWasReserved(t *testing.T) {
+	r := onASmallDisk(t, 1<<20)
+	for range 12 {
+		r.do(r.entries(1, strings.Repeat("x", 5000)))
+	}
+	r.disk.Limit((2*256 + 16) << 10) // another program has taken the rest
+	for range 2 {
+		r.reopen()
+		r.drain()
+		if room := r.Room(); room.Bytes < 100<<10 {
+			t.Fatalf("after a restart there is room for %+v", room)
+		}
+	}
+}
