@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc"
@@ -109,14 +110,11 @@ func (b *backupCommand) Run(s streams) error {
 		b.servers = []serverAddress{{address: b.From}}
 	}
 	return b.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
-		left := uint64(0) // entries that the server of --from has not applied, because it has no leader
-		removed := false
+		var source *api.StatusResponse // of the server of --from
 		if b.From != "" {
-			now, err := awaitStatus(ctx, c, b.From)
-			if err != nil {
+			if source, err = awaitStatus(ctx, c, b.From); err != nil {
 				return fmt.Errorf("no backup was made: the server does not report how much of its log it has applied: %s", messageOf(err))
 			}
-			left, removed = unapplied([]*api.StatusResponse{now}), now.GetRemoved()
 		}
 		done, err := b.save(ctx, c, s.out, directory)
 		if unwritten, is := errors.AsType[*outputError](err); is {
@@ -125,20 +123,33 @@ func (b *backupCommand) Run(s streams) error {
 		if err != nil {
 			return fmt.Errorf("the backup is incomplete: %s", b.explainError(ctx, err))
 		}
-		if done.Unapplied = left; b.File != "-" {
+		if done.Unapplied = unapplied([]*api.StatusResponse{source}); b.File != "-" {
 			if err := s.print(b.JSON, done); err != nil {
 				return err
 			}
 		}
-		if removed {
-			return partialError{errors.New("the server was removed from its cluster, so the backup lacks all later changes")}
+		if source == nil {
+			return nil
 		}
-		if left > 0 {
-			return partialError{fmt.Errorf("the last %d entries of the server's log are not in the backup, because there is no leader, and they may hold "+
-				"acknowledged changes: stop the server and run 'driftless cluster recover' with its directory", left)}
-		}
-		return nil
+		return checkBackupSource(source)
 	})
+}
+
+// checkBackupSource returns a partialError if a server is known not to have applied all acknowledged changes.
+func checkBackupSource(source *api.StatusResponse) error {
+	isSelf := func(m *api.Member) bool {
+		return m.GetId() == source.GetId() && m.GetIncarnation() == source.GetIncarnation()
+	}
+	switch left := unapplied([]*api.StatusResponse{source}); {
+	case source.GetRemoved():
+		return partialError{errors.New("the server was removed from its cluster, so the backup lacks all later changes")}
+	case !slices.ContainsFunc(source.GetMembers(), isSelf):
+		return partialError{errors.New("the server has not caught up after joining, or was removed, so the backup lacks changes: use another server")}
+	case left > 0:
+		return partialError{fmt.Errorf("the last %d entries of the server's log are not in the backup, because there is no leader, and they may hold "+
+			"acknowledged changes: stop the server and run 'driftless cluster recover' with its directory", left)}
+	}
+	return nil
 }
 
 // save writes the backup to its file, which may be a new one in a directory, or to standard output.

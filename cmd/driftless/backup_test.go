@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -331,5 +332,23 @@ func TestClientsAreRefusedUntilAnInterruptedRestoreIsContinued(t *testing.T) {
 	}
 	if now := u.status(); now.Restoring || len(now.Warnings) > 0 {
 		t.Errorf("after the restore: %+v", now)
+	}
+}
+
+func TestABackupFromAServerThatLacksChangesIsPartial(t *testing.T) {
+	self := []*api.Member{{Id: 2, Incarnation: 7}}
+	for want, source := range map[string]*api.StatusResponse{
+		"was removed from its cluster": {Id: 2, Incarnation: 7, Members: self, Removed: true},
+		"has not caught up":            {Id: 2, Incarnation: 8, Members: self, Leader: 1},
+		"after joining":                {Id: 2, Incarnation: 7},
+		"the last 3 entries":           {Id: 2, Incarnation: 7, Members: self, Last: 9, Applied: 6},
+	} {
+		err := checkBackupSource(source)
+		if _, partial := errors.AsType[partialError](err); !partial || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v: got %v, want a partial result that says %q", source, err, want)
+		}
+	}
+	if err := checkBackupSource(&api.StatusResponse{Id: 2, Incarnation: 7, Members: self, Leader: 1, Last: 9, Applied: 6}); err != nil {
+		t.Errorf("a follower: %v", err)
 	}
 }
