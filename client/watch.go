@@ -15,7 +15,8 @@ type Event struct {
 	Deleted bool
 }
 
-// Now stands for the revision at the start of the iteration in [Client.Watch].
+// Now stands for the store's revision in [Client.Watch]. The iteration begins by reading it, which takes a leader. To
+// know which changes a watch covers, read a page and use [Client.WatchAfter].
 const Now = ^uint64(0)
 
 // Watch yields all changes of keys with a prefix after a revision, in order and without a gap, even if servers fail
@@ -31,14 +32,17 @@ func (c *Client) Watch(ctx context.Context, prefix string, after uint64) iter.Se
 // since, for example by a restore. To continue after an event, put its revision into the page.
 func (c *Client) WatchAfter(ctx context.Context, prefix string, page Page) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
-		if err := checkItem(prefix, nil); err != nil {
+		first, err := page, checkItem(prefix, nil)
+		if err == nil && page.Revision == Now {
+			// The server that is watched may hang, or belong to another cluster. A read notices both.
+			first, err = c.Range(ctx, Range{Prefix: prefix, Limit: 1, KeysOnly: true})
+		}
+		if err != nil {
 			yield(Event{}, err)
 			return
 		}
-		w := watch{client: c, request: &api.WatchRequest{Prefix: prefix}, yield: yield}
-		if page.Revision != Now {
-			w.request.After, w.request.Cluster = &page.Revision, cmp.Or(page.Cluster, c.servers.cluster.Load())
-		}
+		request := &api.WatchRequest{Prefix: prefix, After: &first.Revision, Cluster: cmp.Or(first.Cluster, c.servers.cluster.Load())}
+		w := watch{client: c, request: request, yield: yield}
 		if _, err := c.retryAtAnyServer(ctx, func(s *server) (*api.Answer, error) { return nil, w.run(ctx, s) }); err != nil && !w.stopped {
 			yield(Event{}, err)
 		}
@@ -67,7 +71,7 @@ func (w *watch) run(ctx context.Context, s *server) error {
 		if err != nil {
 			return w.errorOf(err)
 		}
-		if w.request.After == nil || response.GetRevision() > w.request.GetAfter() {
+		if response.GetRevision() > w.request.GetAfter() {
 			w.forgotten = 0 // this server has the changes that follow, and does not just wait for them
 		}
 		w.client.servers.confirmCluster(response.GetCluster())

@@ -69,3 +69,17 @@ func TestAnOperatorsRequestDoesNotReachAnotherCluster(t *testing.T) {
 		t.Errorf("the other cluster has %d members left, %v", len(status.Members), err)
 	}
 }
+
+func TestAWatchFromNowDoesNotFollowAnotherCluster(t *testing.T) {
+	t.Parallel()
+	other := startCluster(t, 0)
+	pinned := newClient(t, &client.Config{Servers: []string{other.Services[other.Leader()].Address()}, Cluster: 8})
+	ctx, cancel := context.WithTimeout(t.Context(), servicetest.Timeout)
+	defer cancel()
+	for event, err := range pinned.Watch(ctx, "", client.Now) {
+		if reasonOf(err) != "WRONG_CLUSTER" {
+			t.Errorf("got %v, %v", event, err)
+		}
+		break
+	}
+}
