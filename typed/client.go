@@ -1,8 +1,10 @@
 package typed
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/driftless-raft/driftless/client"
@@ -26,6 +28,9 @@ func Query[Answer any](ctx context.Context, c *client.Client, question any, fres
 
 func call[Out any](in any, send func([]byte) ([]byte, error)) (none Out, err error) {
 	request, err := json.Marshal(in)
+	if err == nil && hasReplacedBytes(request) {
+		err = errors.New("a string is not UTF-8, and JSON would change it: use []byte")
+	}
 	if err != nil {
 		return none, fmt.Errorf("typed: nothing was sent: %w", err)
 	}
@@ -34,6 +39,11 @@ func call[Out any](in any, send func([]byte) ([]byte, error)) (none Out, err err
 		return none, err
 	}
 	return Decode[Out](reply)
+}
+
+// hasReplacedBytes reports whether [json.Marshal] has replaced bytes of a string. It escapes U+FFFD only then.
+func hasReplacedBytes(encoded []byte) bool {
+	return bytes.Contains(bytes.ReplaceAll(encoded, []byte(`\\`), nil), []byte(`\ufffd`))
 }
 
 // Decode returns the result or the [RejectionError] that a [Machine] has answered with, for tests that see its bytes.
