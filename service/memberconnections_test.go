@@ -5,11 +5,17 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync"
 	"testing"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/internal/memnet"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
 )
 
 // A failingServer loses its power while it handles a request.
@@ -119,4 +125,52 @@ func TestASilentMemberIsGivenUpWhileThereIsTimeToTryAnother(t *testing.T) {
 	if _, err := m.connect(ctx, listener.Addr().String()); err == nil || ctx.Err() != nil {
 		t.Errorf("%v, %v", err, ctx.Err())
 	}
+}
+
+func TestConnectionsAreKeptUpToALimitAndUntilTheyAreClosed(t *testing.T) {
+	m := newConnections(nil, grpc.WithContextDialer(memnet.New().Dialer(memcluster.ClientHost)))
+	at := func(id raft.ID) *grpc.ClientConn {
+		connection, err := m.at(memcluster.Address(id))
+		mustSucceed(t, err)
+		return connection
+	}
+	first := at(1)
+	for id := range raft.ID(connectionsMax) {
+		at(1 + id)
+	}
+	if at(1) != first || first.GetState() == connectivity.Shutdown {
+		t.Errorf("within the limit the first connection is not kept: it is %v", first.GetState())
+	}
+	at(connectionsMax + 1)
+	second := at(1)
+	if first.GetState() != connectivity.Shutdown || second.GetState() == connectivity.Shutdown {
+		t.Errorf("beyond the limit the old connection is %v, and the new one %v", first.GetState(), second.GetState())
+	}
+	var users sync.WaitGroup
+	users.Go(func() { _, _ = m.at(memcluster.Address(2)) })
+	users.Go(m.close)
+	if users.Wait(); second.GetState() != connectivity.Shutdown {
+		t.Errorf("at the end a connection is %v", second.GetState())
+	}
+	expectOutcome(t, errOf(m.connect(t.Context(), memcluster.Address(1))), protocol.Stopped, "this server is about to stop")
+}
+
+func TestAServiceTellsTheStatusOfAnyAddress(t *testing.T) {
+	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
+		s, other := c.Services[1], newScriptedMember(c, 2, reporting(statusOfMember(2, 0)))
+		for address, want := range map[string]uint32{"": 1, memcluster.Address(2): 2} {
+			if got, err := s.StatusAt(c.Ctx, address); got.GetId() != want {
+				c.Errorf("at %q: %v, %v", address, got, err)
+			}
+		}
+		if _, sent := other.received(); len(sent["Status"][traceHeader]) != 1 {
+			c.Errorf("the request may be sampled: its metadata are %v", sent)
+		}
+		expectOutcome(c, errOf(s.StatusAt(c.Ctx, "%zz")), protocol.BadRequest, "%zz")
+		expectDuration(c, 0, func() {
+			expectOutcome(c, errOf(s.connections.connect(c.Ctx, memcluster.Address(3))), protocol.NoLeader, "no server can be reached at "+memcluster.Address(3))
+		})
+		c.Kill(1)
+		expectOutcome(c, errOf(s.StatusAt(c.Ctx, memcluster.Address(2))), protocol.Stopped, "about to stop")
+	})
 }

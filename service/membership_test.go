@@ -5,6 +5,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
 
@@ -24,4 +27,51 @@ func TestALearnerIsGivenUpWhenItIsSilentButNotWhileItReceivesASnapshot(t *testin
 			t.Error("a silent learner is not given up")
 		}
 	})
+}
+
+func TestARefusedChangeIsRetriedWhileItMayBecomePossible(t *testing.T) {
+	const never = time.Minute
+	voter, silentVoter := server.MemberStatus{Voter: true, Heard: true}, server.MemberStatus{Voter: true}
+	learner, silentLearner := server.MemberStatus{Learner: true, Heard: true}, server.MemberStatus{Learner: true}
+	for i, c := range []struct {
+		reason   string
+		members  []server.MemberStatus
+		progress time.Duration // for how long the last member takes entries
+		want     time.Duration
+	}{
+		{protocol.BadMembers, []server.MemberStatus{voter}, 0, 0},
+		{protocol.ChangePending, []server.MemberStatus{silentVoter}, 0, never},
+		{protocol.Busy, []server.MemberStatus{silentVoter}, 0, never},
+		{protocol.NoQuorum, []server.MemberStatus{voter, silentVoter}, 0, time.Second},
+		{protocol.NoQuorum, []server.MemberStatus{voter, silentLearner}, 0, never},
+		{protocol.NotCaughtUp, []server.MemberStatus{silentLearner, learner}, 0, 30 * time.Second},
+		{protocol.NotCaughtUp, []server.MemberStatus{voter, silentLearner}, 10 * time.Second, 40 * time.Second},
+		{protocol.NotCaughtUp, []server.MemberStatus{silentLearner, voter}, 10 * time.Second, 30 * time.Second},
+		{protocol.NotCaughtUp, []server.MemberStatus{silentVoter, learner}, 0, never},
+	} {
+		memcluster.VirtualTime(t, func(t *testing.T) {
+			var change refusedChange
+			begun, refusal := time.Now(), refuse(c.reason, "refused")
+			for time.Since(begun) < never && change.check(refusal, &server.Status{Members: c.members}, c.members) == nil {
+				if time.Sleep(time.Second / 2); time.Since(begun) <= c.progress {
+					c.members[len(c.members)-1].Match++
+				}
+			}
+			if got := time.Since(begun); got != c.want {
+				t.Errorf("case %d: %s is final after %v, want %v", i, c.reason, got, c.want)
+			}
+		})
+	}
+}
+
+func TestAVoterIsLostByItsRemovalDemotionOrReplacement(t *testing.T) {
+	member := func(id raft.ID, incarnation uint32, votes bool) server.MemberStatus {
+		return server.MemberStatus{Member: raft.Member{ID: id, Incarnation: incarnation}, Voter: votes}
+	}
+	now := []server.MemberStatus{member(1, 1, true), member(2, 1, false)}
+	for wanted, want := range map[server.MemberStatus]bool{member(1, 1, true): false, member(1, 1, false): true, member(1, 2, true): true, member(2, 1, true): true} {
+		if got := fewerVoters(now, []server.MemberStatus{wanted}); got != want {
+			t.Errorf("only %+v remains: got %t", wanted, got)
+		}
+	}
 }

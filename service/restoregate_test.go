@@ -4,13 +4,17 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/leaks"
+	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -123,4 +127,72 @@ func TestARestoredClusterRefusesBareSessionNumbers(t *testing.T) {
 	if _, why := put(t, s, "own", opened.GetId(), 1); why != "" {
 		t.Error(why)
 	}
+}
+
+func staleReadAt1(c *VirtualCluster) error {
+	return errOf(operatorAt(c, 1).values.Get(c.Ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_STALE}))
+}
+
+func TestTheGateOpensWithTheLastItemOfTheRightBackup(t *testing.T) {
+	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
+		c.Start()
+		whole := &api.BackupSummary{Items: 2, Digest: []byte{1}}
+		expectSources := func(withoutSummary string) {
+			for backup, reason := range map[*api.BackupSummary]string{
+				whole: "", nil: withoutSummary, {Items: 3, Digest: []byte{1}}: protocol.BadBackup, {Items: 2, Digest: []byte{2}}: protocol.BadBackup,
+			} {
+				expectOutcome(c, operatorAt(c, 1).values.checkSource(c.Ctx, backup), reason, "")
+			}
+		}
+		expectOutcome(c, operatorAt(c, 1).values.checkSource(c.Ctx, whole), protocol.NoCluster, "")
+		mustSucceed(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(7, 1, whole))))
+		mustSucceed(c, c.Services[1].Ready(c.Ctx))
+		expectOutcome(c, staleReadAt1(c), protocol.Restoring, "has 0 of 2 keys")
+		restoreKey(c.T, c.Services[1], whole, "a")
+		c.Restart(1)
+		mustSucceed(c, c.Services[1].Ready(c.Ctx))
+		expectOutcome(c, staleReadAt1(c), protocol.Restoring, "has 1 of 2 keys")
+		expectOutcome(c, errOf(operatorAt(c, 1).Add(c.Ctx, absentLearner(2))), protocol.Restoring, "")
+		expectSources(protocol.BadBackup)
+		expectDataFile(c, restoreFile, `{"cluster":7,"items":2,"digest":"AQ==","complete":false}`)
+		restoreKey(c.T, c.Services[1], whole, "b")
+		mustSucceed(c, staleReadAt1(c))
+		expectSources("")
+		expectDataFile(c, restoreFile, `{"cluster":7,"items":2,"digest":"AQ==","complete":true}`)
+	})
+}
+
+func TestOnlyAnIncompleteRestoreOfItsClusterKeepsAServerFromStaleReads(t *testing.T) {
+	WithServices(t, 2, shortLog, func(c *VirtualCluster) {
+		c.Start(1)
+		mustSucceed(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(7, 2, nil))))
+		mustSucceed(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(7, 2, &api.BackupSummary{Items: 1})))) // too late
+		mustSucceed(c, staleReadAt1(c))
+		mustSucceed(c, operatorAt(c, 1).values.checkSource(c.Ctx, &api.BackupSummary{Items: 5}))
+		for record, reason := range map[string]string{
+			`{"cluster":8,"items":1}`: "", `{"cluster":7,"items":1,"complete":true}`: "",
+			`{"cluster":7,"items":1}`: protocol.NoLeader, // the restore may have ended at the others
+		} {
+			mustSucceed(c, os.WriteFile(filepath.Join(c.Directory(1), restoreFile), []byte(record), 0o600))
+			c.Restart(1)
+			expectOutcome(c, staleReadAt1(c), reason, "")
+		}
+	})
+}
+
+func TestARecordOfARestoreThatCantBeReadOrWrittenIsAnError(t *testing.T) {
+	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
+		name := filepath.Join(c.Directory(1), restoreFile)
+		mustSucceed(c, os.MkdirAll(name, 0o700))
+		expectOutcome(c, c.TryStart(1), "", restoreFile+" can't be read: read ")
+		mustSucceed(c, os.Rename(name, name+".part"))
+		mustSucceed(c, os.WriteFile(name, []byte("{"), 0o600))
+		expectOutcome(c, c.TryStart(1), "", restoreFile+" can't be read: unexpected end of JSON input; delete it if")
+		mustSucceed(c, os.Remove(name))
+		c.Start()
+		expectOutcome(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(memcluster.ID, 1, &api.BackupSummary{}))), protocol.Internal, restoreFile+" can't be written")
+		if time.Sleep(time.Second); c.Status(1).Identity.Cluster != 0 {
+			c.Errorf("the server has become %+v", c.Status(1).Identity)
+		}
+	})
 }

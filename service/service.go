@@ -280,7 +280,7 @@ func (s *Service) Close(ctx context.Context) error {
 	s.closing.Do(func() {
 		s.closeErr = s.server.Close(ctx)
 		s.cancel()
-		if c := s.cluster.config; ctx.Err() == nil && s.closeErr == nil && s.server.Wait() == nil {
+		if c := s.cluster.config; ctx.Err() == nil && s.closeErr == nil {
 			if err := s.cluster.values.saveEvents(c.Server.Directory, c.Events); err != nil {
 				s.logger.WarnContext(ctx, "recent changes can't be saved for watchers", "error", err)
 			}

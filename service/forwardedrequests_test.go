@@ -1,0 +1,183 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
+
+func meantFor(ctx context.Context, address string) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, protocol.ForMetadata, address)
+}
+
+// firstOfBackup returns the error of the first response of a stream.
+func firstOfBackup(ctx context.Context, operator api.ClusterClient) error {
+	backup, err := operator.Backup(ctx, &api.BackupRequest{})
+	if err != nil {
+		return err
+	}
+	return errOf(backup.Recv())
+}
+
+func TestARequestIsAnsweredByTheServerThatItIsFor(t *testing.T) {
+	withLeader1(t, 2, func(c *VirtualCluster) {
+		c.Start(3)
+		leader, follower, empty := api.NewClusterClient(c.Dial(1)), api.NewClusterClient(c.Dial(2)), api.NewClusterClient(c.Dial(3))
+		for _, ask := range []struct {
+			at      api.ClusterClient
+			address string
+			want    uint32
+		}{
+			{leader, protocol.ForLeader, 1},
+			{leader, memcluster.Address(2), 2},
+			{follower, protocol.ForLeader, 1},
+			{follower, memcluster.Address(1), 1},
+			{empty, protocol.ForLeader, 0},
+			{empty, memcluster.Address(3), 0},
+		} {
+			if got, err := ask.at.Status(meantFor(c.Ctx, ask.address), &api.StatusRequest{}); err != nil || got.GetId() != ask.want {
+				c.Errorf("for %s: %v, %v, want server %d", ask.address, got, err, ask.want)
+			}
+		}
+		if open := c.Network.Open(memcluster.Host(1), memcluster.Address(1)); open != 0 {
+			c.Errorf("the leader has %d connections to itself", open)
+		}
+		expectRefusal := func(address, reason, message string) {
+			expectOutcome(c, errOf(follower.Status(meantFor(c.Ctx, address), &api.StatusRequest{})), reason, message)
+			expectOutcome(c, firstOfBackup(meantFor(c.Ctx, address), follower), reason, message)
+		}
+		expectRefusal(memcluster.Address(3), protocol.NoLeader, `no member of the cluster serves clients at "192.0.2.3:7400"`)
+		c.Kill(1)
+		time.Sleep(2 * time.Second)
+		expectRefusal(protocol.ForLeader, protocol.NoLeader, "no leader is known")
+		expectRefusal(memcluster.Address(1), protocol.NoLeader, "no server can be reached")
+		stopServer(c, 2)
+		expectRefusal(memcluster.Address(1), protocol.Stopped, "")
+	})
+}
+
+func TestAForwardedRequestNamesItsClusterAndReturnsTheMembersError(t *testing.T) {
+	withLeader1(t, 2, func(c *VirtualCluster) {
+		member, operator, ctx := newScriptedMember(c, 1, nil), api.NewClusterClient(c.Dial(2)), meantFor(c.Ctx, protocol.ForLeader)
+		for _, step := range []struct {
+			err             error
+			reason, message string
+		}{
+			{status.Error(codes.Unavailable, "reset"), protocol.OutcomeUnknown, "the answer was lost: reset"},
+			{status.Error(codes.Unimplemented, "too new"), "", "too new"},
+			{refuse(protocol.Busy, "not now"), protocol.Busy, "not now"},
+		} {
+			member.follow(failingWith(step.err))
+			expectOutcome(c, errOf(operator.Promote(ctx, &api.PromoteRequest{})), step.reason, step.message)
+		}
+		expectOutcome(c, firstOfBackup(ctx, operator), protocol.Busy, "not now")
+		_, sent := member.received()
+		for _, method := range []string{"Promote", "Backup"} {
+			if md := sent[method]; !slices.Equal(md[protocol.ClusterMetadata], []string{"0000000000000007"}) || md[protocol.ForMetadata] != nil {
+				c.Errorf("%s has the metadata %v", method, md)
+			}
+		}
+	})
+}
+
+func TestAStreamThatTheMemberCantTakeEndsWithTheCause(t *testing.T) {
+	withLeader1(t, 2, func(c *VirtualCluster) {
+		newScriptedMember(c, 1, nil, grpc.MaxHeaderListSize(1))
+		expectOutcome(c, firstOfBackup(meantFor(c.Ctx, protocol.ForLeader), api.NewClusterClient(c.Dial(2))), "", "header list size")
+	})
+}
+
+func TestOnlyRequestsThatNeedTheLeaderEndWhenItIsReplaced(t *testing.T) {
+	withLeader1(t, 2, func(c *VirtualCluster) {
+		newScriptedMember(c, 1, neverAnswering)
+		operator, ctx := api.NewClusterClient(c.Dial(2)), meantFor(limitedTo(c, 4*time.Second), memcluster.Address(1))
+		promote := func() error { return errOf(operator.Promote(ctx, &api.PromoteRequest{})) }
+		ofLeader, snapshot := inBackground(promote), inBackground(func() error { return errOf(operator.Snapshot(ctx, &api.SnapshotRequest{})) })
+		expectTransfer(c, 1, 2, 2)
+		ofFollower := inBackground(promote)
+		expectOutcome(c, <-ofLeader, protocol.OutcomeUnknown, "the answer was lost: 192.0.2.1:7400 does not answer, and the server at 192.0.2.2:7400 leads now")
+		for _, err := range []error{<-snapshot, <-ofFollower} {
+			if status.Code(err) != codes.DeadlineExceeded {
+				c.Errorf("got %v, want the client's deadline", err)
+			}
+		}
+	})
+}
+
+func TestNeitherALateAnswerNorTheClientsCancellationIsALostAnswer(t *testing.T) {
+	withLeader1(t, 2, func(c *VirtualCluster) {
+		late := func(ctx context.Context, _ string, _, _ any, _ *grpc.ClientConn, _ grpc.UnaryInvoker, _ ...grpc.CallOption) error {
+			<-ctx.Done()
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				return status.FromContextError(ctx.Err()).Err()
+			}
+			return nil // the answer has arrived just as the leader was given up
+		}
+		connections := newConnections(nil, grpc.WithContextDialer(c.Network.Dialer(memcluster.Host(2))), grpc.WithUnaryInterceptor(late))
+		defer connections.close()
+		forward := func(timeout time.Duration) error {
+			ctx := metadata.NewIncomingContext(limitedTo(c, timeout), metadata.Pairs(protocol.ForMetadata, protocol.ForLeader))
+			forwarder := grpcForwarder{values: operatorAt(c, 2).values, connections: connections}
+			return errOf(forwarder.unary(ctx, nil, &grpc.UnaryServerInfo{FullMethod: api.Cluster_Promote_FullMethodName}, nil))
+		}
+		expectOutcome(c, forward(time.Millisecond), "", "deadline exceeded")
+		answered := inBackground(func() error { return forward(10 * time.Second) })
+		expectTransfer(c, 1, 2, 2)
+		mustSucceed(c, <-answered)
+	})
+}
+
+func TestAForwardedStreamEndsWithItsLastMessageOrWithTheServer(t *testing.T) {
+	withLeader1(t, 2, func(c *VirtualCluster) {
+		connection, ctx := c.Dial(2), meantFor(limitedTo(c, time.Second), protocol.ForLeader)
+		saved := kv.New(1)
+		command, _ := kv.Put("key", nil)
+		saved.Apply(1, command)
+		backup := make([]byte, saved.SnapshotBytes())
+		saved.Save(backup)
+		upload, err := api.NewClusterClient(connection).Restore(ctx)
+		mustSucceed(c, err)
+		mustSucceed(c, errors.Join(upload.Send(&api.RestoreRequest{Piece: backup[:5]}), upload.Send(&api.RestoreRequest{Piece: backup[5:]})))
+		if got, err := upload.CloseAndRecv(); got.GetRestored() != 1 {
+			c.Errorf("%v, %v", got, err)
+		}
+		watch, err := api.NewKeyValueClient(connection).Watch(ctx, &api.WatchRequest{})
+		mustSucceed(c, err)
+		mustSucceed(c, errOf(watch.Recv()))
+		stopServer(c, 2)
+		expectOutcome(c, errOf(watch.Recv()), protocol.Stopped, "")
+	})
+}
+
+// A refusingStream has some messages, and takes none.
+type refusingStream struct{ unread int }
+
+func (s *refusingStream) RecvMsg(any) error {
+	if s.unread == 0 {
+		return io.EOF
+	}
+	s.unread--
+	return nil
+}
+
+func (*refusingStream) SendMsg(any) error { return io.ErrClosedPipe }
+
+func TestForwardingEndsWithTheFirstMessageThatCantBeSent(t *testing.T) {
+	stream := &refusingStream{unread: 3}
+	if err := copyMessages(stream, stream); !errors.Is(err, io.ErrClosedPipe) || stream.unread != 2 {
+		t.Errorf("%v, with %d messages unread", err, stream.unread)
+	}
+}

@@ -1,0 +1,130 @@
+package service
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
+
+func expectLogged(c *VirtualCluster, id raft.ID, text string, times int) {
+	c.Helper()
+	if got := c.Logged(id).Lines(text); len(got) != times {
+		c.Errorf("server %d has logged %q, want %d times %q", id, got, times, text)
+	}
+}
+
+func TestAStoreWarnsOnceEachTimeItReachesFourFifthsOfItsQuota(t *testing.T) {
+	for quota, each := range map[int64]int{1000: 1, -1: 0} {
+		WithCluster(t, 1, shortLogAnd(func(config *Config) { config.QuotaBytes = quota }), func(c *VirtualCluster) {
+			putKeys(c.T, c.Services[1], "k")
+			values := operatorAt(c, 1).values
+			overhead := values.machine.storedBytes.Load()
+			for _, step := range []struct{ stored, warnings int }{{799, 0}, {800, 1}, {799, 1}, {800, 2}} {
+				mustSucceed(c, errOf(values.Put(c.Ctx, &api.PutRequest{Key: "k"})))
+				mustSucceed(c, errOf(values.Put(c.Ctx, &api.PutRequest{Key: "k", Value: make([]byte, int64(step.stored)-overhead)})))
+				time.Sleep(2 * monitorInterval)
+				expectLogged(c, 1, "near its quota", each*step.warnings)
+			}
+			expectLogged(c, 1, `level=WARN msg="the store is near its quota" stored_bytes=800 quota_bytes=1000`, 2*each)
+		})
+	}
+}
+
+func TestSavedChangesAreFreedOnceNewerOnesHaveReplacedThem(t *testing.T) {
+	WithCluster(t, 1, shortLogAnd(func(config *Config) { config.Events = 1 }), func(c *VirtualCluster) {
+		saved := &operatorAt(c, 1).values.saved
+		saved.Store(&savedWatchHistory{cluster: memcluster.ID, events: []kv.Event{{Item: kv.Item{Revision: 1}}}})
+		putKeys(c.T, c.Services[1], "a", "b", "c")
+		if time.Sleep(monitorInterval); saved.Load() != nil {
+			c.Errorf("%+v is still in memory", saved.Load())
+		}
+	})
+}
+
+func TestAServerReportsItsRemovalUntilItHasALeaderAgain(t *testing.T) {
+	withLeader1(t, 2, func(c *VirtualCluster) {
+		leader := newScriptedMember(c, 1, reporting(statusOfMember(1, 1, 1, 2)))
+		expectRemoved := func(want bool, warnings int) {
+			time.Sleep(2 * monitorInterval)
+			if got, err := operatorAt(c, 2).Status(c.Ctx, nil); err != nil || got.GetRemoved() != want {
+				c.Errorf("%v, %v, want removed: %t", got, err, want)
+			}
+			expectLogged(c, 2, `level=WARN msg="this server was removed from its cluster, or replaced`, warnings)
+		}
+		c.Kill(1)
+		expectRemoved(false, 0)
+		leader.follow(reporting(statusOfMember(1, 1, 1)))
+		expectRemoved(true, 1)
+		c.Start(1)
+		mustSucceed(c, c.Services[2].Ready(c.Ctx))
+		expectRemoved(false, 1)
+	})
+}
+
+// ownStatusAmong returns the status of server 1, which knows no leader, in a cluster with others.
+func ownStatusAmong(others ...raft.ID) *server.Status {
+	self := raft.Member{ID: 1, Incarnation: 101}
+	own := &server.Status{Identity: raft.Identity{Cluster: memcluster.ID, Self: self}, Commit: 100}
+	own.Members = []server.MemberStatus{{Member: self, ClientAddress: memcluster.Address(1), Voter: true}}
+	for _, id := range others {
+		own.Members = append(own.Members, server.MemberStatus{Member: raft.Member{ID: id, Incarnation: 100 + uint32(id)}, ClientAddress: memcluster.Address(id), Voter: true})
+	}
+	return own
+}
+
+func TestOnlyACurrentLeaderOfItsClusterCanTellAServerOfItsRemoval(t *testing.T) {
+	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
+		second, third := newScriptedMember(c, 2, nil), newScriptedMember(c, 3, nil)
+		newScriptedMember(c, 4, reporting(statusOfMember(4, 4, 4)))
+		own := ownStatusAmong(9, 2, 3)
+		own.Members[1].ClientAddress = ""
+		leaderless := reporting(statusOfMember(3, 0, 3, 4))
+		without := func(change func(*api.StatusResponse)) memberScript {
+			return reporting(changedStatus(statusOfMember(2, 2, 2, 3), change))
+		}
+		for name, step := range map[string]struct {
+			second, third memberScript
+			want          bool
+		}{
+			"the leader lacks it":        {without(func(*api.StatusResponse) {}), leaderless, true},
+			"the leader has it":          {reporting(statusOfMember(2, 2, 1, 2)), leaderless, false},
+			"the change is in progress":  {without(func(s *api.StatusResponse) { s.Settled = false }), leaderless, false},
+			"the leader knows less":      {without(func(s *api.StatusResponse) { s.Commit-- }), leaderless, false},
+			"it is of another cluster":   {without(func(s *api.StatusResponse) { s.Cluster++ }), leaderless, false},
+			"the first does not answer":  {neverAnswering, reporting(statusOfMember(3, 3, 3)), true},
+			"the leader is a new member": {reporting(statusOfMember(2, 4, 2, 4)), leaderless, true},
+			"each names the other":       {reporting(statusOfMember(2, 3, 2, 3)), reporting(statusOfMember(3, 2, 2, 3)), false},
+		} {
+			second.follow(step.second)
+			third.follow(step.third)
+			before, _ := second.received()
+			got := c.Services[1].isRemoved(c.Ctx, own)
+			if after, _ := second.received(); got != step.want || after["Status"] != before["Status"]+1 {
+				c.Errorf("%s: removed: %t, after %d requests to server 2", name, got, after["Status"]-before["Status"])
+			}
+		}
+	})
+}
+
+func TestTheSearchForALeaderEndsAfterTwiceTheMaximumOfMembers(t *testing.T) {
+	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
+		asked := 0
+		for id := raft.ID(2); id <= 2*raft.MaxMembers+2; id++ {
+			newScriptedMember(c, id, func(context.Context, string, proto.Message) (proto.Message, error) {
+				asked++
+				return statusOfMember(id, id+1, id+1), nil
+			})
+		}
+		if removed := c.Services[1].isRemoved(c.Ctx, ownStatusAmong(2)); removed || asked != 2*raft.MaxMembers {
+			c.Errorf("removed: %t, after %d requests", removed, asked)
+		}
+	})
+}
