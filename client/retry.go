@@ -44,9 +44,12 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 		case last.overloaded():
 			c.servers.found(s, searching)
 			overload = min(2*overload, time.Second)
-			_ = pause(ctx, overload/2+rand.N(overload)) // the loop ends with the context
+			_ = pause(ctx, overload/2+rand.N(overload))
 		default:
 			c.servers.failed(ctx, s, searching, last)
+		}
+		if ctx.Err() != nil { // during the pause: another attempt could take effect, and would hide the reason of this one
+			return nil, gaveUp(context.Cause(ctx), last, unknown)
 		}
 	}
 }

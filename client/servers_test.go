@@ -1,6 +1,11 @@
 package client
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
 
 // Other callers advance the rotation, too, and may bring it back to the same server.
 func TestAServerThatHasJustFailedIsNotTriedNext(t *testing.T) {
@@ -22,5 +27,69 @@ func TestAServerThatHasJustFailedIsNotTriedNext(t *testing.T) {
 		if next, err := c.servers.next(failed); next == failed || err != nil {
 			t.Errorf("%s again, %v", next.address, err)
 		}
+	}
+}
+
+func TestAServerThatCannotBeReachedIsSkipped(t *testing.T) {
+	inVirtualTime(t, func(_ *testing.T, f *fakeCluster) {
+		f.start("a")
+		f.start("b")
+		c := f.client("a", "down", "b")
+		for range 4 {
+			c.Get(f.ctx, "key", Stale(0))
+		}
+		f.expect("0s a get, 10ms b get, 10ms a get, 10ms b get")
+	})
+}
+
+func TestOnlyAnotherServerOfTheSameClusterCanNameANewLeader(t *testing.T) {
+	for name, c := range map[string]struct {
+		config       Config // a is silent
+		leader, want string
+	}{
+		"a new leader":            {Config{Servers: []string{"a", "b"}, Cluster: 7}, "c", "c"},
+		"the same leader":         {Config{Servers: []string{"a", "b"}, Cluster: 7}, "a", ""},
+		"the cluster is unknown":  {Config{Servers: []string{"a", "b"}}, "c", "c"},
+		"another cluster":         {Config{Servers: []string{"a", "b"}, Cluster: 9}, "c", ""},
+		"no other server":         {Config{Servers: []string{"a"}}, "c", ""},
+		"the other one is silent": {Config{Servers: []string{"a", "down"}}, "c", ""},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
+			f.start("a").leader, f.start("b").leader = c.leader, c.leader
+			client := f.clientWith(&c.config)
+			a := f.known(client, "a")
+			if got := client.servers.replacement(f.ctx, a); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+			client.Close()
+			if got := client.servers.replacement(f.ctx, a); got != "" {
+				t.Errorf("a closed client got %q", got)
+			}
+		})
+	}
+}
+
+func TestManyGoroutinesMayUseAndAddServers(t *testing.T) {
+	f := newFakeCluster(t)
+	c := f.clientWith(&Config{Servers: []string{"a", "b"}, Cluster: 7})
+	s, a, added := &c.servers, f.known(c, "a"), 0
+	add := func() {
+		added++
+		s.at(fmt.Sprint("server", added))
+	}
+	find := func() {
+		s.search.searching <- struct{}{}
+		s.found(a, true)
+	}
+	fail := func() { s.failed(t.Context(), a, false, &Error{}) }
+	concurrently(add, func() { s.next(nil) }, func() { s.connected() }, func() { s.count() }, func() { s.candidate() })
+	concurrently(find, fail, func() { s.candidate() }, func() {
+		_, searching, _ := s.leader(t.Context())
+		s.endSearch(searching)
+	})
+	concurrently(func() { s.confirmCluster(7) }, func() { s.checkCluster(a, &Error{Reason: protocol.WrongCluster, cluster: 9}) })
+	concurrently(add, func() { s.close() })
+	if got := s.count(); got != 2+added {
+		t.Errorf("%d servers are known, want %d", got, 2+added)
 	}
 }

@@ -43,7 +43,7 @@ func (c *Client) WatchAfter(ctx context.Context, prefix string, page Page) iter.
 		}
 		request := &api.WatchRequest{Prefix: prefix, After: &first.Revision, Cluster: cmp.Or(first.Cluster, c.servers.cluster.Load())}
 		w := watch{client: c, request: request, yield: yield}
-		if _, err := c.retryAtAnyServer(ctx, func(s *server) (*api.Answer, error) { return nil, w.run(ctx, s) }); err != nil && !w.stopped {
+		if _, err := c.retryAtAnyServer(ctx, func(s *server) (*api.Answer, error) { return nil, w.run(ctx, s) }); err != nil {
 			yield(Event{}, err)
 		}
 	}
@@ -54,8 +54,7 @@ type watch struct {
 	client    *Client
 	request   *api.WatchRequest // where to continue
 	yield     func(Event, error) bool
-	stopped   bool // by the caller
-	forgotten int  // servers in a row that no longer remember the next change
+	forgotten int // servers in a row that no longer remember the next change
 }
 
 // run watches at one server, and returns nil when the caller stops.
@@ -77,7 +76,6 @@ func (w *watch) run(ctx context.Context, s *server) error {
 		w.client.servers.confirmCluster(response.GetCluster())
 		for _, event := range response.GetEvents() {
 			if !w.yield(Event{itemOf(event.GetItem()), event.GetDeleted()}, nil) {
-				w.stopped = true
 				return nil
 			}
 		}

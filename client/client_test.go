@@ -1,0 +1,145 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+func TestABadConfigurationIsRefusedWithItsRemedy(t *testing.T) {
+	const badProxy = "driftless: the proxy must be none, or a URL such as http://proxy.example.com:3128"
+	for _, c := range []struct {
+		config Config
+		want   string
+	}{
+		{Config{}, "driftless: Config.Servers is empty: name at least one server"},
+		{Config{Servers: []string{"a", "%"}}, `driftless: "%" is not a server's address: `},
+		{Config{Servers: []string{"a"}, Proxy: "%"}, badProxy},
+		{Config{Servers: []string{"a"}, Proxy: "http://"}, badProxy},
+		{Config{Servers: []string{"a"}, Proxy: "socks5://proxy"}, badProxy},
+	} {
+		if client, err := New(&c.config); client != nil || err == nil || !strings.HasPrefix(err.Error(), c.want) {
+			t.Errorf("%+v: got %v, want %q", c.config, err, c.want)
+		}
+	}
+}
+
+func TestAClientWithTLSSendsNothingInPlaintext(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.start("a")
+		c := f.clientWith(&Config{Servers: []string{"a"}, TLS: &tls.Config{CurvePreferences: []tls.CurveID{tls.X25519}}})
+		if _, _, err := c.Get(f.within(time.Millisecond), "key", Linearizable); err == nil || !strings.Contains(err.Error(), "handshake") {
+			t.Errorf("got %v", err)
+		}
+		f.expect("")
+	})
+}
+
+func TestCloseEndsWaitingRequestsAndRefusesLaterOnes(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.start("a").refuse = always(errSilent)
+		c := f.client("a")
+		requests := map[string]func() error{
+			"a put":       func() error { _, err := c.Put(f.ctx, "key", nil); return err },
+			"a get":       func() error { _, _, err := c.Get(f.ctx, "key", Linearizable); return err },
+			"a stale get": func() error { _, _, err := c.Get(f.ctx, "key", Stale(0)); return err },
+		}
+		var callers sync.WaitGroup
+		callAll := func() {
+			for name, request := range requests {
+				callers.Go(func() {
+					if err := request(); !errors.Is(err, ErrClosed) {
+						t.Errorf("%s: %v", name, err)
+					}
+				})
+			}
+		}
+		callAll()
+		synctest.Wait()
+		if err := c.Close(); err != nil {
+			t.Error(err)
+		}
+		callers.Wait()
+		requests["At"] = func() error { _, err := c.At("b"); return err }
+		requests["Member"] = func() error { _, err := c.Member("b"); return err }
+		callAll()
+		callers.Wait()
+		if err := c.Close(); status.Code(err) != codes.Canceled {
+			t.Errorf("a second Close: %v", err)
+		}
+	})
+}
+
+func TestCloseWaitsForTheClientsGoroutines(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		c := f.client("a")
+		c.tasks.Go(func() { time.Sleep(time.Second) })
+		c.Close()
+		if waited := time.Since(f.begun); waited != time.Second {
+			t.Errorf("Close returned after %v", waited)
+		}
+	})
+}
+
+func TestAnOperatorsRequestNamesTheClusterOfTheFirstServer(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.start("a").refuse = always(redirectTo("b"))
+		f.start("b")
+		if err := f.client("a").Cluster(f.ctx, func(service api.ClusterClient) error {
+			_, err := service.Transfer(f.ctx, &api.TransferRequest{})
+			return err
+		}); err != nil {
+			t.Error(err)
+		}
+		for i, r := range f.expect("0s a status, 0s a transfer, 0s b transfer") {
+			if want := []string{"", "0000000000000007", "0000000000000007"}[i]; r.cluster != want {
+				t.Errorf("%s names cluster %q, want %q", r.summary, r.cluster, want)
+			}
+		}
+	})
+}
+
+func TestAnOperatorsRequestHasAnUnknownOutcomeOnlyIfItMayHaveArrived(t *testing.T) {
+	lost := status.Error(codes.Unavailable, "lost")
+	for name, c := range map[string]struct {
+		running string // the request is for a
+		member  bool
+		err     error
+		unknown bool
+	}{
+		"the answer is lost":             {"a", false, lost, true},
+		"the server does not know":       {"a", false, refused(protocol.OutcomeUnknown, 0), true},
+		"the server refuses":             {"a", false, refused(protocol.Busy, time.Second), false},
+		"the server has no such method":  {"a", false, status.Error(codes.Unimplemented, ""), false},
+		"the server can't be reached":    {"b", false, lost, false},
+		"another member has forwarded":   {"b", true, lost, true},
+		"no other member can be reached": {"c", true, lost, false},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
+			f.start(c.running)
+			client := f.client("a", "b")
+			f.known(client, "b").connect(f.ctx)
+			f.known(client, "a").forwardable.Store(c.member)
+			ctx, cancel := context.WithCancel(f.ctx)
+			defer cancel()
+			err := client.Cluster(ctx, func(api.ClusterClient) error {
+				cancel()
+				return c.err
+			})
+			if failure, is := errors.AsType[*Error](err); !is || failure.Unknown != c.unknown {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}

@@ -1,0 +1,107 @@
+package client
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// playRefusals runs steps, and returns what the client does after each refusal: wait, fail, or change its cluster.
+//
+//	a:9     server a refuses, and names cluster 9
+//	a:BUSY  server a refuses with this reason
+//	ok:7    a server of cluster 7 answers
+//	3s      time passes
+func playRefusals(f *fakeCluster, c *Client, steps string) string {
+	var results []string
+	for step := range strings.FieldsSeq(steps) {
+		address, reason, isAnswer := strings.Cut(step, ":")
+		cluster, err := strconv.ParseUint(reason, 10, 64)
+		if err == nil {
+			reason = protocol.WrongCluster
+		}
+		switch {
+		case !isAnswer:
+			duration, _ := time.ParseDuration(step)
+			time.Sleep(duration)
+		case address == "ok":
+			c.servers.confirmCluster(cluster)
+		default:
+			before, failure, result := c.servers.cluster.Load(), &Error{Reason: reason, cluster: cluster, retry: time.Second}, "wait"
+			if c.servers.checkCluster(f.known(c, address), failure); failure.permanent() {
+				result = "fail"
+			}
+			if c.servers.cluster.Load() != before {
+				result = "change"
+			}
+			results = append(results, result)
+		}
+	}
+	return strings.Join(results, " ")
+}
+
+func TestAClientGivesUpItsClusterOnlyWhenNoServerOfItIsLeft(t *testing.T) {
+	for name, c := range map[string]struct {
+		servers     string // the server "down" can't be reached
+		pinned      uint64
+		steps, want string
+	}{
+		"all belong to another cluster":        {"a b", 0, "ok:7 a:9 a:9 b:9", "wait wait change"},
+		"the configuration names the cluster":  {"a b", 7, "a:9 b:9 a:9 b:9", "wait fail wait fail"},
+		"none has a cluster":                   {"a b", 0, "a:NO_CLUSTER b:NO_CLUSTER", "wait fail"},
+		"none has a cluster any more":          {"a b", 0, "ok:7 a:NO_CLUSTER b:NO_CLUSTER", "wait wait"},
+		"other refusals of a new client":       {"a", 0, "a:BUSY", "wait"},
+		"other refusals of an old client":      {"a", 0, "ok:7 a:BUSY", "wait"},
+		"a refusal names the own cluster":      {"a", 0, "ok:7 a:7", "wait"},
+		"a late refusal after a change":        {"a b", 0, "a:9 b:NO_CLUSTER", "wait wait"},
+		"the own cluster answers in between":   {"a b", 0, "ok:7 a:9 ok:7 b:9 a:9", "wait wait change"},
+		"the first cluster answers in between": {"a b", 7, "a:9 ok:7 b:9", "wait wait"},
+		"another cluster answers in between":   {"a b", 0, "ok:7 a:9 ok:9 b:9", "wait change"},
+		"a server of 0.6.0 answers in between": {"a b", 0, "a:NO_CLUSTER ok:0 b:NO_CLUSTER", "wait fail"},
+		"one was not asked for long":           {"a b", 7, "a:9 4s a:9", "wait wait"},
+		"one is down for long":                 {"a down", 7, "a:9 3s a:9 1ns a:9", "wait wait fail"},
+		"the time counts from the last answer": {"a down", 7, "a:9 ok:7 4s a:9", "wait wait"},
+		"one is down, and none has a cluster":  {"a down", 0, "a:NO_CLUSTER 4s a:NO_CLUSTER", "wait fail"},
+		"most belong to another cluster":       {"a b down", 0, "ok:7 a:9 b:9 4s a:9", "wait wait change"},
+		"half belong to another cluster":       {"a down", 0, "ok:7 a:9 4s a:9", "wait wait"},
+		"only configured servers count":        {"a down", 0, "ok:7 a:9 named:9 4s a:9", "wait wait wait"},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
+			client := f.clientWith(&Config{Servers: strings.Fields(c.servers), Cluster: c.pinned})
+			if strings.Contains(c.servers, "down") {
+				f.known(client, "down").connect(f.ctx)
+			}
+			if got := playRefusals(f, client, c.steps); got != c.want {
+				t.Errorf("after %q: got %q, want %q", c.steps, got, c.want)
+			}
+		})
+	}
+}
+
+func TestReadsFollowAReplacedClusterUnlessItIsConfigured(t *testing.T) {
+	for name, freshness := range map[string]Freshness{"linearizable": Linearizable, "stale": Stale(0)} {
+		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
+			a := f.start("a")
+			c := f.client("a")
+			f.get(c)
+			a.cluster = 0x19
+			for range 2 {
+				if _, _, err := c.Get(f.ctx, "key", freshness); err != nil {
+					t.Error(err)
+				}
+			}
+			var named []string
+			for _, r := range f.received() {
+				named = append(named, r.cluster)
+			}
+			if got, want := strings.Join(named, " "), "0 7 0 25"; got != want {
+				t.Errorf("the requests name the clusters %s, want %s", got, want)
+			}
+			_, _, err := f.clientWith(&Config{Servers: []string{"a"}, Cluster: 7}).Get(f.ctx, "key", freshness)
+			expectFailure(t, err, protocol.WrongCluster, "wrong_cluster")
+		})
+	}
+}

@@ -1,0 +1,42 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+func TestTheDetailsOfAServersErrorAreUnderstood(t *testing.T) {
+	const code = codes.FailedPrecondition
+	foreign, _ := status.New(code, "foreign").WithDetails(&errdetails.ErrorInfo{Domain: "other", Reason: protocol.Busy})
+	own := Error{Reason: protocol.Busy, Message: "own", Unknown: true}
+	for err, want := range map[error]Error{
+		redirectTo("b"):                     {Reason: protocol.NotLeader, Message: "not_leader", code: code, retry: time.Millisecond, leader: "b"},
+		refused(protocol.OutcomeUnknown, 0): {Reason: protocol.OutcomeUnknown, Message: "outcome_unknown", code: code, Unknown: true},
+		foreign.Err():                       {Message: "foreign", code: code},
+		fmt.Errorf("wrapped: %w", &own):     own,
+
+		refused(protocol.WrongCluster, 0, protocol.ServerCluster, "00ff"): {Reason: protocol.WrongCluster, Message: "wrong_cluster", code: code, cluster: 255},
+	} {
+		if got := errorOf(err); *got != want {
+			t.Errorf("%v: got %#v, want %#v", err, *got, want)
+		}
+	}
+}
+
+func TestAnErrorNamesTheLastFailureAndWhatEndedTheAttempts(t *testing.T) {
+	expectFailure(t, gaveUp(context.Canceled, nil, false), "", "no server has answered (context canceled)")
+	err := gaveUp(context.DeadlineExceeded, &Error{Reason: protocol.Busy, Message: "too many"}, true)
+	expectFailure(t, err, protocol.Busy, "it may or may not have happened: too many (context deadline exceeded)")
+	if !errors.Is(err, context.DeadlineExceeded) || status.Code(err) != codes.DeadlineExceeded {
+		t.Errorf("got %#v", err)
+	}
+}

@@ -1,0 +1,100 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+func TestTheSearchFollowsRedirectsAndPausesAfterOtherFailures(t *testing.T) {
+	noLeader := refused(protocol.NoLeader, time.Millisecond)
+	for name, c := range map[string]struct {
+		a, b, c []error // the first answers of each server; the client is configured with a and b
+		want    string
+	}{
+		"a redirect":                 {[]error{redirectTo("c")}, nil, nil, "0s a get, 0s c get, 0s c get"},
+		"no leader":                  {[]error{noLeader}, []error{noLeader}, nil, "0s a get, 10ms b get, 20ms a get, 20ms a get"},
+		"a server names itself":      {[]error{redirectTo("a")}, nil, nil, "0s a get, 10ms b get, 10ms b get"},
+		"a server names no address":  {[]error{redirectTo("%")}, nil, nil, "0s a get, 10ms b get, 10ms b get"},
+		"two name each other":        {[]error{redirectTo("c")}, nil, []error{redirectTo("a")}, "0s a get, 0s c get, 10ms a get, 10ms a get"},
+		"the named one doesn't lead": {[]error{redirectTo("c")}, nil, []error{noLeader}, "0s a get, 0s c get, 10ms b get, 10ms b get"},
+		"the leader changes":         {[]error{nil, redirectTo("c")}, nil, nil, "0s a get, 0s a get, 0s c get"},
+		"the leader steps down":      {[]error{nil, noLeader}, nil, nil, "0s a get, 0s a get, 0s b get"},
+	} {
+		runInVirtualTime(t, name, func(_ *testing.T, f *fakeCluster) {
+			f.start("a").refuse, f.start("b").refuse, f.start("c").refuse = inTurn(c.a...), inTurn(c.b...), inTurn(c.c...)
+			client := f.client("a", "b")
+			f.get(client)
+			f.get(client)
+			f.expect(c.want)
+		})
+	}
+}
+
+func TestOneCallerSearchesAndThenAllOthersSendAtOnce(t *testing.T) {
+	inVirtualTime(t, func(_ *testing.T, f *fakeCluster) {
+		f.start("a").refuse = always(refused(protocol.NoLeader, time.Millisecond))
+		f.start("b").refuse = slowly(time.Millisecond)
+		c := f.client("a", "b")
+		var callers sync.WaitGroup
+		for range 3 {
+			callers.Go(func() { f.get(c) })
+		}
+		callers.Wait()
+		f.expect("0s a get, 10ms b get, 11ms b get, 11ms b get")
+	})
+}
+
+func TestCallersWaitForASearchOnlyWhileTheLeaderIsUnknown(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		c := f.client("a", "b")
+		a, searching, _ := c.servers.leader(f.ctx)
+		if _, _, err := c.servers.leader(f.within(time.Second)); !searching || !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("the first caller searches: %v; the second: %v", searching, err)
+		}
+		c.servers.found(a, searching)
+		c.servers.failed(f.ctx, f.known(c, "b"), false, errorOf(redirectTo("c"))) // an old request
+		if got, searching, err := c.servers.leader(f.ctx); got != a || searching || err != nil {
+			t.Errorf("got %v, searching: %v, %v", got, searching, err)
+		}
+		if got := c.servers.candidate(); got != a {
+			t.Errorf("a caller that has just begun to search tries %s", got.address)
+		}
+	})
+}
+
+func TestForwardingBeginsAfterAsManyFailedRedirectsAsThereAreServers(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		c := f.client("a", "b")
+		a, far := f.known(c, "a"), f.known(c, "far")
+		redirect := func(times int, searching, want bool) {
+			t.Helper()
+			for range times {
+				if searching {
+					c.servers.search.searching <- struct{}{}
+				}
+				c.servers.failed(f.ctx, a, searching, errorOf(redirectTo("far")))
+			}
+			if got := far.forwardable.Load(); got != want {
+				t.Fatalf("requests are forwarded: %v", got)
+			}
+		}
+		found := func() {
+			c.servers.search.searching <- struct{}{}
+			c.servers.found(a, true)
+		}
+		redirect(3, true, false) // it was not tried yet
+		far.connect(f.ctx)
+		redirect(3, false, false) // concurrent requests to the old leader
+		redirect(2, true, false)
+		found()
+		redirect(2, true, false)
+		redirect(1, true, true)
+		found()
+		redirect(1, true, true)
+	})
+}

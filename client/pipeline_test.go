@@ -1,0 +1,300 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/driftless-raft/driftless/api"
+)
+
+func getQuestion(key string) *api.Question {
+	return &api.Question{Request: &api.Question_Get{Get: &api.GetRequest{Key: key}}}
+}
+
+// stoppedPipeline returns a pipeline without goroutines: the test takes its messages and advances its time.
+func stoppedPipeline(s *server) *pipeline {
+	return &pipeline{server: s, wake: make(chan struct{}, 1), waiting: map[uint64]*call{}}
+}
+
+func detachedServer() *server { return &server{address: "a", servers: &servers{}} }
+
+func queue(p *pipeline, key string) *call {
+	c := &call{question: getQuestion(key), done: make(chan struct{})}
+	p.add(c)
+	return c
+}
+
+// takeMessages empties the queue, and returns the numbers of the questions in each message.
+func takeMessages(t *testing.T, p *pipeline) string {
+	t.Helper()
+	var messages [][]uint64
+	for message, _ := p.next(); message != nil && len(messages) < 10; message, _ = p.next() {
+		var request api.PipelineRequest
+		if err := (codec{}).Unmarshal(mem.BufferSlice(message), &request); err != nil {
+			t.Fatal(err)
+		}
+		var numbers []uint64
+		for _, q := range request.GetQuestions() {
+			numbers = append(numbers, q.GetNumber())
+		}
+		messages = append(messages, numbers)
+	}
+	return fmt.Sprint(messages)
+}
+
+func TestQuestionsAreBatchedUpToTheSizeOfAMessage(t *testing.T) {
+	const half = batchBytes / 2
+	p := stoppedPipeline(detachedServer())
+	for _, size := range []int{half, half, half, half + 1, 2 * batchBytes, half} {
+		if got := proto.Size(queue(p, strings.Repeat("k", size-10)).question); got != size {
+			t.Fatalf("the question has %d bytes, want %d", got, size)
+		}
+	}
+	if got, want := takeMessages(t, p), "[[1 2] [3] [4] [5] [6]]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	if slices.ContainsFunc(p.queue[:cap(p.queue)], func(c *call) bool { return c != nil }) {
+		t.Error("the queue keeps calls, and their values, from being freed")
+	}
+}
+
+func TestACallThatEndsBeforeItIsSentIsNeverSent(t *testing.T) {
+	p := stoppedPipeline(detachedServer())
+	sent, cancelled := queue(p, "key"), queue(p, "key")
+	takeMessages(t, p)
+	if !p.cancel(cancelled) || p.cancel(queue(p, "key")) || len(p.waiting) != 1 {
+		t.Errorf("cancel misreports what was sent, or %d calls wait", len(p.waiting))
+	}
+	queued := queue(p, "key")
+	p.redirect("b")
+	const text = "a does not answer, and another server leads"
+	expectFailure(t, sent.failure, "", "it may or may not have happened: "+text)
+	expectFailure(t, queued.failure, "", text)
+	queue(p, "key")
+	if got := takeMessages(t, p); got != "[[5]]" {
+		t.Errorf("sent %s", got)
+	}
+	last := queue(p, "key")
+	p.end(status.Error(codes.Unavailable, "broken"))
+	if expectFailure(t, last.failure, "", "broken"); len(p.queue) != 0 || p.add(&call{question: getQuestion("key")}) {
+		t.Errorf("a broken pipeline has %d calls in its queue", len(p.queue))
+	}
+}
+
+func TestAServerIsSuspectAfterTwoTicksAndACallTimesOutAfterThirty(t *testing.T) {
+	p := stoppedPipeline(detachedServer())
+	for range 5 {
+		p.tick()
+	}
+	c := queue(p, "key")
+	for tick := 1; tick <= 32; tick++ {
+		if tick == 11 {
+			p.lastAnswer = p.ticks // to another call
+		}
+		timedOut, suspect := p.tick()
+		if timedOut != (tick == 31) || suspect != (tick > 2 && tick <= 10 || tick > 12 && tick <= 30) {
+			t.Errorf("tick %d: timed out: %v, suspect: %v", tick, timedOut, suspect)
+		}
+	}
+	expectFailure(t, c.failure, "", "a does not answer")
+}
+
+func TestASilentLeaderIsLeftAsSoonAsAnotherServerNamesANewOne(t *testing.T) {
+	inVirtualTime(t, func(_ *testing.T, f *fakeCluster) {
+		f.start("a").refuse = always(errSilent)
+		b := f.start("b")
+		f.start("c")
+		b.leader = "a"
+		time.AfterFunc(450*time.Millisecond, func() { b.leader = "c" })
+		f.get(f.client("a", "b"))
+		f.expect("0s a get, 300ms b status, 400ms b status, 500ms b status, 500ms c get")
+	})
+}
+
+func TestAServerThatAnswersOtherCallsIsLeftOnlyAfterTheTimeout(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.start("a").refuse = inTurn(errSilent)
+		f.start("b").leader = "b"
+		c := f.client("a", "b")
+		var caller sync.WaitGroup
+		caller.Go(func() { f.get(c) })
+		time.Sleep(50 * time.Millisecond)
+		for range 16 {
+			f.known(c, "a").ask(f.ctx, "", getQuestion("key"))
+			time.Sleep(200 * time.Millisecond)
+		}
+		caller.Wait()
+		requests := slices.DeleteFunc(f.received(), func(r fakeRequest) bool { return strings.HasSuffix(r.summary, "a get") })
+		if len(requests) != 1 || requests[0].summary != "3.11s b get" {
+			t.Errorf("the other server received %v", requests)
+		}
+	})
+}
+
+func TestAnAnswerAfterItsCallHasEndedIsIgnored(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.start("a").refuse = slowly(20 * time.Millisecond)
+		c := f.client("a")
+		if _, _, err := c.Get(f.within(10*time.Millisecond), "key", Linearizable); err == nil {
+			t.Error("the first call has an answer")
+		}
+		f.get(c)
+		if got := time.Since(f.begun); got != 30*time.Millisecond {
+			t.Errorf("the second call has its answer after %v", got)
+		}
+	})
+}
+
+func TestABrokenPipelineReportsWhyAndLeavesNoGoroutines(t *testing.T) {
+	endWith := func(err error) func(api.KeyValue_PipelineServer) error {
+		return func(stream api.KeyValue_PipelineServer) error {
+			stream.Recv()
+			return err
+		}
+	}
+	for name, c := range map[string]struct {
+		address, key string
+		pipeline     func(api.KeyValue_PipelineServer) error
+		want         string
+	}{
+		"no connection":          {"down", "key", nil, "connection refused"},
+		"the stream ends":        {"a", "key", endWith(nil), "it may or may not have happened: the server has ended the connection"},
+		"the stream fails":       {"a", "key", endWith(status.Error(codes.Internal, "broken")), "it may or may not have happened: broken"},
+		"it can't be marshalled": {"a", "\xff", nil, "invalid UTF-8"},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
+			a := f.start("a")
+			a.pipeline = c.pipeline
+			client := f.client(c.address)
+			s := f.known(client, c.address)
+			if _, err := s.ask(f.ctx, "", getQuestion(c.key)); err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got %v, want %q", err, c.want)
+			}
+			client.tasks.Wait()
+			a.pipeline = nil
+			f.start("down")
+			time.Sleep(time.Second)
+			synctest.Wait()
+			if _, err := s.ask(f.ctx, "", getQuestion("key")); err != nil {
+				t.Errorf("the next call: %v", err)
+			}
+		})
+	}
+}
+
+func TestADamagedErrorInAnAnswerIsReported(t *testing.T) {
+	if err := errorIn(&api.Answer{Response: &api.Answer_Error{Error: []byte{0xff}}}); err == nil || !strings.Contains(err.Error(), "cannot parse") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// putThenReuse puts a value through a stopped pipeline until the context ends, and then changes the value.
+func putThenReuse(ctx context.Context, p *pipeline, value []byte) (returned chan struct{}) {
+	p.server.pipeline, returned = p, make(chan struct{})
+	go func() {
+		defer close(returned)
+		p.server.ask(ctx, "", &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Value: value}}})
+		value[0]++
+	}()
+	<-p.wake
+	return returned
+}
+
+// yieldUntil lets other goroutines run until a condition of a pipeline holds.
+func yieldUntil(p *pipeline, condition func() bool) {
+	for holds := false; !holds; runtime.Gosched() {
+		p.mutex.Lock()
+		holds = condition()
+		p.mutex.Unlock()
+	}
+}
+
+func TestACancelledCallDoesNotReturnWhileItsValueIsEncoded(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	p, value := stoppedPipeline(detachedServer()), []byte{0}
+	returned := putThenReuse(ctx, p, value)
+	p.next()
+	p.encoding.Lock()
+	cancel()
+	for range 1000 {
+		runtime.Gosched()
+	}
+	if value[0] != 0 {
+		t.Error("the caller has changed the value")
+	}
+	p.encoding.Unlock()
+	<-returned
+}
+
+func TestEncodingDoesNotRaceWithACallerThatReusesItsValue(t *testing.T) {
+	for range 10 {
+		ctx, cancel := context.WithCancel(t.Context())
+		p := stoppedPipeline(detachedServer())
+		returned := putThenReuse(ctx, p, []byte{0})
+		sent := make(chan string, 1)
+		go func() {
+			message, _ := p.next()
+			sent <- string(mem.BufferSlice(message).Materialize())
+		}()
+		yieldUntil(p, func() bool { return p.number == 0 || len(p.queue) == 0 })
+		cancel()
+		<-returned
+		if got := <-sent; !strings.HasSuffix(got, "\x12\x01\x00") {
+			t.Errorf("sent %q", got)
+		}
+	}
+}
+
+// answeringStream has one answer for a pipeline, and then ends.
+type answeringStream struct {
+	api.KeyValue_PipelineClient
+	answered bool
+}
+
+func (s *answeringStream) Recv() (*api.PipelineResponse, error) {
+	if s.answered {
+		return nil, errSilent
+	}
+	s.answered = true
+	return &api.PipelineResponse{Answers: []*api.Answer{{Number: 1}}}, nil
+}
+
+func TestEveryCallEndsWhileManyGoroutinesUseAPipeline(t *testing.T) {
+	p := stoppedPipeline(detachedServer())
+	cancelled := queue(p, "key")
+	var calls []*call
+	concurrently(
+		func() { calls = append(calls, queue(p, "key")) }, func() { p.cancel(cancelled) }, func() { p.next() },
+		func() { p.tick() }, func() { p.redirect("b") }, func() { p.receive(&answeringStream{}) },
+	)
+	concurrently(func() { p.end(errSilent) }, func() { p.tick() })
+	if i := slices.IndexFunc(calls, func(c *call) bool { return c.failure == nil && c.answer == nil }); i >= 0 {
+		t.Errorf("call %d has not ended", i)
+	}
+}
+
+func TestConcurrentCallersShareOnePipeline(t *testing.T) {
+	f := newFakeCluster(t)
+	f.start("a").refuse = always(errSilent)
+	c := f.client("a")
+	s := f.known(c, "a")
+	var pipelines [2]*pipeline
+	enqueue := func(i int) func() { return func() { pipelines[i], _ = s.enqueue(getQuestion("key")) } }
+	concurrently(enqueue(0), enqueue(1))
+	if c.Close(); pipelines[0] != pipelines[1] {
+		t.Error("each caller has its own")
+	}
+}

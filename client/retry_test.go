@@ -1,0 +1,156 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+func TestARequestIsRepeatedOnlyIfThatCanHelp(t *testing.T) {
+	const once, twice = "0s a transfer", "0s a transfer, 10ms a transfer"
+	for name, c := range map[string]struct {
+		err      error
+		requests string
+	}{
+		"a refusal with a delay":    {refused(protocol.NoLeader, time.Millisecond), twice},
+		"a refusal without a delay": {refused(protocol.BadRequest, 0), once},
+		"an unknown outcome":        {refused(protocol.OutcomeUnknown, 0), twice},
+		"a server without cluster":  {refused(protocol.NoCluster, 0), twice},
+		"a server of another one":   {refused(protocol.WrongCluster, 0), twice},
+		"a broken connection":       {status.Error(codes.Unavailable, ""), twice},
+		"another kind of server":    {status.Error(codes.Unimplemented, ""), once},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
+			f.start("a").refuse = inTurn(c.err)
+			err := f.clientWith(&Config{Servers: []string{"a"}, Cluster: 7}).Cluster(f.ctx, func(service api.ClusterClient) error {
+				return second(service.Transfer(f.ctx, &api.TransferRequest{}))
+			})
+			if f.expect(c.requests); (err == nil) != (c.requests == twice) {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}
+
+func TestAnOverloadedLeaderIsAskedAgainAfterGrowingPauses(t *testing.T) {
+	for reason, refusals := range map[string]int{protocol.Busy: 9, protocol.ChangePending: 9, protocol.LogFull: 4} {
+		runInVirtualTime(t, reason, func(t *testing.T, f *fakeCluster) {
+			var times []time.Time
+			_, err := f.client("a", "b").retryAtLeader(f.ctx, func(s *server) (*api.Answer, error) {
+				if times = append(times, time.Now()); s.address != "a" || len(times) > refusals {
+					return nil, nil
+				}
+				return nil, refused(reason, time.Millisecond)
+			})
+			if err != nil || len(times) != refusals+1 {
+				t.Fatalf("%d attempts at the leader: %v", len(times), err)
+			}
+			for i := range refusals {
+				mean := min(20*time.Millisecond<<i, time.Second)
+				if got := times[i+1].Sub(times[i]); got < mean/2 || got >= mean*3/2 {
+					t.Errorf("pause %d takes %v, want about %v", i, got, mean)
+				}
+			}
+		})
+	}
+}
+
+func TestAChangeFailsWhenTheLogStaysFullForASecond(t *testing.T) {
+	type refusal struct {
+		at     time.Duration
+		reason string
+	}
+	const full = protocol.LogFull
+	for name, c := range map[string]struct {
+		refusals []refusal
+		fails    bool
+	}{
+		"a second":         {[]refusal{{0, full}, {time.Second / 2, full}, {time.Second, full}}, true},
+		"less":             {[]refusal{{0, full}, {time.Second - 1, full}}, false},
+		"not all the time": {[]refusal{{0, full}, {time.Second / 2, protocol.Busy}, {time.Second, full}}, false},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
+			left := c.refusals
+			_, err := f.client("a").retryAtLeader(f.ctx, func(*server) (*api.Answer, error) {
+				if len(left) == 0 {
+					return nil, nil
+				}
+				next := left[0]
+				left = left[1:]
+				time.Sleep(next.at - time.Since(f.begun))
+				return nil, refused(next.reason, time.Millisecond)
+			})
+			if (err != nil) != c.fails || len(left) != 0 {
+				t.Errorf("got %v, with %d refusals left", err, len(left))
+			}
+		})
+	}
+}
+
+func TestAnOutcomeStaysUnknownWhateverLaterAttemptsSay(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		unknown, noLeader := refused(protocol.OutcomeUnknown, 0), refused(protocol.NoLeader, time.Millisecond)
+		f.start("a").refuse = inTurn(nil, unknown, noLeader, refused(protocol.QuotaExceeded, 0), unknown, noLeader)
+		c := f.client("a")
+		expectFailure(t, second(c.Put(f.ctx, "key", nil)), protocol.QuotaExceeded, "it may or may not have happened: quota_exceeded")
+		err := second(c.Put(f.within(15*time.Millisecond), "key", nil))
+		expectFailure(t, err, protocol.NoLeader, "it may or may not have happened: no_leader (context deadline exceeded)")
+	})
+}
+
+func TestADeadlineDuringAPauseKeepsTheReasonAndSendsNothingMore(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.start("a").refuse = inTurn(nil, refused(protocol.Busy, time.Millisecond))
+		_, err := f.client("a").Put(f.within(time.Millisecond), "key", nil)
+		expectFailure(t, err, protocol.Busy, "busy (context deadline exceeded)")
+		time.Sleep(time.Second)
+		f.expect("0s a open_session, 0s a put")
+	})
+}
+
+func TestNoAttemptBeginsAfterOneThatOutlastedTheContext(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		ctx, cancel := context.WithCancelCause(f.ctx)
+		defer cancel(nil)
+		_, err := f.client("a").retryAtLeader(ctx, func(*server) (*api.Answer, error) {
+			cancel(errSilent)
+			return nil, refused(protocol.Cancelled, 0)
+		})
+		expectFailure(t, err, protocol.Cancelled, "cancelled (no answer)")
+	})
+}
+
+func TestAStaleReadPausesAsLongAsTheServerAsks(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.start("a").refuse = always(refused(protocol.NoLeader, time.Millisecond))
+		f.start("b").refuse = always(refused(protocol.Restoring, 50*time.Millisecond))
+		_, _, err := f.client("a", "b").Get(f.within(65*time.Millisecond), "key", Stale(0))
+		expectFailure(t, err, protocol.NoLeader, "no_leader (context deadline exceeded)")
+		f.expect("0s a get, 10ms b get, 60ms a get")
+	})
+}
+
+func TestAStaleReadChangesItsServerAlthoughOtherCallersRotateToo(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		c := f.client("a", "b")
+		var asked []string
+		_, err := c.retryAtAnyServer(f.ctx, func(s *server) (*api.Answer, error) {
+			if asked = append(asked, s.address); len(asked) == 3 {
+				return nil, nil
+			}
+			c.servers.next(nil)
+			return nil, fmt.Errorf("%s has failed", s.address)
+		})
+		if got := strings.Join(asked, " "); got != "a b a" || err != nil {
+			t.Errorf("asked %s: %v", got, err)
+		}
+	})
+}

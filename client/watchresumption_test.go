@@ -1,0 +1,136 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// collect returns the events of a watch, and the error that ends it.
+func collect(watch iter.Seq2[Event, error]) (events []Event, last error) {
+	for event, err := range watch {
+		if last = err; err == nil {
+			events = append(events, event)
+		}
+	}
+	return events, last
+}
+
+// A watchStep is what one stream sends: a response, if any, and then an error.
+type watchStep struct {
+	response *api.WatchResponse
+	err      error
+}
+
+// scriptWatches starts servers that take the next step for each stream.
+func (f *fakeCluster) scriptWatches(addresses string, steps ...watchStep) {
+	for address := range strings.FieldsSeq(addresses) {
+		f.start(address).watch = func(stream api.KeyValue_WatchServer) error {
+			if len(steps) == 0 {
+				return refused(protocol.TooSlow, 0)
+			}
+			step := steps[0]
+			if steps = steps[1:]; step.response != nil {
+				stream.Send(step.response)
+			}
+			return step.err
+		}
+	}
+}
+
+// startsOf returns the prefix, revision and cluster of each request.
+func startsOf(requests []fakeRequest) string {
+	var starts []string
+	for _, r := range requests {
+		if request, is := r.message.(*api.WatchRequest); is {
+			starts = append(starts, printed(request.GetPrefix(), request.GetAfter(), request.GetCluster()))
+		}
+	}
+	return strings.Join(starts, ", ")
+}
+
+func TestAWatchContinuesAtTheNextServerAfterItsLastRevision(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		lost := status.Error(codes.Unavailable, "lost")
+		events := []*api.Event{{Item: &api.Item{Key: "p1", Value: []byte{1}, Revision: 3}}, {Item: &api.Item{Key: "p2", Revision: 4}, Deleted: true}}
+		f.scriptWatches("a b",
+			watchStep{&api.WatchResponse{Events: events, Revision: 5, Cluster: 7}, lost},
+			watchStep{&api.WatchResponse{Revision: 6}, lost}, // a server of 0.6.0
+		)
+		c := f.client("down", "a", "b")
+		got, err := collect(c.Watch(f.ctx, "p", 2))
+		if expectFailure(t, err, protocol.TooSlow, "too_slow"); fmt.Sprint(got) != "[{{p1 [1] 3} false} {{p2 [] 4} true}]" {
+			t.Errorf("got %v", got)
+		}
+		if got, want := startsOf(f.expect("10ms a watch, 20ms b watch, 30ms a watch")), "p 2 0, p 5 7, p 6 7"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		collect(c.Watch(f.ctx, "q", 0))
+		collect(c.WatchAfter(f.ctx, "r", Page{Revision: 2, Cluster: 9}))
+		collect(c.Watch(f.ctx, "s", Now))
+		if got, want := startsOf(f.received()), "q 0 7, r 2 9, s 8 7"; got != want {
+			t.Errorf("later watches: got %q, want %q", got, want)
+		}
+	})
+}
+
+func TestAWatchEndsOnlyWhenAllServersInARowHaveForgotten(t *testing.T) {
+	forgotten := watchStep{nil, refused(protocol.Forgotten, 0)}
+	reaches := func(revision uint64) watchStep {
+		return watchStep{&api.WatchResponse{Revision: revision}, status.Error(codes.Unavailable, "lost")}
+	}
+	for name, c := range map[string]struct {
+		third   watchStep
+		streams int
+	}{
+		"all have forgotten":  {forgotten, 3},
+		"one has the changes": {reaches(6), 6},
+		"one waits for them":  {reaches(5), 4},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
+			f.scriptWatches("a b", forgotten, forgotten, c.third, forgotten, forgotten, forgotten)
+			_, err := collect(f.client("a", "b").Watch(f.ctx, "", 5))
+			expectFailure(t, err, protocol.Forgotten, "forgotten")
+			if got := len(f.received()); got != c.streams {
+				t.Errorf("%d streams, want %d", got, c.streams)
+			}
+		})
+	}
+}
+
+func TestAWatchClosesItsStreamWhenTheCallerStops(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		open := 0
+		f.start("a").watch = func(stream api.KeyValue_WatchServer) error {
+			open++
+			stream.Send(&api.WatchResponse{Events: []*api.Event{{}, {}}})
+			<-stream.Context().Done()
+			open--
+			return nil
+		}
+		c := f.client("a")
+		for range c.Watch(f.ctx, "", Now) {
+			break
+		}
+		if synctest.Wait(); open != 0 {
+			t.Errorf("%d streams are open", open)
+		}
+		ctx, cancel := context.WithCancel(f.ctx)
+		defer cancel()
+		time.AfterFunc(time.Second, cancel)
+		if events, err := collect(c.Watch(ctx, "", Now)); len(events) != 2 || !errors.Is(err, context.Canceled) {
+			t.Errorf("until the context ends: %v, %v", events, err)
+		}
+	})
+}
