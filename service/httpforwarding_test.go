@@ -2,11 +2,17 @@ package service
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
@@ -25,4 +31,63 @@ func TestARequestRightAfterABootstrapWaitsForTheFirstElection(t *testing.T) {
 	if status, body := serveHTTP(t, s, http.MethodPut, "/v1/keys/key", ""); status != http.StatusOK {
 		t.Errorf("%d %s", status, body)
 	}
+}
+
+// A retryCase says how this server and the leader answer each attempt, and how the request ends.
+type retryCase struct {
+	local, remote error
+	want          string
+	took          time.Duration
+}
+
+// expectRetries serves requests with a timeout of 7.01 seconds at server 1, each as if it had just been started.
+func expectRetries(c *VirtualCluster, cases []retryCase) {
+	c.Helper()
+	for _, r := range cases {
+		g, begun, attempts := c.Services[1].gateway, time.Now(), 0
+		g.started = begun
+		ctx, cancel := context.WithTimeout(c.Ctx, 7010*time.Millisecond)
+		var forwarded context.Context
+		_, err := serveOrForward(ctx, g, 0, func(context.Context, int) (int, error) {
+			if attempts++; attempts > 1000 {
+				c.Fatalf("%v is retried without a pause", r.local)
+			}
+			return 0, r.local
+		}, func(_ memberClient, ctx context.Context, _ int, _ ...grpc.CallOption) (int, error) {
+			forwarded = ctx
+			return 0, r.remote
+		})
+		if got := reasonAndText(err); !strings.HasPrefix(got, r.want) || (err == nil) != (r.want == "") || time.Since(begun) != r.took {
+			c.Errorf("%v, %v: got %q after %v, want %q after %v", r.local, r.remote, got, time.Since(begun), r.want, r.took)
+		}
+		if forwarded != nil && forwarded.Err() == nil {
+			c.Error("the forwarded request has not ended")
+		}
+		cancel()
+	}
+}
+
+func TestTheGatewayRetriesOnlyWhileThatMayHelp(t *testing.T) {
+	const timeout = 7010 * time.Millisecond
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		c.Start()
+		redirect := func(reason, address string) error { return refuse(reason, "", protocol.LeaderAddress, address) }
+		toLeader := redirect(protocol.NotLeader, memcluster.Address(1))
+		expectRetries(c, []retryCase{
+			{nil, nil, "", 0},
+			{refuse(protocol.BadKey, ""), nil, "BAD_KEY", 0},
+			{refuse(protocol.Stopped, ""), nil, "STOPPED", 0},
+			{refuse(protocol.Restoring, ""), nil, "RESTORING", 0},
+			{refuse(protocol.LogFull, ""), nil, "LOG_FULL", time.Second},
+			{refuse(protocol.NoLeader, ""), nil, "NO_LEADER", leaderSilence},
+			{redirect(protocol.Busy, memcluster.Address(1)), nil, "BUSY", timeout},
+			{redirect(protocol.NotLeader, ""), nil, "NOT_LEADER", timeout},
+			{redirect(protocol.NotLeader, memcluster.Address(9)), nil, "NO_LEADER: no server can be reached", leaderSilence},
+			{toLeader, nil, "", 0},
+			{toLeader, errors.New("reset"), "OUTCOME_UNKNOWN: the answer was lost: reset", 0},
+			{toLeader, refuse(protocol.WrongCluster, ""), "NO_LEADER: the leader's client address is", leaderSilence},
+		})
+		c.Bootstrap(memcluster.ID)
+		expectRetries(c, []retryCase{{refuse(protocol.NoLeader, ""), nil, "NO_LEADER", timeout}}) // the majority has not failed
+	})
 }

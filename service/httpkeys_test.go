@@ -5,8 +5,12 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 func TestAPutWhoseValueNeverArrivesEnds(t *testing.T) {
@@ -33,5 +37,53 @@ func TestAPutWhoseValueNeverArrivesEnds(t *testing.T) {
 		_ = client.Close()
 		_ = s.Close()
 		<-ended
+	})
+}
+
+func TestKeysAreStoredReadListedAndDeletedOverHTTP(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		expectExchanges(c, 1, []httpExchange{
+			{"PUT /v1/keys/name", "Ada", 200, `{"key":"name","revision":1}`},
+			{"GET /v1/keys/name", "", 200, `Etag: "1"|{"key":"name","value":"Ada","revision":1}`},
+			{"GET /v1/keys/name?raw", "", 200, "Content-Type: application/octet-stream|\n\nAda|!Unapplied|!null"},
+			{"PUT /v1/keys/name\nIf-Match: \"7\"", "Grace", 412, "MISMATCH|has revision 1, not 7"},
+			{"PUT /v1/keys/name\nIf-Match: \"1\"", "Grace", 200, `{"key":"name","revision":2}`},
+			{"PUT /v1/keys/name?revision=2", "Emmy", 200, `{"key":"name","revision":3}`},
+			{"PUT /v1/keys/name\nIf-None-Match: *", "Grace", 412, `"metadata":{"revision":"3"}`},
+			{"PUT /v1/keys/a//b%20c/../d", "\xff\x00", 200, `{"key":"a//b c/../d","revision":4}`},
+			{"GET /v1/keys?prefix=a/", "", 200, `{"items":[{"key":"a//b c/../d","base64":"/wA=","revision":4}],"revision":4,"more":false}`},
+			{"GET /v1/keys?limit=1&keys&stale=1m", "", 200, `{"items":[{"key":"a//b c/../d","revision":4}],"revision":4,"more":true}`},
+			{"GET /v1/keys?after=b&keys", "", 200, `{"items":[{"key":"name","revision":3}],"revision":4,"more":false}`},
+			{"DELETE /v1/keys/name", "", 200, `{"key":"name","revision":5,"found":true}`},
+			{"DELETE /v1/keys/name", "", 200, `{"key":"name","revision":0,"found":false}`},
+			{"GET /v1/keys/name", "", 404, "NOT_FOUND|there is no key|!applied"},
+			{"GET /v1/keys/", "", 400, "BAD_KEY"},
+			{"DELETE /v1/keys/", "", 400, "BAD_KEY"},
+			{"PUT /v1/keys/%ff", "", 400, "BAD_KEY"},
+			{"PUT /v1/keys/long", strings.Repeat("x", protocol.ValueBytesMax), 200, `"revision":6`},
+			{"HEAD /v1/keys/long?raw", "", 200, `Etag: "6"`},
+			{"HEAD /v1/keys/none", "", 404, "there is no key"},
+		})
+	})
+}
+
+func TestOnlyAStaleReadWithoutALeaderReportsUnappliedEntries(t *testing.T) {
+	WithCluster(t, 2, nil, func(c *VirtualCluster) {
+		id := c.Leader()
+		putKeys(c.T, c.Services[id], "a")
+		c.Isolate(id)
+		go c.Services[id].cluster.values.Put(c.Ctx, &api.PutRequest{Key: "b"})
+		synctest.Wait()
+		expectExchanges(c, id, []httpExchange{{"GET /v1/keys/a?stale", "", 200, "!unapplied"}})
+		loseLeader(c, id)
+		expectExchanges(c, id, []httpExchange{
+			{"GET /v1/keys/a?stale", "", 200, `"unapplied":1}`},
+			{"GET /v1/keys/a?stale&raw", "", 200, "Driftless-Unapplied: 1\n"},
+			{"GET /v1/keys/b?stale", "", 404, "the last 1 entries of the log are not applied"},
+			{"GET /v1/keys?stale", "", 200, `"unapplied":1}`},
+		})
+		if missed := c.Services[id].gateway.unapplied(c.Ctx, api.Freshness_LINEARIZABLE); missed != 0 {
+			c.Errorf("a linearizable read that was served just before has missed %d entries", missed)
+		}
 	})
 }

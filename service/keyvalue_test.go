@@ -1,10 +1,14 @@
 package service
 
 import (
+	"context"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -16,4 +20,71 @@ func TestCommandsBeyondTheLimitForPendingOnesAreRefused(t *testing.T) {
 	if why, _ := errorinfo.Reason(err); why != protocol.Busy || k.pending.Load() != pendingBytesMax {
 		t.Errorf("%v, and %d bytes wait", err, k.pending.Load())
 	}
+}
+
+func TestPendingCommandsMayFillTheirLimitExactly(t *testing.T) {
+	var k keyValueServer
+	k.pending.Store(pendingBytesMax - 1)
+	if first, second := k.addPending([]byte{1}), k.addPending([]byte{1}); !first || second {
+		t.Errorf("got %v and %v", first, second)
+	}
+}
+
+func TestARequestWaitsWhile4096OthersAreAtTheServer(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		k := c.Services[1].cluster.values
+		for range requestsMax {
+			k.acquire(c.Ctx)
+		}
+		for _, request := range []func(context.Context) error{
+			func(ctx context.Context) error { _, err := k.Put(ctx, &api.PutRequest{Key: "a"}); return err },
+			func(ctx context.Context) error { _, err := k.Get(ctx, &api.GetRequest{Key: "a"}); return err },
+		} {
+			ctx, cancel := context.WithTimeout(c.Ctx, time.Second)
+			if got := reasonAndText(request(ctx)); !strings.HasPrefix(got, protocol.TimedOut) || len(k.inProgress) != requestsMax {
+				c.Errorf("got %q, and %d are at the server", got, len(k.inProgress))
+			}
+			cancel()
+		}
+		for len(k.inProgress) > 0 {
+			k.release()
+		}
+	})
+}
+
+func TestAServerThatAwaitsVotersServesReadsOnceItHasACluster(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		k := c.Services[1].cluster.values
+		k.clusterID.Store(0) // as before the first request
+		k.awaitsVoters.Store(true)
+		expectExchanges(c, 1, []httpExchange{{"GET /v1/keys", "", 200, ""}})
+	})
+}
+
+func TestOnlyALeaderCanTellThatARestoreHasNotEnded(t *testing.T) {
+	WithCluster(t, 2, nil, func(c *VirtualCluster) {
+		id := c.Leader()
+		k := c.Services[id].cluster.values
+		k.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 9})
+		if _, err := k.write(c.Ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: "a"}}}); err != nil {
+			c.Error(err)
+		}
+		expectExchanges(c, id, []httpExchange{{"GET /v1/keys/a", "", 503, "RESTORING|has 1 of 9 keys"}})
+		loseLeader(c, id)
+		expectExchanges(c, id, []httpExchange{{"PUT /v1/keys/a", "", 503, "NO_LEADER"}})
+	})
+}
+
+func TestAFollowerServesAReadByLeaseAsALinearizableOne(t *testing.T) {
+	WithCluster(t, 2, nil, func(c *VirtualCluster) {
+		id := c.Follower()
+		k := c.Services[id].cluster.values
+		if _, err := k.Get(c.Ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_LEASE}); err != nil {
+			c.Error(err)
+		}
+		c.Isolate(id)
+		if _, err := k.Get(c.Ctx, &api.GetRequest{Key: "a"}); !strings.HasPrefix(reasonAndText(err), protocol.LeaderChanged) {
+			c.Errorf("a linearizable read that loses its leader gets %s", reasonAndText(err))
+		}
+	})
 }

@@ -237,3 +237,28 @@ func TestTheMuxEndsQuietlyOnceItHasClosedAllConnectionsThatWait(t *testing.T) {
 		}
 	})
 }
+
+// A justDetectedConnection calls a function when its deadline is lifted.
+type justDetectedConnection struct {
+	net.Conn
+	detected func()
+}
+
+func (c justDetectedConnection) SetDeadline(at time.Time) error {
+	if at.IsZero() {
+		c.detected()
+	}
+	return nil
+}
+
+func TestAConnectionThatIsDetectedAsTheMuxStopsIsNotServed(t *testing.T) {
+	memcluster.VirtualTime(t, func(t *testing.T) {
+		m := startMux(t, nil)
+		accepted, client := net.Pipe()
+		m.deliver(justDetectedConnection{accepted, m.stop})
+		io.WriteString(client, "GET")
+		if _, got := m.served(); got != "none" || !pipeIsClosed(client) || m.log.Len() > 0 {
+			t.Errorf("it is served as %s; closed: %v; the log: %s", got, pipeIsClosed(client), &m.log)
+		}
+	})
+}

@@ -8,6 +8,8 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
@@ -23,20 +25,27 @@ func putWithTrailers(t *testing.T, to *grpc.ClientConn, pairs ...string) (reason
 }
 
 func TestTrailersNameTheReasonAndTheLeader(t *testing.T) {
-	t.Parallel()
-	c := servicetest.StartCluster(t, nil, nil)
-	follower := c.Dial(c.Follower())
-	c.Until("a follower names the leader", func() bool {
-		reason, leader := putWithTrailers(t, follower)
-		return reason == "NOT_LEADER" && leader == c.Services[c.Leader()].Address()
+	service.WithCluster(t, 2, nil, func(c *service.VirtualCluster) {
+		follower := c.Dial(c.Follower())
+		if reason, leader := putWithTrailers(c.T, follower); reason != "NOT_LEADER" || leader != memcluster.Address(c.Leader()) {
+			c.Errorf("a follower refuses with %q and names %q", reason, leader)
+		}
+		watch, err := api.NewKeyValueClient(follower).Watch(c.Ctx, &api.WatchRequest{Cluster: 99})
+		if err != nil {
+			c.Fatal(err)
+		}
+		if _, err := watch.Recv(); strings.Join(watch.Trailer().Get("driftless-reason"), ",") != "FORGOTTEN" {
+			c.Errorf("a watch ended with %v and the trailers %v", err, watch.Trailer())
+		}
+		pipeline, err := api.NewKeyValueClient(follower).Pipeline(c.Ctx)
+		if err != nil {
+			c.Fatal(err)
+		}
+		pipeline.CloseSend()
+		if _, err := pipeline.Recv(); len(pipeline.Trailer().Get("driftless-reason")) > 0 {
+			c.Errorf("a pipeline ended with %v and the trailers %v", err, pipeline.Trailer())
+		}
 	})
-	watch, err := api.NewKeyValueClient(follower).Watch(t.Context(), &api.WatchRequest{Cluster: 99})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := watch.Recv(); strings.Join(watch.Trailer().Get("driftless-reason"), ",") != "FORGOTTEN" {
-		t.Errorf("a watch ended with %v and the trailers %v", err, watch.Trailer())
-	}
 }
 
 func TestEveryServerTakesARequestForTheLeader(t *testing.T) {

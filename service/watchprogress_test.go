@@ -37,7 +37,7 @@ func TestAWatchSkipsOnlyRevisionsAtWhichItsPrefixIsKnownToBeUnchanged(t *testing
 func TestTheProgressOf4096PrefixesIsRemembered(t *testing.T) {
 	var progress watchProgress
 	for i := range watchedPrefixesMax + 2 {
-		progress.note(fmt.Sprint(i), unchangedRange{1, 2})
+		progress.note(fmt.Sprint(i), unchangedRange{0, 2})
 	}
 	progress.note(fmt.Sprint(watchedPrefixesMax+1), unchangedRange{3, 4}) // it is known, and displaces none
 	if len(progress.spans) != watchedPrefixesMax {

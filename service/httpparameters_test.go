@@ -1,0 +1,61 @@
+package service
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		var exchanges []httpExchange
+		for request, want := range map[string]string{
+			"PUT /v1/keys/a?revision=0;cluster=1":        "can't be parsed",
+			"PUT /v1/keys/a?revision=0%":                 "can't be parsed",
+			"GET /v1/keys?after=a;":                      "can't be parsed",
+			"PUT /v1/keys/a?Revision=0":                  "unknown parameter",
+			"PUT /v1/keys/a?revision=0&lease=30":         "keys don't expire",
+			"DELETE /v1/keys/a?prefix":                   "concerns one key",
+			"PUT /v1/keys/a\nContent-Range: bytes 1-1/2": "send the whole value",
+			"PUT /v1/keys/a?session=1":                   "both must be numbers",
+			"DELETE /v1/keys/a?sequence=1":               "both must be numbers",
+			"PUT /v1/keys/a?revision=":                   "is not a revision",
+			"PUT /v1/keys/a\nIf-Match: \"\"":             "is not a revision",
+			"PUT /v1/keys/a\nIf-None-Match: ":            "can only be *",
+			"PUT /v1/keys/a?revision=3&revision=0":       "both demanded",
+			"PUT /v1/keys/a?revision=3\nIf-Match: 2":     "both demanded",
+			"DELETE /v1/keys/a?revision=":                "is not a revision",
+			"DELETE /v1/keys/a?revision=3":               "nothing was deleted",
+			"DELETE /v1/keys/a\nIf-None-Match: *":        "nothing was deleted",
+			"GET /v1/keys/a?stale=never":                 "must be a time",
+			"GET /v1/keys/a?stale=999us":                 "must be a time",
+			"GET /v1/keys?stale=24h1ms":                  "must be a time",
+			"GET /v1/keys?limit=0":                       "must be a number above 0",
+			"GET /v1/keys?limit=4294967296":              "must be a number above 0",
+			"GET /v1/watch?after=-1":                     "must be a revision",
+			"GET /v1/watch?revision=1":                   "?after=REVISION",
+			"GET /v1/watch?prefix=a&After=1":             "?after=REVISION",
+		} {
+			exchanges = append(exchanges, httpExchange{request, "", 400, "BAD_REQUEST|" + want})
+		}
+		expectExchanges(c, 1, append(exchanges, []httpExchange{
+			{"PUT /v1/keys/a", strings.Repeat("x", protocol.ValueBytesMax+1), 413, "VALUE_TOO_LONG|the body is longer than 1048576 bytes"},
+			{"GET /v1/keys?unknown", "", 200, `{"items":[],"revision":0,"more":false}`},
+			{"GET /v1/keys?stale=1ms", "", 200, `"items"`},
+			{"GET /v1/keys?stale=24h", "", 200, `"items"`},
+		}...))
+	})
+}
+
+func TestTheParametersOfAReadChooseHowFreshItMustBe(t *testing.T) {
+	for query, want := range map[string]string{"": "LINEARIZABLE 0", "lease": "LEASE 0", "stale": "STALE 0", "stale=5s": "STALE 5000"} {
+		freshness, staleMs, err := freshnessOf(httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/?"+query, nil))
+		if got := fmt.Sprint(freshness, " ", staleMs); got != want || err != nil {
+			t.Errorf("%q: got %s and %v, want %s", query, got, err, want)
+		}
+	}
+}
