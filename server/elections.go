@@ -53,9 +53,6 @@ func (m *mainLoop) trackElection(before, now role) {
 	case raft.Candidate:
 		e.voted = m.now
 	case raft.Leader:
-		if before.role == raft.Leader {
-			return
-		}
 		m.counters.Won++
 		if m.config.Tracer != nil {
 			m.config.Tracer.Ended(e.span(m, now))

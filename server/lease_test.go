@@ -2,8 +2,11 @@ package server
 
 import (
 	"bytes"
+	"errors"
 	"testing"
 	"time"
+
+	"github.com/driftless-raft/driftless/raft"
 )
 
 func TestALeaseNeedsVotersThatDoNotElectSooner(t *testing.T) {
@@ -27,4 +30,43 @@ func TestALeaseNeedsVotersThatDoNotElectSooner(t *testing.T) {
 			t.Errorf("%+v is doubted by a leader of %+v: %v", answered.timeouts, leader, doubt)
 		}
 	}
+}
+
+func TestAVoterThatTellsNoTimeoutsIsNamedAsSuch(t *testing.T) {
+	own := leaseTimeouts{time.Second, time.Millisecond}
+	if err := decodeTimeouts([]byte(own.encode())[:timeoutsBytes-1]).checkLease(own); !errors.Is(err, errUnknownTimeouts) {
+		t.Error(err)
+	}
+}
+
+func TestOnlyAVoterWithAShorterTimeoutPreventsLeaseReads(t *testing.T) {
+	for _, c := range []struct {
+		roles    string
+		down     bool
+		outcome  string
+		warnings int
+	}{{"vvv", false, "refused: no lease is held", 1}, {"vvl", false, "ok", 0}, {"vvv", true, "ok", 0}} {
+		withSolo(t, nil, func(s *soloServer) {
+			s.timeouts[3], s.down[3] = leaseTimeouts{soloTimeout - 1, soloHeartbeat}, c.down
+			s.lead(c.roles)
+			s.leadFor(soloHeartbeat, 2)
+			s.read(raft.Lease).is(c.outcome)
+			s.logged(c.warnings, `msg="no read is served by lease" from="server 3" error="its election timeout is 1.999999999s`)
+			s.read(raft.Stale).is("ok")
+			s.depose()
+			s.read(raft.Lease).is("refused: not the leader; server 2 leads")
+		})
+	}
+}
+
+func TestALeaseReadNeedsARoundIfTheClockMayStop(t *testing.T) {
+	withSolo(t, func(c *Config) { c.environment.clockMayStop = true }, func(s *soloServer) {
+		s.logged(1, `msg="no read is served by lease" from="this machine"`)
+		s.lead("vvv")
+		s.leadFor(soloHeartbeat, 2)
+		s.read(raft.Stale).is("ok")
+		read := s.read(raft.Lease).is("pending")
+		s.echo(false, 2)
+		read.is("ok")
+	})
 }

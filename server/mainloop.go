@@ -204,7 +204,6 @@ func (m *mainLoop) enqueue(r *request) {
 	case r.read != nil:
 		m.reads.arrived = append(m.reads.arrived, r)
 	case !m.running:
-		r.claim()
 		m.proposals.answer(r, nil, m.refusal(raft.EmptyStore))
 	default:
 		m.proposals.queue = append(m.proposals.queue, r)

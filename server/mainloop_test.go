@@ -4,8 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -21,5 +26,141 @@ func TestAServerWhoseDiskFailsStopsAndSaysWhy(t *testing.T) {
 			return fmt.Errorf("a command was answered with %w, and the server ended with %w", err, cause)
 		}
 		return nil
+	})
+}
+
+func TestAnIdleServerWithoutADeadlineSleeps(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("lvv")
+		s.sleep(time.Minute)
+		reads := s.clock.reads.Load()
+		s.sleep(10 * time.Minute)
+		s.equal("reads of the clock", s.clock.reads.Load(), reads)
+	})
+}
+
+func TestADeadlineThatPassesWhileEntriesAreAppliedIsMetAtOnce(t *testing.T) {
+	for _, delay := range []time.Duration{soloTimeout, soloTimeout + 1} {
+		withSolo(t, nil, func(s *soloServer) {
+			s.follow("vvv")
+			s.appendEntries(soloCommand("a"))
+			s.sleep(time.Second)
+			s.machine.delay = delay
+			s.heartbeat(1)
+			s.sleep(delay)
+			s.equal("pre-votes", len(s.sentTo(2, raft.PreVote)), 1)
+		})
+	}
+}
+
+func TestALogThatIsIdleFor100MillisecondsGetsAnEndMarker(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("lvv")
+		for range 2 {
+			s.sleep(endMarkerAfter / 2)
+			s.appendEntries(soloCommand("a"))
+			syncs := s.disk.syncs()
+			s.sleep(endMarkerAfter - 1)
+			s.heartbeat(0)
+			s.equal("syncs before", s.disk.syncs()-syncs, 0)
+			s.sleep(1)
+			s.equal("syncs then", s.disk.syncs()-syncs, 1)
+		}
+	})
+}
+
+func TestAFullLogIsReportedWithoutAnyEvent(t *testing.T) {
+	withSolo(t, func(c *Config) { c.Storage.Entries = 1 }, func(s *soloServer) {
+		s.follow("lvv")
+		s.appendEntries(raft.Entry{Kind: raft.NoOp})
+		s.sleep(soloTimeout)
+		s.logged(1, "nothing can be written here")
+	})
+}
+
+func TestAnIdleServerReportsItsDurableIndexAfterASecond(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("lvv")
+		s.commitEntries(soloCommand("a"))
+		s.commitEntries(soloCommand("b"))
+		s.equal("at first", s.reported, 1)
+		s.sleep(reportInterval)
+		s.equal("then", s.reported, 2)
+	})
+}
+
+func TestAnIdleServerSendsItsDigestAfterASecond(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("lv")
+		s.disk.hold() // so that there is nothing else to report
+		s.commitEntries(raft.Entry{Data: encodeReleaseCommand(digestRelease)})
+		s.commitEntries(soloCommand("a"))
+		s.equal("at first", len(s.digests), 1)
+		s.sleep(sendDigestInterval)
+		s.equal("then", len(s.digests), 2)
+	})
+}
+
+func TestTheJournalIsWrittenWhileTheServerRuns(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("lvv")
+		s.sleep(journalFlush)
+		s.heartbeat(0)
+		s.equal("messages", s.recorded(raft.Receive), 2)
+	})
+}
+
+func TestEntriesThatALeaderAddsItselfAreWrittenAtOnce(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.bootstrap("vvv")
+		s.elect()
+		s.acknowledge(2)
+		f := s.view()
+		s.equal("last and durable", []raft.Index{f.Last, f.Durable}, []raft.Index{5, 5})
+	})
+}
+
+func TestDiskOperationsThatEndTogetherAreAllTakenIn(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("vvv")
+		s.disk.hold()
+		s.appendEntries(soloCommand("a"))
+		s.together(s.disk.release)
+		s.equal("durable", s.view().Durable, 1)
+	})
+}
+
+func TestTheLeadersSnapshotIsLoadedReportedAndCompared(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("vvv")
+		s.must(os.MkdirAll(filepath.Join(s.settings.Directory, mismatchFile, "can't be written"), 0o700))
+		same := s.sendSnapshot(5, raft.Entry{Data: encodeReleaseCommand(digestRelease)}, soloCommand("a"))
+		s.write(2, same.encode(nil))
+		f := s.view()
+		s.equal("applied, installed, equal", []any{f.Applied, f.SnapshotsInstalled, f.Members[1].Equal}, []any{5, 1, 5})
+		s.equal("the state", s.machine.commands, []string{"a"})
+		s.logged(1, `INFO msg="loaded a snapshot" index=5 bytes=`)
+		s.logged(0, "WARN") // there is no mismatch to clear
+	})
+}
+
+func TestAFullDiskIsReportedAndLeavesRoomForALeadersFirstEntry(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("vvv")
+		s.commitEntries(raft.Entry{Kind: raft.NoOp})
+		s.disk.volume = newVolume(0)
+		for range 40 { // more than the two segments that there are
+			s.appendEntries(soloCommand(strings.Repeat("a", 16<<10)))
+			s.last.Index = s.view().Last
+		}
+		for range 20 { // and what is left of them
+			s.appendEntries(soloCommand("a"))
+			s.last.Index = s.view().Last
+		}
+		s.logged(1, "there is no space for a snapshot")
+		s.equal("full", s.lastTo(2, raft.AppendReply).Full, true)
+		s.depose()
+		s.appendEntries(raft.Entry{Kind: raft.NoOp})
+		s.equal("the last entry", s.view().Last, s.last.Index)
 	})
 }

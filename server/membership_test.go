@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,5 +73,112 @@ func TestASecondBootstrapIsRefused(t *testing.T) {
 			return err
 		}
 		return catchUp(ctx, s, leader) // by the snapshot
+	})
+}
+
+// soloCallsOf returns the calls that need a cluster.
+func soloCallsOf(s *soloServer) []func(context.Context) error {
+	return []func(context.Context) error{
+		s.Compact,
+		func(ctx context.Context) error { return s.Change(ctx, soloConfiguration("vv")) },
+		func(ctx context.Context) error { return s.Transfer(ctx, soloMember(2)) },
+		func(ctx context.Context) error { return s.Introduce(ctx, 2, "peer-2", "") },
+		func(ctx context.Context) error { return s.Read(ctx, raft.Stale, func() {}) },
+	}
+}
+
+func TestCallsAreRefusedBeforeAServerHasAClusterAndAfterItsEnd(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		for _, call := range soloCallsOf(s) {
+			s.begin(call).is("refused: the store is empty: bootstrap it or join a cluster")
+		}
+		s.must(s.stop())
+		for _, call := range append(soloCallsOf(s),
+			func(ctx context.Context) error { return s.Join(ctx, &soloIdentity) },
+			func(ctx context.Context) error { _, err := s.Metrics(ctx); return err },
+		) {
+			s.begin(call).is(soloClosed)
+		}
+	})
+}
+
+func TestAServerTakesOneValidIdentity(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.begin(func(ctx context.Context) error { return s.Bootstrap(ctx, &soloIdentity, soloConfiguration("-v")) }).
+			is("refused: the configuration is malformed")
+		s.disk.hold()
+		join := s.begin(func(ctx context.Context) error { return s.Join(ctx, &soloIdentity) })
+		s.sleep(time.Minute)
+		join.is("pending")
+		s.disk.release()
+		join.is("ok")
+		s.sleep(time.Second)
+		s.equal("without a leader since it has joined", s.view().Leaderless, time.Second)
+		s.begin(func(ctx context.Context) error { return s.Bootstrap(ctx, &soloIdentity, soloConfiguration("-v")) }).
+			is("refused: the store is not empty")
+	})
+}
+
+func TestTheCoresRefusalsReachTheCaller(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("vvv")
+		for i, want := range []string{"refused: " + ErrNothingToCompact.Error(), soloRedirected, soloRedirected, soloRedirected, "ok"} {
+			s.begin(soloCallsOf(s)[i]).is(want)
+		}
+	})
+}
+
+func TestALocatedAddressOverridesTheSettingsIfItCanBeStored(t *testing.T) {
+	withSolo(t, func(c *Config) { c.Peers = map[raft.ID]string{2: "configured"} }, func(s *soloServer) {
+		s.must(s.Bootstrap(s.t.Context(), &soloIdentity, soloConfiguration("vv")))
+		s.equal("dialled without a message to send", s.dialled, []string{"configured"})
+		s.must(s.Locate(s.t.Context(), 2, "located", ""))
+		s.equal("the address", s.view().Members[1].Address, "located")
+		s.settings.Peers = nil
+		s.restart()
+		file := filepath.Join(s.settings.Directory, foundersFile)
+		s.equal("after a restart", s.view().Members[1].Address, "located")
+		s.must(errors.Join(os.Remove(file), os.MkdirAll(filepath.Join(file, "in its place"), 0o700)))
+		err := s.Locate(s.t.Context(), 2, "lost", "")
+		s.equal(fmt.Sprint(err), strings.HasPrefix(fmt.Sprint(err), "refused: the address of server 2 can't be stored"), true)
+	})
+}
+
+func TestAnIntroducedAddressHasAtMost1024Bytes(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.lead("vvv")
+		longest := strings.Repeat("a", 1024)
+		introduce := func(peer, client string) *soloRequest {
+			return s.begin(func(ctx context.Context) error { return s.Introduce(ctx, 4, peer, client) })
+		}
+		const tooLong = "refused: the proposal is too large: an address has more than 1,024 bytes"
+		introduce(longest+"a", "").is(tooLong)
+		introduce("", longest+"a").is(tooLong)
+		introduced := introduce("peer-4", longest)
+		s.acknowledge(2)
+		introduced.is("ok")
+		s.must(s.Change(s.t.Context(), soloConfiguration("vvvl")))
+		added := s.view().Members[3]
+		s.equal("its addresses", []string{added.Address, added.ClientAddress}, []string{"peer-4", longest})
+	})
+}
+
+func TestAPeerThatIsNoMemberHereIsDialledBack(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("vvv")
+		s.connect(9)
+		s.equal(fmt.Sprint(s.dialled), slices.Contains(s.dialled, "peer-9"), true)
+	})
+}
+
+func TestTheAddressOfAnotherIncarnationCountsOnceItLeads(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.bootstrap("vvv")
+		_, err := s.connectAs(raft.Member{ID: 2, Incarnation: 2}, "moved")
+		s.must(err)
+		s.equal("at first", s.view().Members[1].Address, "peer-2")
+		s.heartbeat(0)
+		s.heartbeat(0)
+		s.equal("as the leader", s.view().Members[1].Address, "moved")
 	})
 }

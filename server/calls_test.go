@@ -1,0 +1,85 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// soloCalls returns a function that starts calls, and the notifications so far.
+func soloCalls(s *soloServer) (start func(...*Call), notified *[][]string) {
+	notified = new([][]string)
+	all := s.Calls(func(calls []*Call) {
+		var outcomes []string
+		for _, call := range calls {
+			outcomes = append(outcomes, fmt.Sprintf("%v: %q %v", call.Of, call.Response, call.Err))
+		}
+		*notified = append(*notified, outcomes)
+	})
+	return func(calls ...*Call) {
+		all.Start(calls)
+		synctest.Wait()
+	}, notified
+}
+
+func TestCallsThatEndTogetherAreReportedTogether(t *testing.T) {
+	withSolo(t, func(c *Config) { c.CommandBytes = 3 }, func(s *soloServer) {
+		s.lead("vvv")
+		start, notified := soloCalls(s)
+		start(&Call{Of: 1, Command: []byte("one")}, &Call{Of: 2, Command: []byte("four")},
+			&Call{Of: 3, Command: []byte("-two"), Headed: true}, &Call{Of: 4, Command: []byte("-four"), Headed: true},
+			&Call{Of: 5, Command: []byte{}, Headed: true})
+		s.acknowledge(2)
+		const tooLong = `"" refused: the proposal is too large: the command is too long`
+		s.equal("notifications", *notified, [][]string{
+			{"2: " + tooLong, "4: " + tooLong}, {`1: "did one" <nil>`, `3: "did two" <nil>`, `5: "did " <nil>`},
+		})
+	})
+}
+
+func TestACallKeepsNothingOfItsLastUse(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.lead("vvv")
+		start, notified := soloCalls(s)
+		call := &Call{Of: 1, Mode: raft.Stale + 1}
+		start(call)
+		call.Mode = raft.Stale
+		start(call)
+		call.Command = []byte("a")
+		start(call)
+		s.acknowledge(2)
+		s.must(s.stop())
+		start(call)
+		s.equal("notifications", *notified, [][]string{
+			{`1: "" refused: ` + errReadMode.Error()}, {`1: "" <nil>`}, {`1: "did a" <nil>`}, {`1: "" ` + soloClosed},
+		})
+	})
+}
+
+func TestACallWithAStalenessIsServedFromAFreshState(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("vvv")
+		start, _ := soloCalls(s)
+		looks := 0
+		start(&Call{Look: func() { looks++ }})
+		s.equal("before the leader has answered", looks, 0)
+		s.confirmRead(0)
+		start(&Call{Staleness: time.Second, Look: func() { looks++ }})
+		s.equal("after that", looks, 2)
+	})
+}
+
+func TestTheTraceOfACallCountsOnlyWithATracer(t *testing.T) {
+	for spans, adapt := range map[int]func(*Config){5: nil, 0: func(c *Config) { c.Tracer = nil }} {
+		withSolo(t, adapt, func(s *soloServer) {
+			s.lead("vvv")
+			start, notified := soloCalls(s)
+			start(&Call{Command: []byte("a"), Trace: soloTrace}, &Call{Mode: raft.Stale, Trace: soloTrace})
+			s.acknowledge(2)
+			s.equal("notifications and spans", []int{len(*notified), len(s.spans)}, []int{2, spans})
+		})
+	}
+}

@@ -1,0 +1,112 @@
+package server
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+const soloInDoubt = "it may or may not have happened: the leader has changed"
+
+// leadUntilDeposed has the server lead, propose commands, and lose leadership to a server that has its earlier entries.
+func (s *soloServer) leadUntilDeposed(commands ...string) (proposed []*soloRequest) {
+	s.t.Helper()
+	s.lead("vvv")
+	s.last = raft.Entry{Index: s.view().Last, Term: s.term}
+	for _, command := range commands {
+		proposed = append(proposed, s.propose(command))
+	}
+	s.depose()
+	return proposed
+}
+
+func TestTheNextLeadersEntriesDecideTheOutcomeOfCommands(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		commands := s.leadUntilDeposed("kept", "replaced", "later")
+		s.last.Index++
+		s.commitEntries(soloCommand("another"))
+		commands[0].is("ok")
+		commands[1].is("refused: another entry was committed in its place")
+		commands[2].is("pending")
+		f := s.view()
+		s.equal("committed, superseded, refused, waiting", []any{f.Committed, f.Superseded, f.Refused, f.WaitingCommands}, []any{1, 1, 0, 1})
+	})
+}
+
+func TestOnlyItsOwnEntryCommitsACommand(t *testing.T) {
+	for _, applied := range []raft.Entry{{Index: 5, Term: 2}, {Index: 5, Term: 4}, {Index: 6, Term: 3}} {
+		r := newRequest()
+		r.index, r.term = 5, 3
+		p := proposals{counters: new(Tally), waiting: []*request{r}}
+		if p.applied(&applied, nil, time.Now()); r.err == nil || !errors.Is(r.err, ErrSuperseded) {
+			t.Errorf("after %+v: %v", applied, r.err)
+		}
+	}
+}
+
+func TestACommandIsInDoubtAnElectionTimeoutAfterItsLeaderWasDeposed(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		command := s.leadUntilDeposed("a")[0]
+		s.sleep(soloTimeout / 4)
+		s.heartbeat(0)
+		command.becomes(soloInDoubt, soloTimeout*3/4)
+		f := s.view()
+		s.equal("unknown, refused, waiting", []any{f.Unknown, f.Refused, f.WaitingCommands}, []any{1, 0, 0})
+	})
+}
+
+func TestACommandOfAnEarlierTermExpiresAtTheSameLeader(t *testing.T) {
+	for _, next := range []int{0, 1} {
+		withSolo(t, nil, func(s *soloServer) {
+			s.lead("vvv")
+			command := s.propose("a")
+			s.together(func() {
+				s.loop.proposals.waiting[0].term++ // as if the term had changed twice within one pass of the loop
+				s.proposeMany(next)
+			})
+			s.leadFor(soloTimeout, 2)
+			command.is(soloInDoubt)
+			s.equal("waiting", s.view().WaitingCommands, next)
+		})
+	}
+}
+
+func TestASnapshotLeavesTheCommandsThatItCoversInDoubt(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		commands := s.leadUntilDeposed("covered", "later")
+		s.sendSnapshot(s.last.Index + 1)
+		commands[0].is("it may or may not have happened: a snapshot has taken the entry's place")
+		commands[1].is("pending")
+		s.equal("waiting", s.view().WaitingCommands, 1)
+	})
+}
+
+func TestCommandsAreAnsweredWhileAMajorityHasNoSpace(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.lead("vvv")
+		command := s.propose("a")
+		for range 1 + soloTimeout/soloHeartbeat {
+			command.is("pending")
+			s.sleep(soloHeartbeat)
+			s.echo(true, 2, 3)
+		}
+		command.is("it may or may not have happened: the log is full: a majority of the servers has no space for it")
+		s.disk.hold()
+		s.must(s.Compact(s.t.Context())) // it frees no space there
+		s.propose("b").is("refused: the log is full")
+		s.equal("waiting", s.view().WaitingCommands, 0)
+	})
+}
+
+func TestAFullLogIsReportedAsBusyWhileASnapshotIsTaken(t *testing.T) {
+	withSolo(t, func(c *Config) { c.Storage.Entries = reserve + 5 }, func(s *soloServer) {
+		s.lead("vvv") // with five entries
+		s.disk.hold()
+		s.propose("a").is("refused: the log is full")
+		s.propose("b").is("refused: too much is uncommitted: the log is full until the snapshot that is being taken is durable")
+		s.depose()
+		s.propose("c").is(soloRedirected)
+	})
+}

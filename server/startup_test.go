@@ -1,0 +1,184 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/storage/wal"
+)
+
+func soloAddress(id raft.ID, address string) raft.Entry {
+	return raft.Entry{Data: encodeAddressCommand(id, addresses{peer: address})}
+}
+
+func (s *soloServer) memberAddresses() (all []string) {
+	s.t.Helper()
+	for _, m := range s.view().Members {
+		all = append(all, m.Address)
+	}
+	return all
+}
+
+func TestAServerThatDoesNotStartSaysWhyAndReleasesWhatItHolds(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		valid := s.settings
+		if err := s.launch(new(soloMachine)); err == nil {
+			s.t.Fatal("a second server runs in the directory")
+		}
+		s.must(s.stop())
+		for want, adapt := range map[string]func(*Config){
+			"server: ElectionTimeout is 2s": func(c *Config) { c.Heartbeat = time.Second },
+			"SegmentBytes":                  func(c *Config) { c.Storage.SegmentBytes = 1 },
+			`server: Advertise is ""`:       func(c *Config) { c.Listener.(*pipeListener).address = "0.0.0.0:7300" },
+
+			"server: the core does not start: refused: a setting is out of range": func(c *Config) { c.MaxClockErrorPPM = 1_000_000 },
+		} {
+			listener := &pipeListener{address: "peer-1", closed: make(chan struct{})}
+			s.settings = valid
+			s.settings.Listener = listener
+			adapt(&s.settings)
+			if err := s.launch(new(soloMachine)); err == nil || !strings.Contains(err.Error(), want) {
+				s.t.Fatalf("got %v, want %s", err, want)
+			}
+			s.begin(func(context.Context) error { _, err := listener.Accept(); return err }).is(net.ErrClosed.Error())
+		}
+		s.settings = valid
+		s.must(s.launch(new(soloMachine)))
+	})
+}
+
+func TestAServerListensAtItsAddressAndAdvertisesIt(t *testing.T) {
+	s, err := New(&Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: 64 << 10}}, new(soloMachine))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close(t.Context())
+	if err := s.Bootstrap(t.Context(), &soloIdentity, soloConfiguration("v")); err != nil {
+		t.Fatal(err)
+	}
+	if status, err := s.Status(t.Context()); err != nil || status.Members[0].Address != s.Address() {
+		t.Errorf("it listens at %s, and says %+v, %v", s.Address(), status.Members, err)
+	}
+	_, err = New(&Config{Directory: t.TempDir(), Address: s.Address()}, new(soloMachine))
+	if err == nil || !strings.HasPrefix(err.Error(), "server: can't listen for peers: ") {
+		t.Errorf("at the same address: %v", err)
+	}
+}
+
+func TestTheLogsOfTwoServersHaveDifferentSalts(t *testing.T) {
+	var segments [2][]byte
+	for i := range segments {
+		withSolo(t, nil, func(s *soloServer) {
+			s.bootstrap("v")
+			var err error
+			segments[i], err = os.ReadFile(filepath.Join(s.settings.Directory, wal.File{Kind: wal.SegmentFile, Number: 1}.String()))
+			s.must(err)
+		})
+	}
+	if bytes.Equal(segments[0], segments[1]) {
+		t.Error("the blocks of one would pass for those of the other")
+	}
+}
+
+func TestARestartedServerWaitsAnElectionTimeoutForSilentPeers(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("lvv")
+		s.appendEntries(soloAddress(2, "peer-2"), soloAddress(3, "peer-3"))
+		s.logged(0, "opened the log")
+		s.down[3] = true
+		s.restart()
+		s.logged(1, `INFO msg="opened the log" entries=2 last=2 snapshot=0 torn=0 damaged=0`)
+		s.read(raft.Stale).becomes("ok", soloTimeout)
+		s.equal("without a leader", s.view().Leaderless, soloTimeout)
+
+		s.down[3] = false
+		s.restart()
+		s.read(raft.Stale).is("ok")
+	})
+}
+
+func TestOnlyEntriesAfterAStartOverrideConfiguredAddresses(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("vvvv")
+		s.commitEntries(soloAddress(2, "peer-2"), soloAddress(3, "in the snapshot"))
+		s.must(s.Compact(s.t.Context()))
+		s.appendEntries(soloAddress(4, "in the log"))
+		s.settings.Peers = map[raft.ID]string{3: "peer-3", 4: "peer-4"}
+		s.restart()
+		s.connect(2)
+		s.heartbeat(3)
+		s.equal("addresses", s.memberAddresses(), []string{"peer-1", "peer-2", "peer-3", "peer-4"})
+		s.commitEntries(soloAddress(1, "not its own"), soloAddress(3, "moved"))
+		s.equal("addresses", s.memberAddresses(), []string{"peer-1", "peer-2", "moved", "peer-4"})
+	})
+}
+
+func TestAnOlderCopyStopsAndDoesNotStartAgain(t *testing.T) {
+	withSolo(t, func(c *Config) { c.Peers = map[raft.ID]string{2: "peer-2"} }, func(s *soloServer) {
+		s.follow("vv")
+		s.remembered.Index = 1
+		s.restart()
+		s.equal("it has ended as an older copy", errors.Is(s.ending().err, ErrOldCopy), true)
+		s.logged(1, `ERROR msg="the data directory is an older copy"`)
+		s.equal("it is refused as one", errors.Is(s.launch(new(soloMachine)), ErrOldCopy), true)
+	})
+}
+
+func TestASnapshotThatCannotBeLoadedEndsTheServer(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("vvv")
+		s.sendSnapshot(5, soloCommand("a"))
+		s.must(s.stop())
+		s.must(s.launch(&soloMachine{damage: statemachine.WrongShape}))
+		ended := s.ending().outcome
+		s.equal(ended, strings.HasPrefix(ended, "server: the snapshot at index 5, ") && strings.HasSuffix(ended, statemachine.WrongShape.String()), true)
+
+		names, _ := filepath.Glob(filepath.Join(s.settings.Directory, "snapshot-*"))
+		image, err := os.ReadFile(names[0])
+		s.must(err)
+		image[len(image)-1]++
+		s.must(os.WriteFile(names[0], image, 0o600))
+		s.must(s.launch(new(soloMachine))) // it is read once, when it is loaded
+		_, damaged := errors.AsType[*wal.DamageError](s.ending().err)
+		s.equal(s.ending().outcome, damaged, true)
+	})
+}
+
+// restartUnverified restarts a follower that has stopped because a majority had this digest.
+func (s *soloServer) restartUnverified(majority indexDigest) {
+	s.t.Helper()
+	s.settings.Peers = map[raft.ID]string{2: "peer-2", 3: "peer-3"}
+	s.must(os.WriteFile(filepath.Join(s.settings.Directory, mismatchFile), majority.encode(nil), 0o600))
+	s.restart()
+	s.connect(2)
+	s.read(raft.Stale).is("refused: no leader is known: " + errUnverified.Error())
+}
+
+func TestAServerWhoseDataStillDiffersAppliesNothingFurther(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("vvv")
+		s.restartUnverified(indexDigest{1, digest{commands: 1}})
+		s.commitEntries(soloCommand("differs"), soloCommand("later"))
+		s.equal("it has ended for that", errors.Is(s.Wait(), ErrDiffers), true)
+		s.equal("applied", s.machine.commands, []string{"differs"})
+	})
+}
+
+func TestOnlyTheLeadersSnapshotReplacesDataThatDiffered(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("vvv")
+		s.sendSnapshot(5)
+		s.restartUnverified(indexDigest{7, digest{commands: 1}})
+		s.sendSnapshot(9)
+		s.read(raft.Stale).is("ok")
+	})
+}

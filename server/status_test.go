@@ -1,0 +1,175 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+func TestAServerWithoutAClusterSaysWhoHasDialledIt(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.connectAs(soloMember(2), "peer-2")
+		want := Status{Release: 1, NewestRelease: newestRelease, DialledBy: []string{"client-2"}, JustStarted: true}
+		s.sleep(2*soloTimeout - 1)
+		s.equal("the status", s.view().Status, want)
+		s.sleep(1)
+		want.JustStarted = false
+		f := s.view()
+		s.equal("the status", f.Status, want)
+		s.equal("without a leader", f.Leaderless, time.Duration(0))
+	})
+}
+
+func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.lead("vvl") // a no-op, the release, and three addresses
+		s.must(s.Compact(s.t.Context()))
+		s.propose("a")
+		s.acknowledge(2)
+		s.write(3, (&indexDigest{6, s.loop.state.digest}).encode(nil))
+		s.write(2, (&indexDigest{index: 5}).encode(nil))
+		s.propose("b")
+		s.disk.hold()
+		s.propose("c")
+		status, err := s.Status(s.t.Context())
+		s.must(err)
+		member := func(id raft.ID, m MemberStatus) MemberStatus {
+			m.Member, m.Heard, m.NewestRelease = soloMember(id), true, newestRelease
+			m.Address, m.ClientAddress, m.Version = fmt.Sprint("peer-", id), fmt.Sprint("client-", id), fmt.Sprint("version-", id)
+			return m
+		}
+		s.equal("the status", status, Status{
+			Identity: soloIdentity, Role: raft.Leader, Term: 1, Leader: soloMember(1), FirstLeader: true, Settled: true,
+			First: 6, Last: 8, Durable: 7, Commit: 6, Applied: 6, Snapshot: 5, Release: newestRelease, NewestRelease: newestRelease,
+			Members: []MemberStatus{
+				member(1, MemberStatus{Voter: true, Match: 7}), member(2, MemberStatus{Voter: true, Match: 6, Differs: 5}),
+				member(3, MemberStatus{Learner: true, Match: 5, Equal: 6}),
+			},
+		})
+	})
+}
+
+func TestAConfigurationIsSettledWhenItIsCommittedAndNotJoint(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("vvv")
+		joint := soloConfiguration("vvl")
+		joint.Outgoing = 0b111
+		s.commitEntries(raft.Entry{Kind: raft.ConfigurationChange, Configuration: joint})
+		s.equal("joint", s.view().Settled, false)
+		s.appendEntries(raft.Entry{Kind: raft.ConfigurationChange, Configuration: soloConfiguration("vvl")})
+		s.equal("uncommitted", s.view().Settled, false)
+		s.heartbeat(2)
+		s.equal("committed", s.view().Settled, true)
+	})
+}
+
+func TestAServerIsTheFirstLeaderOnlyWhileItLeadsInThatTerm(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.lead("vvv")
+		s.sleep(soloTimeout)
+		f := s.view()
+		s.equal("after it has stepped down", []any{f.Role, f.Term, f.FirstLeader}, []any{raft.Follower, 1, false})
+		s.elect()
+		s.equal("elected again", s.view().FirstLeader, false)
+		s.acknowledge(2)
+		s.equal("with an entry committed", s.view().FirstLeader, false)
+	})
+}
+
+func TestTheTransferTargetIsTheFirstOtherVoterWithTheLongestLog(t *testing.T) {
+	status := Status{Identity: soloIdentity}
+	for i, c := range []struct {
+		added MemberStatus
+		want  raft.ID
+	}{
+		{MemberStatus{Voter: true, Heard: true, Match: 9}, 0},
+		{MemberStatus{Learner: true, Heard: true, Match: 9}, 0},
+		{MemberStatus{Voter: true, Match: 9}, 0},
+		{MemberStatus{Voter: true, Heard: true}, 4},
+		{MemberStatus{Voter: true, Heard: true, Match: 2}, 5},
+		{MemberStatus{Voter: true, Heard: true, Match: 2}, 5},
+	} {
+		c.added.Member = soloMember(raft.ID(i + 1))
+		status.Members = append(status.Members, c.added)
+		if got := status.TransferTarget().ID; got != c.want {
+			t.Errorf("among %d members it is server %d, not %d", i+1, got, c.want)
+		}
+	}
+}
+
+func TestAPeerCountsAsFailedAfterTwoSilentElectionTimeouts(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.lead("vvv")
+		s.propose("a")
+		s.acknowledge(2)
+		s.leadFor(2*soloTimeout-1, 2)
+		f := s.view()
+		s.equal("peers", f.Peers, []PeerMetrics{{ID: 2}, {ID: 3, Lag: 1, Silence: 2*soloTimeout - 1}})
+		s.equal("heard, and spare voters", []any{f.Members[2].Heard, f.SpareVoters}, []any{true, 1})
+		s.sleep(1)
+		f = s.view()
+		s.equal("heard, and spare voters", []any{f.Members[0].Heard, f.Members[2].Heard, f.SpareVoters}, []any{true, false, 0})
+		s.equal("the leader", f.Leader, soloMember(1))
+	})
+}
+
+func TestSpareVotersAreThoseOfTheWeakerHalfOfAJointConfiguration(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.lead("vvl")
+		s.must(s.Change(s.t.Context(), soloConfiguration("vvv")))
+		s.equal("spare voters", s.view().SpareVoters, 0)
+	})
+}
+
+func TestMessagesToAPeerThatIsDownAreCountedAsLost(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.down[3] = true
+		s.lead("vvv")
+		s.leadFor(soloTimeout, 2)
+		peers := s.view().Peers
+		s.equal("whether some were lost", []bool{peers[0].Lost > 0, peers[1].Lost > 0}, []bool{false, true})
+	})
+}
+
+func TestMetricsShowTheSizeOfTheLogAndEachSync(t *testing.T) {
+	withSolo(t, func(c *Config) { c.Storage.Bytes = 1000 }, func(s *soloServer) {
+		s.follow("vvv")
+		before, syncs := s.view().FsyncTimes, s.disk.syncs()
+		s.appendEntries(soloCommand("four"))
+		f := s.view()
+		s.equal("bytes", []uint64{f.LogBytes, f.LogBytesMost}, []uint64{5, 1000})
+		s.equal("segments", []any{f.Segments > 0, f.SegmentBytes >= 256<<10}, []any{true, true})
+		s.equal("syncs", []any{s.disk.syncs() - syncs, soloCount(&f.FsyncTimes) - soloCount(&before), f.FsyncTimes.Sum - before.Sum}, []any{1, 1, soloFsync})
+	})
+}
+
+func TestMetricsShowWhetherTheFlightRecorderWrites(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("vvv")
+		s.equal("by default", s.view().Recording, true)
+		s.together(func() {
+			s.loop.recorder.end() // as after a failure
+			s.loop.recorder.retryAt = time.Now().Add(time.Second)
+		})
+		s.equal("after a failure", s.view().Recording, false)
+		s.settings.JournalBytes = -1
+		s.restart()
+		s.equal("when it is off", s.view().Recording, false)
+	})
+}
+
+func TestTheClockDriftIsKnownOnlyForThePresentLeader(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("lvv")
+		s.equal("at first", s.view().ClockDriftKnown, false)
+		for range 2 {
+			s.sleep(driftWindow)
+			s.heartbeat(0)
+		}
+		s.equal("after two minutes", s.view().ClockDriftKnown, true)
+		s.sleep(2 * soloTimeout)
+		s.equal("without the leader", s.view().ClockDriftKnown, false)
+	})
+}
