@@ -14,9 +14,9 @@ import (
 // silent. It cannot detect members that it is partitioned from.
 type pendingIdentity struct {
 	tag           uint32
-	unanswered    raft.Slots   // the founders that [Node.FoundTogether] waits for
-	nonce         uint64       // of its questions
-	until         raft.Instant // end of the listening period, or the next question; 0 if no request is pending
+	unanswered    raft.MemberSet // the founders that [Node.FoundTogether] waits for
+	nonce         uint64         // of its questions
+	until         raft.Instant   // end of the listening period, or the next question; 0 if no request is pending
 	identity      raft.Identity
 	bootstrap     bool // false for a join
 	configuration raft.Configuration

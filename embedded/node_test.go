@@ -93,7 +93,7 @@ func TestABoardJoinsAsALearnerAndThenVotes(t *testing.T) {
 	if r := joiner.node.Join(&raft.Identity{Cluster: 7, Self: joiner.member}); r.Code != raft.OK {
 		t.Fatal(r.Code)
 	}
-	change := func(voters, learners raft.Slots) embedded.Answer {
+	change := func(voters, learners raft.MemberSet) embedded.Answer {
 		c := p.configuration(4)
 		c.Voters, c.Learners = voters, learners
 		return leader.answer(leader.ask(func(tag uint32) { leader.node.Change(tag, &c) }))

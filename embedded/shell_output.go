@@ -47,7 +47,7 @@ func (s *Shell) printMember(m raft.Member) {
 }
 
 // printMembers prints the members in a set of slots.
-func (s *Shell) printMembers(what string, set raft.Slots) {
+func (s *Shell) printMembers(what string, set raft.MemberSet) {
 	s.write(what)
 	comma := ""
 	for slot := range raft.MaxMembers {

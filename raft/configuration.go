@@ -1,11 +1,11 @@
 package raft
 
-// Slots is a set of members as a bit mask: bit i stands for the member at index i (its slot) of
+// MemberSet is a set of members as a bit mask: bit i stands for the member at index i (its slot) of
 // [Configuration.Members].
-type Slots uint16
+type MemberSet uint16
 
 // count is the number of slots in the set.
-func (s Slots) count() int {
+func (s MemberSet) count() int {
 	n := 0
 	for ; s != 0; s &= s - 1 {
 		n++
@@ -14,7 +14,7 @@ func (s Slots) count() int {
 }
 
 // lowest is the set's lowest slot; the set must not be empty.
-func (s Slots) lowest() int {
+func (s MemberSet) lowest() int {
 	i := 0
 	for s&1 == 0 {
 		s >>= 1
@@ -25,7 +25,7 @@ func (s Slots) lowest() int {
 
 // isMajorityOf reports whether s holds more than half of voters. An empty set of voters
 // has no majority.
-func (s Slots) isMajorityOf(voters Slots) bool {
+func (s MemberSet) isMajorityOf(voters MemberSet) bool {
 	return 2*(s&voters).count() > voters.count()
 }
 
@@ -34,22 +34,22 @@ func (s Slots) isMajorityOf(voters Slots) bool {
 type Configuration struct {
 	Members [MaxMembers]Member
 	// Voters count for elections and commitment. In a joint configuration they are C_new.
-	Voters Slots
+	Voters MemberSet
 	// Outgoing is C_old in a joint configuration (§4.3), and empty otherwise.
-	Outgoing Slots
+	Outgoing MemberSet
 	// Learners receive the log but count for no quorum (§4.2.1).
-	Learners Slots
+	Learners MemberSet
 }
 
 // AllMembers is the set of all slots in use. Inlining would cost 112 bytes of a board's
 // flash.
 //
 //go:noinline
-func (c *Configuration) AllMembers() Slots { return c.Voters | c.Outgoing | c.Learners }
+func (c *Configuration) AllMembers() MemberSet { return c.Voters | c.Outgoing | c.Learners }
 
 // Quorum reports whether set holds a majority of the voters and, in a joint
 // configuration, also of the outgoing voters (§4.3).
-func (c *Configuration) Quorum(set Slots) bool {
+func (c *Configuration) Quorum(set MemberSet) bool {
 	return set.isMajorityOf(c.Voters) && (c.Outgoing == 0 || set.isMajorityOf(c.Outgoing))
 }
 
@@ -58,7 +58,7 @@ func (c *Configuration) Quorum(set Slots) bool {
 func (c *Configuration) quorumValue(values *[MaxMembers]uint64) uint64 {
 	highest := uint64(0)
 	for rest := c.allVoters(); rest != 0; rest &= rest - 1 {
-		value, set := values[rest.lowest()], Slots(0)
+		value, set := values[rest.lowest()], MemberSet(0)
 		if value <= highest {
 			continue
 		}
@@ -76,7 +76,7 @@ func (c *Configuration) quorumValue(values *[MaxMembers]uint64) uint64 {
 
 // Find returns the set that holds only the member's slot, or the empty set if it is not a
 // member.
-func (c *Configuration) Find(m Member) Slots {
+func (c *Configuration) Find(m Member) MemberSet {
 	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
 		if slot := rest.lowest(); c.Members[slot] == m {
 			return 1 << slot
@@ -86,7 +86,7 @@ func (c *Configuration) Find(m Member) Slots {
 }
 
 // allVoters is the set of voters in C_new or C_old.
-func (c *Configuration) allVoters() Slots { return c.Voters | c.Outgoing }
+func (c *Configuration) allVoters() MemberSet { return c.Voters | c.Outgoing }
 
 // wellFormed reports whether there are voters, every member has an ID, and no ID appears
 // twice among the new voters and the learners.
@@ -104,7 +104,7 @@ func (c *Configuration) wellFormed() bool {
 			if c.Members[slot] == c.Members[other] {
 				return false
 			}
-			both := Slots(1<<slot | 1<<other)
+			both := MemberSet(1<<slot | 1<<other)
 			if c.Members[slot].ID == c.Members[other].ID && (c.Voters|c.Learners)&both == both {
 				return false
 			}

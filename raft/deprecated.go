@@ -1,5 +1,10 @@
 package raft
 
+// Slots is the name of [MemberSet] in release 0.6.0.
+//
+// Deprecated: use MemberSet.
+type Slots = MemberSet
+
 // WriteAdopt is the name of [WriteInstallKeepLog] in release 0.6.0.
 //
 // Deprecated: use WriteInstallKeepLog.
@@ -38,4 +43,4 @@ const TooManyRuns = TooManyTermRuns
 // Everybody is the name of [Configuration.AllMembers] in release 0.6.0.
 //
 // Deprecated: use AllMembers.
-func (c *Configuration) Everybody() Slots { return c.AllMembers() }
+func (c *Configuration) Everybody() MemberSet { return c.AllMembers() }

@@ -265,8 +265,7 @@ func (d *Driver) Transfer(to Member) Refusal {
 // Read starts a read and returns the point it must wait for: see [Driver.Resolve]. It
 // refuses with NotLeader, NoLeader or NoLease.
 func (d *Driver) Read(mode ReadMode) (ReadPoint, Refusal) {
-	d.input.Kind = Read
-	d.input.Mode = mode
+	d.input.Kind, d.input.Mode = Read, mode
 	refusal, _, point := d.step(nil)
 	return point, refusal
 }

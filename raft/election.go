@@ -2,13 +2,13 @@ package raft
 
 // election holds the election timer and the votes of the node's own campaign.
 type election struct {
-	deadline      Instant  // when to start a pre-vote
-	timeout       Duration // the current randomized election timeout
-	leaderContact Instant  // when the node last heard from a leader
-	noVoteBefore  Instant  // one election timeout after the node started
-	requestsOwed  Slots    // voters that have not been asked yet
-	votes         Slots    // voters that have granted their vote or pre-vote
-	forced        bool     // the campaign was started by TimeoutNow
+	deadline      Instant   // when to start a pre-vote
+	timeout       Duration  // the current randomized election timeout
+	leaderContact Instant   // when the node last heard from a leader
+	noVoteBefore  Instant   // one election timeout after the node started
+	requestsOwed  MemberSet // voters that have not been asked yet
+	votes         MemberSet // voters that have granted their vote or pre-vote
+	forced        bool      // the campaign was started by TimeoutNow
 }
 
 // protectsLeader reports whether the node must deny its vote because a leader may be
@@ -178,4 +178,11 @@ func (n *Node) becomeLeader(in *Input, out *Effects) {
 	}
 	n.heartbeat.deadline = n.after(n.settings.Heartbeat)
 	n.heartbeat.confirmed = n.heartbeat.round // no round is in flight in this term
+}
+
+// resetElectionTimer restarts the timer with a new random timeout in [T, 2T) (§3.4).
+func (n *Node) resetElectionTimer(in *Input, out *Effects) {
+	n.election.timeout = n.settings.ElectionTimeout + in.Jitter%n.settings.ElectionTimeout
+	n.election.deadline = n.now + Instant(n.election.timeout)
+	out.JitterUsed = true
 }

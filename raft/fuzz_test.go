@@ -41,7 +41,7 @@ func (d *fuzzInput) configuration() raft.Configuration {
 	if d.below(4) == 3 {
 		c.Members[d.below(raft.MaxMembers)] = d.member()
 	}
-	c.Voters, c.Outgoing, c.Learners = raft.Slots(d.below(16)), raft.Slots(d.below(16)*d.below(2)), raft.Slots(d.below(256)*d.below(2))
+	c.Voters, c.Outgoing, c.Learners = raft.MemberSet(d.below(16)), raft.MemberSet(d.below(16)*d.below(2)), raft.MemberSet(d.below(256)*d.below(2))
 	return c
 }
 

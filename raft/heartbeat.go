@@ -40,7 +40,7 @@ func (n *Node) handleHeartbeatTimeout(in *Input, out *Effects) {
 }
 
 // inContact is the set of slots heard from within an election timeout.
-func (n *Node) inContact() Slots {
+func (n *Node) inContact() MemberSet {
 	set := n.selfSlot
 	for rest := n.peerSlots(); rest != 0; rest &= rest - 1 {
 		if slot := rest.lowest(); n.since(n.peers[slot].lastContact) < n.settings.ElectionTimeout {

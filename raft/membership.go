@@ -58,7 +58,7 @@ func (n *Node) changeConfiguration(in *Input, out *Effects) {
 
 // responsive is inContact without the peers that have not yet replied in this term. A new
 // leader counts those as in contact so that it has time to reach them.
-func (n *Node) responsive() Slots {
+func (n *Node) responsive() MemberSet {
 	set := n.inContact()
 	for rest := set &^ n.selfSlot; rest != 0; rest &= rest - 1 {
 		if slot := rest.lowest(); n.peers[slot].match == 0 && n.heartbeat.echoedStart[slot] == 0 {
@@ -104,7 +104,7 @@ func (n *Node) assignSlots(wanted, next *Configuration) Refusal {
 
 // caughtUp reports whether a learner can become a voter without stalling the cluster
 // (§4.2.1): it has all committed entries and has replied within an election timeout.
-func (n *Node) caughtUp(bit Slots) bool {
+func (n *Node) caughtUp(bit MemberSet) bool {
 	slot := bit.lowest()
 	return n.config.Learners&bit != 0 && n.inContact()&bit != 0 && n.peers[slot].match >= n.commit
 }

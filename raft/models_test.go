@@ -11,9 +11,9 @@ import (
 func TestAnyTwoQuorumsOfAConfigurationIntersect(t *testing.T) {
 	slots := rapid.Uint16Range(0, 1<<min(MaxMembers, 16)-1)
 	rapid.Check(t, func(t *rapid.T) {
-		c := Configuration{Voters: Slots(slots.Draw(t, "voters")) | 1, Outgoing: Slots(slots.Draw(t, "outgoing"))}
-		c.Learners = Slots(slots.Draw(t, "learners")) &^ c.allVoters()
-		a, b := Slots(slots.Draw(t, "a")), Slots(slots.Draw(t, "b"))
+		c := Configuration{Voters: MemberSet(slots.Draw(t, "voters")) | 1, Outgoing: MemberSet(slots.Draw(t, "outgoing"))}
+		c.Learners = MemberSet(slots.Draw(t, "learners")) &^ c.allVoters()
+		a, b := MemberSet(slots.Draw(t, "a")), MemberSet(slots.Draw(t, "b"))
 		if got, want := c.Quorum(a), naiveQuorum(&c, a); got != want {
 			t.Fatalf("Quorum(%b) of %b and %b is %v, want %v", a, c.Voters, c.Outgoing, got, want)
 		}
@@ -26,8 +26,8 @@ func TestAnyTwoQuorumsOfAConfigurationIntersect(t *testing.T) {
 	})
 }
 
-func naiveQuorum(c *Configuration, set Slots) bool {
-	for _, half := range []Slots{c.Voters, c.Outgoing} {
+func naiveQuorum(c *Configuration, set MemberSet) bool {
+	for _, half := range []MemberSet{c.Voters, c.Outgoing} {
 		voters, in := 0, 0
 		for slot := range 16 {
 			if half>>slot&1 == 1 {
@@ -166,14 +166,14 @@ func TestUncommittedSizesCountAtLeastWhatIsUncommitted(t *testing.T) {
 func TestWhatAQuorumHasReachedIsTheHighestSuchValue(t *testing.T) {
 	slots := rapid.Uint16Range(0, 1<<min(MaxMembers, 16)-1)
 	rapid.Check(t, func(t *rapid.T) {
-		c := Configuration{Voters: Slots(slots.Draw(t, "voters")) | 1, Outgoing: Slots(slots.Draw(t, "outgoing"))}
+		c := Configuration{Voters: MemberSet(slots.Draw(t, "voters")) | 1, Outgoing: MemberSet(slots.Draw(t, "outgoing"))}
 		var values [MaxMembers]uint64
 		for i := range values {
 			values[i] = rapid.Uint64Range(0, 5).Draw(t, "value")
 		}
 		want := uint64(0)
 		for value := range uint64(6) {
-			set := Slots(0)
+			set := MemberSet(0)
 			for slot, v := range values {
 				if v >= value {
 					set |= 1 << slot

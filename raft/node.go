@@ -6,10 +6,10 @@ package raft
 // The large tables come last, because a board needs less code for small field offsets.
 type Node struct {
 	role     Role
-	stopCode Code    // why the role is Stopped
-	logFull  bool    // the last input reported no room for another entry
-	selfSlot Slots   // the node's own slot in config; empty if it is not a member
-	now      Instant // the time of the current step
+	stopCode Code      // why the role is Stopped
+	logFull  bool      // the last input reported no room for another entry
+	selfSlot MemberSet // the node's own slot in config; empty if it is not a member
+	now      Instant   // the time of the current step
 
 	term   Term   // currentTerm in Figure 3.1
 	vote   Member // votedFor
@@ -46,11 +46,11 @@ type leadership struct {
 	transferTarget Member // set during a leadership transfer
 
 	// The peers to which sendOwed still has to send each kind of message.
-	commitOwed     Slots
-	entriesOwed    Slots
-	heartbeatOwed  Slots
-	readReplyOwed  Slots
-	timeoutNowOwed Slots
+	commitOwed     MemberSet
+	entriesOwed    MemberSet
+	heartbeatOwed  MemberSet
+	readReplyOwed  MemberSet
+	timeoutNowOwed MemberSet
 
 	timeoutNowSent bool   // at any time in this term
 	readWaiting    bool   // a read needs another heartbeat round
@@ -186,13 +186,6 @@ func (n *Node) stopDiverged(index Index, term Term, out *Effects) {
 	out.reset(out.FirstWrite)
 	out.Refusal = Refusal{Code: Diverged, Node: n.self.ID, Index: index, Term: term}
 	n.stop(Diverged)
-}
-
-// resetElectionTimer restarts the timer with a new random timeout in [T, 2T) (§3.4).
-func (n *Node) resetElectionTimer(in *Input, out *Effects) {
-	n.election.timeout = n.settings.ElectionTimeout + in.Jitter%n.settings.ElectionTimeout
-	n.election.deadline = n.now + Instant(n.election.timeout)
-	out.JitterUsed = true
 }
 
 // after is the instant a duration from now.

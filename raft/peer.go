@@ -49,7 +49,7 @@ func (n *Node) resetPeer(slot int) {
 
 // peerSlots is the set of slots that a leader sends to: all other members. It includes
 // removed members until their removal is committed, so that they learn of it.
-func (n *Node) peerSlots() Slots {
+func (n *Node) peerSlots() MemberSet {
 	all := n.config.AllMembers()
 	if n.config.index > n.commit {
 		all |= n.previousConfig.AllMembers() &^ n.previousConfig.Find(n.self)
@@ -59,7 +59,7 @@ func (n *Node) peerSlots() Slots {
 
 // findPeer returns the set that holds only the peer's slot. It is empty if m is not in
 // peerSlots, as for an earlier incarnation.
-func (n *Node) findPeer(m Member) Slots {
+func (n *Node) findPeer(m Member) MemberSet {
 	for rest := n.peerSlots(); rest != 0; rest &= rest - 1 {
 		if slot := rest.lowest(); n.peers[slot].member == m {
 			return 1 << slot

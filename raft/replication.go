@@ -58,7 +58,7 @@ func (n *Node) sendToPeers(out *Effects) {
 	l := &n.leadership
 	for rest := l.heartbeatOwed | l.entriesOwed | l.commitOwed | l.readReplyOwed | l.timeoutNowOwed; rest != 0; rest &= rest - 1 {
 		slot := rest.lowest()
-		bit := Slots(1) << slot
+		bit := MemberSet(1) << slot
 		if !out.canSendTo(n.peers[slot].member) {
 			continue
 		}
@@ -81,7 +81,7 @@ func (n *Node) sendToPeers(out *Effects) {
 // sendEntries sends a peer its next entries, or a snapshot chunk if they are compacted,
 // or else just the commit index.
 func (n *Node) sendEntries(slot int, out *Effects) {
-	p, bit := &n.peers[slot], Slots(1)<<slot
+	p, bit := &n.peers[slot], MemberSet(1)<<slot
 	owed := n.leadership.entriesOwed&bit != 0
 	if p.mode == sendingSnapshot {
 		n.leadership.commitOwed &^= bit
@@ -340,7 +340,7 @@ func (n *Node) lowerNextIndex(slot int, m *Message) {
 // advanceMatch records that a peer's durable log matches up to an index. Only a reply to
 // the current attempt shows that messages get through, and switches to streaming.
 func (n *Node) advanceMatch(slot int, index Index, current bool, in *Input, out *Effects) {
-	p, bit := &n.peers[slot], Slots(1)<<slot
+	p, bit := &n.peers[slot], MemberSet(1)<<slot
 	advanced := index > p.match
 	p.full, p.singleEntry = p.full && !advanced, p.singleEntry && !advanced
 	p.match, p.next = max(p.match, index), max(p.next, index+1)

@@ -51,11 +51,11 @@ func (n *Node) takeSnapshot(in *Input, out *Effects) {
 // snapshotReceivers is the set of peers that pin the current snapshot because they are
 // receiving it. If newer snapshots kept replacing it, they might never catch up. The pin
 // ends when a peer is silent for an election timeout, or the log runs out of room.
-func (n *Node) snapshotReceivers(in *Input) Slots {
+func (n *Node) snapshotReceivers(in *Input) MemberSet {
 	if n.role != Leader || !n.hasRoom(in, 1, n.settings.MaxMessageBytes) {
 		return 0
 	}
-	set := Slots(0)
+	set := MemberSet(0)
 	for rest := n.peerSlots() & n.inContact(); rest != 0; rest &= rest - 1 {
 		if slot := rest.lowest(); n.peers[slot].mode == sendingSnapshot {
 			set |= 1 << slot
@@ -105,7 +105,7 @@ func (n *Node) makeRoom(out *Effects) {
 // sendSnapshot starts sending the snapshot to a peer that needs compacted entries. If the
 // node has dropped term runs beyond the snapshot, it asks for a newer one first.
 func (n *Node) sendSnapshot(slot int, out *Effects) {
-	p, bit := &n.peers[slot], Slots(1)<<slot
+	p, bit := &n.peers[slot], MemberSet(1)<<slot
 	if n.snapshot.Index < n.log.base || n.snapshot.Index == 0 {
 		out.WantSnapshot = true
 		n.leadership.entriesOwed &^= bit

@@ -32,7 +32,7 @@ func (n *Node) Fields(v Visitor) {
 		&n.now, &e.noVoteBefore, &e.leaderContact, &e.deadline, &h.deadline, &n.transferDeadline, &w.pendingSince,
 		&h.roundStart, &n.reads.requestedAt, &n.reads.freshAt,
 	})
-	visit(v, 64, 0, []*Slots{
+	visit(v, 64, 0, []*MemberSet{
 		&n.selfSlot, &e.requestsOwed, &e.votes, &l.commitOwed, &l.entriesOwed, &l.heartbeatOwed, &l.readReplyOwed, &l.timeoutNowOwed,
 	})
 	visit(v, 80, 0, []*Duration{&s.ElectionTimeout, &s.Heartbeat, &e.timeout})
@@ -89,7 +89,7 @@ func (s *Snapshot) visit(v Visitor, first int) {
 }
 
 func (c *Configuration) visit(v Visitor, first int) {
-	visit(v, first, 0, []*Slots{&c.Voters, &c.Outgoing, &c.Learners})
+	visit(v, first, 0, []*MemberSet{&c.Voters, &c.Outgoing, &c.Learners})
 	for slot := range c.Members {
 		visitMembers(v, first+3, slot, []*Member{&c.Members[slot]})
 	}

@@ -112,9 +112,9 @@ func (m *mainLoop) metrics() *Metrics {
 // addPeerMetrics adds what a leader knows about its peers.
 func (m *mainLoop) addPeerMetrics(f *Metrics) {
 	configuration, _ := m.driver.Node().Configuration()
-	heard := raft.Slots(0)
+	heard := raft.MemberSet(0)
 	for slot := range configuration.Members {
-		bit, id := raft.Slots(1)<<slot, configuration.Members[slot].ID
+		bit, id := raft.MemberSet(1)<<slot, configuration.Members[slot].ID
 		switch {
 		case configuration.AllMembers()&bit == 0:
 			continue
@@ -138,6 +138,6 @@ func (m *mainLoop) addPeerMetrics(f *Metrics) {
 }
 
 // spareVoters returns by how many the voters that are heard from exceed a majority.
-func spareVoters(heard, voters raft.Slots) int {
+func spareVoters(heard, voters raft.MemberSet) int {
 	return bits.OnesCount64(uint64(heard&voters)) - (bits.OnesCount64(uint64(voters))/2 + 1)
 }

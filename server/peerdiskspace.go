@@ -59,9 +59,9 @@ func (m *mainLoop) blockedByFullPeers() bool {
 	m.log.Stored(&m.stored)
 	settled := m.now.Sub(m.lastRoleAt) >= m.config.ElectionTimeout // peers have reported their logs
 	configuration, _ := n.Configuration()
-	heard, withSpace := raft.Slots(0), raft.Slots(0)
+	heard, withSpace := raft.MemberSet(0), raft.MemberSet(0)
 	for slot, peer := range configuration.Members {
-		bit := raft.Slots(1) << slot
+		bit := raft.MemberSet(1) << slot
 		if configuration.AllMembers()&bit == 0 || peer != n.Self() && m.silence(peer.ID) >= 2*m.config.ElectionTimeout {
 			continue
 		}

@@ -103,7 +103,7 @@ func (m *mainLoop) checkNotRolledBack(peer raft.ID, remembered rollback.PeerReco
 }
 
 // slotsOf returns the slots of a server. It has two while it is replaced.
-func slotsOf(members *raft.Configuration, id raft.ID) (slots raft.Slots) {
+func slotsOf(members *raft.Configuration, id raft.ID) (slots raft.MemberSet) {
 	for slot, one := range members.Members {
 		if one.ID == id {
 			slots |= 1 << slot

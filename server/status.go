@@ -85,7 +85,7 @@ func (m *mainLoop) status() Status {
 	status.FirstLeader = n.Role() == raft.Leader && m.metadata.isFirstLeader && m.metadata.term == n.Term()
 	status.Settled = index <= n.Commit() && configuration.Outgoing == 0
 	for slot := range configuration.Members {
-		bit := raft.Slots(1) << slot
+		bit := raft.MemberSet(1) << slot
 		if configuration.AllMembers()&bit == 0 {
 			continue
 		}

@@ -53,7 +53,7 @@ func MembersOf(c *raft.Configuration) string {
 	var b strings.Builder
 	for _, part := range [...]struct {
 		name  string
-		slots raft.Slots
+		slots raft.MemberSet
 	}{{"voters", c.Voters}, {"outgoing", c.Outgoing}, {"learners", c.Learners}} {
 		if part.slots == 0 {
 			continue

@@ -214,9 +214,9 @@ func (r *reader) number() uint64 {
 	return 0
 }
 
-func (r *reader) slots() raft.Slots {
+func (r *reader) slots() raft.MemberSet {
 	if from := r.bytes(2); from != nil {
-		return raft.Slots(binary.LittleEndian.Uint16(from))
+		return raft.MemberSet(binary.LittleEndian.Uint16(from))
 	}
 	return 0
 }

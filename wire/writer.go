@@ -79,13 +79,13 @@ func (w *writer) snapshot(s *raft.Snapshot) {
 // configuration writes the three sets of slots, the set of occupied slots, and their
 // members.
 func (w *writer) configuration(c *raft.Configuration) {
-	taken := raft.Slots(0)
+	taken := raft.MemberSet(0)
 	for i := range c.Members {
 		if c.Members[i] != (raft.Member{}) {
 			taken |= 1 << i
 		}
 	}
-	for _, set := range [4]raft.Slots{c.Voters, c.Outgoing, c.Learners, taken} {
+	for _, set := range [4]raft.MemberSet{c.Voters, c.Outgoing, c.Learners, taken} {
 		if into := w.reserve(2); into != nil {
 			binary.LittleEndian.PutUint16(into, uint16(set))
 		}

@@ -110,7 +110,7 @@ func (d *fakeBoard) Driven() uint16 {
 
 // power starts the application from the board's log.
 func (d *fakeBoard) power() {
-	application.Start(&application.Board{Processor: d, Serial: d, Network: network{d}, Relays: d, Log: d.log})
+	application.StartBank(&application.Board{Processor: d, Serial: d, Network: network{d}, Relays: d, Log: d.log})
 }
 
 func newFakeBoard(t *testing.T) *fakeBoard {

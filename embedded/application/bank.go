@@ -17,7 +17,7 @@ const (
 	StateBytes = 20 + 12 + sessions*(28+responseBytes) + bank.SnapshotBytesMax
 )
 
-// The bank's memory. The linker drops it unless Run or Start is used.
+// The bank's memory. The linker drops it unless RunBank or StartBank is used.
 var (
 	table            session.Machine
 	values           bank.Machine
@@ -32,14 +32,15 @@ var (
 	}
 )
 
-// Run is [RunProgram] for the state machine of package bank, with sessions.
-func Run(b *Board) {
-	Start(b)
+// RunBank is [RunProgram] for the state machine of package bank, with sessions. The main loop is
+// [embedded.Executor.Run].
+func RunBank(b *Board) {
+	StartBank(b)
 	executor.Run()
 }
 
-// Start is [StartProgram] for the bank.
-func Start(b *Board) {
+// StartBank is [StartProgram] for the bank.
+func StartBank(b *Board) {
 	values = bank.Machine{}
 	backing.Slots, backing.Responses = sessionSlots[:], sessionResponses[:]
 	table.Format(&backing, bankPort{})

@@ -159,7 +159,7 @@ func (c *cluster) start(t *testing.T, timing application.Timing) {
 	t.Helper()
 	c.fakeBoard, c.random = &fakeBoard{t: t}, rand.New(rand.NewPCG(1, 2))
 	log, _ := application.FlashLog(c.flash(&c.now, &c.inbox[0]))
-	application.Start(&application.Board{
+	application.StartBank(&application.Board{
 		Processor: c.fakeBoard, Serial: c.fakeBoard, Relays: c.fakeBoard, Network: cable{c}, Log: log,
 		Identity: raft.Identity{Cluster: 7, Self: founders[0]}, Founders: founders, Timing: timing,
 	})

@@ -6,7 +6,7 @@
 //		application.RunProgram(&application.Board{Processor: processor{}, Serial: serial{}, …}, &program)
 //	}
 //
-// [Run] runs the machine of package [github.com/driftless-raft/driftless/embedded/bank].
+// [RunBank] runs the machine of package [github.com/driftless-raft/driftless/embedded/bank].
 //
 // A new board has no identity. It gets one from [Board.Founders], or when you type
 // `bootstrap` or `join`.

@@ -115,7 +115,7 @@ func TestABoardSaysThatItsFoundersAreWrong(t *testing.T) {
 	}
 	for _, wrong := range [][]raft.Member{founders[1:], many, {founders[0], founders[0]}} {
 		d := &fakeBoard{t: t}
-		application.Start(&application.Board{
+		application.StartBank(&application.Board{
 			Processor: d, Serial: d, Network: network{d}, Relays: d, Log: application.RAMLog(),
 			Identity: raft.Identity{Cluster: 7, Self: founders[0]}, Founders: wrong,
 		})

@@ -86,7 +86,7 @@ func TestAFollowerThatErasesCausesNoElection(t *testing.T) {
 func TestANewLeaderWaitsForALateRelease(t *testing.T) {
 	timing := w25q16jv.timing()
 	d := &fakeBoard{t: t}
-	application.Start(&application.Board{
+	application.StartBank(&application.Board{
 		Processor: d, Serial: d, Network: network{d}, Relays: d, Log: application.RAMLog(),
 		Identity: raft.Identity{Cluster: 7, Self: founders[0]}, Founders: founders[:1], Timing: timing,
 	})

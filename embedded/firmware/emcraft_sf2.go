@@ -27,7 +27,7 @@ func main() {
 	if refusal.Reason != nor.Opened {
 		print(refusal.Reason.String(), "\n")
 	}
-	application.Run(&application.Board{
+	application.RunBank(&application.Board{
 		Processor: board.Processor{}, Serial: console, Network: board.Ethernet{}, Relays: board.Relays{},
 		Log: log, Figure: metric, Timing: timing,
 	})

@@ -15,7 +15,7 @@ func main() {
 	board.OnConsole, board.OnEthernet = application.WakeShell, application.WakeFrames
 	board.Processor{}.Start()
 	console.Start()
-	application.Run(&application.Board{
+	application.RunBank(&application.Board{
 		Processor: board.Processor{}, Serial: console, Network: board.Ethernet{}, Relays: board.Relays{},
 		Log: application.RAMLog(), Figure: target.StackFigure, Timing: timing,
 	})

@@ -7,4 +7,4 @@ import (
 	"github.com/driftless-raft/driftless/embedded/drivers/pico"
 )
 
-func main() { application.Run(pico.Board()) }
+func main() { application.RunBank(pico.Board()) }

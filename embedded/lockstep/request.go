@@ -123,7 +123,7 @@ func configuration(voters, learners []contract.Member) *raft.Configuration {
 }
 
 // members are those in a set of slots.
-func members(c *raft.Configuration, set raft.Slots) []contract.Member {
+func members(c *raft.Configuration, set raft.MemberSet) []contract.Member {
 	var list []contract.Member
 	for i, m := range c.Members {
 		if set>>i&1 != 0 {

@@ -28,7 +28,7 @@ func main() {
 	if err := arm.SetupSystemTimer(processorHz / ticksPerSecond); err != nil {
 		return
 	}
-	application.Run(&application.Board{
+	application.RunBank(&application.Board{
 		Processor: processor{}, Serial: serial{}, Network: network{}, Relays: relays{}, Log: application.RAMLog(),
 	})
 }

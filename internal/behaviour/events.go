@@ -193,7 +193,7 @@ func (s *server) change() {
 	member := s.servers[s.below(len(s.servers))].member
 	bit := next.Find(member)
 	if bit == 0 {
-		bit = raft.Slots(1) << bits.TrailingZeros16(uint16(^next.AllMembers())) & (1<<raft.MaxMembers - 1)
+		bit = raft.MemberSet(1) << bits.TrailingZeros16(uint16(^next.AllMembers())) & (1<<raft.MaxMembers - 1)
 		for slot := range next.Members {
 			if bit>>slot&1 != 0 {
 				next.Members[slot] = member

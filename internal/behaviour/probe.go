@@ -45,7 +45,7 @@ func (s *server) input(n *raft.Node, now raft.Instant) *raft.Input {
 	in.Peer = configuration.Members[s.below(len(s.servers))]
 	in.Configuration = *configuration
 	one, other := s.below(16), s.below(16)
-	in.Configuration.Voters ^= raft.Slots(one & other)
+	in.Configuration.Voters ^= raft.MemberSet(one & other)
 	if s.oneIn(16) { // more members than there are slots
 		c := &in.Configuration
 		c.Voters = configuration.Voters & (configuration.Voters - 1)

@@ -42,7 +42,7 @@ func (r *Checker) Configuration(c *raft.Configuration) spec.Configuration {
 	return spec.Configuration{Voters: r.set(c, c.Voters), Outgoing: r.set(c, c.Outgoing), Learners: r.set(c, c.Learners)}
 }
 
-func (r *Checker) set(c *raft.Configuration, slots raft.Slots) (set spec.Set) {
+func (r *Checker) set(c *raft.Configuration, slots raft.MemberSet) (set spec.Set) {
 	for slot, m := range c.Members {
 		if slots>>slot&1 != 0 {
 			set |= spec.SetOf(r.number(m))

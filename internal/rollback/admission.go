@@ -5,19 +5,19 @@ import "github.com/driftless-raft/driftless/raft"
 // An Admission keeps a starting server out of the cluster until its peers have
 // reported what they remember of its store. The zero value waits for no peer.
 type Admission struct {
-	silent   raft.Slots // peers that have not reported yet
-	answered raft.Slots // peers whose report showed no rollback
+	silent   raft.MemberSet // peers that have not reported yet
+	answered raft.MemberSet // peers whose report showed no rollback
 	until    raft.Instant
 }
 
 // Begin starts waiting for peers. The caller assigns one slot to each server.
-func (a *Admission) Begin(peers raft.Slots) { *a = Admission{silent: peers} }
+func (a *Admission) Begin(peers raft.MemberSet) { *a = Admission{silent: peers} }
 
 // Pending reports whether the server must still wait.
 func (a *Admission) Pending() bool { return a.silent != 0 }
 
 // Silent returns the peers that have not reported yet.
-func (a *Admission) Silent() raft.Slots { return a.silent }
+func (a *Admission) Silent() raft.MemberSet { return a.silent }
 
 // Wait returns the deadline for reports. Call it as soon as peers can answer,
 // and again at the deadline to end the wait. The wait is one election timeout,
@@ -33,7 +33,7 @@ func (a *Admission) Wait(now raft.Instant, electionTimeout raft.Duration) (until
 }
 
 // Answered records that a peer's report showed no rollback.
-func (a *Admission) Answered(peer raft.Slots) {
+func (a *Admission) Answered(peer raft.MemberSet) {
 	a.silent &^= peer
 	a.answered |= peer
 }
@@ -41,7 +41,7 @@ func (a *Admission) Answered(peer raft.Slots) {
 // ObserveMessage ends the wait early on a message from a leader that has reported,
 // because a leader has all committed entries (§3.6.3). The other peers still
 // report, and the caller stops the server if one of them reveals a rollback.
-func (a *Admission) ObserveMessage(m *raft.Message, from raft.Slots, term raft.Term) {
+func (a *Admission) ObserveMessage(m *raft.Message, from raft.MemberSet, term raft.Term) {
 	leads := m.Kind == raft.Heartbeat || m.Kind == raft.Append || m.Kind == raft.SnapshotChunk
 	if leads && m.Term >= term && a.answered&from != 0 {
 		a.silent = 0

@@ -8,7 +8,7 @@ import (
 )
 
 func TestAServerTakesPartWhenItsPeersOrTheLeaderHaveAnsweredOrAnElectionTimeoutHasPassed(t *testing.T) {
-	const first, second = raft.Slots(1), raft.Slots(2)
+	const first, second = raft.MemberSet(1), raft.MemberSet(2)
 	heartbeat := raft.Message{Kind: raft.Heartbeat, Term: 7}
 	for name, c := range map[string]struct {
 		do      func(*rollback.Admission)

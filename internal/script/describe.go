@@ -122,7 +122,7 @@ func (p *Player) members(c *raft.Configuration) {
 	p.text("}")
 }
 
-func (p *Player) memberIDs(c *raft.Configuration, slots raft.Slots) {
+func (p *Player) memberIDs(c *raft.Configuration, slots raft.MemberSet) {
 	separator := ""
 	for slot := range c.Members {
 		if slots>>slot&1 != 0 {

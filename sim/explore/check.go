@@ -78,7 +78,7 @@ func (u *stateSpace) checkCommit(server int, o *outcome, s state) string {
 // durableOnQuorum reports whether a prefix is on the disks of a majority of the voters and,
 // in a joint configuration, of the outgoing ones.
 func (u *stateSpace) durableOnQuorum(s state, c membership, log logPrefix) bool {
-	var set raft.Slots
+	var set raft.MemberSet
 	for server := range u.nodes {
 		if u.prefixes.holds(u.summary(s, server).durableLog, log) {
 			set |= 1 << server
@@ -88,7 +88,7 @@ func (u *stateSpace) durableOnQuorum(s state, c membership, log logPrefix) bool 
 }
 
 // majority reports whether a set holds more than half of some slots.
-func majority(set, of raft.Slots) bool {
+func majority(set, of raft.MemberSet) bool {
 	return 2*bits.OnesCount16(uint16(set&of)) > bits.OnesCount16(uint16(of))
 }
 

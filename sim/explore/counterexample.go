@@ -101,7 +101,7 @@ func (t *counterexample) describeStep(a *action) string {
 		}
 		return text
 	case change:
-		return " is asked to make these the voters:" + names(raft.Slots(a.input))
+		return " is asked to make these the voters:" + names(raft.MemberSet(a.input))
 	case compact:
 		return " takes a snapshot"
 	case receive, receiveLate:

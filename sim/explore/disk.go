@@ -17,7 +17,7 @@ type storedEntry struct {
 
 // A membership is a configuration in compact form. Server i always has slot i-1, so the
 // members need not be stored.
-type membership struct{ voters, outgoing, learners raft.Slots }
+type membership struct{ voters, outgoing, learners raft.MemberSet }
 
 func membershipOf(c *raft.Configuration) membership {
 	return membership{c.Voters, c.Outgoing, c.Learners}

@@ -60,7 +60,7 @@ func (s *server) normalizeInstants(leads bool) {
 }
 
 // peers are the slots of all members but the server itself.
-func (s *server) peers() raft.Slots {
+func (s *server) peers() raft.MemberSet {
 	c, _ := s.driver.Node().Configuration()
 	return c.AllMembers() &^ c.Find(s.driver.Node().Self())
 }

@@ -155,7 +155,7 @@ func (m membership) String() string {
 	return text
 }
 
-func names(set raft.Slots) string {
+func names(set raft.MemberSet) string {
 	var text strings.Builder
 	for slot := range nodesMax {
 		if set>>slot&1 != 0 {

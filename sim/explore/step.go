@@ -71,7 +71,7 @@ func (s *server) execute(in input) {
 	case restart:
 		s.restart(in.argument())
 	case change:
-		s.change(raft.Slots(in.argument()))
+		s.change(raft.MemberSet(in.argument()))
 	case compact:
 		s.compact()
 	}
@@ -140,7 +140,7 @@ func (s *server) restart(keep uint32) {
 }
 
 // change asks for other voters; all others are to be learners.
-func (s *server) change(voters raft.Slots) {
+func (s *server) change(voters raft.MemberSet) {
 	now, _ := s.driver.Node().Configuration()
 	wanted := new(raft.Configuration)
 	membership{voters: voters, learners: now.AllMembers() &^ voters}.expand(wanted)

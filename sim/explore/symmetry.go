@@ -157,8 +157,8 @@ func renamed(m raft.Member, order []uint8) raft.Member {
 	return m
 }
 
-func renamedSlots(set raft.Slots, order []uint8) raft.Slots {
-	other := raft.Slots(0)
+func renamedSlots(set raft.MemberSet, order []uint8) raft.MemberSet {
+	other := raft.MemberSet(0)
 	for slot, to := range order {
 		other |= set >> slot & 1 << to
 	}
@@ -209,7 +209,7 @@ func (f *driverState) rename(order []uint8) {
 	renameMembers(f[fieldRanges[fieldsMember[0]].from:fieldRanges[fieldsMember[1]+1].from], order)
 	for _, fields := range fieldsSlots {
 		for field := fields[0]; field <= fields[1]; field++ {
-			*f.at(field) = uint64(renamedSlots(raft.Slots(*f.at(field)), order))
+			*f.at(field) = uint64(renamedSlots(raft.MemberSet(*f.at(field)), order))
 		}
 	}
 }

@@ -47,9 +47,9 @@ func (c *codec) u32(v *uint32) {
 	c.bytes = c.bytes[4:]
 }
 
-func (c *codec) slots(v *raft.Slots) {
+func (c *codec) slots(v *raft.MemberSet) {
 	if c.reading {
-		*v = raft.Slots(binary.LittleEndian.Uint16(c.bytes))
+		*v = raft.MemberSet(binary.LittleEndian.Uint16(c.bytes))
 	} else {
 		binary.LittleEndian.PutUint16(c.bytes, uint16(*v))
 	}

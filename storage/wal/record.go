@@ -142,7 +142,7 @@ func (r *reader) configuration() (c raft.Configuration) {
 	for i := range count {
 		c.Members[i] = r.member()
 	}
-	c.Voters, c.Outgoing, c.Learners = raft.Slots(r.uint32()), raft.Slots(r.uint32()), raft.Slots(r.uint32())
+	c.Voters, c.Outgoing, c.Learners = raft.MemberSet(r.uint32()), raft.MemberSet(r.uint32()), raft.MemberSet(r.uint32())
 	return c
 }
 

@@ -1,7 +1,7 @@
 // Package pico runs a member of a cluster on a Raspberry Pi Pico: an RP2040 with a
 // W25Q16JV flash. docs/boards.md has the wiring.
 //
-//	func main() { application.Run(pico.Board()) }
+//	func main() { application.RunBank(pico.Board()) }
 //
 // It has run in an emulator, and not on hardware. Registers and commands have the names
 // of the two data sheets.

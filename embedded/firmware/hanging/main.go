@@ -15,7 +15,7 @@ func main() {
 	board.OnConsole, board.OnEthernet = application.WakeShell, application.WakeFrames
 	board.Processor{}.Start()
 	board.Console{}.Start()
-	application.Run(&application.Board{
+	application.RunBank(&application.Board{
 		Processor: board.Processor{}, Serial: defective{}, Network: board.Ethernet{}, Relays: board.Relays{}, Log: application.RAMLog(),
 	})
 }

@@ -186,7 +186,7 @@ func (r *Reader) Member() raft.Member {
 
 // Configuration reads a configuration.
 func (r *Reader) Configuration(into *raft.Configuration) {
-	into.Voters, into.Outgoing, into.Learners = raft.Slots(r.Number()), raft.Slots(r.Number()), raft.Slots(r.Number())
+	into.Voters, into.Outgoing, into.Learners = raft.MemberSet(r.Number()), raft.MemberSet(r.Number()), raft.MemberSet(r.Number())
 	for i := range into.Members {
 		into.Members[i] = r.Member()
 	}

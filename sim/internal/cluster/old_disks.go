@@ -16,7 +16,7 @@ import (
 type DiskCopy struct {
 	member  raft.Member
 	history rollback.History
-	Members raft.Slots
+	Members raft.MemberSet
 
 	device           *device.Disk
 	layout           storage.Layout
@@ -56,7 +56,7 @@ func cloneHistory(h *rollback.History) rollback.History {
 }
 
 // slotsOf are the slots of the servers that are members of a configuration.
-func (w *Cluster) slotsOf(c *raft.Configuration) (set raft.Slots) {
+func (w *Cluster) slotsOf(c *raft.Configuration) (set raft.MemberSet) {
 	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
 		set |= 1 << (c.Members[membership.FirstSlot(rest)].ID - 1)
 	}

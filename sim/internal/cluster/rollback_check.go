@@ -15,15 +15,15 @@ import (
 // rely on what it says. Only runs with Options.OldDisks have it.
 type rollbackCheck struct {
 	history rollback.History               // of the server's store; always durable
-	members raft.Slots                     // of its configuration, by the slots of their servers
+	members raft.MemberSet                 // of its configuration, by the slots of their servers
 	peers   [options.ServersMax]peerRecord // by slot
 	stored  [options.ServersMax]peerRecord // the same as it is on the disk
 	savedBy uint64                         // when all of peers is
 	answers []rollback.PeerRecord          // under way to this server
 
 	rollback.Admission
-	askingBoot uint32     // the boot number of the process that waits for admission
-	witnesses  raft.Slots // members that were reachable throughout and know that the store is old
+	askingBoot uint32         // the boot number of the process that waits for admission
+	witnesses  raft.MemberSet // members that were reachable throughout and know that the store is old
 
 	DiskCopy *DiskCopy // of an earlier state, or nil
 	restored *DiskCopy // that the disk was put back to, or nil

@@ -10,7 +10,7 @@ import (
 // Quorum reports whether the members that satisfy holds are a majority of the voters and, in a
 // joint configuration, of the outgoing voters. It does not rely on the core's own counting.
 func (w *Cluster) Quorum(c *raft.Configuration, holds func(*referencelog.Log, uint8) bool) bool {
-	var set raft.Slots
+	var set raft.MemberSet
 	for rest := c.Voters | c.Outgoing; rest != 0; rest &= rest - 1 {
 		slot := membership.FirstSlot(rest)
 		if log, incarnation := w.DurableLog(c.Members[slot]); log != nil && holds(log, incarnation) {
@@ -22,8 +22,8 @@ func (w *Cluster) Quorum(c *raft.Configuration, holds func(*referencelog.Log, ui
 
 // VotersOf returns the slots of a configuration's voters, outgoing ones included, that are
 // current incarnations and satisfy holds.
-func (w *Cluster) VotersOf(c *raft.Configuration, holds func(*Server) bool) raft.Slots {
-	var set raft.Slots
+func (w *Cluster) VotersOf(c *raft.Configuration, holds func(*Server) bool) raft.MemberSet {
+	var set raft.MemberSet
 	for rest := c.Voters | c.Outgoing; rest != 0; rest &= rest - 1 {
 		slot := membership.FirstSlot(rest)
 		if s := w.Find(c.Members[slot].ID); s != nil && s.Member == c.Members[slot] && holds(s) {

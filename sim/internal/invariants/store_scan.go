@@ -313,8 +313,8 @@ func (c *StoreScan) checkCommitted(logs []scannedLog) {
 
 // holders are the slots of a configuration whose stores hold the entry that another has
 // at an index, and those of which that is unknown.
-func holders(logs []scannedLog, far *scannedLog, index raft.Index, c *raft.Configuration) raft.Slots {
-	set := raft.Slots(0)
+func holders(logs []scannedLog, far *scannedLog, index raft.Index, c *raft.Configuration) raft.MemberSet {
+	set := raft.MemberSet(0)
 	for i := range logs {
 		l := &logs[i]
 		if slot := c.Find(l.server.Member); slot == 0 || l.has(far, index) {
@@ -335,7 +335,7 @@ func (l *scannedLog) has(other *scannedLog, index raft.Index) bool {
 }
 
 // wipedSlot returns the slot of an earlier incarnation of the server, whose log is unknown.
-func wipedSlot(c *raft.Configuration, s *cluster.Server) raft.Slots {
+func wipedSlot(c *raft.Configuration, s *cluster.Server) raft.MemberSet {
 	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
 		if m := c.Members[membership.FirstSlot(rest)]; m.ID == s.ID && m != s.Member {
 			return c.Find(m)

@@ -10,17 +10,17 @@ import (
 
 // IsQuorum reports whether a set is a majority of the voters and, in a joint
 // configuration, of the outgoing voters (§4.3).
-func IsQuorum(set raft.Slots, c *raft.Configuration) bool {
+func IsQuorum(set raft.MemberSet, c *raft.Configuration) bool {
 	return Majority(set, c.Voters) && (c.Outgoing == 0 || Majority(set, c.Outgoing))
 }
 
 // Majority reports whether a set holds more than half of some slots.
-func Majority(set, of raft.Slots) bool {
+func Majority(set, of raft.MemberSet) bool {
 	return 2*bits.OnesCount16(uint16(set&of)) > bits.OnesCount16(uint16(of))
 }
 
 // SameSlots reports whether two sets hold the same members in the same slots.
-func SameSlots(a, b *raft.Configuration, inA, inB raft.Slots) bool {
+func SameSlots(a, b *raft.Configuration, inA, inB raft.MemberSet) bool {
 	if inA != inB {
 		return false
 	}
@@ -36,4 +36,4 @@ func SameSlots(a, b *raft.Configuration, inA, inB raft.Slots) bool {
 func Describe(c *raft.Configuration) string { return "{" + trace.MembersOf(c) + "}" }
 
 // FirstSlot is the lowest slot in a set that is not empty.
-func FirstSlot(s raft.Slots) int { return bits.TrailingZeros16(uint16(s)) }
+func FirstSlot(s raft.MemberSet) int { return bits.TrailingZeros16(uint16(s)) }

@@ -1,5 +1,6 @@
 // Package network is the state of the simulated network: its links, the messages under way, and
-// what is wrong with them.
+// what is wrong with them. Whether a message is dropped, delayed or duplicated is decided in
+// sim/internal/cluster/message_delivery.go.
 package network
 
 import "github.com/driftless-raft/driftless/sim/internal/options"

@@ -229,7 +229,7 @@ func (c *scenarioCluster) member(m raft.Member) contract.Member {
 	return contract.Member{Server: int(m.ID), Life: slices.Index(c.incarnations[m.ID-1], m)}
 }
 
-func (c *scenarioCluster) members(configuration *raft.Configuration, set raft.Slots) []contract.Member {
+func (c *scenarioCluster) members(configuration *raft.Configuration, set raft.MemberSet) []contract.Member {
 	var list []contract.Member
 	for ; set != 0; set &= set - 1 {
 		list = append(list, c.member(configuration.Members[membership.FirstSlot(set)]))

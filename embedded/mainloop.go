@@ -86,7 +86,7 @@ func (e *Executor) Wake(number int) {
 	}
 }
 
-// Run calls Turn forever.
+// Run is a board's main loop: it calls Turn forever. The task that drives the Raft core is [Node.Poll].
 func (e *Executor) Run() {
 	for {
 		e.Turn()
