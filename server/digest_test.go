@@ -64,3 +64,21 @@ func BenchmarkDigest(b *testing.B) {
 		h.add(index, d)
 	}
 }
+
+func TestNoDigestIsKnownFromBeforeTheFirstThatWasAdded(t *testing.T) {
+	h := new(digestHistory)
+	if d, known := h.at(0); known {
+		t.Errorf("an empty history has %+v", d)
+	}
+	for _, first := range []raft.Index{1, 2 * recentDigests} {
+		h.add(first, digest{})
+		h.add(first+1, digest{})
+		_, before := h.at(first - 1)
+		if _, known := h.at(first); before || !known {
+			t.Errorf("index %d is known: %t, and the one before: %t", first, known, before)
+		}
+	}
+	if index := h.nextToSend(0); index != 2*recentDigests {
+		t.Errorf("the digest of %d is sent, which a peer that lags does not keep", index)
+	}
+}

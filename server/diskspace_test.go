@@ -9,6 +9,8 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/storage/wal"
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 const volumeBytes = 4 << 20 // 4,096 entries would take up to 12 times as much
@@ -258,5 +260,139 @@ func TestASnapshotIsAcceptedIfTheRestOfItFits(t *testing.T) {
 				m.snapshot.noSpace = nil
 			}
 		})
+	})
+}
+
+// withoutNextSegment is for holdServer: no further segment can be reserved.
+func withoutNextSegment(_ *Config, d *instantDisk) { d.full = true }
+
+func TestFreeSpaceIsComparedWithWhatTheNextSnapshotAndTheLogNeed(t *testing.T) {
+	const needed, segments = spaceMargin + 4 + 2*2, 2 * builtSegmentBytes // four letters are applied, and two are not
+	for _, c := range []struct {
+		oneSegment, full           bool
+		free                       uint64
+		tight, noSnapshot, dropOld bool
+	}{
+		{free: needed + segments},
+		{free: needed + segments - 1, tight: true},
+		{free: needed - 1, tight: true},
+		{full: true, free: needed, tight: true},
+		{full: true, free: needed - 1, tight: true, noSnapshot: true, dropOld: true},
+		{oneSegment: true},
+		{oneSegment: true, full: true, free: needed, dropOld: true},
+	} {
+		runInVirtualTime(t, func(t *testing.T) {
+			b := buildStore(t, votersUpTo(3)).letters("abcde").hardState(1, 4)
+			s := holdServer(b, func(config *Config, d *instantDisk) { config.JournalBytes, d.full = 1<<20, c.oneSegment })
+			s.appendLetter()
+			done := osfile.Completion{Free: c.free}
+			if c.full {
+				done.Err = wal.ErrNoSpace
+			}
+			s.updateDiskSpace(&done)
+			if want := (diskSpace{c.tight, 6, c.noSnapshot}); s.diskSpace != want || s.recorder.lowSpace.Load() != c.dropOld {
+				t.Errorf("%+v: %+v; old journals are removed: %t", c, s.diskSpace, s.recorder.lowSpace.Load())
+			}
+			var logged []string
+			if c.noSnapshot {
+				logged = append(logged, `msg="there is no space for a snapshot" error="65543 bytes are free, and it needs 65544"`)
+			}
+			s.expectLogged(fmt.Sprintf("%+v", c), logged...)
+			s.log.WriteEndMarker() // it tries to reserve a segment again
+			if s.persist(); c.oneSegment && s.device.spare != needed {
+				t.Errorf("the next segment is to leave %d bytes free, want %d", s.device.spare, needed)
+			}
+		})
+	}
+}
+
+func TestOnlyEntriesInTheLogCountAsUnapplied(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := holdServer(buildStore(t, votersUpTo(3)).letters("abcdefghij").snapshot(4))
+		for applied, want := range map[raft.Index]uint64{0: 12, 4: 12, 7: 6, 10: 0} {
+			if s.state.applied = applied; s.unappliedBytes() != want {
+				t.Errorf("at %d: %d bytes, want %d", applied, s.unappliedBytes(), want)
+			}
+		}
+		if empty := holdServer(buildStore(t, votersUpTo(3))); empty.unappliedBytes() != 0 {
+			t.Errorf("an empty log has %d bytes", empty.unappliedBytes())
+		}
+	})
+}
+
+func TestATightDiskCausesOneSnapshotOnceTheOlderSegmentsAreApplied(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := holdServer(buildStore(t, votersUpTo(3)).letters("abcde"))
+		expect := func(when string, want bool) {
+			if s.shouldCompactForSpace() != want {
+				t.Errorf("%s: a snapshot is due: %t", when, !want)
+			}
+		}
+		s.updateDiskSpace(&osfile.Completion{Free: 1})
+		s.commitUpTo(4)
+		expect("before the last entry", false)
+		s.commitUpTo(5)
+		expect("after the last entry", true)
+		s.updateDiskSpace(&osfile.Completion{Free: 1 << 30})
+		expect("with space", false)
+		s.updateDiskSpace(&osfile.Completion{Free: 1})
+		s.cutLog()
+		expect("after the snapshot", false)
+	})
+}
+
+func TestOnlyASnapshotChunkWhoseRestIsKnownNotToFitIsDropped(t *testing.T) {
+	snapshot := &raft.Snapshot{Size: 1000}
+	for _, c := range []struct {
+		kind         raft.MessageKind
+		snapshot     *raft.Snapshot
+		offset, free uint64
+		unknown      bool
+		logged       []string
+	}{
+		{kind: raft.SnapshotChunk, snapshot: snapshot, offset: 400, free: spaceMargin + 600},
+		{kind: raft.SnapshotChunk, snapshot: snapshot, offset: 2000, free: spaceMargin},
+		{kind: raft.SnapshotChunk, snapshot: snapshot, unknown: true},
+		{kind: raft.SnapshotChunk},
+		{kind: raft.Heartbeat, snapshot: snapshot}, // of the frame that was decoded before
+		{
+			kind: raft.SnapshotChunk, snapshot: snapshot, offset: 400, free: spaceMargin + 599,
+			logged: []string{"66135 bytes are free, and the rest of the leader's snapshot needs 66136"},
+		},
+	} {
+		log, in := unreadLog{t: t}, new(inboundMessage)
+		m := &mainLoop{config: &Config{Logger: log.logger()}, disk: &instantDisk{free: c.free, freeKnown: !c.unknown}}
+		in.frame.Message, in.frame.Payload.Snapshot = raft.Message{Kind: c.kind, Offset: c.offset}, c.snapshot
+		if fits := m.hasSpaceFor(in); fits != (c.logged == nil) {
+			t.Errorf("%+v: it fits: %t", c, fits)
+		}
+		log.expectLogged(fmt.Sprintf("%+v", c), c.logged...)
+	}
+}
+
+func TestTheReserveOfAFullLogIsUsedOnlyToGetALeader(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := holdServer(buildStore(t, votersUpTo(3)).letters("a"), withoutNextSegment)
+		for i, step := range []struct {
+			leader  raft.ID
+			since   time.Duration
+			commit  raft.Index
+			allowed bool
+		}{
+			{0, 3*heldTimeout - 1, 0, false}, // servers with space get the first chance
+			{0, 3 * heldTimeout, 0, true},
+			{0, 0, 0, true}, // the election has begun
+			{2, 3 * heldTimeout, 1, false},
+		} {
+			s.commitUpTo(step.commit)
+			s.lastRole.leader, s.lastRoleAt = step.leader, s.now.Add(-step.since)
+			if s.allowReserve(); (s.log.Room().Entries == reserve) != step.allowed {
+				t.Errorf("step %d: room for %d entries", i, s.log.Room().Entries)
+			}
+		}
+		s.deliver(2, raft.Message{Kind: raft.Heartbeat, Term: 2})
+		if s.allowReserve(); s.log.Room().Entries != reserve {
+			t.Errorf("before the leader has committed in its term: room for %d entries", s.log.Room().Entries)
+		}
 	})
 }

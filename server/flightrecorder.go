@@ -50,10 +50,8 @@ const (
 // start starts the first file, when the node starts.
 func (r *flightRecorder) start(n *raft.Node) {
 	r.node = n
-	if r.number == 0 {
-		if files := r.files(); len(files) > 0 {
-			r.number = files[len(files)-1]
-		}
+	if files := r.files(); len(files) > 0 {
+		r.number = files[len(files)-1]
 	}
 	r.rotate((*trace.Journal).Begin)
 }

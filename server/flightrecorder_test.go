@@ -1,9 +1,12 @@
 package server
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -147,4 +150,149 @@ func TestTheFlightRecorderKeepsTheJournalsOfEarlierRuns(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// holdRecordingServer is holdServer with a flight recorder.
+func holdRecordingServer(b *storeBuilder, journalBytes int64) *heldServer {
+	b.t.Helper()
+	return holdServer(b, func(c *Config, _ *instantDisk) { c.JournalBytes = journalBytes })
+}
+
+// recordInput gives the core one input after a time, and waits for what the recorder writes then.
+func (s *heldServer) recordInput(after time.Duration) {
+	s.sleep(after)
+	s.deliver(2, raft.Message{Kind: raft.Heartbeat})
+	s.recorder.flush()
+	synctest.Wait()
+}
+
+// replayedJournals returns what each journal holds, as far as it can be read.
+func (s *heldServer) replayedJournals() (all []*trace.Replayed) {
+	for _, path := range Journals(s.config.Directory) {
+		text, _ := os.ReadFile(path)
+		replayed, _ := trace.ReplayJournal(bytes.NewReader(text), nil)
+		all = append(all, replayed)
+	}
+	return all
+}
+
+func (s *heldServer) expectJournals(when string, want ...uint64) {
+	s.t.Helper()
+	if got := s.recorder.files(); !slices.Equal(got, want) {
+		s.t.Errorf("%s: the journals are %v, want %v", when, got, want)
+	}
+}
+
+func TestAJournalIsWrittenOnceASecondAndCompletedAtTheEnd(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := holdRecordingServer(buildStore(t, votersUpTo(3)), 1<<20)
+		for i, step := range []struct {
+			after  time.Duration
+			inputs uint64
+		}{{0, 1}, {journalFlush - 1, 1}, {1, 3}, {0, 3}} {
+			s.recordInput(step.after)
+			if got := s.replayedJournals(); len(got) != 1 || got[0].Inputs != step.inputs || !got[0].Cut {
+				t.Fatalf("step %d: %d journals, or not %d inputs", i, len(got), step.inputs)
+			}
+		}
+		s.stop()
+		if got := s.replayedJournals()[0]; got.Inputs != 4 || got.Starts != 1 || got.Cut {
+			t.Errorf("at the end: %d inputs and %d starts; incomplete: %t", got.Inputs, got.Starts, got.Cut)
+		}
+	})
+}
+
+func TestAFullJournalIsContinuedInTheFileWithTheNextNumber(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		b := buildStore(t, votersUpTo(3)).file("journal-0000000000000010", nil).file("journal-2", nil).file("journal-notes", nil).file("ff", nil)
+		s := holdRecordingServer(b, 1<<20)
+		s.recordInput(0)
+		s.recorder.spool.maxBytes = s.recorder.spool.written
+		s.recordInput(0)
+		s.recordInput(0)
+		s.stop()
+		s.expectJournals("after one full file", 2, 0x10, 0x11, 0x12)
+		var got []string
+		for _, one := range s.replayedJournals()[2:] {
+			got = append(got, fmt.Sprint(one.Starts, one.Inputs, one.Cut))
+		}
+		if want := []string{"1 2 false", "0 1 false"}; !slices.Equal(got, want) {
+			t.Errorf("starts, inputs and incompleteness are %q, want %q", got, want)
+		}
+	})
+}
+
+func TestTheRecorderPausesForASecondAfterTheDiskWasTooSlow(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := holdRecordingServer(buildStore(t, votersUpTo(3)), 1<<20)
+		s.recordInput(0)
+		s.recorder.spool.failed.Store(true)
+		s.recordInput(journalFlush)
+		s.recorder.writers.Wait()
+		s.recordInput(journalRetry - 1)
+		s.expectJournals("during the pause", 1)
+		s.sleep(1)
+		s.recorder.flush()
+		s.recordInput(0)
+		s.expectJournals("after the pause", 1, 2)
+	})
+}
+
+// recorderWithFiles returns a recorder that keeps 700 bytes of earlier files, and has files of some sizes, from number 1 on.
+func recorderWithFiles(t *testing.T, sizes ...int) (*flightRecorder, *unreadLog) {
+	t.Helper()
+	log := &unreadLog{t: t}
+	r := &flightRecorder{directory: t.TempDir(), maxBytes: 800, logger: log.logger()}
+	for _, size := range sizes {
+		r.number++
+		mustSucceed(t, os.WriteFile(r.name(r.number), make([]byte, size), 0o600))
+	}
+	return r, log
+}
+
+func TestANewJournalRemovesTheOldestThatExceedTheSize(t *testing.T) {
+	r, log := recorderWithFiles(t, 0, 1, 300, 400, 999)
+	file, err := r.create(5)
+	mustSucceed(t, err, file.Close())
+	if got := r.files(); !slices.Equal(got, []uint64{3, 4, 5}) {
+		t.Errorf("the journals are %v", got)
+	}
+	log.expectLogged("after removals")
+}
+
+func TestTheNumberOfJournalsIsLimited(t *testing.T) {
+	r, _ := recorderWithFiles(t, 0)
+	for number := uint64(2); number <= journalFiles; number++ {
+		if err := os.Link(r.name(1), r.name(number)); err != nil { // faster than a new file
+			t.Skipf("it takes hard links: %v", err)
+		}
+	}
+	r.trim(journalFiles + 1)
+	if got := r.files(); len(got) != journalFiles-1 || got[0] != 2 {
+		t.Errorf("%d earlier journals are left", len(got))
+	}
+}
+
+func TestAnOldJournalThatCanNotBeRemovedIsLogged(t *testing.T) {
+	r, log := recorderWithFiles(t, 0, 0, 999)
+	mustSucceed(t, os.Remove(r.name(1)), os.MkdirAll(filepath.Join(r.name(1), "content"), 0o700))
+	mustSucceed(t, os.Rename(r.name(2), filepath.Join(r.directory, "journal-2"))) // it is listed, and then not found
+	r.trim(4)
+	log.expectLogged("after two failed removals", `level=WARN msg="an old journal remains" error=`)
+}
+
+func TestEarlierJournalsAreRemovedWhenSpaceBecomesLow(t *testing.T) {
+	r, _ := recorderWithFiles(t, 0, 1)
+	for i, step := range []struct {
+		low  bool
+		size int // of the earlier file
+		kept bool
+	}{{true, 1, false}, {true, 1, true}, {false, 999, true}, {true, 1, false}} {
+		mustSucceed(t, os.WriteFile(r.name(1), make([]byte, step.size), 0o600))
+		r.setLowSpace(step.low)
+		r.writers.Wait()
+		if got := r.files(); slices.Contains(got, 1) != step.kept || !slices.Contains(got, 2) {
+			t.Errorf("step %d: the journals are %v", i, got)
+		}
+	}
 }

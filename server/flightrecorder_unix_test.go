@@ -94,3 +94,36 @@ func TestTheFlightRecorderResumesOnceThereIsSpace(t *testing.T) {
 		}
 	})
 }
+
+func TestJournalsThatCanNotBeWrittenAreRemovedAndLoggedOnce(t *testing.T) {
+	for target, cause := range map[string]string{"missing/file": "no such file or directory", "/dev/full": "no space left on device"} {
+		if _, err := os.Stat(target); err != nil && filepath.IsAbs(target) {
+			continue
+		}
+		runInVirtualTime(t, func(t *testing.T) {
+			s := holdRecordingServer(buildStore(t, votersUpTo(3)), 1<<20)
+			r := s.recorder
+			for _, first := range []uint64{2, 5} {
+				s.recordInput(journalFlush)
+				mustSucceed(t, os.Symlink(target, r.name(first)), os.Symlink(target, r.name(first+1)))
+				r.end()
+				for r.number < first+2 && time.Since(s.lastRoleAt) < time.Minute {
+					s.recordInput(journalRetry)
+				}
+				s.recordInput(journalFlush)
+				if !strings.Contains(s.text.String(), cause) {
+					t.Errorf("logged %q, want the cause %s", &s.text, cause)
+				}
+				s.expectLogged(target, `level=WARN msg="nothing is recorded for now" error=`)
+			}
+			s.stop()
+			s.expectJournals(target, 1, 4, 7)
+			descriptors, _ := filepath.Glob("/proc/self/fd/*")
+			for _, descriptor := range descriptors {
+				if name, _ := os.Readlink(descriptor); strings.HasPrefix(name, r.directory) {
+					t.Errorf("%s is still open", name)
+				}
+			}
+		})
+	}
+}

@@ -20,12 +20,9 @@ type fullLog struct {
 
 // update takes in whether the log is full now.
 func (f *fullLog) update(full bool, now time.Time) {
-	passed := now.Sub(f.updatedAt)
-	switch {
-	case f.updatedAt.IsZero():
-	case f.wasFull:
+	if passed := now.Sub(f.updatedAt); f.wasFull {
 		f.excess += passed
-	default:
+	} else {
 		f.excess = max(0, f.excess-passed)
 	}
 	f.wasFull, f.updatedAt = full, now

@@ -27,7 +27,6 @@ type rollbackCheck struct {
 // startRollbackCheck has a restarted server wait for its peers. A new one has nothing to forget.
 func (m *mainLoop) startRollbackCheck(isNew bool) {
 	n := m.driver.Node()
-	m.rollbackCheck = rollbackCheck{}
 	m.generation = generationSchedule{advancedFor: logEnd{n.Term(), n.Last()}, advancedAt: m.now}
 	if members, _ := n.Configuration(); !isNew {
 		m.rollbackCheck.Begin(members.AllMembers() &^ members.Find(n.Self()))

@@ -81,13 +81,9 @@ type storedPeer struct {
 func (h *rollbackState) open(directory *osfile.Directory, c *Config, identity *raft.Identity, members *raft.Configuration) {
 	h.file, h.logger, h.identity = rollbackStateFile{directory: directory}, c.Logger, *identity
 	h.own, h.peers = rollback.History{Boots: make([]rollback.Boot, 0, maxBoots)}, map[raft.Member]*peerDirectory{}
-	text, err := h.file.read(c.Directory)
+	stored, err := h.file.load(c.Directory)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
-	}
-	var stored storedRollbackState
-	if err == nil {
-		err = json.Unmarshal(text, &stored)
 	}
 	if err != nil {
 		h.logger.Warn("the history of this directory can't be read", "file", historyFile, "error", err)

@@ -2,6 +2,13 @@ package server
 
 import (
 	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/rollback"
@@ -33,5 +40,165 @@ func TestACopyMustRepeatItsHandshakeIfTheOriginalHasAcknowledgedSomething(t *tes
 		if _, err := connect(rollback.Generation{BootID: 2, Count: 6}, nothing); err != nil || !original.superseded() {
 			t.Errorf("a copy that was told of %s is refused: %v", name, err)
 		}
+	}
+}
+
+// A historyOnDisk is the rollbackState of server 1 of three.
+type historyOnDisk struct {
+	rollbackState
+	unreadLog
+	path string
+}
+
+// openHistory opens a directory whose file has a text, or none.
+func openHistory(t *testing.T, text string) *historyOnDisk {
+	t.Helper()
+	directory, path := openHistoryDirectory(t)
+	if text != "" {
+		mustSucceed(t, os.WriteFile(filepath.Join(path, historyFile), []byte(text), 0o600))
+	}
+	h := &historyOnDisk{unreadLog: unreadLog{t: t}, path: path}
+	h.open(directory, &Config{Directory: path, Logger: h.unreadLog.logger()}, &raft.Identity{Cluster: 7, Self: firstIncarnation(1)}, votersUpTo(3))
+	return h
+}
+
+func (h *historyOnDisk) expectStored(want string) {
+	h.t.Helper()
+	if got, err := new(rollbackStateFile).read(h.path); err != nil || string(got) != want {
+		h.t.Errorf("stored %s, %v; want %s", got, err, want)
+	}
+}
+
+const historyOfServer1 = `{"cluster":7,"id":1,"incarnation":1,`
+
+func TestAHistoryIsStoredAsItWasReadWithoutFormerMembers(t *testing.T) {
+	const kept = historyOfServer1 + `"count":9,"runs":[{"number":5,"from":1},{"number":6,"from":4}],"refused":"why",` +
+		`"peers":[{"id":2,"incarnation":1,"run":21,"count":22,"term":23,"index":24},{"id":3,"incarnation":1}`
+	h := openHistory(t, kept+`,{"id":4,"incarnation":1}]}`)
+	mustSucceed(t, h.save())
+	h.expectStored(kept + "]}")
+	h.expectLogged("with an intact file")
+	peer := h.peer(firstIncarnation(2))
+	generation := rollback.Generation{BootID: 21, Count: 22}
+	if got := h.recordOf(peer); got != (rollback.PeerRecord{Generation: generation, Term: 23, Index: 24}) {
+		t.Errorf("server 2 is remembered as %+v", got)
+	}
+	if (&handshake{directory: peer, info: peerInfo{generation: generation}}).superseded() {
+		t.Error("the remembered boot of server 2 counts as superseded")
+	}
+	for id := raft.ID(40); id > 3; id-- {
+		h.peer(raft.Member{ID: 4 + id/2, Incarnation: uint32(id % 2)})
+	}
+	peers := h.stored(&h.own).Peers
+	if !slices.IsSortedFunc(peers, func(a, b storedPeer) int { return 2*(int(a.ID)-int(b.ID)) + int(a.Incarnation) - int(b.Incarnation) }) {
+		t.Errorf("the peers are stored in the order %+v, so an unchanged history would be written again", peers)
+	}
+}
+
+func TestAMissingDamagedOrForeignHistoryCountsAsEmpty(t *testing.T) {
+	for text, logged := range map[string][]string{
+		"": nil,
+		`{"cluster":7,"id":1,"incarnation":2,"count":9,"refused":"why"}`: nil,
+		historyOfServer1 + `"count":9,"refused":1}`:                      {`level=WARN msg="the history of this directory can't be read" file=history.json error=`},
+	} {
+		h := openHistory(t, text)
+		h.expectLogged(text, logged...)
+		mustSucceed(t, h.save())
+		h.expectStored(historyOfServer1 + `"count":0,"runs":null}`)
+	}
+}
+
+func TestEachStartAddsOneBootAndTheOldestAreForgotten(t *testing.T) {
+	var boots []string
+	for number := 1; number <= maxBoots+1; number++ {
+		boots = append(boots, fmt.Sprintf(`{"number":%d,"from":%[1]d}`, number))
+	}
+	h := openHistory(t, historyOfServer1+`"count":300,"runs":[`+strings.Join(boots, ",")+"]}")
+	mustSucceed(t, h.advance(), h.advance())
+	now := h.generation()
+	h.expectStored(historyOfServer1 + `"count":302,"runs":[` + strings.Join(boots[2:], ",") + fmt.Sprintf(`,{"number":%d,"from":301}]}`, now.BootID))
+	if now.Count != 302 {
+		t.Errorf("the generation is %+v", now)
+	}
+}
+
+func TestAHistoryThatCanNotBeWrittenKeepsItsGenerationAndIsLoggedOnce(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		h := openHistory(t, "")
+		for range 2 {
+			mustSucceed(t, h.advance(), os.Remove(filepath.Join(h.path, historyFile)))
+			before, allow := h.generation(), refuseNewHistoryFile(t, h.path)
+			mustSucceed(t, h.save()) // nothing has changed, so nothing is written
+			for range 2 {
+				if err := h.advance(); !strings.HasPrefix(fmt.Sprint(err), "history.json can't be written: ") || h.generation() != before {
+					t.Errorf("the generation is %+v after %+v: %v", h.generation(), before, err)
+				}
+			}
+			h.expectLogged("after two failures", `level=WARN msg="the history of this directory can't be written" file=history.json error=`)
+			allow()
+		}
+	})
+}
+
+func TestAHandshakeIsRefusedOnlyIfAnotherBootWasHeardMeanwhile(t *testing.T) {
+	remembered := rollback.PeerRecord{Generation: rollback.Generation{BootID: 1, Count: 5}, Term: 3, Index: 10}
+	for name, c := range map[string]struct {
+		generation rollback.Generation
+		told       rollback.PeerRecord
+		later      bool
+		err        error
+		index      raft.Index
+	}{
+		"the same boot":           {generation: rollback.Generation{BootID: 1, Count: 5}, index: 12},
+		"a program without boots": {index: 12},
+		"a later boot":            {generation: rollback.Generation{BootID: 2, Count: 6}, told: remembered, later: true, index: 12},
+		"an earlier boot":         {generation: rollback.Generation{BootID: 2, Count: 4}, told: remembered, err: errSuperseded, index: 10},
+	} {
+		h, peer := new(rollbackState), &peerDirectory{generation: remembered.Generation}
+		peer.observeTerm(&raft.Message{Kind: raft.Heartbeat, Term: 3})
+		peer.acknowledge(10)
+		later, err := h.acceptHandshake(&handshake{directory: peer, reportedRecord: c.told, info: peerInfo{generation: c.generation, index: 12}})
+		peer.acknowledge(9)
+		if index := h.recordOf(peer).Index; later != c.later || !errors.Is(err, c.err) || index != c.index {
+			t.Errorf("%s: later: %t, %v; entry %d is remembered", name, later, err, index)
+		}
+	}
+}
+
+func TestTheHistoryIsUsedByManyGoroutinesAtOnce(t *testing.T) {
+	h := openHistory(t, "")
+	peer, written := h.peer(firstIncarnation(2)), make(chan struct{})
+	var writers, others sync.WaitGroup
+	for _, use := range []func(round uint64){
+		func(uint64) { h.generation() },
+		func(uint64) { h.older(rollback.PeerRecord{Generation: rollback.Generation{BootID: 1}}, 0, 0) },
+		func(uint64) { h.recordOf(peer) },
+		func(round uint64) { h.peer(firstIncarnation(raft.ID(round % 20))) },
+		func(round uint64) {
+			h.updatePeer(peer, &peerInfo{generation: rollback.Generation{BootID: 1, Count: round}})
+		},
+	} {
+		others.Go(func() {
+			for round := uint64(1); ; round++ {
+				select {
+				case <-written:
+					return
+				default:
+					use(round)
+					runtime.Gosched()
+				}
+			}
+		})
+	}
+	for range 2 {
+		writers.Go(func() { h.advance() })
+		writers.Go(func() { h.refuse("why") })
+		writers.Go(func() { h.save() })
+	}
+	writers.Wait()
+	close(written)
+	others.Wait()
+	if stored, err := new(rollbackStateFile).load(h.path); err != nil || stored.Count != 2 || len(stored.Boots) != 1 || stored.Refused != "why" {
+		t.Errorf("stored %+v, %v", stored, err)
 	}
 }

@@ -33,6 +33,15 @@ func (s *rollbackStateSlot) checksum() uint32 {
 	return crc32.Update(uint32(s.Sequence), crc32.IEEETable, s.History)
 }
 
+// load decodes the newest history in the file.
+func (f *rollbackStateFile) load(directory string) (stored storedRollbackState, err error) {
+	text, err := f.read(directory)
+	if err == nil {
+		err = json.Unmarshal(text, &stored)
+	}
+	return stored, err
+}
+
 // read returns the newest history in the file.
 func (f *rollbackStateFile) read(directory string) ([]byte, error) {
 	text, err := os.ReadFile(filepath.Join(directory, historyFile))

@@ -57,3 +57,80 @@ func FuzzHistorySlots(f *testing.F) {
 		}
 	})
 }
+
+// historySlot returns a slot of 100 bytes.
+func historySlot(sequence uint64, history string) string {
+	checksum := (&rollbackStateSlot{Sequence: sequence, History: []byte(history)}).checksum()
+	return fmt.Sprintf("%-99s\n", fmt.Sprintf(`{"sequence":%d,"checksum":%d,"history":%s}`, sequence, checksum, history))
+}
+
+func TestTheNewerIntactSlotInItsOwnHalfIsRead(t *testing.T) {
+	older, earlierFormat := historySlot(1, `"older"`), `{"count":3}`+strings.Repeat(" ", 11)
+	for file, want := range map[string]string{
+		historySlot(2, `"newer"`) + older:                               `"newer"`,
+		historySlot(2, `"older"`) + historySlot(3, `"newer"`):           `"newer"`,
+		strings.Replace(historySlot(2, `"newer"`), "w", "v", 1) + older: `"older"`,
+		historySlot(3, `"newer"`) + older:                               `"older"`, // the next write would overwrite the other one
+		earlierFormat:                                                   earlierFormat,
+	} {
+		if got := string(new(rollbackStateFile).newest([]byte(file))); got != want {
+			t.Errorf("%q is read as %q, want %q", file, got, want)
+		}
+	}
+}
+
+// openHistoryDirectory returns an empty directory, and its path.
+func openHistoryDirectory(t *testing.T) (*osfile.Directory, string) {
+	t.Helper()
+	path := t.TempDir()
+	directory, err := osfile.Open(path)
+	mustSucceed(t, err)
+	t.Cleanup(func() { directory.Close() })
+	return directory, path
+}
+
+// refuseNewHistoryFile keeps the file from being replaced, as a full disk does, until the result is called.
+func refuseNewHistoryFile(t *testing.T, directory string) (allow func()) {
+	t.Helper()
+	part := filepath.Join(directory, historyFile+".part")
+	mustSucceed(t, os.Mkdir(part, 0o700))
+	return func() { mustSucceed(t, os.Remove(part)) }
+}
+
+func TestHistoriesAreWrittenInPlaceToTheTwoSlotsInTurns(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		directory, path := openHistoryDirectory(t)
+		slots := rollbackStateFile{directory: directory}
+		mustSucceed(t, slots.write([]byte("1")))
+		refuseNewHistoryFile(t, path)
+		mustSucceed(t, slots.write([]byte("2")), slots.write([]byte("3")))
+		if err := slots.write([]byte("no JSON")); err == nil {
+			t.Error("a history that could not be read again is accepted")
+		}
+		file, err := os.ReadFile(filepath.Join(path, historyFile))
+		got, want := strings.ReplaceAll(string(file), " ", ""), strings.ReplaceAll(historySlot(2, "2")+historySlot(3, "3"), " ", "")
+		if err != nil || got != want || len(file) != 2*historySlotBytes {
+			t.Errorf("the file has %d bytes: %q, %v; want %q", len(file), got, err, want)
+		}
+		if err := slots.write(fmt.Appendf(nil, "%q", strings.Repeat("x", historySlotBytes))); err == nil {
+			t.Error("the slots have grown without a new file")
+		}
+		if err := slots.write([]byte("4")); err == nil {
+			t.Error("a slot is overwritten although the size of the slots is in doubt")
+		}
+	})
+}
+
+func TestSlotsGrowForAHistoryThatLeavesNoRoomForTheLineEnd(t *testing.T) {
+	directory, path := openHistoryDirectory(t)
+	slots := rollbackStateFile{directory: directory}
+	mustSucceed(t, slots.write([]byte("1")))
+	var history string
+	for letter := 'a'; len(historySlot(2, history)) != historySlotBytes+len("\n"); letter++ { // until the checksum has ten digits
+		history = `"` + strings.Repeat(string(letter), historySlotBytes-len(`{"sequence":2,"checksum":1234567890,"history":""}`)) + `"`
+	}
+	mustSucceed(t, slots.write([]byte(history)))
+	if got, err := new(rollbackStateFile).read(path); err != nil || string(got) != history {
+		t.Errorf("read %.50q, %v", got, err)
+	}
+}

@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -54,27 +53,24 @@ func Salvage(directory string, machine statemachine.Machine, committed func()) (
 	}
 	defer files.Close() //nolint:errcheck // nothing was written
 	committed = sync.OnceFunc(committed)
-	var history storedRollbackState
-	if text, err := new(rollbackStateFile).read(directory); err == nil {
-		_ = json.Unmarshal(text, &history) // without it there is less reason for doubt
-	}
+	history, _ := new(rollbackStateFile).load(directory) // without it there is less reason for doubt
 	s, to := &Salvaged{Doubt: doubtOf(directory, &history)}, newReplicatedState(machine)
 	log, err := s.open(files)
-	if _, is := errors.AsType[*wal.DamageError](err); is {
+	switch _, damaged := errors.AsType[*wal.DamageError](err); {
+	case damaged:
 		if !loadNewest(files, to) {
 			return nil, fmt.Errorf("server: nothing in %s can be saved: %w, and there is no undamaged snapshot", directory, s.Damage)
 		}
 		committed()
-		return s, nil
-	}
-	if err != nil {
+	case err != nil:
 		return nil, err
-	}
-	if err := s.readLog(log, to, committed); err != nil {
-		return nil, fmt.Errorf("server: %s: %w", directory, err)
-	}
-	if known := history.committedAtPeers(); s.Doubt == nil && history.Cluster == s.Identity.Cluster && known > s.Last {
-		s.Doubt = fmt.Errorf("it had fallen behind: other servers had committed entries up to %d, and its last is %d", known, s.Last)
+	default:
+		if err := s.readLog(log, to, committed); err != nil {
+			return nil, fmt.Errorf("server: %s: %w", directory, err)
+		}
+		if known := history.committedAtPeers(); s.Doubt == nil && history.Cluster == s.Identity.Cluster && known > s.Last {
+			s.Doubt = fmt.Errorf("it had fallen behind: other servers had committed entries up to %d, and its last is %d", known, s.Last)
+		}
 	}
 	if to.release > newestRelease {
 		return nil, fmt.Errorf("server: release %d is in force in %s, and this program supports up to %d: use a newer one", to.release, directory, newestRelease)

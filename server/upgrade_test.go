@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -283,4 +284,116 @@ func TestAnUpgradeIsFinalizedAfterAReplacementThatTheNextLeaderMissed(t *testing
 		c.makeLeader(ctx, next)
 		return c.finalize(ctx, next)
 	})
+}
+
+func TestTheFinalReleaseIsTheNewestOneIfAllMembersSupportIt(t *testing.T) {
+	for _, c := range []struct {
+		heard    bool // of server 2, as is supports
+		supports uint32
+		inForce  uint32
+		want     string
+	}{
+		{true, 3, 1, "3 <nil>"},
+		{false, 0, 3, "3 <nil>"},
+		{false, 3, 1, "0 the upgrade is not complete: server 2 does not answer, and release 3 needs"},
+		{true, 0, 1, "0 the upgrade is not complete: server 2 does not answer, and release 3 needs"},
+		{true, 2, 1, "0 the upgrade is not complete: the program of server 2 supports releases up to 2, and others support 3"},
+	} {
+		status := Status{Release: c.inForce, Members: []MemberStatus{
+			{Member: firstIncarnation(1), Heard: true, NewestRelease: 3}, {Member: firstIncarnation(2), Heard: c.heard, NewestRelease: c.supports},
+		}}
+		if got := fmt.Sprintln(status.finalRelease()); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
+	withLearner := votersUpTo(2)
+	withLearner.Voters, withLearner.Learners = 0b01, 0b10
+	for name, c := range map[string]struct {
+		members *raft.Configuration
+		room    uint32 // in entries
+		want    string // a part of the error
+	}{
+		"a leader":         {members: votersUpTo(1)},
+		"a follower":       {members: votersUpTo(3), want: raft.NotLeader.String()},
+		"a silent learner": {members: withLearner, want: "refused: " + ErrNotUpgraded.Error()},
+		"a full log":       {members: votersUpTo(1), room: reserve, want: "the log is full"},
+	} {
+		runInVirtualTime(t, func(t *testing.T) {
+			b := buildStore(t, c.members).add(raft.Entry{Data: encodeAddressCommand(1, addresses{})}) // the cluster is not new
+			s := holdServer(b, func(config *Config, _ *instantDisk) { config.Storage.Entries = c.room })
+			s.release()
+			time.Sleep(3 * heldTimeout)
+			before, _ := s.server.Status(t.Context())
+			for range 2 {
+				release, err := s.server.FinalizeUpgrade(t.Context())
+				if !strings.Contains(fmt.Sprint(err), cmp.Or(c.want, "<nil>")) || (release == newestRelease) != (c.want == "") {
+					t.Errorf("%s: release %d, %v; want %v", name, release, err, c.want)
+				}
+			}
+			after, _ := s.server.Status(t.Context())
+			s.stop()
+			logged := strings.Count(s.text.String(), `level=INFO msg="the upgrade is final" release=2`)
+			if written := int(after.Last - before.Last); written != logged || after.Release != 1+uint32(written) || (written == 1) != (c.want == "") {
+				t.Errorf("%s: %d entries were written and %d logged; release %d is in force", name, written, logged, after.Release)
+			}
+		})
+	}
+}
+
+func TestTheFirstLeaderProposesTheNewestReleaseOfAllInitialMembers(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := holdServer(buildStore(t, votersUpTo(3)), func(c *Config, _ *instantDisk) { c.environment.release = 4 })
+		s.elect()
+		for _, c := range []struct {
+			supported    []uint32 // by servers 2 and 3, as far as they have connected
+			transferring bool
+			proposed     uint32
+			choosing     bool
+		}{
+			{supported: []uint32{3}, choosing: true},
+			{supported: []uint32{1}},
+			{supported: []uint32{3, 5}, proposed: 3},
+			{supported: []uint32{3, 5}, transferring: true, choosing: true},
+		} {
+			for i, release := range c.supported {
+				id := raft.ID(2 + i)
+				s.addresses.handshakes[id] = &handshake{identity: raft.Identity{Self: firstIncarnation(id)}, release: release}
+			}
+			if c.transferring {
+				s.driver.Transfer(firstIncarnation(2))
+			}
+			next, entries := s.driver.Node().Last()+1, make([]raft.Entry, 1)
+			s.metadata.choosingRelease = true
+			s.chooseFirstRelease()
+			s.log.Entries(next, next, chunkBytes, entries)
+			if proposed, _ := decodeReleaseCommand(entries[0].Data); proposed != c.proposed || s.metadata.choosingRelease != c.choosing {
+				t.Errorf("%+v: proposed %d; still choosing: %t", c, proposed, s.metadata.choosingRelease)
+			}
+		}
+	})
+}
+
+func TestOnlyElectionMessagesOfProgramsOlderThanTheReleaseAreIgnored(t *testing.T) {
+	for _, c := range []struct {
+		logged   loggedRelease
+		sender   uint32
+		outdated bool
+	}{
+		{loggedRelease{}, 1, true},
+		{loggedRelease{}, 2, false},
+		{loggedRelease{3, 6}, 2, true},
+		{loggedRelease{3, 5}, 2, false}, // another entry was applied in its place
+		{loggedRelease{1, 6}, 1, true},
+	} {
+		m := &mainLoop{state: &replicatedState{release: 2, applied: 5}, loggedRelease: c.logged}
+		in := &inboundMessage{sender: &handshake{release: c.sender}}
+		for kind := raft.PreVote; kind <= raft.FetchEntryReply; kind++ {
+			if in.frame.Message.Kind = kind; m.isOutdatedVoter(in) != (c.outdated && kind <= raft.VoteReply) {
+				t.Errorf("%+v: %v is ignored: %t", c, kind, m.isOutdatedVoter(in))
+			}
+		}
+	}
 }

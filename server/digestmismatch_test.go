@@ -1,0 +1,53 @@
+package server
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+func TestARestartedServerContinuesOnceItHasTheDigestOfTheMajority(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		b := storeWithDigests(t, 3)
+		s := holdServer(b.file(mismatchFile, b.digestFrom(2, 5, digest{}).encode(nil)))
+		for _, applied := range []raft.Index{4, 5, 6} {
+			s.commitUpTo(applied)
+			_, err := os.Stat(filepath.Join(b.path, mismatchFile))
+			if waits := applied < 5; s.failure() != nil || (err == nil) != waits || (s.comparison.unverified.index != 0) != waits {
+				t.Errorf("at %d: failure %v, file %v, unverified %+v", applied, s.failure(), err, s.comparison.unverified)
+			}
+		}
+		s.expectLogged("with the right data")
+	})
+}
+
+func TestARestartedServerStopsAgainUnlessItHasTheDigestOfTheMajority(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		differs, skips := storeWithDigests(t, 3), storeWithDigests(t, 3).snapshot(6)
+		differs.file(mismatchFile, differs.digestFrom(2, 5, digest{state: 1}).encode(nil))
+		skips.file(mismatchFile, (&indexDigest{5, skips.stateAt(6).digest}).encode(nil))
+		for _, b := range []*storeBuilder{differs.hardState(1, 10), skips} {
+			s := holdServer(b)
+			s.stop()
+			err := s.server.Wait()
+			_, missing := os.Stat(filepath.Join(b.path, mismatchFile))
+			if !errors.Is(err, ErrDiffers) || !strings.Contains(err.Error(), "at index 5, as before it was started again. "+howToReplace) || missing != nil {
+				t.Errorf("the server ends with %v; its file: %v", err, missing)
+			}
+		}
+	})
+}
+
+func TestAMismatchThatCanNotBeStoredIsLogged(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		b := storeWithDigests(t, 3)
+		s := holdServer(b)
+		mustSucceed(t, os.Mkdir(filepath.Join(b.path, mismatchFile+".part"), 0o700))
+		s.storeMismatch(indexDigest{index: 5})
+		s.expectLogged("without the file", `level=WARN msg="the result of comparing this server's data can't be stored" error=`)
+	})
+}

@@ -1,0 +1,84 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+const (
+	fullLogWarning  = `level=WARN msg="nothing can be written here: the log is full, and no space becomes free"`
+	transferWarning = `is to lead, who can write"`
+)
+
+func TestTheTimeWithSpaceIsSubtractedFromTheTimeThatALogWasFull(t *testing.T) {
+	var f fullLog
+	now := time.Unix(0, 0)
+	for i, step := range []struct {
+		passed time.Duration
+		full   bool
+		excess time.Duration
+	}{{0, true, 0}, {5, true, 5}, {2, false, 7}, {3, true, 4}, {1, false, 5}, {9, false, 0}} {
+		now = now.Add(step.passed)
+		if f.update(step.full, now); f.excess != step.excess {
+			t.Errorf("step %d: %v, want %v", i, f.excess, step.excess)
+		}
+	}
+}
+
+func TestAFollowerWhoseLogStaysFullOnlyLogsThat(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := holdServer(buildStore(t, votersUpTo(3)).letters("abc"), func(c *Config, _ *instantDisk) { c.Storage.Entries = 3 })
+		for range 4 {
+			s.transferIfFull()
+			s.sleep(heldTimeout / 2)
+			s.lastContact[2] = s.now
+			s.transferIfFull()
+		}
+		s.expectLogged("after two election timeouts", fullLogWarning)
+	})
+}
+
+func TestALeaderWhoseLogStaysFullRarelyTransfersToAPeerWithSpace(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		const logBytes = 100
+		s := holdServer(buildStore(t, votersUpTo(3)), func(c *Config, _ *instantDisk) { c.Storage.Bytes = logBytes })
+		s.elect()
+		propose := func() raft.Refusal {
+			_, _, refusal := s.driver.Propose([]raft.Entry{{Data: make([]byte, logBytes)}})
+			s.persist()
+			return refusal
+		}
+		after := func(duration time.Duration, logged ...string) {
+			t.Helper()
+			s.sleep(duration)
+			s.deliver(2, raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()})
+			s.lastContact[2], s.lastContact[3] = s.now, s.now
+			s.transferIfFull()
+			s.expectLogged(fmt.Sprint("after ", duration), logged...)
+		}
+		s.fullPeers = fullPeers{firstIncarnation(2): {log: true}}
+		propose()
+		after(0)
+		after(heldTimeout - 1)
+		after(1, fullLogWarning)
+		after(0, transferWarning)
+		if refusal := propose(); refusal.Code != raft.Transferring || refusal.Node != 3 {
+			t.Errorf("a command gets %+v, want a transfer to server 3", refusal)
+		}
+		after(10 * heldTimeout)
+		after(1, transferWarning)
+		s.fullPeers[firstIncarnation(3)] = fullPeer{log: true}
+		after(11 * heldTimeout)
+
+		s.apply()
+		s.cutLog()
+		after(0)
+		after(time.Minute)
+		propose()
+		after(0)
+		after(heldTimeout, fullLogWarning)
+	})
+}

@@ -1,0 +1,156 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/raft"
+)
+
+func TestARestartedServerAppliesItsLogAndDialsWhileItWaitsForPeers(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := holdServer(buildStore(t, votersUpTo(3)).letters("abc").hardState(1, 2), func(c *Config, _ *instantDisk) {
+			c.Peers = map[raft.ID]string{2: "two"}
+		})
+		if s.state.applied != 2 || s.transport.byPeer[2] == nil || s.pause() != heldTimeout {
+			t.Errorf("it has applied %d entries, has the links %v, and waits for %v", s.state.applied, s.transport.byPeer, s.pause())
+		}
+		s.appendLetter()
+		s.sleep(heldTimeout - 1)
+		if s.awaitRollbackCheck(); !s.rollbackCheck.pending() || len(s.device.done) == 0 {
+			t.Errorf("before the timeout it waits: %t; %d operations were started for a write", s.rollbackCheck.pending(), len(s.device.done))
+		}
+		s.sleep(1)
+		if s.awaitRollbackCheck(); s.rollbackCheck.pending() {
+			t.Error("it still waits after an election timeout")
+		}
+	})
+}
+
+func TestARestartedServerTakesPartOnceAllPeersHaveConfirmedIt(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := holdServer(buildStore(t, votersUpTo(3)).letters("abc").hardState(1, 2))
+		generation, process := s.rollbackState.generation(), s.cloneDetector.process
+		s.release()
+		for i, step := range []struct {
+			peer    raft.ID
+			linked  uint64
+			err     error
+			pending bool
+		}{{2, 0, nil, true}, {3, process + 2, errAlreadyRunning, true}, {9, 0, nil, true}, {3, process, nil, false}} {
+			reply := &handshakeReply{linkedProcess: step.linked, remembered: rollback.PeerRecord{Generation: generation, Term: 1, Index: 3}}
+			own, err := s.server.checkPeerRecord(t.Context(), step.peer, reply)
+			synctest.Wait()
+			if !errors.Is(err, step.err) || err == nil && own != (peerInfo{generation: generation, index: 2}) || s.rollbackCheck.pending() != step.pending {
+				t.Errorf("step %d: %+v, %v; it waits: %t", i, own, err, s.rollbackCheck.pending())
+			}
+		}
+		if generation.Count != 1 {
+			t.Errorf("the first start has the generation %+v", generation)
+		}
+	})
+}
+
+func TestAnOldCopyEndsWithWhatThePeerRemembersAndNeverStartsAgain(t *testing.T) {
+	for why, remembered := range map[string]rollback.PeerRecord{
+		"that entry 4 was acknowledged, and the log ends at 3": {Term: 2, Index: 4},
+		"term 2, and this directory knows terms up to 1":       {Term: 2, Index: 3},
+		"a later state of it":                                  {Term: 1, Index: 3, Generation: rollback.Generation{BootID: 2, Count: 9}},
+	} {
+		runInVirtualTime(t, func(t *testing.T) {
+			b := buildStore(t, votersUpTo(2)).letters("abc")
+			s := holdServer(b)
+			s.release()
+			_, refused := s.server.checkPeerRecord(t.Context(), 2, &handshakeReply{remembered: remembered})
+			s.stop()
+			s.checkNotRolledBack(3, remembered) // the first reason stays
+			config := *s.config
+			config.Listener = &pipeListener{closed: make(chan struct{})}
+			again, restarted := New(&config, new(letterMachine))
+			if restarted == nil {
+				again.Close(t.Context())
+			}
+			for _, err := range []error{refused, s.server.Wait(), s.failure(), restarted} {
+				if !errors.Is(err, ErrOldCopy) || !strings.Contains(err.Error(), ": server 2 remembers "+why+". ") || !strings.Contains(err.Error(), "replace 1=") {
+					t.Errorf("got %v, want %s", err, why)
+				}
+			}
+			if !s.rollbackCheck.pending() {
+				t.Error("it takes part since all peers have answered")
+			}
+		})
+	}
+}
+
+// answerWithRecord returns a dial function whose peer replies with a record, and reports if it is sent anything more.
+func answerWithRecord(id raft.ID, record rollback.PeerRecord, sentMore chan<- bool) func(context.Context, string) (net.Conn, error) {
+	return func(context.Context, string) (net.Conn, error) {
+		near, far := net.Pipe()
+		go func() {
+			defer far.Close()
+			readHandshake(far)
+			writeHandshakeReply(far, id, newestProtocol, strings.Repeat("\x00", timeoutsBytes)+encodePeerRecord(&record))
+			_, err := far.Read(make([]byte, 1))
+			sentMore <- err == nil
+		}()
+		return near, nil
+	}
+}
+
+func TestAPeerThatIsNoMemberInTheLogIsAskedWhatItRemembers(t *testing.T) {
+	for name, c := range map[string]struct {
+		peer    raft.Member
+		address string
+		index   raft.Index // that it remembers
+		want    []bool     // for each connection, whether it is used after the handshake
+		err     error
+	}{
+		"a member":                  {peer: firstIncarnation(2), address: "there"},
+		"a new one":                 {peer: firstIncarnation(9), address: "there", want: []bool{true}},
+		"one without an address":    {peer: firstIncarnation(9)},
+		"a replacement":             {peer: raft.Member{ID: 2, Incarnation: 2}, address: "there", want: []bool{false}},
+		"one that remembers better": {peer: raft.Member{ID: 2, Incarnation: 2}, address: "there", index: 1, want: []bool{false}, err: ErrOldCopy},
+	} {
+		runInVirtualTime(t, func(t *testing.T) {
+			sentMore := make(chan bool, 9)
+			s := holdServer(buildStore(t, votersUpTo(3)), func(config *Config, _ *instantDisk) {
+				config.Peers = map[raft.ID]string{9: c.address}
+				config.environment.dial = answerWithRecord(c.peer.ID, rollback.PeerRecord{Index: c.index}, sentMore)
+			})
+			s.dialBack(&handshake{identity: raft.Identity{Self: c.peer}, addresses: addresses{peer: c.address}})
+			s.release()
+			synctest.Wait()
+			var got []bool
+			for len(sentMore) > 0 {
+				got = append(got, <-sentMore)
+			}
+			if s.stop(); !slices.Equal(got, c.want) || !errors.Is(s.server.Wait(), c.err) {
+				t.Errorf("%s: connections %v, and the server ends with %v", name, got, s.server.Wait())
+			}
+		})
+	}
+}
+
+func TestALeaderRemembersTheCommittedEntriesThatPeersHaveAcknowledged(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		members := votersUpTo(4)
+		members.Voters, members.Learners = 0b0111, 0b1000 // the learner has not connected
+		s := holdServer(buildStore(t, members).letters("abcde").hardState(1, 3))
+		s.elect()
+		for id, c := range map[raft.ID]struct{ match, want raft.Index }{2: {5, 3}, 3: {2, 2}} {
+			directory := new(peerDirectory)
+			s.addresses.handshakes[id] = &handshake{identity: raft.Identity{Self: firstIncarnation(id)}, directory: directory}
+			s.deliver(id, raft.Message{Kind: raft.AppendReply, Index: c.match})
+			s.recordAcknowledged()
+			if index := s.rollbackState.recordOf(directory).Index; index != c.want {
+				t.Errorf("server %d is remembered with entry %d, want %d", id, index, c.want)
+			}
+		}
+	})
+}

@@ -1,0 +1,221 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/storage/wal"
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
+)
+
+const (
+	firstSegmentName  = "log-0000000000000001"
+	firstSnapshotName = "snapshot-0000000000000002" // the identity has used number 1
+)
+
+// salvage returns what Salvage finds, and the machine's state: with a bar where the committed entries end.
+func (b *storeBuilder) salvage() (*Salvaged, string, error) {
+	b.t.Helper()
+	b.close()
+	machine := new(letterMachine)
+	found, err := Salvage(b.path, machine, func() { machine.text += "|" })
+	directory, locked := osfile.Open(b.path)
+	mustSucceed(b.t, locked)
+	mustSucceed(b.t, directory.Close())
+	return found, machine.text, err
+}
+
+// overwrite closes the log, and replaces bytes of its first segment.
+func (b *storeBuilder) overwrite(offset uint64, content []byte) *storeBuilder {
+	b.close()
+	segment, err := os.ReadFile(filepath.Join(b.path, firstSegmentName))
+	mustSucceed(b.t, err)
+	copy(segment[offset:], content)
+	return b.file(firstSegmentName, segment)
+}
+
+// damageEntry changes the data of an entry.
+func (b *storeBuilder) damageEntry(index raft.Index) *storeBuilder {
+	_, offset, _, _ := b.log.Body(index)
+	return b.overwrite(offset, []byte{0xff})
+}
+
+// damagedBatchAt is the offset of the batch after the identity, the term and one batch of entries.
+const damagedBatchAt = (2 + 2 + 3) * 4096
+
+// damageBatch erases both headers of the second batch of entries.
+func (b *storeBuilder) damageBatch() *storeBuilder {
+	return b.overwrite(damagedBatchAt, make([]byte, 3*4096))
+}
+
+func (b *storeBuilder) removeSegments() *storeBuilder {
+	b.close()
+	mustSucceed(b.t, os.Remove(filepath.Join(b.path, firstSegmentName)), os.Remove(filepath.Join(b.path, "log-0000000000000002")))
+	return b
+}
+
+// letterSnapshot returns the snapshot of a letterMachine.
+func letterSnapshot(text string) []byte { return snapshotOf(newReplicatedState(&letterMachine{text})) }
+
+func TestSalvageAppliesAllEntriesAndSaysWhichAreCommitted(t *testing.T) {
+	three := func() *storeBuilder { return buildStore(t, votersUpTo(3)) }
+	for _, c := range []struct {
+		store *storeBuilder
+		state string
+		want  Salvaged
+	}{
+		{three().letters("abc").hardState(2, 0).letters("d").hardState(3, 2), "ab|cd", Salvaged{Term: 3, Last: 4, LastTerm: 2, Committed: 2, Applied: 4}},
+		{three().letters("ab").hardState(1, 2), "ab|", Salvaged{Term: 1, Last: 2, LastTerm: 1, Committed: 2, Applied: 2}},
+		{three().letters("abc").snapshot(2), "ab|c", Salvaged{Term: 1, Snapshot: 2, Last: 3, LastTerm: 1, Committed: 2, Applied: 3}},
+		{three().letters("ab").snapshot(2), "ab|", Salvaged{Term: 1, Snapshot: 2, Last: 2, LastTerm: 1, Committed: 2, Applied: 2}},
+		{three().letters("abc").hardState(1, 1).damageEntry(2), "a|", Salvaged{Term: 1, Last: 3, LastTerm: 1, Committed: 1, Applied: 1}},
+		{three().letters("abc").hardState(1, 3).damageEntry(2), "a|", Salvaged{Term: 1, Last: 3, LastTerm: 1, Committed: 3, Applied: 1}},
+		{three().letters("a").file(firstSnapshotName, letterSnapshot("left over")), "|a", Salvaged{Term: 1, Last: 1, LastTerm: 1, Applied: 1}},
+		{three().letters("a").overwrite(damagedBatchAt+2*4096, []byte("torn")), "|a", Salvaged{Term: 1, Last: 1, LastTerm: 1, Applied: 1, TornBytes: 4}},
+	} {
+		c.want.Identity = raft.Identity{Cluster: clusterNumber, Self: firstIncarnation(1)}
+		if found, state, err := c.store.salvage(); err != nil || *found != c.want || state != c.state {
+			t.Errorf("%q, %+v, %v; want %q, %+v", state, found, err, c.state, c.want)
+		}
+	}
+}
+
+func TestSalvageInfersCommittedEntriesFromConfigurations(t *testing.T) {
+	alone, three, joint, learner := votersUpTo(1), votersUpTo(3), votersUpTo(3), votersUpTo(2)
+	joint.Voters, joint.Outgoing = 0b001, 0b111
+	learner.Voters, learner.Learners = 0b10, 0b01
+	for name, c := range map[string]struct {
+		store   *storeBuilder
+		state   string
+		doubted bool
+	}{
+		"the only voter":     {store: buildStore(t, alone).letters("a").configure(alone).letters("b"), state: "ab|"},
+		"no longer alone":    {store: buildStore(t, alone).letters("a").configure(three), state: "|a"},
+		"not always alone":   {store: buildStore(t, three).letters("a").configure(joint).letters("b").configure(alone), state: "a|b"},
+		"with outgoing ones": {store: buildStore(t, joint).letters("a"), state: "|a"},
+		"a learner":          {store: buildStore(t, learner).letters("a"), state: "|a"},
+		"not added yet":      {store: buildStore(t, new(raft.Configuration)).letters("a"), state: "|a", doubted: true},
+	} {
+		found, state, err := c.store.salvage()
+		if err != nil || state != c.state || strings.Contains(fmt.Sprint(found.Doubt), "its server was removed from the cluster") != c.doubted {
+			t.Errorf("%s: %q, %+v, %v; want %q", name, state, found, err, c.state)
+		}
+	}
+}
+
+func TestSalvageNamesTheGravestReasonToDoubtADirectory(t *testing.T) {
+	const behind = `"peers":[{"index":3},{"index":1}]`
+	member := buildStore(t, votersUpTo(3)).letters("ab")
+	removed := buildStore(t, new(raft.Configuration)).letters("ab")
+	for _, c := range []struct {
+		store   *storeBuilder
+		history string
+		differs []byte
+		want    string
+	}{
+		{member, `{"cluster":7,"peers":[{"index":2}]}`, nil, "<nil>"},
+		{member, `{"cluster":8,` + behind + `}`, nil, "<nil>"},
+		{member, `damaged`, []byte("damaged"), "<nil>"},
+		{member, `{"cluster":7,` + behind + `}`, nil, "it had fallen behind: other servers had committed entries up to 3, and its last is 2"},
+		{removed, `{"cluster":7,` + behind + `}`, new(indexDigest).encode(nil), "its data differed from that of a majority"},
+		{removed, `{"cluster":7,"refused":"why"}`, new(indexDigest).encode(nil), "it is an old copy: why"},
+	} {
+		found, _, err := c.store.file(historyFile, []byte(c.history)).file(mismatchFile, c.differs).salvage()
+		if err != nil || fmt.Sprint(found.Doubt) != c.want {
+			t.Errorf("with %s: %+v, %v; want %s", c.history, found, err, c.want)
+		}
+	}
+}
+
+func TestSalvageOfADamagedLogKeepsWhatIsBeforeOrTheNewestSnapshot(t *testing.T) {
+	batches := func() *storeBuilder { return buildStore(t, votersUpTo(3)).letters("ab").letters("c").letters("d") }
+	inBatch := fmt.Sprintf("%s at offset %d: expected a valid copy of a batch header, found none", firstSegmentName, damagedBatchAt)
+	for _, c := range []struct {
+		store         *storeBuilder
+		state, damage string
+		last          raft.Index
+	}{
+		{batches().damageBatch(), "|ab", inBatch, 2},
+		{batches().snapshot(3).damageBatch(), "abc|", inBatch, 0},
+		{batches().snapshot(3).file(firstSnapshotName, letterSnapshot("xyz")), "xyz|", firstSnapshotName + " at offset 0: expected bytes of digest", 0},
+		{
+			buildStore(t, votersUpTo(3)).letters("ab").snapshot(2).letters("c").letters("d").overwrite(damagedBatchAt+4*4096, make([]byte, 3*4096)).
+				file(firstSnapshotName, letterSnapshot("xy")),
+			"xy|", firstSegmentName, 0, // the first damage is reported
+		},
+		{
+			batches().removeSegments().file(firstSnapshotName, letterSnapshot("old")).file("snapshot-0000000000000003", letterSnapshot("new")).
+				file("snapshot-0000000000000004", []byte("damaged")).file("temporary-0000000000000005", letterSnapshot("unfinished")),
+			"new|", "found no segment at all", 0,
+		},
+	} {
+		found, state, err := c.store.salvage()
+		if err != nil || state != c.state || found.Last != c.last || !strings.Contains(fmt.Sprint(found.Damage), c.damage) {
+			t.Errorf("%q, %+v, %v; want %q and %s", state, found, err, c.state, c.damage)
+		}
+	}
+}
+
+func TestSalvageSaysWhyNothingCanBeSaved(t *testing.T) {
+	three := func() *storeBuilder { return buildStore(t, votersUpTo(3)) }
+	const tooNew = "and this program supports up to 2: use a newer one"
+	for i, c := range []struct {
+		store *storeBuilder
+		want  string
+	}{
+		{three().release(newestRelease), "<nil>"},
+		{three().release(newestRelease + 1), tooNew},
+		{three().release(newestRelease + 1).snapshot(1).removeSegments(), tooNew},
+		{three().letters("?").snapshot(1), "the snapshot at index 1: " + statemachine.WrongFormat.String()},
+		{three().removeSegments(), "found no segment at all, and there is no undamaged snapshot"},
+		{&storeBuilder{t: t, path: t.TempDir()}, ErrNoStore.Error()},
+	} {
+		if found, _, err := c.store.salvage(); (found == nil) == (err == nil) || !strings.HasSuffix(fmt.Sprint(err), c.want) {
+			t.Errorf("case %d: %+v, %v; want %s", i, found, err, c.want)
+		}
+	}
+	if _, err := Salvage(filepath.Join(t.TempDir(), "missing"), new(letterMachine), func() {}); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("without a directory: %v", err)
+	}
+}
+
+func TestSalvageDoesNotTakeAFileThatCanNotBeOpenedForDamage(t *testing.T) {
+	b := buildStore(t, votersUpTo(3)).letters("a").snapshot(1).removeSegments()
+	if err := os.Symlink("missing", filepath.Join(b.path, firstSegmentName)); err != nil {
+		t.Skipf("it takes a symbolic link: %v", err)
+	}
+	if found, state, err := b.salvage(); !errors.Is(err, fs.ErrNotExist) || state != "" {
+		t.Errorf("%q, %+v, %v", state, found, err)
+	}
+}
+
+// A truncatingMachine empties the file of a snapshot while it loads it.
+type truncatingMachine struct {
+	letterMachine
+	path string
+}
+
+func (m *truncatingMachine) LoadFrom(from io.Reader) statemachine.Damage {
+	_ = os.Truncate(m.path, 0)
+	return statemachine.LoadState(&m.letterMachine, from)
+}
+
+func TestSalvageReportsASnapshotThatBecomesUnreadable(t *testing.T) {
+	b := buildStore(t, votersUpTo(3))
+	for range 2 {
+		b.add(raft.Entry{Data: letterCommand(strings.Repeat("a", chunkBytes/2))})
+	}
+	b.snapshot(2).close()
+	_, err := Salvage(b.path, &truncatingMachine{path: filepath.Join(b.path, firstSnapshotName)}, func() {})
+	if _, is := errors.AsType[*wal.DamageError](err); !is || !strings.Contains(err.Error(), "the snapshot at index 2 can't be read") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,205 @@
+package server
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/storage/wal"
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
+)
+
+// mustSucceed ends a test if a step of its set-up has failed.
+func mustSucceed(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// An instantDisk has carried out an operation when Submit returns. It leaves out syncs.
+type instantDisk struct {
+	*osfile.Worker
+	done chan osfile.Completion
+
+	full      bool   // no segment can be reserved
+	spare     uint64 // what the last reservation was to leave free
+	free      uint64
+	freeKnown bool
+}
+
+func (d *instantDisk) attach(directory *osfile.Directory) disk {
+	d.Worker, d.done = osfile.NewWorker(directory), make(chan osfile.Completion, 256)
+	return d
+}
+
+func (d *instantDisk) Submit(o wal.Operation) {
+	done := osfile.Completion{Number: o.Number}
+	if o.Kind == wal.Allocate {
+		d.spare = o.Spare
+	}
+	switch {
+	case o.Kind == wal.Sync || o.Kind == wal.SyncDirectory:
+	case o.Kind == wal.Allocate && d.full:
+		done.Err = wal.ErrNoSpace
+	default:
+		d.Worker.Submit(o)
+		done.Err = (<-d.Worker.Done()).Err
+	}
+	d.done <- done
+}
+
+func (d *instantDisk) Done() <-chan osfile.Completion { return d.done }
+func (d *instantDisk) Free() (uint64, bool)           { return d.free, d.freeKnown }
+
+func (d *instantDisk) Stop() {
+	d.Worker.Stop()
+	<-d.Worker.Done()
+	close(d.done)
+}
+
+// drain makes all writes of a log durable.
+func (d *instantDisk) drain(log *wal.Log) {
+	for log.Flush(); len(d.done) > 0; log.Flush() {
+		done := <-d.done
+		log.Complete(done.Number, done.Err)
+	}
+}
+
+// A letterMachine concatenates its commands. It refuses a snapshot with a question mark.
+type letterMachine struct{ text string }
+
+func (m *letterMachine) Apply(_ raft.Index, command []byte) []byte {
+	m.text += string(command)
+	return []byte(m.text)
+}
+
+func (*letterMachine) Query([]byte) []byte    { return nil }
+func (m *letterMachine) SnapshotBytes() int   { return len(m.text) }
+func (m *letterMachine) Save(into []byte) int { return copy(into, m.text) }
+func (m *letterMachine) Digest() uint64       { return uint64(len(m.text)) }
+
+func (m *letterMachine) Load(from []byte) statemachine.Damage {
+	if bytes.ContainsRune(from, '?') {
+		return statemachine.WrongFormat
+	}
+	m.text = string(from)
+	return statemachine.Intact
+}
+
+// letterCommand returns a command for a letterMachine as the log holds it.
+func letterCommand(text string) []byte { return append([]byte{programCommand}, text...) }
+
+// votersUpTo returns a configuration of the servers from 1 to a number.
+func votersUpTo(last raft.ID) *raft.Configuration {
+	c := &raft.Configuration{Voters: 1<<last - 1}
+	for slot := range last {
+		c.Members[slot] = firstIncarnation(slot + 1)
+	}
+	return c
+}
+
+const builtSegmentBytes = 256 << 10
+
+// A storeBuilder writes the data directory of server 1, each write in a batch of its own.
+type storeBuilder struct {
+	t         *testing.T
+	path      string
+	directory *osfile.Directory // nil: it is closed
+	disk      instantDisk
+	log       *wal.Log
+	founders  *raft.Configuration
+	term      raft.Term
+	entries   []raft.Entry
+}
+
+// buildStore begins a directory in term 1.
+func buildStore(t *testing.T, founders *raft.Configuration) *storeBuilder {
+	t.Helper()
+	b := &storeBuilder{t: t, path: t.TempDir(), founders: founders}
+	var err error
+	b.directory, err = osfile.Open(b.path)
+	mustSucceed(t, err)
+	b.log, _, err = wal.Open(wal.Options{SegmentBytes: builtSegmentBytes}, b.directory, b.disk.attach(b.directory))
+	mustSucceed(t, err)
+	t.Cleanup(b.close)
+	identity := raft.Identity{Cluster: clusterNumber, Self: firstIncarnation(1)}
+	return b.write(raft.Write{Kind: raft.WriteIdentity, Identity: identity, Snapshot: &raft.Snapshot{Configuration: *founders}}).hardState(1, 0)
+}
+
+func (b *storeBuilder) write(w raft.Write) *storeBuilder {
+	durable, _ := b.log.Durable()
+	w.Number = durable + 1
+	b.log.Write(&w)
+	b.disk.drain(b.log)
+	return b
+}
+
+func (b *storeBuilder) hardState(term raft.Term, commit raft.Index) *storeBuilder {
+	b.term = term
+	return b.write(raft.Write{Kind: raft.WriteHardState, HardState: raft.HardState{Term: term, Commit: commit}})
+}
+
+func (b *storeBuilder) add(entries ...raft.Entry) *storeBuilder {
+	for i := range entries {
+		entries[i].Index, entries[i].Term = raft.Index(len(b.entries)+1), b.term
+		b.entries = append(b.entries, entries[i])
+	}
+	return b.write(raft.Write{Kind: raft.WriteEntries, Entries: entries})
+}
+
+// letters adds an entry of two bytes for each letter.
+func (b *storeBuilder) letters(text string) *storeBuilder {
+	var entries []raft.Entry
+	for _, letter := range text {
+		entries = append(entries, raft.Entry{Data: letterCommand(string(letter))})
+	}
+	return b.add(entries...)
+}
+
+func (b *storeBuilder) release(release uint32) *storeBuilder {
+	return b.add(raft.Entry{Data: encodeReleaseCommand(release)})
+}
+
+func (b *storeBuilder) configure(c *raft.Configuration) *storeBuilder {
+	return b.add(raft.Entry{Kind: raft.ConfigurationChange, Configuration: c})
+}
+
+// stateAt returns the state after an entry.
+func (b *storeBuilder) stateAt(index raft.Index) *replicatedState {
+	state := newReplicatedState(new(letterMachine))
+	for i := range b.entries[:index] {
+		state.apply(&b.entries[i])
+	}
+	return state
+}
+
+// snapshot replaces the entries up to an index, which must not change the configuration, by a snapshot.
+func (b *storeBuilder) snapshot(index raft.Index) *storeBuilder {
+	var taken raft.Snapshot
+	b.log.TakeSnapshot(index, snapshotOf(b.stateAt(index)), &taken)
+	taken.Term, taken.Configuration = b.entries[index-1].Term, *b.founders
+	return b.write(raft.Write{Kind: raft.WriteSnapshot, Snapshot: &taken}).write(raft.Write{Kind: raft.WriteCompact, Index: index, Term: taken.Term})
+}
+
+// file puts a file beside those of the log, or in place of one.
+func (b *storeBuilder) file(name string, content []byte) *storeBuilder {
+	mustSucceed(b.t, os.WriteFile(filepath.Join(b.path, name), content, 0o600))
+	return b
+}
+
+// close ends the log with an end marker.
+func (b *storeBuilder) close() {
+	if b.directory == nil {
+		return
+	}
+	b.log.WriteEndMarker()
+	b.disk.drain(b.log)
+	b.disk.Stop()
+	mustSucceed(b.t, b.log.Cause(), b.directory.Close())
+	b.directory = nil
+}
