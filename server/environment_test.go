@@ -1,8 +1,12 @@
 package server
 
 import (
+	"context"
+	"errors"
+	"net"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/memnet"
 	"github.com/driftless-raft/driftless/internal/platform"
 )
 
@@ -23,5 +27,26 @@ func TestAnEnvironmentHasAllRealPartsByDefault(t *testing.T) {
 	w.complete(true)
 	if w.dial == nil || w.disk == nil || w.sharedFileSystem == nil || w.release != newestRelease {
 		t.Errorf("got %+v", w)
+	}
+}
+
+func TestOnlyAServerThatListensInMemoryDialsThereInVirtualTime(t *testing.T) {
+	pipes := memnet.New()
+	listener := pipes.Listen("a:1")
+	defer listener.Close()
+	inMemory, outside, ownDial := Config{Listener: listener}, Config{}, Config{Listener: listener}
+	ownDial.environment.dial = func(context.Context, string) (net.Conn, error) { return nil, errRefused }
+	for c, want := range map[*Config]bool{&inMemory: true, &outside: false, &ownDial: false} {
+		c.Directory = "data"
+		err := c.complete()
+		if _, virtual := c.environment.clock.(virtualClock); err != nil || virtual != want {
+			t.Fatalf("with the listener %v the clock is %T (%v)", c.Listener, c.environment.clock, err)
+		}
+	}
+	if _, err := ownDial.environment.dial(t.Context(), "127.0.0.1:0"); !errors.Is(err, errRefused) || pipes.Dials("127.0.0.1:0") != 0 {
+		t.Errorf("a dialer that was given is replaced: %v", err)
+	}
+	if _, err := inMemory.environment.dial(t.Context(), "127.0.0.1:0"); err == nil || pipes.Dials("127.0.0.1:0") != 1 {
+		t.Errorf("the network was dialled %d times (%v)", pipes.Dials("127.0.0.1:0"), err)
 	}
 }
