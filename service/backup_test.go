@@ -1,13 +1,22 @@
 package service
 
 import (
+	"bytes"
 	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -37,4 +46,174 @@ func TestARestoreWaitsWhileTooManyCommandsArePending(t *testing.T) {
 	if r, err := s.cluster.restore(upload{ctx: t.Context()}, backup.View(), nil); err != nil || r.GetRestored() != 1 {
 		t.Errorf("%v, %v", r, err)
 	}
+}
+
+// A scriptedUpload is the stream of a restore. It ends with its error after the last request.
+type scriptedUpload struct {
+	upload
+	requests []*api.RestoreRequest
+	end      error
+	response *api.RestoreResponse
+}
+
+func (u *scriptedUpload) Recv() (*api.RestoreRequest, error) {
+	if len(u.requests) == 0 {
+		return nil, u.end
+	}
+	next := u.requests[0]
+	u.requests = u.requests[1:]
+	return next, nil
+}
+
+func (u *scriptedUpload) SendAndClose(response *api.RestoreResponse) error {
+	u.response = response
+	return nil
+}
+
+// savedKeys returns a backup of keys with empty values.
+func savedKeys(keys ...string) []byte {
+	store := kv.New(1)
+	for _, key := range keys {
+		put, _ := kv.Put(key, nil)
+		store.Apply(1, put)
+	}
+	backup := make([]byte, store.SnapshotBytes())
+	return backup[:store.Save(backup)]
+}
+
+// expectRestored restores a backup in two pieces. The outcome is the start of an error, or the counts of the response.
+func expectRestored(ctx context.Context, t *testing.T, s *Service, backup []byte, whole *api.BackupSummary, want string) {
+	t.Helper()
+	stream := &scriptedUpload{upload: upload{ctx: ctx}, end: io.EOF, requests: []*api.RestoreRequest{{Piece: backup[:1], Restore: whole}, {Piece: backup[1:]}}}
+	got := reasonAndText(s.cluster.Restore(stream))
+	if r := stream.response; r != nil {
+		got += fmt.Sprintf("%d restored, %d present", r.GetRestored(), r.GetPresent())
+	}
+	if !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// bootstrapForBackup creates a cluster of one server that waits for a backup.
+func bootstrapForBackup(c *VirtualCluster, whole *api.BackupSummary) *Service {
+	c.Helper()
+	c.Start()
+	request := &api.BootstrapRequest{Cluster: memcluster.ID, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}, Restore: whole}
+	if _, err := c.Services[1].cluster.Bootstrap(c.Ctx, request); err != nil {
+		c.Fatal(err)
+	}
+	return c.Services[c.Leader()]
+}
+
+func TestARestorePutsMissingKeysAndReportsHowFarItGot(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		s := c.Services[1]
+		expectRestored(c.Ctx, c.T, s, savedKeys("a", "b"), nil, "2 restored, 0 present")
+		expectRestored(c.Ctx, c.T, s, savedKeys("a", "b", "c"), nil, "1 restored, 2 present")
+		expectRestored(c.Ctx, c.T, s, savedKeys("a", "\xff"), nil, "BAD_KEY: ")
+		expectRestored(c.Ctx, c.T, s, savedKeys("d", "\xff"), nil, `OUTCOME_UNKNOWN: 1 of 2 keys were put, and perhaps some more: the key "\xff" is not UTF-8`)
+		if items := s.cluster.values.machine.view().Items(); items != 4 {
+			c.Errorf("the store has %d keys", items)
+		}
+	})
+}
+
+func TestARestoreIsRefusedUnlessALeaderGetsAWholeBackup(t *testing.T) {
+	WithServices(t, 1, func(_ raft.ID, config *Config) { config.QuotaBytes = 1 }, func(c *VirtualCluster) {
+		c.Start()
+		s, long := c.Services[1], make([]byte, uploadSlack+2)
+		expectRestored(c.Ctx, c.T, s, long[:9], nil, "NO_")
+		c.Bootstrap(memcluster.ID)
+		expectRestored(c.Ctx, c.T, s, long[1:], nil, "BAD_BACKUP: these 4194305 bytes are not an intact backup: ")
+		expectRestored(c.Ctx, c.T, s, long, nil, "QUOTA_EXCEEDED: the backup is larger than the quota of 1 bytes")
+		s.cluster.values.quota = 0
+		expectRestored(c.Ctx, c.T, s, long, nil, "BAD_BACKUP: ")
+		broken := &scriptedUpload{upload: upload{ctx: c.Ctx}, requests: []*api.RestoreRequest{{Piece: savedKeys("a")}}, end: io.ErrClosedPipe}
+		if err := s.cluster.Restore(broken); !errors.Is(err, io.ErrClosedPipe) || s.cluster.values.machine.view().Items() != 0 {
+			c.Errorf("an upload that breaks off: %v", err)
+		}
+		c.Kill(1)
+		expectRestored(c.Ctx, c.T, s, long[:9], nil, "STOPPED: ")
+	})
+}
+
+func TestARepeatedRestoreDoesNotBringBackDeletedKeys(t *testing.T) {
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		whole := &api.BackupSummary{Items: 3, Digest: []byte{1}}
+		s := bootstrapForBackup(c, whole)
+		expectRestored(c.Ctx, c.T, s, savedKeys("x"), &api.BackupSummary{Items: 3}, "BAD_BACKUP: this cluster was created for another backup")
+		expectRestored(c.Ctx, c.T, s, savedKeys("a", "b"), whole, "2 restored, 0 present")
+		expectRestored(c.Ctx, c.T, s, savedKeys("c"), whole, "1 restored, 0 present")
+		expectRestored(c.Ctx, c.T, s, savedKeys("x"), whole, "0 restored, 1 present")
+		if _, err := s.cluster.values.Delete(c.Ctx, &api.DeleteRequest{Key: "a"}); err != nil {
+			c.Fatal(err)
+		}
+		expectRestored(c.Ctx, c.T, s, savedKeys("a", "b"), whole, "0 restored, 2 present")
+	})
+}
+
+func TestARestoreWaitsForPendingCommandsUntilItsDeadline(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		s := c.Services[1]
+		s.cluster.values.pending.Add(pendingBytesMax)
+		time.AfterFunc(2*time.Second, func() { s.cluster.values.pending.Add(-pendingBytesMax) })
+		ctx, cancel := context.WithTimeout(c.Ctx, time.Second)
+		defer cancel()
+		expectRestored(ctx, c.T, s, savedKeys("a"), nil, "BUSY: ")
+		expectRestored(c.Ctx, c.T, s, savedKeys("a"), nil, "1 restored, 0 present")
+	})
+}
+
+// A download collects the pieces of a backup.
+type download struct {
+	upload
+	pieces []*api.BackupResponse
+	err    error
+}
+
+func (d *download) Send(piece *api.BackupResponse) error {
+	d.pieces = append(d.pieces, &api.BackupResponse{Piece: bytes.Clone(piece.GetPiece()), Cluster: piece.GetCluster(), Revision: piece.GetRevision()})
+	return d.err
+}
+
+func TestWithoutAMajorityOnlyAStaleBackupHasAKnownOutcome(t *testing.T) {
+	WithCluster(t, 2, nil, func(c *VirtualCluster) {
+		s := c.Services[c.Leader()]
+		c.Kill(c.Follower())
+		expectRestored(c.Ctx, c.T, s, savedKeys("a"), nil, "OUTCOME_UNKNOWN: 0 of 1 keys were put, and perhaps some more: ")
+		for _, stale := range []bool{true, false} {
+			stream := &download{upload: upload{ctx: c.Ctx}}
+			if err := s.cluster.Backup(&api.BackupRequest{Stale: stale}, stream); (err == nil) != stale || (stream.pieces != nil) != stale {
+				c.Errorf("stale: %v: %d pieces, %v", stale, len(stream.pieces), err)
+			}
+		}
+	})
+}
+
+func TestABackupIsSentInPiecesOnceTheStoreIsComplete(t *testing.T) {
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		whole := &api.BackupSummary{Items: 1}
+		s, stream := bootstrapForBackup(c, whole), &download{upload: upload{ctx: c.Ctx}}
+		if got := reasonAndText(s.cluster.Backup(&api.BackupRequest{}, stream)); !strings.HasPrefix(got, "RESTORING: ") {
+			c.Errorf("during a restore: %q", got)
+		}
+		expectRestored(c.Ctx, c.T, s, savedKeys("a"), whole, "1 restored")
+		s.cluster.values.Put(c.Ctx, &api.PutRequest{Key: "long", Value: make([]byte, pieceBytes)})
+		err := s.cluster.Backup(&api.BackupRequest{}, stream)
+		var backup []byte
+		for _, piece := range stream.pieces {
+			backup = append(backup, piece.GetPiece()...)
+		}
+		store := kv.New(1)
+		if damage := store.Load(backup); err != nil || damage != statemachine.Intact || store.View().Items() != 2 || len(stream.pieces) != 2 {
+			c.Errorf("%d pieces with %d keys: %v, %v", len(stream.pieces), store.View().Items(), damage, err)
+		}
+		if slices.ContainsFunc(stream.pieces, func(p *api.BackupResponse) bool { return p.GetCluster() != memcluster.ID || p.GetRevision() != 2 }) {
+			c.Error("a piece names another cluster or revision")
+		}
+		broken := &download{upload: upload{ctx: c.Ctx}, err: io.ErrClosedPipe}
+		if err := s.cluster.Backup(&api.BackupRequest{}, broken); !errors.Is(err, io.ErrClosedPipe) || len(broken.pieces) != 1 {
+			c.Errorf("to a client that has left: %d pieces, %v", len(broken.pieces), err)
+		}
+	})
 }

@@ -21,12 +21,17 @@ func quotaOf(configured int64) int64 {
 		return max(configured, 0)
 	}
 	memory := uint64(debug.SetMemoryLimit(-1)) // GOMEMLIMIT, or the largest number
-	for _, provider := range []memlimit.Provider{memlimit.FromCgroup, memlimit.FromSystem} {
+	return int64(leastMemory(memory, memlimit.FromCgroup, memlimit.FromSystem) / quotaShare)
+}
+
+// leastMemory returns the least of an amount of memory and the limits that the providers know.
+func leastMemory(memory uint64, providers ...memlimit.Provider) uint64 {
+	for _, provider := range providers {
 		if limit, err := provider(); err == nil && limit > 0 {
 			memory = min(memory, limit)
 		}
 	}
-	return int64(memory / quotaShare)
+	return memory
 }
 
 // A storingOperation is a write that stores a value.

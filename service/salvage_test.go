@@ -1,6 +1,7 @@
 package service_test
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -178,4 +179,51 @@ func TestSalvageFailsInADirectoryWithoutAStore(t *testing.T) {
 	if _, err := os.Stat(missing); err == nil {
 		t.Error("the directory was made")
 	}
+}
+
+// salvageable stops a server with one key in a snapshot, and returns its directory.
+func salvageable(c *service.VirtualCluster) string {
+	c.Helper()
+	_, err := api.NewKeyValueClient(c.Dial(1)).Put(c.Ctx, &api.PutRequest{Key: "key"})
+	if err == nil {
+		_, err = c.Services[1].Cluster().Snapshot(c.Ctx, &api.SnapshotRequest{})
+	}
+	if err != nil {
+		c.Fatal(err)
+	}
+	c.Kill(1)
+	return c.Directory(1)
+}
+
+func TestSalvageDoubtsAStoreWhoseRestoreHasNotEnded(t *testing.T) {
+	service.WithCluster(t, 1, nil, func(c *service.VirtualCluster) {
+		directory := salvageable(c)
+		const incomplete = "it has only 1 of the 2 keys of the backup that its cluster was created for"
+		expect := func(record, doubt string) {
+			c.Helper()
+			if record != "" {
+				os.WriteFile(filepath.Join(directory, "restore.json"), []byte(record), 0o600)
+			}
+			left, err := service.Salvage(directory)
+			if err != nil || fmt.Sprint(left.Doubt) != doubt || left.Certain.Items() != 1 || left.All.Items() != 1 {
+				c.Errorf("with the record %q: %+v, %v", record, left, err)
+			}
+		}
+		expect("", "<nil>")
+		expect(`{"cluster": 7, "items": 1}`, "<nil>")
+		expect(`{"cluster": 7, "items": 2}`, incomplete)
+		expect(`{"cluster": 8, "items": 2}`, "<nil>")
+		segments, _ := filepath.Glob(filepath.Join(directory, "log-*"))
+		for _, segment := range segments {
+			os.WriteFile(segment, bytes.Repeat([]byte("garbage!"), 2048), 0o600)
+		}
+		expect(`{"cluster": 8, "items": 2}`, incomplete) // only the log names the cluster
+
+		for _, file := range []string{"restore.json", "program-machine"} {
+			os.WriteFile(filepath.Join(directory, file), nil, 0o600)
+			if _, err := service.Salvage(directory); err == nil || strings.Contains(err.Error(), "restore.json") != (file == "restore.json") {
+				c.Errorf("with an empty %s: %v", file, err)
+			}
+		}
+	})
 }

@@ -215,7 +215,9 @@ func TestCloseGivesBusyClientsASecondAndIdleOnesNone(t *testing.T) {
 
 func TestTheListenerIsClosedWhenCloseReturns(t *testing.T) {
 	listener := &closeRecorder{takes: time.Millisecond}
-	WithServices(t, 1, shortLogAnd(func(config *Config) { listener.Listener, config.Listener = config.Listener.(*memnet.Listener), listener }), func(c *VirtualCluster) {
+	WithServices(t, 1, shortLogAnd(func(config *Config) {
+		listener.Listener, config.Listener = config.Listener.(*memnet.Listener), listener
+	}), func(c *VirtualCluster) {
 		c.Start()
 		if mustSucceed(c, c.Services[1].Close(c.Ctx)); !listener.closed {
 			c.Error("it is still open")

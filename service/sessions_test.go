@@ -2,11 +2,15 @@ package service
 
 import (
 	"math"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
@@ -125,5 +129,73 @@ func TestABareSessionNumberReachesNoEncodedSession(t *testing.T) {
 		if _, why := put(t, s, "own", own, sequence); why != protocol.BadRequest {
 			t.Errorf("command %d is refused with %q", sequence, why)
 		}
+	}
+}
+
+// Members of different releases must agree on them.
+func TestTheSessionNumbersOfAClusterNeverChange(t *testing.T) {
+	for cluster, want := range map[uint64]uint64{7: 8497178248470289, 0x0123456789abcdef: 4601339857670441} {
+		if got := sessionCodecOf(cluster).encode(5); got != want {
+			t.Errorf("session 5 of cluster %x is %d, want %d", cluster, got, want)
+		}
+	}
+}
+
+func TestOnlySequenceNumbersOf63BitsAreValidAndBareSessionsKeepThem(t *testing.T) {
+	for sequence, valid := range map[uint64]bool{0: false, 1: true, encodedSequence - 1: true, encodedSequence: false} {
+		index, got, err := sessionCodecOf(7).decode(&api.Session{Id: 5, Sequence: sequence})
+		if reason, _ := errorinfo.Reason(err); valid && (index != 5 || got != sequence) || valid == (reason == protocol.BadRequest) {
+			t.Errorf("command %d of session 5 is %d of %d: %v", sequence, got, index, err)
+		}
+	}
+}
+
+func TestASessionIsOpenedOnlyByAServerThatTakesWrites(t *testing.T) {
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		whole := &api.BackupSummary{Items: 1}
+		s := bootstrapForBackup(c, whole)
+		k := s.cluster.values
+		expectRefusal := func(want string) {
+			if _, err := k.OpenSession(c.Ctx, nil); !strings.HasPrefix(reasonAndText(err), want) {
+				c.Errorf("got %v, want %s", err, want)
+			}
+		}
+		expectRefusal(protocol.Restoring)
+		expectRestored(c.Ctx, c.T, s, savedKeys("a"), whole, "1 restored")
+		opened, err := k.OpenSession(c.Ctx, nil)
+		if revision, why := put(c.T, s, "key", opened.GetId(), 1); err != nil || revision != 2 {
+			c.Errorf("a put in the session: revision %d, %s, %v", revision, why, err)
+		}
+		k.pending.Add(pendingBytesMax)
+		expectRefusal(protocol.Busy)
+		k.pending.Add(-pendingBytesMax)
+
+		k.inProgress = make(chan struct{}) // the request waits before and after its command
+		go expectRefusal(protocol.Stopped)
+		<-k.inProgress
+		time.Sleep(time.Second)
+		c.Kill(1)
+		k.inProgress <- struct{}{}
+		synctest.Wait()
+	})
+}
+
+func TestARestoredClusterAssignsNoBareSessionNumbers(t *testing.T) {
+	for _, restore := range []*api.BackupSummary{nil, {}} {
+		WithServices(t, 3, nil, func(c *VirtualCluster) {
+			c.Start(1, 2) // without the third no release comes into force
+			members := []*api.Member{{Id: 1, Incarnation: 1}, {Id: 2, Incarnation: 2}, {Id: 3, Incarnation: 3}}
+			for _, id := range []raft.ID{1, 2} {
+				if _, err := c.Services[id].cluster.Bootstrap(c.Ctx, &api.BootstrapRequest{Cluster: 7, Id: uint32(id), Members: members, Restore: restore}); err != nil {
+					c.Fatal(err)
+				}
+			}
+			c.Until("a committed entry", func() bool { return c.Status(1).Applied > 0 && c.Status(2).Applied > 0 })
+			c.Restart(c.Leader())
+			opened, err := c.Services[c.Leader()].cluster.values.OpenSession(c.Ctx, nil)
+			if err != nil || isEncoded(opened.GetId()) != (restore != nil) {
+				c.Errorf("restored: %v: session %d, %v", restore != nil, opened.GetId(), err)
+			}
+		})
 	}
 }

@@ -2,9 +2,13 @@ package service
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"runtime"
+	"sync"
 	"testing"
 
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/simtest"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -86,5 +90,96 @@ func TestASnapshotWithAnyNumberOfSessionsIsLoadedWhole(t *testing.T) {
 		if m.Save(again); !bytes.Equal(again, saved) {
 			t.Errorf("of %d sessions: what is saved again differs", sessions)
 		}
+	}
+}
+
+func directPut(key string) []byte {
+	command, _ := kv.AppendPut([]byte{direct}, key, nil)
+	return command
+}
+
+func TestACommandOfAnUnknownKindIsIgnored(t *testing.T) {
+	m := newMachine(1, 2)
+	before := save(m)
+	for _, command := range [][]byte{nil, {0, 1}, append([]byte{3}, directPut("key")[1:]...)} {
+		if response := m.Apply(1, command); response != nil || !bytes.Equal(save(m), before) {
+			t.Errorf("%x has the response %x, or has changed the machine", command, response)
+		}
+	}
+}
+
+func hasWoken(change <-chan struct{}) bool {
+	select {
+	case <-change:
+		return true
+	default:
+		return false
+	}
+}
+
+func TestEachChangeWakesAllThatWaitAndUpdatesTheStoredBytes(t *testing.T) {
+	source := newMachine(1, 2)
+	source.Apply(1, directPut("key"))
+	source.Apply(2, []byte{inSession, 1})
+	for name, change := range map[string]func(*storeMachine){
+		"a command":  func(m *storeMachine) { m.Apply(1, directPut("key")) },
+		"a snapshot": func(m *storeMachine) { m.Load(save(source)) },
+		"a stream":   func(m *storeMachine) { m.LoadFrom(bytes.NewReader(save(source))) },
+	} {
+		m := newMachine(1, 2)
+		first, second := m.nextChange(), m.nextChange()
+		change(m)
+		if !m.mutex.TryLock() {
+			t.Fatalf("%s leaves the machine locked", name)
+		}
+		m.mutex.Unlock()
+		if later := m.nextChange(); !hasWoken(first) || !hasWoken(second) || hasWoken(later) {
+			t.Errorf("%s wakes two earlier waiters: %v, %v; a later one: %v", name, hasWoken(first), hasWoken(second), hasWoken(later))
+		}
+		if got, want := m.storedBytes.Load(), int64(source.store.SnapshotBytes()); got != want || source.Sessions() != 1 {
+			t.Errorf("after %s %d bytes are stored, want %d", name, got, want)
+		}
+	}
+}
+
+func TestTheTableOfSessionsGrowsForASnapshotUpToALimit(t *testing.T) {
+	source := newMachine(1, sessionsMax+1)
+	source.Apply(1, []byte{inSession, 1})
+	saved := save(source)
+	whole, streamed := newMachine(1, 1), newMachine(1, 1)
+	for m, damage := range map[*storeMachine]statemachine.Damage{whole: whole.Load(saved), streamed: streamed.LoadFrom(bytes.NewReader(saved))} {
+		if damage != statemachine.Intact || !bytes.Equal(save(m), saved) {
+			t.Errorf("got %v, and %d sessions", damage, m.Sessions())
+		}
+	}
+	small := newMachine(1, 1)
+	if damage := small.Load(save(newMachine(1, 2))); damage != statemachine.WrongShape {
+		t.Errorf("a table that has less than the usual size: %v", damage)
+	}
+	for sessions, grows := range map[uint32]bool{sessionsMax: false, snapshotSessionsMax: true, snapshotSessionsMax + 1: false} {
+		head := binary.LittleEndian.AppendUint32(make([]byte, session.CapacityBytes-4), sessions)
+		if got := small.enlargedFor(head) != nil; got != grows {
+			t.Errorf("for %d sessions it grows: %v", sessions, got)
+		}
+	}
+}
+
+func TestTheStoreMayBeReadWhileItChanges(t *testing.T) {
+	m := newMachine(1, 2)
+	var tasks sync.WaitGroup
+	index := raft.Index(0)
+	for _, use := range []func(){
+		func() { index++; m.Apply(index, directPut("key")) },
+		func() { m.view() }, func() { m.nextChange() }, func() { m.Freeze() },
+	} {
+		tasks.Go(func() {
+			for range 50 {
+				use()
+				runtime.Gosched()
+			}
+		})
+	}
+	if tasks.Wait(); m.view().Revision() != 50 {
+		t.Errorf("the revision is %d", m.view().Revision())
 	}
 }
