@@ -157,7 +157,7 @@ func TestAFullDiskIsReportedAndLeavesRoomForALeadersFirstEntry(t *testing.T) {
 			s.appendEntries(soloCommand("a"))
 			s.last.Index = s.view().Last
 		}
-		s.logged(1, "there is no space for a snapshot")
+		s.logged(1, `msg="there is no space for a snapshot" error="0 bytes are free, and it needs`)
 		s.equal("full", s.lastTo(2, raft.AppendReply).Full, true)
 		s.depose()
 		s.appendEntries(raft.Entry{Kind: raft.NoOp})

@@ -57,19 +57,24 @@ func TestACommandIsInDoubtAnElectionTimeoutAfterItsLeaderWasDeposed(t *testing.T
 	})
 }
 
-func TestACommandOfAnEarlierTermExpiresAtTheSameLeader(t *testing.T) {
-	for _, next := range []int{0, 1} {
-		withSolo(t, nil, func(s *soloServer) {
-			s.lead("vvv")
-			command := s.propose("a")
-			s.together(func() {
-				s.loop.proposals.waiting[0].term++ // as if the term had changed twice within one pass of the loop
-				s.proposeMany(next)
-			})
-			s.leadFor(soloTimeout, 2)
-			command.is(soloInDoubt)
-			s.equal("waiting", s.view().WaitingCommands, next)
-		})
+func TestACommandOfAnotherTermExpiresAtALeader(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.lead("vvv")
+		command := s.propose("a")
+		s.together(func() { s.loop.proposals.waiting[0].term++ }) // as if it were elected again within one pass of the loop
+		s.leadFor(soloTimeout, 2)
+		command.is(soloInDoubt)
+	})
+}
+
+func TestACommandOfAnEarlierTermDoesNotDelayLaterAnswers(t *testing.T) {
+	earlier, later := newRequest(), newRequest()
+	p := proposals{counters: new(Tally), batch: []*request{earlier}}
+	p.trackBatch(9, 1)
+	p.batch = []*request{later}
+	p.trackBatch(5, 3) // the log was truncated in between
+	if p.applied(&raft.Entry{Index: 5, Term: 3}, []byte("done"), time.Now()); string(later.response) != "done" || p.count() != 1 {
+		t.Errorf("the response is %q, and %d commands wait", later.response, p.count())
 	}
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -171,5 +172,17 @@ func TestTheClockDriftIsKnownOnlyForThePresentLeader(t *testing.T) {
 		s.equal("after two minutes", s.view().ClockDriftKnown, true)
 		s.sleep(2 * soloTimeout)
 		s.equal("without the leader", s.view().ClockDriftKnown, false)
+	})
+}
+
+func TestTheStatusIncludesMessagesThatArrivedJustBefore(t *testing.T) {
+	withSolo(t, nil, func(s *soloServer) {
+		s.follow("vvv")
+		var status Status
+		s.together(func() {
+			s.sendSnapshot(5)
+			s.begin(func(ctx context.Context) (err error) { status, err = s.Status(ctx); return err })
+		})
+		s.equal("snapshot, first, last", []raft.Index{status.Snapshot, status.First, status.Last}, []raft.Index{5, 6, 5})
 	})
 }
