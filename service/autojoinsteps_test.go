@@ -116,6 +116,9 @@ func TestANewClusterIsReadyWithThreeCommittedVotersOrAll(t *testing.T) {
 			if marked := os.Remove(a.marker) == nil; marked != (step.want == "") || a.values.awaitsVoters.Load() == marked {
 				c.Errorf("%+v: marked as complete: %t, refuses writes: %t", step, marked, a.values.awaitsVoters.Load())
 			}
+			if _ = a.step(c.Ctx, own); os.Remove(a.marker) == nil {
+				c.Errorf("%+v: the next step has written the marker", step)
+			}
 		}
 	})
 }
