@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"io"
 	"runtime"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
@@ -249,7 +251,7 @@ func TestEncodingDoesNotRaceWithACallerThatReusesItsValue(t *testing.T) {
 			message, _ := p.next()
 			sent <- string(mem.BufferSlice(message).Materialize())
 		}()
-		yieldUntil(p, func() bool { return p.number == 0 || len(p.queue) == 0 })
+		yieldUntil(p, func() bool { return len(p.queue) == 0 })
 		cancel()
 		<-returned
 		if got := <-sent; !strings.HasSuffix(got, "\x12\x01\x00") {
@@ -297,4 +299,34 @@ func TestConcurrentCallersShareOnePipeline(t *testing.T) {
 	if c.Close(); pipelines[0] != pipelines[1] {
 		t.Error("each caller has its own")
 	}
+}
+
+// A closedStream takes no messages, and reports why only later.
+type closedStream struct{ grpc.ClientStream }
+
+func (closedStream) SendMsg(any) error { return io.EOF }
+
+func (closedStream) RecvMsg(any) error {
+	time.Sleep(time.Millisecond)
+	return status.Error(codes.Unavailable, "closed")
+}
+
+func TestCallsBehindAMessageThatCannotBeSentHaveAKnownOutcome(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		c := f.client("a")
+		connection, err := grpc.NewClient("passthrough:///a", grpc.WithContextDialer(f.dial), grpc.WithTransportCredentials(c.servers.security),
+			grpc.WithStreamInterceptor(func(context.Context, *grpc.StreamDesc, *grpc.ClientConn, string, grpc.Streamer, ...grpc.CallOption) (grpc.ClientStream, error) {
+				return closedStream{}, nil
+			}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer connection.Close()
+		p := stoppedPipeline(&server{address: "a", connection: connection, servers: &c.servers})
+		sent, behind := queue(p, strings.Repeat("k", batchBytes)), queue(p, "key")
+		p.run()
+		c.tasks.Wait()
+		expectFailure(t, sent.failure, "", "it may or may not have happened: closed")
+		expectFailure(t, behind.failure, "", "closed")
+	})
 }
