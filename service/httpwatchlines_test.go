@@ -47,7 +47,7 @@ func TestAWatchOverHTTPHasALineForEachChangeAndOneForItsEnd(t *testing.T) {
 		c.Kill(1)
 		synctest.Wait()
 		for w, want := range watches {
-			if w.Code != http.StatusOK || w.Body.String() != want || !w.Flushed || w.Header().Get("X-Accel-Buffering") != "no" {
+			if w.Code != http.StatusOK || w.Body.String() != want || !w.Flushed || w.Header().Get("X-Accel-Buffering") != "no" || w.Header().Get("Retry-After") != "" {
 				c.Errorf("got %d, %v and\n%swant\n%s", w.Code, w.Header(), w.Body, want)
 			}
 		}

@@ -9,7 +9,10 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/internal/memnet"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 func TestCommandsBeyondTheLimitForPendingOnesAreRefused(t *testing.T) {
@@ -87,4 +90,30 @@ func TestAFollowerServesAReadByLeaseAsALinearizableOne(t *testing.T) {
 			c.Errorf("a linearizable read that loses its leader gets %s", reasonAndText(err))
 		}
 	})
+}
+
+// It runs in real time, because leases are measured by the system's clock.
+func TestALeaderThatAllowsLeasesServesAReadByLease(t *testing.T) {
+	t.Parallel()
+	network := memnet.New()
+	s, err := New(&Config{Listener: network.Listen(memcluster.Address(1)), Server: server.Config{
+		Directory: t.TempDir(), Listener: network.Listen(memcluster.PeerAddress(1)), Storage: wal.Options{SegmentBytes: 2 << 20, Entries: 1 << 14},
+		JournalBytes: -1, ElectionTimeout: 20 * time.Millisecond, LeaseReads: true, TrustVMClock: true,
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close(context.Background())
+	if _, err := s.cluster.Bootstrap(t.Context(), &api.BootstrapRequest{Cluster: 1, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}}); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for served := 0; served < 3; { // the first may come before the lease
+		if _, err := s.cluster.values.Get(ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_LEASE}); err == nil {
+			served++
+		} else if pause(ctx, time.Millisecond) != nil {
+			t.Fatal(err)
+		}
+	}
 }

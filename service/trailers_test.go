@@ -24,7 +24,7 @@ func putWithTrailers(t *testing.T, to *grpc.ClientConn, pairs ...string) (reason
 	return reason, strings.Join(trailers.Get("driftless-leader"), ",")
 }
 
-func TestTrailersNameTheReasonAndTheLeader(t *testing.T) {
+func TestOnlyARefusalHasTrailersWithTheReasonAndTheLeader(t *testing.T) {
 	service.WithCluster(t, 2, nil, func(c *service.VirtualCluster) {
 		follower := c.Dial(c.Follower())
 		if reason, leader := putWithTrailers(c.T, follower); reason != "NOT_LEADER" || leader != memcluster.Address(c.Leader()) {
