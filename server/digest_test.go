@@ -65,7 +65,7 @@ func BenchmarkDigest(b *testing.B) {
 	}
 }
 
-func TestNoDigestIsKnownFromBeforeTheFirstThatWasAdded(t *testing.T) {
+func TestNoDigestIsKnownOutsideOfThoseThatWereAdded(t *testing.T) {
 	h := new(digestHistory)
 	if d, known := h.at(0); known {
 		t.Errorf("an empty history has %+v", d)
@@ -73,6 +73,9 @@ func TestNoDigestIsKnownFromBeforeTheFirstThatWasAdded(t *testing.T) {
 	for _, first := range []raft.Index{1, 2 * recentDigests} {
 		h.add(first, digest{})
 		h.add(first+1, digest{})
+		if d, known := h.at(^raft.Index(0)); known {
+			t.Errorf("the highest index has %+v", d)
+		}
 		_, before := h.at(first - 1)
 		if _, known := h.at(first); before || !known {
 			t.Errorf("index %d is known: %t, and the one before: %t", first, known, before)

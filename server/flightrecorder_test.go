@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -293,6 +294,22 @@ func TestEarlierJournalsAreRemovedWhenSpaceBecomesLow(t *testing.T) {
 		r.writers.Wait()
 		if got := r.files(); slices.Contains(got, 1) != step.kept || !slices.Contains(got, 2) {
 			t.Errorf("step %d: the journals are %v", i, got)
+		}
+	}
+}
+
+func TestAJournalIsFullOnceItHasTakenItsBytes(t *testing.T) {
+	w := &journalWriter{blocks: make(chan []byte, 1), maxBytes: 3}
+	for i, step := range []struct {
+		block string
+		err   error
+		full  bool
+	}{{"ab", nil, false}, {"c", errSpool, false}, {"c", nil, true}} {
+		if _, err := w.Write([]byte(step.block)); !errors.Is(err, step.err) || w.full() != step.full {
+			t.Errorf("step %d: %v; full: %t", i, err, w.full())
+		}
+		if step.err != nil {
+			<-w.blocks // the disk has caught up
 		}
 	}
 }

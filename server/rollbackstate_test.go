@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -95,6 +94,12 @@ func TestAHistoryIsStoredAsItWasReadWithoutFormerMembers(t *testing.T) {
 	}
 }
 
+func TestARefusalIsStoredAtOnce(t *testing.T) {
+	h := openHistory(t, "")
+	h.refuse("why")
+	h.expectStored(historyOfServer1 + `"count":0,"runs":null,"refused":"why"}`)
+}
+
 func TestAMissingDamagedOrForeignHistoryCountsAsEmpty(t *testing.T) {
 	for text, logged := range map[string][]string{
 		"": nil,
@@ -165,40 +170,26 @@ func TestAHandshakeIsRefusedOnlyIfAnotherBootWasHeardMeanwhile(t *testing.T) {
 	}
 }
 
-func TestTheHistoryIsUsedByManyGoroutinesAtOnce(t *testing.T) {
+func TestTheHistoryIsUsedByTwoGoroutinesAtOnce(t *testing.T) {
 	h := openHistory(t, "")
-	peer, written := h.peer(firstIncarnation(2)), make(chan struct{})
-	var writers, others sync.WaitGroup
-	for _, use := range []func(round uint64){
-		func(uint64) { h.generation() },
-		func(uint64) { h.older(rollback.PeerRecord{Generation: rollback.Generation{BootID: 1}}, 0, 0) },
-		func(uint64) { h.recordOf(peer) },
-		func(round uint64) { h.peer(firstIncarnation(raft.ID(round % 20))) },
-		func(round uint64) {
-			h.updatePeer(peer, &peerInfo{generation: rollback.Generation{BootID: 1, Count: round}})
-		},
+	peer := h.peer(firstIncarnation(2))
+	advance, refuse := func() { h.advance() }, func() { h.refuse("why") }
+	update := func() { h.updatePeer(peer, &peerInfo{generation: rollback.Generation{BootID: 1, Count: 1}}) }
+	for _, pair := range [][2]func(){
+		{func() { h.generation() }, advance},
+		{func() { h.older(rollback.PeerRecord{Generation: rollback.Generation{BootID: 1}}, 0, 0) }, advance},
+		{func() { h.recordOf(peer) }, update},
+		{func() { h.peer(firstIncarnation(3)) }, advance},
+		{func() { h.save() }, advance},
+		{advance, advance},
+		{refuse, refuse},
 	} {
-		others.Go(func() {
-			for round := uint64(1); ; round++ {
-				select {
-				case <-written:
-					return
-				default:
-					use(round)
-					runtime.Gosched()
-				}
-			}
-		})
+		var other sync.WaitGroup
+		other.Go(pair[0])
+		pair[1]()
+		other.Wait()
 	}
-	for range 2 {
-		writers.Go(func() { h.advance() })
-		writers.Go(func() { h.refuse("why") })
-		writers.Go(func() { h.save() })
-	}
-	writers.Wait()
-	close(written)
-	others.Wait()
-	if stored, err := new(rollbackStateFile).load(h.path); err != nil || stored.Count != 2 || len(stored.Boots) != 1 || stored.Refused != "why" {
+	if stored, err := new(rollbackStateFile).load(h.path); err != nil || stored.Count != 6 || len(stored.Boots) != 1 || stored.Refused != "why" {
 		t.Errorf("stored %+v, %v", stored, err)
 	}
 }

@@ -66,11 +66,13 @@ func historySlot(sequence uint64, history string) string {
 
 func TestTheNewerIntactSlotInItsOwnHalfIsRead(t *testing.T) {
 	older, earlierFormat := historySlot(1, `"older"`), `{"count":3}`+strings.Repeat(" ", 11)
+	malformed := strings.Replace(historySlot(2, `"newer"`), "}"+strings.Repeat(" ", 14), `,"checksum":""}`, 1)
 	for file, want := range map[string]string{
 		historySlot(2, `"newer"`) + older:                               `"newer"`,
 		historySlot(2, `"older"`) + historySlot(3, `"newer"`):           `"newer"`,
 		strings.Replace(historySlot(2, `"newer"`), "w", "v", 1) + older: `"older"`,
 		historySlot(3, `"newer"`) + older:                               `"older"`, // the next write would overwrite the other one
+		malformed + older:                                               `"older"`,
 		earlierFormat:                                                   earlierFormat,
 	} {
 		if got := string(new(rollbackStateFile).newest([]byte(file))); got != want {
