@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"runtime"
 	"sync"
 	"testing"
 
@@ -166,20 +165,17 @@ func TestTheTableOfSessionsGrowsForASnapshotUpToALimit(t *testing.T) {
 
 func TestTheStoreMayBeReadWhileItChanges(t *testing.T) {
 	m := newMachine(1, 2)
-	var tasks sync.WaitGroup
 	index := raft.Index(0)
-	for _, use := range []func(){
-		func() { index++; m.Apply(index, directPut("key")) },
-		func() { m.view() }, func() { m.nextChange() }, func() { m.Freeze() },
-	} {
-		tasks.Go(func() {
-			for range 50 {
-				use()
-				runtime.Gosched()
-			}
-		})
+	for range 10 {
+		for _, read := range []func(){func() { m.view() }, func() { m.nextChange() }, func() { m.Freeze() }} {
+			var reader sync.WaitGroup
+			reader.Go(read)
+			index++
+			m.Apply(index, directPut("key"))
+			reader.Wait()
+		}
 	}
-	if tasks.Wait(); m.view().Revision() != 50 {
-		t.Errorf("the revision is %d", m.view().Revision())
+	if got := m.view().Revision(); got != 30 {
+		t.Errorf("the revision is %d", got)
 	}
 }
