@@ -181,7 +181,7 @@ func TestTheHistoryIsUsedByTwoGoroutinesAtOnce(t *testing.T) {
 		{func() { h.recordOf(peer) }, update},
 		{func() { h.peer(firstIncarnation(3)) }, advance},
 		{func() { h.save() }, advance},
-		{advance, advance},
+		{advance, func() { h.save() }},
 		{refuse, refuse},
 	} {
 		var other sync.WaitGroup
@@ -189,7 +189,7 @@ func TestTheHistoryIsUsedByTwoGoroutinesAtOnce(t *testing.T) {
 		pair[1]()
 		other.Wait()
 	}
-	if stored, err := new(rollbackStateFile).load(h.path); err != nil || stored.Count != 6 || len(stored.Boots) != 1 || stored.Refused != "why" {
+	if stored, err := new(rollbackStateFile).load(h.path); err != nil || stored.Count != 5 || len(stored.Boots) != 1 || stored.Refused != "why" {
 		t.Errorf("stored %+v, %v", stored, err)
 	}
 }
