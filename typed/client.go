@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/driftless-raft/driftless/client"
 )
@@ -27,7 +28,7 @@ func Query[Answer any](ctx context.Context, c *client.Client, question any, fres
 }
 
 func call[Out any](in any, send func([]byte) ([]byte, error)) (none Out, err error) {
-	request, err := json.Marshal(in)
+	request, err := json.Marshal(pointerTo(in))
 	if err == nil && hasReplacedBytes(request) {
 		err = errors.New("a string is not UTF-8, and JSON would change it: use []byte")
 	}
@@ -39,6 +40,16 @@ func call[Out any](in any, send func([]byte) ([]byte, error)) (none Out, err err
 		return none, err
 	}
 	return Decode[Out](reply)
+}
+
+// pointerTo returns a pointer to a copy of a value. Without one, JSON skips methods that have a pointer receiver.
+func pointerTo(value any) any {
+	if value == nil {
+		return nil
+	}
+	pointer := reflect.New(reflect.TypeOf(value))
+	pointer.Elem().Set(reflect.ValueOf(value))
+	return pointer.Interface()
 }
 
 // hasReplacedBytes reports whether [json.Marshal] has replaced bytes of a string. It escapes U+FFFD only then.

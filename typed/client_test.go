@@ -1,6 +1,7 @@
 package typed
 
 import (
+	"math/big"
 	"strings"
 	"testing"
 )
@@ -13,6 +14,17 @@ func TestACommandThatJSONWouldChangeIsNotSent(t *testing.T) {
 		_, err := call[int](map[string]int{command: 1}, func([]byte) ([]byte, error) { sent = true; return []byte("{}"), nil })
 		if refused := err != nil && strings.Contains(err.Error(), "nothing was sent"); refused != changed || sent == changed {
 			t.Errorf("%q: sent %v, error %v", command, sent, err)
+		}
+	}
+}
+
+func TestACommandIsEncodedByTheMethodsOfItsPointer(t *testing.T) {
+	type price struct{ Cents big.Int }
+	for want, command := range map[string]any{`{"Cents":700}`: price{*big.NewInt(700)}, `{"Cents":0}`: &price{}, "null": nil} {
+		var sent string
+		_, err := call[int](command, func(encoded []byte) ([]byte, error) { sent = string(encoded); return []byte("{}"), nil })
+		if err != nil || sent != want {
+			t.Errorf("sent %s, want %s; error %v", sent, want, err)
 		}
 	}
 }
