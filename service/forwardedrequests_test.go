@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -157,8 +158,13 @@ func TestAForwardedStreamEndsWithItsLastMessageOrWithTheServer(t *testing.T) {
 		watch, err := api.NewKeyValueClient(connection).Watch(ctx, &api.WatchRequest{})
 		mustSucceed(c, err)
 		mustSucceed(c, errOf(watch.Recv()))
+		upload, err = api.NewClusterClient(connection).Restore(ctx)
+		mustSucceed(c, err)
+		mustSucceed(c, upload.Send(&api.RestoreRequest{Piece: backup}))
+		synctest.Wait()
 		stopServer(c, 2)
 		expectOutcome(c, errOf(watch.Recv()), protocol.Stopped, "")
+		expectOutcome(c, upload.RecvMsg(new(api.RestoreResponse)), protocol.OutcomeUnknown, "")
 	})
 }
 

@@ -122,7 +122,8 @@ func (p *grpcForwarder) stream(service any, client grpc.ServerStream, call *grpc
 		}
 		return err
 	case <-p.values.ended:
-		return clientError(&server.Error{Err: server.ErrClosed})
+		// The leader may have put keys of a restore already.
+		return clientError(&server.Error{Err: server.ErrClosed, Unknown: call.FullMethod == api.Cluster_Restore_FullMethodName})
 	}
 }
 
