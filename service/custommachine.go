@@ -34,7 +34,8 @@ func newCustomMachine(program statemachine.Machine) *customMachine {
 
 // Apply implements [statemachine.Machine].
 func (m *customMachine) Apply(index raft.Index, command []byte) []byte {
-	return dispatch(index, command, m.program, &m.Machine)
+	// The bytes are the log's, and may yet be sent to a follower: a program that changes them must not change that.
+	return dispatch(index, slices.Clone(command), m.program, &m.Machine)
 }
 
 // Freeze implements [statemachine.Freezer].

@@ -22,6 +22,21 @@ func (paddingProgram) Query(question []byte) []byte {
 	return make([]byte, bytes)
 }
 
+// An overwritingProgram clears each command.
+type overwritingProgram struct{ statemachine.Machine }
+
+func (overwritingProgram) Apply(_ raft.Index, command []byte) []byte {
+	clear(command)
+	return nil
+}
+
+func TestAProgramCannotChangeTheBytesOfTheLog(t *testing.T) {
+	entry := []byte{direct, 7}
+	if newCustomMachine(overwritingProgram{kv.New(1)}).Apply(1, entry); entry[1] != 7 {
+		t.Errorf("the entry has become %v", entry)
+	}
+}
+
 func TestAProgramsRequestsAndResultsAreLimitedInLength(t *testing.T) {
 	WithCluster(t, 1, func(_ raft.ID, config *Config) { config.Machine = paddingProgram{kv.New(1)} }, func(c *VirtualCluster) {
 		k := c.Services[1].cluster.values

@@ -87,11 +87,14 @@ func (r *replica) Load(from []byte) statemachine.Damage {
 	return statemachine.Intact
 }
 
-// apply applies a command, checks that the machine does not retain its bytes, and saves the
-// machine.
+// apply applies a command, checks that the machine neither changes nor retains its bytes, and
+// saves the machine.
 func (v *subjectRun) apply(where string, m statemachine.Machine, index raft.Index, command []byte) (response, state []byte) {
 	borrowed := slices.Clone(command)
 	v.guard(where+": Apply", func() { response = slices.Clone(m.Apply(index, borrowed)) })
+	if !v.failed && !bytes.Equal(borrowed, command) {
+		v.fail(replicaRule, where+": Apply changes the command that it was lent, which a follower may yet be sent. It must work on a copy.")
+	}
 	if index%saveInterval == 0 {
 		state = v.save(where, m)
 	}

@@ -115,6 +115,12 @@ var machines = []struct {
 			return response
 		},
 	}},
+	{"changes what it was lent", "machine-determinism", "Apply changes the command that it was lent", broken{
+		apply: func(n *notes, command []byte) []byte {
+			defer clear(command)
+			return n.Apply(0, command)
+		},
+	}},
 	{"answers more than it said", "machine-size", "Subject.ResponseBytes is 128: raise it", broken{
 		apply: func(n *notes, command []byte) []byte {
 			n.Apply(0, command)

@@ -29,7 +29,8 @@ import "github.com/driftless-raft/driftless/raft"
 // Machine is a replicated state machine. What it does depends on its state and its
 // arguments alone: no clock, no randomness, no order of a map. It never panics,
 // whatever the bytes it is given: they may come from a client or from a disk. They are
-// valid only during the call: it must copy those that it keeps.
+// valid only during the call: it must copy those that it keeps. It must not change them:
+// those of a command are the log's, and may yet be sent to a follower.
 type Machine interface {
 	// Apply executes the command of a committed entry and returns the response.
 	// Indexes rise from call to call. The response is valid until the next call.
