@@ -144,3 +144,99 @@ func TestAServerDoesNotReceiveTheSnapshotThatItHasForADamagedEntry(t *testing.T)
 	tc.deliverTo(s, p)
 	s.reply(raft.AppendReply)
 }
+
+func TestAnEarlierWriteThatCompletesDoesNotCutTheLog(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	leader.slow = true
+	leader.propose("a")
+	leader.snapshotAt(1)
+	leader.Complete(leader.Pending()[0])
+	leader.driver.Wake()
+	_, _, _, kept := leader.Header(1)
+	tc.check(kept, "the entry is gone before its snapshot is durable")
+}
+
+func TestASnapshotThatEndsBeforeTheDamagedEntryIsNotReceived(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s, p := tc.server(3), validPackets()[raft.SnapshotChunk]
+	s.receiveAppend(2, 2, 0, 0, 3, commands(1, 2, "a", "b", "c")...)
+	tc.inFlight, s.damaged = nil, 3
+	p.Index, p.snapshot.Index, p.snapshot.ConfigurationIndex = 2, 2, 0
+	tc.deliverTo(s, p)
+	s.reply(raft.AppendReply)
+}
+
+func TestASnapshotReplacesUncommittedEntriesOfALaterTerm(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s, p := tc.server(3), wholeSnapshot()
+	s.receiveAppend(1, 3, 0, 0, 0, commands(1, 3, "a", "b")...)
+	p.Term, p.Index, p.snapshot.Index, p.snapshot.ConfigurationIndex = 4, 2, 2, 0
+	tc.deliverTo(s, p)
+	tc.check(len(s.machine) == 1 && s.machine[0] == string(p.chunk), "it has applied %q", s.machine)
+}
+
+func TestARequestForAChunkBeyondTheSnapshotStopsTheLeader(t *testing.T) {
+	tc, leader := withLaggingFollower(t)
+	s := leader.reply(raft.SnapshotChunk).snapshot
+	from(leader, raft.Message{Kind: raft.SnapshotReply, Term: 1, Index: s.Index, LogTerm: s.Term, Offset: s.Size + 1})
+	tc.check(leader.node().Stopped() == raft.Diverged, "it continues")
+}
+
+func TestAServerThatChecksASnapshotAsksForNoChunkAndDoesNotCampaign(t *testing.T) {
+	b, p := newTestCluster(t, 3).server(3).bare(), wholeSnapshot()
+	for _, m := range []raft.Message{p.Message, p.Message, {Kind: raft.TimeoutNow, From: p.From, Term: p.Term}} {
+		b.receive(m, *p.snapshot)
+		b.tc.check(b.out.Count == 0 && b.Role() == raft.Follower, "after %s it is %s and sends %d", &packet{Message: m}, b.Role(), b.out.Count)
+	}
+}
+
+// persist reports all of a node's writes as durable.
+func (b *bareNode) persist() {
+	b.step(raft.Input{Kind: raft.Tick})
+	b.step(raft.Input{Kind: raft.Persisted, Number: b.out.FirstWrite - 1})
+}
+
+func TestASnapshotWhoseEntriesArriveDuringItsCheckIsSavedOnlyIfItIsOfUse(t *testing.T) {
+	const term = 1000
+	p := wholeSnapshot()
+	p.Term = term
+	entries := func(b *bareNode, last raft.Index, previous, of raft.Term) {
+		b.receive(raft.Message{Kind: raft.Append, From: p.From, Term: term, Index: b.Last(), LogTerm: previous, Last: last, EntryTerm: of, Commit: last})
+	}
+	own := func(b *bareNode, index raft.Index) {
+		b.persist()
+		b.step(raft.Input{Kind: raft.Compact, Snapshot: raft.Snapshot{Index: index}, Index: 1})
+	}
+	nothing := func(*bareNode) {}
+	for name, c := range map[string]struct {
+		before, after func(*bareNode) // the chunk and the entries
+		want          raft.WriteKind
+	}{
+		"nothing else happens":        {nothing, nothing, raft.WriteInstallKeepLog},
+		"its own snapshot is pending": {func(b *bareNode) { own(b, 3) }, nothing, 0},
+		"it has taken the same":       {nothing, func(b *bareNode) { own(b, 9); b.persist() }, 0},
+		"its pending snapshot was replaced": {func(b *bareNode) {
+			own(b, 3)
+			m, s := p.Message, *p.snapshot
+			m.Index, s.Index, s.ConfigurationIndex = 5, 5, 0
+			b.receive(m, s)
+			b.step(raft.Input{Kind: raft.SnapshotChecked, Snapshot: s, Intact: true})
+		}, nothing, raft.WriteInstallKeepLog},
+		"it has forgotten the snapshot's term": {nothing, func(b *bareNode) {
+			for of := raft.Term(3); of < raft.MaxTermRuns+5; of++ {
+				b.persist()
+				entries(b, b.Last()+1, of-1, of)
+			}
+		}, 0},
+	} {
+		b := newTestCluster(t, 3).server(3).bare()
+		entries(b, 3, 0, 2)
+		c.before(b)
+		b.receive(p.Message, *p.snapshot)
+		entries(b, 9, 2, 2)
+		c.after(b)
+		b.step(raft.Input{Kind: raft.SnapshotChecked, Snapshot: *p.snapshot, Intact: true})
+		b.tc.check(b.Role() == raft.Follower && b.out.SaveSnapshot == c.want, "%s: the write is of kind %d", name, b.out.SaveSnapshot)
+	}
+}

@@ -88,6 +88,9 @@ func compareRuns(t *rapid.T, runs *termRuns, base Index, terms []Term) {
 	if runs.base != base || runs.last != last || runs.lastTerm() != terms[len(terms)-1] {
 		t.Fatalf("base %d, last %d/%d; want %d, %d/%d", runs.base, runs.last, runs.lastTerm(), base, last, terms[len(terms)-1])
 	}
+	if runs.count > 0 && runs.first[0] != base+1 {
+		t.Fatalf("the first run begins at %d, and the base is %d", runs.first[0], base)
+	}
 	for i, want := range terms {
 		index := base + Index(i)
 		if got, known := runs.termAt(index); !known || got != want {

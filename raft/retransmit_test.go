@@ -88,3 +88,82 @@ func TestANewLeaderDoesNotCountTheBytesOfEntriesThatItHasLost(t *testing.T) {
 		}
 	}
 }
+
+func TestALostChunkIsSentAgainAfterALaterHeartbeatAndNoEarlierChunkIs(t *testing.T) {
+	tc, leader := withLaggingFollower(t)
+	tc.advance(heartbeat)
+	tc.deliver(kind(raft.Heartbeat))
+	tc.deliver(kind(raft.SnapshotChunk))
+	tc.deliver(kind(raft.SnapshotReply))
+	lost := leader.reply(raft.SnapshotChunk)
+	tc.deliver(kind(raft.HeartbeatReply))
+	leader.expectNone(raft.SnapshotChunk)
+	tc.advance(heartbeat)
+	tc.deliver(kind(raft.Heartbeat))
+	tc.deliver(kind(raft.HeartbeatReply))
+	again := leader.reply(raft.SnapshotChunk)
+	tc.check(lost.Offset > 0 && again.Offset == lost.Offset, "after %s it sends %s", lost, again)
+}
+
+func TestAProbeThatIsStillOwedIsDroppedOnceThePeerReportsTheWholeLog(t *testing.T) {
+	b := inRole(t, raft.Leader).bare()
+	for range 2 { // the second round's heartbeat goes before the probe
+		b.step(raft.Input{Kind: raft.Read})
+	}
+	b.receive(raft.Message{Kind: raft.HeartbeatReply, From: memberOf(2), Term: 5, Round: 1})
+	b.receive(raft.Message{Kind: raft.HeartbeatReply, From: memberOf(2), Term: 5, Round: 2, Last: 1, LogTerm: 5})
+	b.tc.check(len(b.sent(raft.Append)) == 0, "it sends %+v", b.sent(raft.Append))
+}
+
+func TestAnAcknowledgementOfNothingNewDoesNotEndAFollowersLackOfRoom(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	tc.server(3).full = true
+	leader.propose("a")
+	tc.deliver(kind(raft.Append, 3))
+	reply := tc.server(3).reply(raft.AppendReply)
+	tc.inFlight = nil
+	tc.deliverPacket(reply)
+	reply.Full, reply.Round = false, reply.Round+1
+	tc.deliverPacket(reply)
+	leader.expectNone(raft.Append)
+}
+
+func TestADeferredNoOpIsSentWithoutWaitingForAHeartbeat(t *testing.T) {
+	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries = 1000 })
+	const terms = raft.MaxTermRuns - 2
+	tc.server(1).receiveTerms(terms, 0)
+	tc.server(3).receiveTerms(terms, 0)
+	leader := tc.lead()
+	tc.check(leader.node().Last() == terms, "the no-op is not deferred")
+	tc.deliverWhere(cutOff(2))
+	tc.check(leader.node().Commit() == terms+1, "the no-op is not committed")
+}
+
+func TestAFullTableOfTermRunsTakesMoreEntriesOfItsLastTerm(t *testing.T) {
+	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries = 1000 })
+	const terms = raft.MaxTermRuns
+	s := tc.server(3)
+	s.receiveTerms(terms, 0)
+	s.receiveAppend(2, terms, terms, terms, 0, commands(terms+1, terms, "a")...)
+	tc.check(s.node().Last() == terms+1, "the entry is refused")
+}
+
+// With so many uncommitted batches the node counts the last two as one, but only the
+// last entry of an Append may be a configuration.
+func TestAnAppendThatMayHoldTwoConfigurationsIsLeftToTheDriverToMeasure(t *testing.T) {
+	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries = 1000 })
+	const before = 255
+	s, three := tc.server(1), configurationOf(3)
+	for index := raft.Index(1); index <= before+2; index++ {
+		e := raft.Entry{Index: index, Term: 1}
+		if index > before {
+			e.Kind, e.Configuration = raft.ConfigurationChange, &three
+		}
+		s.receiveAppend(2, 1, index-1, min(raft.Term(index-1), 1), 0, e)
+	}
+	b := tc.lead().bare()
+	b.receive(raft.Message{Kind: raft.AppendReply, From: memberOf(2), Term: 2, Index: before + 2, Reject: true, Last: before, LogTerm: 1})
+	sent := b.sent(raft.Append)
+	tc.check(len(sent) == 1 && sent[0].Index == before && sent[0].Unmeasured, "it sends %+v", sent)
+}

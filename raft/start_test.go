@@ -198,3 +198,38 @@ func TestAnInitializedStoreIsNotInitializedAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestNoStoreIsInitializedOrStartedForAMemberWithoutAnID(t *testing.T) {
+	tc, store, nameless := newTestCluster(t, 1), newQueue(8), raft.Identity{Cluster: clusterID}
+	twice := membersOf([]raft.ID{1, 1})
+	got := new(raft.Driver).Bootstrap(store, &raft.Identity{Self: memberOf(1)}, &twice)
+	tc.check(got.Code == raft.BadConfiguration, "a bootstrap with a member twice: %v", got)
+	got = new(raft.Driver).Join(store, &nameless)
+	tc.check(got.Code == raft.BadConfiguration, "a join: %v", got)
+	store.Write(&raft.Write{Number: 1, Kind: raft.WriteIdentity, Identity: nameless, Snapshot: &raft.Snapshot{}})
+	got = new(raft.Driver).Start(&tc.settings, tc.server(1), store, tc.server(1))
+	tc.check(got.Code == raft.EmptyStore, "a start: %v", got)
+}
+
+// A countingClock returns 1 as its first jitter, then 2, and so on.
+type countingClock struct {
+	*server
+	draws raft.Duration
+}
+
+func (c *countingClock) Jitter(raft.Duration) raft.Duration {
+	c.draws++
+	return c.draws
+}
+
+func TestEachElectionTimeoutHasItsOwnJitterAndAnOffsetFromThe33rdOn(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.server(2)
+	s.driver.Start(&tc.settings, &countingClock{server: s}, s, s)
+	for draw := raft.Instant(1); draw <= 33; draw++ {
+		jitter := s.driver.Deadline() - tc.now - timeout
+		tc.check((jitter == draw) == (draw <= 32), "timeout %d has the jitter %d", draw, jitter)
+		tc.now = s.driver.Deadline()
+		s.driver.Wake()
+	}
+}

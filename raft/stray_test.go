@@ -73,7 +73,9 @@ func TestOnlyTheDamagedEntryIsRepairedAndOnlyAStoredOneIsSent(t *testing.T) {
 	}{
 		{3, raft.Message{Kind: raft.FetchEntryReply, Index: 3, LogTerm: 1}, true},
 		{3, raft.Message{Kind: raft.FetchEntryReply, Index: 2, LogTerm: 1}, false},
+		{3, raft.Message{Kind: raft.FetchEntryReply, Index: 3}, false},
 		{0, raft.Message{Kind: raft.FetchEntryReply}, false},
+		{0, raft.Message{Kind: raft.FetchEntry, Index: 3}, false},
 		{0, raft.Message{Kind: raft.FetchEntry, Index: 9}, false},
 	} {
 		tc, s := damagedCluster(t)
@@ -128,5 +130,65 @@ func TestALateAppendIsAnsweredIfItHasEntriesAndStopsTheNodeIfItEndsBeforeItBegin
 		b := tc.server(3).bare()
 		b.receive(raft.Message{Kind: raft.Append, From: memberOf(1), Term: 1, Index: 1, LogTerm: 1, Last: raft.Index(last), EntryTerm: 1})
 		tc.check(len(b.sent(raft.AppendReply)) == replies && (b.Role() == raft.Stopped) == (last == 0), "an Append from 1 to %d", last)
+	}
+}
+
+func TestAProbeOfACommittedIndexIsAnswered(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.server(3)
+	s.receiveAppend(1, 1, 0, 0, 2, commands(1, 1, "a", "b")...)
+	tc.inFlight = nil
+	s.receiveAppend(1, 1, 1, 1, 2)
+	tc.check(s.reply(raft.AppendReply).Index == 2, "the leader does not learn how far the log is committed")
+}
+
+func TestAnAppendThatSpansTheSnapshotWithAnEarlierTermStopsTheNode(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.server(3)
+	tc.deliverTo(s, wholeSnapshot())
+	refusal := s.receiveAppend(2, 2, 8, 1, 0, commands(9, 1, "a", "b")...)
+	tc.check(refusal.Code == raft.Diverged, "got %v", refusal)
+}
+
+func TestAReportOfEntriesSentBeyondTheLogOrTheWindowIsIgnored(t *testing.T) {
+	for proposals, index := range map[int]raft.Index{0: 2, 6: 7} {
+		tc := newTestCluster(t, 3)
+		leader := tc.elect(1)
+		for range proposals {
+			leader.propose(string(make([]byte, 1024)))
+		}
+		b := leader.bare()
+		b.step(raft.Input{Kind: raft.EntriesSent, Peer: memberOf(2), Index: index})
+		tc.check(slices.Equal(fieldsOf(&b.Node).values, fieldsOf(leader.node()).values), "a report of entry %d changes the node", index)
+	}
+}
+
+func TestAHeldEntryIsNotSentOnceAnotherHasReplacedIt(t *testing.T) {
+	for _, term := range []raft.Term{1, 2, 4} {
+		tc := newTestCluster(t, 3)
+		s := tc.server(1)
+		s.slow = true
+		s.receiveAppend(2, 3, 0, 0, 0, commands(1, 2, "a")...)
+		from(s, raft.Message{Kind: raft.FetchEntry, Term: 3, Index: 1, LogTerm: 2})
+		s.receiveAppend(2, 4, 0, 0, 0, commands(1, term, "a")...)
+		s.persist()
+		sent := s.replies(raft.FetchEntryReply)
+		tc.check((len(sent) == 1) == (term == 2), "with an entry of term %d it sends %v", term, sent)
+	}
+}
+
+func TestASoleVoterWithADamagedEntryAsksNoOneAndSendsAStrangerNoSnapshot(t *testing.T) {
+	tc := newTestCluster(t, 1)
+	leader := tc.elect(1)
+	leader.snapshotAt(1)
+	from(leader, raft.Message{Kind: raft.FetchEntry, Term: 1, Index: 1, LogTerm: 1})
+	leader.damaged, _ = leader.propose("a")
+	tc.advance(2 * heartbeat)
+	tc.check(len(tc.inFlight) == 0, "it sends %v", tc.inFlight)
+}
+
+func TestTheCodeAfterTheLastHasNoName(t *testing.T) {
+	if got := (raft.NoQuorum + 1).String(); got != "unknown code" {
+		t.Errorf("got %q", got)
 	}
 }

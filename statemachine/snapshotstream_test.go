@@ -2,6 +2,7 @@ package statemachine_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"io"
 	"slices"
@@ -132,5 +133,45 @@ func TestAMachineThatCannotFreezeIsSavedAsItWasAndOnlyWhole(t *testing.T) {
 	got := make([]byte, frozen.SnapshotBytes())
 	if frozen.Save(got[1:]) != 0 || frozen.Save(got) != len(want) || !bytes.Equal(got, want) {
 		t.Errorf("saved is % x, want % x", got, want)
+	}
+}
+
+func TestTheDamageThatALoaderFindsIsThatOfItsFrame(t *testing.T) {
+	got := format.Read(bytes.NewReader(sealed("")), func(uint32, io.Reader) statemachine.Damage { return statemachine.WrongShape })
+	if got != statemachine.WrongShape {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestALengthBeyondAnyStreamIsRefusedThoughItsChecksumIsRight(t *testing.T) {
+	frame := make([]byte, 16)
+	format.PutHeader(frame, 1<<63)
+	frame = binary.LittleEndian.AppendUint32(frame, statemachine.Checksum(0, frame))
+	if got := format.Read(bytes.NewReader(frame), func(uint32, io.Reader) statemachine.Damage { return statemachine.Intact }); got != statemachine.Truncated {
+		t.Errorf("got %v", got)
+	}
+	if version := statemachine.VersionOf(frame[:len(frame)-1]); version != 0 {
+		t.Errorf("less than a frame has the version %d", version)
+	}
+}
+
+// A named machine freezes to itself, and says so. It counts how often it is asked for its size.
+type named struct {
+	register.Machine
+	asked int
+}
+
+func (n *named) Freeze() statemachine.State   { return n }
+func (n *named) Source() statemachine.Machine { return n }
+
+func (n *named) SnapshotBytes() int {
+	n.asked++
+	return n.Machine.SnapshotBytes()
+}
+
+func TestAStateThatNamesItsMachineIsFrozenWithoutBeingMeasured(t *testing.T) {
+	m := new(named)
+	if state := statemachine.Freeze(m); state != statemachine.State(m) || m.asked != 0 {
+		t.Errorf("got a %T after %d questions", state, m.asked)
 	}
 }

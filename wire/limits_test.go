@@ -182,3 +182,28 @@ func TestAFrameOfOneFullBlockTakesTwoBytesMoreOnASerialLine(t *testing.T) {
 		t.Errorf("it takes %d bytes", length)
 	}
 }
+
+func TestAMessageBeyondTheLargestFrameIsNotWrittenIntoAnyBuffer(t *testing.T) {
+	buffer := make([]byte, 1<<24+100)
+	payload := raft.Payload{Entries: []raft.Entry{{Data: buffer[:1<<24]}}}
+	if n := wire.Encode(&raft.Message{Kind: raft.Append, Last: 1}, &payload, buffer); n != 0 {
+		t.Errorf("%d bytes are written", n)
+	}
+}
+
+func TestFitAllowsAByteMoreForEachEntryFromHalfAMebibyteOn(t *testing.T) {
+	below, _ := wire.Fit(1<<19 - 1)
+	if at, _ := wire.Fit(1 << 19); at != below+1-raft.MaxBatch {
+		t.Errorf("the limit goes from %d to %d", below, at)
+	}
+}
+
+func TestBothKindsOfARollbackCheckAreToldFromDamage(t *testing.T) {
+	for kind, want := range map[raft.MessageKind]wire.Damage{
+		wire.RollbackCheck: wire.RollbackCheckFrame, wire.RollbackCheckReply: wire.RollbackCheckFrame, wire.RollbackCheckReply + 1: wire.Malformed,
+	} {
+		if got := new(wire.Frame).Decode(encoded(&raft.Message{Kind: kind}, &raft.Payload{})); got != want {
+			t.Errorf("kind %d: %v", kind, got)
+		}
+	}
+}

@@ -292,3 +292,10 @@ func TestSequenceNumbersBeginAtOne(t *testing.T) {
 		t.Errorf("the response is % x", response)
 	}
 }
+
+func TestAResponseOfTheLengthOfASessionsIDOpensNoSession(t *testing.T) {
+	status, id, wrapped := session.ParseResponse(append([]byte{byte(session.Done)}, "12345678"...))
+	if status != session.Done || id != 0 || string(wrapped) != "12345678" {
+		t.Errorf("got %v, %d, %q", status, id, wrapped)
+	}
+}

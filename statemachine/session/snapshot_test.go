@@ -55,6 +55,10 @@ func TestASnapshotThatNoTableHasSavedIsRefused(t *testing.T) {
 	} {
 		expect(name, resealed(whole, func(body []byte) []byte { body[c.at] = c.value; return body }), statemachine.Contradictory)
 	}
+	for name, at := range map[string]int{"no slots": 0, "no cells": 4} {
+		expect(name+" and no sessions", resealed(whole, func(body []byte) []byte { body[at], body[8] = 0, 0; return body }), statemachine.Contradictory)
+	}
+	expect("another checksum", append(slices.Clone(whole[:len(whole)-4]), 0, 0, 0, 0), statemachine.WrongChecksum)
 	for length := range second + 28 + register.ResponseBytes + statemachine.FrameBytes {
 		expect("a part of the body", resealed(whole, func(body []byte) []byte { return body[:length] }), statemachine.Truncated)
 	}

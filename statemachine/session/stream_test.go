@@ -2,9 +2,12 @@ package session_test
 
 import (
 	"bytes"
+	"errors"
+	"io"
 	"testing"
 
 	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/register"
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
@@ -40,5 +43,36 @@ func TestAStreamHoldsTheSameAsASnapshot(t *testing.T) {
 				t.Fatalf("%s at byte %d: %v as a stream, %v as a whole", name, at, streamed, whole)
 			}
 		}
+	}
+}
+
+// A flakyWriter fails one write.
+type flakyWriter struct{ failsIn int }
+
+func (w *flakyWriter) Write(p []byte) (int, error) {
+	if w.failsIn--; w.failsIn == -1 {
+		return 0, io.ErrClosedPipe
+	}
+	return len(p), nil
+}
+
+func TestAnyWriteThatFailsIsTheErrorOfTheStream(t *testing.T) {
+	for writes := range 4 {
+		if err := statemachine.WriteState(newSubject(t).Freeze(), &flakyWriter{writes}); !errors.Is(err, io.ErrClosedPipe) {
+			t.Errorf("write %d fails: got %v", writes, err)
+		}
+	}
+}
+
+// An unsaved machine fails to save its state.
+type unsaved struct{ register.Machine }
+
+func (*unsaved) Save([]byte) int { return 0 }
+
+func TestATableIsNotSavedWithoutItsWrappedMachine(t *testing.T) {
+	var m session.Machine
+	m.Format(&session.Memory{Slots: make([]session.TableEntry, 1), Responses: make([]byte, 1)}, new(unsaved))
+	if n := m.Save(make([]byte, m.SnapshotBytes())); n != 0 {
+		t.Errorf("%d bytes are saved", n)
 	}
 }

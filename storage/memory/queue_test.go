@@ -237,3 +237,15 @@ func TestACrashGivesBackTheMemoryOfWhatItKeepsAndOfWhatItTakesBack(t *testing.T)
 		}
 	}
 }
+
+func TestTheBytesOfAnEarlierTransferFillNoGap(t *testing.T) {
+	var s raft.Snapshot
+	q, state := memory.NewQueue(1, 1), []byte("abc")
+	q.TakeSnapshot(1, state, &s)
+	for i, offset := range []uint64{0, 1, 2, 0, 2} {
+		q.Write(&raft.Write{Number: uint64(i + 1), Kind: raft.WriteChunk, Snapshot: &s, Offset: offset, Chunk: state[offset:][:1]})
+		if q.Intact(&s) != (i == 2) {
+			t.Errorf("after chunk %d, intact is %v", i, q.Intact(&s))
+		}
+	}
+}

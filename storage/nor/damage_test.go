@@ -153,6 +153,7 @@ func TestARecordThatNoLogWritesIsRefusedUnchanged(t *testing.T) {
 		"a base at the last index":  {state, func(_, body []byte) { copy(body[len(body)-base:], bytes.Repeat([]byte{0xff}, 8)) }, nor.TooLittleMemory},
 		"indexes near overflow":     {state, func(_, body []byte) { body[len(body)-base+7], body[len(body)-last+7] = 0x80, 0x80 }, nor.TooLittleMemory},
 		"an entry that is missing":  {state, func(_, body []byte) { body[len(body)-last]++ }, nor.EntryLost},
+		"more entries than slots":   {state, func(_, body []byte) { body[len(body)-last] = 9 }, nor.TooLittleMemory},
 		"an unknown kind":           {vote, func(header, _ []byte) { header[7] = 0x80 + 9 }, nor.RecordLost},
 		"a vote of another size":    {piece, func(header, _ []byte) { header[7] = vote }, nor.RecordLost},
 		"a gap in the numbers":      {vote, func(header, _ []byte) { header[0]++ }, nor.RecordLost},
@@ -164,6 +165,8 @@ func TestARecordThatNoLogWritesIsRefusedUnchanged(t *testing.T) {
 		"other bytes in a piece":    {piece, func(_, body []byte) { body[0]++ }, nor.SnapshotLost},
 		"a sector after itself":     {sector, func(header, _ []byte) { header[12] = header[20] }, nor.SectorLost},
 		"a sector that claims wear": {sector, func(header, _ []byte) { copy(header[20:], "\xff\xff\xff\xff") }, nor.SectorLost},
+		"an unknown oldest sector":  {sector, func(header, _ []byte) { header[20], header[24] = 5, 3 }, nor.SectorLost},
+		"another size and no chain": {sector, func(header, _ []byte) { header[4], header[12] = 8, 0 }, nor.OtherFormat},
 		"a sector after none":       {sector, func(header, _ []byte) { header[12] = 0 }, nor.SectorLost},
 		"a sector that is too long": {sector, func(header, _ []byte) { header[17] = 8 }, nor.SectorLost},
 	} {

@@ -21,6 +21,7 @@ func (c *claimed) EraseBlockSize() int64 { return c.sector }
 func (c *claimed) WriteBlockSize() int64 { return c.block }
 
 func TestADeviceOrAMemoryThatCannotHoldALogIsRefusedUnchanged(t *testing.T) {
+	const bytesMax = 6796 - 48*raft.MaxMembers // a slot takes 8 bytes in four states and two configurations
 	for name, c := range map[string]struct {
 		change func(*claimed, *nor.Memory)
 		want   nor.Reason
@@ -28,6 +29,7 @@ func TestADeviceOrAMemoryThatCannotHoldALogIsRefusedUnchanged(t *testing.T) {
 		"three sectors":           {func(_ *claimed, m *nor.Memory) { m.Sectors = m.Sectors[:3] }, nor.BadGeometry},
 		"a smaller device":        {func(d *claimed, _ *nor.Memory) { d.size-- }, nor.BadGeometry},
 		"more than 2 GiB":         {func(d *claimed, _ *nor.Memory) { d.size, d.sector = 1<<32, 1<<30 }, nor.BadGeometry},
+		"2 GiB and no entries":    {func(d *claimed, m *nor.Memory) { d.size, d.sector, m.Entries = 1<<31, 1<<29, nil }, nor.TooLittleMemory},
 		"empty sectors":           {func(d *claimed, _ *nor.Memory) { d.sector = 0 }, nor.BadGeometry},
 		"odd sectors":             {func(d *claimed, _ *nor.Memory) { d.sector -= 16 }, nor.BadGeometry},
 		"empty blocks":            {func(d *claimed, _ *nor.Memory) { d.block = 0 }, nor.BadGeometry},
@@ -37,7 +39,8 @@ func TestADeviceOrAMemoryThatCannotHoldALogIsRefusedUnchanged(t *testing.T) {
 		"one configuration":       {func(_ *claimed, m *nor.Memory) { m.Configurations = 1 }, nor.TooLittleMemory},
 		"no pieces":               {func(_ *claimed, m *nor.Memory) { m.Pieces[1], m.SnapshotBytes = nil, 0 }, nor.TooLittleMemory},
 		"too few pieces":          {func(_ *claimed, m *nor.Memory) { m.SnapshotBytes++ }, nor.TooLittleMemory},
-		"too many bytes":          {func(_ *claimed, m *nor.Memory) { m.Bytes = 8000 }, nor.TooLittleFlash},
+		"the most bytes":          {func(_ *claimed, m *nor.Memory) { m.Bytes = bytesMax }, nor.Opened},
+		"too many bytes":          {func(_ *claimed, m *nor.Memory) { m.Bytes = bytesMax + 1 }, nor.TooLittleFlash},
 		"too much user data":      {func(_ *claimed, m *nor.Memory) { m.UserDataBytes = 2500 }, nor.TooLittleFlash},
 		"a buffer of a sector":    {func(_ *claimed, m *nor.Memory) { m.Buffer = make([]byte, 4096) }, nor.TooLittleFlash},
 		"just enough of it, else": {func(*claimed, *nor.Memory) {}, nor.Opened},
@@ -81,7 +84,7 @@ func TestTheLargestLogThatAFlashAcceptsStaysWholeWithItsUserDataAsSectorsAreReus
 
 func TestASnapshotArrivesOnlyIfItsChunksFit(t *testing.T) {
 	for name, lengths := range map[string][]int{
-		"at each limit":            {100, 98, 1, 1},
+		"at each limit":            {100, 0, 98, 1, 1},
 		"larger than the buffer":   {101},
 		"beyond the largest image": {100, 100, 1},
 		"more chunks than pieces":  {1, 1, 1, 1, 1},

@@ -24,17 +24,21 @@ func (r *rig) put(o wal.Operation) {
 
 // forged is a copy of a rig's disk on which the header of the last batch with a write is changed, in both
 // copies and with a right checksum, as a faulty program might have written it.
-func (r *rig) forged(change func(header []byte)) *rig {
-	content := make([]byte, r.options.SegmentBytes)
-	r.disk.ReadAt(firstSegment, content, 0)
-	batches := batchesOf(content)
-	last := batches[len(batches)-1]
-	header := content[last.begin:][:last.end-last.second]
-	change(header)
-	seal(header)
-	other := r.copied()
-	other.put(wal.Operation{Kind: wal.Write, File: firstSegment, Offset: last.begin, Bytes: header})
-	other.put(wal.Operation{Kind: wal.Write, File: firstSegment, Offset: last.second, Bytes: header})
+func (r *rig) forged(change func(header []byte)) *rig { return r.forgedIn(firstSegment, 1, change) }
+
+// forgedIn is forged for the n-th batch from the end of a segment. Later ones get its new checksum.
+func (r *rig) forgedIn(segment wal.File, n int, change func(header []byte)) *rig {
+	content := make([]byte, r.options.SegmentBytes+4)
+	r.disk.ReadAt(segment, content, 0)
+	batches, other := batchesOf(content), r.copied()
+	for _, batch := range batches[len(batches)-n:] {
+		header := content[batch.begin:][:batch.end-batch.second]
+		change(header)
+		seal(header)
+		other.put(wal.Operation{Kind: wal.Write, File: segment, Offset: batch.begin, Bytes: header})
+		other.put(wal.Operation{Kind: wal.Write, File: segment, Offset: batch.second, Bytes: header})
+		change = func(next []byte) { copy(next[40:], header[4:8]) }
+	}
 	return other
 }
 

@@ -49,12 +49,15 @@ func TestDamageInAnyEntryBeforeATornBatchOutlastsRestarts(t *testing.T) {
 }
 
 func TestAnUnreadableHeaderDoesNotVouchForATornBody(t *testing.T) {
-	r := written(t, false)
-	_, end := r.lastBatch()
-	r.rot(5)
-	r.disk.FailReads(firstSegment, end-1)
-	r.open()
-	equal(t, "the last entry", r.stored().Last, 4)
+	sound := written(t, false)
+	begin, end := sound.lastBatch()
+	sound.rot(5)
+	for _, at := range []uint64{begin, end - 1} {
+		r := sound.copied()
+		r.disk.FailReads(firstSegment, at)
+		r.open()
+		equal(t, "the last entry", r.stored().Last, 4)
+	}
 }
 
 func TestAnEntryThatClaimsMoreThanItsBatchHoldsIsLost(t *testing.T) {

@@ -1,0 +1,119 @@
+package raft_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// These tests are about what a node keeps, and may do, after its role or its leader has changed.
+
+// field is the value of a node's field with the given number.
+func field(n *raft.Node, number int) uint64 {
+	f := fieldsOf(n)
+	return f.values[slices.Index(f.fields, number<<16)]
+}
+
+func TestALeaderThatStepsDownInItsTermServesNoRead(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.elect(1)
+	point := s.read(raft.Linearizable)
+	tc.advance(timeout)
+	tc.check(s.node().Term() == 1 && s.driver.Resolve(&point) == raft.ReadLost, "its own read is not lost")
+	from(s, raft.Message{Kind: raft.ReadIndex, Term: 1, Round: 7})
+	reply := s.reply(raft.ReadIndexReply)
+	tc.check(reply.Reject && reply.Round == 7, "a follower's read gets %s", reply)
+}
+
+// The explorer tells states apart by their fields.
+func TestADeposedLeaderShowsNothingOfItsLeadership(t *testing.T) {
+	const termStart, transferDeadline, transferTarget = 22, 53, 115
+	tc := newTestCluster(t, 3)
+	s := tc.elect(1)
+	s.driver.Transfer(memberOf(2))
+	from(s, raft.Message{Kind: raft.Heartbeat, Term: 2})
+	n := s.node()
+	got := [4]uint64{field(n, termStart), field(n, transferDeadline), field(n, transferTarget), uint64(n.Match(1))}
+	tc.check(got == [4]uint64{1: 1<<64 - 1}, "got %v", got)
+}
+
+func TestAFollowerAsksItsNewLeaderForAReadAtOnce(t *testing.T) {
+	s := inRole(t, raft.Follower)
+	s.read(raft.Linearizable)
+	s.reply(raft.ReadIndex)
+	from(s, raft.Message{Kind: raft.Heartbeat, Term: 6})
+	s.read(raft.Linearizable)
+	s.tc.check(s.reply(raft.ReadIndex).To.ID == 3, "it asks the old leader")
+}
+
+func TestTheFirstReadOfATermWaitsForNoRoundOfAnEarlierTerm(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	tc.elect(1)
+	tc.advance(timeout)
+	leader := tc.lead()
+	point := leader.read(raft.Linearizable)
+	tc.deliverAll()
+	tc.check(leader.driver.Resolve(&point) == raft.ReadReady, "the read waits")
+}
+
+func TestALeaderWhoseRemovalIsCommittedTakesNoProposalAndNoChange(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader, others := tc.elect(1), membersOf([]raft.ID{2, 3})
+	leader.change(others)
+	tc.deliverWhere(func(p *packet) bool { return p.Kind != raft.Heartbeat })
+	_, _, proposal := leader.tryPropose("a")
+	_, change := leader.driver.Change(&others)
+	tc.check(proposal.Code == raft.Transferring && change.Code == raft.Transferring, "got %v and %v", proposal, change)
+}
+
+func TestARemovedLearnerLearnsThatItsRemovalIsCommitted(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader, learner := tc.elect(1), tc.join(4)
+	leader.change(membersOf([]raft.ID{1, 2, 3}, 4))
+	tc.run(2 * heartbeat)
+	joint := leader.change(membersOf([]raft.ID{1, 2}))
+	tc.deliverAll()
+	tc.check(learner.node().Commit() == joint, "its removal is entry %d", joint)
+}
+
+func TestNoChangeBeginsWhileACommittedJointConfigurationWaitsForRoom(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader, two := tc.elect(1), configurationOf(2)
+	joint := leader.change(two)
+	leader.full = true
+	tc.deliverAll()
+	_, refusal := leader.driver.Change(&two)
+	tc.check(leader.node().Commit() == joint && refusal.Code == raft.ChangePending, "got %v", refusal)
+}
+
+func TestAServerThatIsNoVoterCampaignsForNoReason(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.join(4)
+	s.receiveAppend(1, 1, 0, 0, 0, commands(1, 1, "a")...)
+	tc.now += 3 * timeout
+	b := s.bare()
+	b.step(raft.Input{Kind: raft.Tick})
+	tc.check(b.Role() == raft.Follower, "it campaigns after a tick")
+	compacted := raft.Message{Kind: raft.FetchEntryReply, Cluster: clusterID, From: memberOf(2), To: s.member, Term: 1, Index: 1, Reject: true}
+	b.Step(tc.now, &raft.Input{Kind: raft.Receive, Message: compacted, Room: raft.Room{Entries: 9, Damaged: 1}}, &b.out)
+	tc.check(b.Role() == raft.Follower, "it campaigns for a compacted entry")
+}
+
+func TestAServerCampaignsUnlessAWriteHasWaitedATimeoutSinceItsStart(t *testing.T) {
+	for wait, want := range map[raft.Instant]raft.Role{timeout - 1: raft.Candidate, timeout: raft.Follower} {
+		tc := newTestCluster(t, 3)
+		s := tc.server(1)
+		s.slow = true
+		from(s, raft.Message{Kind: raft.Heartbeat, Term: 1})
+		tc.start(s)
+		tc.now += wait
+		from(s, raft.Message{Kind: raft.TimeoutNow, Term: 1})
+		tc.check(s.node().Role() == want, "after %d ns it should be %s", wait, want)
+	}
+}
+
+func TestAStoppedServerHasNoDeadline(t *testing.T) {
+	s := inRole(t, raft.Stopped)
+	s.tc.check(s.driver.Deadline() == 1<<64-1, "its deadline is %d", s.driver.Deadline())
+}

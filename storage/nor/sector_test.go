@@ -1,0 +1,122 @@
+package nor_test
+
+import (
+	"encoding/binary"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/sim/flash"
+)
+
+func TestASectorThatIsFullOfEntriesToItsLastByteIsRelocated(t *testing.T) {
+	const size, overhead = 1024, 36 // of a sector and of a record
+	r := newTestLog(t, shape{flash.Options{Sectors: 8, SectorBytes: size, BlockBytes: 4}, 8, 600, 8, 140, 0}, always(0))
+	for rest := uint32(size); rest > 0; {
+		length := rest - overhead
+		if length > 140 {
+			length = 100
+		}
+		r.do(r.entries(1, strings.Repeat("e", int(length))))
+		at, _ := r.Body(r.stored().Last)
+		rest = 2*size - 64 - (at + length + 4)
+	}
+	for range 8 {
+		r.open()
+	}
+	r.agree("after its relocation")
+}
+
+func TestAReadThatFailsDuringARelocationLosesNothing(t *testing.T) {
+	r := aboutToRelocate(t, 4)
+	at, _ := r.Body(1)
+	r.tryOpenOn(scripted{Device: r.device, read: failingAt(at, 2)})
+	r.open()
+	r.agree("after the failure")
+}
+
+func TestASectorThatTakesNoRecordStaysAnEmptyPartOfTheLog(t *testing.T) {
+	r, failures := filled(t), 0
+	r.openOn(scripted{Device: r.device, write: func([]byte, int64) error {
+		if failures == 0 {
+			return nil
+		}
+		failures--
+		return errChip
+	}})
+	before := r.Sequence()
+	failures = 4
+	r.do(hardState(3, 1, 2))
+	equal(t, "sectors begun", r.Sequence()-before, 1)
+	r.open()
+	r.agree("after a restart")
+}
+
+// A restart takes such a sector for the newest, so it must be.
+func TestASectorHasBegunOnceItsSecondHeaderIsNotBlank(t *testing.T) {
+	r := filled(t)
+	before := r.Sequence()
+	r.openOn(scripted{Device: r.device, write: failingAt(4*uint32(r.shape.SectorBytes)-32, 1)})
+	equal(t, "sectors begun", r.Sequence()-before, 1)
+}
+
+// erasableFirst is a flash of which only the first sector can be erased.
+type erasableFirst struct{ *flash.Device }
+
+func (e erasableFirst) EraseBlocks(start, count int64) error {
+	if start > 0 {
+		return errChip
+	}
+	return e.Device.EraseBlocks(start, count)
+}
+
+func TestAnEmptyLogTriesEverySectorBeforeItIsWornOut(t *testing.T) {
+	(&testLog{tb: t, shape: small}).openOn(erasableFirst{flash.New(small.Options, always(0))})
+}
+
+func TestAnEntryOutsideTheLogHasNoBodyAndIsNoFailure(t *testing.T) {
+	r := filled(t)
+	r.do(r.compaction(1))
+	for _, index := range []raft.Index{1, 5} {
+		at, size := r.Body(index)
+		equal(t, "the place of the body", at+size, 0)
+	}
+	r.do(hardState(3, 1, 2))
+}
+
+func TestNothingIsReadFromBehindACorruptHeader(t *testing.T) {
+	s := small
+	s.buffer, s.snapshot, s.userData = 5, 10, 5
+	r := newTestLog(t, s, always(0))
+	r.do(r.entries(1, "a"))
+	r.do(r.taken(1, "firstlater"))
+	r.writeUserData("noted")
+	r.corrupt(r.addressOf(t, "noted") - 8)
+	r.corrupt(r.addressOf(t, "first") - 8)
+	equal(t, "there is user data", r.ReadUserData(make([]byte, 5)), false)
+	equal(t, "the chunk", string(r.Chunk(0, 5)), "")
+}
+
+func TestAPartOfASnapshotIsNeitherIntactNorInstalledWhateverItsDigest(t *testing.T) {
+	r, s := newTestLog(t, small, always(0)), leaderSnapshot(9, 2, "first")
+	s.Size = 10
+	r.do(raft.Write{Kind: raft.WriteChunk, Snapshot: s, Chunk: []byte("first")})
+	func() {
+		defer func() { equal(t, "installing a part panics", recover() != nil, true) }()
+		r.Write(&raft.Write{Number: 2, Kind: raft.WriteInstall, Snapshot: s})
+	}()
+	r.do(raft.Write{Kind: raft.WriteChunk, Snapshot: s, Offset: 5, Chunk: []byte("later")})
+	r.corrupt(r.addressOf(t, "later"))
+	equal(t, "intact without its last piece", r.Intact(s), false)
+}
+
+func TestABodyOfAnotherSizeRepairsNothingThoughItsChecksumIsRight(t *testing.T) {
+	colliding := func(text string) string { // all data that ends in its checksum has the same one
+		return string(binary.LittleEndian.AppendUint32([]byte(text), crc([]byte(text))))
+	}
+	r := newTestLog(t, small, always(0))
+	r.do(r.entries(1, colliding("a")))
+	r.lose(1)
+	r.do(repairOf(1, 1, colliding("bb")))
+	equal(t, "damaged", r.Room().Damaged, 1)
+}
