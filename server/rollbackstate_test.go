@@ -171,6 +171,7 @@ func TestAHandshakeIsRefusedOnlyIfAnotherBootWasHeardMeanwhile(t *testing.T) {
 }
 
 func TestTheHistoryIsUsedByTwoGoroutinesAtOnce(t *testing.T) {
+	const rounds = 4
 	h := openHistory(t, "")
 	peer := h.peer(firstIncarnation(2))
 	advance, refuse := func() { h.advance() }, func() { h.refuse("why") }
@@ -180,16 +181,17 @@ func TestTheHistoryIsUsedByTwoGoroutinesAtOnce(t *testing.T) {
 		{func() { h.older(rollback.PeerRecord{Generation: rollback.Generation{BootID: 1}}, 0, 0) }, advance},
 		{func() { h.recordOf(peer) }, update},
 		{func() { h.peer(firstIncarnation(3)) }, advance},
-		{func() { h.save() }, advance},
 		{advance, func() { h.save() }},
 		{refuse, refuse},
 	} {
-		var other sync.WaitGroup
-		other.Go(pair[0])
-		pair[1]()
-		other.Wait()
+		for round := range 2 * rounds { // the race detector sees a missing lock only in some orders
+			var other sync.WaitGroup
+			other.Go(pair[round%2])
+			pair[1-round%2]()
+			other.Wait()
+		}
 	}
-	if stored, err := new(rollbackStateFile).load(h.path); err != nil || stored.Count != 5 || len(stored.Boots) != 1 || stored.Refused != "why" {
+	if stored, err := new(rollbackStateFile).load(h.path); err != nil || stored.Count != 8*rounds || len(stored.Boots) != 1 || stored.Refused != "why" {
 		t.Errorf("stored %+v, %v", stored, err)
 	}
 }
