@@ -217,8 +217,8 @@ func TestStartingAProcessOnABusyMachineUsesNoBudget(t *testing.T) {
 
 func TestTestsThatHaveCaughtMutationsRunFirstAndTheRestFitsTheBudget(t *testing.T) {
 	var tests []*test
-	for i, milliseconds := range []time.Duration{10, 20, 30, 40, 50, 60, 70, 500} {
-		tests = append(tests, &test{Name: string(rune('a' + i)), Cost: cost{Processor: milliseconds * time.Millisecond}})
+	for i, milliseconds := range []int{10, 20, 30, 40, 50, 60, 70, 500} {
+		tests = append(tests, &test{Name: string(rune('a' + i)), Cost: cost{Processor: time.Duration(milliseconds) * time.Millisecond}})
 	}
 	var known catchers
 	for mutation, name := range map[string]string{"low F: omit A++": "g", "low G: omit A++": "h", "low H: omit A++": "b|f"} {
