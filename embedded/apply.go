@@ -31,7 +31,7 @@ func (n *Node) applyEntry(e *raft.Entry) {
 		n.recordApplied(e, nil)
 		return
 	}
-	response := n.ports.Machine.Apply(e.Index, e.Data)
+	response := n.deps.Machine.Apply(e.Index, e.Data)
 	n.recordApplied(e, response)
 	n.answerProposal(e, response)
 }
@@ -39,10 +39,10 @@ func (n *Node) applyEntry(e *raft.Entry) {
 // loadSnapshot restores the state machine from the current snapshot. If that
 // fails, the node stops.
 func (n *Node) loadSnapshot(s *raft.Snapshot) {
-	size := n.ports.Store.LoadSnapshot(n.memory.State)
-	if uint64(size) != s.Size || n.ports.Machine.Load(n.memory.State[:size]) != statemachine.Intact {
+	size := n.deps.Store.LoadSnapshot(n.memory.State)
+	if uint64(size) != s.Size || n.deps.Machine.Load(n.memory.State[:size]) != statemachine.Intact {
 		n.running, n.unreadable = false, true
-		n.abandon()
+		n.abandonRequests()
 		return
 	}
 	n.counts.Loads++
@@ -53,12 +53,12 @@ func (n *Node) loadSnapshot(s *raft.Snapshot) {
 // compactIfNeeded takes a snapshot when the log is filling up. Even a refused
 // snapshot can wear the flash, so the retry is delayed.
 func (n *Node) compactIfNeeded() {
-	now := n.ports.Clock.Now()
+	now := n.deps.Clock.Now()
 	if !n.running || now < n.snapshotAt {
 		return
 	}
 	through := n.applied
-	if n.ports.Flash == nil || !n.ports.Flash.Crowded() {
+	if n.deps.Flash == nil || !n.deps.Flash.Crowded() {
 		if !n.driver.WantsSnapshot() {
 			return
 		}
@@ -71,13 +71,13 @@ func (n *Node) compactIfNeeded() {
 
 // compact snapshots the applied state and discards the log through an index.
 func (n *Node) compact(through raft.Index) Reason {
-	n.ports.Store.Stored(&n.stored)
+	n.deps.Store.Stored(&n.stored)
 	if n.stored.Snapshot.Index >= n.applied {
 		return NothingToCompact
 	}
-	size := n.ports.Machine.Save(n.memory.State)
-	if size == 0 || !n.ports.Store.TakeSnapshot(n.applied, n.memory.State[:size], &n.taken) {
-		if _, failure := n.ports.Store.Durable(); failure != raft.OK {
+	size := n.deps.Machine.Save(n.memory.State)
+	if size == 0 || !n.deps.Store.TakeSnapshot(n.applied, n.memory.State[:size], &n.taken) {
+		if _, failure := n.deps.Store.Durable(); failure != raft.OK {
 			return Reason(failure)
 		}
 		n.oversized = true

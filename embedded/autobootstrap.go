@@ -5,22 +5,22 @@ import (
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// FoundTogether is [Node.Found] for a program that has its founding members built in, and
+// AutoBootstrap is [Node.CheckAndBootstrap] for a program that has its founding members built in, and
 // so cannot tell a new store from a wiped one. The node bootstraps only once every other
 // member of c has answered that it is still in term 0. A vote or an entry that this member
 // has forgotten has left a founder in a later term, whose answer refuses the request with
-// ClusterServes. The check fails only if all such founders were wiped, too.
+// ClusterExists. The check fails only if all such founders were wiped, too.
 //
-// The node asks for as long as an answer is missing, or until Found or Enter replaces the
-// request. A sole founder listens as in Found.
-func (n *Node) FoundTogether(tag uint32, identity *raft.Identity, c *raft.Configuration) {
+// The node asks for as long as an answer is missing, or until CheckAndBootstrap or CheckAndJoin
+// replaces the request. A sole founder listens as in CheckAndBootstrap.
+func (n *Node) AutoBootstrap(tag uint32, identity *raft.Identity, c *raft.Configuration) {
 	a := &n.pending
 	if !n.startListening(tag, identity) {
 		return
 	}
 	a.bootstrap, a.configuration = true, *c
 	if a.unanswered = (c.Voters | c.Learners) &^ c.Find(identity.Self); a.unanswered != 0 {
-		a.until, a.nonce = 1, uint64(n.ports.Clock.Jitter(1<<63))
+		a.until, a.nonce = 1, uint64(n.deps.Clock.Jitter(1<<63))
 	}
 }
 
@@ -48,7 +48,7 @@ func (n *Node) receiveFromFounder(self *raft.Identity, term raft.Term) {
 		n.sendAs(self, m.From)
 	case a.unanswered == 0 || m.Offset != a.nonce: // an answer from before a wipe proves nothing
 	case m.Term != 0:
-		n.refusePending(ClusterServes)
+		n.refusePending(ClusterExists)
 	default:
 		if a.unanswered &^= a.configuration.Find(m.From); a.unanswered == 0 {
 			a.until = 1

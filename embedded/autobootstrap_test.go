@@ -12,7 +12,7 @@ import (
 // foundTogether does what a firmware with built-in founders does on an empty store.
 func (b *testServer) foundTogether() uint32 {
 	c := b.testCluster.configuration(len(b.testCluster.boards))
-	return b.ask(func(tag uint32) { b.FoundTogether(tag, &raft.Identity{Cluster: 7, Self: b.member}, &c) })
+	return b.ask(func(tag uint32) { b.AutoBootstrap(tag, &raft.Identity{Cluster: 7, Self: b.member}, &c) })
 }
 
 func (b *testServer) wipe() {
@@ -40,7 +40,7 @@ func TestFoundersWaitForTheLastOfThem(t *testing.T) {
 }
 
 // The wiped board and one that has never heard of an election are a majority, and the only
-// board that knows better is off. Found, which only listens, lets them elect a leader that lacks the entry.
+// board that knows better is off. CheckAndBootstrap, which only listens, lets them elect a leader that lacks the entry.
 func TestAWipedFounderNeverVotesAgain(t *testing.T) {
 	p := newTestCluster(t, 3, 0)
 	for _, b := range p.boards {
@@ -61,7 +61,7 @@ func TestAWipedFounderNeverVotesAgain(t *testing.T) {
 		t.Fatalf("the wiped board is %v", role)
 	}
 	leader.powerUp()
-	wiped.refused(tag, embedded.ClusterServes)
+	wiped.refused(tag, embedded.ClusterExists)
 	p.leader().expect(p.leader().read(raft.Linearizable, "a"), "1")
 }
 
@@ -82,7 +82,7 @@ func TestAFounderThatWaitsCanBeToldToJoin(t *testing.T) {
 	b := newTestCluster(t, 3, 0).boards[0]
 	b.foundTogether()
 	other := raft.Identity{Cluster: 7, Self: raft.Member{ID: 1, Incarnation: 99}}
-	if a := b.answer(b.ask(func(tag uint32) { b.Enter(tag, &other) })); a.Outcome != embedded.Done || b.status().Identity != other {
+	if a := b.answer(b.ask(func(tag uint32) { b.CheckAndJoin(tag, &other) })); a.Outcome != embedded.Done || b.status().Identity != other {
 		t.Errorf("the board is %v: %v", b.status().Identity, a.Reason)
 	}
 }

@@ -117,11 +117,11 @@ var settings = embedded.Settings{
 
 // power switches a board on: its machine begins anew, its store is what it was.
 func (b *board) power() {
-	ports := &embedded.Ports{Clock: b, Store: &b.store, Link: cable{b}, Transport: &b.node, Machine: b.machine(), Client: b.client, Observer: b}
+	deps := &embedded.Dependencies{Clock: b, Store: &b.store, Link: cable{b}, Transport: &b.node, Machine: b.machine(), Client: b.client, Observer: b}
 	if b.flash != nil {
-		ports.Store, ports.RollbackStore = b.openFlash()
+		deps.Store, deps.RollbackStore = b.openFlash()
 	}
-	b.Format(&b.settings, ports,
+	b.Init(&b.settings, deps,
 		&embedded.Memory{
 			Frame: make([]byte, frameBytes), State: make([]byte, 4096), Requests: make([]embedded.RequestSlot, requests),
 			Applied: make([]embedded.AppliedSlot, appliedSlots), Bytes: make([]byte, appliedSlots*2*responseBytes),

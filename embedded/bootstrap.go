@@ -14,7 +14,7 @@ import (
 // silent. It cannot detect members that it is partitioned from.
 type pendingIdentity struct {
 	tag           uint32
-	unanswered    raft.MemberSet // the founders that [Node.FoundTogether] waits for
+	unanswered    raft.MemberSet // the founders that [Node.AutoBootstrap] waits for
 	nonce         uint64         // of its questions
 	until         raft.Instant   // end of the listening period, or the next question; 0 if no request is pending
 	identity      raft.Identity
@@ -22,34 +22,34 @@ type pendingIdentity struct {
 	configuration raft.Configuration
 }
 
-// Found is [Node.Bootstrap] with a check for operator mistakes. The node first
-// listens for two election timeouts, and refuses with ClusterServes if a
+// CheckAndBootstrap is [Node.Bootstrap] with a check for operator mistakes. The node first
+// listens for two election timeouts, and refuses with ClusterExists if a
 // message from the cluster shows a term or an index above 1.
 //
 // The link must deliver frames meanwhile; [Status] reports the pending
 // identity. The Client receives the result.
-func (n *Node) Found(tag uint32, identity *raft.Identity, c *raft.Configuration) {
+func (n *Node) CheckAndBootstrap(tag uint32, identity *raft.Identity, c *raft.Configuration) {
 	if n.startListening(tag, identity) {
 		n.pending.bootstrap, n.pending.configuration = true, *c
 	}
 }
 
-// Enter is [Node.Join] with a check for operator mistakes. The node listens as
-// in [Node.Found], and refuses with MemberForgotten if a message is addressed
+// CheckAndJoin is [Node.Join] with a check for operator mistakes. The node listens as
+// in [Node.CheckAndBootstrap], and refuses with MemberExists if a message is addressed
 // to it: the cluster would not know a new member yet.
-func (n *Node) Enter(tag uint32, identity *raft.Identity) { n.startListening(tag, identity) }
+func (n *Node) CheckAndJoin(tag uint32, identity *raft.Identity) { n.startListening(tag, identity) }
 
 // startListening starts the listening period. It refuses if the node has an
 // identity, stored or pending, unless it only waits for founders.
 func (n *Node) startListening(tag uint32, identity *raft.Identity) bool {
-	n.ports.Store.Stored(&n.stored)
+	n.deps.Store.Stored(&n.stored)
 	if n.stored.Identity.Self.ID != 0 || n.pending.until != 0 && n.pending.unanswered == 0 {
 		n.refuse(tag, Reason(raft.NotEmpty))
 		return false
 	}
 	n.pending.unanswered = 0
 	n.pending.tag, n.pending.identity, n.pending.bootstrap = tag, *identity, false
-	n.pending.until = n.ports.Clock.Now() + 2*raft.Instant(n.settings.ElectionTimeout)
+	n.pending.until = n.deps.Clock.Now() + 2*raft.Instant(n.settings.ElectionTimeout)
 	return true
 }
 
@@ -64,12 +64,12 @@ func (n *Node) checkPendingIdentity(frame []byte) {
 		n.receiveFromFounder(&a.identity, 0)
 	case damage != wire.Intact || m.Cluster != a.identity.Cluster:
 	case !a.bootstrap && m.To == a.identity.Self:
-		n.refusePending(MemberForgotten)
+		n.refusePending(MemberExists)
 	case a.bootstrap && (m.Term > 1 || max(m.Commit, m.Index, m.Last) > 1):
 		// A cluster that is still bootstrapping has at most term 1 and its
 		// leader's one entry. A later leader reveals its log only after a
 		// reply, so the term is checked too.
-		n.refusePending(ClusterServes)
+		n.refusePending(ClusterExists)
 	}
 }
 

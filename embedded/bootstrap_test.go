@@ -7,10 +7,10 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// found bootstraps a board as an operator would, with Node.Found.
+// found bootstraps a board as an operator would, with Node.CheckAndBootstrap.
 func (b *testServer) found(founders int) uint32 {
 	c := b.testCluster.configuration(founders)
-	return b.ask(func(tag uint32) { b.node.Found(tag, &raft.Identity{Cluster: 7, Self: b.member}, &c) })
+	return b.ask(func(tag uint32) { b.node.CheckAndBootstrap(tag, &raft.Identity{Cluster: 7, Self: b.member}, &c) })
 }
 
 func TestBoardsFoundAClusterOneAfterTheOther(t *testing.T) {
@@ -77,7 +77,7 @@ func forgetAndFound(t *testing.T, p *testCluster, meantime func(p *testCluster, 
 	meantime(p, erased)
 	erased.empty = true
 	erased.powerUp()
-	erased.refused(erased.found(5), embedded.ClusterServes)
+	erased.refused(erased.found(5), embedded.ClusterExists)
 	if s := erased.status(); s.Identity.Self.ID != 0 || s.Role != raft.Stopped {
 		t.Errorf("the board is %v, %v", s.Identity, s.Role)
 	}
@@ -88,7 +88,7 @@ func TestABoardThatIsAboutToFoundItsClusterDoesNothingElse(t *testing.T) {
 	b := p.boards[0]
 	founding := b.found(1)
 	other := raft.Configuration{Members: [raft.MaxMembers]raft.Member{{ID: 9, Incarnation: 1}}, Voters: 1}
-	b.refused(b.ask(func(tag uint32) { b.Found(tag, &raft.Identity{Cluster: 8, Self: other.Members[0]}, &other) }), embedded.Reason(raft.NotEmpty))
+	b.refused(b.ask(func(tag uint32) { b.CheckAndBootstrap(tag, &raft.Identity{Cluster: 8, Self: other.Members[0]}, &other) }), embedded.Reason(raft.NotEmpty))
 	if r := b.node.Join(&raft.Identity{Cluster: 7, Self: raft.Member{ID: 5, Incarnation: 1}}); r.Code != raft.NotEmpty {
 		t.Errorf("it joins: %v", r.Code)
 	}
@@ -114,9 +114,9 @@ func TestABoardThatHasForgottenItsLogCannotJoinAsWhoItWas(t *testing.T) {
 		erased.empty = true
 		erased.powerUp()
 		enter := func(m raft.Member) uint32 {
-			return erased.ask(func(tag uint32) { erased.Enter(tag, &raft.Identity{Cluster: 7, Self: m}) })
+			return erased.ask(func(tag uint32) { erased.CheckAndJoin(tag, &raft.Identity{Cluster: 7, Self: m}) })
 		}
-		erased.refused(enter(erased.member), embedded.MemberForgotten)
+		erased.refused(enter(erased.member), embedded.MemberExists)
 		if a := erased.answer(enter(raft.Member{ID: erased.member.ID, Incarnation: 99})); a.Outcome != embedded.Done {
 			t.Errorf("it can't join as another: %v", a.Reason)
 		}

@@ -6,15 +6,15 @@
 // board's other tasks, such as the network and the console, in turn on one
 // processor. An [Output] is an actuator that at most one board may drive.
 //
-//	node.Format(&settings, &ports, &memory)
+//	node.Init(&settings, &deps, &memory)
 //	refusal := node.Start() // raft.EmptyStore: it waits for Bootstrap or Join
-//	executor.Format(processor(0))
+//	executor.Init(processor(0))
 //	server = executor.Add(task(0)) // whose Poll hands frames to node.Receive and calls node.Poll
 //	executor.Run()
 //
 // All of it is plain structs in memory that the program declares, and runs on the host
 // as well. Nothing here allocates, and the package links without a heap.
-// docs/boards.md explains how to add a board.
+// Package application has the ready-made program, and docs/boards.md explains how to add a board.
 //
 // Experimental: programs written for 0.6.0 keep working; what was added since may still change.
 package embedded

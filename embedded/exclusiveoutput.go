@@ -5,7 +5,7 @@ import "github.com/driftless-raft/driftless/raft"
 // An Output is an actuator, such as a relay, that at most one board may drive:
 // the leader, while it holds its lease (§6.4.1).
 //
-// When [Output.May] returns true, the board may drive for Hold, counted from
+// When [Output.MayDrive] returns true, the board may drive for Hold, counted from
 // before the call. A hardware timer should enforce this, because a processor
 // may hang. A new leader waits until the previous one must have stopped.
 //
@@ -15,22 +15,22 @@ import "github.com/driftless-raft/driftless/raft"
 // therefore be the same on all boards; to change them, switch all boards off.
 // After an election, or without a majority, no board drives.
 type Output struct {
-	// Hold is how long the output is driven after May. The shorter, the sooner another
+	// Hold is how long the output is driven after MayDrive. The shorter, the sooner another
 	// board takes over; half of it is a good time to ask again.
 	Hold  raft.Duration
 	term  raft.Term // in which this board was seen to lead
 	since raft.Instant
 }
 
-// May reports whether the board may drive the output for Hold. If so, its
+// MayDrive reports whether the board may drive the output for Hold. If so, its
 // state machine includes every acknowledged command. Call it regularly, on
 // followers too.
-func (o *Output) May(n *Node) bool {
+func (o *Output) MayDrive(n *Node) bool {
 	if !n.running {
 		o.term = 0
 		return false
 	}
-	now := n.ports.Clock.Now()
+	now := n.deps.Clock.Now()
 	point, refusal := n.driver.Read(raft.Lease)
 	n.applyAndAnswer()
 	core := n.driver.Node()
@@ -44,7 +44,7 @@ func (o *Output) May(n *Node) bool {
 	return refusal.Code == raft.OK && n.driver.Resolve(&point) == raft.ReadReady && raft.Duration(now-o.since) > o.takeoverDelay(n)
 }
 
-// Term returns the term in which May last saw this board lead, or 0.
+// Term returns the term in which MayDrive last saw this board lead, or 0.
 func (o *Output) Term() raft.Term { return o.term }
 
 // takeoverDelay is how long a new leader waits. The previous leader's last

@@ -42,7 +42,7 @@ func TestNeverTwoBoardsDriveTheOutput(t *testing.T) {
 		driving := -1
 		for i, b := range p.boards {
 			outputs[i].Hold = hold
-			if now := b.board.Now(); step%4 == i && outputs[i].May(&b.node) {
+			if now := b.board.Now(); step%4 == i && outputs[i].MayDrive(&b.node) {
 				until[i] = now + hold
 			}
 			if until[i] <= b.board.Now() {

@@ -37,7 +37,7 @@ type Processor interface {
 
 // An Executor runs a fixed number of tasks on one processor, each in its turn: when it
 // was woken, or when its deadline has come. When there is nothing to do the processor
-// sleeps. The zero value is ready for Format.
+// sleeps. The zero value is ready for Init.
 type Executor struct {
 	processor Processor
 	tasks     [TasksMax]task
@@ -58,8 +58,8 @@ type Polls struct {
 	Due   uint32 // its deadline had come
 }
 
-// Format initializes an executor without tasks.
-func (e *Executor) Format(p Processor) {
+// Init initializes an executor without tasks.
+func (e *Executor) Init(p Processor) {
 	e.processor = p
 	e.count, e.sleeps = 0, 0
 	e.woken.Store(0)
@@ -135,7 +135,7 @@ func (e *Executor) sleep() {
 // Tasks is how many tasks there are.
 func (e *Executor) Tasks() int { return e.count }
 
-// Polls says why a task was polled since Format.
+// Polls says why a task was polled since Init.
 func (e *Executor) Polls(number int) Polls { return e.tasks[number].polls }
 
 // Sleeps counts, modulo 2³², how often the processor was sent to sleep.

@@ -78,7 +78,7 @@ func (w *worker) Poll(now raft.Instant) raft.Instant {
 func TestTasksArePolledAtTheirDeadlinesAndTheProcessorSleepsBetween(t *testing.T) {
 	var e embedded.Executor
 	p := &processor{}
-	e.Format(p)
+	e.Init(p)
 	three, five, none := &worker{every: 3}, &worker{every: 5}, &worker{}
 	for i, w := range []*worker{three, five, none} {
 		if number := e.Add(w); number != i {
@@ -111,7 +111,7 @@ func TestTasksArePolledAtTheirDeadlinesAndTheProcessorSleepsBetween(t *testing.T
 func TestAnInterruptWakesItsTaskAndNoOther(t *testing.T) {
 	var e embedded.Executor
 	p := &processor{timer: 70}
-	e.Format(p)
+	e.Init(p)
 	idle, waiting := &worker{every: 100}, &worker{}
 	e.Add(idle)
 	number := e.Add(waiting)
@@ -131,7 +131,7 @@ func TestNoWakeUpIsLostBetweenTheLastLookAndTheSleep(t *testing.T) {
 	for at := 1; ; at++ {
 		var e embedded.Executor
 		p := &processor{at: at}
-		e.Format(p)
+		e.Init(p)
 		w := &worker{}
 		number := e.Add(w)
 		var came raft.Instant
@@ -163,7 +163,7 @@ func TestNoWakeUpIsLostBetweenTheLastLookAndTheSleep(t *testing.T) {
 // others from their turn.
 func TestATaskThatHasMoreToDoTakesTurnsWithTheOthers(t *testing.T) {
 	var e embedded.Executor
-	e.Format(&processor{})
+	e.Init(&processor{})
 	busy, other := busyTask(0), &worker{}
 	e.Add(&busy)
 	number := e.Add(other)

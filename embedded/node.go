@@ -19,10 +19,10 @@ type Observer interface {
 	Started(*raft.Node)
 }
 
-// Ports are a node's dependencies. TinyGo stores a description of every type
+// Dependencies are the interfaces that a node calls. TinyGo stores a description of every type
 // used in an interface in flash, including nested types. On a board, use
 // numbers or empty structs whose methods access package variables.
-type Ports struct {
+type Dependencies struct {
 	Clock raft.Clock
 	Store Store
 	Link  Link
@@ -41,7 +41,7 @@ type Ports struct {
 	Observer Observer
 }
 
-// Memory holds a node's buffers. The node owns them after Format.
+// Memory holds a node's buffers. The node owns them after Init.
 type Memory struct {
 	// Frame is the send buffer. Its length limits the frame size: see
 	// [wire.Fit].
@@ -67,7 +67,7 @@ type Settings struct {
 
 // A Node is one server of the cluster: the core with its driver, a state
 // machine, and the pending client requests. It contains no Raft logic. It is
-// not safe for concurrent use: one task owns it. Call Format first, and do not
+// not safe for concurrent use: one task owns it. Call Init first, and do not
 // copy it.
 type Node struct {
 	// The driver is the largest field and comes last, because small offsets
@@ -82,13 +82,13 @@ type Node struct {
 	cell          int          // bytes for each applied entry that is remembered
 	counts        Counts
 	pending       pendingIdentity
-	ports         Ports
+	deps          Dependencies
 	memory        Memory
 	settings      Settings
 	rollbackState rollbackState
 
 	// Scratch variables that are too large for the stack or would escape
-	// through a port.
+	// through an interface.
 	stored raft.Stored
 	frame  wire.Frame
 	batch  [raft.MaxBatch]raft.Entry
@@ -98,7 +98,7 @@ type Node struct {
 	driver raft.Driver
 }
 
-// Counts holds event counters since Format, modulo 2³².
+// Counts holds event counters since Init, modulo 2³².
 type Counts struct {
 	Received  uint32 // frames that held a message
 	Damaged   uint32 // frames that did not
@@ -110,13 +110,13 @@ type Counts struct {
 	Loads     uint32 // of snapshots into the machine
 }
 
-// Format makes a node that has not started. It returns false if there is no memory for
+// Init makes a node that has not started. It returns false if there is no memory for
 // a frame, or for an applied entry.
-func (n *Node) Format(settings *Settings, ports *Ports, memory *Memory) bool {
+func (n *Node) Init(settings *Settings, deps *Dependencies, memory *Memory) bool {
 	if len(memory.Frame) == 0 || len(memory.Applied) == 0 {
 		return false
 	}
-	n.settings, n.ports, n.memory = *settings, *ports, *memory
+	n.settings, n.deps, n.memory = *settings, *deps, *memory
 	n.running, n.unreadable = false, false
 	n.refusal = raft.Refusal{Code: raft.EmptyStore}
 	n.cell = len(memory.Bytes) / len(memory.Applied)
@@ -141,17 +141,17 @@ func (n *Node) Start() raft.Refusal {
 		n.refusal = raft.Refusal{Code: raft.BadSettings}
 		return n.refusal
 	}
-	if n.ports.Machine.SnapshotBytes() > len(n.memory.State) {
+	if n.deps.Machine.SnapshotBytes() > len(n.memory.State) {
 		n.refusal = raft.Refusal{Code: raft.Code(SnapshotTooLarge)}
 		return n.refusal
 	}
-	n.refusal = n.driver.Start(&n.settings.Settings, n.ports.Clock, n.ports.Store, n.ports.Transport)
+	n.refusal = n.driver.Start(&n.settings.Settings, n.deps.Clock, n.deps.Store, n.deps.Transport)
 	if n.refusal.Code != raft.OK {
 		return n.refusal
 	}
-	if n.ports.Observer != nil {
-		n.driver.Observe(n.ports.Observer)
-		n.ports.Observer.Started(n.driver.Node())
+	if n.deps.Observer != nil {
+		n.driver.Observe(n.deps.Observer)
+		n.deps.Observer.Started(n.driver.Node())
 	}
 	n.running = true
 	if n.beginBoot() {
@@ -177,7 +177,7 @@ func (n *Node) Bootstrap(identity *raft.Identity, c *raft.Configuration) raft.Re
 	if n.hasIdentity() {
 		return n.notEmpty()
 	}
-	if refusal := n.driver.Bootstrap(n.ports.Store, identity, c); refusal.Code != raft.OK {
+	if refusal := n.driver.Bootstrap(n.deps.Store, identity, c); refusal.Code != raft.OK {
 		return refusal
 	}
 	return n.Start()
@@ -189,7 +189,7 @@ func (n *Node) Join(identity *raft.Identity) raft.Refusal {
 	if n.hasIdentity() {
 		return n.notEmpty()
 	}
-	if refusal := n.driver.Join(n.ports.Store, identity); refusal.Code != raft.OK {
+	if refusal := n.driver.Join(n.deps.Store, identity); refusal.Code != raft.OK {
 		return refusal
 	}
 	return n.Start()
@@ -220,7 +220,7 @@ func (n *Node) Receive(frame []byte) {
 		n.receiveFromFounder(&n.stored.Identity, n.driver.Node().Term())
 		return
 	}
-	if !n.admits(wire.BootID(frame), damage == wire.RollbackCheckFrame) {
+	if !n.acceptsSender(wire.BootID(frame), damage == wire.RollbackCheckFrame) {
 		return
 	}
 	if !n.receiveSubmitted() && n.driver.Receive(&n.frame.Message, &n.frame.Payload).Code != raft.OK {
@@ -237,7 +237,7 @@ func (n *Node) Send(m *raft.Message, payload *raft.Payload) {
 		return
 	}
 	n.counts.Sent++
-	n.ports.Link.Send(m.To.ID, n.memory.Frame[:wire.PutBootID(n.memory.Frame, size, uint32(n.rollbackCheck.claimed.Generation.BootID))])
+	n.deps.Link.Send(m.To.ID, n.memory.Frame[:wire.PutBootID(n.memory.Frame, size, uint32(n.rollbackCheck.claimed.Generation.BootID))])
 }
 
 // Poll implements [Task]. Poll a node after every other call to it, because
@@ -249,7 +249,7 @@ func (n *Node) Poll(now raft.Instant) raft.Instant {
 	n.driver.Wake()
 	n.applyAndAnswer()
 	deadline := min(n.driver.Deadline(), n.advanceGeneration(now))
-	if deadline > now && n.ports.Store.Tidy() {
+	if deadline > now && n.deps.Store.Tidy() {
 		return now
 	}
 	return deadline
@@ -260,7 +260,7 @@ func (n *Node) applyAndAnswer() {
 	n.apply()
 	n.compactIfNeeded()
 	n.apply()
-	n.answerAll()
+	n.answerResolved()
 }
 
 // Status is how a node sees itself and its cluster.
@@ -283,7 +283,7 @@ type Status struct {
 
 // Status fills in how the node sees itself.
 func (n *Node) Status(into *Status) {
-	n.ports.Store.Stored(&n.stored)
+	n.deps.Store.Stored(&n.stored)
 	core := n.driver.Node()
 	configuration, index := core.Configuration()
 	*into = Status{Identity: n.stored.Identity, Reason: n.reason(), Role: raft.Stopped, Configuration: configuration}

@@ -52,12 +52,12 @@ const (
 	TooManyRequests
 	// QuestionTooLong: a question has more than QuestionBytes.
 	QuestionTooLong
-	// ClusterServes: the cluster to bootstrap already has a log. A member that
+	// ClusterExists: the cluster to bootstrap already has a log. A member that
 	// lost its log must return as a new member, through Join and Change.
-	ClusterServes
-	// MemberForgotten: the cluster already knows this member, which has lost
+	ClusterExists
+	// MemberExists: the cluster already knows this member, which has lost
 	// its log. It must join with a new incarnation.
-	MemberForgotten
+	MemberExists
 	// StoreOutdated: the store was rolled back and lacks votes or entries that
 	// the cluster relies on. The node stays stopped, even after a restart.
 	// Wipe it and add it as a new member.
@@ -68,9 +68,9 @@ const (
 func (r Reason) String() string {
 	switch r {
 	case Superseded:
-		return "something else is committed in its place"
+		return "another entry was committed in its place"
 	case NothingToCompact:
-		return "there is a snapshot of all that is applied"
+		return "nothing new to compact"
 	case SnapshotTooLarge:
 		return "the snapshot does not fit"
 	case SnapshotUnreadable:
@@ -79,12 +79,12 @@ func (r Reason) String() string {
 		return "too many requests are waiting"
 	case QuestionTooLong:
 		return "the question is too long"
-	case ClusterServes:
-		return "the cluster serves already: join it, as another member"
-	case MemberForgotten:
-		return "the cluster has this member already: join as another one, with a new number"
+	case ClusterExists:
+		return "the cluster already exists: join it as a new member"
+	case MemberExists:
+		return "the cluster already has this member: join with a new incarnation"
 	case StoreOutdated:
-		return "the store is an older copy: wipe it and join as another member"
+		return "the store is an older copy: wipe it and join as a new member"
 	}
 	return raft.Code(r).String()
 }
@@ -210,7 +210,7 @@ func (n *Node) freeSlot(tag uint32) *RequestSlot {
 
 func (n *Node) respond(tag uint32, outcome Outcome, body []byte) {
 	n.answer = Answer{Tag: tag, Outcome: outcome, Body: body}
-	n.ports.Client.Answered(&n.answer)
+	n.deps.Client.Answered(&n.answer)
 }
 
 func (n *Node) refuse(tag uint32, reason Reason) {
@@ -218,7 +218,7 @@ func (n *Node) refuse(tag uint32, reason Reason) {
 	if n.running && reason != Reason(raft.NotEmpty) {
 		n.answer.Leader = n.driver.Node().Leader().ID
 	}
-	n.ports.Client.Answered(&n.answer)
+	n.deps.Client.Answered(&n.answer)
 }
 
 // answerProposal answers the proposal of the entry being applied.
@@ -233,8 +233,8 @@ func (n *Node) answerProposal(e *raft.Entry, response []byte) {
 	}
 }
 
-// answerAll answers every request whose outcome is now known.
-func (n *Node) answerAll() {
+// answerResolved answers every request whose outcome is now known.
+func (n *Node) answerResolved() {
 	for i := range n.memory.Requests {
 		switch slot := &n.memory.Requests[i]; slot.kind {
 		case free:
@@ -265,7 +265,7 @@ func (n *Node) checkRead(slot *RequestSlot) {
 	switch n.driver.Resolve(&slot.point) {
 	case raft.ReadReady:
 		slot.kind = free
-		n.respond(slot.tag, Done, n.ports.Machine.Query(slot.question[:slot.length]))
+		n.respond(slot.tag, Done, n.deps.Machine.Query(slot.question[:slot.length]))
 	case raft.ReadLost:
 		slot.kind = free
 		n.refuse(slot.tag, Reason(raft.NotLeader))
@@ -273,8 +273,8 @@ func (n *Node) checkRead(slot *RequestSlot) {
 	}
 }
 
-// abandon answers all pending requests with Unknown when the node stops.
-func (n *Node) abandon() {
+// abandonRequests answers all pending requests with Unknown when the node stops.
+func (n *Node) abandonRequests() {
 	for i := range n.memory.Requests {
 		if slot := &n.memory.Requests[i]; slot.kind != free {
 			slot.kind = free

@@ -52,9 +52,9 @@ type rollbackCheck struct {
 
 // beginBoot begins a boot (a run) of the store. It returns false if the store was found to be outdated before.
 func (n *Node) beginBoot() bool {
-	p, core, store := &n.rollbackCheck, n.driver.Node(), n.ports.RollbackStore
+	p, core, store := &n.rollbackCheck, n.driver.Node(), n.deps.RollbackStore
 	*p, n.rollbackState = rollbackCheck{}, rollbackState{}
-	n.ports.Store.Stored(&n.stored)
+	n.deps.Store.Stored(&n.stored)
 	if store == nil {
 		return true
 	}
@@ -65,24 +65,24 @@ func (n *Node) beginBoot() bool {
 	}
 	p.own.Boots = n.rollbackState.runs[:]
 	p.own.Count = max(store.Sequence(), n.rollbackState.runs[len(n.rollbackState.runs)-1].From)
-	p.own.Start(uint64(n.ports.Clock.Jitter(1<<32-1)) + 1)
+	p.own.Start(uint64(n.deps.Clock.Jitter(1<<32-1)) + 1)
 	p.claimed.Generation = p.own.Generation()
 	n.saveRollbackState()
 	p.term, p.last = core.Term(), core.Last()
-	p.startupEnds = n.ports.Clock.Now() + raft.Instant(n.settings.ElectionTimeout)
+	p.startupEnds = n.deps.Clock.Now() + raft.Instant(n.settings.ElectionTimeout)
 	return true
 }
 
 // saveRollbackState makes the state durable, without the zeros at its end.
 func (n *Node) saveRollbackState() {
-	if n.ports.RollbackStore == nil {
+	if n.deps.RollbackStore == nil {
 		return
 	}
 	bytes := unsafe.Slice((*byte)(unsafe.Pointer(&n.rollbackState)), RollbackStateBytes)
 	for bytes[len(bytes)-1] == 0 {
 		bytes = bytes[:len(bytes)-1]
 	}
-	n.ports.RollbackStore.WriteUserData(bytes)
+	n.deps.RollbackStore.WriteUserData(bytes)
 }
 
 // stopOutdated stops a node whose store is outdated. Restarts do not undo
@@ -91,7 +91,7 @@ func (n *Node) stopOutdated() {
 	n.running, n.refusal = false, raft.Refusal{Code: raft.Code(StoreOutdated)}
 	n.rollbackState.outdated = 1
 	n.saveRollbackState()
-	n.abandon()
+	n.abandonRequests()
 	n.refuse(0, StoreOutdated)
 }
 
@@ -101,13 +101,13 @@ func (n *Node) stopOutdated() {
 //go:noinline
 func (n *Node) advanceGeneration(now raft.Instant) raft.Instant {
 	p, core := &n.rollbackCheck, n.driver.Node()
-	if n.ports.RollbackStore == nil || now >= p.startupEnds && p.claimed.Index == core.Commit() {
+	if n.deps.RollbackStore == nil || now >= p.startupEnds && p.claimed.Index == core.Commit() {
 		return Never
 	}
 	if now < p.claimAt {
 		return p.claimAt
 	}
-	if sequence := n.ports.RollbackStore.Sequence(); sequence > p.own.Count {
+	if sequence := n.deps.RollbackStore.Sequence(); sequence > p.own.Count {
 		stores := sequence/storeEvery != p.own.Count/storeEvery
 		if p.own.Count = sequence; stores {
 			n.saveRollbackState()
@@ -144,12 +144,12 @@ func (n *Node) sendPeerRecord(kind raft.MessageKind, to raft.Member, store *roll
 	n.sendAs(&n.stored.Identity, to)
 }
 
-// admits records the received message's information about stores, and reports
+// acceptsSender records the received message's information about stores, and reports
 // whether the core should see the message. The sender's run must be known, so
 // a rolled-back sender finds out before it can affect the core.
 //
 //go:noinline
-func (n *Node) admits(run uint32, ofStores bool) bool {
+func (n *Node) acceptsSender(run uint32, ofStores bool) bool {
 	m, self := &n.frame.Message, &n.stored.Identity
 	if m.Cluster != self.Cluster || m.To != self.Self {
 		return !ofStores // the core refuses it with a reason
@@ -177,7 +177,7 @@ func (n *Node) admits(run uint32, ofStores bool) bool {
 		p.Term = max(p.Term, m.Term)
 	}
 	p.Index = max(p.Index, m.Commit)
-	return !ofStores && (!m.Force || n.ports.Clock.Now() >= n.rollbackCheck.startupEnds) // else this board might vote too early
+	return !ofStores && (!m.Force || n.deps.Clock.Now() >= n.rollbackCheck.startupEnds) // else this board might vote too early
 }
 
 // comparePeerRecord compares this store with a peer's record of it. The node stops

@@ -30,7 +30,7 @@ type Console interface {
 //	stats                               the core's fingerprint, and what was counted
 //	help                                these lines
 //
-// A [Vocabulary] adds more, such as set NAME VALUE. A MEMBER is an ID and an
+// A [ShellExtension] adds more, such as set NAME VALUE. A MEMBER is an ID and an
 // incarnation, as in 3/1f. IDs and indexes are decimal; other numbers are
 // hexadecimal. If a command starts with a tag, as in #12 status, its answer
 // repeats the tag. Answers may arrive out of order:
@@ -68,15 +68,15 @@ type Shell struct {
 	identity      raft.Identity
 	applied       Applied
 
-	executor   *Executor
-	vocabulary Vocabulary
-	leads      raft.Term // the last announced term of leadership; 0 if not leading
-	oversized  bool      // a snapshot that does not fit was announced
+	executor  *Executor
+	extension ShellExtension
+	leads     raft.Term // the last announced term of leadership; 0 if not leading
+	oversized bool      // a snapshot that does not fit was announced
 }
 
-// A Vocabulary extends a shell with text commands for the program's state
+// A ShellExtension extends a shell with text commands for the program's state
 // machine, and with metrics. Hexadecimal requests and responses keep working.
-type Vocabulary interface {
+type ShellExtension interface {
 	// Help lists the commands that Parse accepts, each ending in a newline.
 	Help() string
 	// Parse turns a line into a command or a question for the machine. It returns the
@@ -92,15 +92,15 @@ type Vocabulary interface {
 	Figure(number int) (name string, value uint64)
 }
 
-// Format connects the shell to a node and a console.
-func (s *Shell) Format(n *Node, c Console) {
+// Init connects the shell to a node and a console.
+func (s *Shell) Init(n *Node, c Console) {
 	s.node, s.console = n, c
 	s.length, s.long, s.leads, s.oversized = 0, false, 0, false
 }
 
 // Extend adds an executor's statistics and a program's own commands to the
 // shell.
-func (s *Shell) Extend(e *Executor, v Vocabulary) { s.executor, s.vocabulary = e, v }
+func (s *Shell) Extend(e *Executor, v ShellExtension) { s.executor, s.extension = e, v }
 
 // Announce prints a line if the node has gained or lost leadership, or its
 // snapshot has ceased to fit. Call it after polling the node.
@@ -126,7 +126,7 @@ func (s *Shell) Announce() {
 func (s *Shell) announce(what string, term raft.Term) {
 	s.write(what)
 	s.printNumber(" term=", uint64(term))
-	s.printNumber(" us=", uint64(s.node.ports.Clock.Now())/1000)
+	s.printNumber(" us=", uint64(s.node.deps.Clock.Now())/1000)
 	s.write("\n")
 }
 
@@ -138,9 +138,9 @@ func (s *Shell) Greet() {
 	s.write("\n")
 }
 
-// Type consumes one byte of input, and executes the command at the end of a
+// HandleByte consumes one byte of input, and executes the command at the end of a
 // line.
-func (s *Shell) Type(b byte) {
+func (s *Shell) HandleByte(b byte) {
 	switch {
 	case b == '\n' || b == '\r':
 		if s.long {
@@ -161,12 +161,12 @@ func (s *Shell) Type(b byte) {
 // execute parses and runs the current line.
 func (s *Shell) execute() {
 	tag := uint32(0)
-	if s.space(); len(s.rest) == 0 {
+	if s.skipSpaces(); len(s.rest) == 0 {
 		return
 	}
 	if s.rest[0] == '#' {
 		s.rest = s.rest[1:]
-		number, ok := s.number(10)
+		number, ok := s.parseNumber(10)
 		if !ok || number >= 1<<32 {
 			s.write("? a tag is # and a number\n")
 			return
@@ -175,7 +175,7 @@ func (s *Shell) execute() {
 	}
 	understood := true
 	line := s.rest
-	switch s.word() {
+	switch s.parseWord() {
 	case "bootstrap":
 		understood = s.bootstrap(tag)
 	case "join":
@@ -183,19 +183,19 @@ func (s *Shell) execute() {
 	case "status":
 		s.printStatus(tag)
 	case "propose":
-		command, ok := s.hex()
+		command, ok := s.parseHex()
 		if understood = ok; ok {
 			s.node.Propose(tag, command)
 		}
 	case "read":
 		understood = s.read(tag)
 	case "change":
-		understood = s.members()
+		understood = s.parseMembers()
 		if understood {
 			s.node.Change(tag, &s.configuration)
 		}
 	case "transfer":
-		to, ok := s.member()
+		to, ok := s.parseMember()
 		if understood = ok; ok {
 			s.node.Transfer(tag, to)
 		}
@@ -220,12 +220,12 @@ func (s *Shell) execute() {
 	}
 }
 
-// request submits a Vocabulary command as a proposal or a read.
+// request submits a ShellExtension command as a proposal or a read.
 func (s *Shell) request(tag uint32, line []byte) bool {
-	if s.vocabulary == nil {
+	if s.extension == nil {
 		return false
 	}
-	length, question := s.vocabulary.Parse(line, s.body[:])
+	length, question := s.extension.Parse(line, s.body[:])
 	switch {
 	case length == 0:
 		return false
@@ -238,10 +238,10 @@ func (s *Shell) request(tag uint32, line []byte) bool {
 }
 
 func (s *Shell) bootstrap(tag uint32) bool {
-	if !s.parseIdentity() || !s.members() {
+	if !s.parseIdentity() || !s.parseMembers() {
 		return false
 	}
-	s.node.Found(tag, &s.identity, &s.configuration)
+	s.node.CheckAndBootstrap(tag, &s.identity, &s.configuration)
 	return true
 }
 
@@ -249,26 +249,26 @@ func (s *Shell) join(tag uint32) bool {
 	if !s.parseIdentity() {
 		return false
 	}
-	s.node.Enter(tag, &s.identity)
+	s.node.CheckAndJoin(tag, &s.identity)
 	return true
 }
 
 // parseIdentity reads a cluster ID and this node's member.
 func (s *Shell) parseIdentity() bool {
-	cluster, ok := s.number(16)
+	cluster, ok := s.parseNumber(16)
 	s.identity.Cluster = cluster
 	if ok {
-		s.identity.Self, ok = s.member()
+		s.identity.Self, ok = s.parseMember()
 	}
 	return ok
 }
 
-// members reads a configuration: voters and, with a plus, learners.
-func (s *Shell) members() bool {
+// parseMembers reads a configuration: voters and, with a plus, learners.
+func (s *Shell) parseMembers() bool {
 	c := &s.configuration
 	*c = raft.Configuration{}
 	for slot := 0; ; slot++ {
-		s.space()
+		s.skipSpaces()
 		if len(s.rest) == 0 {
 			return slot > 0
 		}
@@ -276,7 +276,7 @@ func (s *Shell) members() bool {
 		if learner {
 			s.rest = s.rest[1:]
 		}
-		member, ok := s.member()
+		member, ok := s.parseMember()
 		if !ok || slot == raft.MaxMembers {
 			return false
 		}
@@ -291,7 +291,7 @@ func (s *Shell) members() bool {
 
 func (s *Shell) read(tag uint32) bool {
 	mode := raft.Linearizable
-	switch s.word() {
+	switch s.parseWord() {
 	case "linearizable":
 	case "lease":
 		mode = raft.Lease
@@ -300,23 +300,23 @@ func (s *Shell) read(tag uint32) bool {
 	default:
 		return false
 	}
-	question, ok := s.hex()
+	question, ok := s.parseHex()
 	if ok {
 		s.node.Read(tag, mode, question)
 	}
 	return ok
 }
 
-// space passes over spaces.
-func (s *Shell) space() {
+// skipSpaces passes over spaces.
+func (s *Shell) skipSpaces() {
 	for len(s.rest) > 0 && s.rest[0] == ' ' {
 		s.rest = s.rest[1:]
 	}
 }
 
-// word reads up to a space.
-func (s *Shell) word() string {
-	s.space()
+// parseWord reads up to a space.
+func (s *Shell) parseWord() string {
+	s.skipSpaces()
 	length := 0
 	for length < len(s.rest) && s.rest[length] != ' ' {
 		length++
@@ -337,9 +337,9 @@ func digit(b byte) uint64 {
 	return 16
 }
 
-// number reads a number of at most 64 bits.
-func (s *Shell) number(base uint64) (uint64, bool) {
-	s.space()
+// parseNumber reads a number of at most 64 bits.
+func (s *Shell) parseNumber(base uint64) (uint64, bool) {
+	s.skipSpaces()
 	value, count := uint64(0), 0
 	for len(s.rest) > 0 && digit(s.rest[0]) < base {
 		if value > (1<<64-1-digit(s.rest[0]))/base {
@@ -352,20 +352,20 @@ func (s *Shell) number(base uint64) (uint64, bool) {
 	return value, count > 0
 }
 
-// member reads a member.
-func (s *Shell) member() (raft.Member, bool) {
-	id, ok := s.number(10)
+// parseMember reads a member.
+func (s *Shell) parseMember() (raft.Member, bool) {
+	id, ok := s.parseNumber(10)
 	if !ok || id >= 1<<32 || len(s.rest) == 0 || s.rest[0] != '/' {
 		return raft.Member{}, false
 	}
 	s.rest = s.rest[1:]
-	incarnation, ok := s.number(16)
+	incarnation, ok := s.parseNumber(16)
 	return raft.Member{ID: raft.ID(id), Incarnation: uint32(incarnation)}, ok && incarnation < 1<<32
 }
 
-// hex reads bytes, two digits each, up to the end of the line.
-func (s *Shell) hex() ([]byte, bool) {
-	s.space()
+// parseHex reads bytes, two digits each, up to the end of the line.
+func (s *Shell) parseHex() ([]byte, bool) {
+	s.skipSpaces()
 	if len(s.rest)%2 != 0 {
 		return nil, false
 	}

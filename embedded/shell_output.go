@@ -67,7 +67,7 @@ func (s *Shell) Answered(a *Answer) {
 		s.write("done")
 		if len(a.Body) > 0 {
 			s.write(" ")
-			if s.vocabulary == nil || !s.vocabulary.PrintResponse(s.console, a.Body) {
+			if s.extension == nil || !s.extension.PrintResponse(s.console, a.Body) {
 				s.printHex(a.Body)
 			}
 		}
@@ -122,7 +122,7 @@ func (s *Shell) printStatus(tag uint32) {
 // index, the command and the response in hexadecimal, or a dash if the entry
 // is not a command. With asText it describes each entry instead.
 func (s *Shell) printApplied(tag uint32, asText bool) bool {
-	after, ok := s.number(10)
+	after, ok := s.parseNumber(10)
 	if asText && !ok && len(s.rest) == 0 {
 		after, ok = 0, true
 	}
@@ -163,10 +163,10 @@ func (s *Shell) describeApplied() {
 		s.write("other members")
 	case s.applied.Kind == raft.NoOp:
 		s.write("a new leader")
-	case s.vocabulary == nil:
+	case s.extension == nil:
 		s.printHex(s.applied.Command)
 	default:
-		s.vocabulary.Print(s.console, s.applied.Command)
+		s.extension.Print(s.console, s.applied.Command)
 	}
 }
 
@@ -177,7 +177,7 @@ func (s *Shell) printStats(tag uint32) {
 	s.printTag(tag)
 	s.write("done core=")
 	s.write(raft.Fingerprint)
-	s.printNumber(" us=", uint64(s.node.ports.Clock.Now())/1000)
+	s.printNumber(" us=", uint64(s.node.deps.Clock.Now())/1000)
 	s.printNumber(" received=", uint64(c.Received))
 	s.printNumber(" damaged=", uint64(c.Damaged))
 	s.printNumber(" refused=", uint64(c.Refused))
@@ -196,9 +196,9 @@ func (s *Shell) printStats(tag uint32) {
 		}
 		s.printNumber(" sleeps=", uint64(s.executor.Sleeps()))
 	}
-	if s.vocabulary != nil {
+	if s.extension != nil {
 		for number := 0; ; number++ {
-			name, value := s.vocabulary.Figure(number)
+			name, value := s.extension.Figure(number)
 			if name == "" {
 				break
 			}
@@ -224,8 +224,8 @@ applied AFTER
 log AFTER                         as text
 stats
 `)
-	if s.vocabulary != nil {
-		s.write(s.vocabulary.Help())
+	if s.extension != nil {
+		s.write(s.extension.Help())
 	}
 	s.printTag(tag)
 	s.write("done\n")

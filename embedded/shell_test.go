@@ -36,7 +36,7 @@ func newTerminal() *terminal {
 	if err := c.Found(0); err != nil {
 		panic(err)
 	}
-	t.shell.Format(&t.node, t)
+	t.shell.Init(&t.node, t)
 	return t
 }
 
@@ -52,7 +52,7 @@ func (t *terminal) until(end raft.Instant) {
 func (t *terminal) enter(line string) string {
 	t.said.Reset()
 	for _, b := range []byte(line + "\n") {
-		t.shell.Type(b)
+		t.shell.HandleByte(b)
 	}
 	t.until(t.now + 1000*millisecond)
 	return t.said.String()
@@ -138,7 +138,7 @@ func FuzzShell(f *testing.F) {
 	f.Fuzz(func(t *testing.T, typed string) {
 		term := newTerminal()
 		for _, b := range []byte(typed) {
-			term.shell.Type(b)
+			term.shell.HandleByte(b)
 		}
 		term.until(1000 * millisecond)
 		term.said.Reset()

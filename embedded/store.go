@@ -22,7 +22,7 @@ type Store interface {
 type Variable[S Store] interface{ Store() S }
 
 // StoreIn forwards to the store in a [Variable]. It is an empty type, as a
-// board's ports should be: see [Ports].
+// board's dependencies should be: see [Dependencies].
 //
 //	var log nor.Log
 //
@@ -30,7 +30,7 @@ type Variable[S Store] interface{ Store() S }
 //
 //	func (inFlash) Store() *nor.Log { return &log }
 //
-//	ports.Store = embedded.StoreIn[inFlash, *nor.Log]{}
+//	deps.Store = embedded.StoreIn[inFlash, *nor.Log]{}
 type StoreIn[V Variable[S], S Store] struct{}
 
 func (StoreIn[V, S]) store() S {

@@ -262,7 +262,7 @@ func TestANetworkLearnsWhoTheBoardIsInTheEnd(t *testing.T) {
 	d.frames = append(d.frames, frame[:wire.Encode(&served, &raft.Payload{}, frame)])
 	application.WakeFrames()
 	d.pass(100 * millisecond)
-	if got, want := d.output.String(), "#1 refused the cluster serves already: join it, as another member\n"; !strings.HasSuffix(got, want) {
+	if got, want := d.output.String(), "#1 refused the cluster already exists: join it as a new member\n"; !strings.HasSuffix(got, want) {
 		t.Errorf("the board says %q, not %q", got, want)
 	}
 	d.expect("#2 join 7 5/c", "#2 done")

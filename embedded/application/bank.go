@@ -26,7 +26,7 @@ var (
 	sessionResponses [sessions * responseBytes]byte
 
 	bankProgram = Program{
-		Machine: tablePort{}, Relays: func() uint16 { return values.Relays() },
+		Machine: tableGlue{}, Relays: func() uint16 { return values.Relays() },
 		Help: bank.Help, Parse: bank.Parse,
 		Print: func(to embedded.Console, command []byte) { bank.Print(to, command) }, PrintResponse: printBankResponse,
 	}
@@ -43,7 +43,7 @@ func RunBank(b *Board) {
 func StartBank(b *Board) {
 	values = bank.Machine{}
 	backing.Slots, backing.Responses = sessionSlots[:], sessionResponses[:]
-	table.Format(&backing, bankPort{})
+	table.Format(&backing, bankGlue{})
 	StartProgram(b, &bankProgram)
 }
 
@@ -55,13 +55,13 @@ func printBankResponse(to embedded.Console, response []byte) bool {
 	return true
 }
 
-// tablePort is the bank with the session table.
-type tablePort struct{}
+// tableGlue is the bank with the session table.
+type tableGlue struct{}
 
 // Apply implements [statemachine.Machine]. The session table deduplicates
 // commands sent in a session. Typed commands have no session and go straight
 // to the bank, whose commands are idempotent.
-func (tablePort) Apply(i raft.Index, command []byte) []byte {
+func (tableGlue) Apply(i raft.Index, command []byte) []byte {
 	if bank.Owns(command) {
 		return values.Apply(i, command)
 	}
@@ -69,31 +69,31 @@ func (tablePort) Apply(i raft.Index, command []byte) []byte {
 }
 
 // Query implements [statemachine.Machine].
-func (tablePort) Query(question []byte) []byte { return values.Query(question) }
+func (tableGlue) Query(question []byte) []byte { return values.Query(question) }
 
 // SnapshotBytes implements [statemachine.Machine].
-func (tablePort) SnapshotBytes() int { return table.SnapshotBytes() }
+func (tableGlue) SnapshotBytes() int { return table.SnapshotBytes() }
 
 // Save implements [statemachine.Machine].
-func (tablePort) Save(into []byte) int { return table.Save(into) }
+func (tableGlue) Save(into []byte) int { return table.Save(into) }
 
 // Load implements [statemachine.Machine].
-func (tablePort) Load(from []byte) statemachine.Damage { return table.Load(from) }
+func (tableGlue) Load(from []byte) statemachine.Damage { return table.Load(from) }
 
-// bankPort is the bank without the session table.
-type bankPort struct{}
+// bankGlue is the bank without the session table.
+type bankGlue struct{}
 
 // Apply implements [statemachine.Machine].
-func (bankPort) Apply(i raft.Index, command []byte) []byte { return values.Apply(i, command) }
+func (bankGlue) Apply(i raft.Index, command []byte) []byte { return values.Apply(i, command) }
 
 // Query implements [statemachine.Machine].
-func (bankPort) Query(question []byte) []byte { return values.Query(question) }
+func (bankGlue) Query(question []byte) []byte { return values.Query(question) }
 
 // SnapshotBytes implements [statemachine.Machine].
-func (bankPort) SnapshotBytes() int { return values.SnapshotBytes() }
+func (bankGlue) SnapshotBytes() int { return values.SnapshotBytes() }
 
 // Save implements [statemachine.Machine].
-func (bankPort) Save(into []byte) int { return values.Save(into) }
+func (bankGlue) Save(into []byte) int { return values.Save(into) }
 
 // Load implements [statemachine.Machine].
-func (bankPort) Load(from []byte) statemachine.Damage { return values.Load(from) }
+func (bankGlue) Load(from []byte) statemachine.Damage { return values.Load(from) }

@@ -21,7 +21,7 @@ type Board struct {
 	// Identity and Founders create the cluster without typing. Founders are its first
 	// voters, the same and in the same order on all boards, Identity.Self among them. They
 	// are used only while the log is empty, and only once all founders are switched on:
-	// see [embedded.Node.FoundTogether]. Without Founders, type bootstrap or join.
+	// see [embedded.Node.AutoBootstrap]. Without Founders, type bootstrap or join.
 	Identity raft.Identity
 	Founders []raft.Member
 	// Timing follows from the flash: see [TimingFor]. The zero value is for a log that

@@ -5,9 +5,9 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// Bytes is a state machine whose state has a fixed length. It responds to every command and
+// BytesMachine is a state machine whose state has a fixed length. It responds to every command and
 // query with the state. Its snapshots take [statemachine.FrameBytes] more than that.
-type Bytes struct {
+type BytesMachine struct {
 	State []byte
 	// Update changes State by a command, and by nothing else. The command may be any bytes.
 	Update func(command []byte)
@@ -16,19 +16,19 @@ type Bytes struct {
 var bytesFormat = statemachine.Format{Name: [4]byte{'b', 'y', 't', 'e'}, Version: 1}
 
 // Apply implements [statemachine.Machine].
-func (b *Bytes) Apply(_ raft.Index, command []byte) []byte {
+func (b *BytesMachine) Apply(_ raft.Index, command []byte) []byte {
 	b.Update(command)
 	return b.State
 }
 
 // Query implements [statemachine.Machine].
-func (b *Bytes) Query([]byte) []byte { return b.State }
+func (b *BytesMachine) Query([]byte) []byte { return b.State }
 
 // SnapshotBytes implements [statemachine.Machine].
-func (b *Bytes) SnapshotBytes() int { return statemachine.FrameBytes + len(b.State) }
+func (b *BytesMachine) SnapshotBytes() int { return statemachine.FrameBytes + len(b.State) }
 
 // Save implements [statemachine.Machine].
-func (b *Bytes) Save(into []byte) int {
+func (b *BytesMachine) Save(into []byte) int {
 	if len(into) < b.SnapshotBytes() {
 		return 0
 	}
@@ -36,7 +36,7 @@ func (b *Bytes) Save(into []byte) int {
 }
 
 // Load implements [statemachine.Machine].
-func (b *Bytes) Load(from []byte) statemachine.Damage {
+func (b *BytesMachine) Load(from []byte) statemachine.Damage {
 	body, damage := bytesFormat.Open(from)
 	switch {
 	case damage != statemachine.Intact:

@@ -94,7 +94,7 @@ func (c *cluster) send(now raft.Instant, to uint32, frame []byte) {
 
 // flash returns an erased flash that moves a board's clock.
 func (c *cluster) flash(now *raft.Instant, i *inbox) nor.Device {
-	return flash.Timed{Device: flash.New(c.chip.shape, noFaults{}), Times: c.times, Wait: func(d time.Duration) {
+	return flash.TimedDevice{Device: flash.New(c.chip.shape, noFaults{}), Times: c.times, Wait: func(d time.Duration) {
 		if c.deaf && d == c.times.Erase {
 			i.deafFrom, i.deaf = *now, *now+raft.Instant(d)
 		}
@@ -140,17 +140,17 @@ func (p *peer) start(c *cluster, self int, timing application.Timing) {
 		SnapshotBytes: application.StateBytes, Pieces: [2][]nor.Address{make([]nor.Address, 7), make([]nor.Address, 7)},
 		Buffer: make([]byte, 256), UserDataBytes: embedded.RollbackStateBytes,
 	})
-	p.Format(
+	p.Init(
 		&embedded.Settings{Keep: 16, Settings: raft.Settings{
 			ElectionTimeout: timing.ElectionTimeout, Heartbeat: timing.Heartbeat, MaxMessageBytes: 256, MaxInflightBytes: 512,
 			MaxUncommittedBytes: 1024, ChunkBytes: 256, Reserve: 28, LeaseReads: true, MaxClockErrorPPM: 500,
 		}},
-		&embedded.Ports{Clock: p, Store: &p.log, RollbackStore: &p.log, Flash: &p.log, Link: peerLink{p}, Transport: &p.Node, Machine: &p.machine, Client: p},
+		&embedded.Dependencies{Clock: p, Store: &p.log, RollbackStore: &p.log, Flash: &p.log, Link: peerLink{p}, Transport: &p.Node, Machine: &p.machine, Client: p},
 		&embedded.Memory{Frame: make([]byte, application.FrameBytes), State: make([]byte, application.StateBytes), Applied: make([]embedded.AppliedSlot, 1)})
 	p.Start()
 	configuration := raft.Configuration{Voters: 0b111}
 	copy(configuration.Members[:], founders)
-	p.FoundTogether(0, &raft.Identity{Cluster: 7, Self: founders[self]}, &configuration)
+	p.AutoBootstrap(0, &raft.Identity{Cluster: 7, Self: founders[self]}, &configuration)
 }
 
 // start switches three new boards on, and waits until they have founded their cluster and

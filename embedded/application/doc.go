@@ -11,7 +11,7 @@
 // A new board has no identity. It gets one from [Board.Founders], or when you type
 // `bootstrap` or `join`.
 //
-// There is one application on a board, so it lives in variables of the package. It runs on
+// There is one application on a board, so it lives in package variables (memory.go). It runs on
 // the host as well, allocates nothing, and links without a heap.
 //
 // Experimental: programs written for 0.6.0 keep working; what was added since may still change.

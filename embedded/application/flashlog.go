@@ -55,12 +55,12 @@ func FlashLog(d nor.Device) (embedded.Store, nor.Refusal) {
 	flashMemory.Sectors, flashMemory.Entries, flashMemory.Bytes = flashSector[:], flashPlaces[:], flashBytes
 	flashMemory.Configurations, flashMemory.SnapshotBytes = flashConfigurations, StateBytes
 	flashMemory.Pieces[0], flashMemory.Pieces[1] = flashSides[0][:], flashSides[1][:]
-	return FlashLogIn(d, &flashMemory)
+	return FlashLogWithSizes(d, &flashMemory)
 }
 
-// FlashLogIn is [FlashLog] with sizes of your own. It fills in the Buffer and UserDataBytes of m.
+// FlashLogWithSizes is [FlashLog] with sizes of your own. It fills in the Buffer and UserDataBytes of m.
 // Snapshots come in pieces of 256 bytes, and the leader reserves 28 entries of the log.
-func FlashLogIn(d nor.Device, m *nor.Memory) (embedded.Store, nor.Refusal) {
+func FlashLogWithSizes(d nor.Device, m *nor.Memory) (embedded.Store, nor.Refusal) {
 	flashDevice.Device, flashDevice.erases = d, 0
 	m.Buffer, m.UserDataBytes = flashBuffer[:], embedded.RollbackStateBytes
 	flashSnapshotBytes = int(m.SnapshotBytes)

@@ -96,7 +96,7 @@ func TestABoardWithAnOldCopyOfItsFlashSaysSoAndTakesNoPart(t *testing.T) {
 	d.frames = append(d.frames, frame[:wire.Encode(&later, &raft.Payload{}, frame)])
 	application.WakeFrames()
 	d.pass(100 * millisecond)
-	const words = "the store is an older copy: wipe it and join as another member"
+	const words = "the store is an older copy: wipe it and join as a new member"
 	if got := d.output.String(); got != "refused "+words+"\n" {
 		t.Errorf("the board says %q", got)
 	}

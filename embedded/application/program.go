@@ -9,10 +9,10 @@ import (
 // A Program is a state machine and what a board does with it. Only Machine is required.
 // Declare the Program and what it points to as package variables, so that they need no heap.
 type Program struct {
-	// Machine must be in its initial state at the start. [Bytes] is a simple one.
+	// Machine must be in its initial state at the start. [BytesMachine] is a simple one.
 	Machine statemachine.Machine
 	// Snapshot is room for the machine's largest snapshot, [StateBytes] if nil. For more,
-	// also open the log with [FlashLogIn], or on a Pico with pico.BoardIn. A board whose
+	// also open the log with [FlashLogWithSizes], or on a Pico with pico.BoardWithLogSizes. A board whose
 	// machine does not fit says "the snapshot does not fit": at the start, and then stays
 	// out of the cluster, or once the machine has grown, and then its log fills up.
 	Snapshot []byte
@@ -23,7 +23,7 @@ type Program struct {
 	// board that is cut off, the machine is out of date.
 	Task func(now raft.Instant) raft.Instant
 
-	// These add text commands to the shell: see [embedded.Vocabulary].
+	// These add text commands to the shell: see [embedded.ShellExtension].
 	Help          string
 	Parse         func(line, into []byte) (length int, question bool)
 	Print         func(to embedded.Console, command []byte)

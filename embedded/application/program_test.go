@@ -18,7 +18,7 @@ func TestAProgramWithSizesOfItsOwnComesBackFromItsSnapshot(t *testing.T) {
 	d := &fakeBoard{t: t}
 	power := func() (state []byte) {
 		state = make([]byte, size-statemachine.FrameBytes)
-		log, refusal := application.FlashLogIn(device, &nor.Memory{
+		log, refusal := application.FlashLogWithSizes(device, &nor.Memory{
 			Sectors: make([]nor.Sector, 32), Entries: make([]nor.Address, 64), Bytes: 4096, Configurations: 2,
 			SnapshotBytes: size, Pieces: [2][]nor.Address{make([]nor.Address, size/256+1), make([]nor.Address, size/256+1)},
 		})
@@ -26,7 +26,7 @@ func TestAProgramWithSizesOfItsOwnComesBackFromItsSnapshot(t *testing.T) {
 			t.Fatal(refusal.Reason)
 		}
 		d.found(log, &application.Program{
-			Machine:  &application.Bytes{State: state, Update: func(command []byte) { copy(state[len(state)-1:], command) }},
+			Machine:  &application.BytesMachine{State: state, Update: func(command []byte) { copy(state[len(state)-1:], command) }},
 			Snapshot: make([]byte, size),
 		})
 		return state
@@ -54,7 +54,7 @@ func TestABoardRefusesAMachineWhoseSnapshotCannotFit(t *testing.T) {
 			refused bool
 		}{{largest, nil, false}, {largest + 1, nil, true}, {largest + 1, make([]byte, 4096), true}, {100, make([]byte, 100), true}} {
 			d := &fakeBoard{t: t}
-			d.found(open(), &application.Program{Machine: &application.Bytes{State: make([]byte, c.state)}, Snapshot: c.room})
+			d.found(open(), &application.Program{Machine: &application.BytesMachine{State: make([]byte, c.state)}, Snapshot: c.room})
 			for _, said := range []string{d.output.String(), d.enter("compact")} {
 				if strings.Contains(said, "refused the snapshot does not fit") != c.refused {
 					t.Errorf("with a state of %d bytes and room for %d the board says %q", c.state, len(c.room), said)
@@ -69,7 +69,7 @@ func TestABoardRefusesAMachineWhoseSnapshotCannotFit(t *testing.T) {
 
 func TestABoardSaysOnceThatItsMachineHasOutgrownItsSnapshot(t *testing.T) {
 	const words = "the snapshot does not fit"
-	d, machine := &fakeBoard{t: t}, &application.Bytes{}
+	d, machine := &fakeBoard{t: t}, &application.BytesMachine{}
 	machine.Update = func(command []byte) { machine.State = make([]byte, 256*int(command[0])) }
 	d.found(application.RAMLog(), &application.Program{Machine: machine})
 	for range 100 {
@@ -98,7 +98,7 @@ func (d *fakeBoard) found(log embedded.Store, p *application.Program) {
 }
 
 func TestBytesRefusesTheSnapshotOfAnotherState(t *testing.T) {
-	short, long := application.Bytes{State: []byte{1}}, application.Bytes{State: []byte{2, 3}}
+	short, long := application.BytesMachine{State: []byte{1}}, application.BytesMachine{State: []byte{2, 3}}
 	saved := make([]byte, long.SnapshotBytes())
 	if long.Save(saved[1:]) != 0 || long.Save(saved) != len(saved) {
 		t.Fatal("Save does not take SnapshotBytes")

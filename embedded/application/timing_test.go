@@ -107,7 +107,7 @@ func TestALogThatSpansItsFlashStallsNoLongerThanTheTimingAllows(t *testing.T) {
 	for entries := 20; entries < 200; entries += 40 {
 		for starts := 8; starts < 16; starts++ {
 			d := &fakeBoard{t: t}
-			device := flash.Timed{Device: flash.New(w25q16jv.shape, noFaults{}), Times: w25q16jv.maximum}
+			device := flash.TimedDevice{Device: flash.New(w25q16jv.shape, noFaults{}), Times: w25q16jv.maximum}
 			device.Wait = func(length time.Duration) { d.now += raft.Instant(length) }
 			write := func(count int) {
 				for range count {

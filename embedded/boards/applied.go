@@ -100,8 +100,8 @@ func (l *appliedLog) read(ctx context.Context, number int) error {
 	return err
 }
 
-// unseen is how many entries no board was asked about in time.
-func (l *appliedLog) unseen() int { return int(l.last) - len(l.entries) }
+// unreadEntries is how many entries no board was asked about in time.
+func (l *appliedLog) unreadEntries() int { return int(l.last) - len(l.entries) }
 
 // check verifies the applied responses against the register model, and the
 // clients' results against those responses. It needs all entries.

@@ -28,14 +28,14 @@ func (w *workload) check() error {
 		case linearizability.Linearizable:
 		}
 	}
-	if w.appliedLog.unseen() > 0 {
+	if w.appliedLog.unreadEntries() > 0 {
 		return nil // only the clients' history can be checked
 	}
 	return w.appliedLog.check(w.history.operations)
 }
 
-// compare checks that all boards hold the same register values.
-func (f *fleet) compare(ctx context.Context) error {
+// compareRegisters checks that all boards hold the same register values.
+func (f *fleet) compareRegisters(ctx context.Context) error {
 	var first string
 	for i, b := range f.boards {
 		var values strings.Builder

@@ -24,9 +24,9 @@ type failovers struct {
 	Split int `json:"split"`
 }
 
-// failOver repeatedly removes the leader and measures the time to the next
+// measureFailovers repeatedly removes the leader and measures the time to the next
 // one.
-func (f *fleet) failOver(ctx context.Context, times int, progress func(uint64)) (*failovers, error) {
+func (f *fleet) measureFailovers(ctx context.Context, times int, progress func(uint64)) (*failovers, error) {
 	for _, b := range f.boards { // a board with a full log would not campaign
 		if _, err := f.execute(ctx, b, "compact"); err != nil {
 			return nil, err
@@ -54,7 +54,7 @@ func (f *fleet) failOver(ctx context.Context, times int, progress func(uint64)) 
 // times are on the switch's clock: lost.since is just before the fault, and
 // next.since is the new leader's first message.
 func (f *fleet) loseLeader(ctx context.Context, byPower bool) (lost, next leadership, err error) {
-	if lost, err = f.steady(ctx); err != nil {
+	if lost, err = f.awaitStableLeader(ctx); err != nil {
 		return lost, next, err
 	}
 	// It may happen at any moment between two heartbeats.
@@ -74,7 +74,7 @@ func (f *fleet) loseLeader(ctx context.Context, byPower bool) (lost, next leader
 	within, cancel := context.WithTimeoutCause(ctx, waitTimeout, verdict.FindingError(fmt.Sprintf("no leader was elected after the loss of %v", leader)))
 	defer cancel()
 	next, err = f.elections.after(within, lost.term)
-	f.cable.Set(emulator.Clear)
+	f.cable.Set(emulator.NoFaults)
 	if err == nil && byPower {
 		err = f.restart(ctx, leader)
 	}
@@ -88,12 +88,12 @@ func (f *fleet) isolate(b *board) {
 		if from == b.number || to == b.number {
 			return nil
 		}
-		return emulator.Clear(from, to)
+		return emulator.NoFaults(from, to)
 	})
 }
 
-// steady waits until all boards have followed one leader for an election timeout.
-func (f *fleet) steady(ctx context.Context) (leadership, error) {
+// awaitStableLeader waits until all boards have followed one leader for an election timeout.
+func (f *fleet) awaitStableLeader(ctx context.Context) (leadership, error) {
 	var now leadership
 	err := f.until(ctx, "the boards did not agree on a leader although no fault is active", func() (bool, error) {
 		now = f.elections.latest()

@@ -34,13 +34,13 @@ func (t *faultInjector) run(ctx context.Context, until time.Time, progress func(
 			t.healPartition()
 		}
 		if t.cuts < t.wanted {
-			if err := t.cutSome(ctx, min(t.wanted-t.cuts, t.victimCount())); err != nil {
+			if err := t.cutPowerOfSome(ctx, min(t.wanted-t.cuts, t.victimCount())); err != nil {
 				return err
 			}
 		}
 		progress(uint64(t.cuts))
 	}
-	t.fleet.cable.Set(emulator.Clear)
+	t.fleet.cable.Set(emulator.NoFaults)
 	t.fleet.events.printf("fault injection ends")
 	return nil
 }
@@ -59,8 +59,8 @@ func (t *faultInjector) victimCount() int {
 	return 1 + t.random.IntN(len(t.fleet.boards))
 }
 
-// cutSome takes power away from some boards, and gives it back after a while.
-func (t *faultInjector) cutSome(ctx context.Context, count int) error {
+// cutPowerOfSome takes power away from some boards, and gives it back after a while.
+func (t *faultInjector) cutPowerOfSome(ctx context.Context, count int) error {
 	victims := make([]*board, count)
 	for i, number := range t.random.Perm(len(t.fleet.boards))[:count] {
 		victims[i] = t.fleet.boards[number]
@@ -118,7 +118,7 @@ func (t *faultInjector) cut(b *board) error {
 // cutDuringStartup powers a board on and cuts the power during the sector
 // erase that follows every start.
 func (t *faultInjector) cutDuringStartup(b *board) error {
-	powered, err := t.fleet.power(b)
+	powered, err := t.fleet.startEmulator(b)
 	if err != nil {
 		return err
 	}
@@ -186,7 +186,7 @@ type networkFaults struct {
 }
 
 // policy returns the function that applies these faults in the switch.
-func (w networkFaults) policy() emulator.Weather {
+func (w networkFaults) policy() emulator.FaultPolicy {
 	return func(from, to int) []time.Duration {
 		if w.partitioned(from, to) || w.random.IntN(100) < w.lost {
 			return nil

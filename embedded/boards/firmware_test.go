@@ -122,7 +122,7 @@ func TestABoardWithAnOldFlashImageSaysSoAndIsAdmittedAgain(t *testing.T) {
 // them.
 func TestOneBoardDrivesTheRelays(t *testing.T) {
 	f := startFleet(t, 3, firmware(t, "lm3s6965evb", "embedded/firmware"), firmware(t, "emcraft-sf2", "embedded/firmware"))
-	now, err := f.steady(t.Context())
+	now, err := f.awaitStableLeader(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

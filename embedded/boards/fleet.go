@@ -18,7 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// The timing of the test benches, from embedded/firmware/bench.go.
+// The timing of the test benches, from embedded/firmware/timing.go.
 const (
 	electionTimeout = 792 * time.Millisecond // T
 	heartbeat       = 100 * time.Millisecond
@@ -120,8 +120,8 @@ func (f *fleet) close() error {
 	return errors.Join(append(failures, f.cable.Close(), f.events.close())...)
 }
 
-// power starts a board's emulator.
-func (f *fleet) power(b *board) (*emulator.Board, error) {
+// startEmulator starts a board's emulator.
+func (f *fleet) startEmulator(b *board) (*emulator.Board, error) {
 	debugger := f.path("debugger", b.number)
 	if err := os.Remove(debugger); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
@@ -135,7 +135,7 @@ func (f *fleet) power(b *board) (*emulator.Board, error) {
 
 // switchOn gives a board power, and waits until it has greeted.
 func (f *fleet) switchOn(ctx context.Context, b *board) error {
-	powered, err := f.power(b)
+	powered, err := f.startEmulator(b)
 	if err != nil {
 		return err
 	}

@@ -30,18 +30,18 @@ type wakeups struct {
 // counters holds values from a board's stats command.
 type counters struct{ at, sleeps, frames, deadlines int }
 
-// idle finds out whether boards wake up for anything but frames and deadlines.
-func (f *fleet) idle(ctx context.Context) (*idleWakeups, error) {
+// measureIdleWakeups finds out whether boards wake up for anything but frames and deadlines.
+func (f *fleet) measureIdleWakeups(ctx context.Context) (*idleWakeups, error) {
 	before, after := make([]counters, len(f.boards)), make([]counters, len(f.boards))
-	now, err := f.steady(ctx)
+	now, err := f.awaitStableLeader(ctx)
 	if err == nil {
-		err = f.count(ctx, before)
+		err = f.readCounters(ctx, before)
 	}
 	if err == nil {
 		err = pause(ctx, idlePeriod)
 	}
 	if err == nil {
-		err = f.count(ctx, after)
+		err = f.readCounters(ctx, after)
 	}
 	if err != nil {
 		return nil, err
@@ -75,8 +75,8 @@ func (w *wakeups) add(c counters, of int) {
 	w.Deadlines += minute(c.deadlines)
 }
 
-// count reads the counters of all boards.
-func (f *fleet) count(ctx context.Context, into []counters) error {
+// readCounters reads the counters of all boards.
+func (f *fleet) readCounters(ctx context.Context, into []counters) error {
 	for i, b := range f.boards {
 		answer, err := f.execute(ctx, b, "stats")
 		if err != nil {

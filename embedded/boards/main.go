@@ -101,13 +101,13 @@ func (o *options) run(ctx context.Context, r *report, folder, program string, te
 		}
 		bar.Finish()
 	}
-	if r.Idle, err = f.idle(ctx); err != nil {
+	if r.Idle, err = f.measureIdleWakeups(ctx); err != nil {
 		return err
 	}
 	if o.Failovers > 0 {
 		bar := progress.New(terminal, uint64(o.Failovers), "failovers")
 		defer bar.Finish()
-		r.Failovers, err = f.failOver(ctx, o.Failovers, bar.Advance)
+		r.Failovers, err = f.measureFailovers(ctx, o.Failovers, bar.Advance)
 	}
 	return err
 }

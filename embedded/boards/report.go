@@ -62,7 +62,7 @@ func (r *report) describe(f *fleet, w *workload) {
 	f.elections.mu.Lock()
 	r.Terms = terms{f.elections.count, f.elections.split, f.elections.longest.Seconds()}
 	f.elections.mu.Unlock()
-	r.Operations = operationCounts{Count: len(w.history.operations), Applied: int(w.appliedLog.last), Unseen: w.appliedLog.unseen()}
+	r.Operations = operationCounts{Count: len(w.history.operations), Applied: int(w.appliedLog.last), Unseen: w.appliedLog.unreadEntries()}
 	for _, o := range w.history.operations {
 		if o.session == 0 {
 			r.Operations.Reads++

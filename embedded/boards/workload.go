@@ -87,5 +87,5 @@ func (w *workload) checkConvergence(ctx context.Context) error {
 	if err := w.fleet.awaitAgreement(ctx); err != nil {
 		return err
 	}
-	return w.fleet.compare(ctx)
+	return w.fleet.compareRegisters(ctx)
 }

@@ -15,12 +15,12 @@ import (
 // frameMax is the longest datagram that is taken: the longest frame and then some.
 const frameMax = 2048
 
-// Weather is a network fault policy. It returns a delay for each copy of a
+// A FaultPolicy returns a delay for each copy of a
 // frame to deliver, or none to drop it. It is called from one goroutine.
-type Weather func(from, to int) []time.Duration
+type FaultPolicy func(from, to int) []time.Duration
 
-// Clear lets every frame through, at once.
-func Clear(int, int) []time.Duration { return noDelay[:] }
+// NoFaults lets every frame through, at once.
+func NoFaults(int, int) []time.Duration { return noDelay[:] }
 
 var noDelay [1]time.Duration
 
@@ -30,13 +30,13 @@ type Watcher func(from, to int, frame []byte, copies int)
 
 // A Switch connects emulated boards. It forwards Ethernet frames by the last
 // two bytes of the destination address, which are a board's number. Frames
-// travel as Unix datagrams, as QEMU's `-netdev dgram` sends them. A [Weather]
+// travel as Unix datagrams, as QEMU's `-netdev dgram` sends them. A [FaultPolicy]
 // drops, duplicates or delays them.
 type Switch struct {
 	socket  *net.UnixConn
 	boards  map[string]int // by the path of their sockets
 	paths   map[int]string // socket paths by board number
-	weather atomic.Pointer[Weather]
+	policy  atomic.Pointer[FaultPolicy]
 	watcher atomic.Pointer[Watcher]
 	ended   chan struct{}
 	late    sync.WaitGroup // frames on their way
@@ -56,13 +56,13 @@ func NewSwitch(path string, boards map[int]string) (*Switch, error) {
 		s.boards[at] = number
 		s.paths[number] = at
 	}
-	s.Set(Clear)
+	s.Set(NoFaults)
 	go s.forward()
 	return s, nil
 }
 
 // Set replaces the fault policy.
-func (s *Switch) Set(w Weather) { s.weather.Store(&w) }
+func (s *Switch) Set(w FaultPolicy) { s.policy.Store(&w) }
 
 // Watch calls w for every frame between boards, from one goroutine.
 func (s *Switch) Watch(w Watcher) { s.watcher.Store(&w) }
@@ -98,7 +98,7 @@ func (s *Switch) forward() {
 			s.lost.Add(1)
 			continue
 		}
-		delays := (*s.weather.Load())(sender, to)
+		delays := (*s.policy.Load())(sender, to)
 		if len(delays) == 0 {
 			s.lost.Add(1)
 		}

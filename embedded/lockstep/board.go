@@ -106,7 +106,7 @@ func (b *Board) Start(self *raft.Identity, founding *raft.Configuration) error {
 			return err
 		}
 	}
-	if b.failure = b.greet(); b.failure != nil {
+	if b.failure = b.awaitGreeting(); b.failure != nil {
 		return b.failure
 	}
 	b.event(packet.Format)
@@ -138,9 +138,9 @@ func (b *Board) identity(i *raft.Identity) {
 	b.writer.Member(&b.outgoing, i.Self)
 }
 
-// greet waits for the program's greeting and checks that it runs the same
+// awaitGreeting waits for the program's greeting and checks that it runs the same
 // core.
-func (b *Board) greet() error {
+func (b *Board) awaitGreeting() error {
 	if b.power == nil {
 		b.switchOn()
 	}
@@ -215,18 +215,18 @@ func (b *Board) Close() error {
 		if next.err == nil {
 			next.err = next.line.Close()
 		}
-		return errors.Join(next.err, b.replay())
+		return errors.Join(next.err, b.replayOnHost())
 	}
 	if b.line == nil {
-		return b.replay()
+		return b.replayOnHost()
 	}
 	b.event(packet.Save)
-	return errors.Join(b.Wake(), b.line.Close(), b.replay())
+	return errors.Join(b.Wake(), b.line.Close(), b.replayOnHost())
 }
 
-// replay feeds the board's recorded inputs to the core on the host. At the end
+// replayOnHost feeds the board's recorded inputs to the core on the host. At the end
 // of each run both nodes must be in the same state.
-func (b *Board) replay() error {
+func (b *Board) replayOnHost() error {
 	if err := b.journal.Close(); err != nil {
 		return err
 	}

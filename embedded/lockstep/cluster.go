@@ -124,7 +124,7 @@ func (c *Cluster) Send(from int, to raft.ID, frame []byte) {
 func (c *Cluster) Until(end raft.Instant) error {
 	for {
 		next := end
-		if i := c.first(); i >= 0 {
+		if i := c.nextFrame(); i >= 0 {
 			next = min(next, c.network.frames[i].at)
 		}
 		for _, p := range c.servers {
@@ -143,14 +143,14 @@ func (c *Cluster) Until(end raft.Instant) error {
 	}
 }
 
-// first is the frame that arrives next: those for paused servers wait.
-func (c *Cluster) first() int {
+// nextFrame is the frame that arrives next: those for paused servers wait.
+func (c *Cluster) nextFrame() int {
 	return slices.IndexFunc(c.network.frames, func(f frame) bool { return !c.servers[f.to-1].paused })
 }
 
 // deliver hands over a frame that has arrived, and reports whether there was one.
 func (c *Cluster) deliver() (bool, error) {
-	i := c.first()
+	i := c.nextFrame()
 	if i < 0 || c.network.frames[i].at > c.now {
 		return false, nil
 	}
@@ -173,8 +173,8 @@ func (c *Cluster) wake() (bool, error) {
 	return false, nil
 }
 
-// at finds a server that is up, or down.
-func (c *Cluster) at(number int, up bool) (*serverSlot, error) {
+// findServer finds a server that is up, or down.
+func (c *Cluster) findServer(number int, up bool) (*serverSlot, error) {
 	p := c.servers[number-1]
 	if p.up != up {
 		return nil, fmt.Errorf("server %d is up: %v", number, p.up)
@@ -189,7 +189,7 @@ func (c *Cluster) Pass(length contract.Span) error {
 
 // Crash implements [contract.Cluster].
 func (c *Cluster) Crash(number int) error {
-	p, err := c.at(number, true)
+	p, err := c.findServer(number, true)
 	if err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func (c *Cluster) Crash(number int) error {
 
 // Restart implements [contract.Cluster]. A server whose store is empty joins.
 func (c *Cluster) Restart(number int) error {
-	p, err := c.at(number, false)
+	p, err := c.findServer(number, false)
 	if err != nil {
 		return err
 	}
@@ -211,7 +211,7 @@ func (c *Cluster) Restart(number int) error {
 
 // Wipe implements [contract.Cluster].
 func (c *Cluster) Wipe(number int) error {
-	p, err := c.at(number, false)
+	p, err := c.findServer(number, false)
 	if err != nil {
 		return err
 	}
@@ -221,7 +221,7 @@ func (c *Cluster) Wipe(number int) error {
 
 // Pause implements [contract.Cluster].
 func (c *Cluster) Pause(number int) error {
-	p, err := c.at(number, true)
+	p, err := c.findServer(number, true)
 	if err == nil {
 		p.paused = true
 	}
@@ -230,7 +230,7 @@ func (c *Cluster) Pause(number int) error {
 
 // Resume implements [contract.Cluster].
 func (c *Cluster) Resume(number int) error {
-	p, err := c.at(number, true)
+	p, err := c.findServer(number, true)
 	if err == nil {
 		p.paused = false
 	}

@@ -16,12 +16,12 @@ const (
 	millisecond = 1_000_000
 )
 
-// port is a board's ports, by its number. TinyGo describes each type that is put
+// glue implements a board's dependencies, by its number. TinyGo describes each type that is put
 // into an interface, and all types in it, in flash: of *board or *memory.Blocks
 // that would take 10 KB, of a number it takes a few bytes.
-type port uint8
+type glue uint8
 
-// board is one server with its ports, its state machine and its store's memory.
+// board is one server with its dependencies, its state machine and its store's memory.
 type board struct {
 	driver raft.Driver
 	store  memory.Blocks
@@ -71,51 +71,51 @@ var settings = raft.Settings{
 }
 
 // Now implements [raft.Clock].
-func (port) Now() raft.Instant { return now }
+func (glue) Now() raft.Instant { return now }
 
 // Jitter implements [raft.Clock].
-func (p port) Jitter(limit raft.Duration) raft.Duration {
+func (p glue) Jitter(limit raft.Duration) raft.Duration {
 	return raft.Duration(nodes[p].random.next()) % limit
 }
 
 // CountsSuspendedTime implements [raft.Clock].
-func (port) CountsSuspendedTime() bool { return true }
+func (glue) CountsSuspendedTime() bool { return true }
 
 // Stored implements [raft.Storage] by the board's store.
-func (p port) Stored(into *raft.Stored) { nodes[p].store.Stored(into) }
+func (p glue) Stored(into *raft.Stored) { nodes[p].store.Stored(into) }
 
 // Header implements [raft.Storage] by the board's store.
-func (p port) Header(i raft.Index) (raft.Term, raft.EntryKind, uint32, bool) {
+func (p glue) Header(i raft.Index) (raft.Term, raft.EntryKind, uint32, bool) {
 	return nodes[p].store.Header(i)
 }
 
 // Configuration implements [raft.Storage] by the board's store.
-func (p port) Configuration(i raft.Index, into *raft.Configuration) bool {
+func (p glue) Configuration(i raft.Index, into *raft.Configuration) bool {
 	return nodes[p].store.Configuration(i, into)
 }
 
 // Entries implements [raft.Storage] by the board's store.
-func (p port) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
+func (p glue) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
 	return nodes[p].store.Entries(first, last, maxBytes, into)
 }
 
 // Chunk implements [raft.Storage] by the board's store.
-func (p port) Chunk(offset uint64, length uint32) []byte { return nodes[p].store.Chunk(offset, length) }
+func (p glue) Chunk(offset uint64, length uint32) []byte { return nodes[p].store.Chunk(offset, length) }
 
 // Intact implements [raft.Storage] by the board's store.
-func (p port) Intact(s *raft.Snapshot) bool { return nodes[p].store.Intact(s) }
+func (p glue) Intact(s *raft.Snapshot) bool { return nodes[p].store.Intact(s) }
 
 // Room implements [raft.Storage] by the board's store.
-func (p port) Room() raft.Room { return nodes[p].store.Room() }
+func (p glue) Room() raft.Room { return nodes[p].store.Room() }
 
 // Write implements [raft.Storage] by the board's store.
-func (p port) Write(w *raft.Write) { nodes[p].store.Write(w) }
+func (p glue) Write(w *raft.Write) { nodes[p].store.Write(w) }
 
 // Durable implements [raft.Storage] by the board's store.
-func (p port) Durable() (uint64, raft.Code) { return nodes[p].store.Durable() }
+func (p glue) Durable() (uint64, raft.Code) { return nodes[p].store.Durable() }
 
 // Stepped hashes each step's input and effects.
-func (p port) Stepped(at raft.Instant, in *raft.Input, out *raft.Effects) {
+func (p glue) Stepped(at raft.Instant, in *raft.Input, out *raft.Effects) {
 	b := &nodes[p]
 	b.steps.add(uint64(at))
 	b.steps.add(uint64(in.Kind))
@@ -142,7 +142,7 @@ func (d *digest) addMessage(m *raft.Message) {
 
 // Send copies a message into the network; it is lost if the ring is full or one
 // of the two boards is cut off.
-func (p port) Send(m *raft.Message, carried *raft.Payload) {
+func (p glue) Send(m *raft.Message, carried *raft.Payload) {
 	if sent-arrived == packets || nodes[p].cut || nodes[m.To.ID-1].cut {
 		return
 	}
@@ -288,7 +288,7 @@ func propose(count int, seed uint64) {
 // start starts a board from its store.
 func (b *board) start(id raft.ID) {
 	b.applied, b.state = 0, 0
-	p := port(id - 1)
+	p := glue(id - 1)
 	hashRefusal(b.driver.Start(&settings, p, p, p))
 	b.driver.Observe(p)
 	trace.add(uint64(id))

@@ -46,7 +46,7 @@ func machinesTrace() digest {
 		d.add(uint64(m.Sessions()))
 		if r.next()%16 == 0 {
 			now ^= 1
-			move(&d, &r, m, &replicas[now].machine)
+			copyBySnapshot(&d, &r, m, &replicas[now].machine)
 		}
 	}
 	return d
@@ -67,8 +67,8 @@ func putCommand(r *random, index uint64) int {
 	return session.PutCommand(envelope[:], index-r.next()%min(index, 64), r.next()%8, length)
 }
 
-// move saves one machine and loads the other, first from a corrupted copy.
-func move(d *digest, r *random, from, to statemachine.Machine) {
+// copyBySnapshot saves one machine and loads the other, first from a corrupted copy.
+func copyBySnapshot(d *digest, r *random, from, to statemachine.Machine) {
 	n := from.Save(image[:])
 	d.addBytes(image[:n])
 	d.add(uint64(from.SnapshotBytes()))

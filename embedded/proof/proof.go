@@ -5,7 +5,8 @@
 // linked with TinyGo's -gc=none, which fails where anything reachable may
 // allocate. Only reachable code counts, so RunCore must call the whole exported API.
 //
-// Nothing in this package may allocate, the output included.
+// Nothing in this package may allocate, the output included. The proof of Raft's safety is
+// elsewhere: in package spec and tools/prove.
 //
 // The project's own: programs written for 0.6.0 keep working; build nothing new on it.
 package proof
@@ -22,8 +23,8 @@ func RunServer(write func(string)) {
 	report(write, "server", serverTrace())
 	report(write, "machines", machinesTrace())
 	report(write, "flash", flashTrace())
-	report(write, "arithmetic", arithmetic())
-	report(write, "copies", copies())
+	report(write, "arithmetic", arithmeticTrace())
+	report(write, "copies", copyTrace())
 }
 
 // report writes one line of the output. The digits are written one by one as

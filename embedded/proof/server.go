@@ -9,9 +9,9 @@ import (
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// The server's ports are numbers to save flash: see port.
+// The node's dependencies are numbers to save flash: see glue.
 type (
-	serverPort      uint8 // clock, client, processor and task
+	serverGlue      uint8 // clock, client, processor and task
 	serverLink      uint8
 	serverTransport uint8
 	serverMachine   uint8
@@ -34,7 +34,7 @@ type serverState struct {
 	trace    digest
 
 	settings embedded.Settings
-	ports    embedded.Ports
+	deps     embedded.Dependencies
 	memory   embedded.Memory
 	backing  memory.Memory
 	identity raft.Identity
@@ -62,21 +62,21 @@ type serverState struct {
 var server serverState
 
 // Now implements [raft.Clock].
-func (serverPort) Now() raft.Instant { return server.now }
+func (serverGlue) Now() raft.Instant { return server.now }
 
 // Jitter implements [raft.Clock].
-func (serverPort) Jitter(limit raft.Duration) raft.Duration {
+func (serverGlue) Jitter(limit raft.Duration) raft.Duration {
 	return raft.Duration(server.random.next()) % limit
 }
 
 // CountsSuspendedTime implements [raft.Clock].
-func (serverPort) CountsSuspendedTime() bool { return true }
+func (serverGlue) CountsSuspendedTime() bool { return true }
 
 // Store implements [embedded.Variable].
-func (serverPort) Store() *memory.Blocks { return &server.store }
+func (serverGlue) Store() *memory.Blocks { return &server.store }
 
 // Answered implements [embedded.Client].
-func (serverPort) Answered(a *embedded.Answer) {
+func (serverGlue) Answered(a *embedded.Answer) {
 	server.trace.add(uint64(a.Tag))
 	server.trace.add(uint64(a.Outcome))
 	server.trace.add(uint64(len(a.Reason.String())))
@@ -84,16 +84,16 @@ func (serverPort) Answered(a *embedded.Answer) {
 }
 
 // Mask implements [embedded.Processor].
-func (serverPort) Mask() {}
+func (serverGlue) Mask() {}
 
 // Unmask implements [embedded.Processor].
-func (serverPort) Unmask() {}
+func (serverGlue) Unmask() {}
 
 // Wait implements [embedded.Processor].
-func (serverPort) Wait(until raft.Instant) { server.until = until }
+func (serverGlue) Wait(until raft.Instant) { server.until = until }
 
 // Poll implements [embedded.Task].
-func (serverPort) Poll(now raft.Instant) raft.Instant { return server.node.Poll(now) }
+func (serverGlue) Poll(now raft.Instant) raft.Instant { return server.node.Poll(now) }
 
 // Send implements [raft.Transport].
 func (serverTransport) Send(m *raft.Message, payload *raft.Payload) { server.node.Send(m, payload) }
@@ -164,16 +164,16 @@ func (s *serverState) powerOn() {
 		MaxInflightBytes: 2 * message, MaxUncommittedBytes: 2 * message, Reserve: 20, LeaseReads: true, MaxClockErrorPPM: 100,
 	}
 	s.settings.Keep, s.output.Hold = 2, 100*millisecond
-	s.ports = embedded.Ports{
-		Clock: serverPort(0), Store: embedded.StoreIn[serverPort, *memory.Blocks]{}, Link: serverLink(0), Transport: serverTransport(0),
-		Machine: serverMachine(0), Client: serverPort(0),
+	s.deps = embedded.Dependencies{
+		Clock: serverGlue(0), Store: embedded.StoreIn[serverGlue, *memory.Blocks]{}, Link: serverLink(0), Transport: serverTransport(0),
+		Machine: serverMachine(0), Client: serverGlue(0),
 	}
 	s.memory = embedded.Memory{Frame: s.frame[:], State: s.state[:], Requests: s.requests[:], Applied: s.slots[:], Bytes: s.cells[:]}
-	if !s.node.Format(&s.settings, &s.ports, &s.memory) {
+	if !s.node.Init(&s.settings, &s.deps, &s.memory) {
 		s.trace.add(0)
 	}
-	s.executor.Format(serverPort(0))
-	s.executor.Add(serverPort(0))
+	s.executor.Init(serverGlue(0))
+	s.executor.Add(serverGlue(0))
 	s.trace.add(uint64(s.node.Start().Code))
 }
 
@@ -195,7 +195,7 @@ func (s *serverState) serve(round uint32) {
 	s.node.Read(round, raft.ReadMode(r>>48%3), into[:bank.PutGet(into, name)])
 	s.node.Read(round, raft.Stale, into[:bank.PutGetRelays(into)])
 	s.pass()
-	if s.output.May(&s.node) {
+	if s.output.MayDrive(&s.node) {
 		s.trace.add(uint64(round))
 	}
 	s.hashState()

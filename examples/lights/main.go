@@ -14,7 +14,7 @@ import (
 
 var (
 	presses [1]byte // the replicated state: the lights are on after an odd number
-	machine = application.Bytes{State: presses[:], Update: update}
+	machine = application.BytesMachine{State: presses[:], Update: update}
 	program = application.Program{Machine: &machine, Task: task}
 
 	command       [1]byte // the number of this board's last press

@@ -15,7 +15,7 @@ import (
 
 var (
 	hot     [3]byte // the replicated state: 1 or 0 for each of the members 1 to 3
-	machine = application.Bytes{State: hot[:], Update: update}
+	machine = application.BytesMachine{State: hot[:], Update: update}
 	program = application.Program{Machine: &machine, Task: task, Relays: fan}
 
 	command   [2]byte // this board's place in hot, and its vote

@@ -110,8 +110,8 @@ func (d *Device) Faults() []string { return d.faults }
 // Erases is how many times a sector was erased.
 func (d *Device) Erases(sector int64) uint32 { return d.erases[sector] }
 
-// Rot flips bits.
-func (d *Device) Rot(offset int64, bits byte) { d.cells[offset] ^= bits }
+// FlipBits flips bits.
+func (d *Device) FlipBits(offset int64, bits byte) { d.cells[offset] ^= bits }
 
 // Stick creates stuck bits at an offset: no erase sets those in zero, and no programming clears
 // those in unchanged.

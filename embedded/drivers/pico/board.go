@@ -34,7 +34,7 @@ func Board() *application.Board {
 	return assemble(application.FlashLog(flash{}))
 }
 
-// BoardIn is [Board] with a log of other sizes: see [application.FlashLogIn]. The log has
+// BoardWithLogSizes is [Board] with a log of other sizes: see [application.FlashLogWithSizes]. The log has
 // sixteen sectors of 4 KiB at most. Sizes that do not fit are refused on the console.
 //
 //	const size = 4096 // of Program.Snapshot, too
@@ -46,10 +46,10 @@ func Board() *application.Board {
 //
 // A larger snapshot takes longer to write, so the timeouts grow with it. All boards of a
 // cluster need the same sizes.
-func BoardIn(m *nor.Memory) *application.Board {
+func BoardWithLogSizes(m *nor.Memory) *application.Board {
 	const snapshotBytesInSector = 11 * 256 // pieces with their headers, beside the log's own records
 	startChip()
-	b := assemble(application.FlashLogIn(flash{}, m))
+	b := assemble(application.FlashLogWithSizes(flash{}, m))
 	rest := raft.Duration(max(m.SnapshotBytes, 1) - 1)
 	setTiming(eraseMax*(1+rest/snapshotBytesInSector), programMax*(1+rest/application.StateBytes))
 	return b
@@ -70,8 +70,8 @@ func startChip() {
 
 func assemble(log embedded.Store, refusal nor.Refusal) *application.Board {
 	if refusal.Reason != nor.Opened {
-		say(refusal.Reason.String())
-		say("\n")
+		printLine(refusal.Reason.String())
+		printLine("\n")
 	}
 	board.Processor, board.Serial, board.Network, board.Relays = processor{}, console{}, network{}, relays{}
 	board.Log, board.Seed, board.Figure = log, seed(), metric
@@ -80,7 +80,7 @@ func assemble(log embedded.Store, refusal nor.Refusal) *application.Board {
 		if number := clusterNumber(); number != 0 {
 			board.Identity.Cluster, board.Identity.Self, board.Founders = uint64(number), founders[id-1], founders[:]
 		} else {
-			say("built without a valid cluster number\n")
+			printLine("built without a valid cluster number\n")
 		}
 	}
 	return &board
@@ -108,7 +108,7 @@ func clusterNumber() (number uint32) {
 	return number
 }
 
-func say(text string) { console{}.Write(unsafe.Slice(unsafe.StringData(text), len(text))) }
+func printLine(text string) { console{}.Write(unsafe.Slice(unsafe.StringData(text), len(text))) }
 
 // metric returns the board's metrics for the shell's stats command.
 func metric(number int) (name string, value uint64) {

@@ -52,7 +52,7 @@ const (
 func (e FlashError) Error() string {
 	switch e {
 	case OutOfRange:
-		return "the flash has no such place"
+		return "flash address out of range"
 	case NotThere:
 		return "the flash does not answer, or is another one"
 	case Failed:

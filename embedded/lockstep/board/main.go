@@ -93,7 +93,7 @@ func handle(event packet.Event) {
 	case packet.Wake: // every batch ends with a poll
 	case packet.Save:
 		if core != nil {
-			recorder.Continue(core, port{})
+			recorder.Continue(core, glue{})
 		}
 		effect(packet.Misfits)
 		writer.Number(uart{}, uint64(node.Counts().Unsent+node.Counts().Damaged))
@@ -133,7 +133,7 @@ func request(event packet.Event, tag uint32) {
 }
 
 // Answered implements [embedded.Client].
-func (port) Answered(a *embedded.Answer) {
+func (glue) Answered(a *embedded.Answer) {
 	effect(packet.Answer)
 	writer.Number(uart{}, uint64(a.Tag))
 	writer.Number(uart{}, uint64(a.Outcome))

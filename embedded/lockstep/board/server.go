@@ -46,10 +46,10 @@ var (
 	requestSlots     [requests]embedded.RequestSlot
 	appliedSlots     [1]embedded.AppliedSlot // applied entries are reported at once
 
-	ports  embedded.Ports
-	parts  embedded.Memory
-	table  session.Memory
-	stored raft.Stored
+	deps    embedded.Dependencies
+	buffers embedded.Memory
+	table   session.Memory
+	stored  raft.Stored
 
 	identity              raft.Identity
 	configuration         raft.Configuration
@@ -68,21 +68,21 @@ func format() {
 	openLog()
 	table.Slots, table.Responses = sessionSlots[:], sessionResponses[:]
 	sessioned.Format(&table, &registers)
-	ports.Clock, ports.Store, ports.Link, ports.Transport = port{}, logPort{}, link{}, port{}
-	ports.Machine, ports.Client, ports.Observer = port{}, port{}, port{}
-	parts.Frame, parts.State, parts.Requests, parts.Applied = frame[:], state[:], requestSlots[:], appliedSlots[:]
-	node.Format(&settings, &ports, &parts)
+	deps.Clock, deps.Store, deps.Link, deps.Transport = glue{}, logGlue{}, link{}, glue{}
+	deps.Machine, deps.Client, deps.Observer = glue{}, glue{}, glue{}
+	buffers.Frame, buffers.State, buffers.Requests, buffers.Applied = frame[:], state[:], requestSlots[:], appliedSlots[:]
+	node.Init(&settings, &deps, &buffers)
 }
 
-// port implements the server's ports. It is empty because TinyGo stores a
+// glue implements the node's dependencies. It is empty because TinyGo stores a
 // description of every type used in an interface in flash.
-type port struct{}
+type glue struct{}
 
 // Now implements [raft.Clock].
-func (port) Now() raft.Instant { return now }
+func (glue) Now() raft.Instant { return now }
 
 // Jitter implements [raft.Clock], by SplitMix64.
-func (port) Jitter(limit raft.Duration) raft.Duration {
+func (glue) Jitter(limit raft.Duration) raft.Duration {
 	random += 0x9e3779b97f4a7c15
 	x := random
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -91,10 +91,10 @@ func (port) Jitter(limit raft.Duration) raft.Duration {
 }
 
 // CountsSuspendedTime implements [raft.Clock]: the host's time does.
-func (port) CountsSuspendedTime() bool { return true }
+func (glue) CountsSuspendedTime() bool { return true }
 
 // Send implements [raft.Transport].
-func (port) Send(m *raft.Message, payload *raft.Payload) { node.Send(m, payload) }
+func (glue) Send(m *raft.Message, payload *raft.Payload) { node.Send(m, payload) }
 
 // link is the serial line.
 type link struct{}
@@ -107,24 +107,24 @@ func (link) Send(to raft.ID, frame []byte) {
 }
 
 // Started implements [embedded.Observer].
-func (port) Started(n *raft.Node) {
+func (glue) Started(n *raft.Node) {
 	core = n
-	recorder.Started(n, port{})
+	recorder.Started(n, glue{})
 	if measures {
 		twin = *n
 	}
 }
 
 // Stepped implements [embedded.Observer].
-func (port) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
-	recorder.Stepped(now, in, out, port{})
+func (glue) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
+	recorder.Stepped(now, in, out, glue{})
 	if measures {
 		measure(now, in)
 	}
 }
 
 // Record implements [record.Sink].
-func (port) Record(kind record.Kind, piece []byte) {
+func (glue) Record(kind record.Kind, piece []byte) {
 	effect(packet.Recorded)
 	writer.Number(uart{}, uint64(kind))
 	writer.Bytes(uart{}, piece)
@@ -132,7 +132,7 @@ func (port) Record(kind record.Kind, piece []byte) {
 
 // Apply implements [statemachine.Machine] with the registers inside the
 // session table, and reports the entry to the host.
-func (port) Apply(i raft.Index, command []byte) []byte {
+func (glue) Apply(i raft.Index, command []byte) []byte {
 	response := sessioned.Apply(i, command)
 	effect(packet.Applied)
 	writer.Number(uart{}, uint64(i))
@@ -142,17 +142,17 @@ func (port) Apply(i raft.Index, command []byte) []byte {
 }
 
 // Query implements [statemachine.Machine].
-func (port) Query(question []byte) []byte { return sessioned.Query(question) }
+func (glue) Query(question []byte) []byte { return sessioned.Query(question) }
 
 // SnapshotBytes implements [statemachine.Machine].
-func (port) SnapshotBytes() int { return sessioned.SnapshotBytes() }
+func (glue) SnapshotBytes() int { return sessioned.SnapshotBytes() }
 
 // Save implements [statemachine.Machine].
-func (port) Save(into []byte) int { return sessioned.Save(into) }
+func (glue) Save(into []byte) int { return sessioned.Save(into) }
 
 // Load implements [statemachine.Machine], and reports the snapshot's index to
 // the host.
-func (port) Load(from []byte) statemachine.Damage {
+func (glue) Load(from []byte) statemachine.Damage {
 	log.Stored(&stored)
 	effect(packet.Loaded)
 	writer.Number(uart{}, uint64(stored.Snapshot.Index))

@@ -24,7 +24,7 @@ type variable struct{}
 // Store implements [embedded.Variable].
 func (variable) Store() *nor.Log { return &log }
 
-type logPort = embedded.StoreIn[variable, *nor.Log]
+type logGlue = embedded.StoreIn[variable, *nor.Log]
 
 const (
 	flashSectors = 8 // of 64 KiB

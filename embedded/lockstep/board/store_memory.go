@@ -26,7 +26,7 @@ type variable struct{}
 // Store implements [embedded.Variable].
 func (variable) Store() *memory.Blocks { return &log }
 
-type logPort = embedded.StoreIn[variable, *memory.Blocks]
+type logGlue = embedded.StoreIn[variable, *memory.Blocks]
 
 // openLog makes an empty log.
 func openLog() {

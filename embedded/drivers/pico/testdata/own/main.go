@@ -19,13 +19,13 @@ var (
 		Sectors: make([]nor.Sector, 16), Entries: make([]nor.Address, 128), Bytes: 4096, Configurations: 4,
 		SnapshotBytes: size, Pieces: [2][]nor.Address{make([]nor.Address, size/256), make([]nor.Address, size/256)},
 	}
-	machine = counter{application.Bytes{State: make([]byte, size-statemachine.FrameBytes)}}
+	machine = counter{application.BytesMachine{State: make([]byte, size-statemachine.FrameBytes)}}
 	program = application.Program{Machine: &machine, Snapshot: make([]byte, size), Relays: func() uint16 { return 1 }}
 )
 
-func main() { application.RunProgram(pico.BoardIn(&sizes), &program) }
+func main() { application.RunProgram(pico.BoardWithLogSizes(&sizes), &program) }
 
-type counter struct{ application.Bytes }
+type counter struct{ application.BytesMachine }
 
 func (c *counter) Apply(raft.Index, []byte) []byte {
 	count := c.State[len(c.State)-2:]

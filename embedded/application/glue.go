@@ -5,16 +5,16 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// port implements the interfaces that the node and the shell call.
-type port struct{}
+// glue implements the interfaces that the node and the shell call.
+type glue struct{}
 
 // Now implements [raft.Clock].
-func (port) Now() raft.Instant { return board.Processor.Now() }
+func (glue) Now() raft.Instant { return board.Processor.Now() }
 
 // Jitter implements [raft.Clock] with xorshift. The seed mixes Board.Seed, the
 // identity and the time, because boards that power up together may have the
 // same Seed.
-func (port) Jitter(limit raft.Duration) raft.Duration {
+func (glue) Jitter(limit raft.Duration) raft.Duration {
 	if random == 0 {
 		node.Status(&status)
 		self := status.Identity.Self
@@ -27,10 +27,10 @@ func (port) Jitter(limit raft.Duration) raft.Duration {
 }
 
 // CountsSuspendedTime implements [raft.Clock]: see [Processor].
-func (port) CountsSuspendedTime() bool { return true }
+func (glue) CountsSuspendedTime() bool { return true }
 
 // Send implements [raft.Transport].
-func (port) Send(m *raft.Message, payload *raft.Payload) { node.Send(m, payload) }
+func (glue) Send(m *raft.Message, payload *raft.Payload) { node.Send(m, payload) }
 
 // link is the network.
 type link struct{}
@@ -39,21 +39,21 @@ type link struct{}
 func (link) Send(to raft.ID, frame []byte) { board.Network.Send(uint32(to), frame) }
 
 // Answered implements [embedded.Client].
-func (port) Answered(a *embedded.Answer) { shell.Answered(a) }
+func (glue) Answered(a *embedded.Answer) { shell.Answered(a) }
 
-// Help implements [embedded.Vocabulary].
-func (port) Help() string { return program.Help }
+// Help implements [embedded.ShellExtension].
+func (glue) Help() string { return program.Help }
 
-// Parse implements [embedded.Vocabulary].
-func (port) Parse(line, into []byte) (length int, question bool) {
+// Parse implements [embedded.ShellExtension].
+func (glue) Parse(line, into []byte) (length int, question bool) {
 	if program.Parse == nil {
 		return 0, false
 	}
 	return program.Parse(line, into)
 }
 
-// Print implements [embedded.Vocabulary].
-func (port) Print(to embedded.Console, command []byte) {
+// Print implements [embedded.ShellExtension].
+func (glue) Print(to embedded.Console, command []byte) {
 	if program.Print != nil {
 		program.Print(to, command)
 		return
@@ -66,13 +66,13 @@ func (port) Print(to embedded.Console, command []byte) {
 
 var digits [2]byte // a local would escape
 
-// PrintResponse implements [embedded.Vocabulary].
-func (port) PrintResponse(to embedded.Console, response []byte) bool {
+// PrintResponse implements [embedded.ShellExtension].
+func (glue) PrintResponse(to embedded.Console, response []byte) bool {
 	return program.PrintResponse != nil && program.PrintResponse(to, response)
 }
 
-// Figure implements [embedded.Vocabulary].
-func (port) Figure(number int) (name string, value uint64) {
+// Figure implements [embedded.ShellExtension].
+func (glue) Figure(number int) (name string, value uint64) {
 	switch {
 	case number == 0:
 		return "relays", uint64(board.Relays.Driven())

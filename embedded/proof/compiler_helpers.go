@@ -4,8 +4,8 @@ package proof
 // arithmetic. These functions compare it with the host's instructions: any
 // difference changes the hash.
 
-// arithmetic divides and shifts 64-bit numbers of all lengths.
-func arithmetic() digest {
+// arithmeticTrace divides and shifts 64-bit numbers of all lengths.
+func arithmeticTrace() digest {
 	d, r := newDigest, random(1)
 	for range 2000 {
 		// Cut to a random number of bits, or nearly all operands would be 64
@@ -43,9 +43,9 @@ func arithmetic() digest {
 // not fit TinyGo's limit for the stack (256 bytes) and go to the heap.
 var arena, spare [512]byte
 
-// copies copies within and between arrays, at all alignments and overlaps, and
+// copyTrace copies within and between arrays, at all alignments and overlaps, and
 // clears pieces.
-func copies() digest {
+func copyTrace() digest {
 	d, r := newDigest, random(2)
 	for i := range arena {
 		arena[i] = byte(r.next())

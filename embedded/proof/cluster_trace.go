@@ -35,8 +35,8 @@ func bootstrap() {
 		b.backing.Snapshots[0], b.backing.Snapshots[1] = b.snapshots[0][:], b.snapshots[1][:]
 		b.store.Format(&b.backing)
 		identity := raft.Identity{Cluster: 7, Self: initial.Members[i]}
-		hashRefusal(b.driver.Bootstrap(port(i), &identity, &initial))
-		hashRefusal(b.driver.Join(port(i), &identity)) // refused: the store has an identity
+		hashRefusal(b.driver.Bootstrap(glue(i), &identity, &initial))
+		hashRefusal(b.driver.Join(glue(i), &identity)) // refused: the store has an identity
 		b.start(raft.ID(i + 1))
 	}
 }
