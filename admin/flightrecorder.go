@@ -76,7 +76,7 @@ func (a *Admin) recording(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	lines := trace.NewLines(w, trace.Heading{Core: raft.Fingerprint, Tool: a.config.Version, Title: "The latest steps"})
 	for _, e := range newest.events() {
-		lines.Tell(e)
+		lines.WriteEvent(e)
 	}
 	_ = lines.Close() // it fails only if the client is gone
 }
@@ -93,7 +93,7 @@ func (t *traceTail) add(e *trace.Event) {
 	if e.Kind == trace.Crash {
 		return // only the journal ends there, not the server
 	}
-	t.describer.Tell(e)
+	t.describer.Describe(e)
 	if t.kept = append(t.kept, e); len(t.kept) == 2*t.limit {
 		t.forget(t.limit)
 	}

@@ -7,9 +7,9 @@ var agreement = []Scenario{
 	{Group: "agreement", Name: "acknowledges nothing without a majority", Setup: five, script: (*scenarioRun).commitNothing},
 	{Group: "agreement", Name: "answers clients that all write at once", Setup: three, script: (*scenarioRun).manyClients},
 	{Group: "agreement", Name: "a follower takes no proposals", Setup: three, script: (*scenarioRun).proposeToFollower},
-	{Group: "agreement", Name: "what only a cut-off leader had gives way", Setup: three, script: (*scenarioRun).rejoin},
-	{Group: "agreement", Name: "backs up over long logs that differ", Setup: five, script: (*scenarioRun).backUp},
-	{Group: "agreement", Name: "what a deposed leader left behind counts for nothing", Setup: five, script: (*scenarioRun).matchOnly},
+	{Group: "agreement", Name: "what only a cut-off leader had gives way", Setup: three, script: (*scenarioRun).overwriteIsolatedLeader},
+	{Group: "agreement", Name: "backs up over long logs that differ", Setup: five, script: (*scenarioRun).backUpOverLongLogs},
+	{Group: "agreement", Name: "what a deposed leader left behind counts for nothing", Setup: five, script: (*scenarioRun).ignoreDeposedLeadersEntries},
 	{Group: "agreement", Name: "commits although messages are lost, doubled and late", Setup: five, Needs: []Capability{Disturbances}, script: (*scenarioRun).commitUnderLoss},
 	{Group: "agreement", Name: "late and doubled messages undo nothing", Setup: three, Needs: []Capability{Disturbances}, script: (*scenarioRun).lateMessages},
 	{Group: "agreement", Name: "Figure 8: an entry of an earlier term is not committed by counting", Setup: five, Needs: []Capability{OneWayCuts, Disturbances}, script: (*scenarioRun).figure8},
@@ -47,7 +47,7 @@ func (s *scenarioRun) commitNothing() {
 	s.isolate(s.pick(3, s.others(leader))...)
 	o := c.newCommand(write, 1, 2, 0)
 	o.send(leader)
-	s.never("a minority acknowledges", 8*ElectionTimeout, func() bool { return o.poll().Outcome == Done })
+	s.expectNever("a minority acknowledges", 8*ElectionTimeout, func() bool { return o.poll().Outcome == Done })
 	s.heal()
 	o.finish()
 	c.expect(1, 2)
@@ -83,7 +83,7 @@ func (s *scenarioRun) proposeToFollower() {
 	c.expect(1, 0)
 }
 
-func (s *scenarioRun) rejoin() {
+func (s *scenarioRun) overwriteIsolatedLeader() {
 	c, other := s.client(), s.client()
 	first := s.awaitLeader()
 	c.write(1, 1)
@@ -111,9 +111,9 @@ func (s *scenarioRun) rejoin() {
 	c.expect(1, 3)
 }
 
-// backUp gives two leaders in a row long uncommitted logs, like the fast back-up test of MIT's
+// backUpOverLongLogs gives two leaders in a row long uncommitted logs, like the fast back-up test of MIT's
 // labs.
-func (s *scenarioRun) backUp() {
+func (s *scenarioRun) backUpOverLongLogs() {
 	const many = 40
 	c, flooder := s.client(), s.client()
 	c.write(1, 1)
@@ -147,9 +147,9 @@ func (c *client) flood(leader, count int) {
 	}
 }
 
-// matchOnly gives a follower more entries than the next leader has, all from an earlier leader.
+// ignoreDeposedLeadersEntries gives a follower more entries than the next leader has, all from an earlier leader.
 // They must not count as replicas of the new leader's entries.
-func (s *scenarioRun) matchOnly() {
+func (s *scenarioRun) ignoreDeposedLeadersEntries() {
 	c, flooder := s.client(), s.client()
 	for round := range uint64(4) {
 		first := s.awaitLeader()
@@ -166,7 +166,7 @@ func (s *scenarioRun) matchOnly() {
 		s.partition([]int{second, with})
 		o := c.newCommand(add, 1, 1, 0)
 		o.send(second)
-		s.never("two of five commit", 3*ElectionTimeout, func() bool { return o.poll().Outcome == Done })
+		s.expectNever("two of five commit", 3*ElectionTimeout, func() bool { return o.poll().Outcome == Done })
 		s.heal()
 		s.restart(first)
 		o.finish()

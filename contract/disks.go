@@ -2,7 +2,7 @@ package contract
 
 // disks are about what is written and not yet durable (§3.8, §10.2.1).
 var disks = []Scenario{
-	{Group: "disks", Name: "three of five disks lose their unsynced tail", Setup: five, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).loseTails},
+	{Group: "disks", Name: "three of five disks lose their unsynced tail", Setup: five, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).loseUnsyncedEntries},
 	{Group: "disks", Name: "acknowledges nothing that is not durable on a majority", Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).acknowledgeDurable},
 	{Group: "disks", Name: "a vote counts only when it is durable", Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).voteDurable},
 	{Group: "disks", Name: "a leader whose disk hangs is replaced", Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).hungLeader},
@@ -10,9 +10,9 @@ var disks = []Scenario{
 	{Group: "disks", Name: "crashes between write and sync lose nothing acknowledged", Setup: three, Needs: []Capability{UnsyncedData}, script: (*scenarioRun).crashBeforeSync},
 }
 
-// loseTails crashes the leader and two followers with entries that are written but not yet
+// loseUnsyncedEntries crashes the leader and two followers with entries that are written but not yet
 // durable, and so not acknowledged.
-func (s *scenarioRun) loseTails() {
+func (s *scenarioRun) loseUnsyncedEntries() {
 	c, flooder := s.client(), s.client()
 	for round := range uint64(4) {
 		c.add(1, 1)
@@ -21,7 +21,7 @@ func (s *scenarioRun) loseTails() {
 		s.holdDisk(losers...)
 		o := flooder.newCommand(add, 2, 1, 0)
 		o.send(leader)
-		s.never("two of five disks suffice", ElectionTimeout/2, func() bool { return o.poll().Outcome == Done })
+		s.expectNever("two of five disks suffice", ElectionTimeout/2, func() bool { return o.poll().Outcome == Done })
 		s.crash(losers...)
 		s.advanceTime(ElectionTimeout / 2)
 		s.restart(losers...)
@@ -36,7 +36,7 @@ func (s *scenarioRun) acknowledgeDurable() {
 	s.holdDisk(s.others(leader)...)
 	o := c.newCommand(write, 1, 1, 0)
 	o.send(leader)
-	s.never("one disk of three suffices", 2*ElectionTimeout, func() bool { return o.poll().Outcome == Done })
+	s.expectNever("one disk of three suffices", 2*ElectionTimeout, func() bool { return o.poll().Outcome == Done })
 	s.releaseDisk(s.others(leader)...)
 	o.finish()
 	c.expect(1, 1)
@@ -53,7 +53,7 @@ func (s *scenarioRun) voteDurable() {
 		voter := s.pick(1, s.others(leader))[0]
 		s.holdDisk(voter)
 		s.crash(leader)
-		s.never("a vote counts that is not durable", 4*ElectionTimeout, func() bool { return s.leader(s.others(leader)...) != 0 })
+		s.expectNever("a vote counts that is not durable", 4*ElectionTimeout, func() bool { return s.leader(s.others(leader)...) != 0 })
 		s.releaseDisk(voter)
 		s.awaitLeader(s.others(leader)...)
 		s.restart(leader)

@@ -17,10 +17,10 @@ var elections = []Scenario{
 	{Group: "elections", Name: "elects nobody when split in equal halves", Setup: Setup{Servers: 4, Founders: 4}, script: (*scenarioRun).splitEvenly},
 	{Group: "elections", Name: "always has a leader while any three of seven are away", Setup: Setup{Servers: 7, Founders: 7}, script: (*scenarioRun).electManyTimes},
 	{Group: "elections", Name: "a server that comes back deposes nobody", Setup: three, script: (*scenarioRun).rejoinWithoutDisruption},
-	{Group: "elections", Name: "a server that does not hear the leader deposes nobody", Setup: three, Needs: []Capability{OneWayCuts}, script: (*scenarioRun).deafFollower},
-	{Group: "elections", Name: "a leader whom nobody answers steps down", Setup: three, Needs: []Capability{OneWayCuts}, script: (*scenarioRun).deafLeader},
+	{Group: "elections", Name: "a server that does not hear the leader deposes nobody", Setup: three, Needs: []Capability{OneWayCuts}, script: (*scenarioRun).followerMissesLeader},
+	{Group: "elections", Name: "a leader whom nobody answers steps down", Setup: three, Needs: []Capability{OneWayCuts}, script: (*scenarioRun).leaderReceivesNothing},
 	{Group: "elections", Name: "a paused leader is replaced and comes back as a follower", Setup: three, Needs: []Capability{Pauses}, script: (*scenarioRun).pausedLeader},
-	{Group: "elections", Name: "only a server with all that is committed is elected", Setup: five, script: (*scenarioRun).electComplete},
+	{Group: "elections", Name: "only a server with all that is committed is elected", Setup: five, script: (*scenarioRun).electOnlyUpToDate},
 }
 
 func (s *scenarioRun) electOneLeader() {
@@ -32,7 +32,7 @@ func (s *scenarioRun) electOneLeader() {
 func (s *scenarioRun) keepLeader() {
 	leader := s.awaitLeader()
 	term := s.term(s.all()...)
-	s.never("another leads or a term grows", 20*ElectionTimeout, func() bool {
+	s.expectNever("another leads or a term grows", 20*ElectionTimeout, func() bool {
 		return s.leader(s.all()...) != leader || s.term(s.all()...) != term
 	})
 }
@@ -70,7 +70,7 @@ func (s *scenarioRun) noLeaderWithoutMajority() {
 	leader := s.awaitLeader()
 	s.crash(s.others(leader)...)
 	s.await("the leader steps down", 10*ElectionTimeout, func() bool { return s.leader(s.all()...) == 0 })
-	s.never("one of three leads", 10*ElectionTimeout, func() bool { return s.leader(s.all()...) != 0 })
+	s.expectNever("one of three leads", 10*ElectionTimeout, func() bool { return s.leader(s.all()...) != 0 })
 	s.restart(s.others(leader)[0])
 	s.awaitLeader(leader, s.others(leader)[0])
 }
@@ -79,7 +79,7 @@ func (s *scenarioRun) splitEvenly() {
 	s.awaitLeader()
 	s.partition([]int{1, 2}, []int{3, 4})
 	s.await("the leader steps down", 10*ElectionTimeout, func() bool { return s.leader(s.all()...) == 0 })
-	s.never("two of four elect one", 10*ElectionTimeout, func() bool { return s.leader(s.all()...) != 0 })
+	s.expectNever("two of four elect one", 10*ElectionTimeout, func() bool { return s.leader(s.all()...) != 0 })
 	s.partition([]int{1, 2, 3})
 	s.awaitLeader(1, 2, 3)
 }
@@ -101,24 +101,24 @@ func (s *scenarioRun) rejoinWithoutDisruption() {
 	s.isolate(away)
 	s.advanceTime(8 * ElectionTimeout)
 	s.heal()
-	s.never("the leader is deposed or a term grows", 8*ElectionTimeout, func() bool {
+	s.expectNever("the leader is deposed or a term grows", 8*ElectionTimeout, func() bool {
 		return s.leader(s.all()...) != leader || s.term(s.all()...) != term
 	})
 }
 
-func (s *scenarioRun) deafFollower() {
+func (s *scenarioRun) followerMissesLeader() {
 	leader := s.awaitLeader()
 	s.client().write(1, 1)
 	s.awaitApplied(s.all()...)
 	s.advanceTime(2 * ElectionTimeout)
 	term := s.term(s.all()...)
 	s.cutOneWay(leader, s.others(leader)[0])
-	s.never("the leader is deposed or a term grows", 12*ElectionTimeout, func() bool {
+	s.expectNever("the leader is deposed or a term grows", 12*ElectionTimeout, func() bool {
 		return s.leader(s.all()...) != leader || s.term(s.all()...) != term
 	})
 }
 
-func (s *scenarioRun) deafLeader() {
+func (s *scenarioRun) leaderReceivesNothing() {
 	leader := s.awaitLeader()
 	for _, follower := range s.others(leader) {
 		s.cutOneWay(follower, leader)
@@ -145,9 +145,9 @@ func (s *scenarioRun) pausedLeader() {
 	c.expect(1, 2)
 }
 
-// electComplete repeatedly leaves three of five servers running. Those that lack committed
+// electOnlyUpToDate repeatedly leaves three of five servers running. Those that lack committed
 // entries must not be elected.
-func (s *scenarioRun) electComplete() {
+func (s *scenarioRun) electOnlyUpToDate() {
 	c := s.client()
 	for round := range 6 {
 		leader := s.awaitLeader()
@@ -157,7 +157,7 @@ func (s *scenarioRun) electComplete() {
 		s.crash(leader, s.others(append(lagging, leader)...)[0])
 		s.heal()
 		own := s.applied.highest + 1 // a new leader's own first entry comes after
-		s.never("a server leads that lacks what is committed", 6*ElectionTimeout, func() bool {
+		s.expectNever("a server leads that lacks what is committed", 6*ElectionTimeout, func() bool {
 			return s.leader(lagging...) != 0 && !s.logReaches(s.leader(lagging...), own)
 		})
 		s.restart(s.down()...)

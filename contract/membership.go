@@ -12,16 +12,16 @@ var membership = []Scenario{
 	{Group: "membership", Name: "a server that was not added takes no part", Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership}, script: (*scenarioRun).nonMember},
 	{Group: "membership", Name: "who has not caught up can't become a voter", Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership, GuardedPromotion}, script: (*scenarioRun).promoteEarly},
 	{Group: "membership", Name: "a removed leader hands over", Setup: five, Needs: []Capability{Membership}, script: (*scenarioRun).removeLeader},
-	{Group: "membership", Name: "a removed server that does not know it disturbs nobody", Setup: Setup{Servers: 4, Founders: 4}, Needs: []Capability{Membership}, script: (*scenarioRun).removeUnknowing},
+	{Group: "membership", Name: "a removed server that does not know it disturbs nobody", Setup: Setup{Servers: 4, Founders: 4}, Needs: []Capability{Membership}, script: (*scenarioRun).removeIsolatedServer},
 	{Group: "membership", Name: "replaces all servers while clients write", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).replaceAll},
-	{Group: "membership", Name: "a change needs a majority of the old members", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).needOld},
-	{Group: "membership", Name: "a change needs a majority of the new members", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).needNew},
-	{Group: "membership", Name: "a joint majority of old members elects nobody alone", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).electJointly},
+	{Group: "membership", Name: "a change needs a majority of the old members", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).changeNeedsOldMajority},
+	{Group: "membership", Name: "a change needs a majority of the new members", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).changeNeedsNewMajority},
+	{Group: "membership", Name: "a joint majority of old members elects nobody alone", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).electInJointConfiguration},
 	{Group: "membership", Name: "one change at a time", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).changeTwice},
 	{Group: "membership", Name: "a change that its leader does not live to see ends one way or the other", Setup: threeAndSpares, Needs: []Capability{Membership}, script: (*scenarioRun).crashInChange},
 	{Group: "membership", Name: "shrinks to one server and grows again", Setup: three, Needs: []Capability{Membership}, script: (*scenarioRun).shrink},
 	{Group: "membership", Name: "a new server catches up by snapshot", Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership, Snapshots}, script: (*scenarioRun).addBySnapshot},
-	{Group: "membership", Name: "the members survive crashes and snapshots", Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership, Snapshots}, script: (*scenarioRun).crashChanged},
+	{Group: "membership", Name: "the members survive crashes and snapshots", Setup: Setup{Servers: 4, Founders: 3}, Needs: []Capability{Membership, Snapshots}, script: (*scenarioRun).crashAfterChange},
 	{Group: "membership", Name: "a wiped server cannot vote", Setup: three, Needs: []Capability{Wipes}, script: (*scenarioRun).wipedCannotVote},
 	{Group: "membership", Name: "a wiped server acknowledges nothing", Setup: three, Needs: []Capability{Wipes}, script: (*scenarioRun).wipedCannotAcknowledge},
 	{Group: "membership", Name: "a wiped server is admitted again", Setup: three, Needs: []Capability{Wipes, Membership}, script: (*scenarioRun).admitAgain},
@@ -50,12 +50,12 @@ func (s *scenarioRun) learnersDoNotCount() {
 	s.partition([]int{leader, 4, 5, 6})
 	o := c.newCommand(add, 1, 1, 0)
 	o.send(leader)
-	s.never("the learners' copies count", 6*ElectionTimeout, func() bool { return o.poll().Outcome == Done })
+	s.expectNever("the learners' copies count", 6*ElectionTimeout, func() bool { return o.poll().Outcome == Done })
 	s.crash(1, 2, 3)
 	s.heal()
-	s.never("a learner leads", 6*ElectionTimeout, func() bool { return s.leader(4, 5, 6) != 0 })
+	s.expectNever("a learner leads", 6*ElectionTimeout, func() bool { return s.leader(4, 5, 6) != 0 })
 	s.restart(1)
-	s.never("learners vote", 6*ElectionTimeout, func() bool { return s.leader(1, 4, 5, 6) != 0 })
+	s.expectNever("learners vote", 6*ElectionTimeout, func() bool { return s.leader(1, 4, 5, 6) != 0 })
 	s.restart(2, 3)
 	o.finish()
 	c.expect(1, 2)
@@ -63,14 +63,14 @@ func (s *scenarioRun) learnersDoNotCount() {
 
 func (s *scenarioRun) nonMember() {
 	s.client().write(1, 1)
-	s.never("a server leads that was not added, or has applied something", 8*ElectionTimeout, func() bool {
+	s.expectNever("a server leads that was not added, or has applied something", 8*ElectionTimeout, func() bool {
 		status, ok := s.status(4)
 		return ok && (status.Role != Follower || status.Applied > 0)
 	})
 	leader := s.awaitLeader(1, 2, 3)
 	term := s.term(1, 2, 3)
 	s.crash(s.others(leader, 4)...)
-	s.never("a server that was not added elects a leader", 10*ElectionTimeout, func() bool {
+	s.expectNever("a server that was not added elects a leader", 10*ElectionTimeout, func() bool {
 		return s.leader(leader, 4) != 0 && s.term(leader, 4) > term
 	})
 }
@@ -105,7 +105,7 @@ func (s *scenarioRun) removeLeader() {
 	c.expect(1, 2)
 }
 
-func (s *scenarioRun) removeUnknowing() {
+func (s *scenarioRun) removeIsolatedServer() {
 	s.client().write(1, 1)
 	leader := s.awaitLeader()
 	removed := s.others(leader)[0]
@@ -113,7 +113,7 @@ func (s *scenarioRun) removeUnknowing() {
 	s.change(s.members(s.others(removed)...), nil)
 	term := s.term(s.others(removed)...)
 	s.heal()
-	s.never("a server that was removed deposes the leader", 10*ElectionTimeout, func() bool {
+	s.expectNever("a server that was removed deposes the leader", 10*ElectionTimeout, func() bool {
 		return s.leader(s.others(removed)...) != leader || s.term(s.others(removed)...) != term
 	})
 }
@@ -148,14 +148,14 @@ func (s *scenarioRun) enterJoint(cut func(leader int)) int {
 	return leader
 }
 
-func (s *scenarioRun) needOld() {
+func (s *scenarioRun) changeNeedsOldMajority() {
 	c := s.client()
 	leader := s.enterJoint(func(leader int) { s.partition([]int{leader, 4, 5, 6}) })
 	s.expectChangeBlocked(leader, c.newCommand(add, 1, 1, 0))
 	c.expect(1, 1)
 }
 
-func (s *scenarioRun) needNew() {
+func (s *scenarioRun) changeNeedsNewMajority() {
 	c := s.client()
 	leader := s.enterJoint(func(int) { s.partition([]int{1, 2, 3}) })
 	s.await("the leader has the joint configuration", 4*ElectionTimeout, func() bool {
@@ -170,7 +170,7 @@ func (s *scenarioRun) needNew() {
 // joint configuration nor commits a command, and that it does both once the network heals.
 func (s *scenarioRun) expectChangeBlocked(leader int, o *pendingCommand) {
 	o.send(leader)
-	s.never("a majority of one half suffices", 4*ElectionTimeout, func() bool {
+	s.expectNever("a majority of one half suffices", 4*ElectionTimeout, func() bool {
 		status, _ := s.status(leader)
 		over := len(status.Outgoing) == 0 && sameMembers(status.Voters, s.members(leader, 4, 5, 6))
 		return over || o.poll().Outcome == Done
@@ -188,9 +188,9 @@ func (s *scenarioRun) awaitSettled() {
 	})
 }
 
-// electJointly leaves the old members alone with a joint configuration that they
+// electInJointConfiguration leaves the old members alone with a joint configuration that they
 // all have.
-func (s *scenarioRun) electJointly() {
+func (s *scenarioRun) electInJointConfiguration() {
 	c := s.client()
 	leader := s.enterJoint(func(int) { s.partition([]int{1, 2, 3}) })
 	s.await("the old members have the joint configuration", 4*ElectionTimeout, func() bool {
@@ -201,7 +201,7 @@ func (s *scenarioRun) electJointly() {
 	})
 	s.crash(leader)
 	s.restart(leader)
-	s.never("the old members elect one", 10*ElectionTimeout, func() bool { return s.leader(1, 2, 3) != 0 })
+	s.expectNever("the old members elect one", 10*ElectionTimeout, func() bool { return s.leader(1, 2, 3) != 0 })
 	s.heal()
 	s.awaitLeader()
 	s.awaitSettled()
@@ -265,7 +265,7 @@ func (s *scenarioRun) addBySnapshot() {
 	c.expect(1, 10)
 }
 
-func (s *scenarioRun) crashChanged() {
+func (s *scenarioRun) crashAfterChange() {
 	c := s.client()
 	s.admit(s.members(1, 2, 3), 4)
 	s.change(s.members(2, 3, 4), nil)
@@ -300,7 +300,7 @@ func (s *scenarioRun) wipedCannotVote() {
 	s.crash(leader)
 	s.heal()
 	s.restart(wiped)
-	s.never("a server is elected by a wiped server", 12*ElectionTimeout, func() bool { return s.leader(behind, wiped) != 0 })
+	s.expectNever("a server is elected by a wiped server", 12*ElectionTimeout, func() bool { return s.leader(behind, wiped) != 0 })
 	s.restart(leader)
 	s.awaitLeader(leader, behind)
 	c.expect(1, 2)
@@ -313,7 +313,7 @@ func (s *scenarioRun) wipedCannotAcknowledge() {
 	s.restart(wiped)
 	o := c.newCommand(add, 1, 1, 0)
 	o.send(leader)
-	s.never("a replica counts on a server that was not admitted", 6*ElectionTimeout, func() bool { return o.poll().Outcome == Done })
+	s.expectNever("a replica counts on a server that was not admitted", 6*ElectionTimeout, func() bool { return o.poll().Outcome == Done })
 	s.heal()
 	o.finish()
 	s.awaitApplied(leader, behind)

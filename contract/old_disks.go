@@ -39,7 +39,7 @@ func (s *scenarioRun) oldDiskCannotVote() {
 	putBack()
 	s.heal()
 	s.restart(old)
-	s.never("a server is elected by an old disk", 12*ElectionTimeout, func() bool { return s.leader(behind, old) != 0 })
+	s.expectNever("a server is elected by an old disk", 12*ElectionTimeout, func() bool { return s.leader(behind, old) != 0 })
 	s.wipe(old)
 	s.restart(leader)
 	s.awaitLeader(leader, behind)

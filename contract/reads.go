@@ -5,7 +5,7 @@ var reads = []Scenario{
 	{Group: "reads", Name: "a read sees what was written before it", Setup: three, script: (*scenarioRun).readWritten},
 	{Group: "reads", Name: "no stale read from an isolated leader", Setup: three, script: (*scenarioRun).readIsolated},
 	{Group: "reads", Name: "no stale read from a paused leader", Setup: three, Needs: []Capability{Pauses}, script: (*scenarioRun).readPaused},
-	{Group: "reads", Name: "no stale read from a new leader", Setup: three, script: (*scenarioRun).readElected},
+	{Group: "reads", Name: "no stale read from a new leader", Setup: three, script: (*scenarioRun).readAtNewLeader},
 	{Group: "reads", Name: "a new leader answers no read before its term's first entry is committed", Setup: three, Needs: []Capability{UnsyncedData, Disturbances}, script: (*scenarioRun).readBeforeCommit},
 	{Group: "reads", Name: "a read at a follower sees what was written before it", Setup: three, Needs: []Capability{FollowerReads}, script: (*scenarioRun).readFollowers},
 	{Group: "reads", Name: "no read at a follower without a leader", Setup: three, Needs: []Capability{FollowerReads}, script: (*scenarioRun).readFollowerAlone},
@@ -30,12 +30,12 @@ func (s *scenarioRun) readIsolated() {
 	first := s.awaitLeader()
 	s.isolate(first)
 	read := c.beginRead(first, 1, Linearizable)
-	s.never("a leader that is cut off answers", 2, func() bool { return read.poll().Outcome == Done })
+	s.expectNever("a leader that is cut off answers", 2, func() bool { return read.poll().Outcome == Done })
 	s.awaitLeader(s.others(first)...)
 	other := s.client()
 	other.write(1, 2)
 	late := c.beginRead(first, 1, Linearizable)
-	s.never("a leader that was deposed answers", 4*ElectionTimeout, func() bool { return late.poll().Outcome == Done })
+	s.expectNever("a leader that was deposed answers", 4*ElectionTimeout, func() bool { return late.poll().Outcome == Done })
 	s.heal()
 	c.expect(1, 2)
 }
@@ -55,9 +55,9 @@ func (s *scenarioRun) readPaused() {
 	c.expect(1, 2)
 }
 
-// readElected crashes the leader right after a write, and reads from all other servers until one
+// readAtNewLeader crashes the leader right after a write, and reads from all other servers until one
 // answers.
-func (s *scenarioRun) readElected() {
+func (s *scenarioRun) readAtNewLeader() {
 	c := s.client()
 	for i := range uint64(6) {
 		first := s.awaitLeader()
@@ -132,7 +132,7 @@ func (s *scenarioRun) readFollowerAlone() {
 	s.isolate(follower)
 	c.write(1, 2)
 	r := c.beginRead(follower, 1, Linearizable)
-	s.never("a follower that is cut off answers", 4*ElectionTimeout, func() bool { return r.poll().Outcome == Done })
+	s.expectNever("a follower that is cut off answers", 4*ElectionTimeout, func() bool { return r.poll().Outcome == Done })
 }
 
 func (s *scenarioRun) readByLease() {

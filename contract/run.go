@@ -59,7 +59,7 @@ func Check(r Runner, sc *Scenario) error {
 	text := s.execute(sc)
 	f := &ScenarioError{Scenario: sc.Name, What: text, Story: s.steps}
 	if text != "" {
-		f.Servers = s.report()
+		f.Servers = s.formatStatuses()
 	}
 	if err := s.cluster.Close(); err != nil && text == "" {
 		f.What = err.Error()

@@ -125,8 +125,8 @@ func (s *scenarioRun) await(what string, within Span, holds func() bool) {
 	s.logf("%s", what)
 }
 
-// never advances time, and fails if a condition holds at any moment.
-func (s *scenarioRun) never(what string, during Span, holds func() bool) {
+// expectNever advances time, and fails if a condition holds at any moment.
+func (s *scenarioRun) expectNever(what string, during Span, holds func() bool) {
 	for range during {
 		if holds() {
 			s.fail("this must never happen: %s", what)
@@ -409,8 +409,8 @@ func (s *scenarioRun) pick(count int, of []int) []int {
 	return list[:count]
 }
 
-// report formats every server's status for a failure report.
-func (s *scenarioRun) report() string {
+// formatStatuses formats every server's status for a failure report.
+func (s *scenarioRun) formatStatuses() string {
 	var b strings.Builder
 	for _, server := range s.all() {
 		status, err := s.cluster.Status(server)

@@ -5,7 +5,7 @@ var snapshots = []Scenario{
 	{Group: "snapshots", Name: "a compacted log goes on", Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).compactAll},
 	{Group: "snapshots", Name: "a lagging server catches up by snapshot", Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).catchUp},
 	{Group: "snapshots", Name: "a lagging server catches up by snapshot under loss", Setup: three, Needs: []Capability{Snapshots, Disturbances}, script: (*scenarioRun).catchUpUnderLoss},
-	{Group: "snapshots", Name: "everything survives when all crash after compaction", Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).crashCompacted},
+	{Group: "snapshots", Name: "everything survives when all crash after compaction", Setup: three, Needs: []Capability{Snapshots}, script: (*scenarioRun).crashAfterCompaction},
 	{Group: "snapshots", Name: "a new leader goes on with a snapshot that the old one began to send", Setup: three, Needs: []Capability{Snapshots, Disturbances}, script: (*scenarioRun).changeLeaderWhileSending},
 	{Group: "snapshots", Name: "a server that crashes while it is sent a snapshot catches up", Setup: three, Needs: []Capability{Snapshots, Disturbances}, script: (*scenarioRun).crashWhileReceiving},
 	{Group: "snapshots", Name: "a snapshot takes the place of a log that differs", Setup: five, Needs: []Capability{Snapshots}, script: (*scenarioRun).replaceLog},
@@ -31,8 +31,8 @@ func (s *scenarioRun) compactAll() {
 	c.expect(1, 9)
 }
 
-// lag isolates a server until the others have compacted entries that it lacks.
-func (s *scenarioRun) lag(c *client, server int) {
+// isolateUntilCompacted isolates a server until the others have compacted entries that it lacks.
+func (s *scenarioRun) isolateUntilCompacted(c *client, server int) {
 	s.isolate(server)
 	for i := range uint64(10) {
 		c.write(1, 100+i)
@@ -56,7 +56,7 @@ func (s *scenarioRun) catchUp() {
 	c := s.client()
 	server := s.others(s.awaitLeader())[0]
 	before, _ := s.status(server)
-	s.lag(c, server)
+	s.isolateUntilCompacted(c, server)
 	s.heal()
 	s.awaitSnapshot(server, before.Last)
 	c.expect(1, 109)
@@ -66,7 +66,7 @@ func (s *scenarioRun) catchUpUnderLoss() {
 	c := s.client()
 	server := s.others(s.awaitLeader())[0]
 	before, _ := s.status(server)
-	s.lag(c, server)
+	s.isolateUntilCompacted(c, server)
 	s.disturb(Disturbance{LossPercent: 25, DuplicationPercent: 20, DelayMax: ElectionTimeout / 16})
 	s.heal()
 	s.awaitSnapshot(server, before.Last)
@@ -74,7 +74,7 @@ func (s *scenarioRun) catchUpUnderLoss() {
 	c.expect(1, 1)
 }
 
-func (s *scenarioRun) crashCompacted() {
+func (s *scenarioRun) crashAfterCompaction() {
 	c := s.client()
 	s.fillAndCompact(c)
 	c.write(2, 5)
@@ -89,7 +89,7 @@ func (s *scenarioRun) changeLeaderWhileSending() {
 	first := s.awaitLeader()
 	server := s.others(first)[0]
 	before, _ := s.status(server)
-	s.lag(c, server)
+	s.isolateUntilCompacted(c, server)
 	s.disturb(Disturbance{DelayMax: ElectionTimeout / 8})
 	s.heal()
 	s.advanceTime(s.randomSpan(ElectionTimeout))
@@ -103,7 +103,7 @@ func (s *scenarioRun) crashWhileReceiving() {
 	c := s.client()
 	server := s.others(s.awaitLeader())[0]
 	before, _ := s.status(server)
-	s.lag(c, server)
+	s.isolateUntilCompacted(c, server)
 	s.disturb(Disturbance{DelayMax: ElectionTimeout / 8})
 	s.heal()
 	for range 4 {
@@ -142,7 +142,7 @@ func (s *scenarioRun) sessionsInSnapshots() {
 	server := s.others(s.awaitLeader())[0]
 	o := c.newCommand(add, 1, 1, 0)
 	o.finish()
-	s.lag(s.client(), server)
+	s.isolateUntilCompacted(s.client(), server)
 	s.heal()
 	s.awaitApplied(s.all()...)
 	s.crash(s.all()...)

@@ -29,9 +29,11 @@ const (
 	FlashStore = options.FlashStore
 )
 
-// Expand derives options from a seed. nodes is the initial number of voters; if it is 0, the seed
+// OptionsFromSeed derives options from a seed. nodes is the initial number of voters; if it is 0, the seed
 // chooses.
-func Expand(seed uint64, nodes int) Options { return new(options.Expand(seed, nodes)).Released() }
+func OptionsFromSeed(seed uint64, nodes int) Options {
+	return new(options.FromSeed(seed, nodes)).Released()
+}
 
 type (
 	// A Result is the outcome of a run.
@@ -66,7 +68,7 @@ var (
 	CoverageNames = coverage.Names
 )
 
-// Run runs one seed with the given options, usually those of [Expand].
+// Run runs one seed with the given options, usually those of [OptionsFromSeed].
 func Run(seed uint64, o Options) Result { return simulation.Run(seed, *options.Internal(&o)) }
 
 // Trace is like [Run], and passes every event to emit. An event is valid only during that call.
@@ -79,7 +81,7 @@ func Trace(seed uint64, o Options, emit func(*trace.Event)) Result {
 func Idle(seconds uint64) Result { return simulation.Idle(seconds) }
 
 // Sweep runs the seeds from first to last on all processors, each with the options that expand
-// gives it, such as those of [Expand]; some twice, to see that they come out the same. Each result
+// gives it, such as those of [OptionsFromSeed]; some twice, to see that they come out the same. Each result
 // is given to watch, if that is not nil, in the order of the seeds; watch returns false to stop, as
 // does the end of the context.
 func Sweep(c context.Context, first, last uint64, expand func(seed uint64) Options, watch func(*Result) bool) Summary {
@@ -105,15 +107,15 @@ type (
 	InteractiveRun = simulation.InteractiveRun
 	// An InFlightMessage is a message that is under way.
 	InFlightMessage = simulation.InFlightMessage
-	// A ReplayOptions sets where a replay stops and what it reports.
+	// ReplayOptions set where a replay stops and what it reports.
 	ReplayOptions = simulation.ReplayOptions
 	// A Replayed recording is one that was run again.
 	Replayed = simulation.Replayed
-	// A ReplayedServer server is one as it was when a replay ended.
+	// A ReplayedServer is a server as it was when a replay ended.
 	ReplayedServer = simulation.ReplayedServer
 )
 
-// Play begins a session, and passes every event to emit. An event is valid only during that call.
+// Play begins an interactive run, and passes every event to emit. An event is valid only during that call.
 func Play(seed uint64, o Options, emit func(*trace.Event)) *InteractiveRun {
 	return simulation.Play(seed, *options.Internal(&o), emit)
 }
@@ -131,7 +133,7 @@ func Perform(o Options, actions []trace.Action) Result {
 func Heading(t *trace.Tape, tool string) trace.Heading { return simulation.Heading(t, tool) }
 
 type (
-	// A ShrunkFailure failure is a short list of actions that breaks the same rule as a run that failed.
+	// A ShrunkFailure is a short list of actions that breaks the same rule as a run that failed.
 	ShrunkFailure = shrinking.ShrunkFailure
 	// A Counterfactual is a short failure performed again with one thing changed.
 	Counterfactual = shrinking.Counterfactual

@@ -49,3 +49,8 @@ type Shrunk = ShrunkFailure
 //
 // Deprecated: use RunWorkload.
 func RunGuest(seed uint64, o Options, w Workload) Result { return RunWorkload(seed, o, w) }
+
+// Expand is the name of [OptionsFromSeed] in release 0.6.0.
+//
+// Deprecated: use OptionsFromSeed.
+func Expand(seed uint64, nodes int) Options { return OptionsFromSeed(seed, nodes) }

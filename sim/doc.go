@@ -2,14 +2,14 @@
 // virtual time, over a network, disks and clocks that misbehave, and checks at
 // every event that Raft's guarantees hold.
 //
-//	result := sim.Run(7, sim.Expand(7, 0))
+//	result := sim.Run(7, sim.OptionsFromSeed(7, 0))
 //	if result.Failure != nil {
 //		fmt.Println(result.Failure.Rule, result.Failure.What)
 //	}
 //
 // Every choice of a run (which fault, which delay, what a client does, where a
 // crash falls) comes from one source of decisions, so a seed names a run exactly:
-// the same seed gives the same hash on every machine. [Expand] turns a seed into
+// the same seed gives the same hash on every machine. [OptionsFromSeed] turns a seed into
 // [Options], of which each seed switches on some and leaves out others, and
 // [Sweep] runs a range of seeds on all processors.
 //
@@ -18,8 +18,9 @@
 // cluster must elect a leader, keep it, answer all pending requests and come to one log.
 // docs/faults.md lists the faults and the other checks.
 //
-// This package is the simulator's front door. Its parts are in sim/internal, each with one
-// job; docs/layers.txt lists which imports which.
+// This package is only the simulator's API. The main loop is in sim/internal/simulation, fault
+// injection in sim/internal/faults, and the safety checks in sim/internal/invariants.
+// docs/layers.txt lists the other parts.
 //
 // The project's own: programs written for 0.6.0 keep working; build nothing new on it.
 package sim

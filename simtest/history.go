@@ -32,7 +32,7 @@ func (v *subjectRun) End() {
 
 // checkHistory calls the subject's History function.
 func (v *subjectRun) checkHistory(history []Operation) (err error) {
-	v.guard("History", func() { err = v.subject.History(history) })
+	v.catchPanic("History", func() { err = v.subject.History(history) })
 	return err
 }
 

@@ -17,7 +17,7 @@ func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 	}
 	state, digest := v.saveOnce(where, m), v.digest(where, m)
 	var frozen statemachine.State
-	v.guard(where+": Freeze", func() { frozen = statemachine.Freeze(m) })
+	v.catchPanic(where+": Freeze", func() { frozen = statemachine.Freeze(m) })
 	return func() {
 		twin := v.loadFrozen(where, frozen)
 		if v.failed {
@@ -42,7 +42,7 @@ func (v *subjectRun) loadFrozen(where string, frozen statemachine.State) (m stat
 	var stream bytes.Buffer
 	var size int
 	var err error
-	v.guard(where+": the frozen state", func() { size, err = frozen.SnapshotBytes(), statemachine.WriteState(frozen, &stream) })
+	v.catchPanic(where+": the frozen state", func() { size, err = frozen.SnapshotBytes(), statemachine.WriteState(frozen, &stream) })
 	switch {
 	case v.failed:
 	case err != nil:
@@ -51,7 +51,7 @@ func (v *subjectRun) loadFrozen(where string, frozen statemachine.State) (m stat
 		v.fail(snapshotRule, fmt.Sprintf("%s: the frozen state says %d bytes, and wrote %d. Does Freeze share memory that Apply changes?", where, size, stream.Len()))
 	default:
 		damage := statemachine.Intact
-		v.guard(where+": LoadFrom", func() { m = v.subject.New(); damage = statemachine.LoadState(m, &stream) })
+		v.catchPanic(where+": LoadFrom", func() { m = v.subject.New(); damage = statemachine.LoadState(m, &stream) })
 		if !v.failed && damage != statemachine.Intact {
 			v.fail(snapshotRule, fmt.Sprintf("%s: the machine refuses what its frozen state wrote: %v", where, damage))
 		}
@@ -61,7 +61,7 @@ func (v *subjectRun) loadFrozen(where string, frozen statemachine.State) (m stat
 
 func (v *subjectRun) digest(where string, m statemachine.Machine) (digest uint64) {
 	if digester, is := m.(statemachine.Digester); is {
-		v.guard(where+": Digest", func() { digest = digester.Digest() })
+		v.catchPanic(where+": Digest", func() { digest = digester.Digest() })
 	}
 	return digest
 }

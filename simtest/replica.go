@@ -56,25 +56,25 @@ func (r *replica) Query(question []byte) []byte {
 		v.fail(queryRule, fmt.Sprintf("%s: Query changed the state: %s", where, difference(before, after)))
 	}
 	if again := v.query(where, r.machine, question); !v.failed && !bytes.Equal(answer, again) {
-		v.fail(queryRule, fmt.Sprintf("%s: the same question was answered %s and then %s", where, show(answer), show(again)))
+		v.fail(queryRule, fmt.Sprintf("%s: the same question was answered %s and then %s", where, quoteBytes(answer), quoteBytes(again)))
 	}
 	twin := v.load(where, before)
 	if reloaded := v.query(where, twin, question); !v.failed && !bytes.Equal(answer, reloaded) {
 		v.failNamingFields(snapshotRule, fmt.Sprintf("%s: the question %s is answered %s, and %s after Save and Load: does Save leave something out, or Load?",
-			where, show(question), show(answer), show(reloaded)))
+			where, quoteBytes(question), quoteBytes(answer), quoteBytes(reloaded)))
 	}
 	return answer
 }
 
 // SnapshotBytes implements [statemachine.Machine].
 func (r *replica) SnapshotBytes() (size int) {
-	r.run.guard("SnapshotBytes", func() { size = r.machine.SnapshotBytes() })
+	r.run.catchPanic("SnapshotBytes", func() { size = r.machine.SnapshotBytes() })
 	return size
 }
 
 // Save implements [statemachine.Machine].
 func (r *replica) Save(into []byte) (size int) {
-	r.run.guard("Save", func() { size = r.machine.Save(into) })
+	r.run.catchPanic("Save", func() { size = r.machine.Save(into) })
 	return size
 }
 
@@ -91,7 +91,7 @@ func (r *replica) Load(from []byte) statemachine.Damage {
 // saves the machine.
 func (v *subjectRun) apply(where string, m statemachine.Machine, index raft.Index, command []byte) (response, state []byte) {
 	borrowed := slices.Clone(command)
-	v.guard(where+": Apply", func() { response = slices.Clone(m.Apply(index, borrowed)) })
+	v.catchPanic(where+": Apply", func() { response = slices.Clone(m.Apply(index, borrowed)) })
 	if !v.failed && !bytes.Equal(borrowed, command) {
 		v.fail(replicaRule, where+": Apply changes the command that it was lent, which a follower may yet be sent. It must work on a copy.")
 	}
@@ -111,7 +111,7 @@ func (v *subjectRun) apply(where string, m statemachine.Machine, index raft.Inde
 func (v *subjectRun) query(where string, m statemachine.Machine, question []byte) []byte {
 	var answer []byte
 	borrowed := slices.Clone(question)
-	v.guard(where+": Query", func() { answer = slices.Clone(m.Query(borrowed)) })
+	v.catchPanic(where+": Query", func() { answer = slices.Clone(m.Query(borrowed)) })
 	v.poison(borrowed)
 	return answer
 }
@@ -142,7 +142,7 @@ func (v *subjectRun) saveAgain(where string, m statemachine.Machine, before []by
 func (v *subjectRun) saveOnce(where string, m statemachine.Machine) []byte {
 	var state []byte
 	size, written := 0, 0
-	v.guard(where+": Save", func() {
+	v.catchPanic(where+": Save", func() {
 		size = m.SnapshotBytes()
 		state = make([]byte, max(size, 0))
 		written = m.Save(state)
@@ -160,7 +160,7 @@ func (v *subjectRun) saveOnce(where string, m statemachine.Machine) []byte {
 // load creates a new machine from a saved state.
 func (v *subjectRun) load(where string, state []byte) statemachine.Machine {
 	var m statemachine.Machine
-	v.guard("New", func() { m = v.subject.New() })
+	v.catchPanic("New", func() { m = v.subject.New() })
 	v.loadInto(where, m, state)
 	return m
 }
@@ -172,7 +172,7 @@ func (v *subjectRun) loadInto(where string, m statemachine.Machine, state []byte
 	}
 	damage := statemachine.Intact
 	borrowed := slices.Clone(state)
-	v.guard(where+": Load", func() { damage = m.Load(borrowed) })
+	v.catchPanic(where+": Load", func() { damage = m.Load(borrowed) })
 	v.poison(borrowed)
 	if !v.failed && damage != statemachine.Intact {
 		v.fail(snapshotRule, fmt.Sprintf("%s: Load refuses what Save wrote: %v", where, damage))
@@ -189,7 +189,7 @@ func (v *subjectRun) check(where string, m statemachine.Machine) {
 		return
 	}
 	var err error
-	v.guard(where+": Check", func() { err = v.subject.Check(m) })
+	v.catchPanic(where+": Check", func() { err = v.subject.Check(m) })
 	if err != nil {
 		v.fail(checkRule, fmt.Sprintf("%s: %v", where, err))
 	}

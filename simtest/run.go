@@ -34,7 +34,7 @@ func Run(t *testing.T, s Subject) {
 	}
 	sum := sweep(s, first, last)
 	if f := sum.failure; f != nil {
-		t.Fatalf("%v\n\nagain: %s=%d go test -run '%s'", f, seedsVariable, f.Seed, pattern(t.Name()))
+		t.Fatalf("%v\n\nagain: %s=%d go test -run '%s'", f, seedsVariable, f.Seed, runPattern(t.Name()))
 	}
 	t.Logf("seeds %d to %d: %v", first, last, &sum)
 }
@@ -59,8 +59,8 @@ func seeds(text string, short bool) (first, last uint64, err error) {
 	return seedrange.Parse(text)
 }
 
-// pattern is for -run: the test of that name and no other.
-func pattern(name string) string {
+// runPattern is for -run: the test of that name and no other.
+func runPattern(name string) string {
 	parts := strings.Split(name, "/")
 	for i, part := range parts {
 		parts[i] = "^" + regexp.QuoteMeta(part) + "$"
@@ -120,7 +120,7 @@ func sweep(s Subject, first, last uint64) summary {
 	workers.Wait()
 	switch seed := stop.Load(); {
 	case seed <= last:
-		sum.failure = s.explain(seed)
+		sum.failure = s.simplifyFailure(seed)
 	case sum.commands == 0:
 		sum.failure = &RuleError{Seed: first, Rule: vacuityRule, What: "no command was ever applied, so that nothing was tested"}
 	}

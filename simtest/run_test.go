@@ -26,7 +26,7 @@ func TestTheVariableNamesASeedOrARange(t *testing.T) {
 }
 
 func TestThePatternMatchesTheTestAlone(t *testing.T) {
-	if got, want := pattern("TestBank/a+b"), `^TestBank$/^a\+b$`; got != want {
+	if got, want := runPattern("TestBank/a+b"), `^TestBank$/^a\+b$`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -41,7 +41,7 @@ func TestEverythingThatIsSwitchedOffForAnExplanationIsAnOption(t *testing.T) {
 
 func TestARuleOfRaftIsNotBlamedOnTheMachine(t *testing.T) {
 	f := RuleError{Seed: 3, Rule: "election-safety", What: "two leaders"}
-	if got := f.Error(); got != "seed 3 breaks the rule election-safety: two leaders\nThis is no rule of the machine but of Raft: please report it." {
+	if got := f.Error(); got != "seed 3 breaks the rule election-safety: two leaders\nThis is a rule of Raft, not of your machine: please report it." {
 		t.Error(got)
 	}
 }

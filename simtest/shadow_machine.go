@@ -27,7 +27,7 @@ func (v *subjectRun) compare(m statemachine.Machine, index raft.Index, command [
 		v.applyToShadow(index, command, s)
 	case !bytes.Equal(first.response, s.response):
 		v.failNamingFields(replicaRule, fmt.Sprintf("the same log made server %d answer command %d with %s, and server %d with %s: %s",
-			first.server, index, show(first.response), s.server, show(s.response), advice))
+			first.server, index, quoteBytes(first.response), s.server, quoteBytes(s.response), advice))
 	case !bytes.Equal(first.state, s.state):
 		v.failNamingFields(replicaRule, fmt.Sprintf("the same log up to command %d made other states on servers %d and %d: %s: %s",
 			index, first.server, s.server, difference(first.state, s.state), advice))
@@ -61,7 +61,7 @@ func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 	}
 	response, state := v.apply("another machine", v.shadow, index, command)
 	if !v.failed && !bytes.Equal(response, s.response) {
-		v.failNamingFields(rule, fmt.Sprintf("command %d was answered %s by server %d, and %s %s: %s", index, show(s.response), s.server, show(response), who, question))
+		v.failNamingFields(rule, fmt.Sprintf("command %d was answered %s by server %d, and %s %s: %s", index, quoteBytes(s.response), s.server, quoteBytes(response), who, question))
 	}
 	if !v.failed && !bytes.Equal(state, s.state) {
 		v.checkSaveIsStable(fmt.Sprintf("command %d", index), v.shadow, state)
@@ -82,15 +82,15 @@ func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 func (v *subjectRun) feedGarbage(index raft.Index, command, state []byte) {
 	m := v.load("a saved state", state)
 	for _, garbage := range corruptions(uint64(index), command) {
-		where := fmt.Sprintf("an invalid command, %s", show(garbage))
+		where := fmt.Sprintf("an invalid command, %s", quoteBytes(garbage))
 		v.apply(where, m, index+1, garbage)
 		v.query(where, m, garbage)
 	}
 	m = v.load("a saved state", state)
 	for _, garbage := range corruptions(uint64(index), state) {
-		where := fmt.Sprintf("an invalid snapshot, %s", show(garbage))
+		where := fmt.Sprintf("an invalid snapshot, %s", quoteBytes(garbage))
 		damage := statemachine.Intact
-		v.guard(where+": Load", func() { damage = m.Load(slices.Clone(garbage)) })
+		v.catchPanic(where+": Load", func() { damage = m.Load(slices.Clone(garbage)) })
 		if v.failed {
 			return
 		}

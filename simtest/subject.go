@@ -90,7 +90,7 @@ func (c *Client) Draw(below int) int { return int(c.host.Draw(uint64(below))) }
 
 // options are those of a seed, with room for the subject's commands and snapshots.
 func (s *Subject) options(seed uint64) sim.Options {
-	o := sim.Expand(seed, s.Nodes)
+	o := sim.OptionsFromSeed(seed, s.Nodes)
 	o.Clients = uint8(s.Clients)
 	o.Sessions = sessions
 	most := uint32(session.HeaderBytes + s.CommandBytes)

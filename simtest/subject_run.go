@@ -3,8 +3,10 @@ package simtest
 import (
 	"bytes"
 	"fmt"
+	"runtime/debug"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/panics"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -59,14 +61,14 @@ func (v *subjectRun) Begin(host *sim.WorkloadRun) {
 	for i := range v.clients {
 		v.clients[i] = Client{Number: i, host: host, current: -1}
 	}
-	v.guard("New", func() { v.shadow = v.subject.New() })
+	v.catchPanic("New", func() { v.shadow = v.subject.New() })
 }
 
 // Machine implements [sim.Workload].
 func (v *subjectRun) Machine(server int) statemachine.Machine {
 	v.recent.add(v.host, server, started, nil)
 	r := &replica{run: v, server: server}
-	v.guard("New", func() { r.machine = v.subject.New() })
+	v.catchPanic("New", func() { r.machine = v.subject.New() })
 	if r.machine == nil {
 		v.fail(panicRule, "New made no machine")
 	}
@@ -83,7 +85,7 @@ func (v *subjectRun) Machine(server int) statemachine.Machine {
 func (v *subjectRun) Next(client int) (body []byte, question bool) {
 	c := &v.clients[client]
 	var o Operation
-	v.guard("Next", func() { o = v.subject.Next(c) })
+	v.catchPanic("Next", func() { o = v.subject.Next(c) })
 	if (o.Command == nil) == (o.Question == nil) {
 		v.fail(workloadRule, "Next must return an Operation with a Command or a Question, and one of them only")
 	}
@@ -135,7 +137,7 @@ func (v *subjectRun) Answered(client int, response []byte, fresh bool) {
 		return
 	}
 	var err error
-	v.guard("Judge", func() { err = v.subject.Judge(o) })
+	v.catchPanic("Judge", func() { err = v.subject.Judge(o) })
 	if err != nil {
 		v.fail(judgeRule, fmt.Sprintf("client %d %s: %v", client, v.describe(o), err))
 	}
@@ -175,12 +177,25 @@ func (v *subjectRun) describe(o *Operation) (text string) {
 		}()
 		return v.subject.Describe(o)
 	}
-	text = "commands " + show(o.Command)
+	text = "commands " + quoteBytes(o.Command)
 	if o.Question != nil {
-		text = "asks " + show(o.Question)
+		text = "asks " + quoteBytes(o.Question)
 	}
 	if o.Unknown {
 		return text + ", without an answer"
 	}
-	return fmt.Sprintf("%s, and is answered %s", text, show(o.Response))
+	return fmt.Sprintf("%s, and is answered %s", text, quoteBytes(o.Response))
+}
+
+// catchPanic calls the subject's code and turns a panic into a broken rule.
+func (v *subjectRun) catchPanic(what string, call func()) {
+	if v.failed {
+		return
+	}
+	defer func() {
+		if cause := recover(); cause != nil {
+			v.fail(panicRule, fmt.Sprintf("%s panicked: %v (%s)", what, cause, panics.Origin(string(debug.Stack()), 4, "simtest.(*subjectRun)")))
+		}
+	}()
+	call()
 }

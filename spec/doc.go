@@ -25,6 +25,9 @@
 // and compaction change nothing here: they are stuttering steps. A snapshot is
 // the prefix of the log that it stands for.
 //
+// The code that checks the real core against this specification, step by step, is in
+// internal/refinement.
+//
 // This source is also what is proven: tools/prove translates the actions and the lemmas for SMT
 // solvers, so actions keep to the part of Go that it describes. docs/spec.md has the argument.
 //

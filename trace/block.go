@@ -172,7 +172,7 @@ func (r *blockReader) next() (byte, error) {
 	}
 	sum := crc32.Update(crc32.Checksum(head[:], castagnoli), castagnoli, body[:length])
 	if sum != binary.LittleEndian.Uint32(body[length:]) {
-		return 0, r.problem(Garbled, "the checksum of a block does not fit")
+		return 0, r.problem(Garbled, "the checksum of a block does not match")
 	}
 	r.offset += int64(blockHeader) + int64(len(body))
 	r.rest, r.bad = body[:length], false

@@ -14,3 +14,13 @@ const Foreign = WrongFormat
 //
 // Deprecated: use Description.
 func (e *Event) Account() string { return e.Description() }
+
+// Tell is the name of [Describer.Describe] in release 0.6.0.
+//
+// Deprecated: use Describe.
+func (n *Describer) Tell(e *Event) { n.Describe(e) }
+
+// Tell is the name of [Lines.WriteEvent] in release 0.6.0.
+//
+// Deprecated: use WriteEvent.
+func (l *Lines) Tell(e *Event) { l.WriteEvent(e) }

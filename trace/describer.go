@@ -34,8 +34,8 @@ type termRun struct{ first, term uint64 }
 // A pendingWrite is not durable yet.
 type pendingWrite struct{ number, step uint64 }
 
-// Tell fills in the Story of the next event.
-func (n *Describer) Tell(e *Event) {
+// Describe fills in the Story of the next event.
+func (n *Describer) Describe(e *Event) {
 	s := n.servers[e.Server]
 	if s == nil {
 		if n.servers == nil {
@@ -116,7 +116,7 @@ func (n *Describer) describeStep(e *Event, s *serverView) {
 		s.votes = append(s.votes, m.From)
 	}
 	if m != nil && m.Kind == "AppendReply" && !m.Reject && m.Index > 0 && s.state.Role == "leader" && m.Term == s.state.Term {
-		n.addDetail("server %d hears from server %d that it has all up to %d", e.Server, m.From, m.Index)
+		n.addDetail("server %d hears from server %d that its log matches up to %d", e.Server, m.From, m.Index)
 	}
 	if e.State == nil {
 		return
@@ -127,7 +127,7 @@ func (n *Describer) describeStep(e *Event, s *serverView) {
 	if m != nil && m.Kind == "Vote" && now.Vote == m.From && (before.Vote != now.Vote || before.Term != now.Term) {
 		ahead := ""
 		if before.LastTerm > m.LogTerm || before.LastTerm == m.LogTerm && before.Last > m.Index {
-			ahead = fmt.Sprintf(", though its own log, which ends with %d of term %d, is ahead of that one's, which ends with %d of term %d",
+			ahead = fmt.Sprintf(", though its own log, which ends with %d of term %d, is ahead of the candidate's, which ends with %d of term %d",
 				before.Last, before.LastTerm, m.Index, m.LogTerm)
 		}
 		n.add("server %d votes for server %d in term %d%s", e.Server, m.From, now.Term, ahead)
@@ -136,14 +136,14 @@ func (n *Describer) describeStep(e *Event, s *serverView) {
 		n.describeCommit(e, s)
 	}
 	if now.Configuration != before.Configuration {
-		n.add("server %d goes by the configuration %s", e.Server, now.Configuration)
+		n.add("server %d uses the configuration %s", e.Server, now.Configuration)
 	}
 }
 
 // describeRequest describes requests to a node, and its refusals.
 func (n *Describer) describeRequest(e *Event) {
 	what := map[string]string{
-		"Change": "to change the members", "Transfer": "to hand leadership over", "Read": "for a read", "Compact": "to take a snapshot",
+		"Change": "to change the members", "Transfer": "to transfer leadership", "Read": "for a read", "Compact": "to take a snapshot",
 	}[e.Input]
 	switch {
 	case what != "" && e.Refusal != "":
@@ -169,7 +169,7 @@ func (n *Describer) describeRoleChange(e *Event, s *serverView, before *State) {
 	case before.Role == "leader" && now.Role != "leader":
 		n.add("server %d no longer leads in term %d", e.Server, before.Term)
 	case now.Role == "pre-candidate" && before.Role != "pre-candidate":
-		n.add("server %d has heard of no leader for too long and asks whether it could win", e.Server)
+		n.add("server %d times out and starts a pre-vote", e.Server)
 	case now.Role == "candidate" && now.Term != before.Term:
 		ending := "empty"
 		if now.Last > 0 {
@@ -197,7 +197,7 @@ func (n *Describer) describeCommit(e *Event, s *serverView) {
 	if s.state.Role == "leader" {
 		n.addDetail("as leader of term %d server %d commits up to %s", s.state.Term, e.Server, entry)
 	} else {
-		n.addDetail("server %d takes it that all is committed up to %s", e.Server, entry)
+		n.addDetail("server %d learns that the log is committed up to %s", e.Server, entry)
 	}
 }
 
@@ -230,7 +230,7 @@ func (n *Describer) describeWrite(e *Event, s *serverView) {
 	case "snapshot", "adopt":
 		n.addDetail("server %d has a snapshot at %d of term %d", e.Server, w.Last, w.Term)
 	case "repair":
-		n.addDetail("server %d puts back the body of entry %d", e.Server, w.First)
+		n.addDetail("server %d repairs entry %d", e.Server, w.First)
 	}
 }
 

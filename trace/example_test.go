@@ -27,7 +27,7 @@ func Example() {
 
 	var describer trace.Describer
 	_, err = trace.Merge(server.Journals(directory), func(e *trace.Event) {
-		describer.Tell(e)
+		describer.Describe(e)
 		if strings.Contains(e.Story, "elected") {
 			fmt.Println(e.Story)
 		}

@@ -43,7 +43,7 @@ func (r *blockReader) header(version int, parse func(field) (known bool, err err
 			case name != "version" || err != nil || written < 1:
 				return r.problem(Malformed, "its header does not begin with a version")
 			case written > version:
-				return r.problem(Newer, "%s", newerFormatText(written, version, toolIn(lines)))
+				return r.problem(Newer, "%s", newerFormatText(written, version, toolVersionIn(lines)))
 			}
 			r.version = written
 			continue
@@ -59,8 +59,8 @@ func (r *blockReader) header(version int, parse func(field) (known bool, err err
 	return nil
 }
 
-// toolIn returns the version of the program that wrote a header of any format version, or "".
-func toolIn(lines []string) string {
+// toolVersionIn returns the version of the program that wrote a header of any format version, or "".
+func toolVersionIn(lines []string) string {
 	for _, line := range lines {
 		if tool, is := strings.CutPrefix(line, "tool "); is {
 			return tool

@@ -69,7 +69,7 @@ func (j *Journal) Record(kind record.Kind, piece []byte) {
 		j.beginSegment(afterStart)
 	case record.Continued:
 		j.beginSegment(continued)
-	case record.Memory:
+	case record.MoreState:
 	case record.Step:
 		j.w.begin(inputsBlock)
 		j.inputs++

@@ -49,8 +49,8 @@ func NewLines(out io.Writer, h Heading) *Lines {
 	return l
 }
 
-// Tell writes an event.
-func (l *Lines) Tell(e *Event) {
+// WriteEvent writes an event.
+func (l *Lines) WriteEvent(e *Event) {
 	if l.err == nil {
 		l.err = l.json.Encode(e)
 	}

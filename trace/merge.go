@@ -25,7 +25,7 @@ import (
 func Merge(files []string, emit func(*Event)) (uint64, error) {
 	m := &merger{sent: map[uint64]runInstant{}}
 	for _, name := range files {
-		if err := m.index(name); err != nil {
+		if err := m.indexMessages(name); err != nil {
 			return m.inputs, err
 		}
 	}
@@ -85,8 +85,8 @@ func messageID(m *raft.Message) uint64 {
 	return hash.Sum64() >> 11
 }
 
-// index replays a file to learn when its messages were sent and received.
-func (m *merger) index(name string) error {
+// indexMessages replays a file to learn when its messages were sent and received.
+func (m *merger) indexMessages(name string) error {
 	current, start := -1, uint64(0)
 	return replayFile(name, func(p *Replayed, in *raft.Input, out *raft.Effects) bool {
 		if current < 0 || p.Starts != start {

@@ -41,7 +41,7 @@ func TestTapesAndTracesOfAnEarlierReleaseAreReadWhole(t *testing.T) {
 	var again bytes.Buffer
 	lines := trace.NewLines(&again, heading)
 	for i := range events {
-		lines.Tell(&events[i])
+		lines.WriteEvent(&events[i])
 	}
 	if err := lines.Close(); err != nil || !bytes.Equal(again.Bytes(), saved) {
 		t.Errorf("the trace was read as %+v with %d events: %v", heading, len(events), err)

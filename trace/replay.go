@@ -163,7 +163,7 @@ func (p *replayer) segment() error {
 	}
 	var node raft.Node
 	if how > continued || !whole || !state.restore(&node) {
-		return p.r.problem(Malformed, "a segment does not begin with a valid node state. %s", p.otherBuild())
+		return p.r.problem(Malformed, "a segment does not begin with a valid node state. %s", p.capacityAdvice())
 	}
 	p.Segments++
 	p.At, p.Began = 0, node
@@ -200,13 +200,13 @@ func (p *replayer) step() error {
 	p.At += raft.Instant(since)
 	p.Inputs++
 	if broken := p.stepNode(); broken != nil {
-		return p.differs("the core ends with an assertion: %v", broken)
+		return p.differenceError("the core ends with an assertion: %v", broken)
 	}
 	if p.leaseless {
 		p.withoutLeases()
 	}
 	if found := p.recorder.Hash(&p.effects); found != wanted {
-		return p.differs("an input of kind %d has effects with hash %016x, and had some with %016x", p.input.Kind, found, wanted)
+		return p.differenceError("an input of kind %d has effects with hash %016x, and had some with %016x", p.input.Kind, found, wanted)
 	}
 	if p.watch != nil && !p.watch(&p.Replayed, &p.input, &p.effects) {
 		p.ended = true
@@ -230,17 +230,17 @@ func (p *replayer) stepNode() (broken any) {
 	return nil
 }
 
-func (p *replayer) differs(format string, arguments ...any) error {
-	why := p.otherBuild()
+func (p *replayer) differenceError(format string, arguments ...any) error {
+	why := p.capacityAdvice()
 	if why == "" {
 		why = ChangesSince(p.Core)
 	}
 	return &DifferenceError{Segment: p.Segments, Input: p.Inputs, What: fmt.Sprintf(format, arguments...), Why: why}
 }
 
-// otherBuild names the build to use if the journal was recorded with other capacities than this
+// capacityAdvice names the build to use if the journal was recorded with other capacities than this
 // program has.
-func (p *replayer) otherBuild() string {
+func (p *replayer) capacityAdvice() string {
 	switch {
 	case p.members < raft.MaxMembers:
 		return "It was recorded with the capacities of a board: replay it with a driftless that was built with -tags driftless_board"

@@ -67,7 +67,7 @@ func (w *blockWriter) action(a *Action) {
 
 func (r *blockReader) action() Action {
 	a := Action{Kind: r.text(), Message: r.text()}
-	a.Server, a.From = r.small(), r.small()
+	a.Server, a.From = r.smallNumber(), r.smallNumber()
 	a.At, a.Value, a.Term, a.Index, a.Last = r.number(), r.number(), r.number(), r.number(), r.number()
 	count := r.number()
 	if count > uint64(len(r.rest)) { // each takes a byte at least
@@ -80,8 +80,8 @@ func (r *blockReader) action() Action {
 	return a
 }
 
-// small takes a number below 256.
-func (r *blockReader) small() uint8 {
+// smallNumber takes a number below 256.
+func (r *blockReader) smallNumber() uint8 {
 	n := r.number()
 	if n > 255 {
 		r.bad = true

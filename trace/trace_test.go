@@ -110,7 +110,7 @@ func TestATraceIsReadAsItWasWritten(t *testing.T) {
 	var b bytes.Buffer
 	l := NewLines(&b, Heading{Core: "c", Tool: "t", Seed: 3, Servers: 3})
 	for i := range events {
-		l.Tell(&events[i])
+		l.WriteEvent(&events[i])
 	}
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
@@ -172,7 +172,7 @@ func TestACommittedEntryIsOfTheTermOfWhatTakesItsPlace(t *testing.T) {
 		{Kind: Step, Server: 1, Message: &Message{Kind: "Append", From: 2, Term: 4, Index: 5, Last: 6, EntryTerm: 4, Commit: 6}, State: &committed},
 	}
 	for i := range events {
-		n.Tell(&events[i])
+		n.Describe(&events[i])
 	}
 	if said := events[2].Story; !strings.HasSuffix(said, "entry 6, which is of term 4") {
 		t.Errorf("it says %q", said)
@@ -189,7 +189,7 @@ func TestAWriteThatIsDurableMakesAllBeforeItDurable(t *testing.T) {
 		{Kind: Crash, Server: 1},
 	}
 	for i := range events {
-		n.Tell(&events[i])
+		n.Describe(&events[i])
 	}
 	if said := events[4].Story; said != "server 1 goes down, with a write not yet durable" {
 		t.Errorf("it says %q", said)

@@ -11,12 +11,12 @@ import (
 
 // Whatever happens in a simulated run is recorded in a page that any browser shows.
 func Example() {
-	options := sim.Expand(7, 3)
+	options := sim.OptionsFromSeed(7, 3)
 	report := viewer.Report{Title: "Seed 7"}
 	recording := report.Record("", trace.Heading{
 		Title: "All that happens", Servers: int(options.Nodes + options.Spares),
 	})
-	sim.Trace(7, options, recording.Tell)
+	sim.Trace(7, options, recording.Add)
 
 	page, err := os.CreateTemp("", "report-*.html")
 	if err != nil {

@@ -67,10 +67,10 @@ func (r *Report) Record(role string, h trace.Heading) *Recording {
 	return recording
 }
 
-// Tell adds the next event, and fills in its Story.
-func (r *Recording) Tell(e *trace.Event) {
-	r.describer.Tell(e)
-	r.lines.Tell(e)
+// Add adds the next event, and fills in its Story.
+func (r *Recording) Add(e *trace.Event) {
+	r.describer.Describe(e)
+	r.lines.WriteEvent(e)
 }
 
 // close flushes the recording.

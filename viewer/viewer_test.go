@@ -10,7 +10,7 @@ import (
 func TestAReportHoldsEveryModuleAndEscapesWhatItIsGiven(t *testing.T) {
 	r := Report{Title: "<b>"}
 	recording := r.Record("", trace.Heading{Title: `"</script>`})
-	recording.Tell(&trace.Event{Kind: trace.Fault, Text: "</script>"})
+	recording.Add(&trace.Event{Kind: trace.Fault, Text: "</script>"})
 	var page strings.Builder
 	if err := r.Write(&page); err != nil {
 		t.Fatal(err)

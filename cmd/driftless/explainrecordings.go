@@ -80,7 +80,7 @@ func (e *explanation) lines(in io.ReadSeeker) error {
 		if event.Kind == trace.Verdict {
 			e.report.Rule, e.report.What = event.Rule, event.Text
 		}
-		recording.Tell(event)
+		recording.Add(event)
 		return true
 	})
 	return err
@@ -92,14 +92,14 @@ func (e *explanation) journals(files []string) error {
 		Core: raft.Fingerprint, Tool: toolVersion(), Title: "What was recorded",
 		Replay: e.report.Replay,
 	})
-	inputs, err := trace.Merge(files, recording.Tell)
+	inputs, err := trace.Merge(files, recording.Add)
 	e.replayed = inputs
 	replayed := trace.Check{Rule: "replay", Count: inputs, Why: "The core, given again what it was given then, must do the same."}
 	if _, differs := errors.AsType[*trace.DifferenceError](err); differs {
 		e.report.Rule, e.report.What = replayed.Rule, err.Error()
-		recording.Tell(&trace.Event{Kind: trace.Verdict, Rule: e.report.Rule, Text: e.report.What, Why: replayed.Why})
+		recording.Add(&trace.Event{Kind: trace.Verdict, Rule: e.report.Rule, Text: e.report.What, Why: replayed.Why})
 		err = nil
 	}
-	recording.Tell(&trace.Event{Kind: trace.Checked, Checks: []trace.Check{replayed}})
+	recording.Add(&trace.Event{Kind: trace.Checked, Checks: []trace.Check{replayed}})
 	return err
 }

@@ -206,7 +206,7 @@ func (c *replayCommand) eventWriter(heading trace.Heading, out io.Writer, output
 	}
 	return func(e *trace.Event) {
 		if lines != nil {
-			lines.Tell(e)
+			lines.WriteEvent(e)
 		}
 		if verbose {
 			fmt.Fprintln(out, e)

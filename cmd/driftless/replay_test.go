@@ -22,7 +22,7 @@ import (
 func aTape(t *testing.T, core string) string {
 	t.Helper()
 	tape := &trace.Tape{Core: core, Seed: 1}
-	for option := range strings.FieldsSeq(sim.Expand(1, 3).String()) {
+	for option := range strings.FieldsSeq(sim.OptionsFromSeed(1, 3).String()) {
 		name, value, _ := strings.Cut(option, "=")
 		tape.Options = append(tape.Options, trace.Option{Name: name, Value: value})
 	}

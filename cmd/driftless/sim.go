@@ -158,7 +158,7 @@ func (c *simCommand) expectAll(sum *sim.Summary) error {
 
 // expand gives a seed its options.
 func (c *simCommand) expand(seed uint64) sim.Options {
-	options := sim.Expand(seed, c.Nodes)
+	options := sim.OptionsFromSeed(seed, c.Nodes)
 	options.Spec, options.Histories, options.Scans, options.States = c.Spec || c.Lemmas, c.Histories, c.Scans, c.For > 0
 	options.Outcomes, options.Lemmas = c.Outcomes, c.Lemmas
 	return options

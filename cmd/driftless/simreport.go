@@ -152,7 +152,7 @@ const (
 func (r *simReport) measure() {
 	before := cputime.Used()
 	sum := sim.Sweep(context.Background(), 1, bareSeeds, func(seed uint64) sim.Options {
-		options := sim.Expand(seed, 0)
+		options := sim.OptionsFromSeed(seed, 0)
 		options.Histories, options.Scans = false, false
 		switch options.Store {
 		case sim.LogStore:

@@ -14,7 +14,7 @@ import (
 // journals returns the journals of a simulated run of three servers without faults.
 func journals(t *testing.T) []string {
 	t.Helper()
-	options := sim.Expand(1, 3)
+	options := sim.OptionsFromSeed(1, 3)
 	tape := trace.Tape{Options: options.Listed()}
 	create, finish := journaltest.Files(t)
 	if _, err := sim.Replay(&tape, sim.ReplayOptions{Journal: create}); err != nil {

@@ -61,7 +61,8 @@ type Options struct {
 	MisdirectedWrites uint32
 }
 
-// Disk is a simulated disk, the [wal.Executor] and [wal.Files] of a log. Operations wait until
+// Disk is the device layer: simulated files and sectors, below the write-ahead log.
+// It is the [wal.Executor] and [wal.Files] of a log. Operations wait until
 // Perform is called. As on Linux, a failed sync makes some sectors durable and marks all as
 // clean: until Settle or a crash, the cache has data that the disk lacks.
 type Disk struct {
@@ -336,7 +337,7 @@ func (d *Disk) CrashMidWrite() {
 	for len(d.changes) > 0 {
 		d.resolveChange(true)
 	}
-	d.dropCache(d.halve)
+	d.dropCache(d.persistHalfSectors)
 }
 
 // CrashProcess simulates a crash of the process only. Some waiting operations complete, and the page

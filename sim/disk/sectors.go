@@ -298,8 +298,8 @@ func (d *Disk) sectorOf(file wal.File, offset uint64) (*inode, int) {
 	return f, int(offset) / d.options.SectorBytes
 }
 
-// halve makes durable the first half of what has changed in each sector.
-func (d *Disk) halve(f *inode) {
+// persistHalfSectors makes durable the first half of what has changed in each sector.
+func (d *Disk) persistHalfSectors(f *inode) {
 	f.diverged = f.diverged || len(f.stable) < len(f.cache) || slices.Contains(f.dirty, true)
 	f.resize()
 	for s, dirty := range f.dirty {

@@ -38,8 +38,8 @@ type Report struct {
 
 // Seeds runs seeds, and explains the first that fails, or else the first of all.
 func (r *Report) Seeds(c context.Context, first, last uint64) {
-	run := sim.Result{Seed: first, Options: sim.Expand(first, 0)}
-	expand := func(seed uint64) sim.Options { return sim.Expand(seed, 0) }
+	run := sim.Result{Seed: first, Options: sim.OptionsFromSeed(first, 0)}
+	expand := func(seed uint64) sim.Options { return sim.OptionsFromSeed(seed, 0) }
 	sim.Sweep(c, first, last, expand, func(result *sim.Result) bool {
 		if r.Advance != nil {
 			r.Advance(result.Seed - first + 1)
@@ -88,11 +88,11 @@ var sections = regexp.MustCompile(` \(§[^)]*\)`)
 // record adds a run's events and verdict to the report.
 func (r *Report) record(role string, h trace.Heading, run func(tell func(*trace.Event)) sim.Result) *viewer.Recording {
 	recording := r.Record(role, h)
-	tell := recording.Tell
+	tell := recording.Add
 	if r.Riddle {
 		tell = func(e *trace.Event) {
 			e.Why = sections.ReplaceAllString(e.Why, "")
-			recording.Tell(e)
+			recording.Add(e)
 		}
 	}
 	result := run(tell)
@@ -102,7 +102,7 @@ func (r *Report) record(role string, h trace.Heading, run func(tell func(*trace.
 			checks[i].Why = sections.ReplaceAllString(checks[i].Why, "")
 		}
 	}
-	recording.Tell(&trace.Event{Kind: trace.Checked, Checks: checks})
+	recording.Add(&trace.Event{Kind: trace.Checked, Checks: checks})
 	if f := result.Failure; f != nil && r.Rule == "" {
 		r.Rule, r.What = f.Rule, f.What
 	}
@@ -166,9 +166,9 @@ func (r *Report) explainShrunk(c context.Context, s *sim.ShrunkFailure) error {
 	}
 	all := s.Counterfactuals(c)
 	for i := range all {
-		recording.Tell(&trace.Event{Kind: trace.Counterfactual, Step: all[i].Step, Text: all[i].What, Message: all[i].Message, Rule: all[i].Rule})
+		recording.Add(&trace.Event{Kind: trace.Counterfactual, Step: all[i].Step, Text: all[i].What, Message: all[i].Message, Rule: all[i].Rule})
 	}
-	recording.Tell(&trace.Event{Kind: trace.Regression, Text: s.Regression()})
+	recording.Add(&trace.Event{Kind: trace.Regression, Text: s.Regression()})
 	if nearest := s.Nearest(all); nearest != nil {
 		_, err = r.replay(viewer.Near, "The nearest run that holds", nearest)
 	}

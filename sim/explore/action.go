@@ -190,7 +190,7 @@ func (u *stateSpace) apply(s state, a *action, into state) (failure string, happ
 		into.setWide(u.spent, uint64(used.plus(fault)))
 		return "", true
 	case localStep:
-		used = u.charge(a, used, into)
+		used = u.chargeBudget(a, used, into)
 	case deliverNext, deliverDelayed:
 	}
 	if a.slowDisk {
@@ -200,9 +200,9 @@ func (u *stateSpace) apply(s state, a *action, into state) (failure string, happ
 	return u.makeStep(s, a, into)
 }
 
-// charge deducts a local step from its budget. For a lossy restart it also empties the
+// chargeBudget deducts a local step from its budget. For a lossy restart it also empties the
 // server's inbound links.
-func (u *stateSpace) charge(a *action, used budgetUse, into state) budgetUse {
+func (u *stateSpace) chargeBudget(a *action, used budgetUse, into state) budgetUse {
 	switch a.call {
 	case electionDue:
 		return used.plus(elections)

@@ -68,8 +68,8 @@ func storedSnapshotOf(s *raft.Snapshot) storedSnapshot {
 	}
 }
 
-// contents is everything on a disk. Entry i is at entries[i-1].
-type contents struct {
+// diskContents is everything on a disk. Entry i is at entries[i-1].
+type diskContents struct {
 	hard       raft.HardState
 	base       raft.Index
 	last       raft.Index
@@ -81,7 +81,8 @@ type contents struct {
 	staged     storedSnapshot // being received
 }
 
-// A disk keeps one version of its contents per pending write. The first is durable, reads
+// A disk is the model checker's abstract store: entries, without files or sectors.
+// It keeps one version of its contents per pending write. The first is durable, reads
 // see the last, and a crash can leave any of them.
 type disk struct {
 	self     raft.Member
@@ -90,11 +91,11 @@ type disk struct {
 	pending  uint32 // writes that are not yet durable
 	slow     bool   // writes are not durable at once
 	_        [3]uint8
-	versions [versionsMax]contents
+	versions [versionsMax]diskContents
 }
 
-func (d *disk) latest() *contents    { return &d.versions[d.pending] }
-func (d *disk) persisted() *contents { return &d.versions[0] }
+func (d *disk) latest() *diskContents    { return &d.versions[d.pending] }
+func (d *disk) persisted() *diskContents { return &d.versions[0] }
 
 // complete makes the oldest pending write durable.
 func (d *disk) complete() {
@@ -130,7 +131,7 @@ func (p *storage) Stored(into *raft.Stored) {
 	into.Written = p.durable + uint64(p.pending)
 }
 
-func (c *contents) at(index raft.Index) *storedEntry {
+func (c *diskContents) at(index raft.Index) *storedEntry {
 	if index <= c.base || index > c.last {
 		return nil
 	}
@@ -252,7 +253,7 @@ func (p *storage) Write(w *raft.Write) {
 }
 
 // apply performs a write.
-func (c *contents) apply(w *raft.Write, prefixes *logPrefixes) {
+func (c *diskContents) apply(w *raft.Write, prefixes *logPrefixes) {
 	switch w.Kind {
 	case raft.WriteIdentity, raft.WriteSnapshot:
 		c.snapshot = storedSnapshotOf(w.Snapshot)
@@ -284,7 +285,7 @@ func (c *contents) apply(w *raft.Write, prefixes *logPrefixes) {
 }
 
 // stage stores a chunk of an incoming snapshot.
-func (c *contents) stage(w *raft.Write) {
+func (c *diskContents) stage(w *raft.Write) {
 	if w.Offset == 0 {
 		c.staged = storedSnapshotOf(w.Snapshot)
 		c.staged.state, c.staged.received = 0, 0
@@ -296,7 +297,7 @@ func (c *contents) stage(w *raft.Write) {
 }
 
 // prefix is the ID of the whole log.
-func (c *contents) prefix(prefixes *logPrefixes) logPrefix {
+func (c *diskContents) prefix(prefixes *logPrefixes) logPrefix {
 	at := c.basePrefix
 	for index := c.base; index < c.last; index++ {
 		at = prefixes.extend(at, &c.entries[index])

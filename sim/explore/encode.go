@@ -12,7 +12,7 @@ import (
 func (s *server) encode() []byte {
 	out := append(s.encoded[:0], byte(s.disk.pending), byte(len(s.held)))
 	at := 0
-	for _, part := range s.fixed() {
+	for _, part := range s.fixedMemory() {
 		out = appendDifference(out, at, part, s.template[at:])
 		at += len(part)
 	}
@@ -74,7 +74,7 @@ func appendDifference(out []byte, at int, words, others []uint64) []byte {
 func (s *server) decode(in []byte) {
 	pending, holds := int(in[0]), int(in[1])
 	at := 0
-	for _, part := range s.fixed() {
+	for _, part := range s.fixedMemory() {
 		at += copy(part, s.template[at:at+len(part)])
 	}
 	version := len(s.firstVersion())
@@ -82,7 +82,7 @@ func (s *server) decode(in []byte) {
 		copy(wordsOf(&s.disk.versions[i+1]), s.firstVersion())
 	}
 	s.held = append(s.held[:0], make([]raft.Message, holds)...)
-	parts := s.fixed()
+	parts := s.fixedMemory()
 	for in = in[2:]; len(in) > 0; in = in[10:] {
 		at, word := int(binary.LittleEndian.Uint16(in)), binary.LittleEndian.Uint64(in[2:])
 		switch past := at - len(s.template); {

@@ -101,15 +101,15 @@ func TestALimitEndsTheSearchWithWhatWasReached(t *testing.T) {
 
 func TestOptionsThatMakeNoSenseAreRefused(t *testing.T) {
 	for want, o := range map[string]Options{
-		"nodes is 6":       {Nodes: 6},
-		"proposals is -1":  {Nodes: 3, Proposals: -1},
-		"drops is 61":      {Nodes: 3, Drops: 61},
-		"are 21 together":  {Nodes: 3, Elections: 21},
-		"are 25 together":  {Nodes: 3, Elections: 5, Proposals: 20},
-		"no symmetry":      {Nodes: 3, Changes: 1, Symmetry: true},
-		"no symmetry with": {Nodes: 3, Slow: 1, Heartbeats: 1, Symmetry: true},
-		"\"best\" is unkn": {Nodes: 3, Strategy: "best"},
-		"steps of a walk":  {Nodes: 3, StepsMax: -1},
+		"nodes is 6":                           {Nodes: 6},
+		"proposals is -1":                      {Nodes: 3, Proposals: -1},
+		"drops is 61":                          {Nodes: 3, Drops: 61},
+		"are 21 together":                      {Nodes: 3, Elections: 21},
+		"are 25 together":                      {Nodes: 3, Elections: 5, Proposals: 20},
+		"symmetry cannot be used with changes": {Nodes: 3, Changes: 1, Symmetry: true},
+		"with slow disks and heartbeats":       {Nodes: 3, Slow: 1, Heartbeats: 1, Symmetry: true},
+		"\"best\" is unkn":                     {Nodes: 3, Strategy: "best"},
+		"steps of a walk":                      {Nodes: 3, StepsMax: -1},
 	} {
 		if _, err := Run(t.Context(), &o, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want %q", o, err, want)

@@ -131,14 +131,14 @@ func (n *interner) grow() {
 
 func (n *interner) bytes() uint64 { return 4*uint64(len(n.table)) + n.items.bytes() + n.held }
 
-// A lookup maps words that are not zero to numbers that are not zero.
-type lookup struct {
+// An intMap maps words that are not zero to numbers that are not zero.
+type intMap struct {
 	keys   []uint64
 	values []uint32
 	count  int
 }
 
-func (l *lookup) get(key uint64) uint32 {
+func (l *intMap) get(key uint64) uint32 {
 	if l.count == 0 {
 		return 0
 	}
@@ -153,7 +153,7 @@ func (l *lookup) get(key uint64) uint32 {
 	}
 }
 
-func (l *lookup) put(key uint64, value uint32) {
+func (l *intMap) put(key uint64, value uint32) {
 	if 3*l.count >= 2*len(l.keys) {
 		old := *l
 		size := max(1024, 2*len(l.keys))
@@ -173,4 +173,4 @@ func (l *lookup) put(key uint64, value uint32) {
 	l.count++
 }
 
-func (l *lookup) bytes() uint64 { return 12 * uint64(len(l.keys)) }
+func (l *intMap) bytes() uint64 { return 12 * uint64(len(l.keys)) }

@@ -9,7 +9,7 @@ type queue uint32
 type queues struct {
 	known   interner
 	cells   slab[queueCell]
-	appends lookup // of queue and packet
+	appends intMap // of queue and packet
 }
 
 type queueCell struct {

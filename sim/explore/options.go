@@ -80,7 +80,7 @@ func (o *Options) check() error {
 		return fmt.Errorf("elections, heartbeats, proposals and twice the changes are %d together, but a log holds %d entries", entries, logMax)
 	}
 	if o.Symmetry && !o.Symmetric() {
-		return errors.New("there is no symmetry with changes, or with slow disks and heartbeats together: a leader that hands over prefers, of equal servers, the one in the lowest slot")
+		return errors.New("symmetry cannot be used with changes, or with slow disks and heartbeats together: among equal servers, leadership goes to the one in the lowest slot")
 	}
 	switch o.Strategy {
 	case BreadthFirst, Random, Swarm, Priorities, Coverage:

@@ -8,8 +8,8 @@ type search struct {
 	*stateSpace
 	*limits
 	visited visited
-	current rows // the level being expanded
-	next    rows
+	current stateList // the level being expanded
+	next    stateList
 	number  uint32 // of the state being expanded
 	actions []action
 	batch   batch
@@ -23,9 +23,9 @@ const limitCheckInterval = 1 << 14
 func newSearch(u *stateSpace, g *limits) *search {
 	s := &search{
 		stateSpace: u, limits: g, into: make(state, u.width),
-		current: rows{width: u.width}, next: rows{width: u.width},
+		current: stateList{width: u.width}, next: stateList{width: u.width},
 	}
-	s.batch.states = rows{width: u.width}
+	s.batch.states = stateList{width: u.width}
 	for range batchMax {
 		s.batch.states.push(s.into)
 	}
@@ -40,7 +40,7 @@ func (s *search) run(first state) *Result {
 	s.batch.put(start, 0)
 	s.flush()
 	for r.Limit == "" && r.Violation == nil && s.next.length > 0 {
-		s.current, s.next = s.next, rows{width: s.width, spare: s.current.spare}
+		s.current, s.next = s.next, stateList{width: s.width, spare: s.current.spare}
 		for i := range s.current.length {
 			s.expand(s.current.at(i))
 			if r.Violation != nil {
@@ -63,7 +63,7 @@ func (s *search) run(first state) *Result {
 	s.count()
 	s.limitReached(r, s.bytes())
 	if r.Violation != nil {
-		r.Violation = s.retrace(first)
+		r.Violation = s.pathToViolation(first)
 	}
 	return r
 }
@@ -110,9 +110,9 @@ func (u *stateSpace) canonical(s state) {
 	}
 }
 
-// retrace reconstructs the path to the violation, which follows the state being expanded.
+// pathToViolation reconstructs the path to the violation, which follows the state being expanded.
 // Servers keep their IDs from the initial state.
-func (s *search) retrace(first state) *Violation {
+func (s *search) pathToViolation(first state) *Violation {
 	var way []uint32
 	for at := s.number; at != 0; at = s.visited.states.at(int(at)).from {
 		way = append(way, at)
@@ -133,41 +133,41 @@ func (s *search) bytes() uint64 {
 	return s.stateSpace.bytes() + s.visited.bytes() + s.current.bytes() + s.next.bytes()
 }
 
-// rows is a list of states of equal width. Chunks that have been read are reused.
-type rows struct {
+// stateList is a list of states of equal width. Chunks that have been read are reused.
+type stateList struct {
 	width  int
 	chunks [][]uint32
 	spare  [][]uint32
 	length int
 }
 
-const rowsChunk = 1 << 12
+const stateListChunk = 1 << 12
 
-func (r *rows) at(i int) state {
-	from := i % rowsChunk * r.width
-	return r.chunks[i/rowsChunk][from : from+r.width : from+r.width]
+func (r *stateList) at(i int) state {
+	from := i % stateListChunk * r.width
+	return r.chunks[i/stateListChunk][from : from+r.width : from+r.width]
 }
 
-func (r *rows) push(s state) {
-	if r.length == len(r.chunks)*rowsChunk {
+func (r *stateList) push(s state) {
+	if r.length == len(r.chunks)*stateListChunk {
 		if last := len(r.spare) - 1; last >= 0 {
 			r.chunks, r.spare = append(r.chunks, r.spare[last]), r.spare[:last]
 		} else {
-			r.chunks = append(r.chunks, make([]uint32, rowsChunk*r.width))
+			r.chunks = append(r.chunks, make([]uint32, stateListChunk*r.width))
 		}
 	}
 	r.length++
 	copy(r.at(r.length-1), s)
 }
 
-// reuse takes over memory of other rows that have been read up to one of them.
-func (r *rows) reuse(other *rows, read int) {
-	if read%rowsChunk == rowsChunk-1 || read == other.length-1 {
-		r.spare = append(r.spare, other.chunks[read/rowsChunk])
-		other.chunks[read/rowsChunk] = nil
+// reuse takes over memory of another list whose states have been read up to a position.
+func (r *stateList) reuse(other *stateList, read int) {
+	if read%stateListChunk == stateListChunk-1 || read == other.length-1 {
+		r.spare = append(r.spare, other.chunks[read/stateListChunk])
+		other.chunks[read/stateListChunk] = nil
 	}
 }
 
-func (r *rows) bytes() uint64 {
-	return 4 * uint64(len(r.chunks)+len(r.spare)) * rowsChunk * uint64(r.width)
+func (r *stateList) bytes() uint64 {
+	return 4 * uint64(len(r.chunks)+len(r.spare)) * stateListChunk * uint64(r.width)
 }

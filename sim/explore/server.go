@@ -96,7 +96,7 @@ func newServer(nodes int, prefixes *logPrefixes, packets *packets) (*server, [][
 		s.normalize()
 		if s.template == nil {
 			s.template = make([]uint64, 0, 4096)
-			for _, part := range s.fixed() {
+			for _, part := range s.fixedMemory() {
 				s.template = append(s.template, part...)
 			}
 		}
@@ -141,9 +141,9 @@ func (s *server) Send(m *raft.Message, payload *raft.Payload) {
 	s.sent = append(s.sent, s.packets.pack(m, payload))
 }
 
-// fixed are the parts of memory that every state has: the driver's state, the state
+// fixedMemory are the parts of memory that every state has: the driver's state, the state
 // machine, and the disk with one version of its contents.
-func (s *server) fixed() [3][]uint64 {
+func (s *server) fixedMemory() [3][]uint64 {
 	disk := wordsOf(&s.disk)
 	spare := len(wordsOf(&s.disk.versions)) - len(wordsOf(s.disk.persisted()))
 	return [3][]uint64{s.fields[:], wordsOf(&s.state), disk[:len(disk)-spare]}

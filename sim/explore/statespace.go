@@ -78,12 +78,12 @@ type stateSpace struct {
 	queues    queues
 	prefixes  logPrefixes
 
-	steps    lookup // server state and input → position in outcomes, plus one
+	steps    intMap // server state and input → position in outcomes, plus one
 	outcomes slab[outcome]
 	sent     slab[uint32]
 	failures []string
 
-	successors  lookup // of a commitment, by prefix and term
+	successors  intMap // of a commitment, by prefix and term
 	commitments slab[commit]
 
 	renaming *idPermutation // nil without symmetry reduction

@@ -52,7 +52,7 @@ func (r *idPermutation) canonical(s state) {
 	}
 	found := false
 	for o, order := range r.orders {
-		if !sorts(order, hashes[:n]) {
+		if !sortsHashes(order, hashes[:n]) {
 			continue
 		}
 		r.rename(s, o, r.candidate)
@@ -64,8 +64,8 @@ func (r *idPermutation) canonical(s state) {
 	copy(s, r.best)
 }
 
-// sorts reports whether the hashes ascend when each goes to its new place.
-func sorts(order []uint8, hashes []uint32) bool {
+// sortsHashes reports whether the hashes ascend when each goes to its new place.
+func sortsHashes(order []uint8, hashes []uint32) bool {
 	var placed [nodesMax]uint32
 	for i, to := range order {
 		placed[to] = hashes[i]
@@ -169,7 +169,7 @@ func (m *membership) rename(order []uint8) {
 	m.voters, m.outgoing, m.learners = renamedSlots(m.voters, order), renamedSlots(m.outgoing, order), renamedSlots(m.learners, order)
 }
 
-func (c *contents) rename(order []uint8) {
+func (c *diskContents) rename(order []uint8) {
 	c.hard.Vote = renamed(c.hard.Vote, order)
 	for i := range c.entries {
 		c.entries[i].configuration.rename(order)

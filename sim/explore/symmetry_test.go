@@ -95,7 +95,7 @@ func TestSymmetryOmitsNothingButNames(t *testing.T) {
 // visits are all states of a run.
 type visits struct {
 	*stateSpace
-	all rows
+	all stateList
 }
 
 func visit(t *testing.T, o *Options) *visits {
@@ -105,7 +105,7 @@ func visit(t *testing.T, o *Options) *visits {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := &visits{stateSpace: u, all: rows{width: u.width}}
+	v := &visits{stateSpace: u, all: stateList{width: u.width}}
 	var known visited
 	note := func(s state) {
 		u.canonical(s)

@@ -56,7 +56,7 @@ type batch struct {
 	count  int
 	hashes [batchMax]visitedState
 	ids    [batchMax]uint32
-	states rows
+	states stateList
 	sink   uint64
 }
 

@@ -41,7 +41,7 @@ func TestASingleWrongBitAnywhereLosesNothing(t *testing.T) {
 	}
 	for offset := int64(0); offset < sound.device.Size(); offset += stride {
 		r := sound.copied()
-		r.device.Rot(offset, 1<<(offset/stride%8))
+		r.device.FlipBits(offset, 1<<(offset/stride%8))
 		r.open()
 		r.agree(fmt.Sprintf("byte %d", offset))
 		equal(t, "damaged", r.Room().Damaged, 0)
@@ -64,7 +64,7 @@ func TestARottenByteIsNeverServed(t *testing.T) {
 	outcomes := map[string]int{}
 	for offset := int64(0); offset < sound.device.Size(); offset += stride {
 		r := sound.copied()
-		r.device.Rot(offset, 0x5a)
+		r.device.FlipBits(offset, 0x5a)
 		when := fmt.Sprintf("byte %d", offset)
 		refusal := r.tryOpen()
 		var stored raft.Stored
@@ -121,7 +121,7 @@ func TestWhatRotsWhileTheLogIsOpenIsNotServedEither(t *testing.T) {
 	for offset := int64(0); offset < sound.device.Size(); offset += 17 {
 		r := sound.copied()
 		r.open()
-		r.device.Rot(offset, 0x5a)
+		r.device.FlipBits(offset, 0x5a)
 		got := describe(r)
 		if _, code := r.Durable(); got == want || code != raft.OK {
 			continue
@@ -268,7 +268,7 @@ func TestWhatAnEntryReplacedNeverComesBack(t *testing.T) {
 		at, _ := r.Body(2)
 		r.do(hardState(101, 1, 1))
 		r.do(hardState(102, 1, 1))
-		r.device.Rot(int64(at)-20, 0x5a)
+		r.device.FlipBits(int64(at)-20, 0x5a)
 		if refusal := r.tryOpen(); refusal.Reason == nor.RecordLost {
 			refused++
 		} else {

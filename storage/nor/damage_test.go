@@ -28,7 +28,7 @@ func filled(t *testing.T) *testLog {
 }
 
 // corrupt changes more bits at an address than a checksum corrects.
-func (r *testLog) corrupt(at uint32) { r.device.Rot(int64(at), 0x33) }
+func (r *testLog) corrupt(at uint32) { r.device.FlipBits(int64(at), 0x33) }
 
 func (r *testLog) lose(indexes ...raft.Index) {
 	for _, index := range indexes {
@@ -196,7 +196,7 @@ func TestAFlippedBitInTheFirstOrLastByteOfAnEntryIsCorrected(t *testing.T) {
 	r := filled(t)
 	first, _ := r.Body(1)
 	second, size := r.Body(2)
-	r.device.Rot(int64(first), 1)
-	r.device.Rot(int64(second+size-1), 0x80)
+	r.device.FlipBits(int64(first), 1)
+	r.device.FlipBits(int64(second+size-1), 0x80)
 	r.agree("with flipped bits")
 }

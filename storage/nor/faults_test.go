@@ -114,10 +114,10 @@ func TestEachBitOfAHeaderIsCorrected(t *testing.T) {
 	r := filled(t)
 	at, _ := r.Body(2)
 	for bit := range int64(8 * 32) {
-		r.device.Rot(int64(at)-32+bit/8, 1<<(bit%8))
+		r.device.FlipBits(int64(at)-32+bit/8, 1<<(bit%8))
 		got, _ := r.Body(2)
 		equal(t, fmt.Sprint("the place, with bit ", bit, " flipped"), got, at)
-		r.device.Rot(int64(at)-32+bit/8, 1<<(bit%8))
+		r.device.FlipBits(int64(at)-32+bit/8, 1<<(bit%8))
 	}
 }
 

@@ -4,3 +4,8 @@ package record
 //
 // Deprecated: use NodeStarted.
 const Anew = NodeStarted
+
+// Memory is the name of [MoreState] in release 0.6.0.
+//
+// Deprecated: use MoreState.
+const Memory = MoreState

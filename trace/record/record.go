@@ -23,8 +23,8 @@ const (
 	NodeStarted Kind = iota
 	// Continued begins a segment that continues the previous one.
 	Continued
-	// Memory holds a further part of the node's state.
-	Memory
+	// MoreState holds a further part of the node's state.
+	MoreState
 	// Step holds an input, its time, and a hash of its effects.
 	Step
 )
@@ -89,7 +89,7 @@ func (w *stateWriter) Visit(field, element int, value uint64) uint64 {
 
 func (w *stateWriter) flush() {
 	w.sink.Record(w.kind, w.into)
-	w.into, w.kind = w.into[:0], Memory
+	w.into, w.kind = w.into[:0], MoreState
 }
 
 // NodeBytes is the memory of a node.

@@ -4,7 +4,7 @@
 import { latest, Model } from "./model.js";
 
 /** @typedef {import("./trace.js").TraceEvent} TraceEvent */
-/** @typedef {import("./machine.js").Machine} Machine */
+/** @typedef {import("./simulator.js").WasmSimulator} WasmSimulator */
 
 /**
  * @typedef {object} Move What was done to the cluster.
@@ -58,11 +58,11 @@ const lossLength = 60e6;
 
 export class Game {
 	/**
-	 * @param {Machine} machine
+	 * @param {WasmSimulator} simulator
 	 * @param {Setup} setup
 	 */
-	constructor(machine, setup) {
-		this.machine = machine;
+	constructor(simulator, setup) {
+		this.simulator = simulator;
 		this.setup = setup;
 		/** @type {Map<number, {at: number, arrives: number[]}[]>} The history of each message's arrival times. */
 		this.flights = new Map();
@@ -81,7 +81,7 @@ export class Game {
 		this.full = false;
 		/** How the story is getting on; empty if there is none. */
 		this.story = "";
-		const [heading, ...lines] = machine.ask({ begin: setup });
+		const [heading, ...lines] = simulator.ask({ begin: setup });
 		if (heading.kind === "error") {
 			throw new Error(heading.text);
 		}
@@ -138,7 +138,7 @@ export class Game {
 	 */
 	reach(time) {
 		if (time >= this.due && !this.over) {
-			this.addLines(this.machine.ask({ until: Math.floor(time) }));
+			this.addLines(this.simulator.ask({ until: Math.floor(time) }));
 		}
 		this.edge = Math.max(this.edge, time);
 	}
@@ -150,7 +150,7 @@ export class Game {
 	 * @param {number[]} choices
 	 */
 	move(name, choices) {
-		this.addLines(this.machine.ask({ move: { at: Math.floor(this.edge), name, choices } }));
+		this.addLines(this.simulator.ask({ move: { at: Math.floor(this.edge), name, choices } }));
 	}
 
 	/**
@@ -176,7 +176,7 @@ export class Game {
 
 	/** The tape, for `driftless replay`. */
 	tape() {
-		return this.machine.answer({ tape: true }).slice();
+		return this.simulator.answer({ tape: true }).slice();
 	}
 
 	/**

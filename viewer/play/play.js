@@ -6,7 +6,7 @@ import { addressOf, read, defaultSetup } from "./address.js";
 import { Diagram } from "./diagram.js";
 import { button, byID, copied, make } from "./element.js";
 import { Game } from "./game.js";
-import { fetchSimulator, Machine } from "./machine.js";
+import { fetchSimulator, WasmSimulator } from "./simulator.js";
 import { Overview } from "./overview.js";
 import { Panel } from "./panel.js";
 import { Stage } from "./stage.js";
@@ -91,7 +91,7 @@ class Playground {
 	}
 
 	/** @param {string} bug */
-	async machine(bug) {
+	async loadSimulator(bug) {
 		const simulator = this.simulators.find(({ name }) => name === bug);
 		if (!simulator) {
 			throw new Error(`there is no simulator with the bug ${bug} here`);
@@ -99,7 +99,7 @@ class Playground {
 		const module = this.modules.get(bug) ?? fetchSimulator(simulator.address);
 		this.modules.set(bug, module);
 		module.catch(() => this.modules.delete(bug));
-		return new Machine(await module);
+		return new WasmSimulator(await module);
 	}
 
 	/**
@@ -124,10 +124,10 @@ class Playground {
 			if (!this.modules.has(bug) && bug) {
 				this.showNotice("The simulator is being built with this bug in it. That takes a while the first time …", false);
 			}
-			const machine = bug === this.bug && this.game ? this.game.machine : await this.machine(bug);
-			this.stories = machine.ask({ stories: true })[0].stories;
+			const simulator = bug === this.bug && this.game ? this.game.simulator : await this.loadSimulator(bug);
+			this.stories = simulator.ask({ stories: true })[0].stories;
 			const story = this.stories.find(({ name }) => name === setup.story);
-			const game = new Game(machine, story ? { ...setup, seed: story.seed, servers: story.servers, spares: story.spares } : setup);
+			const game = new Game(simulator, story ? { ...setup, seed: story.seed, servers: story.servers, spares: story.spares } : setup);
 			if (!story && game.events === 0) {
 				game.reach(game.quietUntil());
 			}
@@ -343,7 +343,7 @@ class Playground {
 		try {
 			if (this.time < game.edge - 1e6) {
 				this.updateURL();
-				game = new Game(game.machine, game.upTo(this.time));
+				game = new Game(game.simulator, game.upTo(this.time));
 				game.reach(this.time);
 				history.pushState(null, "", location.hash);
 				this.show(game, this.bug);

@@ -15,18 +15,18 @@ var shared struct {
 	game    game
 }
 
-// room allocates the request buffer and returns its address.
+// allocateRequest allocates the request buffer and returns its address.
 //
-//go:wasmexport room
-func room(bytes uint32) unsafe.Pointer {
+//go:wasmexport allocateRequest
+func allocateRequest(bytes uint32) unsafe.Pointer {
 	shared.request = make([]byte, bytes+1)[:bytes]
 	return unsafe.Pointer(unsafe.SliceData(shared.request))
 }
 
-// ask answers the request, and returns how many bytes the answer has.
+// handleRequest answers the request, and returns how many bytes the answer has.
 //
-//go:wasmexport ask
-func ask() uint32 {
+//go:wasmexport handleRequest
+func handleRequest() uint32 {
 	var r request
 	if err := json.Unmarshal(shared.request, &r); err != nil {
 		shared.answer = errorLine(err)
@@ -36,8 +36,8 @@ func ask() uint32 {
 	return uint32(len(shared.answer))
 }
 
-// answered returns the answer's address, which is valid until the next
+// answerAddress returns the answer's address, which is valid until the next
 // request.
 //
-//go:wasmexport answered
-func answered() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(shared.answer)) }
+//go:wasmexport answerAddress
+func answerAddress() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(shared.answer)) }

@@ -95,7 +95,7 @@ func jsonLine(r annotation) []byte {
 // answer executes a request and returns the reply.
 func (g *game) answer(r *request) []byte {
 	if r.Stories {
-		return jsonLine(annotation{Kind: "stories", Stories: everyStory()})
+		return jsonLine(annotation{Kind: "stories", Stories: allStories()})
 	}
 	g.out.Reset()
 	if err := g.execute(r); err != nil {
@@ -196,8 +196,8 @@ func (g *game) replay(b *setup) error {
 
 // observe receives every event of the simulator.
 func (g *game) observe(e *trace.Event) {
-	g.describer.Tell(e)
-	g.lines.Tell(e)
+	g.describer.Describe(e)
+	g.lines.WriteEvent(e)
 	g.moved = g.moved || e.Kind == trace.Send
 	if g.story != nil {
 		g.story.observe(e)
@@ -232,12 +232,12 @@ func (g *game) reportChanges() {
 	}
 	if g.moved {
 		g.moved = false
-		g.reportFlights()
+		g.reportMessagesInFlight()
 	}
 }
 
-// reportFlights reports new or changed arrival times.
-func (g *game) reportFlights() {
+// reportMessagesInFlight reports new or changed arrival times.
+func (g *game) reportMessagesInFlight() {
 	before := g.flights
 	now := g.session.InFlight(nil)
 	slices.SortFunc(now, func(a, b sim.InFlightMessage) int {

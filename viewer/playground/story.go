@@ -47,8 +47,8 @@ var stories embed.FS
 // untilTimeout limits an until instruction, in nanoseconds of true time.
 const untilTimeout = 60_000 * millisecond
 
-// everyStory lists the stories, by their names.
-func everyStory() []*story {
+// allStories lists the stories, by their names.
+func allStories() []*story {
 	files, err := stories.ReadDir("stories")
 	if err != nil {
 		panic(err) // it is embedded above
@@ -186,7 +186,7 @@ func (s *story) match(text string) bool {
 func (s *story) step(g *game) {
 	switch {
 	case s.awaited != "":
-		s.fault, s.at = fmt.Errorf("waits in vain until %s", s.expand(s.awaited)), never
+		s.fault, s.at = fmt.Errorf("timed out waiting until %s", s.expand(s.awaited)), never
 	case len(s.lines) == 0:
 		s.at = never
 	default:

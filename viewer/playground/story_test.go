@@ -67,7 +67,7 @@ func (all *playedStory) take(t *testing.T, line []byte) {
 }
 
 func TestEveryStoryComesToItsEndAndReplaysToTheSameHash(t *testing.T) {
-	for _, s := range everyStory() {
+	for _, s := range allStories() {
 		t.Run(s.Name, func(t *testing.T) {
 			all := playStory(t, s.Name)
 			for _, line := range all.emit {

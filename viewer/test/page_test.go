@@ -67,7 +67,7 @@ func TestMain(m *testing.M) {
 // after the other, until it has so many events.
 func recorded(t *testing.T, seed uint64, events int) string {
 	t.Helper()
-	options := sim.Expand(seed, 0)
+	options := sim.OptionsFromSeed(seed, 0)
 	var report viewer.Report
 	recording := report.Record("", trace.Heading{Seed: seed, Servers: int(options.Nodes) + int(options.Spares), Title: "A long run"})
 	count, at, step, message := 0, uint64(0), uint64(0), uint64(0)
@@ -86,7 +86,7 @@ func recorded(t *testing.T, seed uint64, events int) string {
 				told.Message, last.Message = &shown, &shown
 			}
 			last.At, last.Step = told.At, told.Step
-			recording.Tell(&told)
+			recording.Add(&told)
 		})
 		at, step = last.At, last.Step+1
 		if last.Message != nil {
@@ -118,10 +118,10 @@ func wordy(t *testing.T) string {
 	var report viewer.Report
 	recording := report.Record("", trace.Heading{Servers: 3, Title: word, Replay: "driftless replay " + word})
 	for id := range uint32(3) {
-		recording.Tell(&trace.Event{Kind: trace.Start, Server: id + 1, State: &trace.State{Role: "follower", Configuration: word}})
+		recording.Add(&trace.Event{Kind: trace.Start, Server: id + 1, State: &trace.State{Role: "follower", Configuration: word}})
 	}
-	recording.Tell(&trace.Event{Kind: trace.Fault, Step: 1, Text: word})
-	recording.Tell(&trace.Event{Kind: trace.Verdict, Step: 2, Rule: "a-rule", Text: word, Why: word})
+	recording.Add(&trace.Event{Kind: trace.Fault, Step: 1, Text: word})
+	recording.Add(&trace.Event{Kind: trace.Verdict, Step: 2, Rule: "a-rule", Text: word, Why: word})
 	return saved(t, &report)
 }
 
@@ -252,9 +252,9 @@ func TestTheLogsEndWhereTheServersSay(t *testing.T) {
 	page := open(t, address, 800, 600, "light")
 	for _, seed := range []uint64{7, 8, 10, 12, 33} {
 		var lines strings.Builder
-		options := sim.Expand(seed, 0)
+		options := sim.OptionsFromSeed(seed, 0)
 		text := trace.NewLines(&lines, trace.Heading{Servers: int(options.Nodes) + int(options.Spares)})
-		sim.Trace(seed, options, text.Tell)
+		sim.Trace(seed, options, text.WriteEvent)
 		if err := text.Close(); err != nil {
 			t.Fatal(err)
 		}

@@ -22,7 +22,7 @@ const (
 // simulate runs the cluster of a seed, and returns what its servers did with their machines.
 // The machines under test take no part, so their commands and snapshots may have any size.
 func simulate(seed uint64, command func(*rand.Rand) []byte) (script, error) {
-	options := sim.Expand(seed, 0)
+	options := sim.OptionsFromSeed(seed, 0)
 	options.Clients, options.Sessions, options.SnapshotBytes = clients, sessions, snapshotBytes
 	options.ChunkBytes = max(options.ChunkBytes, snapshotBytes/chunksMax)
 	c := &cluster{random: rand.New(rand.NewPCG(seed, 0)), disks: map[int]int{}, commands: map[int]bool{}, snapshots: map[int]int{}}

@@ -14,7 +14,7 @@ type observer interface {
 	// node is rebuilt, and Crashing before its process ends.
 	Recovered(*Server)
 	Started(*Server)
-	Crashing(*Server)
+	CountRareInCrash(*Server)
 	// Stepped is called for each step of a node before its effects are carried out, and
 	// Settled afterwards.
 	Stepped(*Server, *raft.Input, *raft.Effects)

@@ -19,10 +19,10 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// earlierSettings are those of servers that run the release before. The messages
+// previousReleaseSettings are those of servers that run the release before. The messages
 // are the same as yet; the earlier release knows no leases, and its messages and
 // chunks are smaller.
-func earlierSettings(now raft.Settings) raft.Settings {
+func previousReleaseSettings(now raft.Settings) raft.Settings {
 	now.MaxMessageBytes /= 4
 	now.MaxInflightBytes /= 4
 	now.ChunkBytes /= 4
@@ -30,8 +30,8 @@ func earlierSettings(now raft.Settings) raft.Settings {
 	return now
 }
 
-// crashActing ends the process of the server that was about to make a step.
-func (w *Cluster) crashActing() {
+// crashSteppingServer ends the process of the server that was about to make a step.
+func (w *Cluster) crashSteppingServer() {
 	if p := w.Acting; p != nil && p.Up {
 		w.Servers[p.Slot].Crash()
 	}
@@ -158,7 +158,7 @@ func (w *Cluster) RecoverPanic() {
 		w.Servers[cause.Slot].Crash()
 	default:
 		if w.Options.BlackBoxOnly {
-			w.crashActing()
+			w.crashSteppingServer()
 			return
 		}
 		w.Fail("assertion", "%v (%s)", cause, panics.Origin(string(debug.Stack()), 5, ""))

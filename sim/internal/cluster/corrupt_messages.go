@@ -7,9 +7,9 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/network"
 )
 
-// garble delivers a message with undetected corruption to a copy of a node. The copy is
+// deliverCorrupted delivers a message with undetected corruption to a copy of a node. The copy is
 // discarded: the only requirement is that no message makes a node panic.
-func (w *Cluster) garble(s *Server, k *network.Packet) {
+func (w *Cluster) deliverCorrupted(s *Server, k *network.Packet) {
 	w.Coverage[coverage.GarbledMessages]++
 	w.copied = *s.Driver.Node()
 	in := &w.input

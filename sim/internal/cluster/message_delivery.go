@@ -23,7 +23,7 @@ func (s *Server) Send(m *raft.Message, payload *raft.Payload) {
 	w.AddToHash(uint64(m.Kind)|uint64(s.Slot)<<8|uint64(m.To.ID)<<16, uint64(m.Term)^uint64(m.Index)<<20)
 	to := w.Find(m.To.ID)
 	if to == nil {
-		w.Fail("addressing", "server %d sent %s to the unknown member %v", s.ID, Brief(m), m.To)
+		w.Fail("addressing", "server %d sent %s to the unknown member %v", s.ID, FormatMessage(m), m.To)
 		return
 	}
 	n := &w.Network
@@ -47,7 +47,7 @@ func (s *Server) Send(m *raft.Message, payload *raft.Payload) {
 	}
 	if n.Packets.InFlight() > network.InFlightMax && !replaying {
 		w.Fail("message-storm", "more than %d messages are on their way; the last is %s",
-			network.InFlightMax, Brief(m))
+			network.InFlightMax, FormatMessage(m))
 		return
 	}
 	earliest := w.Now
@@ -82,7 +82,7 @@ func (w *Cluster) transmit(l *network.Link, to *Server, handle uint32, earliest 
 	packet := w.Network.Packets.All[handle]
 	for {
 		packet.References++
-		e := events.Event{At: w.arrival(l, to, earliest+packet.TransferTime(o)), Kind: events.Deliver, Server: to.Slot, Value: uint64(handle)}
+		e := events.Event{At: w.arrivalTime(l, to, earliest+packet.TransferTime(o)), Kind: events.Deliver, Server: to.Slot, Value: uint64(handle)}
 		if o.LinkCapacity > 0 && !w.Healed {
 			e.Value |= l.Buffer.Add(&w.Decisions, o.LinkCapacity) << network.TicketShift
 		}
@@ -94,8 +94,8 @@ func (w *Cluster) transmit(l *network.Link, to *Server, handle uint32, earliest 
 	}
 }
 
-// arrival is when a message sent now over a link arrives.
-func (w *Cluster) arrival(l *network.Link, to *Server, earliest uint64) uint64 {
+// arrivalTime is when a message sent now over a link arrives.
+func (w *Cluster) arrivalTime(l *network.Link, to *Server, earliest uint64) uint64 {
 	o := &w.Options
 	if w.Healed {
 		return w.Now + w.Decisions.Between(o.DelayMin, o.DelayMin+o.ElectionTimeout/200)
@@ -132,7 +132,7 @@ func (w *Cluster) Deliver(s *Server, e *events.Event) {
 		return
 	default:
 		if w.Decisions.Chance(w.Options.UndetectedCorruption) && !w.Options.BlackBoxOnly {
-			w.garble(s, k)
+			w.deliverCorrupted(s, k)
 		}
 		w.receive(s, k)
 	}

@@ -69,8 +69,8 @@ func (i *DiskCopy) outdatedBy(peer *Server) bool {
 	return p.member == i.member && p.Generation.Count > i.history.Count
 }
 
-// mayCopyDisk has the operator copy a server's disk now and then, instead of the copy before.
-func (s *Server) mayCopyDisk() {
+// maybeCopyDisk has the operator copy a server's disk now and then, instead of the copy before.
+func (s *Server) maybeCopyDisk() {
 	if l := s.Disk.Wal; !s.Cluster.Healed && s.Intact() && !l.MisdirectNext && l.Misdirected == (device.Location{}) && s.Cluster.Decisions.Draw(3) == 2 {
 		s.RollbackCheck.DiskCopy = s.CopyDisk()
 	}

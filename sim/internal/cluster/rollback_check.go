@@ -76,12 +76,12 @@ func (s *Server) StartWithRollbackCheck() {
 	a.history.Start(w.Decisions.Between(1, 1<<40))
 	peers := a.members &^ (1 << s.Slot)
 	if a.Begin(peers); !a.Pending() {
-		s.admitted()
+		s.finishRollbackCheck()
 		return
 	}
 	s.Boot++
 	a.askingBoot, a.witnesses, a.answers = s.Boot, peers, a.answers[:0]
-	s.rollbackCheckEvent(s.fileSynced(), askPeers)
+	s.rollbackCheckEvent(s.fileSyncTime(), askPeers)
 }
 
 // Halt ends the server's process, if there is one, and has another begin some time later.
@@ -90,7 +90,7 @@ func (s *Server) Halt() {
 	switch {
 	case s.Up:
 		s.EndProcess()
-	case s.asking():
+	case s.inRollbackCheck():
 		s.Boot++
 	default:
 		return
@@ -98,15 +98,17 @@ func (s *Server) Halt() {
 	w.Queue.Push(events.Event{At: w.Now + w.FaultLength(), Kind: events.Restart, Server: s.Slot, Boot: s.Boot})
 }
 
-// asking reports whether the server's process runs, but takes no part yet.
-func (s *Server) asking() bool { return !s.Up && s.Boot == s.RollbackCheck.askingBoot && s.Boot != 0 }
+// inRollbackCheck reports whether the server's process runs, but takes no part yet.
+func (s *Server) inRollbackCheck() bool {
+	return !s.Up && s.Boot == s.RollbackCheck.askingBoot && s.Boot != 0
+}
 
 func (s *Server) rollbackCheckEvent(at, value uint64) {
 	s.Cluster.Queue.Push(events.Event{At: at, Kind: events.RollbackCheck, Server: s.Slot, Boot: s.Boot, Value: value})
 }
 
-// fileSynced is when a small file is on the disk that is written now.
-func (s *Server) fileSynced() uint64 {
+// fileSyncTime is when a small file is on the disk that is written now.
+func (s *Server) fileSyncTime() uint64 {
 	w := s.Cluster
 	return max(w.Now, s.Disk.HungUntil) + w.Decisions.Between(w.Options.DiskDelayMin, w.Options.DiskDelayMax)
 }
@@ -118,13 +120,13 @@ func (s *Server) HandleRollbackCheckEvent(value uint64) {
 	case askPeers:
 		s.ask()
 	case questionArrives:
-		if s.Up || s.asking() {
+		if s.Up || s.inRollbackCheck() {
 			asker := w.Servers[rest]
 			asker.RollbackCheck.answers = append(asker.RollbackCheck.answers, a.recordOf(asker.Member).PeerRecord)
 			s.sendRollbackCheck(asker, answerArrives|uint64(s.Slot)<<8|uint64(len(asker.RollbackCheck.answers)-1)<<16)
 		}
 	case answerArrives:
-		if s.asking() {
+		if s.inRollbackCheck() {
 			s.handleAnswer(w.Servers[rest&0xff], &a.answers[rest>>8])
 		}
 	case peerRecordsSaved:
@@ -133,7 +135,7 @@ func (s *Server) HandleRollbackCheckEvent(value uint64) {
 		if s.Disk.HungUntil <= w.Now {
 			a.history.Advance()
 		}
-		s.mayCopyDisk()
+		s.maybeCopyDisk()
 		s.rollbackCheckEvent(w.Now+generationEvery*w.Options.ElectionTimeout, advanceGeneration)
 	}
 }
@@ -143,14 +145,14 @@ func (s *Server) HandleRollbackCheckEvent(value uint64) {
 func (s *Server) ask() {
 	w, a := s.Cluster, &s.RollbackCheck
 	if a.Wait(raft.Instant(w.Now), raft.Duration(w.Options.ElectionTimeout)); !a.Pending() {
-		s.admitted()
+		s.finishRollbackCheck()
 		return
 	}
 	for _, peer := range w.Servers[:w.Count] {
 		if a.Silent()>>peer.Slot&1 != 0 {
 			s.sendRollbackCheck(peer, questionArrives|uint64(s.Slot)<<8)
 		}
-		if !s.hears(peer) || a.restored == nil || !a.restored.outdatedBy(peer) {
+		if !s.canExchangeWith(peer) || a.restored == nil || !a.restored.outdatedBy(peer) {
 			a.witnesses &^= 1 << peer.Slot
 		}
 	}
@@ -167,10 +169,10 @@ func (s *Server) sendRollbackCheck(to *Server, value uint64) {
 	w.Queue.Push(events.Event{At: w.Now + w.Decisions.Between(o.DelayMin, o.DelayMax) + to.Lag, Kind: events.RollbackCheck, Server: to.Slot, Boot: to.Boot, Value: value})
 }
 
-// hears reports whether questions and answers get through between a server that starts and a peer, now.
-func (s *Server) hears(peer *Server) bool {
+// canExchangeWith reports whether questions and answers get through between a server that starts and a peer, now.
+func (s *Server) canExchangeWith(peer *Server) bool {
 	w := s.Cluster
-	if !peer.Up && !peer.asking() || peer.PausedUntil > w.Now || peer.Lag > 0 || s.Lag > 0 {
+	if !peer.Up && !peer.inRollbackCheck() || peer.PausedUntil > w.Now || peer.Lag > 0 || s.Lag > 0 {
 		return false
 	}
 	for _, l := range [...]*network.Link{&w.Network.Links[s.Slot][peer.Slot], &w.Network.Links[peer.Slot][s.Slot]} {
@@ -199,14 +201,14 @@ func (s *Server) handleAnswer(peer *Server, m *rollback.PeerRecord) {
 		return
 	}
 	if a.Answered(1 << peer.Slot); !a.Pending() {
-		s.admitted()
+		s.finishRollbackCheck()
 	}
 }
 
-// admitted ends the admission. A server with a restored disk starts on the old state if a peer
+// finishRollbackCheck ends the admission. A server with a restored disk starts on the old state if a peer
 // could have detected it throughout, so that the checks catch the miss. Otherwise no protocol
 // could, and the operator replaces the disk.
-func (s *Server) admitted() {
+func (s *Server) finishRollbackCheck() {
 	a := &s.RollbackCheck
 	if a.restored != nil {
 		if a.witnesses == 0 {
@@ -243,7 +245,7 @@ func (s *Server) awaitsGeneration(k *network.Packet, e *events.Event) bool {
 		return false // the core ignores it
 	}
 	if later, _ := p.Generation.Observe(k.Generation); later { // what an earlier run has sent may still arrive
-		a.savedBy = s.fileSynced()
+		a.savedBy = s.fileSyncTime()
 		s.rollbackCheckEvent(a.savedBy, peerRecordsSaved)
 	}
 	if stored := &a.stored[k.Message.From.ID-1]; stored.member == p.member && (stored.Generation.BootID == k.Generation.BootID || stored.Generation.Count >= k.Generation.Count) {

@@ -65,7 +65,7 @@ func (s *Server) Responsive() bool { return s.Up && s.PausedUntil <= s.Cluster.N
 func (s *Server) Start() {
 	w := s.Cluster
 	w.Acting = &s.Process
-	if e := s.Disk.Wal; e != nil && !e.Recovers() && !s.handleRefusedStore() {
+	if e := s.Disk.Wal; e != nil && !e.CanStart() && !s.handleRefusedStore() {
 		return
 	}
 	s.Boot++
@@ -111,7 +111,7 @@ func (s *Server) startDriver() raft.Refusal {
 	settings := w.Options.Settings()
 	settings.ElectionTimeout = raft.Duration(s.Timeout)
 	if s.Earlier {
-		settings = earlierSettings(settings)
+		settings = previousReleaseSettings(settings)
 	}
 	refusal := s.Driver.Start(&settings, &s.Clock, &s.Disk, s)
 	if settings.LeaseReads && s.Clock.Unfit {
@@ -123,65 +123,6 @@ func (s *Server) startDriver() raft.Refusal {
 		refusal = s.Driver.Start(&settings, &s.Clock, &s.Disk, s)
 	}
 	return refusal
-}
-
-// Crash ends the server's process: what was not durable is lost, and
-// clients that wait for an answer from it get none. It starts again some time later.
-func (s *Server) Crash() {
-	w := s.Cluster
-	w.Coverage[coverage.Crashes]++
-	o := &w.Options
-	switch {
-	case w.Healed:
-		s.restart(o.ElectionTimeout / 10)
-	case w.Decisions.Chance(o.QuickRestarts):
-		s.restart(w.Decisions.Between(options.Millisecond, o.Heartbeat))
-	default:
-		s.restart(w.Decisions.Between(o.ElectionTimeout/50, 2*o.FaultLength))
-	}
-}
-
-// restart ends the server's process and has another begin some time later.
-func (s *Server) restart(after uint64) {
-	s.Cluster.observer.Crashing(s)
-	s.EndProcess()
-	s.Disk.Crash()
-	if !s.Cluster.Survives(s) {
-		return // it stays down
-	}
-	s.Cluster.Queue.Push(events.Event{At: s.Cluster.Now + after, Kind: events.Restart, Server: s.Slot, Boot: s.Boot})
-}
-
-// EndProcess ends the server's process.
-func (s *Server) EndProcess() {
-	s.Cluster.AddToHash(uint64(s.Slot)|2<<32, s.Cluster.Now)
-	if s.Cluster.Emit != nil {
-		e := s.Cluster.Event(trace.Crash, &s.Process)
-		s.Cluster.Emit(&e)
-	}
-	if s.Cluster.detectsOldDisks() {
-		s.RollbackCheck.members, s.RollbackCheck.peers = s.Cluster.slotsOf(&s.LastState.Configuration), s.RollbackCheck.stored
-	}
-	s.Up = false
-	s.Boot++
-	s.CrashAfter, s.PausedUntil = -1, 0
-	s.RareEventState, s.Wrote = rareEventState{}, 0
-	s.Cluster.Workload.DropRequests(s)
-}
-
-// Wipe replaces the disk of a server that is down by an empty one. It is another
-// member from then on.
-func (s *Server) Wipe() {
-	w := s.Cluster
-	w.Coverage[coverage.Wipes]++
-	w.Wiped = append(w.Wiped, wipedMember{Member: s.Member, incarnation: s.Incarnation})
-	w.Wiped[len(w.Wiped)-1].log.CopyFrom(&s.Disk.DurableLog)
-	s.Incarnation = w.Incarnations
-	w.Incarnations++
-	s.Disk.Wipe()
-	s.RollbackCheck.reset(w)
-	s.Member.Incarnation += uint32(w.Decisions.Between(1, 1000))
-	s.join()
 }
 
 // join initializes the empty store of a server that waits to be added.

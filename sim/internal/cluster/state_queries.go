@@ -81,9 +81,9 @@ func (s *Server) MatchOf(m raft.Member) raft.Index {
 	return 0
 }
 
-// Fresh reports whether a read of a mode promises to see all that was acknowledged
+// IsLinearizable reports whether a read of a mode promises to see all that was acknowledged
 // before it began.
-func (w *Cluster) Fresh(mode raft.ReadMode) bool {
+func (w *Cluster) IsLinearizable(mode raft.ReadMode) bool {
 	return mode == raft.Linearizable || mode == raft.Lease && w.Options.ClocksWithinBound()
 }
 

@@ -16,9 +16,11 @@ func (c SurvivingQuorum) Has(s *Server) bool { return c == 0 || c>>s.Slot&1 != 0
 // Survives reports whether a server takes part in the liveness phase.
 func (w *Cluster) Survives(s *Server) bool { return w.Surviving.Has(s) }
 
-// Reaches reports whether clients reach a server. Outside the surviving quorum they reach one
+// ClientsCanReach reports whether clients reach a server. Outside the surviving quorum they reach one
 // whose disk hangs: it may lead until it has to write.
-func (w *Cluster) Reaches(s *Server) bool { return w.Survives(s) || s.Disk.HungUntil == events.Never }
+func (w *Cluster) ClientsCanReach(s *Server) bool {
+	return w.Survives(s) || s.Disk.HungUntil == events.Never
+}
 
 // Intact reports whether a server has lost no data. Lost data might exist only on servers that
 // stay broken.

@@ -38,9 +38,9 @@ func (s *Server) chooseTimeout() {
 	}
 }
 
-// TrustsVoters reports whether a leader may serve a read by its lease: not where a voter has a shorter election
+// VoterTimeoutsAllowLease reports whether a leader may serve a read by its lease: not where a voter has a shorter election
 // timeout, and may elect another leader while the lease holds. Servers refuse it likewise (package server).
-func (s *Server) TrustsVoters() bool {
+func (s *Server) VoterTimeoutsAllowLease() bool {
 	if !s.Cluster.Options.UnequalTimeouts {
 		return true
 	}

@@ -20,8 +20,8 @@ type tracedState struct {
 	cut      [][2]uint32     // as last emitted
 }
 
-// Brief shows a message by the fields that are not zero.
-func Brief(m *raft.Message) string {
+// FormatMessage shows a message by the fields that are not zero.
+func FormatMessage(m *raft.Message) string {
 	shown := trace.MessageOf(m, 0)
 	return shown.String()
 }

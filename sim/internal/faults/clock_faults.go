@@ -5,10 +5,10 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 )
 
-// drift changes the rate of a server's clock, or of all clocks to what is worst for
+// driftClocks changes the rate of a server's clock, or of all clocks to what is worst for
 // a lease: the leader's is slow, the others' are fast, and the leader's messages are lost
 // (§6.4.1).
-func (w *Faults) drift() {
+func (w *Faults) driftClocks() {
 	w.Coverage[coverage.ClockDrifts]++
 	if w.Decisions.Draw(2) == 0 {
 		w.AnyServer().DrawClockRate()
@@ -29,10 +29,10 @@ func (w *Faults) drift() {
 	w.cutLeaderLinks(LeaderSendsNothing)
 }
 
-// jump moves a server's clock ahead, or all clocks but the leader's while its
+// jumpClocks moves a server's clock ahead, or all clocks but the leader's while its
 // messages are lost: a machine was frozen as a whole, or its clock was set. That is
 // an error beyond any bound.
-func (w *Faults) jump() {
+func (w *Faults) jumpClocks() {
 	w.Coverage[coverage.ClockJumps]++
 	length := w.Decisions.Between(1, 2*w.Options.ElectionTimeout)
 	one, all := w.victim(), w.Decisions.Draw(2) == 1

@@ -48,7 +48,7 @@ func (w *Faults) corruptBodyAt(s *cluster.Server, index raft.Index) bool {
 			return false
 		}
 	case w.MayLoseBody(s, index):
-		d.Lose(index)
+		d.MarkBodyLost(index)
 		if d.Flash != nil {
 			d.Flash.CorruptBody(d, index)
 		}
@@ -96,12 +96,12 @@ func (w *Faults) corruptMetadata() {
 	case 0:
 		l.CorruptIdentityFile()
 	case 1, 2:
-		if b := l.AnyProven(); b != nil {
+		if b := l.ChooseProvenBatch(); b != nil {
 			w.Coverage[coverage.CorruptHeaders]++
 			l.Corrupt(b.File, b.RedundantHeader()+l.Draw(b.HeaderBytes))
 		}
 	case 3:
-		if place := l.Unused(); place != nil {
+		if place := l.ChooseUnusedByte(); place != nil {
 			w.Coverage[coverage.CorruptUnusedSpace]++
 			l.Device.FlipBits(place.File, place.Offset, byte(1+l.Draw(255)))
 			l.Touched = true
@@ -148,7 +148,7 @@ func (w *Faults) fillDisk() {
 	}
 	w.Coverage[coverage.FullDisks]++
 	l.Device.Limit(l.Device.Used() + l.Draw(2)*l.Draw(2*uint64(l.Options.SegmentBytes)) + 1)
-	w.Queue.Push(events.Event{At: w.Now + w.FaultLength(), Kind: events.Fault, Value: EndFullness, Server: s.Slot})
+	w.Queue.Push(events.Event{At: w.Now + w.FaultLength(), Kind: events.Fault, Value: EndFullDisk, Server: s.Slot})
 }
 
 // slowDisk has whatever a server's disk does take longer for a while.
@@ -164,4 +164,23 @@ func (w *Faults) misdirectWrite() {
 	if l := w.victimLog(); l != nil {
 		l.MisdirectNext = true
 	}
+}
+
+// failDisk has a server's disk fail: nothing pending can be believed.
+func (w *Faults) failDisk() {
+	s := w.victim()
+	if !s.Up || s.Disk.Queue == nil || s.PausedUntil > w.Now {
+		return
+	}
+	w.Coverage[coverage.DiskFailures]++
+	s.Disk.Queue.Fail(raft.StorageFailed)
+	s.Driver.Wake()
+	s.AfterDriverCall()
+}
+
+// hangDisk lets nothing become durable for a while.
+func (w *Faults) hangDisk() {
+	s := w.victim()
+	w.Coverage[coverage.HungDisks]++
+	s.Disk.HungUntil = w.Now + w.FaultLength()
 }

@@ -4,7 +4,6 @@
 package faults
 
 import (
-	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/events"
@@ -28,8 +27,8 @@ const (
 	nextFault  = iota
 	extraFault // beside those that come in turn
 	healPartition
-	EndSlowness
-	EndFullness     // of a disk
+	EndSlowServer
+	EndFullDisk     // of a disk
 	cutLeaderOneWay // the rest of the value says which links
 	StallServer     // until the time that is the rest of the value
 	powerFails
@@ -43,10 +42,10 @@ func (w *Faults) Handle(e *events.Event) {
 			w.Network.Heal()
 		}
 		return
-	case EndSlowness:
+	case EndSlowServer:
 		w.Servers[e.Server].Lag = 0
 		return
-	case EndFullness:
+	case EndFullDisk:
 		w.Servers[e.Server].Disk.Wal.Device.Limit(0)
 		return
 	}
@@ -105,18 +104,18 @@ type fault struct {
 var faultTable = []fault{
 	{func(o *options.Options) uint32 { return o.Partitions }, (*Faults).partition},
 	{func(o *options.Options) uint32 { return o.OneWayLeaderCuts }, (*Faults).cutLeaderSoon},
-	{func(o *options.Options) uint32 { return o.FlappingLinks }, (*Faults).flap},
+	{func(o *options.Options) uint32 { return o.FlappingLinks }, (*Faults).flapLinks},
 	{func(o *options.Options) uint32 { return o.LinkStalls }, (*Faults).stallLinks},
 	{func(o *options.Options) uint32 { return o.StaggeredStalls }, (*Faults).staggerStalls},
-	{func(o *options.Options) uint32 { return o.MessageFilters }, (*Faults).filterSome},
-	{func(o *options.Options) uint32 { return o.Crashes }, (*Faults).crashOne},
-	{func(o *options.Options) uint32 { return o.Pauses }, (*Faults).pause},
-	{func(o *options.Options) uint32 { return o.SlowNodes }, (*Faults).slow},
-	{func(o *options.Options) uint32 { return o.ClockDrifts }, (*Faults).drift},
-	{func(o *options.Options) uint32 { return o.ClockJumps }, (*Faults).jump},
+	{func(o *options.Options) uint32 { return o.MessageFilters }, (*Faults).filterMessages},
+	{func(o *options.Options) uint32 { return o.Crashes }, (*Faults).crashServer},
+	{func(o *options.Options) uint32 { return o.Pauses }, (*Faults).pauseServer},
+	{func(o *options.Options) uint32 { return o.SlowNodes }, (*Faults).slowServer},
+	{func(o *options.Options) uint32 { return o.ClockDrifts }, (*Faults).driftClocks},
+	{func(o *options.Options) uint32 { return o.ClockJumps }, (*Faults).jumpClocks},
 	{func(o *options.Options) uint32 { return o.DiskFailures }, (*Faults).failDisk},
 	{func(o *options.Options) uint32 { return o.HungDisks }, (*Faults).hangDisk},
-	{func(o *options.Options) uint32 { return o.Wipes }, (*Faults).wipeOne},
+	{func(o *options.Options) uint32 { return o.Wipes }, (*Faults).wipeServer},
 	{func(o *options.Options) uint32 { return o.EntryCorruptions }, (*Faults).corruptBody},
 	{func(o *options.Options) uint32 { return o.IdlePeriods }, (*Faults).pauseWorkload},
 	{func(o *options.Options) uint32 { return o.PowerFailures }, (*Faults).PowerFailure},
@@ -150,128 +149,11 @@ func (w *Faults) beginFault() {
 	}
 }
 
-// partition cuts links: around one server, between two halves, or anywhere; in
-// both directions or in one. A partition replaces the one before.
-func (w *Faults) partition() {
-	w.Coverage[coverage.Partitions]++
-	w.Network.Heal()
-	w.Cuts++
-	oneWay := w.Decisions.Chance(w.Options.OneWay)
-	var side uint64
-	switch w.Decisions.Draw(4) {
-	case 0: // one, preferably the leader
-		s := w.Leader
-		if s == nil || w.Decisions.Draw(2) == 1 {
-			s = w.AnyServer()
-		}
-		side = 1 << s.Slot
-	case 1: // two sides
-		side = w.Decisions.Draw(1 << w.Count)
-	case 2: // single links
-		for from := range w.Count {
-			for to := range w.Count {
-				w.Network.Links[from][to].Cut = w.Decisions.Draw(4) == 3
-			}
-		}
-	case 3: // one server does not hear one other
-		w.Network.Links[w.Decisions.Draw(uint64(w.Count))][w.Decisions.Draw(uint64(w.Count))].Cut = true
-	}
-	for from := range w.Count {
-		for to := range w.Count {
-			if inside, outside := side>>from&1 != 0, side>>to&1 == 0; inside && outside {
-				w.Network.Links[from][to].Cut = true
-				w.Network.Links[to][from].Cut = !oneWay
-			}
-		}
-	}
-	if oneWay && w.Decisions.Draw(2) == 1 { // the other way
-		links := &w.Network.Links
-		for from := range w.Count {
-			for to := range from {
-				links[from][to].Cut, links[to][from].Cut = links[to][from].Cut, links[from][to].Cut
-			}
-		}
-	}
-	w.Queue.Push(events.Event{At: w.Now + w.FaultLength(), Kind: events.Fault, Value: healPartition | w.Cuts<<8})
-}
-
-// Which links around the leader are cut. All others work.
-const (
-	LeaderReceivesNothing = iota // all to the leader
-	LeaderSendsNothing           // all from the leader
-	followerMissesLeader         // from the leader to one follower; also the higher values that are drawn
-	OneWayKinds           = 5
-	leaderIsolated        = OneWayKinds // all to and from the leader; it is never drawn
-)
-
-// cutLeaderSoon cuts some links around the leader within a heartbeat; most often
-// clients have stopped proposing by then, so that all logs are equal, and a server that
-// hears nothing of the leader could be elected.
-func (w *Faults) cutLeaderSoon() {
-	if w.Decisions.Draw(4) != 3 {
-		w.pauseWorkload()
-	}
-	w.Queue.Push(events.Event{
-		At: w.Now + w.Decisions.Between(0, w.Options.Heartbeat), Kind: events.Fault, Value: cutLeaderOneWay | w.Decisions.Draw(OneWayKinds)<<8,
-	})
-}
-
-// cutLeaderLinks cuts some links around the leader, for longer than an election timeout.
-func (w *Faults) cutLeaderLinks(kind uint64) {
-	s := w.Leader
-	other := w.SpareFollower(s)
-	if other == nil {
-		return
-	}
-	w.Coverage[coverage.OneWayLeaderCuts]++
-	w.Network.Heal()
-	w.Cuts++
-	oneWay := w.Decisions.Chance(w.Options.OneWay)
-	for slot := range w.Count {
-		in, out := &w.Network.Links[slot][s.Slot], &w.Network.Links[s.Slot][slot]
-		switch {
-		case kind == LeaderReceivesNothing:
-			in.Cut = true
-		case kind == LeaderSendsNothing:
-			out.Cut = true
-		case kind == leaderIsolated:
-			in.Cut, out.Cut = true, true
-		case slot == int(other.Slot):
-			out.Cut, in.Cut = true, !oneWay
-		}
-	}
-	end := w.Now + 2*w.Options.ElectionTimeout + w.FaultLength()
-	w.Queue.Push(events.Event{At: end, Kind: events.Fault, Value: healPartition | w.Cuts<<8})
-	if w.Decisions.Draw(2) == 1 {
-		w.calmUntil = end // or something else would soon take its place
-	}
-}
-
 // pauseWorkload lets clients and operators do nothing for a while, so that logs stay equal whatever
 // happens to the network.
 func (w *Faults) pauseWorkload() {
 	w.Coverage[coverage.IdlePeriods]++
 	w.QuietUntil = w.Now + 2*w.Options.ElectionTimeout + w.FaultLength()
-}
-
-// stallLinks holds up everything to, from or between servers.
-func (w *Faults) stallLinks() {
-	w.Coverage[coverage.LinkStalls]++
-	until := w.Now + w.FaultLength()
-	one := w.AnyServer().Slot
-	kind := w.Decisions.Draw(3)
-	for other := range w.Count {
-		switch kind {
-		case 0:
-			w.Network.Links[one][other].StalledUntil = until
-		case 1:
-			w.Network.Links[other][one].StalledUntil = until
-		case 2:
-			if w.Decisions.Draw(4) == 3 {
-				w.Network.Links[one][other].StalledUntil = until
-			}
-		}
-	}
 }
 
 // victim chooses a server that is up, above all one that has writes pending or
@@ -288,82 +170,4 @@ func (w *Faults) victim() *cluster.Server {
 		best = w.Leader
 	}
 	return best
-}
-
-// crashOne crashes a server, at once or between two effects of a step to come.
-func (w *Faults) crashOne() {
-	s := w.victim()
-	if !s.Up {
-		return
-	}
-	if w.Decisions.Chance(w.Options.CrashInStep) {
-		s.CrashAfter = int64(w.Decisions.Draw(12))
-		return
-	}
-	s.Crash()
-}
-
-// pause stops a server for a while, with or without its clock. A paused leader may be asked
-// for a read as soon as it continues.
-func (w *Faults) pause() {
-	s := w.victim()
-	if !s.Up {
-		return
-	}
-	w.Coverage[coverage.Pauses]++
-	s.PausedUntil = w.Now + w.FaultLength()
-	if s.Clock.Unfit {
-		w.Coverage[coverage.StoppedClocks]++
-		s.Clock.StopUntil(s.PausedUntil)
-	}
-	if w.Emit != nil {
-		w.TracePause(s)
-	}
-	if w.Decisions.Chance(w.Options.ReadAtDeposedLeader) {
-		w.Queue.Push(events.Event{At: s.PausedUntil, Kind: events.ReadAtDeposedLeader})
-	}
-}
-
-// slow makes all messages to a server take longer.
-func (w *Faults) slow() {
-	w.Coverage[coverage.SlowNodes]++
-	s := w.victim()
-	s.Lag = w.Decisions.Between(0, w.Options.ElectionTimeout/2)
-	w.Queue.Push(events.Event{At: w.Now + w.FaultLength(), Kind: events.Fault, Value: EndSlowness, Server: s.Slot})
-}
-
-// failDisk has a server's disk fail: nothing pending can be believed.
-func (w *Faults) failDisk() {
-	s := w.victim()
-	if !s.Up || s.Disk.Queue == nil || s.PausedUntil > w.Now {
-		return
-	}
-	w.Coverage[coverage.DiskFailures]++
-	s.Disk.Queue.Fail(raft.StorageFailed)
-	s.Driver.Wake()
-	s.AfterDriverCall()
-}
-
-// hangDisk lets nothing become durable for a while.
-func (w *Faults) hangDisk() {
-	s := w.victim()
-	w.Coverage[coverage.HungDisks]++
-	s.Disk.HungUntil = w.Now + w.FaultLength()
-}
-
-// wipeOne wipes a server's disk. While its old incarnation is a voter, that is a permanent
-// failure. So only one disk is wiped at a time, and only if fewer than half of the voters then
-// lack data.
-func (w *Faults) wipeOne() {
-	if !w.ToleratesDiskLoss() {
-		return
-	}
-	s := w.AnyServer()
-	if s.Dead {
-		return
-	}
-	s.Halt()
-	s.Disk.Crash()
-	s.Wipe()
-	w.Unreplaced = true
 }

@@ -71,3 +71,62 @@ func (w *Faults) PowerFailureAfterAnswer() {
 	}
 	w.Queue.Push(events.Event{At: w.Now, Kind: events.Fault, Value: powerFails})
 }
+
+// crashServer crashes a server, at once or between two effects of a step to come.
+func (w *Faults) crashServer() {
+	s := w.victim()
+	if !s.Up {
+		return
+	}
+	if w.Decisions.Chance(w.Options.CrashInStep) {
+		s.CrashAfter = int64(w.Decisions.Draw(12))
+		return
+	}
+	s.Crash()
+}
+
+// pauseServer stops a server for a while, with or without its clock. A paused leader may be asked
+// for a read as soon as it continues.
+func (w *Faults) pauseServer() {
+	s := w.victim()
+	if !s.Up {
+		return
+	}
+	w.Coverage[coverage.Pauses]++
+	s.PausedUntil = w.Now + w.FaultLength()
+	if s.Clock.Unfit {
+		w.Coverage[coverage.StoppedClocks]++
+		s.Clock.StopUntil(s.PausedUntil)
+	}
+	if w.Emit != nil {
+		w.TracePause(s)
+	}
+	if w.Decisions.Chance(w.Options.ReadAtDeposedLeader) {
+		w.Queue.Push(events.Event{At: s.PausedUntil, Kind: events.ReadAtDeposedLeader})
+	}
+}
+
+// slowServer makes all messages to a server take longer.
+func (w *Faults) slowServer() {
+	w.Coverage[coverage.SlowNodes]++
+	s := w.victim()
+	s.Lag = w.Decisions.Between(0, w.Options.ElectionTimeout/2)
+	w.Queue.Push(events.Event{At: w.Now + w.FaultLength(), Kind: events.Fault, Value: EndSlowServer, Server: s.Slot})
+}
+
+// wipeServer wipes a server's disk. While its old incarnation is a voter, that is a permanent
+// failure. So only one disk is wiped at a time, and only if fewer than half of the voters then
+// lack data.
+func (w *Faults) wipeServer() {
+	if !w.ToleratesDiskLoss() {
+		return
+	}
+	s := w.AnyServer()
+	if s.Dead {
+		return
+	}
+	s.Halt()
+	s.Disk.Crash()
+	s.Wipe()
+	w.Unreplaced = true
+}

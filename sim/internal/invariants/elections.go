@@ -68,7 +68,7 @@ func (l *Checker) Sent(s *cluster.Server, m *raft.Message) {
 	hard := &s.Disk.DurableLog.Hard
 	claims := m.Kind != raft.PreVote && (m.Kind != raft.PreVoteReply || m.Reject)
 	if claims && hard.Term < m.Term {
-		l.Fail("persist-before-send", "server %d sent %s, but has only term %d on its disk", s.ID, cluster.Brief(m), hard.Term)
+		l.Fail("persist-before-send", "server %d sent %s, but has only term %d on its disk", s.ID, cluster.FormatMessage(m), hard.Term)
 		return
 	}
 	switch {

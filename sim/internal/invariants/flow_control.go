@@ -31,6 +31,6 @@ func (l *Checker) CheckMessageSize(s *cluster.Server, m *raft.Message) {
 	switch {
 	case m.Kind == raft.Append && m.Bytes > o.MaxMessageBytes && m.Last > m.Index+1,
 		m.Kind == raft.SnapshotChunk && m.Bytes > o.ChunkBytes:
-		l.Fail("flow-control", "server %d sent too many bytes at once: %s", s.ID, cluster.Brief(m))
+		l.Fail("flow-control", "server %d sent too many bytes at once: %s", s.ID, cluster.FormatMessage(m))
 	}
 }

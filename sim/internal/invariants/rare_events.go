@@ -72,8 +72,12 @@ var (
 	}
 	inPreVote = []rareEvent{
 		{coverage.OutsiderAsks, (*stepView).fromOutside},
-		{coverage.NewRare("pre-vote refused, a leader is alive"), func(v *stepView) bool { return v.refuses() && v.in.Message.Term > v.before.Term && v.goodLog() }},
-		{coverage.NewRare("pre-vote refused for a shorter log"), func(v *stepView) bool { return v.refuses() && v.in.Message.Term > v.before.Term && !v.goodLog() }},
+		{coverage.NewRare("pre-vote refused, a leader is alive"), func(v *stepView) bool {
+			return v.refuses() && v.in.Message.Term > v.before.Term && v.candidateIsUpToDate()
+		}},
+		{coverage.NewRare("pre-vote refused for a shorter log"), func(v *stepView) bool {
+			return v.refuses() && v.in.Message.Term > v.before.Term && !v.candidateIsUpToDate()
+		}},
 	}
 	inVote = []rareEvent{
 		{coverage.OutsiderAsks, (*stepView).fromOutside},
@@ -84,7 +88,7 @@ var (
 			return v.refuses() && v.in.Message.Term >= v.before.Term && v.node.Vote() != (raft.Member{})
 		}},
 		{coverage.NewRare("vote refused for a shorter log"), func(v *stepView) bool {
-			return v.refuses() && v.in.Message.Term >= v.before.Term && v.node.Vote() == (raft.Member{}) && !v.goodLog()
+			return v.refuses() && v.in.Message.Term >= v.before.Term && v.node.Vote() == (raft.Member{}) && !v.candidateIsUpToDate()
 		}},
 		{coverage.NewRare("vote given twice to the same"), func(v *stepView) bool { return v.grants() && v.repeated() }},
 		{coverage.NewRare("vote forced by a transfer"), func(v *stepView) bool { return v.grants() && !v.repeated() && v.in.Message.Force }},
@@ -191,8 +195,8 @@ func (v *stepView) repeated() bool {
 	return v.before.Term == v.in.Message.Term && v.before.Vote == v.in.Message.From
 }
 
-// goodLog reports whether the candidate's log is at least as up to date as the voter's (§3.6.1).
-func (v *stepView) goodLog() bool {
+// candidateIsUpToDate reports whether the candidate's log is at least as up to date as the voter's (§3.6.1).
+func (v *stepView) candidateIsUpToDate() bool {
 	m, log := &v.in.Message, &v.server.Disk.WrittenLog
 	mine := log.At(log.Last).Term
 	return m.LogTerm > mine || m.LogTerm == mine && m.Index >= log.Last
@@ -332,8 +336,8 @@ func (l *Checker) countRareInRead(s *cluster.Server, point *raft.ReadPoint, floo
 	}
 }
 
-// Crashing looks at a server that goes down, before it does.
-func (l *Checker) Crashing(s *cluster.Server) {
+// CountRareInCrash looks at a server that goes down, before it does.
+func (l *Checker) CountRareInCrash(s *cluster.Server) {
 	w := l.Cluster
 	if len(s.Disk.Pending.Waiting()) > 0 {
 		w.CountRare(coverage.CrashWithWrites)

@@ -60,7 +60,7 @@ func init() {
 				return ""
 			}
 			return fmt.Sprintf("server %d found that its peers diverged, at index %d term %d, by %s",
-				v.server.ID, v.out.Refusal.Index, v.out.Refusal.Term, cluster.Brief(&v.in.Message))
+				v.server.ID, v.out.Refusal.Index, v.out.Refusal.Term, cluster.FormatMessage(&v.in.Message))
 		},
 	})
 	addStepInvariant(invariant{

@@ -91,7 +91,7 @@ func (l *scannedLog) read(c *StoreScan, s *cluster.Server) {
 	l.entries, l.bytes, l.changes, l.size = l.entries[:0], l.bytes[:0], l.changes[:0], 0
 	for index := l.stored.Base + 1; index <= l.stored.Last; {
 		count := 0
-		if s.Disk.Examinable() {
+		if s.Disk.ReadsHaveNoSideEffects() {
 			count = s.Disk.Entries(index, l.stored.Last, 1<<32-1, c.batch[:])
 		}
 		for i := range c.batch[:count] {
@@ -349,7 +349,7 @@ func wipedSlot(c *raft.Configuration, s *cluster.Server) raft.MemberSet {
 // Machine Safety, §3.6.3); and with what others saved at the same index.
 func (c *StoreScan) Replay(l *scannedLog) {
 	s, w := l.server, c.cluster
-	if !s.Up || s.Custom != nil || !s.Disk.Examinable() || s.Machine.Index < l.stored.Snapshot.Index {
+	if !s.Up || s.Custom != nil || !s.Disk.ReadsHaveNoSideEffects() || s.Machine.Index < l.stored.Snapshot.Index {
 		return
 	}
 	w.Evaluated[rules.AtReplay]++
@@ -394,7 +394,7 @@ func (c *StoreScan) compareSnapshots(l *scannedLog) {
 	for i := range c.cluster.Count {
 		other := &c.Logs[i]
 		its := &other.stored.Snapshot
-		if other == l || !other.server.Disk.Examinable() || its.Index != mine.Index || uint64(len(c.state)) != mine.Size {
+		if other == l || !other.server.Disk.ReadsHaveNoSideEffects() || its.Index != mine.Index || uint64(len(c.state)) != mine.Size {
 			continue
 		}
 		c.other = append(c.other[:0], other.server.Disk.Chunk(0, uint32(its.Size))...)

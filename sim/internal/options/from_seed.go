@@ -6,12 +6,12 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/runhash"
 )
 
-// Expand turns a seed into options, with the given number of founding nodes, or
+// FromSeed turns a seed into options, with the given number of founding nodes, or
 // one that the seed chooses if it is 0. Every seed switches on a random subset of
 // the faults, so that rare combinations meet and common ones don't hide them.
-func Expand(seed uint64, nodes int) Options {
-	o := Usual(seed, nodes)
-	o.expandSevereFaults(seed, nodes)
+func FromSeed(seed uint64, nodes int) Options {
+	o := WithoutSevereFaults(seed, nodes)
+	o.chooseSevereFaults(seed, nodes)
 	o.fitCapacities()
 	return o
 }
@@ -25,8 +25,8 @@ func (o *Options) fitCapacities() {
 	}
 }
 
-// Usual are a seed's options without those of expandSevereFaults.
-func Usual(seed uint64, nodes int) Options {
+// WithoutSevereFaults are a seed's options without those of chooseSevereFaults.
+func WithoutSevereFaults(seed uint64, nodes int) Options {
 	t := decisions.Random(runhash.Mix(seed, 0x6f7074696f6e73))
 	o := Options{CheckHistories: true, ScanStores: true}
 	o.Nodes = uint8(pick(&t, 3, 3, 3, 4, 5, 5, 5, 7))
@@ -37,20 +37,20 @@ func Usual(seed uint64, nodes int) Options {
 	o.ElectionTimeout = pick(&t, 200, 500, 1000) * Millisecond
 	o.Heartbeat = o.ElectionTimeout / pick(&t, 3, 4, 5)
 	o.FaultPhase = t.Between(30, 60) * o.ElectionTimeout
-	o.expandSizes(&t)
-	o.expandNetwork(&t)
-	o.expandFaults(&t)
-	o.expandClocks(&t)
-	o.expandLoad(&t)
-	o.expandLog(&t)
-	o.expandOutages(&t)
+	o.chooseSizes(&t)
+	o.chooseNetwork(&t)
+	o.chooseFaults(&t)
+	o.chooseClocks(&t)
+	o.chooseLoad(&t)
+	o.chooseLogStore(&t)
+	o.chooseOutages(&t)
 	if o.Store == BlockStore && t.Draw(2) == 1 {
 		o.Store = FlashStore // with the sizes and faults of the other store of boards
 	}
 	return o
 }
 
-func (o *Options) expandSizes(t *decisions.Source) {
+func (o *Options) chooseSizes(t *decisions.Source) {
 	o.MaxMessageBytes = uint32(pick(t, 256, 1024, 4096))
 	o.MaxInflightBytes = o.MaxMessageBytes * uint32(pick(t, 1, 2, 8))
 	o.MaxUncommitted = o.MaxMessageBytes * uint32(pick(t, 1, 4, 16))
@@ -70,7 +70,7 @@ func (o *Options) expandSizes(t *decisions.Source) {
 	o.SnapshotBytes = uint32(pick(t, 0, 300, 2000))
 }
 
-func (o *Options) expandNetwork(t *decisions.Source) {
+func (o *Options) chooseNetwork(t *decisions.Source) {
 	o.DelayMin = pick(t, 10_000, 200_000, Millisecond)
 	o.DelayMax = o.DelayMin + pick(t, 0, 1, o.ElectionTimeout/200, o.ElectionTimeout/50, o.ElectionTimeout/10)
 	if t.Draw(2) == 1 {
@@ -99,7 +99,7 @@ func (o *Options) expandNetwork(t *decisions.Source) {
 	}
 }
 
-func (o *Options) expandFaults(t *decisions.Source) {
+func (o *Options) chooseFaults(t *decisions.Source) {
 	o.FaultEvery = o.ElectionTimeout * pick(t, 1, 2, 4) / 2
 	o.FaultLength = o.ElectionTimeout * pick(t, 1, 3, 6) / 2
 	weights := [...]*uint32{
@@ -124,8 +124,8 @@ func (o *Options) expandFaults(t *decisions.Source) {
 	o.HealQuorumOnly = decisions.Million / 3
 }
 
-// expandLog has every third seed run on the log engine.
-func (o *Options) expandLog(t *decisions.Source) {
+// chooseLogStore has every third seed run on the log engine.
+func (o *Options) chooseLogStore(t *decisions.Source) {
 	if t.Draw(3) == 2 {
 		o.useLog(t)
 	}
@@ -149,9 +149,9 @@ func (o *Options) useLog(t *decisions.Source) {
 	o.UnsurvivableDamage = t.Draw(16) == 15
 }
 
-// expandClocks chooses the clock errors. With lease reads, most seeds stay within the configured
+// chooseClocks chooses the clock errors. With lease reads, most seeds stay within the configured
 // bound.
-func (o *Options) expandClocks(t *decisions.Source) {
+func (o *Options) chooseClocks(t *decisions.Source) {
 	o.ClockErrorPPM = uint32(pick(t, 0, 200, 10_000, 200_000))
 	if o.ClockErrorPPM > 0 {
 		o.ClockDrifts = uint32(pick(t, 0, 3, 9))
@@ -166,7 +166,7 @@ func (o *Options) expandClocks(t *decisions.Source) {
 	o.ClockExcessPPM = uint32(pick(t, 0, 0, 50_000, 300_000))
 }
 
-func (o *Options) expandLoad(t *decisions.Source) {
+func (o *Options) chooseLoad(t *decisions.Source) {
 	o.Clients = uint8(pick(t, 4, 12, 24, 60))
 	o.Sessions = uint8(pick(t, 4, 16, SessionsMax, SessionsMax))
 	o.RequestTimeout = o.ElectionTimeout / pick(t, 1, 2, 8)
@@ -195,9 +195,9 @@ func (o *Options) expandLoad(t *decisions.Source) {
 // pick chooses one of the values.
 func pick(t *decisions.Source, values ...uint64) uint64 { return values[t.Draw(uint64(len(values)))] }
 
-// expandOutages has the power fail in some seeds. Where it does so often, leaders have
+// chooseOutages has the power fail in some seeds. Where it does so often, leaders have
 // little time for anything else.
-func (o *Options) expandOutages(t *decisions.Source) {
+func (o *Options) chooseOutages(t *decisions.Source) {
 	if t.Draw(3) == 0 {
 		o.PowerFailures = uint32(pick(t, 1, 3))
 		o.PowerFailureOnAnswer = uint32(pick(t, 0, 2_000, 20_000))

@@ -43,7 +43,7 @@ func TestReleasedOptionsHaveEveryOption(t *testing.T) {
 }
 
 func TestARenamedOptionKeepsItsNameInPackageSimAndInRecordings(t *testing.T) {
-	o := Expand(1, 3)
+	o := FromSeed(1, 3)
 	o.StaggeredStalls = 12345
 	released := o.Released()
 	if released.Swizzles != 12345 || *Internal(&released) != o {

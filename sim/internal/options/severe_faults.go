@@ -6,9 +6,9 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/runhash"
 )
 
-// expandSevereFaults adds rare, severe faults to every fourth seed. They have their own source of
+// chooseSevereFaults adds rare, severe faults to every fourth seed. They have their own source of
 // decisions, so all other seeds stay unchanged.
-func (o *Options) expandSevereFaults(seed uint64, founders int) {
+func (o *Options) chooseSevereFaults(seed uint64, founders int) {
 	t := decisions.Random(runhash.Mix(seed, 0x6469736173746572))
 	if t.Draw(4) != 3 {
 		return

@@ -123,7 +123,7 @@ func (k *call) compact() {
 	s, w := k.server, &k.cluster.simulation
 	var stored raft.Stored
 	if s.Disk.Stored(&stored); stored.Snapshot.Index == s.Machine.Index {
-		k.refuse(contract.NothingToDo, "there is a snapshot of all that is applied")
+		k.refuse(contract.NothingToDo, "nothing new to compact")
 		return
 	}
 	var taken raft.Snapshot
@@ -190,7 +190,7 @@ func (k *call) pollProposal() {
 	applied := s.Custom.At(p.Index)
 	switch {
 	case fate == raft.Superseded:
-		k.refuse(contract.Superseded, "something else is committed in its place")
+		k.refuse(contract.Superseded, "another entry was committed in its place")
 	case fate == raft.Committed && applied != nil:
 		k.reply = contract.Reply{Outcome: contract.Done, Body: applied.Response}
 	default:

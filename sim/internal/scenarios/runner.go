@@ -54,7 +54,7 @@ func (r Runner) Start(setup contract.Setup) (contract.Cluster, error) {
 		c.incarnations = append(c.incarnations, []raft.Member{s.Member})
 	}
 	c.attempt(c.simulation.Bootstrap)
-	return c, c.verdict()
+	return c, c.invariantError()
 }
 
 // A scenarioCluster implements [contract.Cluster].
@@ -79,8 +79,8 @@ func (c *scenarioCluster) ignoreIfBlind() {
 	}
 }
 
-// verdict is the broken invariant, as an error.
-func (c *scenarioCluster) verdict() error {
+// invariantError is the broken invariant, as an error.
+func (c *scenarioCluster) invariantError() error {
 	if f := c.simulation.Failure; f != nil {
 		return fmt.Errorf("the oracle %s: %s", f.Rule, f.What)
 	}
@@ -90,20 +90,20 @@ func (c *scenarioCluster) verdict() error {
 // Pass implements [contract.Cluster].
 func (c *scenarioCluster) Pass(length contract.Span) error {
 	w := &c.simulation
-	for end := w.Now + c.span(length); w.Now < end; {
+	for end := w.Now + c.nanoseconds(length); w.Now < end; {
 		w.Until(end)
 		c.ignoreIfBlind()
 		c.poll()
 		c.ignoreIfBlind()
-		if err := c.verdict(); err != nil {
+		if err := c.invariantError(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// span is a length of time in nanoseconds.
-func (c *scenarioCluster) span(length contract.Span) uint64 {
+// nanoseconds is a length of time in nanoseconds.
+func (c *scenarioCluster) nanoseconds(length contract.Span) uint64 {
 	return uint64(length) * c.simulation.Options.ElectionTimeout / uint64(contract.ElectionTimeout)
 }
 
@@ -117,7 +117,7 @@ func (c *scenarioCluster) act(number int, up bool, do func(*cluster.Server)) err
 		return fmt.Errorf("server %d is up: %v", number, s.Up)
 	}
 	c.attempt(func() { do(s) })
-	return c.verdict()
+	return c.invariantError()
 }
 
 // Crash implements [contract.Cluster].
@@ -182,7 +182,7 @@ func (c *scenarioCluster) Disturb(d contract.Disturbance) error {
 	o := &c.simulation.Options
 	o.Loss = uint32(d.LossPercent) * decisions.Million / 100
 	o.Duplication = uint32(d.DuplicationPercent) * decisions.Million / 100
-	o.DelayMax = options.ScenarioDelay + c.span(d.DelayMax)
+	o.DelayMax = options.ScenarioDelay + c.nanoseconds(d.DelayMax)
 	return nil
 }
 
@@ -251,4 +251,4 @@ func (c *scenarioCluster) Applied(number int, after uint64) ([]contract.Applied,
 }
 
 // Close implements [contract.Cluster].
-func (c *scenarioCluster) Close() error { return c.verdict() }
+func (c *scenarioCluster) Close() error { return c.invariantError() }

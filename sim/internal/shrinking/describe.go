@@ -20,7 +20,7 @@ type storyWriter struct {
 }
 
 func (t *storyWriter) add(e *trace.Event) {
-	t.describer.Tell(e)
+	t.describer.Describe(e)
 	switch {
 	case e.Kind == trace.Verdict:
 		verdict := *e

@@ -33,7 +33,7 @@ func planted() *simulation.Simulation {
 // aFailure is a run that breaks the planted rule.
 func aFailure(t *testing.T, seed uint64) *simulation.Result {
 	t.Helper()
-	options := options.Usual(seed, 0)
+	options := options.WithoutSevereFaults(seed, 0)
 	r := planted().Run(seed, &options, decisions.Random(seed))
 	if r.Failure == nil || r.Failure.Rule != plantedRule {
 		t.Fatalf("seed %d breaks %v", seed, r.Failure)
@@ -146,7 +146,7 @@ func TestATapeReplaysToTheSameHashFromItsFile(t *testing.T) {
 }
 
 func TestAPlayedSessionIsNotCalledNondeterministic(t *testing.T) {
-	session := simulation.Play(1, options.Expand(1, 3), func(*trace.Event) {})
+	session := simulation.Play(1, options.FromSeed(1, 3), func(*trace.Event) {})
 	for range 100 {
 		session.Wait()
 	}

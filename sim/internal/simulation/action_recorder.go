@@ -41,8 +41,8 @@ func (r *Recorder) bootstrapped(w *Simulation) {
 // beginHealing is called when some or all faults are about to end.
 func (r *Recorder) beginHealing(w *Simulation) { r.healing = len(w.Decisions.Choices) }
 
-// beginCalm is called when the faults end. The caller calls the result once they have ended.
-func (r *Recorder) beginCalm(w *Simulation) func() {
+// beginEndOfFaults is called when the faults end. The caller calls the result once they have ended.
+func (r *Recorder) beginEndOfFaults(w *Simulation) func() {
 	since := len(w.Decisions.Choices)
 	return func() { r.add(w, &trace.Action{Kind: EndFaultsAction, At: w.Now}, since) }
 }
@@ -54,17 +54,17 @@ func (r *Recorder) dispatch(w *Simulation, e *events.Event) {
 	}
 	a := w.actionOf(e)
 	since, before := len(w.Decisions.Choices), w.Hash
-	moot := w.moot(e)
+	inactive := w.isForInactiveProcess(e)
 	w.dispatch(e)
 	quiet := w.Hash == before && len(w.Decisions.Choices) == since
-	if moot || quiet && (e.Kind == events.Deliver || e.Kind == events.Wake || e.Kind == events.AbortTransfer) {
+	if inactive || quiet && (e.Kind == events.Deliver || e.Kind == events.Wake || e.Kind == events.AbortTransfer) {
 		return
 	}
 	r.add(w, &a, since)
 }
 
-// moot reports whether an event is for a process that has ended or is paused.
-func (w *Simulation) moot(e *events.Event) bool {
+// isForInactiveProcess reports whether an event is for a process that has ended or is paused.
+func (w *Simulation) isForInactiveProcess(e *events.Event) bool {
 	switch e.Kind {
 	case events.Client, events.Request, events.ReadAtDeposedLeader, events.Operator, events.AbortTransfer, events.Fault:
 		return false
@@ -87,7 +87,7 @@ func (w *Simulation) actionOf(e *events.Event) trace.Action {
 	case events.Request, events.ReadAtDeposedLeader, events.Operator:
 		a.Server = 0
 	case events.Fault:
-		if kind := e.Value & 0xff; kind != faults.StallServer && kind != faults.EndSlowness && kind != faults.EndFullness {
+		if kind := e.Value & 0xff; kind != faults.StallServer && kind != faults.EndSlowServer && kind != faults.EndFullDisk {
 			a.Server = 0
 		}
 	}

@@ -77,7 +77,7 @@ func (w *Simulation) performAction(a *trace.Action) bool {
 	case HealAction:
 		w.Now = max(w.Now, a.At)
 		w.replay.end()
-		w.liveness()
+		w.checkLiveness()
 		return true
 	case CheckAction:
 		w.Workload.CheckHistories()
@@ -112,7 +112,7 @@ func (g *actionReplay) dispatch(a *trace.Action, e *events.Event, s *cluster.Ser
 			return false
 		}
 	case events.Fault:
-		if a.Value&0xff == faults.EndFullness && (s == nil || s.Disk.Wal == nil) {
+		if a.Value&0xff == faults.EndFullDisk && (s == nil || s.Disk.Wal == nil) {
 			return false
 		}
 	case events.ReadAtDeposedLeader, events.Operator:

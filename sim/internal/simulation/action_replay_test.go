@@ -10,7 +10,7 @@ import (
 func TestPerformingAllThatHappenedIsTheSameRun(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= 20; seed++ {
-		options := options.Expand(seed, 0)
+		options := options.FromSeed(seed, 0)
 		w := Simulation{Recorder: &Recorder{}}
 		tape := decisions.Random(seed)
 		tape.Record = true

@@ -52,7 +52,7 @@ func TestAClockShowsAnInstantNotBeforeTheTimeThatWasWorkedOut(t *testing.T) {
 func TestTheRatesOfTwoClocksDifferByNoMoreThanTheNodesAreTold(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= 50; seed++ {
-		options := options.Expand(seed, 0)
+		options := options.FromSeed(seed, 0)
 		if !options.ClocksWithinBound() {
 			continue
 		}
@@ -72,7 +72,7 @@ func TestLeasesBreakWhereClocksErrMoreThanTheNodesAreTold(t *testing.T) {
 	skipShort(t)
 	broken := uint64(0)
 	for seed := uint64(1); seed <= 60; seed++ {
-		options := options.Expand(seed, 3)
+		options := options.FromSeed(seed, 3)
 		options.LeaseReads, options.ClocksStopInPause = true, 0
 		options.ClockExcessPPM, options.ClockJumps, options.ReadAtDeposedLeader = 300_000, 30, decisions.Million
 		result := Run(seed, options)

@@ -9,7 +9,7 @@ import (
 )
 
 func TestOneSeedOfTwentyIsRunAgain(t *testing.T) {
-	sum := Sweep(context.Background(), 1, 200, func(seed uint64) options.Options { return options.Expand(seed, 3) }, nil)
+	sum := Sweep(context.Background(), 1, 200, func(seed uint64) options.Options { return options.FromSeed(seed, 3) }, nil)
 	if sum.Reruns < 4 || sum.Reruns > 20 || sum.RerunMessages < sum.Messages/100 || sum.Failed != 0 {
 		t.Errorf("of %d seeds %d were run again with %d of %d messages, and %d failed",
 			sum.Seeds, sum.Reruns, sum.RerunMessages, sum.Messages, sum.Failed)

@@ -35,7 +35,7 @@ func TestEveryFaultOfABoardsFlashCanBeSwitchedOnByItselfAndIsSurvived(t *testing
 func TestASeedInAboutSixRunsOnABoardsFlash(t *testing.T) {
 	count := 0
 	for seed := uint64(1); seed <= 3000; seed++ {
-		if options.Expand(seed, 0).Store == options.FlashStore {
+		if options.FromSeed(seed, 0).Store == options.FlashStore {
 			count++
 		}
 	}
@@ -59,7 +59,7 @@ func TestTheOraclesNoticeAFlashThatIsNotWhatItSaid(t *testing.T) {
 		"a flash that is damaged beyond use": {func(s *cluster.Server) {
 			f := s.Disk.Flash
 			for at := int64(0); at < f.Device.Size(); at++ {
-				f.Device.Rot(at, 0x18)
+				f.Device.FlipBits(at, 0x18)
 			}
 		}, "has kept 0 writes"},
 	} {

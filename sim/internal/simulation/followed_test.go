@@ -42,7 +42,7 @@ func TestTheJournalsOfARunFollowTheSpecification(t *testing.T) {
 }
 
 func TestTheLemmasHoldInARun(t *testing.T) {
-	o := options.Expand(1, 3)
+	o := options.FromSeed(1, 3)
 	o.Spec, o.Lemmas = true, true
 	if r := Run(1, o); r.Failure != nil {
 		t.Errorf("%s: %s", r.Failure.Rule, r.Failure.What)

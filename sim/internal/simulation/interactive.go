@@ -21,7 +21,7 @@ type InteractiveRun struct {
 	options    options.Options
 }
 
-// Play begins a session, and passes every event to emit. An event is valid only during that call.
+// Play begins an interactive run, and passes every event to emit. An event is valid only during that call.
 func Play(seed uint64, options options.Options, emit func(*trace.Event)) *InteractiveRun {
 	options.Interactive = true
 	s := &InteractiveRun{seed: seed, options: options}

@@ -35,19 +35,19 @@ var moves = []move{
 	{"crash", (*Simulation).playCrash},
 	{"start", (*Simulation).playStart},
 	{"wipe", (*Simulation).playWipe},
-	{"tear", (*Simulation).playTear},
+	{"tear", (*Simulation).playTornWrite},
 	{"pause", (*Simulation).playPause},
 	{"resume", (*Simulation).playResume},
-	{"hold", (*Simulation).playHold},
-	{"release", (*Simulation).playRelease},
-	{"skew", (*Simulation).playSkew},
+	{"hold", (*Simulation).playHoldDisk},
+	{"release", (*Simulation).playReleaseDisk},
+	{"skew", (*Simulation).playClockSkew},
 	{"isolate", (*Simulation).playIsolate},
 	{"cut", (*Simulation).playCut},
-	{"join", (*Simulation).playJoin},
+	{"join", (*Simulation).playReconnect},
 	{"heal", (*Simulation).playHeal},
-	{"lose", (*Simulation).playLose},
+	{"lose", (*Simulation).playDrop},
 	{"delay", (*Simulation).playDelay},
-	{"repeat", (*Simulation).playRepeat},
+	{"repeat", (*Simulation).playDuplicate},
 	{"write", (*Simulation).playWrite},
 	{"read", (*Simulation).playRead},
 	{"clients", (*Simulation).playClients},
@@ -91,7 +91,7 @@ func (w *Simulation) makeMove(does func(*Simulation)) {
 func (w *Simulation) playCrash() {
 	if s := w.AnyServer(); s.Up {
 		w.Coverage[coverage.Crashes]++
-		w.Invariants.Crashing(s)
+		w.Invariants.CountRareInCrash(s)
 		s.Kill()
 	}
 }
@@ -117,9 +117,9 @@ func (w *Simulation) playWipe() {
 	w.Tracef(&s.Process, "loses its disk, and is no longer a member")
 }
 
-// playTear has the power fail in the middle of the server's next write. Where a write is
+// playTornWrite has the power fail in the middle of the server's next write. Where a write is
 // durable as a whole or not at all, it fails before that.
-func (w *Simulation) playTear() {
+func (w *Simulation) playTornWrite() {
 	if s := w.AnyServer(); s.Up {
 		if s.Disk.Wal != nil {
 			s.Disk.Wal.Tears = true
@@ -151,7 +151,7 @@ func (w *Simulation) playResume() {
 	}
 }
 
-func (w *Simulation) playHold() {
+func (w *Simulation) playHoldDisk() {
 	if s := w.AnyServer(); s.Up {
 		w.Coverage[coverage.HungDisks]++
 		s.HoldDisk()
@@ -159,15 +159,15 @@ func (w *Simulation) playHold() {
 	}
 }
 
-func (w *Simulation) playRelease() {
+func (w *Simulation) playReleaseDisk() {
 	if s := w.AnyServer(); s.Up {
 		s.ReleaseDisk()
 		w.Tracef(&s.Process, "has a disk that works again")
 	}
 }
 
-// playSkew has a clock run as fast or as slowly as clocks may.
-func (w *Simulation) playSkew() {
+// playClockSkew has a clock run as fast or as slowly as clocks may.
+func (w *Simulation) playClockSkew() {
 	s, bound := w.AnyServer(), w.ClockError()
 	rate := [...]int64{0, bound, -bound}[w.Decisions.Draw(3)]
 	s.SetClockRate(rate)
@@ -191,7 +191,7 @@ func (w *Simulation) playCut() {
 	w.traceLinks("server %d no longer hears server %d", to.ID, from.ID)
 }
 
-func (w *Simulation) playJoin() {
+func (w *Simulation) playReconnect() {
 	from, to := w.AnyServer(), w.AnyServer()
 	w.Network.Links[from.Slot][to.Slot].Cut = false
 	w.traceLinks("server %d hears server %d again", to.ID, from.ID)
@@ -212,7 +212,7 @@ func (w *Simulation) anyMessage() (place int, found bool) {
 	return place, place >= 0
 }
 
-func (w *Simulation) playLose() {
+func (w *Simulation) playDrop() {
 	if place, found := w.anyMessage(); found {
 		m := w.messageAt(place)
 		w.traceLinks("a message from server %d to server %d is lost", m.From.ID, m.To.ID)
@@ -230,8 +230,8 @@ func (w *Simulation) playDelay() {
 	}
 }
 
-// playRepeat has a message arrive once more.
-func (w *Simulation) playRepeat() {
+// playDuplicate has a message arrive once more.
+func (w *Simulation) playDuplicate() {
 	if place, found := w.anyMessage(); found {
 		m := w.messageAt(place)
 		again := w.Queue.Heap[place]

@@ -233,7 +233,7 @@ var violations = []struct {
 		leader.Machine.Format(8)
 		leader.Machine.Index = index
 		for at := range uint8(register.Registers) {
-			w.Workload.Serve(leader, &workload.Query{Where: at, Point: raft.ReadPoint{Mode: raft.Stale}})
+			w.Workload.ServeRead(leader, &workload.Query{Where: at, Point: raft.ReadPoint{Mode: raft.Stale}})
 		}
 	}},
 	{"a history that nothing explains", "linearizability", func(w *Simulation, _, _ *cluster.Server) {

@@ -18,9 +18,9 @@ const (
 	steadyLength     = 5
 )
 
-// liveness ends all faults, or only those within a surviving quorum, and checks that the healed
+// checkLiveness ends all faults, or only those within a surviving quorum, and checks that the healed
 // servers recover for good.
-func (w *Simulation) liveness() {
+func (w *Simulation) checkLiveness() {
 	if w.Recorder != nil {
 		w.Recorder.beginHealing(w)
 	}
@@ -58,7 +58,7 @@ func (w *Simulation) liveness() {
 // endFaults heals all servers, or those of the surviving quorum.
 func (w *Simulation) endFaults() {
 	if w.Recorder != nil {
-		defer w.Recorder.beginCalm(w)()
+		defer w.Recorder.beginEndOfFaults(w)()
 	}
 	if w.Emit != nil {
 		w.TraceHealed()
@@ -114,7 +114,7 @@ func (w *Simulation) expectLeader() {
 	before := w.Invariants.Acked
 	bound := leaderBound + w.repairBound()
 	if !w.await(bound, func() bool { return w.EstablishedLeader() != nil && w.Invariants.Acked > before }) {
-		if w.exempt() {
+		if w.isExemptFromLiveness() {
 			return
 		}
 		w.Fail("liveness-leader", "%d election timeouts after all was healed no server leads and commits proposals (%s)",
@@ -167,16 +167,16 @@ func (w *Simulation) expectAnswers() {
 	w.Evaluated[rules.AtAnswersAwaited]++
 	before := w.Now
 	// Clients propose more than two entries in an election timeout, one client after the other.
-	bound := answersBound + w.missing()/2 + uint64(len(w.Workload.Clients))
+	bound := answersBound + w.entriesLeftToCommit()/2 + uint64(len(w.Workload.Clients))
 	if !w.await(bound, func() bool { return !w.pending(before) }) {
 		w.Fail("liveness-pending", "%d election timeouts after all was well a client still waits for an answer (%s)",
 			bound, w.status())
 	}
 }
 
-// missing is how many entries lie between the end of what is committed and the
+// entriesLeftToCommit is how many entries lie between the end of what is committed and the
 // last proposal that a client waits for.
-func (w *Simulation) missing() uint64 {
+func (w *Simulation) entriesLeftToCommit() uint64 {
 	farthest := w.Invariants.CommitIndex()
 	for i := range w.Count {
 		s := w.Servers[i]

@@ -11,9 +11,9 @@ import (
 // A healed cluster, or a surviving quorum, must commit again. Exemptions are proven from what the
 // stores hold, and counted.
 
-// exempt reports whether no server can commit anything any more. The surviving quorum may have
+// isExemptFromLiveness reports whether no server can commit anything any more. The surviving quorum may have
 // received, from a leader outside of it, a configuration of which it is no quorum.
-func (w *Simulation) exempt() bool {
+func (w *Simulation) isExemptFromLiveness() bool {
 	switch {
 	case w.logsFull():
 		w.Coverage[coverage.ExemptFullLogs]++
@@ -40,22 +40,22 @@ func (w *Simulation) logsFull() bool {
 	}
 	c := &w.Leader.LastState.Configuration
 	all := w.VotersOf(c, w.Survives)
-	able := w.VotersOf(c, func(s *cluster.Server) bool { return w.Survives(s) && !w.stuck(s) })
+	able := w.VotersOf(c, func(s *cluster.Server) bool { return w.Survives(s) && !w.logIsFull(s) })
 	return able != all && !membership.IsQuorum(able, c)
 }
 
-// stuck reports whether a server's log is full to the last entry, reserve and all, with
+// logIsFull reports whether a server's log is full to the last entry, reserve and all, with
 // entries none of which it knows to be committed, so that nothing can be compacted.
 // Normally the core's own entries fill the reserve. If a former leader is excluded, its followers
 // may also be full of entries that it committed without telling them.
-func (w *Simulation) stuck(s *cluster.Server) bool {
+func (w *Simulation) logIsFull(s *cluster.Server) bool {
 	log := &s.Disk.WrittenLog
 	full := s.Up && s.Disk.Room().Entries == 0 && log.Base == s.LastState.Commit && s.LastState.Commit < log.Last
-	return full && (w.reserved(s) >= min(options.ReserveMin, w.Options.Reserve) || w.Unreplaced || w.DamagedServers() > 0 || w.Coverage[coverage.SurvivingQuorums] > 0)
+	return full && (w.countNonCommands(s) >= min(options.ReserveMin, w.Options.Reserve) || w.Unreplaced || w.DamagedServers() > 0 || w.Coverage[coverage.SurvivingQuorums] > 0)
 }
 
-// reserved counts the entries in a log that are not commands.
-func (w *Simulation) reserved(s *cluster.Server) uint32 {
+// countNonCommands counts the entries in a log that are not commands.
+func (w *Simulation) countNonCommands(s *cluster.Server) uint32 {
 	count := uint32(0)
 	for index := s.Disk.WrittenLog.Base + 1; index <= s.Disk.WrittenLog.Last; index++ {
 		if _, kind, _, ok := s.Disk.Header(index); ok && kind != raft.Command {
@@ -72,7 +72,7 @@ func (w *Simulation) noneElectable() bool {
 	for _, s := range w.Servers[:w.Count] {
 		switch {
 		case !s.Up || !w.Survives(s):
-		case w.stuck(s) || w.lostForGood(s):
+		case w.logIsFull(s) || w.lostForGood(s):
 			hindered = true
 		case w.electable(s):
 			return false

@@ -70,7 +70,7 @@ func TestABrokenServerStaysAsItIs(t *testing.T) {
 func TestASurvivingQuorumRecoversAlone(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= 30; seed++ {
-		options := options.Expand(seed, 0)
+		options := options.FromSeed(seed, 0)
 		options.HealQuorumOnly = decisions.Million
 		var w Simulation
 		r := w.Run(seed, &options, decisions.Random(seed))
@@ -161,7 +161,7 @@ func TestNoExcuseIsGivenLightly(t *testing.T) {
 			w.pass(2)
 			other := w.Servers[3-leader.Slot-follower.Slot]
 			c.happen(w, leader, follower, other)
-			if w.exempt() != c.excused || c.excused && w.Coverage[c.excuse] != 1 {
+			if w.isExemptFromLiveness() != c.excused || c.excused && w.Coverage[c.excuse] != 1 {
 				t.Errorf("excused: %v, by %d full logs and %d stalemates", !c.excused, w.Coverage[coverage.ExemptFullLogs], w.Coverage[coverage.ExemptNoneElectable])
 			}
 		})

@@ -90,7 +90,7 @@ func TestBeyondTheDamageLimitsNodesRefuseRatherThanLie(t *testing.T) {
 func TestASeedInAboutThreeRunsOnTheLogEngineAndAFewGoBeyondTheDamageLimits(t *testing.T) {
 	logs, beyond := 0, 0
 	for seed := uint64(1); seed <= 3000; seed++ {
-		o := options.Expand(seed, 0)
+		o := options.FromSeed(seed, 0)
 		if o.Store == options.LogStore {
 			logs++
 		}
@@ -216,7 +216,7 @@ func TestABodyIsLostOnlyIfTwoOtherServersHaveIt(t *testing.T) {
 		t.Fatal("nothing may be damaged")
 	}
 	other := w.Servers[(s.Slot+1)%3]
-	other.Disk.Lose(index)
+	other.Disk.MarkBodyLost(index)
 	if w.faults.MayLoseBody(s, index) {
 		t.Errorf("the body of entry %d may be lost, although of the others only one has it", index)
 	}

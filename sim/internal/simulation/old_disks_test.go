@@ -105,11 +105,11 @@ func TestOldDisksAndServersLostForGoodBreakNothing(t *testing.T) {
 func TestALeaderServesNoReadByLeaseWhereAVoterHasAShorterElectionTimeout(t *testing.T) {
 	w, leader, follower := steady(t)
 	w.Options.UnequalTimeouts = true
-	if !leader.TrustsVoters() {
+	if !leader.VoterTimeoutsAllowLease() {
 		t.Error("refused although all have the same")
 	}
 	follower.Timeout--
-	if leader.TrustsVoters() {
+	if leader.VoterTimeoutsAllowLease() {
 		t.Error("served although a voter has a shorter one")
 	}
 }

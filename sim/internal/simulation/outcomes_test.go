@@ -96,7 +96,7 @@ func TestWhereOnlyOutcomesCountAnAssertionEndsAProcessThatStartsAgain(t *testing
 func TestRunsOfACorrectCoreHoldWhereOnlyOutcomesCount(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= 40; seed++ {
-		options := options.Expand(seed, 0)
+		options := options.FromSeed(seed, 0)
 		options.BlackBoxOnly = true
 		if result := Run(seed, options); result.Failure != nil {
 			t.Errorf("seed %d: %s: %s", seed, result.Failure.Rule, result.Failure.What)

@@ -35,7 +35,7 @@ func TestASweepTellsInWhichSeedsARareEventOccurred(t *testing.T) {
 
 func TestRareEventsOccurInAFewHundredSeeds(t *testing.T) {
 	skipShort(t)
-	sum := Sweep(context.Background(), 1, 300, func(seed uint64) options.Options { return options.Expand(seed, 0) }, nil)
+	sum := Sweep(context.Background(), 1, 300, func(seed uint64) options.Options { return options.FromSeed(seed, 0) }, nil)
 	rarer := map[string]bool{ // which take hundreds or thousands
 		coverage.RareNames[coverage.OldTermOverwritten]: true, coverage.RareNames[coverage.LeaderOutside]: true, coverage.RareNames[coverage.LeaseJump]: true,
 		"lease broken by wrong clocks": true, "snapshot adopted, log kept": true,

@@ -14,7 +14,7 @@ import (
 func TestFollowingTheSpecificationChangesNothingElse(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= 20; seed++ {
-		options := options.Expand(seed, 0)
+		options := options.FromSeed(seed, 0)
 		plain := Run(seed, options)
 		options.Spec = true
 		followed := Run(seed, options)
@@ -30,7 +30,7 @@ func TestFollowingTheSpecificationChangesNothingElse(t *testing.T) {
 func TestEveryStepIsExplained(t *testing.T) {
 	skipShort(t)
 	sum := Sweep(context.Background(), 1, 200, func(seed uint64) options.Options {
-		o := options.Expand(seed, 0)
+		o := options.FromSeed(seed, 0)
 		o.Spec = true
 		return o
 	}, nil)

@@ -65,7 +65,7 @@ func Replay(t *trace.Tape, p ReplayOptions) (replayed *Replayed, err error) {
 	if replayed.Halted {
 		replayed.Failure = nil
 	}
-	replayed.Servers = w.observed()
+	replayed.Servers = w.replayedServers()
 	return replayed, nil
 }
 
@@ -93,8 +93,8 @@ func (w *Simulation) RunActions(seed uint64, o *options.Options, actions []trace
 	return r
 }
 
-// observed are the servers as they are now.
-func (w *Simulation) observed() []ReplayedServer {
+// replayedServers are the servers as they are now.
+func (w *Simulation) replayedServers() []ReplayedServer {
 	var all []ReplayedServer
 	for _, s := range w.Servers[:w.Count] {
 		o := ReplayedServer{ID: s.ID, Up: s.Up}

@@ -14,7 +14,7 @@ import (
 )
 
 func TestAReplayEndsWhereItShouldAndShowsAllServers(t *testing.T) {
-	options := options.Expand(5, 3)
+	options := options.FromSeed(5, 3)
 	var w Simulation
 	recording := decisions.Random(5)
 	recording.Record = true
@@ -37,7 +37,7 @@ func TestAReplayEndsWhereItShouldAndShowsAllServers(t *testing.T) {
 }
 
 func TestOptionsThatMakeNoSenseAreRefused(t *testing.T) {
-	o := options.Expand(1, 3)
+	o := options.FromSeed(1, 3)
 	whole := func(more ...trace.Option) *trace.Tape { return &trace.Tape{Options: append(o.Listed(), more...)} }
 	if _, err := options.Parse(whole().Options); err != nil {
 		t.Fatal(err)
@@ -75,7 +75,7 @@ func journalFor(id raft.ID, j *trace.Journal) func(raft.ID) *trace.Journal {
 
 // tapeOf runs a seed with three nodes and returns its tape.
 func tapeOf(w *Simulation, seed uint64) *trace.Tape {
-	options := options.Expand(seed, 3)
+	options := options.FromSeed(seed, 3)
 	recording := decisions.Random(seed)
 	recording.Record = true
 	whole := w.Run(seed, &options, recording)

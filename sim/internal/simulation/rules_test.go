@@ -43,7 +43,7 @@ func rulesInSource(t *testing.T) map[string]bool {
 
 func TestEveryRuleIsCountedAndEvaluated(t *testing.T) {
 	expand := func(seed uint64) options.Options {
-		o := options.Expand(seed, 0)
+		o := options.FromSeed(seed, 0)
 		o.Spec = true
 		return o
 	}

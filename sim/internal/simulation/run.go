@@ -35,7 +35,7 @@ type Result struct {
 	states        []uint64
 }
 
-// Run runs one seed with the given options, usually those of [Expand].
+// Run runs one seed with the given options, usually those of [FromSeed].
 func Run(seed uint64, options options.Options) Result {
 	var w Simulation
 	return w.Run(seed, &options, decisions.Random(seed))
@@ -79,7 +79,7 @@ func (w *Simulation) runPhases() {
 	}
 	w.Until(w.Options.FaultPhase)
 	if w.Failure == nil && !w.Options.UnsurvivableDamage {
-		w.liveness()
+		w.checkLiveness()
 	}
 	switch {
 	case w.Failure != nil:

@@ -161,9 +161,9 @@ func TestAScanSeesWhatTheOtherOraclesDoNotLookAt(t *testing.T) {
 }
 
 func TestScansChangeNothingElseAndFollowOneEventOfAHundred(t *testing.T) {
-	scanned := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options { return options.Expand(seed, 0) }, nil)
+	scanned := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options { return options.FromSeed(seed, 0) }, nil)
 	left := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options {
-		o := options.Expand(seed, 0)
+		o := options.FromSeed(seed, 0)
 		o.ScanStores = false
 		return o
 	}, nil)

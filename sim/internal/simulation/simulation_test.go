@@ -16,7 +16,7 @@ import (
 // specification.
 func expand(nodes int) func(uint64) options.Options {
 	return func(seed uint64) options.Options {
-		o := options.Expand(seed, nodes)
+		o := options.FromSeed(seed, nodes)
 		o.Spec = seed%4 == 0
 		return o
 	}
@@ -35,7 +35,7 @@ func TestTheSameSeedGivesTheSameHash(t *testing.T) {
 	skipShort(t)
 	var again Simulation // used before, unlike the one in Run
 	for seed := uint64(1); seed <= 20; seed++ {
-		options := options.Expand(seed, 0)
+		options := options.FromSeed(seed, 0)
 		first := Run(seed, options)
 		second := again.Run(seed, &options, decisions.Random(seed))
 		if first.Hash != second.Hash || first.Messages != second.Messages {
@@ -46,7 +46,7 @@ func TestTheSameSeedGivesTheSameHash(t *testing.T) {
 }
 
 func TestDifferentSeedsGiveDifferentHashes(t *testing.T) {
-	if a, b := Run(1, options.Expand(1, 3)), Run(2, options.Expand(2, 3)); a.Hash == b.Hash {
+	if a, b := Run(1, options.FromSeed(1, 3)), Run(2, options.FromSeed(2, 3)); a.Hash == b.Hash {
 		t.Errorf("seeds 1 and 2 both have hash %016x", a.Hash)
 	}
 }
@@ -64,7 +64,7 @@ func TestTheHashOfASweepDoesNotDependOnTheNumberOfProcessors(t *testing.T) {
 func TestARecordedTapeReplaysToTheSameHash(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= 5; seed++ {
-		options := options.Expand(seed, 0)
+		options := options.FromSeed(seed, 0)
 		var w Simulation
 		recording := decisions.Random(seed)
 		recording.Record = true
@@ -77,7 +77,7 @@ func TestARecordedTapeReplaysToTheSameHash(t *testing.T) {
 }
 
 func TestATapeThatHasRunOutCalmsTheRunDown(t *testing.T) {
-	options := options.Expand(3, 3)
+	options := options.FromSeed(3, 3)
 	if r := new(Simulation).Run(3, &options, decisions.Recorded(nil)); r.Failure != nil {
 		t.Errorf("a run of nothing but quiet choices broke %s: %s", r.Failure.Rule, r.Failure.What)
 	}
@@ -106,9 +106,9 @@ func TestWhatTheOraclesWatchDoesHappen(t *testing.T) {
 }
 
 func TestJudgingHistoriesChangesNothingElse(t *testing.T) {
-	judged := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options { return options.Expand(seed, 0) }, nil)
+	judged := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options { return options.FromSeed(seed, 0) }, nil)
 	left := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options {
-		o := options.Expand(seed, 0)
+		o := options.FromSeed(seed, 0)
 		o.CheckHistories = false
 		return o
 	}, nil)
@@ -119,7 +119,7 @@ func TestJudgingHistoriesChangesNothingElse(t *testing.T) {
 
 func TestNoSearchOfAHistoryIsGivenUp(t *testing.T) {
 	skipShort(t)
-	sum := Sweep(context.Background(), 1, 300, func(seed uint64) options.Options { return options.Expand(seed, 0) }, nil)
+	sum := Sweep(context.Background(), 1, 300, func(seed uint64) options.Options { return options.FromSeed(seed, 0) }, nil)
 	if sum.Undecided != 0 || sum.Searches < 300 {
 		t.Errorf("%d of %d searches were given up", sum.Undecided, sum.Searches)
 	}
@@ -127,7 +127,7 @@ func TestNoSearchOfAHistoryIsGivenUp(t *testing.T) {
 
 func TestATraceTellsTheSameRun(t *testing.T) {
 	told := 0
-	options := options.Expand(4, 3)
+	options := options.FromSeed(4, 3)
 	tell := func(e *trace.Event) { told += len(e.String()) }
 	if traced, run := Trace(4, options, tell), Run(4, options); traced.Hash != run.Hash || told == 0 {
 		t.Errorf("traced %016x in %d bytes, run %016x", traced.Hash, told, run.Hash)
@@ -141,7 +141,7 @@ func BenchmarkRun(b *testing.B) {
 	seed := uint64(0)
 	for b.Loop() {
 		seed++
-		options := options.Expand(seed, 0)
+		options := options.FromSeed(seed, 0)
 		r := w.Run(seed, &options, decisions.Random(seed))
 		messages += r.Messages
 	}

@@ -12,7 +12,7 @@ import (
 func TestAllRulesHoldWhenEveryMessageTakesLong(t *testing.T) {
 	skipShort(t)
 	slow := func(seed uint64) options.Options {
-		o := options.Expand(seed, 0)
+		o := options.FromSeed(seed, 0)
 		o.DelayMax = o.ElectionTimeout >> (seed % 3)
 		return o
 	}

@@ -79,17 +79,17 @@ func (p *abstractStates) reset() { p.listed, p.recent = nil, [recentStates]uint6
 
 // take lists the present state, unless it was listed lately.
 func (p *abstractStates) take(w *Simulation) {
-	state := w.abstract()
+	state := w.abstractStateHash()
 	if place := &p.recent[state%recentStates]; *place != state {
 		*place = state
 		p.listed = append(p.listed, state)
 	}
 }
 
-// abstract is the present state, folded: a sum over the servers, so that their order
+// abstractStateHash is the present state, folded: a sum over the servers, so that their order
 // does not matter, of each one's role and how its term and its log stand to the
 // others'.
-func (w *Simulation) abstract() uint64 {
+func (w *Simulation) abstractStateHash() uint64 {
 	sum := uint64(1)
 	for _, s := range w.Servers[:w.Count] {
 		sum += w.abstractServer(s, w.Servers[:w.Count])

@@ -35,17 +35,17 @@ func TestASurveyThatIsFullSaysSo(t *testing.T) {
 
 func TestAnAbstractStateDoesNotDependOnNamesOrNumbers(t *testing.T) {
 	w, leader, follower := steady(t)
-	before := w.abstract()
+	before := w.abstractStateHash()
 	w.Servers[0], w.Servers[2] = w.Servers[2], w.Servers[0]
 	for _, s := range w.Servers[:w.Count] {
 		s.LastState.Commit += 5
 		s.LastState.Last += 5
 	}
-	if w.abstract() != before {
+	if w.abstractStateHash() != before {
 		t.Error("servers that change places, or longer logs, make another state")
 	}
 	follower.LastState.Last = leader.LastState.Last - 1
-	if w.abstract() == before {
+	if w.abstractStateHash() == before {
 		t.Error("a follower that falls behind makes no other state")
 	}
 }
@@ -54,7 +54,7 @@ func TestTheSurveyOfASweepIsTheSameAgain(t *testing.T) {
 	var surveys [2]StateCoverage
 	for i := range surveys {
 		expand := func(seed uint64) options.Options {
-			o := options.Expand(seed, 0)
+			o := options.FromSeed(seed, 0)
 			o.CollectStates = true
 			return o
 		}

@@ -111,13 +111,13 @@ func (w *Simulation) breakForGood(s *cluster.Server) {
 		s.Boot++ // it is never restarted
 	case pausedForGood:
 		s.PausedUntil = events.Never
-		w.separate(s, true, true) // messages to it are lost
+		w.cutFromSurvivors(s, true, true) // messages to it are lost
 	case isolatedForGood:
-		w.separate(s, true, true)
+		w.cutFromSurvivors(s, true, true)
 	case receivesNothingForGood:
-		w.separate(s, true, false)
+		w.cutFromSurvivors(s, true, false)
 	case sendsNothingForGood:
-		w.separate(s, false, true)
+		w.cutFromSurvivors(s, false, true)
 	case hungForGood:
 		s.Disk.HungUntil = events.Never
 		for i := range w.Queue.Heap {
@@ -129,8 +129,8 @@ func (w *Simulation) breakForGood(s *cluster.Server) {
 	}
 }
 
-// separate cuts a server off from the surviving quorum: what comes in, what goes out, or both.
-func (w *Simulation) separate(s *cluster.Server, in, out bool) {
+// cutFromSurvivors cuts a server off from the surviving quorum: what comes in, what goes out, or both.
+func (w *Simulation) cutFromSurvivors(s *cluster.Server, in, out bool) {
 	for slot := range w.Count {
 		if w.Surviving>>slot&1 != 0 {
 			w.Network.Links[slot][s.Slot].Cut = w.Network.Links[slot][s.Slot].Cut || in

@@ -75,7 +75,7 @@ type Summary struct {
 }
 
 // Sweep runs the seeds from first to last on all processors, each with the options
-// that expand gives it, such as those of [Expand]; some twice, to see that nothing
+// that expand gives it, such as those of [FromSeed]; some twice, to see that nothing
 // but the decisions has an influence. Each result is given to watch,
 // if that is not nil, in the order of the seeds; watch returns false to stop, as
 // does the end of the context.

@@ -13,8 +13,9 @@ import (
 	"github.com/driftless-raft/driftless/storage/memory"
 )
 
-// A Disk is a node's storage: one of the stores, with a reference log of what was
-// written and one of what is durable.
+// A Disk is the store layer: a simulated server's [raft.Storage], above the device.
+// It wraps one of the stores, with a reference log of what was written and one of what is
+// durable. The devices are in sim/disk and sim/flash.
 type Disk struct {
 	raft.Storage
 	Run       *engine.Engine

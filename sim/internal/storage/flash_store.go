@@ -121,7 +121,7 @@ func (f *flashStore) findLostBodies(d *Disk) {
 // CorruptBody corrupts the body of an entry, and checks that the log notices.
 func (f *flashStore) CorruptBody(d *Disk, index raft.Index) {
 	at, size := f.log.Body(index)
-	f.Device.Rot(int64(at)+int64(f.Draw(uint64(size))), 3<<f.Draw(7)) // a single bit would be corrected
+	f.Device.FlipBits(int64(at)+int64(f.Draw(uint64(size))), 3<<f.Draw(7)) // a single bit would be corrected
 	if f.log.Entries(index, index, 0, f.run.Scratch[:1]) != 0 || !slices.Contains(d.LostBodies, index) {
 		f.run.Fail("store", "server %d reads the body of entry %d although it has rotted", f.owner.ID, index)
 	}

@@ -15,20 +15,20 @@ import (
 func (l *LogStore) CorruptBody(index raft.Index, losable func(raft.Index) bool) bool {
 	d := l.disk
 	file, offset, size, placed := l.Log.Body(index)
-	if !placed || size == 0 || !l.Layout.Proves(file, offset) || !l.losable(index, losable) {
+	if !placed || size == 0 || !l.Layout.Proves(file, offset) || !l.mayLoseBody(index, losable) {
 		return false
 	}
 	l.Touched = true
 	offset += l.Draw(uint64(size))
 	sector := offset / logBlockBytes * logBlockBytes
 	shared := l.entriesIn(d, file, sector)
-	if l.Draw(2) == 0 || slices.ContainsFunc(shared, func(index raft.Index) bool { return !l.losable(index, losable) }) {
-		d.Lose(index)
+	if l.Draw(2) == 0 || slices.ContainsFunc(shared, func(index raft.Index) bool { return !l.mayLoseBody(index, losable) }) {
+		d.MarkBodyLost(index)
 		l.Device.FlipBits(file, offset, byte(1+l.Draw(255)))
 		return true
 	}
 	for _, index := range shared {
-		d.Lose(index)
+		d.MarkBodyLost(index)
 	}
 	if l.run.Options.TransientCorruption == 0 || l.Draw(2) == 0 {
 		l.Device.FailReads(file, sector)
@@ -40,8 +40,8 @@ func (l *LogStore) CorruptBody(index raft.Index, losable func(raft.Index) bool) 
 	return true
 }
 
-// losable applies damage limit 2, unless the run exceeds the limits.
-func (l *LogStore) losable(index raft.Index, losable func(raft.Index) bool) bool {
+// mayLoseBody applies damage limit 2, unless the run exceeds the limits.
+func (l *LogStore) mayLoseBody(index raft.Index, losable func(raft.Index) bool) bool {
 	return l.run.Options.UnsurvivableDamage || slices.Contains(l.disk.LostBodies, index) || losable(index)
 }
 
@@ -87,7 +87,7 @@ func (l *LogStore) markUnrecoverable() bool {
 
 // CorruptHeaders damages both copies of a batch's header.
 func (l *LogStore) CorruptHeaders() {
-	if b := l.AnyProven(); b != nil && l.markUnrecoverable() {
+	if b := l.ChooseProvenBatch(); b != nil && l.markUnrecoverable() {
 		l.run.Coverage[coverage.LostHeaders]++
 		at := l.Draw(b.HeaderBytes)
 		l.Corrupt(b.File, b.Offset+at)
@@ -108,8 +108,8 @@ func (l *LogStore) CorruptSnapshot() {
 	}
 }
 
-// AnyProven chooses a batch whose file is still there, nil if there is none.
-func (l *LogStore) AnyProven() *Batch {
+// ChooseProvenBatch chooses a batch whose file is still there, nil if there is none.
+func (l *LogStore) ChooseProvenBatch() *Batch {
 	proven := l.Layout.Proven()
 	if len(proven) == 0 {
 		return nil
@@ -121,9 +121,9 @@ func (l *LogStore) AnyProven() *Batch {
 	return b
 }
 
-// Unused chooses a byte after the end of the log, in its last segment or in the one
+// ChooseUnusedByte chooses a byte after the end of the log, in its last segment or in the one
 // that is reserved; nil if there is none.
-func (l *LogStore) Unused() *device.Location {
+func (l *LogStore) ChooseUnusedByte() *device.Location {
 	n := len(l.Layout.Batches)
 	if n == 0 {
 		return nil
@@ -182,7 +182,7 @@ func (l *LogStore) chooseMisdirected() (offset uint64, may bool) {
 	b := &l.Layout.Batches[len(l.Layout.Batches)-1]
 	offset = b.Offset + l.Draw(b.Bytes/logBlockBytes)*logBlockBytes
 	switch {
-	case w.Healed || !b.spares(offset):
+	case w.Healed || !b.keepsHeaderCopy(offset):
 		return 0, false
 	case w.Options.UnsurvivableDamage:
 		return offset, true
@@ -199,11 +199,11 @@ func (l *LogStore) misdirect(o *wal.Operation, offset uint64) (uint64, error) {
 	case 0:
 		w.Coverage[coverage.LostWrites]++
 	case 1:
-		if b := l.AnyProven(); b != nil {
+		if b := l.ChooseProvenBatch(); b != nil {
 			to = &device.Location{File: b.File, Offset: b.RedundantHeader()}
 		}
 	default:
-		to = l.Unused()
+		to = l.ChooseUnusedByte()
 	}
 	if to != nil {
 		w.Coverage[coverage.MisdirectedWrites]++
@@ -211,7 +211,7 @@ func (l *LogStore) misdirect(o *wal.Operation, offset uint64) (uint64, error) {
 	w.Tracef(l.owner, "has a disk that puts a part of a write in the wrong place, or nowhere")
 	l.Misdirected = device.Location{File: o.File, Offset: l.Layout.Batches[len(l.Layout.Batches)-1].Offset}
 	for _, index := range l.entriesIn(l.disk, o.File, offset) {
-		l.disk.Lose(index)
+		l.disk.MarkBodyLost(index)
 	}
 	return l.Device.Misdirect(o.Number, offset, to)
 }

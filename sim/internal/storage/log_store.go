@@ -166,9 +166,9 @@ func (l *LogStore) crash() {
 	l.open()
 }
 
-// Recovers reports whether the server can start: on what a crash has left, or, if that
+// CanStart reports whether the server can start: on what a crash has left, or, if that
 // was damaged beyond use, with an empty disk.
-func (l *LogStore) Recovers() bool {
+func (l *LogStore) CanStart() bool {
 	if l.Touched {
 		l.Device.CrashProcess()
 		l.open()

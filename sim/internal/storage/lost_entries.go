@@ -6,8 +6,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Lose notes that the body of an entry is lost.
-func (d *Disk) Lose(index raft.Index) {
+// MarkBodyLost notes that the body of an entry is lost.
+func (d *Disk) MarkBodyLost(index raft.Index) {
 	if !slices.Contains(d.LostBodies, index) {
 		d.LostBodies = append(d.LostBodies, index)
 		slices.Sort(d.LostBodies)
@@ -79,9 +79,9 @@ func (d *Disk) FirstLost(after, through raft.Index) raft.Index {
 	return 0
 }
 
-// Examinable reports whether reading has no side effects. A log engine finds damage by reading,
+// ReadsHaveNoSideEffects reports whether reading has no side effects. A log engine finds damage by reading,
 // so a scan would trigger an earlier repair.
-func (d *Disk) Examinable() bool {
+func (d *Disk) ReadsHaveNoSideEffects() bool {
 	return d.Wal == nil || len(d.LostBodies) == 0 && !d.Unrecoverable && d.Wal.Refusal == nil
 }
 

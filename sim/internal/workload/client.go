@@ -27,7 +27,7 @@ type Client struct {
 	where    uint8     // the register
 	Input    linearizability.RegisterInput
 	invoked  int64
-	lost     []lostCommand // of this session, given up and perhaps not over
+	lost     []abandonedCommand // of this session, given up and perhaps not over
 
 	command    []byte // of a custom workload: what is asked, header included
 	customLost int    // and how many before it were given up and are perhaps not over
@@ -44,8 +44,8 @@ const (
 	reading
 )
 
-// A lostCommand is an operation in a register's history that was given up.
-type lostCommand struct {
+// A abandonedCommand is an operation in a register's history that was given up.
+type abandonedCommand struct {
 	where uint8
 	at    int
 }
@@ -60,7 +60,7 @@ func (w *Workload) ClientsAct() {
 		s = w.AnyServer()
 	}
 	if w.Custom != nil {
-		w.customActs(s)
+		w.customClientsAct(s)
 		return
 	}
 	if w.Decisions.Chance(o.Reads) {
@@ -68,12 +68,12 @@ func (w *Workload) ClientsAct() {
 		if w.Decisions.Draw(2) == 1 {
 			s = w.AnyServer()
 		}
-		if s.Responsive() && w.Reaches(s) {
+		if s.Responsive() && w.ClientsCanReach(s) {
 			w.Read(s, mode, w.NextReader())
 		}
 		return
 	}
-	if s.Responsive() && w.Reaches(s) && !w.Quiet && w.Now >= w.faults.QuietUntil {
+	if s.Responsive() && w.ClientsCanReach(s) && !w.Quiet && w.Now >= w.faults.QuietUntil {
 		w.Propose(s)
 	}
 }
@@ -215,7 +215,7 @@ func (w *Workload) giveUp(c *Client) {
 		return
 	}
 	w.History.lost++
-	c.lost = append(c.lost, lostCommand{c.where, w.History.abandon(c)})
+	c.lost = append(c.lost, abandonedCommand{c.where, w.History.abandon(c)})
 }
 
 // lostMax is how many operations may be open: with no more commands given up than
@@ -276,7 +276,7 @@ func (w *Workload) handleDone(c *Client, response []byte) {
 func (w *Workload) handleSessionEnded(c *Client) {
 	w.Coverage[coverage.EndedSessions]++
 	if w.Custom != nil {
-		w.customEnded(c)
+		w.handleCustomSessionEnded(c)
 		return
 	}
 	w.traceAbandoned(c, "has no session any more for")

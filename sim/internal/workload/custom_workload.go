@@ -55,8 +55,8 @@ const customLostEvery = 16
 // something to commit even where clients do nothing but ask.
 const sessionLength = 32
 
-// customActs lets some custom clients act: one reads, or some propose together.
-func (w *Workload) customActs(s *cluster.Server) {
+// customClientsAct lets some custom clients act: one reads, or some propose together.
+func (w *Workload) customClientsAct(s *cluster.Server) {
 	if w.Quiet || w.Now < w.faults.QuietUntil {
 		return
 	}
@@ -91,9 +91,9 @@ func (w *Workload) customActs(s *cluster.Server) {
 
 // continueCustom has a client wait for its command a little longer, or begin something.
 func (w *Workload) continueCustom(c *Client) {
-	if w.mayLoseCustom(c) && w.Decisions.Chance(w.Options.GiveUps) {
+	if w.mayAbandonCustom(c) && w.Decisions.Chance(w.Options.GiveUps) {
 		w.Coverage[coverage.GivenUp]++
-		w.loseCustom(c)
+		w.abandonCustom(c)
 		c.Doing = Idle
 	}
 	if c.Doing != Idle {
@@ -160,7 +160,7 @@ func (w *Workload) customReader() *Client {
 // serveCustom answers a read.
 func (w *Workload) serveCustom(s *cluster.Server, q *Query) {
 	if q.waits() {
-		w.customAnswered(q.client, s.Custom.Machine.Query(q.client.command), w.Fresh(q.Point.Mode))
+		w.customAnswered(q.client, s.Custom.Machine.Query(q.client.command), w.IsLinearizable(q.Point.Mode))
 	}
 }
 
@@ -168,35 +168,35 @@ func (w *Workload) serveCustom(s *cluster.Server, q *Query) {
 func (w *Workload) customAnswered(c *Client, response []byte, fresh bool) {
 	w.Hash = runhash.MixBytes(w.Hash, response)
 	if c.Doing == Commanding {
-		w.customOver(c)
+		w.closeAbandonedCustom(c)
 	}
 	c.Doing = Idle
 	w.customAnswers++
 	w.Custom.Answered(c.Number, response, fresh)
 }
 
-// mayLoseCustom reports whether a client may give up its command.
-func (w *Workload) mayLoseCustom(c *Client) bool {
+// mayAbandonCustom reports whether a client may give up its command.
+func (w *Workload) mayAbandonCustom(c *Client) bool {
 	return c.Doing == Commanding && c.Attempts > 0 && !w.Healed && w.customLost == 0 && w.customAnswers >= customLostEvery
 }
 
-// loseCustom abandons a client's command.
-func (w *Workload) loseCustom(c *Client) {
+// abandonCustom abandons a client's command.
+func (w *Workload) abandonCustom(c *Client) {
 	w.Custom.Lost(c.Number)
 	w.customLost++
 	c.customLost++
 	w.customAnswers = 0
 }
 
-// customEnded handles a command whose session has ended. It can no longer take effect.
-func (w *Workload) customEnded(c *Client) {
-	w.loseCustom(c)
-	w.customOver(c)
+// handleCustomSessionEnded handles a command whose session has ended. It can no longer take effect.
+func (w *Workload) handleCustomSessionEnded(c *Client) {
+	w.abandonCustom(c)
+	w.closeAbandonedCustom(c)
 	c.Session, c.Doing = 0, Idle
 }
 
-// customOver notes that what a client has lost can take effect no more.
-func (w *Workload) customOver(c *Client) {
+// closeAbandonedCustom notes that what a client has lost can take effect no more.
+func (w *Workload) closeAbandonedCustom(c *Client) {
 	if c.customLost > 0 {
 		w.Custom.Over(c.Number)
 	}

@@ -20,7 +20,7 @@ func (w *Workload) OperatorActs() {
 	}
 	if w.Healed {
 		if w.Surviving == 0 {
-			w.repair(leader)
+			w.repairMembership(leader)
 		}
 		return
 	}
@@ -180,9 +180,9 @@ func (w *Workload) replaceLostMember(leader *cluster.Server) {
 	w.Unreplaced = false
 }
 
-// repair brings a calm cluster to a membership that can stay: without members
+// repairMembership brings a calm cluster to a membership that can stay: without members
 // that lost their disks, and with at least three voters where there are learners.
-func (w *Workload) repair(s *cluster.Server) {
+func (w *Workload) repairMembership(s *cluster.Server) {
 	if w.Unreplaced {
 		w.replaceLostMember(s)
 		return

@@ -174,12 +174,12 @@ func (w *Workload) Read(s *cluster.Server, mode raft.ReadMode, c *Client) {
 			return
 		}
 	}
-	if mode == raft.Lease && !s.TrustsVoters() {
+	if mode == raft.Lease && !s.VoterTimeoutsAllowLease() {
 		w.CountRare(coverage.LeaseNotTrusted)
 		return
 	}
 	floor := w.invariants.Acked
-	if !w.Fresh(mode) {
+	if !w.IsLinearizable(mode) {
 		floor = 0
 	}
 	point, refusal := s.Driver.Read(mode)
@@ -249,7 +249,7 @@ func (w *Workload) Answer(s *cluster.Server) {
 			kept = append(kept, *q)
 		case raft.ReadReady:
 			w.invariants.CheckRead(s, &q.Point, q.Floor)
-			w.Serve(s, q)
+			w.ServeRead(s, q)
 		case raft.ReadLost:
 			w.Coverage[coverage.LostReads]++
 			if q.waits() && w.Custom == nil { // a custom client asks again
@@ -300,14 +300,14 @@ func (q *Query) waits() bool {
 	return q.client != nil && q.client.Doing == reading && q.client.Serial == q.serial
 }
 
-// Serve answers a read.
-func (w *Workload) Serve(s *cluster.Server, q *Query) {
+// ServeRead answers a read.
+func (w *Workload) ServeRead(s *cluster.Server, q *Query) {
 	if w.Custom != nil {
 		w.serveCustom(s, q)
 		return
 	}
 	value := s.Machine.Read(q.Where)
-	fresh := w.Fresh(q.Point.Mode)
+	fresh := w.IsLinearizable(q.Point.Mode)
 	floor := uint64(0)
 	if q.client != nil && fresh {
 		floor = q.client.floor

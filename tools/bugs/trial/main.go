@@ -216,7 +216,7 @@ func (t *trial) simulate(first, last uint64, budget time.Duration) {
 }
 
 func (t *trial) expand(seed uint64) sim.Options {
-	options := sim.Expand(seed, 0)
+	options := sim.OptionsFromSeed(seed, 0)
 	options.Outcomes = t.outcomes
 	return options
 }

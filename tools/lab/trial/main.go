@@ -93,7 +93,7 @@ func search(seeds uint64) (*trace.Tape, *sim.Failure, error) {
 	fmt.Fprintf(os.Stderr, "Running up to %d seeds …\n", seeds)
 	bar := progress.New(os.Stderr, seeds, "seeds")
 	var failed *sim.Result
-	expand := func(seed uint64) sim.Options { return sim.Expand(seed, 0) }
+	expand := func(seed uint64) sim.Options { return sim.OptionsFromSeed(seed, 0) }
 	sim.Sweep(context.Background(), 1, seeds, expand, func(r *sim.Result) bool {
 		bar.Advance(r.Seed)
 		if r.Failure != nil {

@@ -19,7 +19,7 @@ func TestEveryRuleHolds(t *testing.T) {
 	for block := range uint64(blocks) {
 		t.Run(strconv.FormatUint(block, 10), func(t *testing.T) {
 			for seed := block*seedsPerBlock + 1; seed <= (block+1)*seedsPerBlock; seed++ {
-				options := sim.Expand(seed, 0)
+				options := sim.OptionsFromSeed(seed, 0)
 				options.Spec = seed%4 == 0
 				if failure := sim.Run(seed, options).Failure; failure != nil {
 					t.Fatalf("seed %d breaks %s: %s", seed, failure.Rule, failure.What)

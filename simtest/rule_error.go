@@ -26,7 +26,7 @@ type RuleError struct {
 func (f *RuleError) Error() string {
 	text := fmt.Sprintf("seed %d breaks the rule %s: %s", f.Seed, f.Rule, f.What)
 	if !slices.Contains(rules, f.Rule) {
-		text += "\nThis is no rule of the machine but of Raft: please report it."
+		text += "\nThis is a rule of Raft, not of your machine: please report it."
 	}
 	if f.Story != "" {
 		text += fmt.Sprintf("\n\nIt happens with %s. What happened last:\n%s", f.Setting, strings.TrimSuffix(f.Story, "\n"))
@@ -38,8 +38,8 @@ var rules = []string{
 	panicRule, replicaRule, snapshotRule, queryRule, sizeRule, workloadRule, checkRule, judgeRule, historyRule, repetitionRule, vacuityRule,
 }
 
-// explain reproduces a failing seed in as simple a cluster as possible.
-func (s *Subject) explain(seed uint64) *RuleError {
+// simplifyFailure reproduces a failing seed in as simple a cluster as possible.
+func (s *Subject) simplifyFailure(seed uint64) *RuleError {
 	options := s.options(seed)
 	shown := s.try(seed)
 	f := &RuleError{Seed: seed}
@@ -63,7 +63,7 @@ func (s *Subject) explain(seed uint64) *RuleError {
 			shown = r
 		}
 	}
-	f.Rule, f.What, f.Setting, f.Story = rule, shown.Failure.What, setting(&options), shown.story
+	f.Rule, f.What, f.Setting, f.Story = rule, shown.Failure.What, describeCluster(&options), shown.story
 	return f
 }
 
@@ -104,8 +104,8 @@ func fault(o *sim.Options, name string) reflect.Value {
 	return reflect.ValueOf(o).Elem().FieldByName(name)
 }
 
-// setting describes a cluster's size and enabled faults.
-func setting(o *sim.Options) string {
+// describeCluster describes a cluster's size and enabled faults.
+func describeCluster(o *sim.Options) string {
 	var left []string
 	for _, name := range faults {
 		if !fault(o, name).IsZero() {

@@ -26,7 +26,7 @@ func init() {
 			if node, out := v.DryRun(v.server, &foreign); out.Refusal.Code == raft.WrongCluster && node.Term() == v.node.Term() {
 				return ""
 			}
-			return fmt.Sprintf("server %d would accept %s from another cluster", v.server.ID, cluster.Brief(&foreign))
+			return fmt.Sprintf("server %d would accept %s from another cluster", v.server.ID, cluster.FormatMessage(&foreign))
 		},
 	})
 }

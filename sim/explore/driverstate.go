@@ -122,7 +122,7 @@ func (f *driverState) Visit(field, element int, value uint64) uint64 {
 	if at := f.element(field, element); at != nil {
 		*at = value
 	} else if value != 0 && fieldRanges[field].count != nodesMax && fieldRanges[field].count != nodesMax*inflightMax {
-		panic(fmt.Sprintf("explore: field %d has an element %d: add it to fieldRanges in sim/explore/fields.go", field, element))
+		panic(fmt.Sprintf("explore: field %d has an element %d: add it to fieldRanges in sim/explore/driverstate.go", field, element))
 	}
 	return value // unused slots are not saved
 }

@@ -81,8 +81,8 @@ func (b *Batch) RedundantHeader() uint64 {
 	return b.Offset + b.Bytes - b.HeaderBytes
 }
 
-// spares reports whether damage at an offset leaves a good copy of the header.
-func (b *Batch) spares(offset uint64) bool {
+// keepsHeaderCopy reports whether damage at an offset leaves a good copy of the header.
+func (b *Batch) keepsHeaderCopy(offset uint64) bool {
 	body, second := b.Offset+b.HeaderBytes, b.Offset+b.Bytes-b.HeaderBytes
 	return offset >= body && offset < second || offset >= b.RedundantHeader() && offset < b.RedundantHeader()+b.HeaderBytes
 }

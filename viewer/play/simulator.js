@@ -7,9 +7,9 @@
  * @typedef {object} Exports What the program can be asked.
  * @property {WebAssembly.Memory} memory
  * @property {() => void} _initialize
- * @property {(bytes: number) => number} room
- * @property {() => number} ask
- * @property {() => number} answered
+ * @property {(bytes: number) => number} allocateRequest
+ * @property {() => number} handleRequest
+ * @property {() => number} answerAddress
  */
 
 /**
@@ -27,12 +27,12 @@ export async function fetchSimulator(address) {
 	return WebAssembly.compileStreaming(new Response(program, { headers: { "Content-Type": "application/wasm" } }));
 }
 
-export class Machine {
+export class WasmSimulator {
 	/** @param {WebAssembly.Module} module */
 	constructor(module) {
 		/** @type {{exports?: Exports}} */
 		const self = {};
-		const instance = new WebAssembly.Instance(module, { wasi_snapshot_preview1: systemFor(module, () => /** @type {Exports} */ (self.exports).memory) });
+		const instance = new WebAssembly.Instance(module, { wasi_snapshot_preview1: wasiFor(module, () => /** @type {Exports} */ (self.exports).memory) });
 		this.exports = self.exports = /** @type {Exports} */ (/** @type {unknown} */ (instance.exports));
 		this.exports._initialize();
 	}
@@ -44,10 +44,10 @@ export class Machine {
 	answer(request) {
 		const { exports } = this;
 		const text = new TextEncoder().encode(JSON.stringify(request));
-		const place = exports.room(text.length);
+		const place = exports.allocateRequest(text.length);
 		new Uint8Array(exports.memory.buffer, place, text.length).set(text);
-		const length = exports.ask();
-		return new Uint8Array(exports.memory.buffer, exports.answered(), length);
+		const length = exports.handleRequest();
+		return new Uint8Array(exports.memory.buffer, exports.answerAddress(), length);
 	}
 
 	/**
@@ -61,7 +61,7 @@ export class Machine {
 }
 
 /** The result of unsupported system calls: EBADF. */
-const nothing = 8;
+const unsupported = 8;
 
 /**
  * A minimal WASI: a clock and error output, but no files and no randomness.
@@ -69,7 +69,7 @@ const nothing = 8;
  * @param {WebAssembly.Module} module
  * @param {() => WebAssembly.Memory} memoryOf
  */
-function systemFor(module, memoryOf) {
+function wasiFor(module, memoryOf) {
 	const view = () => new DataView(memoryOf().buffer);
 	/** @type {Record<string, (...words: any[]) => number>} */
 	const known = {
@@ -97,5 +97,5 @@ function systemFor(module, memoryOf) {
 			throw new Error(`the simulator has ended with code ${code}`);
 		},
 	};
-	return Object.fromEntries(WebAssembly.Module.imports(module).map(({ name }) => [name, known[name] ?? (() => nothing)]));
+	return Object.fromEntries(WebAssembly.Module.imports(module).map(({ name }) => [name, known[name] ?? (() => unsupported)]));
 }

@@ -32,7 +32,7 @@ func Parse(list []trace.Option) (o Options, err error) {
 			return o, fmt.Errorf("the tape has an option %s, which this version does not know", option.Name)
 		}
 		if !set(field, option.Value) {
-			return o, fmt.Errorf("the tape has option %s=%s, which is no value for it", option.Name, option.Value)
+			return o, fmt.Errorf("the tape has option %s=%s, which is not a valid value", option.Name, option.Value)
 		}
 	}
 	o = *Internal(&released)
