@@ -72,6 +72,13 @@ func TestANewLeaderDoesNotCountTheBytesOfEntriesThatItHasLost(t *testing.T) {
 	large := strings.Repeat("x", 1000)
 	for name, lose := range map[string]func(*server){
 		"a truncation": func(s *server) { s.receiveAppend(2, 2, 0, 0, 0, commands(1, 2, "")...) },
+		"a truncation after a snapshot": func(s *server) {
+			p := wholeSnapshot()
+			p.To = s.member
+			s.tc.deliverTo(s, p)
+			s.receiveAppend(2, 2, 9, 2, 0, commands(10, 2, large)...)
+			s.receiveAppend(2, 3, 9, 2, 0, commands(10, 3, "")...)
+		},
 		"a snapshot": func(s *server) {
 			p := wholeSnapshot()
 			p.To = s.member

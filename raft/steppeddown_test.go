@@ -85,6 +85,7 @@ func TestNoChangeBeginsWhileACommittedJointConfigurationWaitsForRoom(t *testing.
 	tc.deliverAll()
 	_, refusal := leader.driver.Change(&two)
 	tc.check(leader.node().Commit() == joint && refusal.Code == raft.ChangePending, "got %v", refusal)
+	tc.check(leader.driver.WantsSnapshot(), "it asks for no snapshot")
 }
 
 func TestAServerThatIsNoVoterCampaignsForNoReason(t *testing.T) {
@@ -116,4 +117,56 @@ func TestAServerCampaignsUnlessAWriteHasWaitedATimeoutSinceItsStart(t *testing.T
 func TestAStoppedServerHasNoDeadline(t *testing.T) {
 	s := inRole(t, raft.Stopped)
 	s.tc.check(s.driver.Deadline() == 1<<64-1, "its deadline is %d", s.driver.Deadline())
+}
+
+func TestADiskThatCompletesSomeOfItsWritesIsNotStalled(t *testing.T) {
+	s := inRole(t, raft.Follower)
+	s.slow = true
+	for _, term := range []raft.Term{6, 7} {
+		from(s, raft.Message{Kind: raft.Heartbeat, Term: term})
+	}
+	s.tc.now += timeout - 1
+	s.Complete(s.Pending()[0])
+	s.driver.Wake()
+	s.tc.now++
+	from(s, raft.Message{Kind: raft.TimeoutNow, Term: 7})
+	s.tc.check(s.node().Term() == 8, "it does not campaign")
+}
+
+func TestACandidateGetsAWholeTimeoutHoweverLongItsPreVoteTook(t *testing.T) {
+	s := inRole(t, raft.PreCandidate)
+	s.tc.now += timeout / 2
+	from(s, raft.Message{Kind: raft.PreVoteReply, Term: 6})
+	s.tc.check(s.node().Term() == 6 && s.driver.Deadline() == s.tc.now+timeout, "its deadline is in %d ns", s.driver.Deadline()-s.tc.now)
+}
+
+func TestAFollowerKeepsItsRandomTimeoutUnderANewLeader(t *testing.T) {
+	s := inRole(t, raft.Follower)
+	s.driver.Start(&s.tc.settings, &countingClock{server: s}, s, s)
+	from(s, raft.Message{Kind: raft.Heartbeat, Term: 6})
+	s.tc.check(s.driver.Deadline() == s.tc.now+timeout+1, "its deadline is in %d ns", s.driver.Deadline()-s.tc.now)
+}
+
+func TestARefusedReadHasNoPoint(t *testing.T) {
+	s := inRole(t, raft.Follower)
+	point, refusal := s.driver.Read(raft.Lease)
+	s.tc.check(refusal.Code == raft.NotLeader && point == raft.ReadPoint{}, "got %+v, %v", point, refusal)
+}
+
+func TestALeaderDoesNotCountOnAVoterThatAnsweredItOnlyInAnEarlierTerm(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	tc.elect(1)
+	tc.advance(timeout)
+	leader, two := tc.lead(), membersOf([]raft.ID{1, 3})
+	tc.deliverWhere(cutOff(3))
+	_, refusal := leader.driver.Change(&two)
+	tc.check(refusal.Code == raft.NoQuorum, "got %v", refusal)
+}
+
+func TestTheSnapshotThatADeposedLeaderWasSendingMayBeReplaced(t *testing.T) {
+	tc, s := withLaggingFollower(t)
+	index, _ := s.propose("more")
+	tc.deliverWhere(cutOff(3))
+	from(s, raft.Message{Kind: raft.Heartbeat, Term: 2})
+	s.snapshotAt(index)
 }

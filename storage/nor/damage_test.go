@@ -149,6 +149,7 @@ func TestARecordThatNoLogWritesIsRefusedUnchanged(t *testing.T) {
 		"version 0":                 {state, func(_, body []byte) { body[0] = 0 }, nor.OtherFormat},
 		"other member slots":        {state, func(_, body []byte) { body[1]++ }, nor.OtherFormat},
 		"a state of another size":   {vote, func(header, _ []byte) { header[7]-- }, nor.OtherFormat},
+		"a shorter state":           {state, func(header, _ []byte) { header[4]-- }, nor.OtherFormat},
 		"an end before the base":    {state, func(_, body []byte) { body[len(body)-base] = 5 }, nor.TooLittleMemory},
 		"a base at the last index":  {state, func(_, body []byte) { copy(body[len(body)-base:], bytes.Repeat([]byte{0xff}, 8)) }, nor.TooLittleMemory},
 		"indexes near overflow":     {state, func(_, body []byte) { body[len(body)-base+7], body[len(body)-last+7] = 0x80, 0x80 }, nor.TooLittleMemory},

@@ -236,3 +236,9 @@ func TestAConfigurationOfAnotherSizeIsNotRead(t *testing.T) {
 	r.open()
 	equal(t, "there is a configuration", r.Configuration(3, new(raft.Configuration)), false)
 }
+
+func TestASectorWhoseHeadersDifferIsOfAnotherSize(t *testing.T) {
+	const sector = 1
+	r := filled(t).forged(t, sector, func(header, _ []byte) { header[20]++ })
+	equal(t, "the reason", r.tryOpen().Reason, nor.OtherFormat)
+}

@@ -108,6 +108,8 @@ func TestAPartOfASnapshotIsNeitherIntactNorInstalledWhateverItsDigest(t *testing
 	r.do(raft.Write{Kind: raft.WriteChunk, Snapshot: s, Offset: 5, Chunk: []byte("later")})
 	r.corrupt(r.addressOf(t, "later"))
 	equal(t, "intact without its last piece", r.Intact(s), false)
+	r.do(raft.Write{Kind: raft.WriteInstall, Snapshot: s})
+	equal(t, "bytes loaded", r.LoadSnapshot(make([]byte, 10)), 0)
 }
 
 func TestABodyOfAnotherSizeRepairsNothingThoughItsChecksumIsRight(t *testing.T) {
@@ -119,4 +121,12 @@ func TestABodyOfAnotherSizeRepairsNothingThoughItsChecksumIsRight(t *testing.T) 
 	r.lose(1)
 	r.do(repairOf(1, 1, colliding("bb")))
 	equal(t, "damaged", r.Room().Damaged, 1)
+}
+
+func TestAChunkOutOfOrderIsIgnored(t *testing.T) {
+	r, s := newTestLog(t, small, always(0)), leaderSnapshot(9, 2, "abc")
+	for _, offset := range []uint64{0, 2, 1, 2} {
+		r.do(raft.Write{Kind: raft.WriteChunk, Snapshot: s, Offset: offset, Chunk: []byte("abc")[offset:][:1]})
+	}
+	equal(t, "intact", r.Intact(s), true)
 }

@@ -188,3 +188,54 @@ func TestAnIdentityFileWithAWrongMagicNumberIsWrittenAgain(t *testing.T) {
 	r.disk.ReadAt(wal.File{Kind: wal.IdentityFile}, magic, 0)
 	equal(t, "the magic number", string(magic), "DWAM")
 }
+
+func TestAnIdentityWaitsWhileATornFirstBatchIsErased(t *testing.T) {
+	r := fresh(t)
+	r.drain()
+	r = r.holding(firstSegment, "torn")
+	r.open()
+	r.do(founded())
+}
+
+func TestEitherCopyOfTheIdentityTellsOfAnotherStore(t *testing.T) {
+	r, other, w := fresh(t), fresh(t), founded()
+	r.do(w)
+	w.Identity.Cluster++
+	other.do(w)
+	content := make([]byte, 8192+32)
+	other.disk.ReadAt(markerFile, content, 0)
+	for _, lost := range []uint64{0, 8192} {
+		equal(t, "the file", damage(t, r.holding(markerFile, string(content)).zeroed(markerFile, lost, 32).tryOpen()).File, markerFile)
+	}
+}
+
+func TestOpeningAnIntactLogOnlyReservesItsNextSegment(t *testing.T) {
+	r := written(t, true)
+	for r.open(); len(r.disk.Waiting()) > 0; r.step() {
+		o := r.disk.Waiting()[0]
+		equal(t, o.Kind.String(), o.Kind == wal.SyncDirectory || o.File == secondSegment, true)
+	}
+}
+
+// flakyFiles fail the next read when they are asked to.
+type flakyFiles struct {
+	wal.Files
+	fails bool
+}
+
+func (f *flakyFiles) ReadAt(file wal.File, into []byte, offset uint64) (int, error) {
+	if f.fails {
+		f.fails = false
+		return 0, errDevice
+	}
+	return f.Files.ReadAt(file, into, offset)
+}
+
+func TestOneFailedReadOfTheSnapshotFailsTheLog(t *testing.T) {
+	r := written(t, true)
+	files := &flakyFiles{Files: r.disk}
+	r.Log, _, _ = wal.Open(r.options, files, r.disk)
+	files.fails = true
+	r.Chunk(0, 5)
+	damage(t, r.Cause())
+}

@@ -161,3 +161,9 @@ func TestAnErrorNamesAFileOnlyIfItsOperationHasOne(t *testing.T) {
 		equal(t, "the text", err.Error(), "wal: "+want+": the device fails; what is stored is known only after a restart")
 	}
 }
+
+func TestALogOnAFullDiskAsksToBeCalledAgainThoughItsEndIsMarked(t *testing.T) {
+	r := onASmallDisk(t, 300<<10)
+	r.idle()
+	equal(t, "it asks", r.NeedsEndMarker(), true)
+}

@@ -121,9 +121,15 @@ func TestWhatACrashCanLeaveAfterTheLastBatchIsIgnored(t *testing.T) {
 	r.forged(func(last []byte) { header = bytes.Clone(last) })
 	misdirected := r.zeroed(firstSegment, begin, 1024)
 	misdirected.put(wal.Operation{Kind: wal.Write, File: firstSegment, Offset: begin + 1024, Bytes: header})
+	tooLong := func(at int, value byte) *rig { // for the rest of the segment
+		return r.forged(func(header []byte) { header[33], header[37], header[at] = 12, 8, value })
+	}
 	for name, other := range map[string]*rig{
-		"a misdirected header":      misdirected,
-		"a header of larger blocks": r.forged(func(header []byte) { header[10], header[33] = 10, 8 }),
+		"a batch of another store":   tooLong(16, 99),
+		"a batch of another segment": tooLong(24, 99),
+		"a batch of another offset":  tooLong(29, 0),
+		"a misdirected header":       misdirected,
+		"a header of larger blocks":  r.forged(func(header []byte) { header[10], header[33] = 10, 8 }),
 	} {
 		other.open()
 		equal(t, "writes before "+name, other.stored().Written, termsInASegment-2)

@@ -90,7 +90,7 @@ func TestAFailedSystemCallFailsItsOperationAndSaysIfSpaceWouldHelp(t *testing.T)
 		fails, lacksSpace bool
 		size              uint64 // of the open file afterwards
 	}{
-		"a write to a full disk":     {fault{unix.SYS_PWRITE64, unix.ENOSPC, 0}, wal.Operation{Kind: wal.Write, File: openSegment, Bytes: []byte{2}}, true, true, 1},
+		"a write to a full disk":     {fault{unix.SYS_PWRITE64, unix.ENOSPC, 2}, wal.Operation{Kind: wal.Write, File: openSegment, Bytes: []byte("ab")}, true, true, 1},
 		"no descriptor to create":    {fault{unix.SYS_OPENAT, unix.EMFILE, 0}, wal.Operation{Kind: wal.Create, File: closedSegment}, true, true, 1},
 		"no descriptor to sync":      {fault{unix.SYS_OPENAT, unix.EMFILE, 0}, wal.Operation{Kind: wal.Sync, File: closedSegment}, true, false, 1},
 		"a creation on a bad disk":   {fault{unix.SYS_OPENAT, unix.EIO, 0}, wal.Operation{Kind: wal.Create, File: closedSegment}, true, false, 1},
