@@ -280,6 +280,7 @@ func (l *Log) append(h *header, body []byte) uint32 {
 			return at
 		}
 		failures++
+		l.at += retryGapBytes
 	}
 	l.failure = raft.StorageFailed
 	return 0
@@ -288,6 +289,11 @@ func (l *Log) append(h *header, body []byte) uint32 {
 // maxProgramFailures is how many consecutive failures make the log leave a
 // sector.
 const maxProgramFailures = 4
+
+// retryGapBytes are left free after a record that failed to program. Otherwise the
+// next attempt at a sector's first record could be where detectBlockSize looks for
+// that of larger blocks, and the records after it would be misread.
+const retryGapBytes = headerBytes
 
 // holds reports whether there is an entry at an index.
 func (l *Log) holds(i raft.Index) bool { return l.stored.Base < i && i <= l.stored.Last }

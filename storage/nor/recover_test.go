@@ -183,16 +183,15 @@ func TestTheSecondRecordOfASectorDoesNotTellItsBlockSize(t *testing.T) {
 	sound.do(sound.entries(1, ""))
 	sound.do(hardState(2, 1, 1))
 	at, _ := sound.Body(1)
-	sound.unprogram(at-32, 33)
-	equal(t, "without the first record", sound.tryOpen(), nor.Refusal{Reason: nor.RecordLost, At: at - 32})
+	r, records := sound.copied(), []byte(contentsOf(t, sound.device)[at-32:][:33+41])
+	r.unprogram(at-32, 33)
+	equal(t, "without the first record", r.tryOpen(), nor.Refusal{Reason: nor.RecordLost, At: at - 32})
 
-	r := newTestLog(t, s, always(0))
-	r.device.EraseBlocks(1, 1)
-	r.openOn(scripted{Device: r.device, write: failingAt(at-32, 1)})
-	r.do(r.entries(1, ""))
-	r.do(hardState(2, 1, 1))
-	r.open()
-	r.agree("with the first record twice")
+	sealedFor(records, at+1) // earlier releases left no gap after a failed attempt
+	sealedFor(records[33:], at+34)
+	sound.device.Fill(int64(at+1), records)
+	sound.open()
+	sound.agree("with the first record twice")
 }
 
 func TestARestartDiscardsAPartlyReceivedSnapshot(t *testing.T) {

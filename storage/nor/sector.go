@@ -188,7 +188,9 @@ func (l *Log) relocate(evacuated, at, limit uint32) (uint32, bool) {
 			if at+l.recordBytes(h.size) > limit {
 				return 0, false
 			}
-			copied = l.put(at, &h, nil, from)
+			if copied = l.put(at, &h, nil, from); !copied {
+				at += retryGapBytes
+			}
 		}
 	}
 }

@@ -2,6 +2,7 @@ package nor_test
 
 import (
 	"encoding/binary"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -129,4 +130,26 @@ func TestAChunkOutOfOrderIsIgnored(t *testing.T) {
 		r.do(raft.Write{Kind: raft.WriteChunk, Snapshot: s, Offset: offset, Chunk: []byte("abc")[offset:][:1]})
 	}
 	equal(t, "intact", r.Intact(s), true)
+}
+
+// A restart tells the block size from where a sector's first record is. With some sizes, the place right after a
+// failed attempt is that of the first record with larger blocks.
+func TestASectorWhoseFirstRecordIsProgrammedAtTheSecondAttemptLosesNothing(t *testing.T) {
+	for _, c := range []struct {
+		block    int64
+		restarts int // with five, the first record is a relocated one
+	}{{1, 0}, {1, 5}, {4, 0}, {4, 5}} {
+		for writes := range 12 {
+			r := newTestLog(t, shape{flash.Options{Sectors: 8, SectorBytes: 2048, BlockBytes: c.block}, 8, 200, 64, 64, 0}, always(0))
+			r.do(r.entries(1, ""))
+			for range c.restarts {
+				r.open()
+			}
+			r.openOn(&faulty{Device: r.device, failsIn: writes, fault: "is ignored"})
+			r.do(r.entries(1, ""))
+			r.do(hardState(2, 1, 1))
+			r.open()
+			equal(t, fmt.Sprintf("%+v, operation %d is ignored: the log is whole", c, writes), describe(r) == describe(r.twin), true)
+		}
+	}
 }
