@@ -1,6 +1,7 @@
 package raft_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -239,4 +240,24 @@ func TestASnapshotWhoseEntriesArriveDuringItsCheckIsSavedOnlyIfItIsOfUse(t *test
 		b.step(raft.Input{Kind: raft.SnapshotChecked, Snapshot: *p.snapshot, Intact: true})
 		b.tc.check(b.Role() == raft.Follower && b.out.SaveSnapshot == c.want, "%s: the write is of kind %d", name, b.out.SaveSnapshot)
 	}
+}
+
+func TestALateRequestForAChunkChangesNothingAfterTheTransfer(t *testing.T) {
+	tc, leader := withLaggingFollower(t)
+	tc.deliver(kind(raft.SnapshotChunk))
+	late := *tc.inFlight[len(tc.inFlight)-1]
+	tc.deliverAll()
+	before := fieldsOf(leader.node()).values
+	tc.deliverPacket(&late)
+	tc.check(late.Kind == raft.SnapshotReply && slices.Equal(fieldsOf(leader.node()).values, before), "%s changes the node", &late)
+}
+
+func TestASnapshotWithoutBytesIsInstalled(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	var empty raft.Snapshot
+	s, p := tc.server(3), wholeSnapshot()
+	newQueue(1).TakeSnapshot(p.Index, nil, &empty)
+	p.Bytes, p.chunk, p.snapshot.Size, p.snapshot.Digest = 0, nil, 0, empty.Digest
+	tc.deliverTo(s, p)
+	tc.check(s.applied == p.Index, "it has applied %d", s.applied)
 }

@@ -174,3 +174,21 @@ func TestAnAppendThatMayHoldTwoConfigurationsIsLeftToTheDriverToMeasure(t *testi
 	sent := b.sent(raft.Append)
 	tc.check(len(sent) == 1 && sent[0].Index == before && sent[0].Unmeasured, "it sends %+v", sent)
 }
+
+func TestAFollowerThatAcknowledgesAfterTheCommitLearnsOfItAtOnce(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	tc.lead()
+	tc.deliverAll()
+	tc.checkAllHaveApplied(1)
+}
+
+func TestAnAppendThatIsSentAgainEndsAtTheConfiguration(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	index := leader.change(membersOf([]raft.ID{1, 2, 3}, 4))
+	leader.propose("a")
+	b := leader.bare()
+	b.receive(raft.Message{Kind: raft.AppendReply, From: memberOf(2), Term: 1, Round: 1, Index: index, Reject: true, Last: 1, LogTerm: 1})
+	sent := b.sent(raft.Append)
+	tc.check(len(sent) == 1 && sent[0].Last == index && sent[0].Configured, "it sends %+v", sent)
+}

@@ -192,3 +192,17 @@ func TestTheCodeAfterTheLastHasNoName(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestNoMessageOfASecondLeaderHasAnEffectButToStopTheNode(t *testing.T) {
+	packets := validPackets()
+	packets[raft.Append].Message = raft.Message{Kind: raft.Append, Last: 1, EntryTerm: 5}
+	for _, k := range []raft.MessageKind{raft.Append, raft.Heartbeat, raft.SnapshotChunk, raft.TimeoutNow} {
+		b, m := inRole(t, raft.Follower).bare(), raft.Message{}
+		if p := packets[k]; p != nil {
+			m = p.Message
+		}
+		m.Kind, m.From, m.Term = k, memberOf(3), 5
+		b.receive(m, *packets[raft.SnapshotChunk].snapshot)
+		b.tc.check(b.Role() == raft.Stopped && b.out == raft.Effects{Refusal: b.out.Refusal, FirstWrite: b.out.FirstWrite}, "after a %s: %+v", kindNames[k], b.out)
+	}
+}

@@ -207,3 +207,12 @@ func TestBothKindsOfARollbackCheckAreToldFromDamage(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOccupiedSlotWithoutAMemberIsRefused(t *testing.T) {
+	c := raft.Configuration{Members: [raft.MaxMembers]raft.Member{{ID: 1}}}
+	frame := encoded(&raft.Message{Kind: raft.Append, Last: 1}, &raft.Payload{Entries: []raft.Entry{{Kind: raft.ConfigurationChange, Configuration: &c}}})
+	frame[len(frame)-4-8] = 0
+	if got := new(wire.Frame).Decode(sealed(frame)); got != wire.Malformed {
+		t.Errorf("got %v", got)
+	}
+}

@@ -65,6 +65,9 @@ func TestEventsAreRememberedUpToTheirLimitInBytesAndNoneFollowsTheLastRevision(t
 			t.Errorf("after %d events: %v", revision, err)
 		}
 	}
+	if forgotten := s.history.ring[1]; forgotten.Value != nil {
+		t.Errorf("the value of revision %d stays in memory", forgotten.Revision)
+	}
 	if events, err := s.Events(nil, 1<<64-1, 1); len(events) != 0 || err != nil {
 		t.Errorf("after the largest revision there are %d events, %v", len(events), err)
 	}

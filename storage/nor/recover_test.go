@@ -241,3 +241,12 @@ func TestASectorWhoseHeadersDifferIsOfAnotherSize(t *testing.T) {
 	r := filled(t).forged(t, sector, func(header, _ []byte) { header[20]++ })
 	equal(t, "the reason", r.tryOpen().Reason, nor.OtherFormat)
 }
+
+func TestAMissingPieceIsNotLookedForWhereTheMemoryHadOneBefore(t *testing.T) {
+	const piece, elsewhere = 4, 1 << 30
+	r := filled(t).forged(t, piece, func(header, _ []byte) { header[16] = 1 })
+	equal(t, "the reason", r.Open(r.device, &nor.Memory{
+		Sectors: make([]nor.Sector, 5), Entries: make([]nor.Address, 8), Bytes: 64, Configurations: 2,
+		SnapshotBytes: 9, Pieces: [2][]nor.Address{{elsewhere, elsewhere}, {elsewhere, elsewhere}}, Buffer: make([]byte, 9),
+	}).Reason, nor.SnapshotLost)
+}

@@ -153,3 +153,9 @@ func TestASectorWhoseFirstRecordIsProgrammedAtTheSecondAttemptLosesNothing(t *te
 		}
 	}
 }
+
+func TestASnapshotThatWasNeverTakenPanicsThoughItIsEmpty(t *testing.T) {
+	r := newTestLog(t, small, always(0))
+	defer func() { equal(t, "it panics", recover() != nil, true) }()
+	r.Write(&raft.Write{Number: 1, Kind: raft.WriteSnapshot, Snapshot: &raft.Snapshot{}})
+}

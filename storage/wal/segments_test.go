@@ -71,8 +71,11 @@ func TestALogWithAGapBeforeItsLastBatchIsRefusedWithThePlace(t *testing.T) {
 	const segmentBytes = termsInASegment * 1024
 	one, two, three := withTerms(t, 3), withTerms(t, termsInASegment+2), withTerms(t, 2*termsInASegment+2)
 	three = three.zeroed(secondSegment, 0, segmentBytes)
-	unreadable := one.copied()
-	unreadable.disk.FailReads(secondSegment, 0)
+	unreadable := func(file wal.File, offset uint64) *rig {
+		r := one.copied()
+		r.disk.FailReads(file, offset)
+		return r
+	}
 	numbered := func(number uint64) *rig { return one.holding(wal.File{Kind: wal.SegmentFile, Number: number}, "x") }
 	for _, c := range []struct {
 		r       *rig
@@ -83,7 +86,8 @@ func TestALogWithAGapBeforeItsLastBatchIsRefusedWithThePlace(t *testing.T) {
 		{two.zeroed(secondSegment, 0, 1024), 2, "none, but a later batch at offset 1024"},
 		{three.zeroed(thirdSegment, 0, 1024), 2, "none, but batches in " + thirdSegment.String()},
 		{three.zeroed(thirdSegment, 1024, 1024), 2, "none, but batches in " + thirdSegment.String()},
-		{unreadable, 2, "a block that can't be read"},
+		{unreadable(firstSegment, segmentBytes-1), 1, "a block that can't be read"},
+		{unreadable(secondSegment, 0), 2, "a block that can't be read"},
 		{one.holding(secondSegment, "DWAL"), 2, "the end of the file"},
 		{numbered(0), 2, "this name"},
 		{numbered(1 << 31), 1 << 31, "a corrupt batch, and no earlier segment"},
@@ -192,4 +196,11 @@ func TestASegmentMayEndBeforeItsSizeButNotExceedTwoGibibytes(t *testing.T) {
 	}
 	_, _, err = wal.Open(r.options, overstatedFiles{r.disk, 1<<31 + 1}, r.disk)
 	equal(t, "expected", damage(t, err).Expected, "at most 2 GiB")
+}
+
+func TestBodiesAtAdjacentOffsetsOfTwoSegmentsAreReadFromBoth(t *testing.T) {
+	r, into := withTerms(t, termsInASegment), make([]raft.Entry, 2)
+	r.do(r.entries(1, "second"))
+	equal(t, "entries read", r.Entries(1, 2, 100, into), 2)
+	equal(t, "the body", string(into[1].Data), "second")
 }

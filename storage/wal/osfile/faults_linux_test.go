@@ -284,3 +284,13 @@ func TestADirectoryFreesItsFilesItselfOnceItsWorkerHasStopped(t *testing.T) {
 		t.Error("it still has the worker's reclaimer")
 	}
 }
+
+func TestAnOpenFileThatIsRenamedLosesItsOldName(t *testing.T) {
+	d := withSegments(t)
+	if err := d.rename(openSegment, closedSegment); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := d.Size(openSegment); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("by its old name: %v", err)
+	}
+}
