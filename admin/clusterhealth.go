@@ -47,8 +47,8 @@ type problem struct {
 
 const quotaFullPercent = 99 // the write that would reach 100 is refused
 
-// judge derives a cluster's health from a poll and its servers.
-func judge(s *clusterPoll, servers []serverView) *clusterHealth {
+// assessHealth derives a cluster's health from a poll and its servers.
+func assessHealth(s *clusterPoll, servers []serverView) *clusterHealth {
 	v := &clusterHealth{
 		Level: healthy, Findings: []problem{}, Servers: servers, Term: s.newest.GetTerm(),
 		Stored: s.newest.GetStoredBytes(), Quota: s.newest.GetQuotaBytes(),
@@ -67,15 +67,15 @@ func judge(s *clusterPoll, servers []serverView) *clusterHealth {
 		v.Level, v.Summary = v.Findings[0].Level, v.Findings[0].Text
 	}
 	if v.Level == healthy || v.Level == degraded {
-		v.Summary = strings.TrimSpace(v.Summary + " " + v.margin(s))
+		v.Summary = strings.TrimSpace(v.Summary + " " + v.failureTolerance(s))
 	}
 	return v
 }
 
 func (v *clusterHealth) add(f problem) { v.Findings = append(v.Findings, f) }
 
-// in returns the IDs of the servers in a state.
-func (v *clusterHealth) in(s memberState) (ids []uint32) {
+// serversIn returns the IDs of the servers in a state.
+func (v *clusterHealth) serversIn(s memberState) (ids []uint32) {
 	for i := range v.Servers {
 		if v.Servers[i].State == s {
 			ids = append(ids, v.Servers[i].ID)
@@ -89,7 +89,7 @@ func (v *clusterHealth) voters() (counting, all int) {
 	for i := range v.Servers {
 		if s := &v.Servers[i]; s.Voter {
 			all++
-			if s.State.counts() {
+			if s.State.countsForQuorum() {
 				counting++
 			}
 		}
@@ -97,13 +97,13 @@ func (v *clusterHealth) voters() (counting, all int) {
 	return counting, all
 }
 
-// margin says how many more failures a cluster with a leader survives.
-func (v *clusterHealth) margin(s *clusterPoll) string {
+// failureTolerance says how many more failures a cluster with a leader survives.
+func (v *clusterHealth) failureTolerance(s *clusterPoll) string {
 	counting, all := v.voters()
 	switch spare := counting - (all/2 + 1); {
 	case !s.newest.GetSettled(): // a status does not list both halves of a joint configuration
 		return "A change of members is under way."
-	case len(v.in(notAsked)) > 0:
+	case len(v.serversIn(notAsked)) > 0:
 		return ""
 	case spare <= 0 && counting == all:
 		return "The failure of any voter stops all writes."
@@ -164,7 +164,7 @@ func (v *clusterHealth) checkData(s *clusterPoll) {
 	}
 	if slices.Sort(different); len(different) > 0 {
 		v.add(problem{
-			Level: failing, Text: named(slices.Compact(different)) + " do not all hold the same data.",
+			Level: failing, Text: formatServers(slices.Compact(different)) + " do not all hold the same data.",
 			Advice: "Replace the server that differs from the majority. This command names it:", Command: "driftless cluster status",
 		})
 	}
@@ -205,11 +205,11 @@ var stateFindings = []struct {
 
 func (v *clusterHealth) checkServers(hasLeader bool) {
 	for _, about := range stateFindings {
-		ids := v.in(about.state)
+		ids := v.serversIn(about.state)
 		if len(ids) == 0 {
 			continue
 		}
-		f := problem{Level: about.level, Text: named(ids) + " " + plural(len(ids), about.one, about.many) + ".", Servers: ids}
+		f := problem{Level: about.level, Text: formatServers(ids) + " " + plural(len(ids), about.one, about.many) + ".", Servers: ids}
 		if hasLeader { // without one, members can't be changed, and checkLeader gives the advice
 			f.Advice, f.Command = about.advice, strings.Replace(about.command, "ID=", fmt.Sprintf("%d=", ids[0]), 1)
 		}
@@ -244,8 +244,8 @@ func plural(count int, one, many string) string {
 	return many
 }
 
-// named returns "Server 1", or "Servers 1, 2 and 3".
-func named(ids []uint32) string {
+// formatServers returns "Server 1", or "Servers 1, 2 and 3".
+func formatServers(ids []uint32) string {
 	var text strings.Builder
 	text.WriteString(plural(len(ids), "Server ", "Servers "))
 	for i, id := range ids {

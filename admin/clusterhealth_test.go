@@ -70,7 +70,7 @@ func (all answers) statusAt(ctx context.Context, address string) (*api.StatusRes
 
 func verdictOf(t *testing.T, own *api.StatusResponse, statusAt statusFunc) *clusterHealth {
 	s := pollCluster(t.Context(), own, statusAt)
-	return judge(s, s.servers(1900))
+	return assessHealth(s, s.servers(1900))
 }
 
 var situations = []struct {
@@ -188,7 +188,7 @@ func TestASilenceIsDatedFromTheFirstMissingAnswer(t *testing.T) {
 		earlier bool
 	}{{silent, 0, true}, {silent, 0, true}, {following, 2, false}, {unreachable, 3, false}, {silent, 3, false}} {
 		views := []serverView{{ID: 1, State: step.state}}
-		dateStates(views, previous, time.Unix(int64(i), 0))
+		setStateTimes(views, previous, time.Unix(int64(i), 0))
 		if previous = views; views[0].Since.Unix() != step.since || views[0].Earlier != step.earlier {
 			t.Errorf("step %d: %+v", i, views[0])
 		}

@@ -59,8 +59,8 @@ func (o *clusterObserver) observe(ctx context.Context) {
 	if o.verdict != nil {
 		previous = o.verdict.Servers
 	}
-	dateStates(servers, previous, now)
-	o.verdict = judge(s, servers)
+	setStateTimes(servers, previous, now)
+	o.verdict = assessHealth(s, servers)
 	if own.GetCluster() != 0 { // or every new cluster would begin with an incident
 		o.history.add(&counterSample{now, o.commit, metrics.CommitTimes, metrics.FsyncTimes}, o.verdict)
 	}

@@ -25,7 +25,7 @@ func (a *Admin) flightRecorder(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="flight-recorder-%s.tar"`, time.Now().UTC().Format("20060102-150405")))
 	archive := tar.NewWriter(w)
 	for _, path := range files {
-		if err := pack(archive, path); err != nil {
+		if err := addToArchive(archive, path); err != nil {
 			a.config.Logger.Warn("a part of the flight recorder could not be saved", "error", err)
 			return // the missing trailer marks the archive as incomplete
 		}
@@ -33,8 +33,8 @@ func (a *Admin) flightRecorder(w http.ResponseWriter, _ *http.Request) {
 	_ = archive.Close() // it fails only if the client is gone
 }
 
-// pack adds a file at its present size: the newest one still grows.
-func pack(archive *tar.Writer, path string) error {
+// addToArchive adds a file at its present size: the newest one still grows.
+func addToArchive(archive *tar.Writer, path string) error {
 	file, err := os.Open(path)
 	if os.IsNotExist(err) {
 		return nil // the oldest file is deleted when a new one starts

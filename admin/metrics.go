@@ -152,7 +152,7 @@ var metrics = []metric{
 	{name: "driftless_flight_recorder_active", help: "Whether the flight recorder writes.", read: func(r *scrape, e emitFunc) { e(oneIf(r.Recording)) }},
 	{name: "driftless_certificate_expiry_timestamp_seconds", unit: "s", label: "use", help: "When the server's own certificate expires, as Unix time.", read: func(r *scrape, e emitFunc) {
 		for use, settings := range r.config.Certificates {
-			if end, known := expiry(settings); known {
+			if end, known := certificateExpiry(settings); known {
 				e(float64(end.Unix()), use)
 			}
 		}
@@ -167,8 +167,8 @@ func peers(value func(*server.PeerMetrics) float64) func(*scrape, emitFunc) {
 	}
 }
 
-// expiry returns when the certificate that is presented now expires.
-func expiry(settings *tls.Config) (time.Time, bool) {
+// certificateExpiry returns when the certificate that is presented now expires.
+func certificateExpiry(settings *tls.Config) (time.Time, bool) {
 	if settings == nil {
 		return time.Time{}, false
 	}

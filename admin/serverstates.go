@@ -22,8 +22,8 @@ const (
 	notAsked    memberState = "unknown"
 )
 
-// counts reports whether a voter in this state counts towards a majority.
-func (s memberState) counts() bool { return s != silent && s != cutOff && s != notAsked }
+// countsForQuorum reports whether a voter in this state counts towards a majority.
+func (s memberState) countsForQuorum() bool { return s != silent && s != cutOff && s != notAsked }
 
 // A serverView is one member in the picture of the cluster.
 type serverView struct {
@@ -87,8 +87,8 @@ func (s *clusterPoll) stateOf(m *api.Member, answer *api.StatusResponse, committ
 	return following
 }
 
-// dateStates sets since when each server is in its state, given the views of the previous poll.
-func dateStates(views, previous []serverView, now time.Time) {
+// setStateTimes sets since when each server is in its state, given the views of the previous poll.
+func setStateTimes(views, previous []serverView, now time.Time) {
 	absent := func(s memberState) bool { return s == silent || s == unreachable }
 	for i := range views {
 		v := &views[i]

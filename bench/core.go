@@ -5,8 +5,8 @@ import "fmt"
 // burst is how many commands are proposed at once where they come in bursts.
 const burst = 64
 
-// work is what both single-threaded clusters can do.
-type work interface {
+// steppedCluster is what both single-threaded clusters can do.
+type steppedCluster interface {
 	cluster
 	commit(count int)
 	idle()
@@ -18,28 +18,28 @@ func coreComparisons() []comparison {
 	var all []comparison
 	for _, nodes := range []int{3, 5} {
 		for _, count := range []int{1, burst} {
-			commit := func(w work) func() { return func() { w.commit(count) } }
+			commit := func(w steppedCluster) func() { return func() { w.commit(count) } }
 			all = append(all, comparison{
 				name: commitName(nodes, count),
-				ours: func() implementation { return single("driftless", newDriftless(nodes), count, commit) },
+				ours: func() implementation { return singleThreaded("driftless", newDriftless(nodes), count, commit) },
 				theirs: func() implementation {
-					return single("go.etcd.io/raft/v3", newEtcd(nodes), count, commit)
+					return singleThreaded("go.etcd.io/raft/v3", newEtcd(nodes), count, commit)
 				},
 			})
 		}
 	}
-	idle := func(w work) func() { return w.idle }
-	elect := func(w work) func() { return w.elect }
+	idle := func(w steppedCluster) func() { return w.idle }
+	elect := func(w steppedCluster) func() { return w.elect }
 	all = append(all,
 		comparison{
 			name:   "idle minute, 3 nodes",
-			ours:   func() implementation { return single("driftless", newDriftless(3), 1, idle) },
-			theirs: func() implementation { return single("go.etcd.io/raft/v3", newEtcd(3), 1, idle) },
+			ours:   func() implementation { return singleThreaded("driftless", newDriftless(3), 1, idle) },
+			theirs: func() implementation { return singleThreaded("go.etcd.io/raft/v3", newEtcd(3), 1, idle) },
 		},
 		comparison{
 			name:   "election, 3 nodes",
-			ours:   func() implementation { return single("driftless", newDriftless(3), 1, elect) },
-			theirs: func() implementation { return single("go.etcd.io/raft/v3", newEtcd(3), 1, elect) },
+			ours:   func() implementation { return singleThreaded("driftless", newDriftless(3), 1, elect) },
+			theirs: func() implementation { return singleThreaded("go.etcd.io/raft/v3", newEtcd(3), 1, elect) },
 		},
 	)
 	for _, count := range []int{1, burst} {
@@ -47,7 +47,7 @@ func coreComparisons() []comparison {
 			name:       commitName(3, count) + ", against goroutines",
 			goroutines: true,
 			ours: func() implementation {
-				return single("driftless", newDriftless(3), count, func(w work) func() { return func() { w.commit(count) } })
+				return singleThreaded("driftless", newDriftless(3), count, func(w steppedCluster) func() { return func() { w.commit(count) } })
 			},
 			theirs: func() implementation {
 				c := newHashicorp(3)
@@ -65,7 +65,7 @@ func commitName(nodes, count int) string {
 	return fmt.Sprintf("commit 16 B, %d nodes, bursts of %d", nodes, count)
 }
 
-// single is a side that runs in one thread.
-func single(name string, w work, units int, run func(work) func()) implementation {
+// singleThreaded is a side that runs in one thread.
+func singleThreaded(name string, w steppedCluster, units int, run func(steppedCluster) func()) implementation {
 	return implementation{cluster: w, name: name, run: run(w), units: units}
 }

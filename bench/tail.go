@@ -32,9 +32,9 @@ func runTail(args []string, out io.Writer) error {
 		return fmt.Errorf("--rate is %v, and must be up to a million writes a second", o.Rate)
 	}
 	if *asJSON {
-		return servers.Tails(&o, jsonLines[servers.Tail](out))
+		return servers.TailLatencies(&o, jsonLines[servers.Tail](out))
 	}
-	return servers.Tails(&o, func(tails []servers.Tail) error { return tailTable(out, &o, tails) })
+	return servers.TailLatencies(&o, func(tails []servers.Tail) error { return tailTable(out, &o, tails) })
 }
 
 func tailTable(out io.Writer, o *servers.TailOptions, tails []servers.Tail) error {

@@ -15,7 +15,7 @@ import (
 func (c *Client) trace(ctx context.Context, name string) (traceparent string, end func(error)) {
 	caller := trace.SpanContextFromContext(ctx)
 	end = func(error) {}
-	if c.tracer != nil && c.sampler.Follows(caller) {
+	if c.tracer != nil && c.sampler.ShouldTrace(caller) {
 		var span trace.Span
 		ctx, span = c.tracer.Start(ctx, "driftless "+name, trace.WithSpanKind(trace.SpanKindClient),
 			trace.WithAttributes(attribute.String("db.system.name", "driftless"), attribute.String("db.operation.name", name)))

@@ -44,7 +44,7 @@ func (t *tracing) start(ctx context.Context, name, caller string, state ...strin
 		ctx = propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{traceHeader: caller, traceStateHeader: strings.Join(state, ",")})
 		parent = trace.SpanContextFromContext(ctx)
 	}
-	if !t.sampler.Follows(parent) {
+	if !t.sampler.ShouldTrace(parent) {
 		return ctx, noSpan
 	}
 	ctx, span := t.tracer.Start(ctx, name, trace.WithSpanKind(trace.SpanKindServer))

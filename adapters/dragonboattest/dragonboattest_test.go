@@ -62,7 +62,7 @@ func TestWhatIsLegalPasses(t *testing.T) {
 
 func TestEveryFaultIsFound(t *testing.T) {
 	t.Parallel()
-	reporttest.Find(t, []reporttest.Fault{
+	reporttest.ExpectFound(t, []reporttest.Fault{
 		{
 			Name: "a lent command kept", Run: regularTestOf(func() sm.IStateMachine { return newRegular(keepsLent) }),
 			Says: `state.Last is "\\x00" instead of "\d": does Update keep Entry.Cmd`,

@@ -82,7 +82,7 @@ func TestWhatIsLegalPasses(t *testing.T) {
 
 func TestEveryFaultIsFound(t *testing.T) {
 	t.Parallel()
-	reporttest.Find(t, []reporttest.Fault{
+	reporttest.ExpectFound(t, []reporttest.Fault{
 		{Name: "a field not saved", Run: testOf(func() *queue { return newQueue(forgetsField) }), Says: `queue.Next is 0 instead of 1`},
 		{Name: "the index not restored", Run: testOf(func() *queue { return newQueue(forgetsIndex) }), Says: `queue.applied is 0 instead of 1`},
 		{

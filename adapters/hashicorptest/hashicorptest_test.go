@@ -55,7 +55,7 @@ func TestASnapshotMayContainLaterCommandsThatCanBeRepeated(t *testing.T) {
 
 func TestEveryFaultIsFound(t *testing.T) {
 	t.Parallel()
-	reporttest.Find(t, []reporttest.Fault{
+	reporttest.ExpectFound(t, []reporttest.Fault{
 		{
 			Name: "a field not saved", Run: testOf(func() *store { return newStore(forgetsField) }),
 			Says: `^A server applied "add ." and took a snapshot.\nAfter a crash, .* FSM.Restore, and FSM.Apply answered "add ." with .*\n.*store.serial is 0 instead of 1`,

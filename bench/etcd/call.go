@@ -61,7 +61,7 @@ func (c *cluster) Ask(number int, request contract.Request) contract.Call {
 			if k.reply.Outcome == contract.Pending {
 				n.calls = append(n.calls, k)
 			}
-			n.work()
+			n.handleReady()
 		})
 	}
 	return k
@@ -138,7 +138,7 @@ func (k *call) change() {
 	if k.reply.Outcome != contract.Pending {
 		return
 	}
-	n.work()
+	n.handleReady()
 	entries, err := n.store.Entries(k.index, k.index+1, 1<<20)
 	if err != nil && !errors.Is(err, raft.ErrCompacted) || err == nil && entries[0].GetType() != raftpb.EntryConfChangeV2 {
 		k.refuse(contract.ChangePending, "a change is not yet applied")

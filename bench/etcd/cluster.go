@@ -59,7 +59,7 @@ func (r Runner) Start(setup contract.Setup) (contract.Cluster, error) {
 		c.nodes = append(c.nodes, n)
 		c.cut = append(c.cut, make([]bool, setup.Servers))
 		if number <= setup.Founders {
-			if err := n.found(founders); err != nil {
+			if err := n.bootstrap(founders); err != nil {
 				return nil, err
 			}
 		}
@@ -116,7 +116,7 @@ func (c *cluster) Pass(length contract.Span) error {
 			for _, n := range c.nodes {
 				if n.runs() {
 					n.raw.Tick()
-					n.work()
+					n.handleReady()
 				}
 			}
 			c.deliver()
@@ -139,7 +139,7 @@ func (c *cluster) deliver() {
 		if arrived {
 			// An error says that the message was not worth taking.
 			_ = n.raw.Step(m)
-			n.work()
+			n.handleReady()
 		}
 		c.report(m, arrived)
 	}

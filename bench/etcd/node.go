@@ -39,8 +39,8 @@ type appliedEntry struct {
 
 func (n *node) runs() bool { return n.raw != nil && !n.paused }
 
-// found makes the store a founding member's, with all the founders as members.
-func (n *node) found(members *raftpb.ConfState) error {
+// bootstrap makes the store a founding member's, with all the founders as members.
+func (n *node) bootstrap(members *raftpb.ConfState) error {
 	return n.store.ApplySnapshot(&raftpb.Snapshot{
 		Data:     save(contract.NewMachine()),
 		Metadata: &raftpb.SnapshotMetadata{ConfState: members, Index: new(uint64(1)), Term: new(uint64(1))},
@@ -87,9 +87,9 @@ func save(m statemachine.Machine) []byte {
 	return image[:m.Save(image)]
 }
 
-// work does what is ready, in the order that the package asks for: store, send,
+// handleReady does what is ready, in the order that the package asks for: store, send,
 // apply.
-func (n *node) work() {
+func (n *node) handleReady() {
 	for n.raw.HasReady() {
 		ready := n.raw.Ready()
 		if !raft.IsEmptySnap(ready.Snapshot) {
@@ -102,7 +102,7 @@ func (n *node) work() {
 		}
 		for _, m := range ready.Messages {
 			if m.GetType() == raftpb.MsgSnap {
-				m.Snapshot = n.fresh()
+				m.Snapshot = n.takeSnapshot()
 			}
 			n.cluster.send(m)
 		}
@@ -117,8 +117,8 @@ func (n *node) work() {
 	n.answer()
 }
 
-// fresh is a snapshot of what is applied: an older one may not know its receiver.
-func (n *node) fresh() *raftpb.Snapshot {
+// takeSnapshot is a snapshot of what is applied: an older one may not know its receiver.
+func (n *node) takeSnapshot() *raftpb.Snapshot {
 	s, err := n.store.Snapshot()
 	check(err)
 	if s.GetMetadata().GetIndex() < n.applied {

@@ -22,7 +22,7 @@ const (
 )
 
 // Arrivals are requests that are due at fixed moments, whatever has become of those before them.
-type arrivals struct {
+type openLoopLoad struct {
 	rate   float64 // a second
 	length time.Duration
 	keys   int
@@ -38,7 +38,7 @@ type request struct {
 
 // run has all requests of a length of time write to a store, and waits for their answers. What fails is
 // tried again: that is part of its latency.
-func (a *arrivals) run(ctx context.Context, s store, begin time.Time) []request {
+func (a *openLoopLoad) run(ctx context.Context, s store, begin time.Time) []request {
 	ctx, cancel := context.WithDeadline(ctx, begin.Add(a.length+drainTimeout))
 	defer cancel()
 	requests := make([]request, int(a.rate*a.length.Seconds()))

@@ -15,7 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-func dragon() system {
+func dragonboatSystem() system {
 	return system{
 		name:     "dragonboat",
 		settings: "its log tan, with its default buffers of 2 GiB, which make its garbage collections rare; our store, our client, and our protocol in front",
@@ -111,7 +111,7 @@ func (m dragonboatMachine) Update(entries []dragonmachine.Entry) ([]dragonmachin
 	for i := range entries {
 		entries[i].Result.Data = m.apply(entries[i].Index, entries[i].Cmd)
 	}
-	m.show()
+	m.publishView()
 	return entries, nil
 }
 

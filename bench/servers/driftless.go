@@ -37,8 +37,8 @@ func unary() system {
 	return s
 }
 
-// unrecorded is ours without its flight recorder, to tell what that costs.
-func unrecorded() system {
+// withoutRecorder is ours without its flight recorder, to tell what that costs.
+func withoutRecorder() system {
 	s := driftless()
 	s.name, s.settings, s.journal = "driftless, unrecorded", "without the flight recorder", -1
 	return s

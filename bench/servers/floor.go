@@ -39,8 +39,8 @@ func measureFloor(folder string) (*Floor, error) {
 	return &Floor{Syncs: syncs, Echo: echo}, err
 }
 
-// middle is the median in microseconds.
-func middle(times []time.Duration) float64 {
+// medianMicroseconds is the median in microseconds.
+func medianMicroseconds(times []time.Duration) float64 {
 	slices.Sort(times)
 	return float64(times[len(times)/2].Nanoseconds()) / 1000
 }
@@ -80,7 +80,7 @@ func measureSyncs(folder string) (float64, error) {
 		slices.Sort(each)
 		times = append(times, each[len(each)/2])
 	}
-	return middle(times), nil
+	return medianMicroseconds(times), nil
 }
 
 // measureEcho sends a message to and fro.
@@ -113,5 +113,5 @@ func measureEcho() (float64, error) {
 		}
 		times = append(times, time.Since(begun))
 	}
-	return middle(times), nil
+	return medianMicroseconds(times), nil
 }

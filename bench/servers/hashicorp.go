@@ -99,7 +99,7 @@ func (m hashicorpMachine) ApplyBatch(logs []*raft.Log) []any {
 			responses[i] = m.apply(l.Index, l.Data)
 		}
 	}
-	m.show()
+	m.publishView()
 	return responses
 }
 

@@ -79,10 +79,10 @@ func (f *Footprint) fill(c *cluster) (err error) {
 	if f.Files, err = node.memory("RssFile"); err != nil {
 		return err
 	}
-	if f.Live, err = f.live(ctx, node, s); err != nil {
+	if f.Live, err = f.liveHeapBytes(ctx, node, s); err != nil {
 		return err
 	}
-	if err := node.forgetPeak(); err != nil {
+	if err := node.resetPeakMemory(); err != nil {
 		return err
 	}
 	if err := c.snapshot(ctx, c.clients); err != nil {
@@ -92,9 +92,9 @@ func (f *Footprint) fill(c *cluster) (err error) {
 	return err
 }
 
-// live reads keys until the server's collector has begun and ended by itself, as it does for users, and
+// liveHeapBytes reads keys until the server's collector has begun and ended by itself, as it does for users, and
 // returns how much it found in use.
-func (f *Footprint) live(ctx context.Context, node *process, s store) (int64, error) {
+func (f *Footprint) liveHeapBytes(ctx context.Context, node *process, s store) (int64, error) {
 	const readers, reads = 64, 100 // before the collector is looked at again
 	before, _, err := node.collections()
 	if err != nil {

@@ -17,7 +17,7 @@ func Plot(results []Result, file string) error {
 	p.Add(plotter.NewGrid())
 	colors := []color.Color{color.RGBA{0x1f, 0x77, 0xb4, 0xff}, color.RGBA{0xff, 0x7f, 0x0e, 0xff}, color.RGBA{0x2c, 0xa0, 0x2c, 0xff}}
 	width := vg.Points(6)
-	for i, peer := range []string{etcd().name, hashicorp().name, dragon().name} {
+	for i, peer := range []string{etcd().name, hashicorp().name, dragonboatSystem().name} {
 		var ratios plotter.Values
 		var names []string
 		for r := range results {

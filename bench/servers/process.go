@@ -126,8 +126,8 @@ func (p *process) memory(name string) (int64, error) {
 	return 0, fmt.Errorf("there is no %s in /proc of a process", name)
 }
 
-// forgetPeak has VmHWM begin again with what is resident now.
-func (p *process) forgetPeak() error { return os.WriteFile(p.file("clear_refs"), []byte("5"), 0) }
+// resetPeakMemory has VmHWM begin again with what is resident now.
+func (p *process) resetPeakMemory() error { return os.WriteFile(p.file("clear_refs"), []byte("5"), 0) }
 
 func (p *process) file(name string) string {
 	return fmt.Sprintf("/proc/%d/%s", p.id.Load(), name)

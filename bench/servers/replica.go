@@ -25,12 +25,12 @@ func newReplica() *replica {
 		Slots:     make([]session.TableEntry, sessionsMost),
 		Responses: make([]byte, sessionsMost*session.CellBytes(kv.ResponseBytes)),
 	}, r.store)
-	r.show()
+	r.publishView()
 	return r
 }
 
-// show lets reads see what is applied.
-func (r *replica) show() {
+// publishView lets reads see what is applied.
+func (r *replica) publishView() {
 	view := r.store.View()
 	r.view.Store(&view)
 }
@@ -45,6 +45,6 @@ func (r *replica) load(from io.Reader) error {
 	if damage := statemachine.LoadState(&r.sessions, from); damage != statemachine.Intact {
 		return fmt.Errorf("a snapshot can't be loaded: %v", damage)
 	}
-	r.show()
+	r.publishView()
 	return nil
 }

@@ -133,13 +133,13 @@ func compare(l *load, o *Options, clusters []*cluster) (results []Result, err er
 		}
 	}
 	for i, c := range clusters {
-		results = append(results, sum(l, c.name, turns[0], turns[i]))
+		results = append(results, summarize(l, c.name, turns[0], turns[i]))
 	}
 	return results, nil
 }
 
-// sum takes the medians of turns.
-func sum(l *load, name string, ours, theirs []*turnResult) Result {
+// summarize takes the medians of turns.
+func summarize(l *load, name string, ours, theirs []*turnResult) Result {
 	second := func(s *turnResult) float64 { return s.second }
 	processor := func(s *turnResult) float64 { return s.processor }
 	p99 := func(s *turnResult) float64 { return s.p99 }
@@ -149,9 +149,9 @@ func sum(l *load, name string, ours, theirs []*turnResult) Result {
 		P50: median(each(theirs, func(s *turnResult) float64 { return s.p50 })), P99: median(each(theirs, p99)),
 		P999: median(each(theirs, func(s *turnResult) float64 { return s.p999 })),
 	}
-	ratios := quotients(ours, theirs, second)
+	ratios := ratios(ours, theirs, second)
 	r.Ratio, r.RatioLow = median(ratios), slices.Min(ratios)
-	r.RatioP99, r.RatioCPU = median(quotients(ours, theirs, p99)), median(quotients(ours, theirs, processor))
+	r.RatioP99, r.RatioCPU = median(ratios(ours, theirs, p99)), median(ratios(ours, theirs, processor))
 	return r
 }
 
@@ -163,8 +163,8 @@ func each(turns []*turnResult, of func(*turnResult) float64) []float64 {
 	return values
 }
 
-// quotients are ours by theirs, round by round.
-func quotients(ours, theirs []*turnResult, of func(*turnResult) float64) []float64 {
+// ratios are ours by theirs, round by round.
+func ratios(ours, theirs []*turnResult, of func(*turnResult) float64) []float64 {
 	var values []float64
 	for round := range ours {
 		values = append(values, of(ours[round])/max(of(theirs[round]), 1e-9))

@@ -43,7 +43,7 @@ type store interface {
 
 // systems are all of them, ours first.
 func systems() []system {
-	return []system{driftless(), etcd(), hashicorp(), dragon(), unary(), unrecorded(), observed()}
+	return []system{driftless(), etcd(), hashicorp(), dragonboatSystem(), unary(), withoutRecorder(), observed()}
 }
 
 // largeStores are the systems that are compared with many keys: ours alone, or with etcd.

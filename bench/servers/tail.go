@@ -38,8 +38,8 @@ const (
 	capacityLength = 10 * time.Second
 )
 
-// Tails puts ours and etcd under the same load in turns, and reports each part of the time that had writes.
-func Tails(o *TailOptions, report func([]Tail) error) (err error) {
+// TailLatencies puts ours and etcd under the same load in turns, and reports each part of the time that had writes.
+func TailLatencies(o *TailOptions, report func([]Tail) error) (err error) {
 	folder, err := os.MkdirTemp(o.Folder, "driftless-bench-")
 	if err != nil {
 		return err
@@ -51,9 +51,9 @@ func Tails(o *TailOptions, report func([]Tail) error) (err error) {
 			err = errors.Join(err, s.close())
 		}
 	}()
-	load := arrivals{rate: o.Rate, length: o.Length / 2, keys: o.Keys}
+	load := openLoopLoad{rate: o.Rate, length: o.Length / 2, keys: o.Keys}
 	for _, s := range largeStores(o.Alone) {
-		added, err := newSide(&s, folder)
+		added, err := newMeasuredSystem(&s, folder)
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
@@ -104,7 +104,7 @@ type measuredSystem struct {
 	unanswered int
 }
 
-func newSide(s *system, folder string) (*measuredSystem, error) {
+func newMeasuredSystem(s *system, folder string) (*measuredSystem, error) {
 	c, err := start(s, &clusterConfig{folder: folder, nodes: nodes, election: tailElection})
 	return &measuredSystem{cluster: c, latencies: map[tailPhase][]time.Duration{}}, err
 }
@@ -132,11 +132,11 @@ func (s *measuredSystem) prepare(o *TailOptions) (second float64, err error) {
 // A span is a time since the beginning of a turn.
 type span struct{ from, to time.Duration }
 
-func (s span) meets(r *request) bool { return r.due < s.to && r.due+r.taken > s.from }
+func (s span) overlaps(r *request) bool { return r.due < s.to && r.due+r.taken > s.from }
 
 // run has one turn, with an incident in the middle. The next eighth of the turn counts as the outage, or more if
 // writes that were due then took longer.
-func (s *measuredSystem) run(load *arrivals, incident func(*cluster) error) error {
+func (s *measuredSystem) run(load *openLoopLoad, incident func(*cluster) error) error {
 	defer s.cluster.awaitSnapshots()
 	begin := time.Now()
 	outage := span{load.length / 2, load.length * 5 / 8}
@@ -157,7 +157,7 @@ func (s *measuredSystem) run(load *arrivals, incident func(*cluster) error) erro
 	}
 	held := outage.to
 	for i := range requests {
-		if r := &requests[i]; outage.meets(r) {
+		if r := &requests[i]; outage.overlaps(r) {
 			held = max(held, r.due+r.taken)
 		}
 	}
@@ -169,8 +169,8 @@ func (s *measuredSystem) run(load *arrivals, incident func(*cluster) error) erro
 			s.unanswered++
 		}
 		switch {
-		case outage.meets(r):
-		case slices.ContainsFunc(snapshots, func(s span) bool { return s.meets(r) }):
+		case outage.overlaps(r):
+		case slices.ContainsFunc(snapshots, func(s span) bool { return s.overlaps(r) }):
 			s.latencies[snapshotting] = append(s.latencies[snapshotting], r.taken)
 		default:
 			s.latencies[calm] = append(s.latencies[calm], r.taken)

@@ -128,7 +128,7 @@ func (u *user) backupOf(keys ...string) (file string) {
 		store.Apply(1, put)
 	}
 	file = filepath.Join(u.home, "backup")
-	if err := os.WriteFile(file, saved(store), 0o600); err != nil {
+	if err := os.WriteFile(file, encodeBackup(store), 0o600); err != nil {
 		u.Fatal(err)
 	}
 	return file

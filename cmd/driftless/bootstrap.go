@@ -29,10 +29,10 @@ type initialMember struct {
 }
 
 func planCluster(ids ...uint32) *clusterPlan {
-	return drawPlan(rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), ids)
+	return randomPlan(rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), ids)
 }
 
-func drawPlan(from *rand.Rand, ids []uint32) *clusterPlan {
+func randomPlan(from *rand.Rand, ids []uint32) *clusterPlan {
 	f := &clusterPlan{Cluster: 1 + from.Uint64N(1<<64-1)}
 	for _, id := range ids {
 		f.Members = append(f.Members, initialMember{ID: id, Incarnation: 1 + from.Uint32N(1<<32-1)})
@@ -97,7 +97,7 @@ func (b *bootstrapCommand) Validate() error { return checkDistinctIDs(b.Servers)
 func (b *bootstrapCommand) Run(s streams) error {
 	b.servers = b.Servers // instead of the context's servers
 	if b.Once != "" {
-		return b.runOnce(s)
+		return b.bootstrapOnce(s)
 	}
 	return b.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
 		if err := b.checkNotMembers(ctx, c); err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/client"
 )
 
-// runOnce creates a cluster of servers that are just being started. It may be repeated until it succeeds.
-func (b *bootstrapCommand) runOnce(s streams) error {
+// bootstrapOnce creates a cluster of servers that are just being started. It may be repeated until it succeeds.
+func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 	b.waitForServers, b.Servers = true, sortedByID(b.Servers)
 	return b.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
 		ids, now := make([]uint32, len(b.Servers)), make([]*api.StatusResponse, len(b.Servers))
@@ -67,7 +67,7 @@ func namedPlan(name string, ids []uint32, now []*api.StatusResponse) (f *cluster
 	if !created {
 		cluster = planCluster().Cluster
 	}
-	f = drawPlan(rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, name, ids, cluster)))), ids)
+	f = randomPlan(rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, name, ids, cluster)))), ids)
 	f.Cluster = cluster
 	for _, one := range now {
 		own = own || slices.ContainsFunc(f.Members, func(m initialMember) bool { return m.ID == one.GetId() && m.Incarnation == one.GetIncarnation() })

@@ -90,7 +90,7 @@ type certificateRequest struct {
 
 // Run issues the certificates.
 func (c *certificatesCommand) Run(s streams) error {
-	orders, err := c.orders()
+	orders, err := c.requests()
 	if err != nil {
 		return s.fail(exitUsage, err)
 	}
@@ -114,8 +114,8 @@ func (c *certificatesCommand) Run(s streams) error {
 	return s.print(c.JSON, result)
 }
 
-// orders returns the certificates that the flags name and, with --renew, the others in the directory.
-func (c *certificatesCommand) orders() (orders []certificateRequest, err error) {
+// requests returns the certificates that the flags name and, with --renew, the others in the directory.
+func (c *certificatesCommand) requests() (orders []certificateRequest, err error) {
 	for _, list := range c.Server {
 		hosts := strings.Split(list, ",")
 		directory := filepath.Join(c.Dir, "servers", strings.ReplaceAll(hosts[0], ":", "_")) // Windows allows no colons

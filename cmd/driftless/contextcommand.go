@@ -43,7 +43,7 @@ func (c *contextListCommand) Run(s streams) error {
 	if err != nil {
 		return s.fail(exitRefused, err)
 	}
-	used, err := contexts.Used()
+	used, err := contexts.Current()
 	if err != nil {
 		return s.fail(exitRefused, err)
 	}
@@ -176,7 +176,7 @@ func (c *contextRemoveCommand) Run(s streams) error {
 		err = (&clusterContext{contexts.Context{Name: c.Name}}).unpinCluster()
 	}
 	message := "Removed " + c.Name + "."
-	if used, _ := contexts.Used(); err == nil && used == c.Name {
+	if used, _ := contexts.Current(); err == nil && used == c.Name {
 		message += " No context is in use now: 'driftless context use' chooses one."
 		err = useContext("")
 	}

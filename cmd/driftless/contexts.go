@@ -30,7 +30,7 @@ func loadContext(name string) (*clusterContext, error) {
 
 // useContext makes a context the one in use.
 func useContext(name string) error {
-	path, err := contexts.UsedPath()
+	path, err := contexts.CurrentPath()
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (c *clusterContext) pinCluster(ctx context.Context, from *client.Client) {
 	defer end()
 	page, err := from.Range(ctx, client.Range{Limit: 1, KeysOnly: true, Freshness: client.Stale(0)})
 	if path, unnamed := contexts.Path(c.Name); err == nil && unnamed == nil && page.Cluster != 0 {
-		_ = replaceFile(contexts.NumberPath(path), []byte(clusterName(page.Cluster)+"\n"))
+		_ = replaceFile(contexts.ClusterNumberPath(path), []byte(clusterName(page.Cluster)+"\n"))
 	}
 }
 
@@ -78,7 +78,7 @@ func (c *clusterContext) unpinCluster() error {
 	c.Cluster = 0
 	path, err := contexts.Path(c.Name)
 	if err == nil {
-		err = os.Remove(contexts.NumberPath(path))
+		err = os.Remove(contexts.ClusterNumberPath(path))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -146,8 +146,8 @@ func (c *clusterContext) successor(ctx context.Context, from *client.Client) (ot
 	return other
 }
 
-// freeContext returns the context name for a local cluster: the wanted one, with a number if another cluster has it.
-func freeContext(wanted, directory string) string {
+// unusedContextName returns the context name for a local cluster: the wanted one, with a number if another cluster has it.
+func unusedContextName(wanted, directory string) string {
 	name := wanted
 	for number := 2; ; number++ {
 		other, err := loadContext(name)

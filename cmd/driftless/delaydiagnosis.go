@@ -13,9 +13,9 @@ const (
 	noticeInterval   = 10 * time.Second
 )
 
-// noticeDelay prints what describe returns once work has taken two seconds, and then regularly, until the returned
+// printDelayNotices prints what describe returns once work has taken two seconds, and then regularly, until the returned
 // function is called. An empty description is not printed.
-func (s streams) noticeDelay(describe func() string) (stop func()) {
+func (s streams) printDelayNotices(describe func() string) (stop func()) {
 	ctx, end := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -89,8 +89,8 @@ func causeOfDelay(now *clusterStatus, err error) string {
 	return ""
 }
 
-// accompany prints notices while a command is slow. The returned function ends them, and returns the cause, if known.
-func (t *targetCluster) accompany(s streams, known *clusterContext) (stop func() string) {
+// diagnoseWhileWaiting prints notices while a command is slow. The returned function ends them, and returns the cause, if known.
+func (t *targetCluster) diagnoseWhileWaiting(s streams, known *clusterContext) (stop func() string) {
 	if t.endless {
 		return func() string { return "" }
 	}
@@ -99,7 +99,7 @@ func (t *targetCluster) accompany(s streams, known *clusterContext) (stop func()
 	var running sync.WaitGroup
 	copied := *known // commands change theirs
 	running.Go(func() { found.run(ctx, t, &copied) })
-	stopNotices := s.noticeDelay(func() string {
+	stopNotices := s.printDelayNotices(func() string {
 		switch cause := found.latest(); {
 		case t.progress != nil:
 			return strings.TrimSuffix(t.progress()+"; "+cause, "; ")

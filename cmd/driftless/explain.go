@@ -62,11 +62,11 @@ func (c *explainCommand) Run(s streams) error {
 	e := explanation{command: c, report: explain.Report{Tool: toolVersion(), Shrink: c.ShrinkTime}}
 	r := &e.report
 	if len(c.Files) == 0 {
-		if interrupted := e.seeds(s.err); interrupted && r.Rule == "" {
+		if interrupted := e.explainSeeds(s.err); interrupted && r.Rule == "" {
 			fmt.Fprintln(s.err, "driftless explain: interrupted before a failure was found: no report was written")
 			return exitError(exitInterrupted)
 		}
-	} else if err := e.files(); err != nil {
+	} else if err := e.explainFiles(); err != nil {
 		fmt.Fprintf(s.err, "driftless explain: %s: %v\n", strings.Join(c.Files, " "), err)
 		return exitError(exitUsage)
 	}
@@ -119,8 +119,8 @@ type explanation struct {
 	replayed uint64 // inputs of journals
 }
 
-// seeds runs seeds until one fails, and reports whether the user has interrupted it.
-func (e *explanation) seeds(terminal *os.File) bool {
+// explainSeeds runs seeds until one fails, and reports whether the user has interrupted it.
+func (e *explanation) explainSeeds(terminal *os.File) bool {
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	bar := progress.New(terminal, e.command.Seed.count(), "seeds")

@@ -13,8 +13,8 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// files explains the recordings named on the command line.
-func (e *explanation) files() error {
+// explainFiles explains the recordings named on the command line.
+func (e *explanation) explainFiles() error {
 	e.report.Replay = "driftless replay " + strings.Join(e.command.Files, " ")
 	first := e.command.Files[0]
 	whole, err := filepath.Abs(first) // to get a name for a directory such as .
@@ -32,7 +32,7 @@ func (e *explanation) files() error {
 	case err != nil:
 		return err
 	case several:
-		return e.journals(journals)
+		return e.explainJournals(journals)
 	}
 	file, err := os.Open(first)
 	if err != nil {
@@ -44,15 +44,15 @@ func (e *explanation) files() error {
 	case err != nil:
 		return err
 	case format == trace.JournalFormat:
-		return e.journals(journals)
+		return e.explainJournals(journals)
 	case format == trace.TapeFormat:
-		return e.tape(in)
+		return e.explainTape(in)
 	}
-	return e.lines(file)
+	return e.explainTrace(file)
 }
 
-// tape explains a tape.
-func (e *explanation) tape(in io.Reader) error {
+// explainTape explains a tape.
+func (e *explanation) explainTape(in io.Reader) error {
 	t, err := trace.ReadTape(in)
 	if err != nil {
 		return err
@@ -63,8 +63,8 @@ func (e *explanation) tape(in io.Reader) error {
 	return e.report.Tape(context.Background(), t)
 }
 
-// lines explains a trace.
-func (e *explanation) lines(in io.ReadSeeker) error {
+// explainTrace explains a trace.
+func (e *explanation) explainTrace(in io.ReadSeeker) error {
 	if _, err := in.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
@@ -86,8 +86,8 @@ func (e *explanation) lines(in io.ReadSeeker) error {
 	return err
 }
 
-// journals explains the merged journals of servers.
-func (e *explanation) journals(files []string) error {
+// explainJournals explains the merged journals of servers.
+func (e *explanation) explainJournals(files []string) error {
 	recording := e.report.Record("", trace.Heading{
 		Core: raft.Fingerprint, Tool: toolVersion(), Title: "What was recorded",
 		Replay: e.report.Replay,

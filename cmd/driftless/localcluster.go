@@ -298,9 +298,9 @@ func (c *localCluster) process(n localNode, started func(context.Context)) *serv
 	}
 }
 
-// admitWithRetry retries until a node is a member. Errors may be temporary: the node that it joins through may have lost its
+// ensureMember retries until a node is a member. Errors may be temporary: the node that it joins through may have lost its
 // data, too.
-func (c *localCluster) admitWithRetry(ctx context.Context, asking *client.Client, n localNode, nodes []localNode, notify func(string)) {
+func (c *localCluster) ensureMember(ctx context.Context, asking *client.Client, n localNode, nodes []localNode, notify func(string)) {
 	reported := map[string]bool{}
 	once := func(line string) {
 		if !reported[line] {
@@ -309,7 +309,7 @@ func (c *localCluster) admitWithRetry(ctx context.Context, asking *client.Client
 		}
 	}
 	for {
-		err := c.admit(ctx, asking, n, nodes, once)
+		err := c.bootstrapOrJoin(ctx, asking, n, nodes, once)
 		if err == nil || ctx.Err() != nil {
 			return
 		}
@@ -323,9 +323,9 @@ func (c *localCluster) admitWithRetry(ctx context.Context, asking *client.Client
 // admitRetryInterval is the pause between attempts to make a node a member.
 const admitRetryInterval = time.Second
 
-// admit makes a node a member. It bootstraps a new node. A node that was bootstrapped and is empty again joins the
+// bootstrapOrJoin makes a node a member. It bootstraps a new node. A node that was bootstrapped and is empty again joins the
 // others.
-func (c *localCluster) admit(ctx context.Context, asking *client.Client, n localNode, nodes []localNode, notify func(string)) error {
+func (c *localCluster) bootstrapOrJoin(ctx context.Context, asking *client.Client, n localNode, nodes []localNode, notify func(string)) error {
 	now, err := awaitStatus(ctx, asking, n.clients)
 	empty := now.GetCluster() == 0
 	switch {

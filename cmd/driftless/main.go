@@ -143,7 +143,7 @@ func runParsed(parsed *kong.Context, s streams) error {
 		return s.fail(exitUsage, err)
 	}
 	if command := commandPath(parsed.Selected()); command == "explain" || strings.HasPrefix(command, "check ") { // silent until they end
-		defer s.noticeDelay(func() string { return "still working" })()
+		defer s.printDelayNotices(func() string { return "still working" })()
 	}
 	return parsed.Run()
 }

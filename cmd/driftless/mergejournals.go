@@ -79,7 +79,7 @@ func unpack(name, into string) (bool, error) {
 // merge replays the journals of several servers together.
 func (c *replayCommand) merge(s streams, journals []string) error {
 	out := bufio.NewWriter(s.out)
-	r := &replayResult{Format: string(trace.JournalFormat), Core: coresOf(journals), Equal: true}
+	r := &replayResult{Format: string(trace.JournalFormat), Core: coreFingerprints(journals), Equal: true}
 	servers := map[uint32]int{} // in r.Servers
 	last := uint64(0)           // the number of the last event shown
 	var outputs outputFiles
@@ -117,7 +117,7 @@ func (c *replayCommand) merge(s streams, journals []string) error {
 	if r.Events, r.Files = inputs, outputs.names; r.Halted {
 		r.Events = last
 	}
-	if err := r.followSpecification(journals); err != nil {
+	if err := r.checkSpecification(journals); err != nil {
 		return errors.Join(flush(out), c.refuse(s, err))
 	}
 	slices.SortFunc(r.Servers, func(a, b replayedServer) int { return cmp.Compare(a.Server, b.Server) })
@@ -130,9 +130,9 @@ func (c *replayCommand) merge(s streams, journals []string) error {
 	return nil
 }
 
-// coresOf lists the cores that recorded the journals, separated by commas. It skips unreadable files: the replay
+// coreFingerprints lists the cores that recorded the journals, separated by commas. It skips unreadable files: the replay
 // reports them.
-func coresOf(journals []string) string {
+func coreFingerprints(journals []string) string {
 	var cores []string
 	for _, name := range journals {
 		file, err := os.Open(name)

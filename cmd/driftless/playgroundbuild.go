@@ -113,7 +113,7 @@ func outsideModuleCache(root string) (string, error) {
 
 // build builds and compresses a simulator. The file stays in the user's cache, which speeds up the next build.
 func build(interrupted context.Context, s streams, root, name string, arguments func(file string) []string, environment ...string) ([]byte, error) {
-	defer s.noticeDelay(func() string { return "building " + name + "; the first build may take minutes" })()
+	defer s.printDelayNotices(func() string { return "building " + name + "; the first build may take minutes" })()
 	file := filepath.Join(cacheDirectory(), strings.TrimSuffix(name, ".gz"))
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return nil, err

@@ -98,7 +98,7 @@ func (r *recoverCommand) Run(s streams) error {
 	if r.Backup != "" && exists(r.Backup) {
 		return s.fail(exitUsage, fmt.Errorf("%s exists already: name a new file for the backup", r.Backup))
 	}
-	stop := s.noticeDelay(func() string { return "reading " + r.Directory })
+	stop := s.printDelayNotices(func() string { return "reading " + r.Directory })
 	left, err := service.Salvage(r.Directory)
 	stop()
 	switch {

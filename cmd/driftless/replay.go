@@ -122,11 +122,11 @@ func (c *replayCommand) Run(s streams) error {
 	r := &replayResult{Format: string(format)}
 	switch format {
 	case trace.TapeFormat:
-		err = c.tape(in, out, r)
+		err = c.replayTape(in, out, r)
 	case trace.JournalFormat:
-		err = c.journal(in, out, r)
+		err = c.replayJournal(in, out, r)
 	case trace.TraceFormat:
-		err = c.lines(in, out, r)
+		err = c.showTrace(in, out, r)
 	}
 	var unwritten *outputError
 	switch {
@@ -153,15 +153,15 @@ func (c *replayCommand) refuse(s streams, err error) error {
 	return exitError(exitUsage)
 }
 
-// tape runs a tape again.
-func (c *replayCommand) tape(in io.Reader, out io.Writer, r *replayResult) error {
+// replayTape runs a tape again.
+func (c *replayCommand) replayTape(in io.Reader, out io.Writer, r *replayResult) error {
 	t, err := trace.ReadTape(in)
 	if err != nil {
 		return err
 	}
 	var outputs outputFiles
 	defer outputs.abandon()
-	p := sim.ReplayOptions{UntilTime: c.time, UntilEvent: c.event, Journal: c.journals(&outputs), Tell: c.eventWriter(sim.Heading(t, toolVersion()), out, &outputs)}
+	p := sim.ReplayOptions{UntilTime: c.time, UntilEvent: c.event, Journal: c.journalWriters(&outputs), Tell: c.eventWriter(sim.Heading(t, toolVersion()), out, &outputs)}
 	if outputs.err != nil {
 		return &outputError{outputs.err}
 	}
@@ -214,8 +214,8 @@ func (c *replayCommand) eventWriter(heading trace.Heading, out io.Writer, output
 	}
 }
 
-// journals gives each server a journal.
-func (c *replayCommand) journals(outputs *outputFiles) func(raft.ID) *trace.Journal {
+// journalWriters gives each server a journal.
+func (c *replayCommand) journalWriters(outputs *outputFiles) func(raft.ID) *trace.Journal {
 	if c.Journal == "" {
 		return nil
 	}
@@ -234,8 +234,8 @@ func (c *replayCommand) journals(outputs *outputFiles) func(raft.ID) *trace.Jour
 	}
 }
 
-// journal replays a journal.
-func (c *replayCommand) journal(in io.Reader, out io.Writer, r *replayResult) error {
+// replayJournal replays a journal.
+func (c *replayCommand) replayJournal(in io.Reader, out io.Writer, r *replayResult) error {
 	p, err := trace.ReplayJournal(in, func(p *trace.Replayed, input *raft.Input, effects *raft.Effects) bool {
 		if c.Verbose && !c.JSON {
 			fmt.Fprintf(out, "%8d  %14.6f ms  %s\n", p.Inputs, float64(p.At)/1e6, describe(&p.Node, input, effects))
@@ -262,8 +262,8 @@ func describe(n *raft.Node, in *raft.Input, out *raft.Effects) string {
 	return fmt.Sprintf("%s, %d messages", e.Description(), out.Count)
 }
 
-// lines shows a trace.
-func (c *replayCommand) lines(in io.Reader, out io.Writer, r *replayResult) error {
+// showTrace shows a trace.
+func (c *replayCommand) showTrace(in io.Reader, out io.Writer, r *replayResult) error {
 	h, err := trace.ReadLines(in, func(e *trace.Event) bool {
 		if c.time > 0 && e.At > c.time || c.event > 0 && e.Step > c.event {
 			r.Halted = true

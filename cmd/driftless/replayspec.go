@@ -7,12 +7,12 @@ import (
 	"github.com/driftless-raft/driftless/internal/refinement"
 )
 
-// followSpecification adds the specification's verdict on journals that were replayed to their end.
-func (r *replayResult) followSpecification(journals []string) error {
+// checkSpecification adds the specification's verdict on journals that were replayed to their end.
+func (r *replayResult) checkSpecification(journals []string) error {
 	if !r.Equal || r.Halted {
 		return nil
 	}
-	verdict, err := refinement.Follow(journals)
+	verdict, err := refinement.CheckJournals(journals)
 	r.Specified, r.Unspecified = &verdict.Explained, verdict.Incomplete
 	if verdict.Refused != "" {
 		r.Rule, r.What = "refinement", verdict.Refused

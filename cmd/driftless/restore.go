@@ -74,7 +74,7 @@ func (r *restoreCommand) read(s streams) (kv.View, error) {
 // Run restores a backup. A cluster created for it gets a new number, so that its servers can't be mixed up with those
 // of the original.
 func (r *restoreCommand) Run(s streams) error {
-	stop := s.noticeDelay(func() string { return "reading the backup" })
+	stop := s.printDelayNotices(func() string { return "reading the backup" })
 	backup, err := r.read(s)
 	stop()
 	if err != nil {

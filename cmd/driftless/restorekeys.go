@@ -41,7 +41,7 @@ func (r *keyRestore) run(s streams, backup kv.View, emit func(*restoreResult) er
 		}
 		isOpen := len(r.servers) > 0 && r.awaited == nil && r.equal < backup.Items()
 		if isOpen {
-			if err := r.admitOpenCluster(ctx, s, c); err != nil {
+			if err := r.warnIfServingClients(ctx, s, c); err != nil {
 				return err
 			}
 		}
@@ -77,9 +77,9 @@ const (
 	inUseAdvice = "clients may have written to that cluster, so back it up before you empty its directories"
 )
 
-// admitOpenCluster warns that the named servers serve clients while keys are missing. 0.6.0 has restored backups that way, and
+// warnIfServingClients warns that the named servers serve clients while keys are missing. 0.6.0 has restored backups that way, and
 // scripts may rely on it; a recovery is refused, unless the servers are too old to refuse clients.
-func (r *keyRestore) admitOpenCluster(ctx context.Context, s streams, c *client.Client) error {
+func (r *keyRestore) warnIfServingClients(ctx context.Context, s streams, c *client.Client) error {
 	canRefuse := true
 	for _, one := range r.servers {
 		now, err := awaitStatus(ctx, c, one.address)
@@ -105,7 +105,7 @@ func summaryOf(backup kv.View) *api.BackupSummary {
 // key that one of them has created is not restored.
 func (r *keyRestore) checkSkipped(ctx context.Context, c *client.Client, backup kv.View) error {
 	count, example := uint64(0), ""
-	for page, err := range r.pages(ctx, c) {
+	for page, err := range r.readAllPages(ctx, c) {
 		if err != nil {
 			return partialError{fmt.Errorf("the keys that existed already could not be compared: %s", r.explainError(ctx, err))}
 		}
@@ -165,7 +165,7 @@ func (r *keyRestore) ensureCluster(ctx context.Context, c *client.Client, backup
 // were deleted between them. It sends a part without keys, which the leader compares with its record.
 func (r *keyRestore) checkSameBackup(ctx context.Context, c *client.Client, summary *api.BackupSummary) error {
 	err := c.Cluster(ctx, func(leader api.ClusterClient) error {
-		_, err := upload(ctx, leader, saved(kv.New(1)), summary)
+		_, err := upload(ctx, leader, encodeBackup(kv.New(1)), summary)
 		return err
 	})
 	if err != nil {
@@ -220,7 +220,7 @@ func (r *keyRestore) hasOnlyNewKeys(ctx context.Context, c *client.Client) bool 
 func (r *keyRestore) findPresent(ctx context.Context, c *client.Client, backup kv.View) error {
 	r.present = map[string]bool{}
 	isEmpty := true
-	for page, err := range r.pages(ctx, c) {
+	for page, err := range r.readAllPages(ctx, c) {
 		if err != nil {
 			return err
 		}
@@ -246,8 +246,8 @@ func (r *keyRestore) findPresent(ctx context.Context, c *client.Client, backup k
 	return nil
 }
 
-// pages reads all items of the cluster, and restarts the timeout after each page. It ends after an error.
-func (r *keyRestore) pages(ctx context.Context, c *client.Client) iter.Seq2[client.Page, error] {
+// readAllPages reads all items of the cluster, and restarts the timeout after each page. It ends after an error.
+func (r *keyRestore) readAllPages(ctx context.Context, c *client.Client) iter.Seq2[client.Page, error] {
 	return func(yield func(client.Page, error) bool) {
 		for next, more := (client.Range{}), true; more; r.resetTimer() {
 			page, err := c.Range(ctx, next)
@@ -267,7 +267,7 @@ const partBytes = 1 << 20
 
 // put sends a backup to the leader part by part.
 func (r *keyRestore) put(ctx context.Context, c *client.Client, backup kv.View, done *restoreResult) error {
-	for part := range parts(backup, r.present) {
+	for part := range splitBackup(backup, r.present) {
 		r.resetTimer()
 		var answer *api.RestoreResponse
 		err := c.Cluster(ctx, func(leader api.ClusterClient) (err error) {
@@ -284,21 +284,21 @@ func (r *keyRestore) put(ctx context.Context, c *client.Client, backup kv.View, 
 	return nil
 }
 
-// saved returns a store as a backup.
-func saved(store *kv.Store) []byte {
+// encodeBackup returns a store as a backup.
+func encodeBackup(store *kv.Store) []byte {
 	backup := make([]byte, store.SnapshotBytes())
 	store.Save(backup)
 	return backup
 }
 
-// parts splits a backup into smaller backups, without some keys.
-func parts(backup kv.View, without map[string]bool) iter.Seq[[]byte] {
+// splitBackup splits a backup into smaller backups, without some keys.
+func splitBackup(backup kv.View, without map[string]bool) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		part, length := kv.New(1), 0
 		cut := func() bool {
 			full := part
 			part, length = kv.New(1), 0
-			return yield(saved(full))
+			return yield(encodeBackup(full))
 		}
 		for item := range backup.Range("", "") {
 			if without[item.Key] {

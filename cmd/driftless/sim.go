@@ -72,7 +72,7 @@ func (c *simCommand) Run(s streams) error {
 	}
 	out := bufio.NewWriter(s.out)
 	if c.Verbose && c.Seeds.count() == 1 && c.For == 0 && !c.JSON {
-		sim.Trace(c.Seeds.first, c.expand(c.Seeds.first), func(e *trace.Event) { fmt.Fprintln(out, e) })
+		sim.Trace(c.Seeds.first, c.optionsForSeed(c.Seeds.first), func(e *trace.Event) { fmt.Fprintln(out, e) })
 	}
 	r, sum, states := c.sweep(interrupted, out, s.err)
 	r.measure()
@@ -97,7 +97,7 @@ func (c *simCommand) Run(s streams) error {
 	case r.Interrupted:
 		return exitError(exitInterrupted)
 	}
-	if err := c.expectAll(sum); err != nil {
+	if err := c.checkRareEvents(sum); err != nil {
 		fmt.Fprintf(s.err, "driftless: %v\n", err)
 		return exitError(exitFailed)
 	}
@@ -119,7 +119,7 @@ func (c *simCommand) sweep(interrupted context.Context, out *bufio.Writer, termi
 		states = newCurve(c.For)
 	}
 	done := uint64(0)
-	sum := sim.Sweep(within, c.Seeds.first, last, c.expand, func(r *sim.Result) bool {
+	sum := sim.Sweep(within, c.Seeds.first, last, c.optionsForSeed, func(r *sim.Result) bool {
 		done++
 		if states != nil {
 			bar.Advance(uint64(time.Since(watch.start).Seconds()))
@@ -145,9 +145,9 @@ func (c *simCommand) sweep(interrupted context.Context, out *bufio.Writer, termi
 // manySeeds is how many seeds of the default swarm reach every rare event.
 const manySeeds = 10_000
 
-// expectAll returns an error if a long sweep of the default swarm has missed a rare event: the checks for it were not
+// checkRareEvents returns an error if a long sweep of the default swarm has missed a rare event: the checks for it were not
 // exercised.
-func (c *simCommand) expectAll(sum *sim.Summary) error {
+func (c *simCommand) checkRareEvents(sum *sim.Summary) error {
 	missing := sum.MissingRareEvents()
 	if len(missing) == 0 || sum.Seeds < manySeeds || c.Nodes != 0 || !c.Histories {
 		return nil
@@ -156,8 +156,8 @@ func (c *simCommand) expectAll(sum *sim.Summary) error {
 		sum.Seeds, strings.Join(missing, "; "))
 }
 
-// expand gives a seed its options.
-func (c *simCommand) expand(seed uint64) sim.Options {
+// optionsForSeed gives a seed its options.
+func (c *simCommand) optionsForSeed(seed uint64) sim.Options {
 	options := sim.OptionsFromSeed(seed, c.Nodes)
 	options.Spec, options.Histories, options.Scans, options.States = c.Spec || c.Lemmas, c.Histories, c.Scans, c.For > 0
 	options.Outcomes, options.Lemmas = c.Outcomes, c.Lemmas

@@ -75,7 +75,7 @@ func TestOnlyALongSweepOfTheDefaultSwarmMustMeetEverything(t *testing.T) {
 		{"one without histories", simCommand{}, manySeeds, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			err := c.command.expectAll(&sim.Summary{Seeds: c.seeds})
+			err := c.command.checkRareEvents(&sim.Summary{Seeds: c.seeds})
 			if (err != nil) != c.fails || err != nil && !strings.Contains(err.Error(), "split vote") {
 				t.Errorf("without anything rare: %v", err)
 			}

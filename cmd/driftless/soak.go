@@ -25,7 +25,7 @@ type soakCommand struct {
 	Only  []string      `placeholder:"STEP" help:"Do only these steps, after any upgrade."`
 	Seed  *uint64       `placeholder:"N" help:"Seed for the choice of steps and servers (a random one). Timing still depends on the machine."`
 	Keep  bool          `help:"Keep the servers' settings, logs, profiles and data even if no check fails."`
-	JSON  bool          `help:"Print one JSON object at the end, and the calendar on standard error."`
+	JSON  bool          `help:"Print one JSON object at the end, and the line for each step on standard error."`
 }
 
 // Help returns the long description for `driftless soak --help`.
@@ -69,7 +69,7 @@ func (c *soakCommand) Run(s streams) error {
 		return s.fail(exitRefused, err)
 	}
 	options := &soak.Options{
-		Program: program, From: c.From, Environment: withoutSettings(os.Environ()), NoDisks: soak.Isolate(program),
+		Program: program, From: c.From, Environment: withoutSettings(os.Environ()), NoDisks: soak.EnterMountNamespace(program),
 		For: c.For, Every: c.Every, Rate: c.Rate, Seed: rand.Uint64N(1_000_000), Only: c.Only, Keep: c.Keep, Calendar: s.out,
 	}
 	if c.Seed != nil {

@@ -34,7 +34,7 @@ func (c *stopCommand) Run(s streams) error {
 	}
 	ctx, end := context.WithTimeout(context.Background(), 2*stopTimeout)
 	defer end()
-	defer s.noticeDelay(func() string { return "waiting for the nodes to stop" })()
+	defer s.printDelayNotices(func() string { return "waiting for the nodes to stop" })()
 	for signalled := false; ; {
 		pid, running := localProcess(known.Directory)
 		switch {

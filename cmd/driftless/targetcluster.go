@@ -115,7 +115,7 @@ func (t *targetCluster) withClient(s streams, do func(context.Context, *client.C
 	ctx, end := t.withTimeout(interrupted)
 	defer end()
 	if !t.waitForServers && !t.usesProxy(known) {
-		stop := s.noticeDelay(func() string { return "connecting to " + strings.Join(known.Servers, ", ") })
+		stop := s.printDelayNotices(func() string { return "connecting to " + strings.Join(known.Servers, ", ") })
 		err := known.checkReachable(ctx)
 		stop()
 		if interrupted.Err() != nil {
@@ -141,7 +141,7 @@ func (t *targetCluster) withClient(s streams, do func(context.Context, *client.C
 			}
 		}
 	}
-	return t.perform(interrupted, s, known, func() error {
+	return t.runRequests(interrupted, s, known, func() error {
 		err := do(ctx, c, known)
 		if err == nil {
 			known.pinCluster(interrupted, c)
@@ -150,9 +150,9 @@ func (t *targetCluster) withClient(s streams, do func(context.Context, *client.C
 	})
 }
 
-// perform runs a command's requests and reports their error, with its cause if the cluster is unwell.
-func (t *targetCluster) perform(interrupted context.Context, s streams, known *clusterContext, do func() error) error {
-	stop := t.accompany(s, known)
+// runRequests runs a command's requests and reports their error, with its cause if the cluster is unwell.
+func (t *targetCluster) runRequests(interrupted context.Context, s streams, known *clusterContext, do func() error) error {
+	stop := t.diagnoseWhileWaiting(s, known)
 	err := do()
 	cause := stop()
 	if err != nil && interrupted.Err() != nil {

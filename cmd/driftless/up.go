@@ -96,12 +96,12 @@ func (u *upCommand) Run(s streams) error {
 	if err != nil {
 		return s.fail(exitRefused, err)
 	}
-	name = freeContext(name, c.directory)
+	name = unusedContextName(name, c.directory)
 	known := &clusterContext{contexts.Context{Name: name, CA: c.certificate("ca"), Certificate: c.certificate("client"), Directory: c.directory}}
 	for _, n := range nodes {
 		known.Servers = append(known.Servers, n.clients)
 	}
-	if before, err := contexts.Used(); err == nil && before != "" && before != name {
+	if before, err := contexts.Current(); err == nil && before != "" && before != name {
 		fmt.Fprintf(s.err, "Commands now use %s instead of %s: 'driftless context use %[2]s' switches back.\n", name, before)
 	}
 	if err := errors.Join(known.save(), useContext(name), c.writePID()); err != nil {
@@ -127,7 +127,7 @@ func (u *upCommand) supervise(interrupted context.Context, s streams, c *localCl
 	var running sync.WaitGroup
 	processes := make([]*serverProcess, len(nodes))
 	for i, n := range nodes {
-		processes[i] = c.process(n, func(ctx context.Context) { c.admitWithRetry(ctx, asking, n, nodes, line.print) })
+		processes[i] = c.process(n, func(ctx context.Context) { c.ensureMember(ctx, asking, n, nodes, line.print) })
 		running.Go(func() { processes[i].run(alive, line.print) })
 	}
 	ready := func(leader uint32) error { return u.printReady(s, c, known, nodes, processes, leader) }

@@ -10,7 +10,7 @@ import (
 )
 
 // newCredentials returns credentials for S3, which are looked up when they are first needed.
-func newCredentials() *credentials.Credentials { return credentials.New(required{chooseProvider()}) }
+func newCredentials() *credentials.Credentials { return credentials.New(requiredProvider{chooseProvider()}) }
 
 // chooseProvider picks one source by the variables that are set. The library's chain would hide why a source has failed, and
 // continue anonymously. Unlike Amazon's tools, this asks the instance metadata service only on request: on other machines, its
@@ -27,11 +27,11 @@ func chooseProvider() credentials.Provider {
 	return &credentials.FileAWSCredentials{}
 }
 
-// required makes a provider fail instead of returning no credentials, and say how to give some.
-type required struct{ credentials.Provider }
+// requiredProvider makes a provider fail instead of returning no credentials, and say how to give some.
+type requiredProvider struct{ credentials.Provider }
 
 // RetrieveWithCredContext implements [credentials.Provider].
-func (r required) RetrieveWithCredContext(ctx *credentials.CredContext) (credentials.Value, error) {
+func (r requiredProvider) RetrieveWithCredContext(ctx *credentials.CredContext) (credentials.Value, error) {
 	value, err := r.Provider.RetrieveWithCredContext(ctx)
 	if err == nil && (value.AccessKeyID == "" || value.SecretAccessKey == "") {
 		err = errors.New("the key or its secret is empty")
@@ -44,7 +44,7 @@ func (r required) RetrieveWithCredContext(ctx *credentials.CredContext) (credent
 }
 
 // IsExpired implements [credentials.Provider]. The shared file is read for each request, so that keys can be rotated without a restart.
-func (r required) IsExpired() bool {
+func (r requiredProvider) IsExpired() bool {
 	_, fromFile := r.Provider.(*credentials.FileAWSCredentials)
 	return fromFile || r.Provider.IsExpired()
 }

@@ -86,11 +86,11 @@ func (s *Schedule) Run(ctx context.Context) {
 
 // step lists the destination if that is necessary, and takes a backup if one is due and this server leads.
 func (s *Schedule) step(ctx context.Context) error {
-	if s.fresh() && s.config.covered(s.known, time.Now()) {
+	if s.hasRecentListing() && s.config.hasBackupFor(s.known, time.Now()) {
 		return nil
 	}
 	cluster, leads := s.role(ctx)
-	if cluster == 0 || s.fresh() && !leads {
+	if cluster == 0 || s.hasRecentListing() && !leads {
 		return nil
 	}
 	files, err := s.config.files(ctx, cluster)
@@ -98,7 +98,7 @@ func (s *Schedule) step(ctx context.Context) error {
 		s.listed = time.Time{}
 		return err
 	}
-	if s.remember(files); !leads || s.config.covered(files, time.Now()) {
+	if s.remember(files); !leads || s.config.hasBackupFor(files, time.Now()) {
 		return nil
 	}
 	err = s.take(ctx, cluster)
@@ -108,8 +108,8 @@ func (s *Schedule) step(ctx context.Context) error {
 	return err
 }
 
-// fresh reports whether the last listing is recent.
-func (s *Schedule) fresh() bool { return time.Since(s.listed) < min(listInterval, s.config.Every/4) }
+// hasRecentListing reports whether the last listing is recent.
+func (s *Schedule) hasRecentListing() bool { return time.Since(s.listed) < min(listInterval, s.config.Every/4) }
 
 // role returns the server's cluster, 0 if it has none or has stopped, and whether the server is to take backups: it leads, and
 // no restore is under way.
@@ -179,8 +179,8 @@ func (c *Config) files(ctx context.Context, cluster uint64) ([]file, error) {
 	return files, nil
 }
 
-// covered reports whether the interval of a moment has a verified backup. Backups of later intervals don't count, so a clock
+// hasBackupFor reports whether the interval of a moment has a verified backup. Backups of later intervals don't count, so a clock
 // that once ran ahead does not suspend the schedule.
-func (c *Config) covered(files []file, moment time.Time) bool {
+func (c *Config) hasBackupFor(files []file, moment time.Time) bool {
 	return slices.ContainsFunc(files, func(f file) bool { return f.verified && f.taken.Truncate(c.Every).Equal(moment.Truncate(c.Every)) })
 }

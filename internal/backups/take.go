@@ -46,7 +46,7 @@ func (a *attempt) run(ctx context.Context) (err error) {
 	switch now, err := a.files(ctx, a.cluster); {
 	case err != nil:
 		return err
-	case a.covered(now, a.taken):
+	case a.hasBackupFor(now, a.taken):
 		return errSuperseded
 	}
 	good := a.file

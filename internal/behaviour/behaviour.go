@@ -26,7 +26,7 @@ func Run(ctx context.Context) []Part {
 	add := func(name string, run func() string) {
 		parts, runs = append(parts, Part{Name: name}), append(runs, run)
 	}
-	add("starts", starts)
+	add("starts", hashStarts)
 	for i := range plans {
 		add("cluster with "+plans[i].name, plans[i].run)
 	}

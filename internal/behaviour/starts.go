@@ -2,8 +2,8 @@ package behaviour
 
 import "github.com/driftless-raft/driftless/raft"
 
-// starts hashes how servers start from various disks and settings, most of them invalid.
-func starts() string {
+// hashStarts hashes how servers start from various disks and settings, most of them invalid.
+func hashStarts() string {
 	r := newHasher()
 	for _, alter := range diskFaults {
 		s := restarted(r)

@@ -22,13 +22,13 @@ func byTable(before uint32, data []byte) uint32 {
 	return ^crc
 }
 
-// Flaw locates a single flipped bit in size bytes of data, from the actual and
+// FindFlippedBit locates a single flipped bit in size bytes of data, from the actual and
 // the expected checksum. It returns the bit's position, counted from the
 // lowest bit of the first byte, or 8·size if the data is right and at most the
 // checksum is affected. It returns false if more bits are wrong. In up to 655
 // bytes, two to four flipped bits are never mistaken for one (Koopman, 32-Bit
 // Cyclic Redundancy Codes for Internet Applications).
-func Flaw(size, actual, expected uint32) (bit uint32, found bool) {
+func FindFlippedBit(size, actual, expected uint32) (bit uint32, found bool) {
 	difference := actual ^ expected
 	if difference&(difference-1) == 0 {
 		return 8 * size, true

@@ -27,12 +27,12 @@ func TestOneWrongBitIsFoundAndMoreAreNotTakenForOne(t *testing.T) {
 	flip := func(bit uint32) { data[bit/8] ^= 1 << (bit % 8) }
 	for wrong := range 8 * size {
 		flip(wrong)
-		if bit, found := checksum.Flaw(size, checksum.CRC32C(0, data), should); !found || bit != wrong {
+		if bit, found := checksum.FindFlippedBit(size, checksum.CRC32C(0, data), should); !found || bit != wrong {
 			t.Fatalf("bit %d was flipped: got %d and %v", wrong, bit, found)
 		}
 		for second := range wrong {
 			flip(second)
-			if bit, found := checksum.Flaw(size, checksum.CRC32C(0, data), should); found {
+			if bit, found := checksum.FindFlippedBit(size, checksum.CRC32C(0, data), should); found {
 				t.Fatalf("bits %d and %d were flipped: got %d", second, wrong, bit)
 			}
 			flip(second)
@@ -40,7 +40,7 @@ func TestOneWrongBitIsFoundAndMoreAreNotTakenForOne(t *testing.T) {
 		flip(wrong)
 	}
 	for wrong := range 32 {
-		if bit, found := checksum.Flaw(size, should, should^1<<wrong); !found || bit != 8*size {
+		if bit, found := checksum.FindFlippedBit(size, should, should^1<<wrong); !found || bit != 8*size {
 			t.Errorf("bit %d of the checksum was flipped: got %d and %v", wrong, bit, found)
 		}
 	}

@@ -56,19 +56,19 @@ func Path(name string) (string, error) {
 	return filepath.Join(state, "contexts", name+".json"), err
 }
 
-// NumberPath returns the file that holds the cluster's number. The number is not a field of the context, because 0.6.0
+// ClusterNumberPath returns the file that holds the cluster's number. The number is not a field of the context, because 0.6.0
 // refuses unknown fields.
-func NumberPath(context string) string { return strings.TrimSuffix(context, ".json") + ".cluster" }
+func ClusterNumberPath(context string) string { return strings.TrimSuffix(context, ".json") + ".cluster" }
 
-// UsedPath returns the file that names the context in use.
-func UsedPath() (string, error) {
+// CurrentPath returns the file that names the context in use.
+func CurrentPath() (string, error) {
 	state, err := StateDirectory()
 	return filepath.Join(state, "context"), err
 }
 
-// Used returns the name of the context in use, or empty.
-func Used() (string, error) {
-	path, err := UsedPath()
+// Current returns the name of the context in use, or empty.
+func Current() (string, error) {
+	path, err := CurrentPath()
 	if err != nil {
 		return "", err
 	}
@@ -82,7 +82,7 @@ func Used() (string, error) {
 // Load reads a context: the one in use, if no name is given.
 func Load(name string) (*Context, error) {
 	if name == "" {
-		used, err := Used()
+		used, err := Current()
 		if err != nil {
 			return nil, err
 		}
@@ -111,12 +111,12 @@ func Load(name string) (*Context, error) {
 	if len(c.Servers) == 0 {
 		return nil, fmt.Errorf("%s: servers is missing", path)
 	}
-	number, err := os.ReadFile(NumberPath(path))
+	number, err := os.ReadFile(ClusterNumberPath(path))
 	if err == nil {
 		c.Cluster, err = strconv.ParseUint(strings.TrimSpace(string(number)), 16, 64)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s must hold the cluster's number: %w", NumberPath(path), err)
+		return nil, fmt.Errorf("%s must hold the cluster's number: %w", ClusterNumberPath(path), err)
 	}
 	return c, nil
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// keepWithin has the collector keep the process within nine tenths of its control group's memory, unless GOMEMLIMIT is set. Go
+// setMemoryLimit has the collector keep the process within nine tenths of its control group's memory, unless GOMEMLIMIT is set. Go
 // does not look at that limit, and the kernel would end a process that is half garbage.
-func keepWithin(groupLimit memlimit.Provider) {
+func setMemoryLimit(groupLimit memlimit.Provider) {
 	if _, chosen := os.LookupEnv("GOMEMLIMIT"); chosen {
 		return
 	}

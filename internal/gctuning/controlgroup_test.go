@@ -12,11 +12,11 @@ func TestTheCollectorKeepsWithinTheControlGroupUnlessTheUserHasChosen(t *testing
 	before := debug.SetMemoryLimit(-1)
 	defer debug.SetMemoryLimit(before)
 	t.Setenv("GOMEMLIMIT", "off")
-	if keepWithin(memlimit.Limit(10 << 30)); debug.SetMemoryLimit(-1) != before {
+	if setMemoryLimit(memlimit.Limit(10 << 30)); debug.SetMemoryLimit(-1) != before {
 		t.Error("the user's limit was replaced")
 	}
 	_ = os.Unsetenv("GOMEMLIMIT")
-	if keepWithin(memlimit.Limit(10 << 30)); debug.SetMemoryLimit(-1) != 9<<30 {
+	if setMemoryLimit(memlimit.Limit(10 << 30)); debug.SetMemoryLimit(-1) != 9<<30 {
 		t.Errorf("the limit is %d", debug.SetMemoryLimit(-1))
 	}
 }

@@ -29,7 +29,7 @@ type limiter struct {
 // Limit adapts the collector after each collection to the bytes in use, until stop is called. If GOGC is set, it does
 // not: the user has chosen. It also tells the collector the limit of the process's control group.
 func Limit() (stop func()) {
-	keepWithin(memlimit.FromCgroup)
+	setMemoryLimit(memlimit.FromCgroup)
 	return limit(muchData)
 }
 

@@ -48,7 +48,7 @@ func PeerAddress(id raft.ID) string { return Host(id) + ":7300" }
 // test if the race detector is on, which sometimes crashes there.
 func VirtualTime(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
-	if racing {
+	if raceDetector {
 		t.Skip("the race detector and virtual time don't go together: go.dev/issue/78156")
 	}
 	synctest.Test(t, test)

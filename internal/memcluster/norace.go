@@ -2,4 +2,4 @@
 
 package memcluster
 
-const racing = false
+const raceDetector = false

@@ -2,4 +2,4 @@
 
 package memcluster
 
-const racing = true
+const raceDetector = true

@@ -21,12 +21,12 @@ type Verdict struct {
 	Incomplete string
 }
 
-// Follow holds the journals of a cluster to the specification, as far as they are complete from the
+// CheckJournals holds the journals of a cluster to the specification, as far as they are complete from the
 // cluster's founding on. Each server's files must be listed in the order they were written.
 //
 // Journals have no payloads, so an entry's value is its term. Nor do they show when a message left:
 // it is taken to leave as soon as the write that the core named for it is durable.
-func Follow(files []string) (Verdict, error) {
+func CheckJournals(files []string) (Verdict, error) {
 	servers, err := byServer(files)
 	if err != nil {
 		return Verdict{}, err
@@ -36,12 +36,12 @@ func Follow(files []string) (Verdict, error) {
 	for n, id := range slices.Sorted(maps.Keys(servers)) {
 		streams = append(streams, stepsOf(servers[id], &failed[n]))
 	}
-	verdict := follow(streams)
+	verdict := checkSteps(streams)
 	return verdict, errors.Join(failed...)
 }
 
-// follow explains the steps of each server.
-func follow(streams []iter.Seq[*step]) Verdict {
+// checkSteps explains the steps of each server.
+func checkSteps(streams []iter.Seq[*step]) Verdict {
 	f := &journalChecker{sent: map[messageKey]raft.Index{}}
 	f.NumberOf = f.numberOf
 	f.Fail = func(format string, arguments ...any) {
@@ -55,7 +55,7 @@ func follow(streams []iter.Seq[*step]) Verdict {
 		r.head, _ = next()
 		recordings = append(recordings, r)
 	}
-	f.found(recordings)
+	f.bootstrap(recordings)
 	// Any order will do in which a message is sent before it arrives: the specification forgets none.
 	for before := uint64(1); f.Explained != before; {
 		before = f.Explained
@@ -128,8 +128,8 @@ func (f *journalChecker) numberOf(m raft.Member) spec.Server {
 	return spec.Server(slices.Index(f.members, m) + 1)
 }
 
-// found takes the founding configuration from a server that starts with nothing else.
-func (f *journalChecker) found(recordings []*recording) {
+// bootstrap takes the founding configuration from a server that starts with nothing else.
+func (f *journalChecker) bootstrap(recordings []*recording) {
 	for _, r := range recordings {
 		if r.head != nil && r.head.started != nil && r.head.started.Last() == 0 && f.founding.Voters == 0 {
 			c, _ := r.head.started.Configuration()

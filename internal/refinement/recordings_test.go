@@ -24,7 +24,7 @@ func journals(t *testing.T) []string {
 }
 
 func TestWithoutAServersJournalTheVerdictIsIncomplete(t *testing.T) {
-	v, err := refinement.Follow(journals(t)[1:])
+	v, err := refinement.CheckJournals(journals(t)[1:])
 	if err != nil || v.Refused != "" || !strings.Contains(v.Incomplete, "no recording of server 1 shows") {
 		t.Errorf("%+v, %v", v, err)
 	}
@@ -34,7 +34,7 @@ func TestWithoutAServersJournalTheVerdictIsIncomplete(t *testing.T) {
 func TestARecordedFaultIsRefused(t *testing.T) {
 	files := journals(t)
 	for early, want := range map[raft.MessageKind]string{raft.VoteReply: "GrantVote", raft.AppendReply: "not durable"} {
-		v := refinement.FollowSpoiled(files, func(out *raft.Effects) {
+		v := refinement.CheckJournalsSpoiled(files, func(out *raft.Effects) {
 			for n := range out.Messages[:out.Count] {
 				if m := &out.Messages[n]; m.Kind == early {
 					m.After = 0
@@ -49,7 +49,7 @@ func TestARecordedFaultIsRefused(t *testing.T) {
 
 func TestAStartBehindWhatWasDurableIsRefused(t *testing.T) {
 	files := journals(t)
-	v, err := refinement.Follow(append(files, files[2]))
+	v, err := refinement.CheckJournals(append(files, files[2]))
 	if err != nil || !strings.Contains(v.Refused, "server 3 starts in term 0") {
 		t.Errorf("%+v, %v", v, err)
 	}

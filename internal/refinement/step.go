@@ -33,8 +33,8 @@ type stepMapping struct {
 	from    spec.Server   // who sent it
 }
 
-// took fails unless an action was enabled, and notes what it has changed.
-func (x *stepMapping) took(refusal *spec.Refusal) {
+// requireAction fails unless an action was enabled, and notes what it has changed.
+func (x *stepMapping) requireAction(refusal *spec.Refusal) {
 	x.Require(x.s, refusal)
 	x.view = x.State.View(x.i)
 }
@@ -49,10 +49,10 @@ func (x *stepMapping) is(kind raft.MessageKind) bool {
 func (x *stepMapping) explainTerm() {
 	term := spec.Term(x.n.Term())
 	if m := x.message; m != nil && carriesTerm(m) && spec.Term(m.Term) > x.view.Term && spec.Term(m.Term) <= term {
-		x.took(x.State.UpdateTerm(x.i, x.from, spec.Term(m.Term)))
+		x.requireAction(x.State.UpdateTerm(x.i, x.from, spec.Term(m.Term)))
 	}
 	if term > x.view.Term {
-		x.took(x.State.Timeout(x.i))
+		x.requireAction(x.State.Timeout(x.i))
 	}
 }
 
@@ -74,14 +74,14 @@ func (x *stepMapping) explainVotesAndAcks() {
 	view := x.view
 	switch m := x.message; {
 	case x.is(raft.Vote) && x.number(x.n.Vote()) != view.Vote:
-		x.took(x.State.HandleRequestVote(x.i, x.from))
+		x.requireAction(x.State.HandleRequestVote(x.i, x.from))
 	case x.is(raft.VoteReply) && !m.Reject && view.Role == spec.Candidate:
-		x.took(x.State.HandleGrantedVote(x.i, x.from))
+		x.requireAction(x.State.HandleGrantedVote(x.i, x.from))
 	case m != nil && m.Term == x.n.Term() && Acknowledges(m) && view.Role == spec.Leader:
 		x.Require(x.s, x.State.HandleAcknowledgement(x.i, x.from, spec.Index(m.Index)))
 	}
 	if commit := spec.Index(x.n.Commit()); view.Role == spec.Leader && commit > view.Commit {
-		x.took(x.State.AdvanceCommitIndex(x.i, commit))
+		x.requireAction(x.State.AdvanceCommitIndex(x.i, commit))
 	}
 }
 
@@ -90,9 +90,9 @@ func (x *stepMapping) explainRole() {
 	switch role := roleOf(x.n.Role()); {
 	case role == x.view.Role:
 	case role == spec.Leader:
-		x.took(x.State.BecomeLeader(x.i))
+		x.requireAction(x.State.BecomeLeader(x.i))
 	case role == spec.Follower:
-		x.took(x.State.StepDown(x.i))
+		x.requireAction(x.State.StepDown(x.i))
 	}
 }
 
@@ -104,17 +104,17 @@ func (x *stepMapping) explainReplication(in *raft.Input, out *raft.Effects) {
 		return
 	case x.is(raft.Append):
 		if upTo, taken := x.acceptedUpTo(m, out); taken {
-			x.took(x.State.HandleAppendEntries(x.i, x.from, appendOf(m), spec.Index(upTo)))
+			x.requireAction(x.State.HandleAppendEntries(x.i, x.from, appendOf(m), spec.Index(upTo)))
 		}
 	case x.is(raft.Heartbeat):
-		x.took(x.State.HandleHeartbeat(x.i, x.from, spec.Term(m.Term), spec.Index(m.Commit)))
+		x.requireAction(x.State.HandleHeartbeat(x.i, x.from, spec.Term(m.Term), spec.Index(m.Commit)))
 	case x.is(raft.SnapshotChunk) && spec.Index(m.Index) <= commit:
-		x.took(x.State.InstallSnapshot(x.i, spec.Index(m.Index), false))
+		x.requireAction(x.State.InstallSnapshot(x.i, spec.Index(m.Index), false))
 	case in.Kind == raft.SnapshotChecked && (out.SaveSnapshot == raft.WriteInstall || commit > x.view.Commit):
-		x.took(x.State.InstallSnapshot(x.i, spec.Index(in.Snapshot.Index), out.SaveSnapshot == raft.WriteInstall))
+		x.requireAction(x.State.InstallSnapshot(x.i, spec.Index(in.Snapshot.Index), out.SaveSnapshot == raft.WriteInstall))
 	}
 	if commit > x.view.Commit {
-		x.took(x.State.InferCommit(x.i, commit))
+		x.requireAction(x.State.InferCommit(x.i, commit))
 	}
 }
 

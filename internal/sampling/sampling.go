@@ -28,9 +28,9 @@ func New(second float64) *Sampler {
 
 func (s *Sampler) pause() { time.AfterFunc(s.every, func() { s.due.Store(true) }) }
 
-// Follows reports whether to trace a request. Pass the zero SpanContext if the
+// ShouldTrace reports whether to trace a request. Pass the zero SpanContext if the
 // caller has no span.
-func (s *Sampler) Follows(caller trace.SpanContext) bool {
+func (s *Sampler) ShouldTrace(caller trace.SpanContext) bool {
 	if caller.IsValid() {
 		return caller.IsSampled()
 	}

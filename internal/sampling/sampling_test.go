@@ -23,7 +23,7 @@ func TestSoManyRequestsASecondAreFollowedHoweverManyThereAre(t *testing.T) {
 				var callers sync.WaitGroup
 				for range 10 {
 					callers.Go(func() {
-						if sampler.Follows(trace.SpanContext{}) {
+						if sampler.ShouldTrace(trace.SpanContext{}) {
 							followed.Add(1)
 						}
 					})
@@ -44,7 +44,7 @@ func TestTheCallersDecisionIsFollowed(t *testing.T) {
 	sampled := trace.NewSpanContext(caller)
 	none, all := sampling.New(0), sampling.New(1e9)
 	for range 100 {
-		if !none.Follows(sampled) || all.Follows(unsampled) {
+		if !none.ShouldTrace(sampled) || all.ShouldTrace(unsampled) {
 			t.Fatal("a caller's decision was not kept to")
 		}
 	}

@@ -208,8 +208,8 @@ func (mc *manualCluster) find(id raft.ID) *server {
 	return nil
 }
 
-// pass lets time pass without delivering messages.
-func (mc *manualCluster) pass(d raft.Duration) {
+// passTime lets time pass without delivering messages.
+func (mc *manualCluster) passTime(d raft.Duration) {
 	until := mc.now + raft.Instant(d)
 	for {
 		next := until
@@ -236,7 +236,7 @@ func (mc *manualCluster) run(d raft.Duration, open filter) {
 	until := mc.now + raft.Instant(d)
 	mc.deliver(open)
 	for mc.now < until && mc.problem == "" {
-		mc.pass(min(millisecond, raft.Duration(until-mc.now)))
+		mc.passTime(min(millisecond, raft.Duration(until-mc.now)))
 		mc.deliver(open)
 	}
 }

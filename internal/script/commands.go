@@ -17,9 +17,9 @@ func (p *Player) do(words []string) {
 	case "keep":
 		p.networkCommand(command, word(words, 0), words[min(1, len(words)):])
 	case "give":
-		p.give(word(words, 0))
+		p.deliverKept(word(words, 0))
 	case "pass":
-		p.pass(p.duration(word(words, 0)))
+		p.passTime(p.duration(word(words, 0)))
 	case "run", "mute":
 		lost := p.ids(words[min(1, len(words)):])
 		open := filter{^lost, ^lost, anyKind}
@@ -249,7 +249,7 @@ func (p *Player) elect(words []string) {
 	request, reply := filter{only(id), all, requests}, filter{all, only(id), replies}
 	node := candidate.driver.Node()
 	for range 1000 {
-		p.pass(millisecond)
+		p.passTime(millisecond)
 		for p.flight.count > 0 && node.Role() != raft.Leader {
 			slot := p.takeOldest()
 			if m := &p.packets[slot]; request.matches(&m.Message) || reply.matches(&m.Message) {
@@ -357,8 +357,8 @@ func (p *Player) keep(name string, m *packet) {
 	p.keptCount = max(p.keptCount, at+1)
 }
 
-// give delivers a message that is kept.
-func (p *Player) give(name string) {
+// deliverKept delivers a message that is kept.
+func (p *Player) deliverKept(name string) {
 	for i := range p.kept[:p.keptCount] {
 		if p.kept[i].name == name {
 			p.deliverAndPrint(&p.kept[i].packet)

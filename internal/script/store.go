@@ -183,7 +183,7 @@ func (s *server) applyWrite(m *diskState, w *raft.Write) {
 			s.append(m, &w.Entries[i])
 		}
 	case raft.WriteSnapshot:
-		s.adopt(m, &s.taken, w.Snapshot)
+		s.installSnapshot(m, &s.taken, w.Snapshot)
 	case raft.WriteCompact:
 		m.base, m.baseTerm = w.Index, w.Term
 	case raft.WriteChunk:
@@ -193,10 +193,10 @@ func (s *server) applyWrite(m *diskState, w *raft.Write) {
 		}
 		s.received.put(w.Offset, w.Chunk)
 	case raft.WriteInstall:
-		s.adopt(m, &s.received, w.Snapshot)
+		s.installSnapshot(m, &s.received, w.Snapshot)
 		m.base, m.baseTerm, m.last = w.Snapshot.Index, w.Snapshot.Term, w.Snapshot.Index
 	case raft.WriteInstallKeepLog:
-		s.adopt(m, &s.received, w.Snapshot)
+		s.installSnapshot(m, &s.received, w.Snapshot)
 	case raft.WriteRepair:
 		if e := &w.Entries[0]; e.Index == m.damaged && e.Term == m.at(e.Index).term && len(e.Data) <= commandBytesMax {
 			m.damaged = 0
@@ -243,25 +243,25 @@ func (s *server) damage(index raft.Index) bool {
 	if !m.holds(index) || m.at(index).kind != raft.Command || m.damaged != 0 {
 		return false
 	}
-	s.durable.lose(index)
+	s.durable.loseBody(index)
 	for i := range s.cluster.pending[:s.cluster.pendingCount] {
 		if w := &s.cluster.pending[i]; w.owner == s {
-			w.after.lose(index)
+			w.after.loseBody(index)
 		}
 	}
 	return true
 }
 
-// lose forgets the body of the entry at an index, if there is one.
-func (m *diskState) lose(index raft.Index) {
+// loseBody forgets the body of the entry at an index, if there is one.
+func (m *diskState) loseBody(index raft.Index) {
 	if m.holds(index) {
 		m.damaged = index
 		clear(m.at(index).data[:])
 	}
 }
 
-// adopt makes a staged snapshot the current one.
-func (s *server) adopt(m *diskState, a *stagedSnapshot, snapshot *raft.Snapshot) {
+// installSnapshot makes a staged snapshot the current one.
+func (s *server) installSnapshot(m *diskState, a *stagedSnapshot, snapshot *raft.Snapshot) {
 	if !a.is(snapshot) {
 		s.cluster.fail("the driver wants another snapshot than the staged one", "")
 		return

@@ -14,8 +14,8 @@ import (
 // Timeout bounds every wait, allowing for a busy machine.
 const Timeout = time.Minute
 
-// Pause waits, unless the context ends.
-func Pause(ctx context.Context, length time.Duration) error {
+// Sleep waits, unless the context ends.
+func Sleep(ctx context.Context, length time.Duration) error {
 	select {
 	case <-time.After(length):
 		return nil
@@ -30,7 +30,7 @@ func Until(ctx context.Context, finding string, holds func(ctx context.Context) 
 	ctx, cancel := context.WithTimeoutCause(ctx, Timeout, verdict.FindingError(finding))
 	defer cancel()
 	for !holds(ctx) {
-		if err := Pause(ctx, 5*time.Millisecond); err != nil {
+		if err := Sleep(ctx, 5*time.Millisecond); err != nil {
 			return err
 		}
 	}

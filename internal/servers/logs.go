@@ -91,7 +91,7 @@ func (l *Logs) Last(server, after int) string {
 	return strings.Join(last[max(0, len(last)-most):], "; ")
 }
 
-// Says matches a message of one server.
-func Says(server int, message string) func(*Line) bool {
+// HasMessage matches a message of one server.
+func HasMessage(server int, message string) func(*Line) bool {
 	return func(l *Line) bool { return l.Server == server && l.Message == message }
 }

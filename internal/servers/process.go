@@ -52,8 +52,8 @@ func (p *Process) Launch(command *exec.Cmd) (err error) {
 	return nil
 }
 
-// Gone is closed when the process has ended, and nil if it was killed or never started.
-func (p *Process) Gone() <-chan struct{} { return p.gone }
+// Exited is closed when the process has ended, and nil if it was killed or never started.
+func (p *Process) Exited() <-chan struct{} { return p.gone }
 
 // ID returns the process ID.
 func (p *Process) ID() int { return p.command.Process.Pid }

@@ -15,7 +15,7 @@ import (
 
 // backUp takes a backup, and checks that it has all that was acknowledged before.
 func (r *run) backUp(ctx context.Context) (file string, err error) {
-	file, floor := r.path("backup"), r.clients.floor()
+	file, floor := r.path("backup"), r.clients.oldestAllowed()
 	if err := os.RemoveAll(file); err != nil {
 		return "", err
 	}
@@ -67,14 +67,14 @@ func (r *run) checkBackups(ctx context.Context, _ *node) error {
 	if err := r.retry(ctx, func() error { return r.clients.checkScheduled(&r.backedUp, r.path("backups")) }); err != nil {
 		return err
 	}
-	r.backedUp = r.clients.floor()
+	r.backedUp = r.clients.oldestAllowed()
 	_, err := r.backUp(ctx)
 	return err
 }
 
 // restore holds the writers, since their writes after the backup would be lost by design. Readers and watchers continue.
 func (r *run) restore(ctx context.Context, _ *node) error {
-	return r.clients.whileHeld(ctx, func() error {
+	return r.clients.withWritersPaused(ctx, func() error {
 		file, err := r.backUp(ctx)
 		for _, n := range r.nodes {
 			if err == nil {

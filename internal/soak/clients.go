@@ -51,7 +51,7 @@ type clients struct {
 func (c *clients) start(ctx context.Context, rate int, fail func(error)) {
 	repeat := func(pause time.Duration, do func() error) {
 		c.tasks.Go(func() {
-			for servers.Pause(ctx, pause/2+rand.N(pause)) == nil {
+			for servers.Sleep(ctx, pause/2+rand.N(pause)) == nil {
 				if err := do(); err != nil {
 					fail(err)
 				}
@@ -68,8 +68,8 @@ func (c *clients) start(ctx context.Context, rate int, fail func(error)) {
 	}
 }
 
-// persist repeats a request until it succeeds or the context ends, and counts its errors.
-func (c *clients) persist(ctx context.Context, request func(context.Context) error) error {
+// retry repeats a request until it succeeds or the context ends, and counts its errors.
+func (c *clients) retry(ctx context.Context, request func(context.Context) error) error {
 	for {
 		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
 		err := request(attempt)
@@ -77,7 +77,7 @@ func (c *clients) persist(ctx context.Context, request func(context.Context) err
 			return nil
 		}
 		c.countError(ctx, "", err)
-		if err := servers.Pause(ctx, retryPause); err != nil {
+		if err := servers.Sleep(ctx, retryPause); err != nil {
 			return err
 		}
 	}
@@ -89,7 +89,7 @@ func (c *clients) write(ctx context.Context, writer int) error {
 	began := time.Now()
 	for c.writing.Add(1); c.held.Load(); c.writing.Add(1) {
 		c.writing.Add(-1)
-		if err := servers.Pause(ctx, retryPause); err != nil {
+		if err := servers.Sleep(ctx, retryPause); err != nil {
 			return err
 		}
 	}
@@ -97,8 +97,8 @@ func (c *clients) write(ctx context.Context, writer int) error {
 	key := writer + writers*rand.IntN(keys/writers)
 	version, swapped, unsure := c.written[key]+1, false, false
 	item := client.Item{Key: keyName(key), Value: valueOf(key, version)}
-	c.try(key, version)
-	err := c.persist(ctx, func(ctx context.Context) (err error) {
+	c.markSent(key, version)
+	err := c.retry(ctx, func(ctx context.Context) (err error) {
 		swapped, item.Revision, err = c.store().CompareAndSwap(ctx, item.Key, c.revisions[key], item.Value)
 		refusal, refused := errors.AsType[*client.Error](err)
 		unsure = unsure || err != nil && (!refused || refusal.Unknown)
@@ -124,7 +124,7 @@ func (c *clients) write(ctx context.Context, writer int) error {
 func (c *clients) explainMismatch(ctx context.Context, key int, unsure bool) (uint64, error) {
 	var item client.Item
 	var found bool
-	err := c.persist(ctx, func(ctx context.Context) (err error) {
+	err := c.retry(ctx, func(ctx context.Context) (err error) {
 		item, found, err = c.store().Get(ctx, keyName(key), client.Linearizable)
 		return err
 	})
@@ -143,9 +143,9 @@ func (c *clients) explainMismatch(ctx context.Context, key int, unsure bool) (ui
 func (c *clients) read(ctx context.Context, reader int) error {
 	began, freshness := time.Now(), []client.Freshness{client.Linearizable, client.Lease}[reader%2]
 	var wrong error
-	err := c.persist(ctx, func(ctx context.Context) error {
+	err := c.retry(ctx, func(ctx context.Context) error {
 		key := int(c.latest.Load())
-		floor := c.floor()[key]
+		floor := c.oldestAllowed()[key]
 		item, found, err := c.store().Get(ctx, keyName(key), freshness)
 		if err == nil {
 			wrong = c.checkRead(key, floor, item, found)
@@ -160,8 +160,8 @@ func (c *clients) read(ctx context.Context, reader int) error {
 
 // readAll reads and checks all keys, and returns their versions and revisions.
 func (c *clients) readAll(ctx context.Context) (page client.Page, found, revisions versions, err error) {
-	floor := c.floor()
-	err = c.persist(ctx, func(ctx context.Context) (err error) {
+	floor := c.oldestAllowed()
+	err = c.retry(ctx, func(ctx context.Context) (err error) {
 		page, err = c.store().Range(ctx, client.Range{})
 		return err
 	})
@@ -194,8 +194,8 @@ func (c *clients) awaitProgress(ctx context.Context) error {
 	return c.awaitWatchers(ctx)
 }
 
-// whileHeld calls a function while no write is in flight. Writers then continue with the revisions that the keys have by then.
-func (c *clients) whileHeld(ctx context.Context, do func() error) error {
+// withWritersPaused calls a function while no write is in flight. Writers then continue with the revisions that the keys have by then.
+func (c *clients) withWritersPaused(ctx context.Context, do func() error) error {
 	c.held.Store(true)
 	err := servers.Until(ctx, "silent: a write has not succeeded for a minute", func(context.Context) bool { return c.writing.Load() == 0 })
 	if err == nil {
@@ -212,9 +212,9 @@ func (c *clients) whileHeld(ctx context.Context, do func() error) error {
 func (c *clients) answered(caller int, began time.Time) {
 	c.answers[caller].Add(1)
 	if waited := time.Since(began).Milliseconds(); caller < writers {
-		c.notice(ClientImpact{Writes: 1, LongestWriteMs: waited})
+		c.addImpact(ClientImpact{Writes: 1, LongestWriteMs: waited})
 	} else {
-		c.notice(ClientImpact{Reads: 1, LongestReadMs: waited})
+		c.addImpact(ClientImpact{Reads: 1, LongestReadMs: waited})
 	}
 }
 
@@ -225,9 +225,9 @@ func (c *clients) countError(ctx context.Context, prefix string, err error) {
 	}
 }
 
-func (c *clients) count(reason string) { c.notice(ClientImpact{Errors: map[string]int{reason: 1}}) }
+func (c *clients) count(reason string) { c.addImpact(ClientImpact{Errors: map[string]int{reason: 1}}) }
 
-func (c *clients) notice(more ClientImpact) {
+func (c *clients) addImpact(more ClientImpact) {
 	c.noticedMutex.Lock()
 	defer c.noticedMutex.Unlock()
 	c.impact.add(more)

@@ -88,7 +88,7 @@ func (r *run) fillAll(ctx context.Context, _ *node) error {
 			if time.Now().After(late) {
 				return finding("silent: all disks are full, and no write is refused with LOG_FULL")
 			}
-			if err := servers.Pause(ctx, retryPause/10); err != nil {
+			if err := servers.Sleep(ctx, retryPause/10); err != nil {
 				return err
 			}
 		}

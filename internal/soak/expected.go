@@ -37,15 +37,15 @@ func finding(format string, arguments ...any) error {
 	return verdict.FindingError(fmt.Sprintf(format, arguments...))
 }
 
-// floor returns the oldest versions that a read may return if it begins now.
-func (l *expectedValues) floor() versions {
+// oldestAllowed returns the oldest versions that a read may return if it begins now.
+func (l *expectedValues) oldestAllowed() versions {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	return l.known
 }
 
-// try notes that a version is about to be sent.
-func (l *expectedValues) try(key int, version uint64) {
+// markSent notes that a version is about to be sent.
+func (l *expectedValues) markSent(key int, version uint64) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.tried[key] = version

@@ -16,9 +16,9 @@ const isolatedVariable = "DRIFTLESS_SOAK_ISOLATED"
 
 var pauseSignal, resumeSignal os.Signal = syscall.SIGSTOP, syscall.SIGCONT
 
-// Isolate restarts this program in a mount namespace of its own, so that its small disks vanish with it, however it ends.
+// EnterMountNamespace restarts this program in a mount namespace of its own, so that its small disks vanish with it, however it ends.
 // It returns nil in the restarted program, and otherwise why there can be no such namespace.
-func Isolate(program string) error {
+func EnterMountNamespace(program string) error {
 	if os.Getenv(isolatedVariable) != "" {
 		return nil
 	}

@@ -12,8 +12,8 @@ var errNotLinux = errors.New("it needs Linux")
 
 var pauseSignal, resumeSignal os.Signal // nil: servers are not paused
 
-// Isolate returns why this program can have no mount namespace.
-func Isolate(string) error { return errNotLinux }
+// EnterMountNamespace returns why this program can have no mount namespace.
+func EnterMountNamespace(string) error { return errNotLinux }
 
 func mountDisk(string) error   { return errNotLinux }
 func unmountDisk(string) error { return errNotLinux }

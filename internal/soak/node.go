@@ -123,7 +123,7 @@ func (n *node) stop(ctx context.Context) error {
 		return context.Cause(ctx)
 	case <-time.After(servers.Timeout):
 		return finding("silent: server %d has not ended %v after SIGTERM", n.Number, servers.Timeout)
-	case <-n.Gone():
+	case <-n.Exited():
 	}
 	if code := n.ExitCode(); code != 0 {
 		return finding("crashed: server %d has ended with exit code %d after SIGTERM", n.Number, code)
@@ -137,7 +137,7 @@ func (n *node) kill() error { return errors.Join(n.checkRunning(), n.Kill()) }
 // checkRunning returns a finding if a server has ended by itself.
 func (n *node) checkRunning() error {
 	select {
-	case <-n.Gone():
+	case <-n.Exited():
 		return finding("crashed: server %d has ended with exit code %d", n.Number, n.ExitCode())
 	default:
 		return nil

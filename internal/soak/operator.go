@@ -53,7 +53,7 @@ func (r *run) retry(ctx context.Context, attempt func() error) error {
 		if attempts >= 3 && time.Now().After(late) {
 			return finding("stuck: %v", err)
 		}
-		if err := servers.Pause(ctx, commandPause); err != nil {
+		if err := servers.Sleep(ctx, commandPause); err != nil {
 			return err
 		}
 	}

@@ -35,7 +35,7 @@ type Options struct {
 	Seed        uint64
 	Only        []string  // names of steps; empty: all
 	Keep        bool      // keep the evidence of a run that passes
-	NoDisks     error     // the result of [Isolate]
+	NoDisks     error     // the result of [EnterMountNamespace]
 	Calendar    io.Writer // receives a line after each step
 }
 
@@ -79,7 +79,7 @@ func Run(ctx context.Context, o *Options) *Report {
 	if errors.Is(err, errDone) || errors.Is(err, context.Cause(ctx)) {
 		err = nil
 	}
-	r.conclude(cmp.Or(err, r.judgeGrowth()), ctx.Err() != nil)
+	r.setVerdict(cmp.Or(err, r.judgeGrowth()), ctx.Err() != nil)
 	if err := r.cleanUp(); err != nil && r.report.Finding == "" {
 		r.report.Verdict, r.report.Finding = Broken, err.Error()
 	}
@@ -164,7 +164,7 @@ func (r *run) possibleSteps() []step {
 
 // perform does a step after a pause, checks the cluster, and writes a line of the calendar.
 func (r *run) perform(ctx context.Context, s *step, pause time.Duration) error {
-	if err := servers.Pause(ctx, pause); err != nil {
+	if err := servers.Sleep(ctx, pause); err != nil {
 		return err
 	}
 	entry := Entry{Second: int(time.Since(r.began).Seconds()), Step: s.name}
@@ -199,8 +199,8 @@ func (r *run) check(ctx context.Context) error {
 	return r.measure(ctx)
 }
 
-// conclude sets the verdict.
-func (r *run) conclude(err error, interrupted bool) {
+// setVerdict sets the verdict.
+func (r *run) setVerdict(err error, interrupted bool) {
 	report := &r.report
 	report.add(r.clients.takeImpact())
 	report.Seconds = int(time.Since(r.began).Seconds())

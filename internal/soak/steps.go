@@ -38,7 +38,7 @@ var steps = []step{
 	{"replace", "destroyed SERVER with its data, replaced it", false, (*run).replace},
 	{"kill", "killed SERVER, started it again", false, (*run).killAndStart},
 	{"pause", "paused SERVER by SIGSTOP", false, (*run).pause},
-	{"clocks", "restarted SERVER with its monotonic and boot clocks stepped", false, (*run).stepClocks},
+	{"clocks", "restarted SERVER with its monotonic and boot clocks stepped", false, (*run).shiftClocks},
 	{"disk_full", "filled the disk of SERVER, freed it", false, (*run).fillOne},
 	{"all_disks_full", "filled all disks until writes were refused, freed them", false, (*run).fillAll},
 }
@@ -143,8 +143,8 @@ func (r *run) replace(ctx context.Context, n *node) error {
 	return r.cluster(ctx, "replace", n.member())
 }
 
-// stepClocks moves a server's clocks forward or back by up to a year. A time namespace's offsets are fixed while it is in use.
-func (r *run) stepClocks(ctx context.Context, n *node) error {
+// shiftClocks moves a server's clocks forward or back by up to a year. A time namespace's offsets are fixed while it is in use.
+func (r *run) shiftClocks(ctx context.Context, n *node) error {
 	return r.restart(ctx, n, func() { n.ahead = time.Duration(1+r.random.IntN(365*24)) * time.Hour })
 }
 
@@ -158,7 +158,7 @@ func (r *run) pause(ctx context.Context, n *node) error {
 		return err
 	}
 	key := int(r.clients.latest.Load())
-	floor := r.clients.floor()[key]
+	floor := r.clients.oldestAllowed()[key]
 	var resuming sync.WaitGroup
 	defer resuming.Wait()
 	resuming.Go(func() {

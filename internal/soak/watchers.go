@@ -27,7 +27,7 @@ func (c *clients) watch(ctx context.Context, watcher int) error {
 			return finding("skipped: a watch went from revision %d to %d without an error", revision, event.Revision)
 		}
 		revision++
-		c.notice(ClientImpact{Events: 1})
+		c.addImpact(ClientImpact{Events: 1})
 		if err := c.checkEvent(watcher, &event); err != nil {
 			return err
 		}
@@ -49,8 +49,8 @@ func (c *clients) checkEvent(watcher int, event *client.Event) error {
 
 // awaitWatchers waits until each watcher has seen all that is acknowledged by now.
 func (c *clients) awaitWatchers(ctx context.Context) error {
-	floor, began := c.floor(), time.Now()
-	defer func() { c.notice(ClientImpact{LongestWatchMs: time.Since(began).Milliseconds()}) }()
+	floor, began := c.oldestAllowed(), time.Now()
+	defer func() { c.addImpact(ClientImpact{LongestWatchMs: time.Since(began).Milliseconds()}) }()
 	return servers.Until(ctx, "silent: a watcher has not seen an acknowledged write for a minute", func(context.Context) bool {
 		for i := range watchers * keys {
 			if c.copies[i/keys][i%keys].Load() < floor[i%keys] {

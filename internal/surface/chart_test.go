@@ -133,5 +133,5 @@ func TestTheChartKeepsItsPromises(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.Keep(t, "chart", *update)
+	p.CheckPromises(t, "chart", *update)
 }

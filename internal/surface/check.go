@@ -18,15 +18,15 @@ type release struct {
 	list Promises
 }
 
-// Keep fails a test if p breaks a promise or has an unlisted entry. list is a
+// CheckPromises fails a test if p breaks a promise or has an unlisted entry. list is a
 // file name without its extension. With update, new entries are written to
 // next.
-func (p Promises) Keep(t testing.TB, list string, update bool) {
+func (p Promises) CheckPromises(t testing.TB, list string, update bool) {
 	t.Helper()
 	if len(p) == 0 {
 		t.Fatalf("nothing was found for %s.txt", list)
 	}
-	folder := home(t)
+	folder := packageDirectory(t)
 	released := releases(t, folder, list)
 	path := filepath.Join(folder, "next", list+".txt")
 	next := read(t, path)
@@ -41,8 +41,8 @@ func (p Promises) Keep(t testing.TB, list string, update bool) {
 	}
 }
 
-// home returns this package's folder, from any package's test.
-func home(t testing.TB) string {
+// packageDirectory returns this package's folder, from any package's test.
+func packageDirectory(t testing.TB) string {
 	t.Helper()
 	at, err := os.Getwd()
 	for err == nil {
@@ -117,7 +117,7 @@ func (p Promises) additions(released []release, next Promises) Promises {
 	for name, now := range p {
 		first, meaning := since(released, name)
 		byHand, said := next[name]
-		if first == "" || now != meaning && (keeps(meaning, now) || said && byHand == now) {
+		if first == "" || now != meaning && (isCompatible(meaning, now) || said && byHand == now) {
 			added[name] = now
 		}
 	}
@@ -144,7 +144,7 @@ func (p Promises) violations(released []release, next Promises) []string {
 			complain(line(name, meaning), "is promised since release %s, and is gone: programs that use it break. "+
 				"Bring it back, if need be as a second name for what replaced it", first)
 		case there && (isListed && now == listed || !isListed && first != "" && now == meaning):
-		case first != "" && !keeps(meaning, now):
+		case first != "" && !isCompatible(meaning, now):
 			complain(line(name, meaning), "is promised since release %s, and is now %s: programs that use it break. "+
 				"Bring it back, and give what is new a name of its own. If no program can notice, see package surface", first, now)
 		case isListed:
@@ -163,7 +163,7 @@ func (p Promises) violations(released []release, next Promises) []string {
 func Released(t testing.TB, list string) Promises {
 	t.Helper()
 	all := Promises{}
-	for _, r := range releases(t, home(t), list) {
+	for _, r := range releases(t, packageDirectory(t), list) {
 		maps.Copy(all, r.list)
 	}
 	return all

@@ -33,7 +33,7 @@ func TestAProgramLivesWithWhatIsLooserAndNotWithWhatIsTighter(t *testing.T) {
 		{"a variable that can't be set any more", "var func(int) error", "func(int) error", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if keeps(c.released, c.now) != c.keeps {
+			if isCompatible(c.released, c.now) != c.keeps {
 				t.Errorf("from %q to %q: a program can live with it: %v", c.released, c.now, !c.keeps)
 			}
 		})

@@ -236,7 +236,7 @@ func TestGoKeepsItsPromises(t *testing.T) {
 		unstable := isUnstable(t, strings.TrimPrefix(one.Path(), modulePath))
 		for name, meaning := range described {
 			before, known := released[name]
-			if known && unstable && keeps(before, meaning) {
+			if known && unstable && isCompatible(before, meaning) {
 				meaning = before
 			}
 			if known || !unstable {
@@ -244,7 +244,7 @@ func TestGoKeepsItsPromises(t *testing.T) {
 			}
 		}
 	}
-	now.Keep(t, "go", *update)
+	now.CheckPromises(t, "go", *update)
 }
 
 // A contract's scenarios are chosen, and left out, by their names.
@@ -253,5 +253,5 @@ func TestScenariosKeepTheirPromises(t *testing.T) {
 	for _, scenario := range contract.Scenarios() {
 		p.Add(scenario.Name, "")
 	}
-	p.Keep(t, "scenarios", *update)
+	p.CheckPromises(t, "scenarios", *update)
 }

@@ -48,9 +48,9 @@ func parse(text string) Promises {
 	return p
 }
 
-// keeps reports whether a meaning is backward compatible with the released
+// isCompatible reports whether a meaning is backward compatible with the released
 // one.
-func keeps(released, now string) bool {
+func isCompatible(released, now string) bool {
 	was, is := strings.Split(released, "; "), strings.Split(now, "; ")
 	called := strings.HasPrefix(was[0], "func") && is[0] == "var "+was[0] // a variable can be called, too
 	if is[0] != was[0] && !called {

@@ -29,8 +29,8 @@ const (
 	gatewayTimeout = 8 * time.Second
 )
 
-// answers are the results of calls while a cluster was unavailable.
-type answers struct {
+// outageCalls are the results of calls while a cluster was unavailable.
+type outageCalls struct {
 	Count   int            `json:"count"`
 	Longest float64        `json:"longest_seconds"`
 	Reasons map[string]int `json:"reasons"` // OK: the call was answered
@@ -46,19 +46,19 @@ type call struct {
 
 var calls = []call{
 	{"a put over gRPC", true, callTimeout, func(ctx context.Context, e *experiment, p *process, key string) (string, error) {
-		return e.direct(p, func(to api.KeyValueClient) error {
+		return e.callDirectly(p, func(to api.KeyValueClient) error {
 			_, err := to.Put(ctx, &api.PutRequest{Key: key, Value: []byte("asked")})
 			return err
 		})
 	}},
 	{"a get over gRPC", false, callTimeout, func(ctx context.Context, e *experiment, p *process, key string) (string, error) {
-		return e.direct(p, func(to api.KeyValueClient) error {
+		return e.callDirectly(p, func(to api.KeyValueClient) error {
 			_, err := to.Get(ctx, &api.GetRequest{Key: key})
 			return err
 		})
 	}},
 	{"a stale get over gRPC", false, callTimeout, func(ctx context.Context, e *experiment, p *process, key string) (string, error) {
-		return e.direct(p, func(to api.KeyValueClient) error {
+		return e.callDirectly(p, func(to api.KeyValueClient) error {
 			_, err := to.Get(ctx, &api.GetRequest{Key: key, Freshness: api.Freshness_STALE})
 			return err
 		})
@@ -80,8 +80,8 @@ var calls = []call{
 	}},
 }
 
-// direct sends a request to one server, without retries.
-func (e *experiment) direct(p *process, do func(api.KeyValueClient) error) (reason string, err error) {
+// callDirectly sends a request to one server, without retries.
+func (e *experiment) callDirectly(p *process, do func(api.KeyValueClient) error) (reason string, err error) {
 	connection, err := e.At(p.ClientAddress)
 	if err != nil {
 		return "", err
@@ -113,9 +113,9 @@ func overHTTP(ctx context.Context, p *process, method, key string) (reason strin
 	return "", nil
 }
 
-// ask sends all kinds of calls to some servers at the same time. Each call must end in time, with an answer or a reason. It
+// callAll sends all kinds of calls to some servers at the same time. Each call must end in time, with an answer or a reason. It
 // returns how many were refused for the wanted reason.
-func (e *experiment) ask(ctx context.Context, wanted string, of ...*process) (refused int, err error) {
+func (e *experiment) callAll(ctx context.Context, wanted string, of ...*process) (refused int, err error) {
 	type outcome struct {
 		what, reason string
 		within, took time.Duration

@@ -43,7 +43,7 @@ func TestAServerSuspendedForLongerThanItsLeaseServesNoStaleRead(t *testing.T) {
 				}
 				answer <- nil
 			}()
-			t.must(servers.Pause(t.Context(), t.timeout/10))
+			t.must(servers.Sleep(t.Context(), t.timeout/10))
 			t.must(leader.Signal(syscall.SIGCONT))
 			t.must(<-answer)
 		}

@@ -55,7 +55,7 @@ func TestServersWithSwappedDirectoriesDoNoHarm(t *testing.T) {
 			t.must(other.start(t.Context()))
 		}
 		swap()
-		t.must(servers.Pause(t.Context(), 6*t.timeout))
+		t.must(servers.Sleep(t.Context(), 6*t.timeout))
 		swap()
 		t.awaitProgress("the directories were put back")
 		t.follows()

@@ -47,11 +47,11 @@ func (o *options) begin(ctx context.Context, r *report, c *cluster) (*experiment
 	c.others = append(c.others, second)
 	e.watchers = newWatchers(c.Client, second)
 	e.watchers.generations.add(firstCluster, 1)
-	return e, e.enter(1)
+	return e, e.startGeneration(1)
 }
 
-// enter starts callers on the next cluster. They use a client that knows the earlier clusters, and a new one.
-func (e *experiment) enter(number int) (err error) {
+// startGeneration starts callers on the next cluster. They use a client that knows the earlier clusters, and a new one.
+func (e *experiment) startGeneration(number int) (err error) {
 	if e.fresh, err = client.New(&client.Config{Servers: e.addresses()}); err != nil {
 		return err
 	}
@@ -77,11 +77,11 @@ func (e *experiment) awaitProgress(ctx context.Context, after string) error {
 	}); err != nil {
 		return err
 	}
-	return e.watchers.reach(ctx, e.generation.number, revision)
+	return e.watchers.awaitRevision(ctx, e.generation.number, revision)
 }
 
-// end stops clients and watchers.
-func (e *experiment) end() {
+// stopClients stops clients and watchers.
+func (e *experiment) stopClients() {
 	e.generation.group.End()
 	e.watchers.end()
 	e.report.Reread = e.watchers.rereads()
@@ -90,7 +90,7 @@ func (e *experiment) end() {
 // finish stops the clients, and checks their results and the final state of the servers.
 func (e *experiment) finish(ctx context.Context) error {
 	e.generation.group.End()
-	if err := e.judge(ctx, e.generation); err != nil {
+	if err := e.checkHistory(ctx, e.generation); err != nil {
 		return err
 	}
 	if _, _, err := e.leader(ctx); err != nil {
@@ -109,21 +109,21 @@ func (e *experiment) finish(ctx context.Context) error {
 			return verdict.FindingError(fmt.Sprintf("hidden: servers %d and %d have different keys at the end, and report no error", e.servers[0].Number, p.Number))
 		}
 	}
-	if err := e.watchers.reach(ctx, e.generation.number, revision); err != nil {
+	if err := e.watchers.awaitRevision(ctx, e.generation.number, revision); err != nil {
 		return err
 	}
-	return e.watchers.agree(first)
+	return e.watchers.compareWith(first)
 }
 
-// judge checks the results of the clients of one cluster, once they have stopped.
-func (e *experiment) judge(ctx context.Context, of *clusterGeneration) error {
+// checkHistory checks the results of the clients of one cluster, once they have stopped.
+func (e *experiment) checkHistory(ctx context.Context, of *clusterGeneration) error {
 	g := of.group
 	e.report.Operations += g.Progress()
 	e.report.Unknown += g.Unknown()
 	if hung := g.Hung(); hung > 0 {
 		return verdict.FindingError(fmt.Sprintf("silent: %d operations had no answer within %v", hung, servers.Timeout))
 	}
-	if err := g.JudgeBeside(ctx, of.began, of.unsure); err != nil {
+	if err := g.JudgeWithUnknown(ctx, of.began, of.unsure); err != nil {
 		return verdict.FindingError(fmt.Sprintf("%v (cluster %d)", err, of.number))
 	}
 	return nil

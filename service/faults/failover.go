@@ -50,7 +50,7 @@ func (c *cluster) killLeaders(ctx context.Context, times int, w *callers.Group, 
 		}
 		// A server that was just started denies its vote for an election timeout. And a leader should fail at any moment
 		// between two heartbeats.
-		if err := servers.Pause(ctx, c.timeout+time.Duration(random.Int64N(int64(c.timeout)))); err != nil {
+		if err := servers.Sleep(ctx, c.timeout+time.Duration(random.Int64N(int64(c.timeout)))); err != nil {
 			return nil, err
 		}
 		if s, err := servers.Status(ctx, c.Client, leader.ClientAddress); err != nil || s.GetRole() != raft.Leader.String() || s.GetTerm() != term {

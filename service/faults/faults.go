@@ -55,10 +55,10 @@ var faultTypes = []fault{
 			return err
 		})
 	}},
-	{"most_killed", killMost},
+	{"most_killed", killMajority},
 	{"dead_replaced", replaceDead},
 	{"dead_removed", removeDead},
-	{"living_removed", removeLiving},
+	{"living_removed", removeLive},
 	{"newcomer_lost", loseNewMember},
 	{"old_disk", restoreOldDisk(false, false)},
 	{"old_disk_others_behind", restoreOldDisk(false, true)},
@@ -70,8 +70,8 @@ var faultTypes = []fault{
 	{"spoiled_entry", corruptEntry(false)},
 	{"spoiled_entry_all_killed", corruptEntry(true)},
 	{oneFull, fillOne},
-	{mostFull, fillMore(false)},
-	{allFull, fillMore(true)},
+	{mostFull, fillUntilRefused(false)},
+	{allFull, fillUntilRefused(true)},
 }
 
 // The faults that need small disks.
@@ -119,7 +119,7 @@ func restart(ctx context.Context, later time.Duration, victims ...*process) erro
 			return err
 		}
 	}
-	err := servers.Pause(ctx, later)
+	err := servers.Sleep(ctx, later)
 	for _, p := range victims {
 		err = errors.Join(err, p.start(ctx))
 	}
@@ -131,7 +131,7 @@ func suspend(ctx context.Context, duration time.Duration, p *process) error {
 	if err := p.Signal(syscall.SIGSTOP); err != nil {
 		return err
 	}
-	return errors.Join(servers.Pause(ctx, duration), p.Signal(syscall.SIGCONT))
+	return errors.Join(servers.Sleep(ctx, duration), p.Signal(syscall.SIGCONT))
 }
 
 // isolate drops the messages to a server, or those from it, or both.
@@ -145,7 +145,7 @@ func (c *cluster) isolate(ctx context.Context, p *process, deaf, dumb bool, dura
 		}
 	}
 	defer c.network.unblock()
-	return servers.Pause(ctx, duration)
+	return servers.Sleep(ctx, duration)
 }
 
 // progressBetween is how many operations clients complete between two faults, so that they meet each state of the

@@ -23,9 +23,9 @@ const smallDisk = "96m"
 // ownMountsVariable is in the environment of a process that has a mount namespace of its own.
 const ownMountsVariable = "DRIFTLESS_FAULTS_MOUNTS"
 
-// ownMounts restarts this program in a mount namespace of its own, if it has the right to. The small disks then vanish
+// enterMountNamespace restarts this program in a mount namespace of its own, if it has the right to. The small disks then vanish
 // with the program, however it ends.
-func ownMounts() {
+func enterMountNamespace() {
 	if os.Geteuid() != 0 || os.Getenv(ownMountsVariable) != "" {
 		return
 	}
@@ -42,8 +42,8 @@ func ownMounts() {
 // logEntries is how many entries a small log holds. A server takes a snapshot when it is half full.
 const logEntries = 4096
 
-// shrink gives the servers small logs, so that they take snapshots all the time, and small disks if needed.
-func (c *cluster) shrink(disks bool) error {
+// useSmallLogs gives the servers small logs, so that they take snapshots all the time, and small disks if needed.
+func (c *cluster) useSmallLogs(disks bool) error {
 	for _, p := range c.all {
 		p.Entries = logEntries
 	}
@@ -86,12 +86,12 @@ func (c *cluster) keepDisks() (err error) {
 	return err
 }
 
-// filler returns the name of the file that fills the disk.
-func (p *process) filler() string { return filepath.Join(p.disk, "filler") }
+// fillerPath returns the name of the file that fills the disk.
+func (p *process) fillerPath() string { return filepath.Join(p.disk, "filler") }
 
 // fillDisk fills a server's disk. Repeated calls fill the space that the server has freed since.
 func (p *process) fillDisk() error {
-	file, err := os.OpenFile(p.filler(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	file, err := os.OpenFile(p.fillerPath(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
@@ -111,12 +111,12 @@ func fillOne(ctx context.Context, e *experiment, leader *process, duration time.
 		err = e.awaitProgress(ctx, "a disk was full")
 	}
 	if err == nil {
-		err = servers.Pause(ctx, duration)
+		err = servers.Sleep(ctx, duration)
 	}
 	if err == nil {
 		err = e.awaitProgress(ctx, "a disk was full for a while")
 	}
-	return errors.Join(err, os.Remove(victim.filler()))
+	return errors.Join(err, os.Remove(victim.fillerPath()))
 }
 
 // awaitFullDisk keeps a server's disk full until the server logs that it has no space. Until then it uses the space that
@@ -127,7 +127,7 @@ func (c *cluster) awaitFullDisk(ctx context.Context, p *process, after int) erro
 			return err
 		}
 		within, cancel := context.WithTimeout(ctx, time.Second)
-		_, err := c.logs.Await(within, after, servers.Says(p.Number, "there is no space for a snapshot"))
+		_, err := c.logs.Await(within, after, servers.HasMessage(p.Number, "there is no space for a snapshot"))
 		cancel()
 		switch {
 		case err == nil, ctx.Err() != nil:
@@ -138,9 +138,9 @@ func (c *cluster) awaitFullDisk(ctx context.Context, p *process, after int) erro
 	}
 }
 
-// fillMore returns a fault: the disks of a majority, or all, are full until writes are refused. All calls must be answered
+// fillUntilRefused returns a fault: the disks of a majority, or all, are full until writes are refused. All calls must be answered
 // in time.
-func fillMore(all bool) func(context.Context, *experiment, *process, time.Duration) error {
+func fillUntilRefused(all bool) func(context.Context, *experiment, *process, time.Duration) error {
 	return func(ctx context.Context, e *experiment, leader *process, duration time.Duration) (err error) {
 		victims := e.servers
 		if !all {
@@ -149,13 +149,13 @@ func fillMore(all bool) func(context.Context, *experiment, *process, time.Durati
 		}
 		err = e.awaitRefusal(ctx, victims)
 		if err == nil {
-			err = servers.Pause(ctx, duration)
+			err = servers.Sleep(ctx, duration)
 		}
 		if err == nil {
-			_, err = e.ask(ctx, "", e.servers...)
+			_, err = e.callAll(ctx, "", e.servers...)
 		}
 		for _, p := range victims {
-			err = errors.Join(err, os.Remove(p.filler()))
+			err = errors.Join(err, os.Remove(p.fillerPath()))
 		}
 		return err
 	}
@@ -170,14 +170,14 @@ func (e *experiment) awaitRefusal(ctx context.Context, victims []*process) error
 				return err
 			}
 		}
-		refused, err := e.ask(ctx, "LOG_FULL", e.servers...)
+		refused, err := e.callAll(ctx, "LOG_FULL", e.servers...)
 		if err != nil || refused > 0 {
 			return err
 		}
 		if time.Now().After(late) {
 			return verdict.FindingError("silent: with full disks no write is refused with LOG_FULL")
 		}
-		if err := servers.Pause(ctx, 100*time.Millisecond); err != nil {
+		if err := servers.Sleep(ctx, 100*time.Millisecond); err != nil {
 			return err
 		}
 	}

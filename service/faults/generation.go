@@ -76,8 +76,8 @@ func (e *clusterGeneration) outcome(key string, changes bool, err error) error {
 	return errClusterEnded
 }
 
-// remains returns the data that the servers have stored, once the cluster has ended.
-func (e *clusterGeneration) remains() *kv.View {
+// finalData returns the data that the servers have stored, once the cluster has ended.
+func (e *clusterGeneration) finalData() *kv.View {
 	e.mutex.Lock()
 	defer e.mutex.Unlock()
 	return e.left
@@ -107,7 +107,7 @@ func (e *clusterGeneration) CompareAndSwap(ctx context.Context, key string, expe
 // Get reads a key.
 func (e *clusterGeneration) Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error) {
 	key = e.prefix() + key
-	if left := e.remains(); left != nil {
+	if left := e.finalData(); left != nil {
 		item, there := left.Get(key)
 		return client.Item{Key: item.Key, Value: item.Value, Revision: item.Revision}, there, nil
 	}
@@ -117,7 +117,7 @@ func (e *clusterGeneration) Get(ctx context.Context, key string, freshness clien
 
 // Range reads the store's revision.
 func (e *clusterGeneration) Range(ctx context.Context, r client.Range) (client.Page, error) {
-	if left := e.remains(); left != nil {
+	if left := e.finalData(); left != nil {
 		return client.Page{Revision: left.Revision()}, nil
 	}
 	page, err := e.client().Range(ctx, r)

@@ -72,7 +72,7 @@ func (o *options) Validate() error {
 
 func main() {
 	runAsServer()
-	ownMounts()
+	enterMountNamespace()
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 
@@ -83,7 +83,7 @@ func run(arguments []string, out io.Writer, terminal *os.File) int {
 
 // Try runs the experiment in a folder, and returns its report.
 func (o *options) Try(ctx context.Context, folder string, terminal *os.File) (verdict.Report, error) {
-	r := &report{Servers: o.Servers, TimeoutMs: o.Timeout.Milliseconds(), Core: raft.Fingerprint, Troubles: map[string]int{}, Answers: answers{Reasons: map[string]int{}}}
+	r := &report{Servers: o.Servers, TimeoutMs: o.Timeout.Milliseconds(), Core: raft.Fingerprint, Troubles: map[string]int{}, Answers: outageCalls{Reasons: map[string]int{}}}
 	begun := time.Now()
 	err := o.run(ctx, r, folder, terminal)
 	r.Seconds = time.Since(begun).Seconds()
@@ -104,7 +104,7 @@ func (o *options) run(ctx context.Context, r *report, folder string, terminal *o
 	}()
 	kinds := o.chosen()
 	if o.Troubles > 0 {
-		err = c.shrink(slices.ContainsFunc(kinds, (*fault).needsSmallDisk))
+		err = c.useSmallLogs(slices.ContainsFunc(kinds, (*fault).needsSmallDisk))
 	}
 	if err != nil {
 		return err
@@ -113,7 +113,7 @@ func (o *options) run(ctx context.Context, r *report, folder string, terminal *o
 	if err != nil {
 		return err
 	}
-	defer e.end()
+	defer e.stopClients()
 	if err := o.injectFaults(ctx, e, kinds, terminal); err != nil {
 		return err
 	}

@@ -114,16 +114,16 @@ func removeDead(ctx context.Context, e *experiment, leader *process, _ time.Dura
 			return errors.Join(err, verdict.FindingError(fmt.Sprintf("server %d was removed while server %d was dead, and no majority is left", living[0].Number, victim.Number)))
 		}
 	}
-	return e.exchange(ctx, victim)
+	return e.removeAndAdd(ctx, victim)
 }
 
-// removeLiving removes a live server, and adds another.
-func removeLiving(ctx context.Context, e *experiment, leader *process, _ time.Duration) error {
-	return e.exchange(ctx, e.leaderOrOther(leader))
+// removeLive removes a live server, and adds another.
+func removeLive(ctx context.Context, e *experiment, leader *process, _ time.Duration) error {
+	return e.removeAndAdd(ctx, e.leaderOrOther(leader))
 }
 
-// exchange removes a server, and adds another.
-func (e *experiment) exchange(ctx context.Context, old *process) error {
+// removeAndAdd removes a server, and adds another.
+func (e *experiment) removeAndAdd(ctx context.Context, old *process) error {
 	newMember := e.spare()
 	if err := e.remove(ctx, old); err != nil {
 		return err
@@ -145,7 +145,7 @@ func loseNewMember(ctx context.Context, e *experiment, _ *process, duration time
 		_, err := e.operator.command(ctx, "cluster", "add", memberArgument(newMember))
 		ended <- err
 	}()
-	err := errors.Join(servers.Pause(ctx, duration/4), e.retire(newMember))
+	err := errors.Join(servers.Sleep(ctx, duration/4), e.retire(newMember))
 	if _, refused := errors.AsType[*commandError](<-ended); err != nil || refused && ctx.Err() != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func (t *trial) heap(p *process) uint64 {
 	t.must(err)
 	ctx, cancel := context.WithTimeoutCause(t.Context(), servers.Timeout, fmt.Errorf("server %d does not measure its heap", p.Number))
 	defer cancel()
-	line, err := t.logs.Await(ctx, before, servers.Says(p.Number, eventHeap))
+	line, err := t.logs.Await(ctx, before, servers.HasMessage(p.Number, eventHeap))
 	t.must(err)
 	var heap struct{ Live uint64 }
 	t.must(json.Unmarshal([]byte(line.Text), &heap))
@@ -42,7 +42,7 @@ func (t *trial) bounded(what string, mostMiB uint64, of ...*process) {
 		for _, p := range of {
 			worst = max(worst, t.heap(p))
 		}
-		t.must(servers.Pause(t.Context(), 200*time.Millisecond))
+		t.must(servers.Sleep(t.Context(), 200*time.Millisecond))
 	}
 	t.Logf("%s: %d MiB", what, worst)
 	if worst > mostMiB {

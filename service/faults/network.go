@@ -60,8 +60,8 @@ func (n *network) serve(listener net.Listener, to int) {
 		n.tasks.Go(func() {
 			defer near.Close() //nolint:errcheck // both ends are gone
 			defer context.AfterFunc(n.ctx, func() { _ = near.Close() })()
-			from, handshake, err := caller(near)
-			if err != nil || !n.pass(from, to) {
+			from, handshake, err := identifyDialer(near)
+			if err != nil || !n.awaitUnblocked(from, to) {
 				return
 			}
 			far, err := new(net.Dialer).DialContext(n.ctx, "tcp", n.address(to, peersPort))
@@ -73,15 +73,15 @@ func (n *network) serve(listener net.Listener, to int) {
 			if _, err := far.Write(handshake); err != nil {
 				return
 			}
-			n.tasks.Go(func() { n.carry(far, near, to, from) })
-			n.carry(near, far, from, to)
+			n.tasks.Go(func() { n.forward(far, near, to, from) })
+			n.forward(near, far, from, to)
 		})
 	}
 }
 
-// caller returns the server that has opened a connection, and the bytes that were read for that: the beginning of the
+// identifyDialer returns the server that has opened a connection, and the bytes that were read for that: the beginning of the
 // handshake.
-func caller(opened net.Conn) (from int, handshake []byte, err error) {
+func identifyDialer(opened net.Conn) (from int, handshake []byte, err error) {
 	const idAt = 16
 	handshake = make([]byte, idAt+4)
 	if _, err := io.ReadFull(opened, handshake); err != nil {
@@ -90,14 +90,14 @@ func caller(opened net.Conn) (from int, handshake []byte, err error) {
 	return int(binary.LittleEndian.Uint32(handshake[idAt:])), handshake, nil
 }
 
-// carry forwards the data from one end of a connection, and its end.
-func (n *network) carry(near, far net.Conn, from, to int) {
+// forward forwards the data from one end of a connection, and its end.
+func (n *network) forward(near, far net.Conn, from, to int) {
 	defer near.Close() //nolint:errcheck // there is nothing more to come from it
 	defer far.Close()  //nolint:errcheck // it has all there was
 	bytes := make([]byte, 64<<10)
 	for {
 		count, err := near.Read(bytes)
-		if !n.pass(from, to) || err != nil {
+		if !n.awaitUnblocked(from, to) || err != nil {
 			return
 		}
 		if _, err := far.Write(bytes[:count]); err != nil {
@@ -106,8 +106,8 @@ func (n *network) carry(near, far net.Conn, from, to int) {
 	}
 }
 
-// pass waits while a link is blocked, and returns false if the network has ended.
-func (n *network) pass(from, to int) bool {
+// awaitUnblocked waits while a link is blocked, and returns false if the network has ended.
+func (n *network) awaitUnblocked(from, to int) bool {
 	for {
 		n.mutex.Lock()
 		unblocked := n.blocked[[2]int{from, to}]

@@ -37,7 +37,7 @@ func replaceCluster(with string) func(context.Context, *experiment, *process, ti
 				return err
 			}
 		case aDirectory:
-			if err := e.loseMost(ctx, leader, duration); err != nil {
+			if err := e.loseMajority(ctx, leader, duration); err != nil {
 				return err
 			}
 		}
@@ -69,7 +69,7 @@ func replaceCluster(with string) func(context.Context, *experiment, *process, ti
 		old.group.End()
 		old.left = &left
 		e.generation.unsure += old.countInFlight()
-		if err := e.judge(ctx, old); err != nil {
+		if err := e.checkHistory(ctx, old); err != nil {
 			return err
 		}
 		return e.checkInherited(ctx, inherited, old)
@@ -122,7 +122,7 @@ func (e *experiment) create(ctx context.Context, command []string) error {
 		}
 		command = append(command, memberArgument(p))
 	}
-	if err := e.enter(e.generation.number + 1); err != nil {
+	if err := e.startGeneration(e.generation.number + 1); err != nil {
 		return err
 	}
 	cluster, keys, err := e.operator.create(ctx, command...)

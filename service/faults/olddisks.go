@@ -95,7 +95,7 @@ func (e *experiment) copyDisk(ctx context.Context, p *process, running bool) (ol
 		return old, errors.Join(p.Kill(), copyDirectory(p.Directory, old), p.start(ctx))
 	}
 	err = errors.Join(p.Signal(syscall.SIGSTOP), copyDirectory(p.Directory, old), p.Signal(syscall.SIGCONT))
-	return old, errors.Join(err, servers.Pause(ctx, renewal))
+	return old, errors.Join(err, servers.Sleep(ctx, renewal))
 }
 
 // refusesToStart starts a server twice, and reports whether it ends with an error each time.
@@ -106,7 +106,7 @@ func (e *experiment) refusesToStart(ctx context.Context, p *process) (bool, erro
 			return false, err
 		}
 		within, cancel := context.WithTimeout(ctx, refusalTime)
-		line, err := e.logs.Await(within, before, servers.Says(p.Number, eventEnded))
+		line, err := e.logs.Await(within, before, servers.HasMessage(p.Number, eventEnded))
 		cancel()
 		if err != nil {
 			return false, context.Cause(ctx)

@@ -89,7 +89,7 @@ func (o *operator) retry(ctx context.Context, words ...string) (out []byte, err 
 		if time.Now().After(late) {
 			return nil, verdict.FindingError(fmt.Sprintf("an operator can't do what the manual says: %v", err))
 		}
-		if err := servers.Pause(ctx, time.Second); err != nil {
+		if err := servers.Sleep(ctx, time.Second); err != nil {
 			return nil, err
 		}
 	}

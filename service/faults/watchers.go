@@ -51,15 +51,15 @@ func (w *watcher) watch(ctx context.Context, known *generations) {
 	for ctx.Err() == nil && w.problem() == nil {
 		after, err := w.read(ctx, known)
 		if err != nil {
-			_ = servers.Pause(ctx, 10*time.Millisecond) // the loop ends with the context
+			_ = servers.Sleep(ctx, 10*time.Millisecond) // the loop ends with the context
 			continue
 		}
 		for event, err := range w.client.Watch(ctx, "", after) {
 			if err != nil {
-				w.judge(ctx, err)
+				w.checkWatchError(ctx, err)
 				break
 			}
-			if !w.take(&event) {
+			if !w.applyEvent(&event) {
 				return
 			}
 		}
@@ -97,8 +97,8 @@ func (w *watcher) read(ctx context.Context, known *generations) (after uint64, e
 	return after, nil
 }
 
-// take applies an event to the copy, and returns false if there is a finding.
-func (w *watcher) take(event *client.Event) bool {
+// applyEvent applies an event to the copy, and returns false if there is a finding.
+func (w *watcher) applyEvent(event *client.Event) bool {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	switch {
@@ -119,8 +119,8 @@ func (w *watcher) take(event *client.Event) bool {
 	return w.failed == nil
 }
 
-// judge checks the error of a watch. It may end because changes are forgotten: then the store is read again.
-func (w *watcher) judge(ctx context.Context, err error) {
+// checkWatchError checks the error of a watch. It may end because changes are forgotten: then the store is read again.
+func (w *watcher) checkWatchError(ctx context.Context, err error) {
 	if why := reasonOf(err); ctx.Err() != nil || why == "FORGOTTEN" || why == "TOO_SLOW" {
 		return
 	}
@@ -189,12 +189,12 @@ func (ws *watchers) rereads() (times int) {
 // watchTime is how long a watch may take to return a change or an error while the cluster is available.
 const watchTime = 30 * time.Second
 
-// reach waits until all copies have reached a revision of a generation.
-func (ws *watchers) reach(ctx context.Context, number int, revision uint64) error {
+// awaitRevision waits until all copies have reached a revision of a generation.
+func (ws *watchers) awaitRevision(ctx context.Context, number int, revision uint64) error {
 	late := time.Now().Add(watchTime)
 	for i, w := range ws.all {
 		for !w.has(number, revision) {
-			if err := errors.Join(w.problem(), servers.Pause(ctx, 5*time.Millisecond)); err != nil {
+			if err := errors.Join(w.problem(), servers.Sleep(ctx, 5*time.Millisecond)); err != nil {
 				return err
 			}
 			if time.Now().After(late) {
@@ -206,8 +206,8 @@ func (ws *watchers) reach(ctx context.Context, number int, revision uint64) erro
 	return nil
 }
 
-// agree compares all copies with the keys of a server.
-func (ws *watchers) agree(keys map[string]uint64) error {
+// compareWith compares all copies with the keys of a server.
+func (ws *watchers) compareWith(keys map[string]uint64) error {
 	for i, w := range ws.all {
 		w.mutex.Lock()
 		same := maps.Equal(w.keys, keys)

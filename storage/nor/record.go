@@ -79,7 +79,7 @@ func (l *Log) readHeader(at uint32, correct bool, h *header) bool {
 	raw := l.raw[:]
 	want := binary.LittleEndian.Uint32(raw[checksumAt:])
 	if got := l.headerChecksum(at); got != want {
-		bit, found := checksum.Flaw(headerBytes, got, want)
+		bit, found := checksum.FindFlippedBit(headerBytes, got, want)
 		switch {
 		case !correct || !found:
 			return false
@@ -101,7 +101,7 @@ func (l *Log) readHeader(at uint32, correct bool, h *header) bool {
 // readBody reads a record's body from offset skip, as far as it fits. It
 // corrects one flipped bit, and returns false if there are more.
 func (l *Log) readBody(at uint32, h *header, skip uint32, into []byte) bool {
-	bit, found := checksum.Flaw(h.size, l.scan(at, h.size, skip, into), h.sum)
+	bit, found := checksum.FindFlippedBit(h.size, l.scan(at, h.size, skip, into), h.sum)
 	if wrong := bit / 8; found && skip <= wrong && wrong < min(skip+uint32(len(into)), h.size) {
 		into[wrong-skip] ^= 1 << (bit % 8)
 	}

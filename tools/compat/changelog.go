@@ -22,9 +22,9 @@ type library interface {
 	Watch(ctx context.Context, prefix string, after uint64) iter.Seq2[client.Event, error]
 }
 
-// A changeLog spreads calls over several client libraries. It records the
+// A changeRecorder spreads calls over several client libraries. It records the
 // acknowledged changes, and the changes that each library's watch reports.
-type changeLog struct {
+type changeRecorder struct {
 	libraries []library
 	turn      atomic.Int64
 	stop      context.CancelFunc
@@ -36,9 +36,9 @@ type changeLog struct {
 	failed       error                     // of a watch
 }
 
-// newChangeLog begins to watch with each library.
-func newChangeLog(libraries ...library) *changeLog {
-	l := &changeLog{libraries: libraries, acknowledged: map[uint64]client.Event{}}
+// newChangeRecorder begins to watch with each library.
+func newChangeRecorder(libraries ...library) *changeRecorder {
+	l := &changeRecorder{libraries: libraries, acknowledged: map[uint64]client.Event{}}
 	var ctx context.Context
 	ctx, l.stop = context.WithCancel(context.Background())
 	for i, with := range libraries {
@@ -49,7 +49,7 @@ func newChangeLog(libraries ...library) *changeLog {
 }
 
 // watch records all changes and checks that their revisions have no gaps.
-func (l *changeLog) watch(ctx context.Context, number int, with library) {
+func (l *changeRecorder) watch(ctx context.Context, number int, with library) {
 	last := uint64(0)
 	for event, err := range with.Watch(ctx, "", 0) {
 		if err == nil && event.Revision != last+1 {
@@ -70,12 +70,12 @@ func (l *changeLog) watch(ctx context.Context, number int, with library) {
 }
 
 // next is the library for the next call.
-func (l *changeLog) next() library {
+func (l *changeRecorder) next() library {
 	return l.libraries[int(l.turn.Add(1))%len(l.libraries)]
 }
 
 // note records an acknowledged change.
-func (l *changeLog) note(key string, value []byte, deleted bool, revision uint64) {
+func (l *changeRecorder) note(key string, value []byte, deleted bool, revision uint64) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.acknowledged[revision] = client.Event{Item: client.Item{Key: key, Value: digest(value), Revision: revision}, Deleted: deleted}
@@ -88,7 +88,7 @@ func digest(value []byte) []byte {
 }
 
 // Put implements [callers.Store], as do the others.
-func (l *changeLog) Put(ctx context.Context, key string, value []byte) (uint64, error) {
+func (l *changeRecorder) Put(ctx context.Context, key string, value []byte) (uint64, error) {
 	revision, err := l.next().Put(ctx, key, value)
 	if err == nil {
 		l.note(key, value, false, revision)
@@ -97,7 +97,7 @@ func (l *changeLog) Put(ctx context.Context, key string, value []byte) (uint64, 
 }
 
 // Delete removes a key.
-func (l *changeLog) Delete(ctx context.Context, key string) (found bool, revision uint64, err error) {
+func (l *changeRecorder) Delete(ctx context.Context, key string) (found bool, revision uint64, err error) {
 	found, revision, err = l.next().Delete(ctx, key)
 	if err == nil && found {
 		l.note(key, nil, true, revision)
@@ -106,7 +106,7 @@ func (l *changeLog) Delete(ctx context.Context, key string) (found bool, revisio
 }
 
 // CompareAndSwap stores a value if the key's revision is the expected one.
-func (l *changeLog) CompareAndSwap(ctx context.Context, key string, expected uint64, value []byte) (swapped bool, revision uint64, err error) {
+func (l *changeRecorder) CompareAndSwap(ctx context.Context, key string, expected uint64, value []byte) (swapped bool, revision uint64, err error) {
 	swapped, revision, err = l.next().CompareAndSwap(ctx, key, expected, value)
 	if err == nil && swapped {
 		l.note(key, value, false, revision)
@@ -115,18 +115,18 @@ func (l *changeLog) CompareAndSwap(ctx context.Context, key string, expected uin
 }
 
 // Get reads a key.
-func (l *changeLog) Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error) {
+func (l *changeRecorder) Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error) {
 	return l.next().Get(ctx, key, freshness)
 }
 
 // Range reads a page.
-func (l *changeLog) Range(ctx context.Context, r client.Range) (client.Page, error) {
+func (l *changeRecorder) Range(ctx context.Context, r client.Range) (client.Page, error) {
 	return l.next().Range(ctx, r)
 }
 
-// through waits until all watches reach a revision, and stops them. It returns
+// awaitRevision waits until all watches reach a revision, and stops them. It returns
 // the store's expected contents.
-func (l *changeLog) through(ctx context.Context, revision uint64) (map[string]client.Item, error) {
+func (l *changeRecorder) awaitRevision(ctx context.Context, revision uint64) (map[string]client.Item, error) {
 	defer l.tasks.Wait()
 	defer l.stop()
 	err := servers.Until(ctx, fmt.Sprintf("watches do not come to revision %d", revision), func(context.Context) bool {

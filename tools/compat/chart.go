@@ -10,7 +10,7 @@ import (
 const chart = "deploy/helm/driftless"
 
 // chart upgrades the released Helm chart to today's with the same values.
-func (t *trial) chart(ctx context.Context) error {
+func (t *comparison) chart(ctx context.Context) error {
 	what := "today's chart upgrades the released one"
 	if t.Helm == "" {
 		t.report.Results = append(t.report.Results, result{Release: t.old.name, What: what, Elsewhere: "deploy/check/run, which has Helm"})
@@ -38,7 +38,7 @@ func (t *trial) chart(ctx context.Context) error {
 }
 
 // render runs helm template and parses the manifests.
-func (t *trial) render(ctx context.Context, source, values string, flags ...string) (map[string]object, error) {
+func (t *comparison) render(ctx context.Context, source, values string, flags ...string) (map[string]object, error) {
 	text, err := output(ctx, source, nil, slices.Concat([]string{t.Helm, "template", "driftless", chart, "--values", values}, flags)...)
 	if err != nil {
 		return nil, err

@@ -94,7 +94,7 @@ func (m *member) start(ctx context.Context, program string) error {
 func (m *member) launch(ctx context.Context, environment []string, words ...string) error {
 	before := m.Logs.Length()
 	command := exec.Command(words[0], append(words[1:], "--with-parent")...)
-	command.Env = append(clean(os.Environ()), environment...)
+	command.Env = append(withoutSettings(os.Environ()), environment...)
 	if err := m.Launch(command); err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (m *member) launch(ctx context.Context, environment []string, words ...stri
 func (m *member) await(ctx context.Context, after int, message string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	gone := m.Gone()
+	gone := m.Exited()
 	go func() {
 		select {
 		case <-gone:
@@ -115,7 +115,7 @@ func (m *member) await(ctx context.Context, after int, message string) error {
 		case <-ctx.Done():
 		}
 	}()
-	_, err := m.Logs.Await(ctx, after, servers.Says(m.Number, message))
+	_, err := m.Logs.Await(ctx, after, servers.HasMessage(m.Number, message))
 	return err
 }
 
@@ -128,7 +128,7 @@ func (m *member) stop(ctx context.Context) error {
 	within, cancel := context.WithTimeout(ctx, servers.Timeout)
 	defer cancel()
 	select {
-	case <-m.Gone():
+	case <-m.Exited():
 	case <-within.Done():
 		return verdict.FindingError(fmt.Sprintf("server %d does not exit on SIGTERM", m.Number))
 	}
@@ -138,8 +138,8 @@ func (m *member) stop(ctx context.Context) error {
 	return m.Kill()
 }
 
-// clean removes the DRIFTLESS_ variables from an environment.
-func clean(environment []string) []string {
+// withoutSettings removes the DRIFTLESS_ variables from an environment.
+func withoutSettings(environment []string) []string {
 	return slices.DeleteFunc(environment, func(variable string) bool { return strings.HasPrefix(variable, "DRIFTLESS_") })
 }
 

@@ -152,7 +152,7 @@ func (u *user) run(ctx context.Context, c *command) (*outcome, error) {
 		places = append(places, fmt.Sprintf("{%d}", number+1), u.cluster.at(number+1, clientPort))
 	}
 	process := exec.CommandContext(ctx, u.program, strings.Fields(strings.NewReplacer(places...).Replace(c.line))...)
-	process.Dir, process.Env = u.home, append(append(clean(os.Environ()), "XDG_STATE_HOME="+u.home, "HOME="+u.home), c.environment...)
+	process.Dir, process.Env = u.home, append(append(withoutSettings(os.Environ()), "XDG_STATE_HOME="+u.home, "HOME="+u.home), c.environment...)
 	process.Stdin = strings.NewReader(c.input)
 	var out, stderr bytes.Buffer
 	process.Stderr = &stderr

@@ -14,7 +14,7 @@ import (
 
 // finalize finalizes an upgrade. If that raises the cluster's release, the old
 // binary must refuse to run and say why. Otherwise it must keep working.
-func (t *trial) finalize(ctx context.Context) error {
+func (t *comparison) finalize(ctx context.Context) error {
 	t.logf("the end of an upgrade")
 	c, err := newCluster(filepath.Join(t.folder, "finalize"))
 	if err != nil {
@@ -73,7 +73,7 @@ func (u *user) downgrade(ctx context.Context, m *member, program string, refused
 		within, cancel := context.WithTimeout(ctx, servers.Timeout)
 		defer cancel()
 		select { // it may serve until it has read the rule in its log
-		case <-m.Gone():
+		case <-m.Exited():
 		case <-within.Done():
 		}
 		if stderr := m.Logs.Last(m.Number, before); !strings.Contains(stderr, "install a newer") {

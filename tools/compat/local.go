@@ -33,7 +33,7 @@ var machineCommands = []command{
 
 // local compares the commands that need no cluster, and checks that both
 // releases can resume each other's `driftless up` cluster.
-func (t *trial) local(ctx context.Context) error {
+func (t *comparison) local(ctx context.Context) error {
 	t.logf("commands for this machine, and 'driftless up'")
 	c, err := newCluster(filepath.Join(t.folder, "local"))
 	if err != nil {
@@ -79,7 +79,7 @@ func (u *user) up(ctx context.Context, port, times int) (*outcome, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	process := exec.CommandContext(ctx, u.program, "up", "--dir=cluster", "--nodes=3", fmt.Sprintf("--port=%d", port), "--json")
-	process.Dir, process.Env = u.home, append(clean(os.Environ()), "XDG_STATE_HOME="+u.home)
+	process.Dir, process.Env = u.home, append(withoutSettings(os.Environ()), "XDG_STATE_HOME="+u.home)
 	out, err := process.StdoutPipe()
 	if err != nil {
 		return nil, err

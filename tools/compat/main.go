@@ -62,18 +62,18 @@ func run(arguments []string, out io.Writer, terminal *os.File) int {
 // results. An error other than a finding means that it could not run.
 type check struct {
 	name     string
-	run      func(*trial, context.Context) error
+	run      func(*comparison, context.Context) error
 	programs bool // it needs the binaries
 }
 
 var checks = []check{
-	{"sessions", (*trial).sessions, true},
-	{"settings", (*trial).configure, true},
-	{"local", (*trial).local, true},
-	{"manifests", (*trial).manifests, true},
-	{"chart", (*trial).chart, false},
-	{"upgrade", (*trial).upgrade, true},
-	{"finalize", (*trial).finalize, true},
+	{"sessions", (*comparison).sessions, true},
+	{"settings", (*comparison).configure, true},
+	{"local", (*comparison).local, true},
+	{"manifests", (*comparison).manifests, true},
+	{"chart", (*comparison).chart, false},
+	{"upgrade", (*comparison).upgrade, true},
+	{"finalize", (*comparison).finalize, true},
 }
 
 func checkNames() string {
@@ -84,8 +84,8 @@ func checkNames() string {
 	return strings.Join(names, ", ")
 }
 
-// A trial compares one release with today's source.
-type trial struct {
+// A comparison compares one release with today's source.
+type comparison struct {
 	*options
 	old, new *release
 	folder   string
@@ -94,17 +94,17 @@ type trial struct {
 }
 
 // logf prints a progress message.
-func (t *trial) logf(format string, values ...any) {
+func (t *comparison) logf(format string, values ...any) {
 	fmt.Fprintf(t.terminal, "compat: "+format+"\n", values...)
 }
 
 // record adds one result with its differences, if any.
-func (t *trial) record(what string, differences []string) {
+func (t *comparison) record(what string, differences []string) {
 	t.report.Results = append(t.report.Results, result{Release: t.old.name, What: what, Differences: differences})
 }
 
 // recordError adds one result, which is a failure if err is not nil.
-func (t *trial) recordError(what string, err error) {
+func (t *comparison) recordError(what string, err error) {
 	var differences []string
 	if err != nil {
 		differences = strings.Split(err.Error(), "\n")
@@ -114,7 +114,7 @@ func (t *trial) recordError(what string, err error) {
 
 // baselineError wraps a failure of the released programs alone, which says
 // nothing about today's.
-func (t *trial) baselineError(err error) error {
+func (t *comparison) baselineError(err error) error {
 	return errors.New("release " + t.old.name + " does not work by itself here: " + err.Error())
 }
 
@@ -141,7 +141,7 @@ func (o *options) compare(ctx context.Context, r *report, folder string, termina
 	}
 	today := &release{name: "today's", source: repository}
 	for _, one := range old {
-		t := &trial{options: o, old: one, new: today, folder: filepath.Join(folder, one.name), terminal: terminal, report: r}
+		t := &comparison{options: o, old: one, new: today, folder: filepath.Join(folder, one.name), terminal: terminal, report: r}
 		if err := t.run(ctx, repository); err != nil {
 			return err
 		}
@@ -150,7 +150,7 @@ func (o *options) compare(ctx context.Context, r *report, folder string, termina
 }
 
 // run runs the selected checks, and continues after findings.
-func (t *trial) run(ctx context.Context, repository string) error {
+func (t *comparison) run(ctx context.Context, repository string) error {
 	if err := t.old.checkOut(ctx, repository, filepath.Join(t.folder, "old")); err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 const plainManifests = "deploy/kubernetes/driftless.yaml"
 
 // manifests compares the plain manifests, and runs today's program as the released ones say.
-func (t *trial) manifests(ctx context.Context) error {
+func (t *comparison) manifests(ctx context.Context) error {
 	t.logf("Kubernetes manifests")
 	var both [2]map[string]object
 	for i, source := range []string{t.old.source, t.new.source} {

@@ -97,7 +97,7 @@ func (u *user) call(ctx context.Context, program string) ([]*outcome, error) {
 }
 
 // sessions compares what programs of both releases do with servers of both.
-func (t *trial) sessions(ctx context.Context) error {
+func (t *comparison) sessions(ctx context.Context) error {
 	t.logf("commands, calls and requests, with old and new servers")
 	pairs := [][2]*release{{t.old, t.old}, {t.old, t.new}, {t.new, t.old}, {t.new, t.new}}
 	sessions, failures := make([]*session, len(pairs)), make([]error, len(pairs))
@@ -128,7 +128,7 @@ func (t *trial) sessions(ctx context.Context) error {
 		t.record("HTTP requests to the admin port, and metrics", compareAll(was.admin, is.admin))
 		t.record("RPC services and their messages", was.messages.differences(is.messages))
 	}
-	return t.stored(ctx)
+	return t.storedData(ctx)
 }
 
 // compareAll lists the differences between two lists of outcomes.

@@ -45,8 +45,8 @@ func settingsOf(c *cluster) []settings {
 
 func certificateFile(c *cluster, name string) string { return filepath.Join(c.folder, name+".pem") }
 
-// certify writes certificates of two authorities.
-func certify(c *cluster) error {
+// writeCertificates writes certificates of two authorities.
+func writeCertificates(c *cluster) error {
 	for authority, owner := range map[string]string{"ca": "server", "peer-ca": "peer"} {
 		signing, err := certificate.NewAuthority(authority)
 		if err != nil {
@@ -92,7 +92,7 @@ func variableOf(name string) string {
 }
 
 // configure starts today's servers with all settings of a release, in every way.
-func (t *trial) configure(ctx context.Context) error {
+func (t *comparison) configure(ctx context.Context) error {
 	t.logf("settings by flags, by variables and in files")
 	example, err := output(ctx, t.folder, nil, t.old.program, "config", "example")
 	if err != nil {
@@ -126,8 +126,8 @@ func (t *trial) configure(ctx context.Context) error {
 }
 
 // startWith starts today's servers with settings.
-func (t *trial) startWith(ctx context.Context, c *cluster, given []settings, way string) error {
-	if err := certify(c); err != nil {
+func (t *comparison) startWith(ctx context.Context, c *cluster, given []settings, way string) error {
+	if err := writeCertificates(c); err != nil {
 		return err
 	}
 	for i, s := range given {
@@ -165,12 +165,12 @@ func (t *trial) startWith(ctx context.Context, c *cluster, given []settings, way
 
 // misconfigure sets each setting's variable to an invalid value. This detects
 // variables that are now silently ignored.
-func (t *trial) misconfigure(ctx context.Context, names []string) error {
+func (t *comparison) misconfigure(ctx context.Context, names []string) error {
 	c, err := newCluster(filepath.Join(t.folder, "settings", "wrong"))
 	if err != nil {
 		return err
 	}
-	if err := certify(c); err != nil {
+	if err := writeCertificates(c); err != nil {
 		return err
 	}
 	// Certificates and membership are both given, so that values for them matter.

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 )
 
-// stored checks that both releases can read the backup and the recordings from
+// storedData checks that both releases can read the backup and the recordings from
 // the released programs' session.
-func (t *trial) stored(ctx context.Context) (err error) {
+func (t *comparison) storedData(ctx context.Context) (err error) {
 	c, err := newCluster(filepath.Join(t.folder, "stored"))
 	if err != nil {
 		return err

@@ -30,12 +30,12 @@ type rollingUpgrade struct {
 	*cluster
 	*client.Client
 	group     *callers.Group
-	changeLog *changeLog
+	changeLog *changeRecorder
 	random    *rand.Rand
 }
 
 // upgrade runs rounds of rolling upgrade and downgrade under load.
-func (t *trial) upgrade(ctx context.Context) error {
+func (t *comparison) upgrade(ctx context.Context) error {
 	c, err := newCluster(filepath.Join(t.folder, "upgrade"))
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (t *trial) upgrade(ctx context.Context) error {
 		return err
 	}
 	defer end()
-	u.changeLog = newChangeLog(u.Client, other)
+	u.changeLog = newChangeRecorder(u.Client, other)
 	defer u.changeLog.stop()
 	u.group = callers.Work(u.changeLog, upgradeCallers, u.random)
 	defer u.group.End()
@@ -80,11 +80,11 @@ func (t *trial) upgrade(ctx context.Context) error {
 }
 
 // rounds upgrades and downgrades the cluster, and checks the clients' history.
-func (t *trial) rounds(ctx context.Context, u *rollingUpgrade) error {
+func (t *comparison) rounds(ctx context.Context, u *rollingUpgrade) error {
 	for round := range t.Rounds {
 		for _, to := range []*release{t.new, t.old} {
 			t.logf("round %d of %d: rolling restart with %s program, under load", round+1, t.Rounds, to.name)
-			if err := u.roll(ctx, to); err != nil {
+			if err := u.rollingRestart(ctx, to); err != nil {
 				return err
 			}
 		}
@@ -100,7 +100,7 @@ func (u *rollingUpgrade) bootstrap(ctx context.Context) error {
 	}
 	for _, m := range u.members {
 		request.Id = uint32(m.Number)
-		if err := u.operate(m, func(c api.ClusterClient) error {
+		if err := u.callClusterService(m, func(c api.ClusterClient) error {
 			_, err := c.Bootstrap(ctx, request)
 			return err
 		}); err != nil {
@@ -110,8 +110,8 @@ func (u *rollingUpgrade) bootstrap(ctx context.Context) error {
 	return nil
 }
 
-// operate calls one server's Cluster service.
-func (u *rollingUpgrade) operate(m *member, do func(api.ClusterClient) error) error {
+// callClusterService calls one server's Cluster service.
+func (u *rollingUpgrade) callClusterService(m *member, do func(api.ClusterClient) error) error {
 	connection, err := u.Client.At(u.at(m.Number, clientPort))
 	if err != nil {
 		return err
@@ -136,9 +136,9 @@ func (u *rollingUpgrade) otherLibrary(program string) (_ library, end func(), er
 	}, process.Start()
 }
 
-// roll restarts one server after the other with another program. Some are killed and some stopped;
+// rollingRestart restarts one server after the other with another program. Some are killed and some stopped;
 // leadership is transferred between servers of both programs, and so is a snapshot.
-func (u *rollingUpgrade) roll(ctx context.Context, to *release) error {
+func (u *rollingUpgrade) rollingRestart(ctx context.Context, to *release) error {
 	first := u.random.IntN(2)
 	for i, number := range u.random.Perm(upgradedServers) {
 		m := u.members[number]
@@ -158,7 +158,7 @@ func (u *rollingUpgrade) roll(ctx context.Context, to *release) error {
 		if err := end(ctx); err != nil {
 			return err
 		}
-		if err := errors.Join(u.fill(ctx), u.progress(ctx, fmt.Sprintf("without server %d", m.Number))); err != nil {
+		if err := errors.Join(u.fill(ctx), u.awaitProgress(ctx, fmt.Sprintf("without server %d", m.Number))); err != nil {
 			return err
 		}
 		if i > 0 { // compact the other logs, so that it needs a snapshot
@@ -173,7 +173,7 @@ func (u *rollingUpgrade) roll(ctx context.Context, to *release) error {
 		if _, err := servers.Leader(ctx, u.Client, u.clients(upgradedServers)); err != nil {
 			return fmt.Errorf("after server %d was started with %s program: %w: %s", m.Number, to.name, err, u.logs.Last(m.Number, before))
 		}
-		if err := u.progress(ctx, fmt.Sprintf("with server %d on %s program", m.Number, to.name)); err != nil {
+		if err := u.awaitProgress(ctx, fmt.Sprintf("with server %d on %s program", m.Number, to.name)); err != nil {
 			return err
 		}
 	}
@@ -193,8 +193,8 @@ func (u *rollingUpgrade) fill(ctx context.Context) error {
 	return nil
 }
 
-// progress waits until callers have been answered for a while.
-func (u *rollingUpgrade) progress(ctx context.Context, where string) error {
+// awaitProgress waits until callers have been answered for a while.
+func (u *rollingUpgrade) awaitProgress(ctx context.Context, where string) error {
 	done := u.group.Progress()
 	return servers.Until(ctx, "clients make no progress "+where, func(context.Context) bool {
 		return u.group.Progress() >= done+progressBetween
@@ -209,7 +209,7 @@ func (u *rollingUpgrade) snapshot(ctx context.Context, without *member) error {
 		}
 		var last error
 		if err := servers.Until(ctx, fmt.Sprintf("server %d takes no snapshot", m.Number), func(ctx context.Context) bool {
-			last = u.operate(m, func(c api.ClusterClient) error {
+			last = u.callClusterService(m, func(c api.ClusterClient) error {
 				_, err := c.Snapshot(ctx, &api.SnapshotRequest{})
 				return err
 			})
@@ -232,12 +232,12 @@ func (u *rollingUpgrade) verify(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	expected, err := u.changeLog.through(ctx, leader.GetRevision())
+	expected, err := u.changeLog.awaitRevision(ctx, leader.GetRevision())
 	if err != nil {
 		return err
 	}
 	for _, m := range u.members {
-		held, err := u.held(ctx, m, leader.GetRevision())
+		held, err := u.contentsAt(ctx, m, leader.GetRevision())
 		if err != nil {
 			return err
 		}
@@ -248,8 +248,8 @@ func (u *rollingUpgrade) verify(ctx context.Context) error {
 	return nil
 }
 
-// held returns a server's own contents once it has reached a revision.
-func (u *rollingUpgrade) held(ctx context.Context, m *member, revision uint64) (map[string]client.Item, error) {
+// contentsAt returns a server's own contents once it has reached a revision.
+func (u *rollingUpgrade) contentsAt(ctx context.Context, m *member, revision uint64) (map[string]client.Item, error) {
 	connection, err := u.Client.At(u.at(m.Number, clientPort))
 	if err != nil {
 		return nil, err

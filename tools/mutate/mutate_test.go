@@ -220,7 +220,7 @@ func TestTestsThatHaveCaughtMutationsRunFirstAndTheRestFitsTheBudget(t *testing.
 	for i, milliseconds := range []int{10, 20, 30, 40, 50, 60, 70, 500} {
 		tests = append(tests, &test{Name: string(rune('a' + i)), Cost: cost{Processor: time.Duration(milliseconds) * time.Millisecond}})
 	}
-	var known catchers
+	var known catchHistory
 	for mutation, name := range map[string]string{"low F: omit A++": "g", "low G: omit A++": "h", "low H: omit A++": "b|f"} {
 		known.add(verdict{Mutation: mutation, TestSet: "low", Test: name})
 	}

@@ -73,14 +73,14 @@ func (f *finder) visit(node ast.Node) bool {
 	case *ast.CommClause:
 		f.statements(n.Body)
 	case *ast.IfStmt:
-		f.check(n.Init, n.Cond)
+		f.falsifyCondition(n.Init, n.Cond)
 	case *ast.SwitchStmt:
 		f.cases(n)
 	case *ast.BinaryExpr:
-		f.halves(n)
+		f.dropOperands(n)
 		f.comparison(n)
 	case *ast.CallExpr:
-		f.extreme(n)
+		f.swapMinMax(n)
 		return f.file.code(n.Fun) != "assert" // no input makes an assertion fail, so no test can miss it
 	}
 	return true
@@ -92,7 +92,7 @@ func (f *finder) statements(list []ast.Stmt) {
 		_, method := f.mutexCall(statement)
 		switch {
 		case method == "Lock" || method == "RLock":
-			f.lock(statement)
+			f.omitLocking(statement)
 		case method == "" && f.optional(statement):
 			f.add(statement, "omit", f.file.code(statement), omit(statement)...)
 		}
@@ -129,8 +129,8 @@ func (f *finder) mutexCall(node ast.Node) (mutex, method string) {
 	return "", ""
 }
 
-// lock leaves out a function's uses of a mutex together: one alone would merely crash.
-func (f *finder) lock(statement ast.Stmt) {
+// omitLocking leaves out a function's uses of a mutex together: one alone would merely crash.
+func (f *finder) omitLocking(statement ast.Stmt) {
 	mutex, _ := f.mutexCall(statement)
 	var uses []ast.Stmt
 	for node := range ast.Preorder(f.declared) {
@@ -153,34 +153,34 @@ func (f *finder) lock(statement ast.Stmt) {
 func (f *finder) cases(s *ast.SwitchStmt) {
 	for _, statement := range s.Body.List {
 		if clause, is := statement.(*ast.CaseClause); is && s.Tag == nil && len(clause.List) == 1 {
-			f.check(nil, clause.List[0])
+			f.falsifyCondition(nil, clause.List[0])
 		}
 	}
 }
 
-// check makes the condition of an if or a case false.
-func (f *finder) check(before ast.Stmt, condition ast.Expr) {
+// falsifyCondition makes the condition of an if or a case false.
+func (f *finder) falsifyCondition(before ast.Stmt, condition ast.Expr) {
 	code := f.file.code(condition)
 	if before != nil {
 		code = f.file.code(before) + "; " + code
 	}
-	if f.variable(condition) {
+	if f.isBoolVariable(condition) {
 		f.add(condition, "never", code, around(condition, "((", ") && !§.On(¶))")...)
 	}
 }
 
-// variable reports whether a condition is a plain bool that is not constant.
-func (f *finder) variable(condition ast.Expr) bool {
+// isBoolVariable reports whether a condition is a plain bool that is not constant.
+func (f *finder) isBoolVariable(condition ast.Expr) bool {
 	found := f.types.Types[condition]
 	_, plain := found.Type.(*types.Basic)
 	return plain && found.Value == nil
 }
 
-// halves ignores each operand of && and ||.
-func (f *finder) halves(e *ast.BinaryExpr) {
+// dropOperands ignores each operand of && and ||.
+func (f *finder) dropOperands(e *ast.BinaryExpr) {
 	after, logical := map[token.Token]string{token.LAND: ") || §.On(¶))", token.LOR: ") && !§.On(¶))"}[e.Op]
 	for _, operand := range []ast.Expr{e.X, e.Y} {
-		if inner, is := operand.(*ast.BinaryExpr); logical && f.variable(operand) && (!is || inner.Op != e.Op) {
+		if inner, is := operand.(*ast.BinaryExpr); logical && f.isBoolVariable(operand) && (!is || inner.Op != e.Op) {
 			f.add(operand, "without", e.Op.String()+" "+f.file.code(operand), around(operand, "((", after)...)
 		}
 	}
@@ -195,7 +195,7 @@ var comparisons = map[token.Token][2]string{
 // comparison moves a boundary, or takes a different term for the same.
 func (f *finder) comparison(e *ast.BinaryExpr) {
 	change, is := comparisons[e.Op]
-	if !is || !f.variable(e) || (e.Op == token.EQL || e.Op == token.NEQ) && (!f.term(e.X) || !f.term(e.Y)) {
+	if !is || !f.isBoolVariable(e) || (e.Op == token.EQL || e.Op == token.NEQ) && (!f.term(e.X) || !f.term(e.Y)) {
 		return
 	}
 	comma := edit{from: e.OpPos, to: e.OpPos + token.Pos(len(e.Op.String())), text: ","}
@@ -209,8 +209,8 @@ func (f *finder) term(e ast.Expr) bool {
 		(strings.HasSuffix(found.Type.String(), ".Term") || strings.HasSuffix(strings.ToLower(f.file.code(e)), "term"))
 }
 
-// extreme exchanges min and max.
-func (f *finder) extreme(call *ast.CallExpr) {
+// swapMinMax exchanges min and max.
+func (f *finder) swapMinMax(call *ast.CallExpr) {
 	if i := slices.Index([]string{"min", "max"}, f.file.code(call.Fun)); i >= 0 && f.types.Types[call.Fun].IsBuiltin() {
 		f.add(call, []string{"max", "min"}[i]+" for", f.file.code(call),
 			edit{from: call.Pos(), to: call.Lparen + 1, text: []string{"§.Min(¶, ", "§.Max(¶, "}[i]})

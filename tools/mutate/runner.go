@@ -44,7 +44,7 @@ type runner struct {
 	mutex      sync.Mutex
 	suites     map[string]*suite
 	unreliable sync.Map // of *test: it has failed without a mutation
-	catchers   catchers
+	catchers   catchHistory
 }
 
 func (r *runner) printf(format string, arguments ...any) {

@@ -11,9 +11,9 @@ import (
 // catchersMax is how many tests are remembered for a function.
 const catchersMax = 3
 
-// catchers remembers which tests have caught mutations. A test that has caught one is likely
+// catchHistory remembers which tests have caught mutations. A test that has caught one is likely
 // to catch it again after a change, or another in the same function, so it runs first.
-type catchers struct {
+type catchHistory struct {
 	mutex      sync.Mutex
 	ofMutation map[string]string
 	ofFunction map[string][]string // the latest first
@@ -24,7 +24,7 @@ func functionOf(mutation string) string {
 	return function
 }
 
-func (c *catchers) add(v verdict) {
+func (c *catchHistory) add(v verdict) {
 	if v.TestSet == "" {
 		return
 	}
@@ -40,7 +40,7 @@ func (c *catchers) add(v verdict) {
 }
 
 // likely returns the names of the tests to run first for a mutation.
-func (c *catchers) likely(mutation string) []string {
+func (c *catchHistory) likely(mutation string) []string {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if name, known := c.ofMutation[mutation]; known {

@@ -248,7 +248,7 @@ func (t *translator) result(statements []ast.Stmt, of ast.Node) value {
 	if r, is := first.(*ast.ReturnStmt); is && len(r.Results) == 1 {
 		return t.evaluate(r.Results[0])
 	}
-	if t.note(first) {
+	if t.defineOrHint(first) {
 		return t.result(rest, of)
 	}
 	branches := t.branches(first)
@@ -271,7 +271,7 @@ type branch struct {
 func (t *translator) branches(statement ast.Stmt) (all []branch) {
 	switch s := statement.(type) {
 	case *ast.IfStmt:
-		if s.Init != nil && !t.note(s.Init) {
+		if s.Init != nil && !t.defineOrHint(s.Init) {
 			t.fail(s.Init, "only a definition can be translated here")
 		}
 		all = []branch{{s.Cond, s.Body.List}}

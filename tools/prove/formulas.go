@@ -43,15 +43,15 @@ func (t *translator) formula(text *ast.FuncLit, given map[string]value, goal boo
 		return f
 	}
 	for _, statement := range text.Body.List {
-		if !t.note(statement) {
+		if !t.defineOrHint(statement) {
 			t.fail(statement, "a hint consists of definitions, see, cases and using")
 		}
 	}
 	return f
 }
 
-// note takes in a definition of variables or a hint, and reports whether the statement is one.
-func (t *translator) note(statement ast.Stmt) bool {
+// defineOrHint takes in a definition of variables or a hint, and reports whether the statement is one.
+func (t *translator) defineOrHint(statement ast.Stmt) bool {
 	switch s := statement.(type) {
 	case *ast.AssignStmt:
 		if s.Tok != token.DEFINE || len(s.Lhs) != len(s.Rhs) {

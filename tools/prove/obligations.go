@@ -34,12 +34,12 @@ type proof struct {
 
 func newProof(s *source, action string) *proof {
 	p := &proof{translator: newTranslator(s), action: action, facts: map[string]string{}, hinted: map[*ast.FuncLit]bool{}}
-	p.admit(s.lemmas["axioms"]...)
+	p.assume(s.lemmas["axioms"]...)
 	return p
 }
 
-// admit lets later goals use lemmas.
-func (p *proof) admit(lemmas ...lemma) {
+// assume lets later goals use lemmas.
+func (p *proof) assume(lemmas ...lemma) {
 	for _, l := range lemmas {
 		if _, taken := p.facts[l.name]; taken {
 			p.fail(l.text, "there is another fact with the name %q", l.name)
@@ -49,23 +49,23 @@ func (p *proof) admit(lemmas ...lemma) {
 	}
 }
 
-// admitHistory admits lemmas that no action may be able to falsify but by an event.
-func (p *proof) admitHistory(lemmas ...lemma) {
+// assumeHistory admits lemmas that no action may be able to falsify but by an event.
+func (p *proof) assumeHistory(lemmas ...lemma) {
 	p.reads = func(table *types.Named, at ast.Node) {
 		if p.ownerOf(table) == "actions" {
 			p.fail(at, "a lemma about the history reads the state of servers")
 		}
 	}
-	p.admit(lemmas...)
+	p.assume(lemmas...)
 	p.reads = nil
 }
 
-// admitServers admits serverLemmas, and leaves only those facts in usual use that forServers names.
-func (p *proof) admitServers() {
+// assumeServers admits serverLemmas, and leaves only those facts in usual use that forServers names.
+func (p *proof) assumeServers() {
 	if list, is := p.scope.Lookup("forServers").(*types.Const); is {
 		p.usual = splitNames(constant.StringVal(list.Val()))
 	}
-	p.admit(p.lemmas["serverLemmas"]...)
+	p.assume(p.lemmas["serverLemmas"]...)
 }
 
 // prove adds the obligations for a goal: one for each case of its hint, and one for the rest.
@@ -141,15 +141,15 @@ func (s *source) start() []obligation {
 // theorems returns the obligations that the theorems follow from the invariant.
 func (s *source) theorems() []obligation {
 	p := newProof(s, "Theorems")
-	p.admitHistory(s.lemmas["historyLemmas"]...)
+	p.assumeHistory(s.lemmas["historyLemmas"]...)
 	for _, l := range s.lemmas["historyTheorems"] {
 		p.prove(l.name, p.formula(l.text, nil, true), nil)
-		p.admitHistory(l)
+		p.assumeHistory(l)
 	}
-	p.admitServers()
+	p.assumeServers()
 	for _, l := range s.lemmas["theorems"] {
 		p.prove(l.name, p.formula(l.text, nil, true), nil)
-		p.admit(l)
+		p.assume(l)
 	}
 	return p.finish()
 }
@@ -158,10 +158,10 @@ func (s *source) theorems() []obligation {
 // the action's guards. One of these may be left out.
 func (s *source) induction(f *ast.FuncDecl, without ast.Expr) ([]obligation, []ast.Expr) {
 	p := newProof(s, f.Name.Name)
-	p.admitHistory(slices.Concat(s.lemmas["historyLemmas"], s.lemmas["historyTheorems"])...)
+	p.assumeHistory(slices.Concat(s.lemmas["historyLemmas"], s.lemmas["historyTheorems"])...)
 	kept := s.lemmas["historyLemmas"]
 	if slices.Contains(s.actions, f) {
-		p.admitServers()
+		p.assumeServers()
 		kept = s.lemmas["serverLemmas"]
 	}
 	p.without = without

@@ -81,7 +81,7 @@ func (t *translator) execute(statements []ast.Stmt, reached string) {
 			t.assignAll(s, reached)
 		case *ast.IncDecStmt:
 			if v := t.evaluate(s.X); s.Tok == token.INC && v.sort == "Int" {
-				t.place(s.X, reached)(value{text: apply("+", v.text, "1"), sort: "Int"})
+				t.assigner(s.X, reached)(value{text: apply("+", v.text, "1"), sort: "Int"})
 			} else {
 				t.fail(s, "only an integer's increment can be translated")
 			}
@@ -96,13 +96,13 @@ func (t *translator) execute(statements []ast.Stmt, reached string) {
 			t.execute(s.Body.List, reached)
 			t.inLoop = false
 		default:
-			t.decide(t.branches(s), reached)
+			t.executeBranches(t.branches(s), reached)
 		}
 	}
 }
 
-// decide runs an if or a switch. A branch that refuses is not followed: its condition is known to be false.
-func (t *translator) decide(branches []branch, reached string) {
+// executeBranches runs an if or a switch. A branch that refuses is not followed: its condition is known to be false.
+func (t *translator) executeBranches(branches []branch, reached string) {
 	for _, b := range branches {
 		var refusal *ast.ReturnStmt
 		if len(b.body) == 1 {
@@ -150,7 +150,7 @@ func (t *translator) named(name string, v value) value {
 }
 
 func (t *translator) assignAll(s *ast.AssignStmt, reached string) {
-	if t.note(s) {
+	if t.defineOrHint(s) {
 		for _, left := range s.Lhs {
 			variable := t.info.Defs[as[*ast.Ident](t.source, left)]
 			t.variables[variable] = t.named(variable.Name(), t.variables[variable])
@@ -163,15 +163,15 @@ func (t *translator) assignAll(s *ast.AssignStmt, reached string) {
 	var places []func(value)
 	var values []value
 	for n, left := range s.Lhs {
-		places, values = append(places, t.place(left, reached)), append(values, t.evaluate(s.Rhs[n]))
+		places, values = append(places, t.assigner(left, reached)), append(values, t.evaluate(s.Rhs[n]))
 	}
 	for n, assign := range places {
 		assign(values[n])
 	}
 }
 
-// place returns the function that assigns to a variable or to a field of a row.
-func (t *translator) place(left ast.Expr, reached string) func(value) {
+// assigner returns the function that assigns to a variable or to a field of a row.
+func (t *translator) assigner(left ast.Expr, reached string) func(value) {
 	sort := t.sortOf(t.info.TypeOf(left), left)
 	if name, local := left.(*ast.Ident); local && !t.inAudit {
 		old := t.evaluate(name)

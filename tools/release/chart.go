@@ -28,7 +28,7 @@ func (r *release) addChart(to *output) error {
 	if err := to.write("driftless-"+strings.TrimPrefix(r.version, "v")+".tgz", compress(packed)); err != nil {
 		return err
 	}
-	manifests, err := r.stamped(plainManifests)
+	manifests, err := r.readWithVersion(plainManifests)
 	if err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func (r *release) addChart(to *output) error {
 
 // chartFiles is the chart's files, the description first, as Helm wants it.
 func (r *release) chartFiles() (files, error) {
-	description, err := r.stamped(chart + "/Chart.yaml")
+	description, err := r.readWithVersion(chart + "/Chart.yaml")
 	if err != nil {
 		return nil, err
 	}
@@ -56,9 +56,9 @@ func (r *release) chartFiles() (files, error) {
 	return contents, err
 }
 
-// stamped reads a file of the repository, which can't name its own commit, and writes the version of this
+// readWithVersion reads a file of the repository, which can't name its own commit, and writes the version of this
 // build into it.
-func (r *release) stamped(name string) (string, error) {
+func (r *release) readWithVersion(name string) (string, error) {
 	text, err := os.ReadFile(filepath.Join(r.source, filepath.FromSlash(name)))
 	if err == nil && !strings.Contains(string(text), r.number) {
 		err = fmt.Errorf("%s is of another version than %s, which internal/version/VERSION says: go test ./tools/release -run Version -update", name, r.number)

@@ -10,9 +10,9 @@ const (
 	shownMax  = 100 // bytes of a command or an answer
 )
 
-// story explains a finding in three sentences: the commands, the crash with its effect, and the
+// explain explains a finding in three sentences: the commands, the crash with its effect, and the
 // fields with the likely cause. An error or a panic needs only the first two.
-func (d *finding) story(l *Library) string {
+func (d *finding) explain(l *Library) string {
 	f := d.failure
 	setting, event, cause := d.circumstances(l)
 	text := setting + ".\n" + event + d.symptom(l) + "."
@@ -38,54 +38,54 @@ func (d *finding) circumstances(l *Library) (setting, event, cause string) {
 	case f.restored != nil:
 		return d.restoreCircumstances(l)
 	case f.reopened:
-		setting = "A server applied " + d.list(0, f.before)
+		setting = "A server applied " + d.commandsBetween(0, f.before)
 		if f.kind == methodFailed && f.method == l.Open {
 			return setting, "After a restart, ", ""
 		}
-		return setting, fmt.Sprintf("After a restart, %s returned index %d, and %s", l.Open, f.after, d.since(f.after)),
+		return setting, fmt.Sprintf("After a restart, %s returned index %d, and %s", l.Open, f.after, d.commandsSince(f.after)),
 			"is the index stored together with the whole state, so that no command is applied twice or lost"
 	case !f.differs() && len(s.commands(0, d.lastApplied(l))) == 0:
 		return "A server started with a new machine", "Then ", ""
 	case !f.differs():
-		return "A server applied " + d.list(0, d.lastApplied(l)), "Then ", ""
+		return "A server applied " + d.commandsBetween(0, d.lastApplied(l)), "Then ", ""
 	case s.lends:
-		return "A server applied " + d.list(0, f.index), fmt.Sprintf("After %s was overwritten, ", l.Lends),
+		return "A server applied " + d.commandsBetween(0, f.index), fmt.Sprintf("After %s was overwritten, ", l.Lends),
 			fmt.Sprintf("does %s keep %s, which is only lent to it", l.Apply, l.Lends)
 	case s.batches:
-		return "Two servers applied " + d.list(0, f.index) + ", one in a batch and the other one by one", "With the batch, ",
+		return "Two servers applied " + d.commandsBetween(0, f.index) + ", one in a batch and the other one by one", "With the batch, ",
 			fmt.Sprintf("does %s depend on where a batch begins or ends", l.Apply)
 	case s.late:
-		return "Two servers applied " + d.list(0, f.index) + ", a second apart", "On the later one, ",
+		return "Two servers applied " + d.commandsBetween(0, f.index) + ", a second apart", "On the later one, ",
 			fmt.Sprintf("does %s use a clock", l.Apply)
 	case d.tookSnapshot():
-		return "A server applied " + d.list(0, f.index) + " and took a snapshot", "Then ", "does taking a snapshot change the state"
+		return "A server applied " + d.commandsBetween(0, f.index) + " and took a snapshot", "Then ", "does taking a snapshot change the state"
 	}
-	return "Two servers applied " + d.list(0, f.index) + ", without a crash", "On one of them, ",
+	return "Two servers applied " + d.commandsBetween(0, f.index) + ", without a crash", "On one of them, ",
 		fmt.Sprintf("does %s use a clock, randomness or the order of a map", l.Apply)
 }
 
 func (d *finding) restoreCircumstances(l *Library) (setting, event, cause string) {
 	f, taken := d.failure, d.failure.restored
-	setting = "A server applied " + d.list(0, taken.index) + " and took a snapshot"
+	setting = "A server applied " + d.commandsBetween(0, taken.index) + " and took a snapshot"
 	if f.method == l.Restore && f.before == 0 {
 		return setting, "After a crash, ", ""
 	}
 	event = "After a crash, a new machine got that snapshot through " + l.Restore
 	cause = fmt.Sprintf("does the snapshot leave something out, or %s", l.Restore)
 	if len(d.script.commands(0, f.before)) > 0 {
-		event = fmt.Sprintf("A follower that had applied only %s got that snapshot through %s", d.list(0, f.before), l.Restore)
+		event = fmt.Sprintf("A follower that had applied only %s got that snapshot through %s", d.commandsBetween(0, f.before), l.Restore)
 		cause = fmt.Sprintf("does %s discard all of the previous state", l.Restore)
 	}
 	if d.script.overlaps && taken.persistedAt > taken.index {
 		setting = fmt.Sprintf("A server applied %s, called %s, and applied %s before %s ran",
-			d.list(0, taken.index), l.Snapshot, d.list(taken.index, taken.persistedAt), l.Persist)
+			d.commandsBetween(0, taken.index), l.Snapshot, d.commandsBetween(taken.index, taken.persistedAt), l.Persist)
 		cause = fmt.Sprintf("does %s share memory with the machine, so that later commands get into the snapshot and are applied twice", l.Snapshot)
 	}
-	return setting, event + ", and " + d.since(taken.index), cause
+	return setting, event + ", and " + d.commandsSince(taken.index), cause
 }
 
-// since names the commands between an index and the failure, as the start of a clause.
-func (d *finding) since(index uint64) string {
+// commandsSince names the commands between an index and the failure, as the start of a clause.
+func (d *finding) commandsSince(index uint64) string {
 	last := d.failure.index
 	if d.failure.kind != readDiffers {
 		last = max(d.failure.answered, last, 1) - 1 // the symptom names that one
@@ -93,7 +93,7 @@ func (d *finding) since(index uint64) string {
 	if len(d.script.commands(index, last)) == 0 {
 		return ""
 	}
-	return "after " + d.list(index, last) + ", "
+	return "after " + d.commandsBetween(index, last) + ", "
 }
 
 // lastApplied is the index of the last entry before the call that failed.
@@ -116,10 +116,10 @@ func (d *finding) tookSnapshot() bool {
 // symptom says which call went wrong, and how.
 func (d *finding) symptom(l *Library) string {
 	f := d.failure
-	got, want := contrast(f.got.text, f.want.text)
+	got, want := trimToDifference(f.got.text, f.want.text)
 	switch {
 	case f.kind == responseDiffers:
-		return fmt.Sprintf("%s answered %s with %s instead of %s", f.method, d.list(f.answered-1, f.answered), got, want)
+		return fmt.Sprintf("%s answered %s with %s instead of %s", f.method, d.commandsBetween(f.answered-1, f.answered), got, want)
 	case f.kind == readDiffers:
 		return fmt.Sprintf("Read returned %s instead of %s", got, want)
 	case f.kind == readVaries:
@@ -129,11 +129,11 @@ func (d *finding) symptom(l *Library) string {
 	case !d.script.log[f.index-1].command:
 		return fmt.Sprintf("%s got an entry that is not a command, and %s", f.method, f.what)
 	}
-	return fmt.Sprintf("%s got %s and %s", f.method, d.list(f.index-1, f.index), f.what)
+	return fmt.Sprintf("%s got %s and %s", f.method, d.commandsBetween(f.index-1, f.index), f.what)
 }
 
-// list names the commands after one index and up to another.
-func (d *finding) list(after, upTo uint64) string {
+// commandsBetween names the commands after one index and up to another.
+func (d *finding) commandsBetween(after, upTo uint64) string {
 	var texts []string
 	for _, command := range d.script.commands(after, upTo) {
 		texts = append(texts, excerpt(literal(string(command)), 0))
@@ -150,8 +150,8 @@ func (d *finding) list(after, upTo uint64) string {
 	}
 }
 
-// contrast shortens two texts to where they begin to differ.
-func contrast(a, b string) (shortA, shortB string) {
+// trimToDifference shortens two texts to where they begin to differ.
+func trimToDifference(a, b string) (shortA, shortB string) {
 	at := 0
 	for at < min(len(a), len(b)) && a[at] == b[at] {
 		at++

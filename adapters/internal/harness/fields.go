@@ -7,13 +7,13 @@ import (
 	"github.com/driftless-raft/driftless/simtest"
 )
 
-// fieldsNow returns the fields in which a machine differs from new ones that have only applied
+// differingFields returns the fields in which a machine differs from new ones that have only applied
 // the same entries.
-func (p *scriptRunner) fieldsNow(s *server) []string {
+func (p *scriptRunner) differingFields(s *server) []string {
 	if p.mode != inspecting {
 		return nil
 	}
-	return simtest.DifferingFields(s.Value, p.twin(s.index), p.twin(s.index))
+	return simtest.DifferingFields(s.Value, p.freshMachineAt(s.index), p.freshMachineAt(s.index))
 }
 
 // fieldsAtFailure returns the fields that explain a wrong answer. Those that differed right
@@ -23,22 +23,22 @@ func (p *scriptRunner) fieldsAtFailure(s *server) []string {
 		return s.fields
 	}
 	if s.restored != nil || s.reopened || p.script.lends || p.script.batches {
-		return p.fieldsNow(s)
+		return p.differingFields(s)
 	}
 	// The machine is not deterministic, so fields that differ between twins are the ones to name.
 	want := p.reference.Value
 	if p.reference.index != s.index {
-		want = p.twin(s.index)
+		want = p.freshMachineAt(s.index)
 	}
-	fromStart := simtest.DifferingFields(p.twin(0), p.twin(0)) // such as a start time
+	fromStart := simtest.DifferingFields(p.freshMachineAt(0), p.freshMachineAt(0)) // such as a start time
 	return slices.DeleteFunc(simtest.DifferingFields(s.Value, want), func(text string) bool {
 		path, _, _ := strings.Cut(text, " ")
 		return slices.ContainsFunc(fromStart, func(other string) bool { return strings.HasPrefix(other, path+" ") })
 	})
 }
 
-// twin returns a new machine that has applied the log up to an index, or nil.
-func (p *scriptRunner) twin(index uint64) any {
+// freshMachineAt returns a new machine that has applied the log up to an index, or nil.
+func (p *scriptRunner) freshMachineAt(index uint64) any {
 	calls := p.calls
 	defer func() { p.calls = calls }()
 	s := p.newServer(referenceName)

@@ -29,8 +29,8 @@ type call struct {
 	Low, High uint64 // the bounds of the index that "open" stores in the variable opened
 }
 
-// A replayWriter writes a finding as a Go test that needs no package of this module.
-type replayWriter struct {
+// A testWriter writes a finding as a Go test that needs no package of this module.
+type testWriter struct {
 	*finding
 	library   *Library
 	templates *template.Template
@@ -39,16 +39,16 @@ type replayWriter struct {
 	count     int
 }
 
-// replay returns the source of a test file.
-func (d *finding) replay(s *Subject, testName string, from caller) string {
-	w := &replayWriter{finding: d, library: &s.Library, declared: map[string]bool{}}
+// regressionTest returns the source of a test file.
+func (d *finding) regressionTest(s *Subject, testName string, from callSite) string {
+	w := &testWriter{finding: d, library: &s.Library, declared: map[string]bool{}}
 	w.templates = template.Must(template.New("").Funcs(template.FuncMap{
 		"bytes": func(data []byte) string { return "[]byte(" + literal(string(data)) + ")" },
 	}).Parse(s.Code))
 	w.writeCalls()
 	body := w.withDeclarations()
 
-	user := userSource{caller: from, imports: map[string]string{}, copied: map[int]string{}}
+	user := userSource{callSite: from, imports: map[string]string{}, copied: map[int]string{}}
 	head := user.declare("newMachine", s.New)
 	if mentions(body, "read") {
 		head += user.declare("read", s.Read)
@@ -69,7 +69,7 @@ func (d *finding) replay(s *Subject, testName string, from caller) string {
 }
 
 // writeCalls writes the calls that led to the failure, then those of the reference and the comparison.
-func (w *replayWriter) writeCalls() {
+func (w *testWriter) writeCalls() {
 	f := w.failure
 	for i, c := range f.calls {
 		if i == len(f.calls)-1 {
@@ -95,7 +95,7 @@ func (w *replayWriter) writeCalls() {
 	fmt.Fprintf(&w.body, "if %s {\nt.Fatalf(\"got %%+v, want %%+v\", got, want)\n}\n", condition)
 }
 
-func (w *replayWriter) writeReference() {
+func (w *testWriter) writeReference() {
 	f := w.failure
 	w.body.WriteString("\n// The reference only applies the log.\n")
 	if w.script.late {
@@ -125,7 +125,7 @@ func (w *replayWriter) writeReference() {
 	w.body.WriteString("want := read(reference)\n")
 }
 
-func (w *replayWriter) write(c call) {
+func (w *testWriter) write(c call) {
 	w.count++
 	c.Number = w.count
 	switch c.kind {
@@ -149,7 +149,7 @@ func (w *replayWriter) write(c call) {
 	}
 }
 
-func (w *replayWriter) writeNew(machine string) {
+func (w *testWriter) writeNew(machine string) {
 	directory := ""
 	if w.library.OnDisk {
 		directory = machine + "Directory"
@@ -169,7 +169,7 @@ var declaration = regexp.MustCompile(`(?m)^(?:var )?([a-z]\w*)(?:, \w+)? (?::=|b
 
 // withDeclarations completes the body so that it compiles, and repeats it if the failure
 // depends on chance.
-func (w *replayWriter) withDeclarations() string {
+func (w *testWriter) withDeclarations() string {
 	body := w.body.String()
 	for _, match := range declaration.FindAllStringSubmatch(body, -1) {
 		if len(regexp.MustCompile(`\b`+match[1]+`\b`).FindAllString(body, 2)) == 1 {

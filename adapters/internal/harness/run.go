@@ -57,10 +57,10 @@ func Run(t testing.TB, s *Subject) {
 			last = seed - 1
 			break
 		}
-		if d := r.try(seed, seed == first); d != nil {
+		if d := r.trySeed(seed, seed == first); d != nil {
 			pc, file, _, _ := runtime.Caller(2)
 			t.Fatalf("\n%s\n\nThis test repeats it without Driftless. Save it as replay_test.go:\n\n%s\nagain: %s=%d go test -run '%s'",
-				d.story(&s.Library), d.replay(s, t.Name(), caller{file, runtime.FuncForPC(pc).Name()}), seedsVariable, seed, pattern(t.Name()))
+				d.explain(&s.Library), d.regressionTest(s, t.Name(), callSite{file, runtime.FuncForPC(pc).Name()}), seedsVariable, seed, runFlagPattern(t.Name()))
 		}
 	}
 	switch c := &r.counts; {
@@ -73,12 +73,12 @@ func Run(t testing.TB, s *Subject) {
 	}
 	t.Logf("seeds %d to %d: %d commands, %d crashes, %d snapshots restored", first, last, r.counts.commands, r.counts.crashes, r.counts.restores)
 	if raceDetector && (s.LatePersist || s.ConcurrentReads) {
-		r.race(first, min(last, first+concurrentSeeds-1))
+		r.runConcurrently(first, min(last, first+concurrentSeeds-1))
 	}
 }
 
-// try plays the script of a seed. With clocks, it plays it again in another second of the wall clock.
-func (t *tester) try(seed uint64, clocks bool) *finding {
+// trySeed plays the script of a seed. With clocks, it plays it again in another second of the wall clock.
+func (t *tester) trySeed(seed uint64, clocks bool) *finding {
 	s := t.scriptOf(seed)
 	f := t.play(&s, plain)
 	if f == nil && clocks {
@@ -102,9 +102,9 @@ func (t *tester) scriptOf(seed uint64) script {
 	return s
 }
 
-// race lets calls overlap as in the library. It comes last, since a race on a map ends the process
+// runConcurrently lets calls overlap as in the library. It comes last, since a race on a map ends the process
 // without a story.
-func (t *tester) race(first, last uint64) {
+func (t *tester) runConcurrently(first, last uint64) {
 	t.t.Helper()
 	beside := t.Persist
 	if t.ConcurrentReads {
@@ -134,7 +134,7 @@ func seeds(text string, onDisk bool) (first, last uint64, err error) {
 	return seedrange.Parse(text)
 }
 
-// pattern is for -run: the test of that name and no other.
-func pattern(name string) string {
+// runFlagPattern is for -run: the test of that name and no other.
+func runFlagPattern(name string) string {
 	return "^" + strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^") + "$"
 }

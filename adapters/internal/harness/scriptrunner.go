@@ -60,7 +60,7 @@ func (t *tester) play(s *script, mode mode) *failure {
 	p := &scriptRunner{tester: t, script: s, mode: mode, servers: map[int]*server{}, snapshots: map[int]*snapshot{}}
 	defer p.cleanUp()
 	if f := p.runReference(); f != nil {
-		return p.complete(f, p.reference, 0)
+		return p.locateFailure(f, p.reference, 0)
 	}
 	referenceCalls := p.calls
 	p.calls = nil
@@ -70,19 +70,19 @@ func (t *tester) play(s *script, mode mode) *failure {
 	for i, st := range s.steps {
 		if f := p.perform(st); f != nil {
 			f.referenceCalls = referenceCalls
-			return p.complete(f, p.servers[st.server], i+1)
+			return p.locateFailure(f, p.servers[st.server], i+1)
 		}
 	}
 	for _, number := range slices.Sorted(maps.Keys(p.servers)) {
 		if f := p.persist(p.servers[number].pending); f != nil {
-			return p.complete(f, p.servers[number], len(s.steps))
+			return p.locateFailure(f, p.servers[number], len(s.steps))
 		}
 	}
 	return nil
 }
 
-// complete adds to a failure where it happened.
-func (p *scriptRunner) complete(f *failure, s *server, steps int) *failure {
+// locateFailure adds to a failure where it happened.
+func (p *scriptRunner) locateFailure(f *failure, s *server, steps int) *failure {
 	f.stateOrigin, f.index, f.steps, f.calls = s.stateOrigin, max(f.index, s.index), steps, p.calls
 	if p.mode == inspecting && f.differs() {
 		f.fields, f.earlyFields = p.fieldsAtFailure(s), len(s.fields) > 0 && s.index > s.after
@@ -207,7 +207,7 @@ func (p *scriptRunner) crash(s *server) *failure {
 	if f := p.start(s); f != nil {
 		return f
 	}
-	s.after, s.fields = s.index, p.fieldsNow(s)
+	s.after, s.fields = s.index, p.differingFields(s)
 	return nil
 }
 

@@ -38,7 +38,7 @@ func (t *tester) shrink(s *script, f *failure) finding {
 	punctual := k.script
 	punctual.late = false
 	if !k.attempt(punctual) {
-		k.shrinkLate()
+		k.shrinkFlaky()
 		return k.finding
 	}
 	for _, k.tries = range []int{1, tries} {
@@ -56,9 +56,9 @@ func (t *tester) shrink(s *script, f *failure) finding {
 	return k.finding
 }
 
-// shrinkLate handles a failure that does not repeat at once. A clock that counts seconds may be
+// shrinkFlaky handles a failure that does not repeat at once. A clock that counts seconds may be
 // the cause. Each try takes up to a second, so there are only two.
-func (k *shrinker) shrinkLate() {
+func (k *shrinker) shrinkFlaky() {
 	log := k.script.log[:max(k.failure.index, min(1, uint64(len(k.script.log))))]
 	if len(log) > 0 {
 		for _, entries := range [][]logEntry{log[len(log)-1:], log} {

@@ -120,7 +120,7 @@ func (p *scriptRunner) restore(s *server, taken *snapshot) *failure {
 	if p.Fuzzy && taken.persistedAt > taken.index {
 		s.settled, s.fields = taken.persistedAt, nil
 	} else {
-		s.fields = p.fieldsNow(s)
+		s.fields = p.differingFields(s)
 	}
 	return nil
 }

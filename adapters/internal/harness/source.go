@@ -18,10 +18,10 @@ import (
 	"strings"
 )
 
-// A caller is the place of the user's test.
-type caller struct{ file, function string }
+// A callSite is the place of the user's test.
+type callSite struct{ file, function string }
 
-func (c caller) packageName() string {
+func (c callSite) packageName() string {
 	if f := parseFile(c.file); f != nil {
 		return f.Name.Name
 	}
@@ -44,7 +44,7 @@ func importName(importPath string) string {
 
 // A userSource copies the user's functions into the generated test.
 type userSource struct {
-	caller
+	callSite
 	imports map[string]string // of the files that they are in
 	copied  map[int]string    // declarations of the local variables that they use, by offset
 }

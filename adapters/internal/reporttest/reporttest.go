@@ -37,9 +37,9 @@ type Fault struct {
 
 var replaySource = regexp.MustCompile(`(?s)\n(package .*\nfunc (Test\w+)\(.*\n}\n)`)
 
-// Find checks that each fault is reported as expected. Unless the run is short, it also checks
+// ExpectFound checks that each fault is reported as expected. Unless the run is short, it also checks
 // that each generated test compiles, fails, and passes once the machine is repaired.
-func Find(t *testing.T, faults []Fault) {
+func ExpectFound(t *testing.T, faults []Fault) {
 	t.Helper()
 	var lock sync.Mutex
 	replays := map[string]string{}
@@ -103,23 +103,23 @@ func write(t *testing.T, directory, name string, data []byte) (path string) {
 
 // Failure returns the message with which a test fails, or "" if it passes.
 func Failure(t *testing.T, run func(testing.TB)) string {
-	c := &catcher{TB: t}
+	c := &failureRecorder{TB: t}
 	var done sync.WaitGroup
 	done.Go(func() { run(c) })
 	done.Wait()
 	return c.message
 }
 
-type catcher struct {
+type failureRecorder struct {
 	testing.TB
 	message string
 }
 
 // Fatal implements [testing.TB].
-func (c *catcher) Fatal(arguments ...any) { c.Fatalf("%s", fmt.Sprint(arguments...)) }
+func (c *failureRecorder) Fatal(arguments ...any) { c.Fatalf("%s", fmt.Sprint(arguments...)) }
 
 // Fatalf implements [testing.TB].
-func (c *catcher) Fatalf(format string, arguments ...any) {
+func (c *failureRecorder) Fatalf(format string, arguments ...any) {
 	c.message = fmt.Sprintf(format, arguments...)
 	runtime.Goexit()
 }

@@ -99,7 +99,7 @@ func (g *Group) operate(caller int, key string, limit time.Duration, random *ran
 		g.hung++
 		g.mutex.Unlock()
 	}
-	g.note(key, &o, err)
+	g.recordResult(key, &o, err)
 }
 
 // carryOut sends one operation to the store.
@@ -121,8 +121,8 @@ func carryOut(ctx context.Context, c Store, key string, in *linearizability.KeyI
 	return out, err
 }
 
-// note records the result of an operation.
-func (g *Group) note(key string, o *linearizability.KeyOperation, err error) {
+// recordResult records the result of an operation.
+func (g *Group) recordResult(key string, o *linearizability.KeyOperation, err error) {
 	g.mutex.Lock()
 	defer g.mutex.Unlock()
 	var failure *client.Error
@@ -131,7 +131,7 @@ func (g *Group) note(key string, o *linearizability.KeyOperation, err error) {
 	case err == nil:
 		g.answered++
 		if changes && !o.Output.Failed {
-			g.changed(o.Output.Revision)
+			g.recordChange(o.Output.Revision)
 		}
 	case errors.As(err, &failure) && !failure.Unknown || !changes:
 		return // it has no effect, now or later
@@ -145,8 +145,8 @@ func (g *Group) note(key string, o *linearizability.KeyOperation, err error) {
 	}
 }
 
-// changed records an acknowledged change.
-func (g *Group) changed(revision uint64) {
+// recordChange records an acknowledged change.
+func (g *Group) recordChange(revision uint64) {
 	g.changes[revision]++
 	now := time.Now()
 	g.silence, g.told = max(g.silence, now.Sub(g.told)), now
@@ -169,7 +169,7 @@ func (g *Group) Write(ctx context.Context, key string, value []byte) (uint64, er
 	var failure *client.Error
 	switch {
 	case err == nil:
-		g.changed(revision)
+		g.recordChange(revision)
 	case !errors.As(err, &failure) || failure.Unknown:
 		g.unknown++
 	}
@@ -205,10 +205,10 @@ func (g *Group) End() {
 
 // Judge checks the results of all callers, once they have stopped. Others must have made exactly the given number of
 // changes to the store.
-func (g *Group) Judge(ctx context.Context, others uint64) error { return g.JudgeBeside(ctx, others, 0) }
+func (g *Group) Judge(ctx context.Context, others uint64) error { return g.JudgeWithUnknown(ctx, others, 0) }
 
-// JudgeBeside is Judge where others may have made some more changes, whose outcome is unknown.
-func (g *Group) JudgeBeside(ctx context.Context, others, unsure uint64) error {
+// JudgeWithUnknown is Judge where others may have made some more changes, whose outcome is unknown.
+func (g *Group) JudgeWithUnknown(ctx context.Context, others, unsure uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for key, history := range g.histories {

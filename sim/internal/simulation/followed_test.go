@@ -25,7 +25,7 @@ func TestTheJournalsOfARunFollowTheSpecification(t *testing.T) {
 	skipShort(t)
 	var whole, inputs uint64
 	for seed := uint64(1); seed <= *followedSeeds; seed++ {
-		v, err := refinement.Follow(journalsOf(t, seed))
+		v, err := refinement.CheckJournals(journalsOf(t, seed))
 		if err != nil || v.Refused != "" {
 			t.Errorf("seed %d: %+v, %v", seed, v, err)
 		}
