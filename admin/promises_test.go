@@ -34,5 +34,5 @@ func TestMetricsKeepTheirPromises(t *testing.T) {
 			m.read(leading, func(_ float64, labels ...string) { value(labels...) })
 		}
 	}
-	p.Keep(t, "metrics", *update)
+	p.Check(t, "metrics", *update)
 }

@@ -150,7 +150,7 @@ func TestTheLogKeepsItsPromises(t *testing.T) {
 			}
 		}
 	}
-	p.Keep(t, "logs", flag.Lookup("update").Value.String() == "true")
+	p.Check(t, "logs", flag.Lookup("update").Value.String() == "true")
 }
 
 func TestWhatIsLoggedAboutASampledRequestNamesItsTrace(t *testing.T) {

@@ -15,5 +15,5 @@ func TestErrorsKeepTheirPromises(t *testing.T) {
 			p.Add(r.reason+" says when to try again", "")
 		}
 	}
-	p.Keep(t, "errors", *update)
+	p.Check(t, "errors", *update)
 }

@@ -149,8 +149,8 @@ func summarize(l *load, name string, ours, theirs []*turnResult) Result {
 		P50: median(each(theirs, func(s *turnResult) float64 { return s.p50 })), P99: median(each(theirs, p99)),
 		P999: median(each(theirs, func(s *turnResult) float64 { return s.p999 })),
 	}
-	ratios := ratios(ours, theirs, second)
-	r.Ratio, r.RatioLow = median(ratios), slices.Min(ratios)
+	throughput := ratios(ours, theirs, second)
+	r.Ratio, r.RatioLow = median(throughput), slices.Min(throughput)
 	r.RatioP99, r.RatioCPU = median(ratios(ours, theirs, p99)), median(ratios(ours, theirs, processor))
 	return r
 }

@@ -1,4 +1,7 @@
 // Command driftless runs servers, reads and writes their keys, operates clusters, and runs the simulator and its tools.
+//
+// Most commands are in the file of their name. `cluster add`, `replace`, `promote`, `remove` and `transfer` are in members.go,
+// and `cluster snapshot` is in backup.go.
 package main
 
 import (

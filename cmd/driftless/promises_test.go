@@ -152,8 +152,8 @@ func TestTheCommandLineKeepsItsPromises(t *testing.T) {
 			}
 		}
 	}
-	commands.Keep(t, "commands", *update)
-	settings.Keep(t, "settings", *update)
+	commands.Check(t, "commands", *update)
+	settings.Check(t, "settings", *update)
 }
 
 // What has been typed, and written into scripts and files, since 0.6.0 is understood.

@@ -10,7 +10,9 @@ import (
 )
 
 // newCredentials returns credentials for S3, which are looked up when they are first needed.
-func newCredentials() *credentials.Credentials { return credentials.New(requiredProvider{chooseProvider()}) }
+func newCredentials() *credentials.Credentials {
+	return credentials.New(requiredProvider{chooseProvider()})
+}
 
 // chooseProvider picks one source by the variables that are set. The library's chain would hide why a source has failed, and
 // continue anonymously. Unlike Amazon's tools, this asks the instance metadata service only on request: on other machines, its

@@ -109,7 +109,9 @@ func (s *Schedule) step(ctx context.Context) error {
 }
 
 // hasRecentListing reports whether the last listing is recent.
-func (s *Schedule) hasRecentListing() bool { return time.Since(s.listed) < min(listInterval, s.config.Every/4) }
+func (s *Schedule) hasRecentListing() bool {
+	return time.Since(s.listed) < min(listInterval, s.config.Every/4)
+}
 
 // role returns the server's cluster, 0 if it has none or has stopped, and whether the server is to take backups: it leads, and
 // no restore is under way.

@@ -58,7 +58,9 @@ func Path(name string) (string, error) {
 
 // ClusterNumberPath returns the file that holds the cluster's number. The number is not a field of the context, because 0.6.0
 // refuses unknown fields.
-func ClusterNumberPath(context string) string { return strings.TrimSuffix(context, ".json") + ".cluster" }
+func ClusterNumberPath(context string) string {
+	return strings.TrimSuffix(context, ".json") + ".cluster"
+}
 
 // CurrentPath returns the file that names the context in use.
 func CurrentPath() (string, error) {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/behaviour"
+	"github.com/driftless-raft/driftless/internal/behaviourhash"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -20,7 +20,7 @@ var (
 )
 
 // behaviourFile holds the core's fingerprint and what the core does with the inputs of
-// package behaviour.
+// package behaviourhash.
 const behaviourFile = "testdata/behaviour.txt"
 
 // A knownCore is what stands in behaviourFile.
@@ -45,7 +45,7 @@ func readCore(text string) knownCore {
 
 // changed lists the known parts of which something else has come now. New parts don't
 // count: the core does all that it did.
-func (k *knownCore) changed(now []behaviour.Part) []string {
+func (k *knownCore) changed(now []behaviourhash.Part) []string {
 	results := map[string]string{}
 	var names []string
 	for _, part := range now {
@@ -63,7 +63,7 @@ func (k *knownCore) changed(now []behaviour.Part) []string {
 }
 
 // fingerprintOf is the fingerprint of a core that does something new.
-func fingerprintOf(parts []behaviour.Part) string {
+func fingerprintOf(parts []behaviourhash.Part) string {
 	hash := sha256.New()
 	for _, part := range parts {
 		fmt.Fprintf(hash, "%s: %s\n", part.Name, part.Result)
@@ -87,7 +87,7 @@ func TestTheCoreDoesWhatItsFingerprintStandsFor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	known, now := readCore(string(text)), behaviour.Run(t.Context())
+	known, now := readCore(string(text)), behaviourhash.Run(t.Context())
 	changed, fingerprint := known.changed(now), known.fingerprint
 	if len(changed) > 0 && !*sameCore {
 		fingerprint = fingerprintOf(now)
@@ -103,7 +103,7 @@ func TestTheCoreDoesWhatItsFingerprintStandsFor(t *testing.T) {
 }
 
 // writeCore writes down what the core does, and its fingerprint.
-func writeCore(t *testing.T, fingerprint string, parts []behaviour.Part) {
+func writeCore(t *testing.T, fingerprint string, parts []behaviourhash.Part) {
 	t.Helper()
 	var text strings.Builder
 	fmt.Fprintf(&text, "core: %s\n", fingerprint)
@@ -128,14 +128,14 @@ const Fingerprint = %q
 
 func TestACoreThatDoesSomethingElseIsAnother(t *testing.T) {
 	known := readCore("core: 00000000000000aa\na: 1\nb: 2 states: 3\n")
-	same := []behaviour.Part{{Name: "a", Result: "1"}, {Name: "b", Result: "2 states: 3"}}
+	same := []behaviourhash.Part{{Name: "a", Result: "1"}, {Name: "b", Result: "2 states: 3"}}
 	if known.fingerprint != "00000000000000aa" || len(known.changed(same)) != 0 {
 		t.Errorf("%+v: %q", known, known.changed(same))
 	}
-	if more := append(same[:2:2], behaviour.Part{Name: "c"}); len(known.changed(more)) != 0 {
+	if more := append(same[:2:2], behaviourhash.Part{Name: "c"}); len(known.changed(more)) != 0 {
 		t.Errorf("with more inputs it does all that it did, but %q", known.changed(more))
 	}
-	for _, other := range [][]behaviour.Part{same[:1], {same[0], {Name: "b", Result: "2"}}} {
+	for _, other := range [][]behaviourhash.Part{same[:1], {same[0], {Name: "b", Result: "2"}}} {
 		if len(known.changed(other)) != 1 || fingerprintOf(other) == fingerprintOf(same) {
 			t.Errorf("%v: %q", other, known.changed(other))
 		}

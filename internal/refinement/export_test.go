@@ -6,8 +6,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// CheckJournalsSpoiled is CheckJournals, with one file for each server, and with the effects of each step changed.
-func CheckJournalsSpoiled(files []string, spoil func(*raft.Effects)) Verdict {
+// CheckAlteredJournals is CheckJournals, with one file for each server, and with the effects of each step changed.
+func CheckAlteredJournals(files []string, spoil func(*raft.Effects)) Verdict {
 	var streams []iter.Seq[*step]
 	for _, name := range files {
 		streams = append(streams, func(yield func(*step) bool) {

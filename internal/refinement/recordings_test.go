@@ -34,7 +34,7 @@ func TestWithoutAServersJournalTheVerdictIsIncomplete(t *testing.T) {
 func TestARecordedFaultIsRefused(t *testing.T) {
 	files := journals(t)
 	for early, want := range map[raft.MessageKind]string{raft.VoteReply: "GrantVote", raft.AppendReply: "not durable"} {
-		v := refinement.CheckJournalsSpoiled(files, func(out *raft.Effects) {
+		v := refinement.CheckAlteredJournals(files, func(out *raft.Effects) {
 			for n := range out.Messages[:out.Count] {
 				if m := &out.Messages[n]; m.Kind == early {
 					m.After = 0

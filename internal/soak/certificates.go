@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/driftless-raft/driftless/internal/contexts"
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 )
 
 // serverFile returns a file that `driftless certificates` has made for the servers, which share one host.
@@ -57,7 +57,7 @@ func checkPresents(ctx context.Context, address string, security *tls.Config, ce
 		}
 		return nil
 	}
-	connection, err := (&tls.Dialer{NetDialer: &net.Dialer{Timeout: servers.Timeout}, Config: security}).DialContext(ctx, "tcp", address)
+	connection, err := (&tls.Dialer{NetDialer: &net.Dialer{Timeout: serverprocess.Timeout}, Config: security}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 )
 
 // Ballast uses up the space that a server has reserved for its log. It is a compare-and-swap that fails, so that neither the
@@ -84,11 +84,11 @@ func (r *run) fillOne(ctx context.Context, n *node) error {
 // fillAll keeps all disks full until a write is refused with the reason. Reads must succeed then.
 func (r *run) fillAll(ctx context.Context, _ *node) error {
 	return r.whileFull(ctx, r.nodes, func(put func() error) error {
-		for late := time.Now().Add(3 * servers.Timeout); reasonOf(put()) != "LOG_FULL"; {
+		for late := time.Now().Add(3 * serverprocess.Timeout); reasonOf(put()) != "LOG_FULL"; {
 			if time.Now().After(late) {
 				return finding("silent: all disks are full, and no write is refused with LOG_FULL")
 			}
-			if err := servers.Sleep(ctx, retryPause/10); err != nil {
+			if err := serverprocess.Sleep(ctx, retryPause/10); err != nil {
 				return err
 			}
 		}

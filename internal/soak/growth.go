@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 )
 
 // resources are what must not grow, each with the rise that is tolerated from one quarter of a process's life to the next.
@@ -128,7 +128,7 @@ func (r *run) measure(ctx context.Context) error {
 	}
 	for _, n := range r.nodes {
 		err := r.retry(ctx, func() error {
-			ctx, cancel := context.WithTimeout(ctx, servers.Timeout)
+			ctx, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
 			defer cancel()
 			s, err := n.measure(ctx)
 			if err == nil {

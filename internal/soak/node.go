@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 )
 
 const (
@@ -27,7 +27,7 @@ type addresses struct{ clients, peers, admin string }
 
 // A node is one of the cluster's three machines.
 type node struct {
-	servers.Process
+	serverprocess.Process
 	addresses
 	other   addresses       // where it moves to next
 	disk    string          // holds its data directory
@@ -121,8 +121,8 @@ func (n *node) stop(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)
-	case <-time.After(servers.Timeout):
-		return finding("silent: server %d has not ended %v after SIGTERM", n.Number, servers.Timeout)
+	case <-time.After(serverprocess.Timeout):
+		return finding("silent: server %d has not ended %v after SIGTERM", n.Number, serverprocess.Timeout)
 	case <-n.Exited():
 	}
 	if code := n.ExitCode(); code != 0 {

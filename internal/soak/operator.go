@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 )
 
 // commandPause is the time between attempts at a command.
@@ -21,7 +21,7 @@ const commandPause = 500 * time.Millisecond
 
 // execute runs a command once, and returns its output.
 func (r *run) execute(ctx context.Context, program string, words ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*servers.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, 3*serverprocess.Timeout)
 	defer cancel()
 	command := exec.CommandContext(ctx, program, words...)
 	command.Env = append(slices.Clip(r.Environment), "XDG_STATE_HOME="+r.folder) // the user's contexts stay as they are
@@ -40,7 +40,7 @@ func (r *run) execute(ctx context.Context, program string, words ...string) ([]b
 
 // retry repeats an attempt for a minute, but at least three times, as long as no server has crashed.
 func (r *run) retry(ctx context.Context, attempt func() error) error {
-	for late, attempts := time.Now().Add(servers.Timeout), 1; ; attempts++ {
+	for late, attempts := time.Now().Add(serverprocess.Timeout), 1; ; attempts++ {
 		err := attempt()
 		for _, n := range r.nodes {
 			if crashed := n.checkRunning(); crashed != nil {
@@ -53,7 +53,7 @@ func (r *run) retry(ctx context.Context, attempt func() error) error {
 		if attempts >= 3 && time.Now().After(late) {
 			return finding("stuck: %v", err)
 		}
-		if err := servers.Sleep(ctx, commandPause); err != nil {
+		if err := serverprocess.Sleep(ctx, commandPause); err != nil {
 			return err
 		}
 	}
@@ -62,7 +62,7 @@ func (r *run) retry(ctx context.Context, attempt func() error) error {
 // cluster runs a subcommand of `driftless cluster` until it succeeds. The calendar counts the failures.
 func (r *run) cluster(ctx context.Context, words ...string) error {
 	return r.retry(ctx, func() error {
-		_, err := r.execute(ctx, r.operator, slices.Concat([]string{"cluster"}, words, []string{"--timeout", servers.Timeout.String()})...)
+		_, err := r.execute(ctx, r.operator, slices.Concat([]string{"cluster"}, words, []string{"--timeout", serverprocess.Timeout.String()})...)
 		if err != nil && ctx.Err() == nil {
 			r.clients.count("cluster " + words[0])
 		}
@@ -122,7 +122,7 @@ func (r *run) awaitHealthy(ctx context.Context) error {
 func (r *run) awaitListening(ctx context.Context, nodes ...*node) error {
 	return r.retry(ctx, func() error {
 		for _, n := range nodes {
-			if _, err := servers.Status(ctx, r.client.Load(), n.clients); err != nil {
+			if _, err := serverprocess.Status(ctx, r.client.Load(), n.clients); err != nil {
 				return fmt.Errorf("server %d does not answer: %w", n.Number, err)
 			}
 		}

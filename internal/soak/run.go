@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -164,7 +164,7 @@ func (r *run) possibleSteps() []step {
 
 // perform does a step after a pause, checks the cluster, and writes a line of the calendar.
 func (r *run) perform(ctx context.Context, s *step, pause time.Duration) error {
-	if err := servers.Sleep(ctx, pause); err != nil {
+	if err := serverprocess.Sleep(ctx, pause); err != nil {
 		return err
 	}
 	entry := Entry{Second: int(time.Since(r.began).Seconds()), Step: s.name}

@@ -133,5 +133,5 @@ func TestTheChartKeepsItsPromises(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.CheckPromises(t, "chart", *update)
+	p.Check(t, "chart", *update)
 }

@@ -18,10 +18,10 @@ type release struct {
 	list Promises
 }
 
-// CheckPromises fails a test if p breaks a promise or has an unlisted entry. list is a
+// Check fails a test if p breaks a promise or has an unlisted entry. list is a
 // file name without its extension. With update, new entries are written to
 // next.
-func (p Promises) CheckPromises(t testing.TB, list string, update bool) {
+func (p Promises) Check(t testing.TB, list string, update bool) {
 	t.Helper()
 	if len(p) == 0 {
 		t.Fatalf("nothing was found for %s.txt", list)

@@ -86,7 +86,7 @@ func TestGRPCKeepsItsPromises(t *testing.T) {
 	m, p := compile(t), Promises{}
 	describeFile(api.File_driftless_proto, p)
 	newReader(m.read(t, "service"), p).metadata()
-	p.CheckPromises(t, "grpc", *update)
+	p.Check(t, "grpc", *update)
 }
 
 // Settings of servers have variables, too: those are in the list of settings.
@@ -102,5 +102,5 @@ func TestVariablesKeepTheirPromises(t *testing.T) {
 			}
 		})
 	}
-	p.CheckPromises(t, "variables", *update)
+	p.Check(t, "variables", *update)
 }

@@ -244,7 +244,7 @@ func TestGoKeepsItsPromises(t *testing.T) {
 			}
 		}
 	}
-	now.CheckPromises(t, "go", *update)
+	now.Check(t, "go", *update)
 }
 
 // A contract's scenarios are chosen, and left out, by their names.
@@ -253,5 +253,5 @@ func TestScenariosKeepTheirPromises(t *testing.T) {
 	for _, scenario := range contract.Scenarios() {
 		p.Add(scenario.Name, "")
 	}
-	p.CheckPromises(t, "scenarios", *update)
+	p.Check(t, "scenarios", *update)
 }

@@ -266,5 +266,5 @@ func TestHTTPKeepsItsPromises(t *testing.T) {
 	m, p := compile(t), Promises{}
 	newReader(m.read(t, "admin"), p).registered()
 	newReader(m.read(t, "service"), p).chosen("ServeHTTP")
-	p.CheckPromises(t, "http", *update)
+	p.Check(t, "http", *update)
 }

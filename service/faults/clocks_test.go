@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 )
 
 func TestAServerSuspendedForLongerThanItsLeaseServesNoStaleRead(t *testing.T) {
@@ -43,7 +43,7 @@ func TestAServerSuspendedForLongerThanItsLeaseServesNoStaleRead(t *testing.T) {
 				}
 				answer <- nil
 			}()
-			t.must(servers.Sleep(t.Context(), t.timeout/10))
+			t.must(serverprocess.Sleep(t.Context(), t.timeout/10))
 			t.must(leader.Signal(syscall.SIGCONT))
 			t.must(<-answer)
 		}
@@ -127,7 +127,7 @@ func TestWallClocksMayBeWrongAndJump(t *testing.T) {
 			t.must(restart(t.Context(), t.timeout, leader))
 			t.awaitProgress("a server was killed")
 		}
-		if _, err := t.logs.Await(t.Context(), 0, func(s *servers.Line) bool { return time.Since(s.Time).Abs() > 24*time.Hour }); err != nil {
+		if _, err := t.logs.Await(t.Context(), 0, func(s *serverprocess.Line) bool { return time.Since(s.Time).Abs() > 24*time.Hour }); err != nil {
 			t.Errorf("no clock was wrong: %v", err)
 		}
 	})

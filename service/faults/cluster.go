@@ -18,7 +18,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/trace"
@@ -33,13 +33,13 @@ type cluster struct {
 	all     []*process    // the members and the spares
 	servers []*process    // the members
 	network *network
-	logs    *servers.Logs
+	logs    *serverprocess.Logs
 	retired []string // directories of destroyed servers
 }
 
 // A process is a server, whose process may be running or not.
 type process struct {
-	servers.Process
+	serverprocess.Process
 	serverConfig
 	program string   // the program to run; empty: this one
 	within  []string // a command that runs the process, for example in another namespace
@@ -61,7 +61,7 @@ func newCluster(folder string, size int, timeout time.Duration) (*cluster, error
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{folder: folder, timeout: timeout, network: n, logs: servers.NewLogs()}
+	c := &cluster{folder: folder, timeout: timeout, network: n, logs: serverprocess.NewLogs()}
 	for number := 1; number <= size+spares; number++ {
 		p := &process{disk: folder, serverConfig: serverConfig{
 			Directory: filepath.Join(folder, fmt.Sprint(number)), ElectionTimeout: timeout,
@@ -167,9 +167,9 @@ func (p *process) start(ctx context.Context) error {
 	if err := p.launch(); err != nil {
 		return err
 	}
-	within, cancel := context.WithTimeoutCause(ctx, servers.Timeout, verdict.FindingError(fmt.Sprintf("server %d does not start", p.Number)))
+	within, cancel := context.WithTimeoutCause(ctx, serverprocess.Timeout, verdict.FindingError(fmt.Sprintf("server %d does not start", p.Number)))
 	defer cancel()
-	line, err := p.Logs.Await(within, before, func(l *servers.Line) bool {
+	line, err := p.Logs.Await(within, before, func(l *serverprocess.Line) bool {
 		return l.Server == p.Number && (l.Message == eventReady || l.Message == eventEnded)
 	})
 	if err == nil && line.Message == eventEnded {
@@ -184,7 +184,7 @@ func (c *cluster) leader(ctx context.Context) (leader *process, term uint64, err
 	for _, p := range c.servers {
 		addresses = append(addresses, p.ClientAddress)
 	}
-	s, err := servers.Leader(ctx, c.Client, addresses)
+	s, err := serverprocess.Leader(ctx, c.Client, addresses)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -243,4 +243,12 @@ func replayJournal(name string) (inputs uint64, err error) {
 		return 0, verdict.FindingError(fmt.Sprintf("%s does not replay: %v", name, err))
 	}
 	return replayed.Inputs, nil
+}
+
+// kill ends servers, as a loss of power does.
+func kill(victims ...*process) (err error) {
+	for _, p := range victims {
+		err = errors.Join(err, p.Kill())
+	}
+	return err
 }

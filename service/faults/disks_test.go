@@ -12,7 +12,7 @@ import (
 	"testing"
 	"unsafe"
 
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 )
 
 // mount mounts a file system at a server's directory.
@@ -44,7 +44,7 @@ func TestAServerWhoseSyncsFailStopsWithAnErrorAndRestarts(t *testing.T) {
 			tracer := exec.CommandContext(t.Context(), "strace", "-f", "-qq", "-o", "/dev/null", "-p", pid,
 				"-e", "trace=fdatasync", "-e", "inject=fdatasync:error=EIO")
 			t.must(tracer.Start())
-			line, err := t.logs.Await(t.Context(), before, servers.HasMessage(leader.Number, eventEnded))
+			line, err := t.logs.Await(t.Context(), before, serverprocess.HasMessage(leader.Number, eventEnded))
 			t.must(err)
 			if !strings.Contains(line.Error, "input/output error") {
 				t.Errorf("it ended with: %s", line.Error)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/service/faults/callers"
 )
@@ -64,13 +64,13 @@ func (e *experiment) startGeneration(number int) (err error) {
 // awaitProgress waits until clients have made progress, and watchers have seen it.
 func (e *experiment) awaitProgress(ctx context.Context, after string) error {
 	done := e.generation.group.Progress()
-	if err := servers.Until(ctx, "silent: clients make no progress after "+after, func(context.Context) bool {
+	if err := serverprocess.Until(ctx, "silent: clients make no progress after "+after, func(context.Context) bool {
 		return e.generation.group.Progress() >= done+progressBetween
 	}); err != nil {
 		return err
 	}
 	var revision uint64
-	if err := servers.Until(ctx, "silent: nothing can be written after "+after, func(ctx context.Context) bool {
+	if err := serverprocess.Until(ctx, "silent: nothing can be written after "+after, func(ctx context.Context) bool {
 		var err error
 		revision, err = e.generation.group.Write(ctx, "progress", nil)
 		return err == nil // it may be refused for a moment, for example by a leader whose disk is full
@@ -121,7 +121,7 @@ func (e *experiment) checkHistory(ctx context.Context, of *clusterGeneration) er
 	e.report.Operations += g.Progress()
 	e.report.Unknown += g.Unknown()
 	if hung := g.Hung(); hung > 0 {
-		return verdict.FindingError(fmt.Sprintf("silent: %d operations had no answer within %v", hung, servers.Timeout))
+		return verdict.FindingError(fmt.Sprintf("silent: %d operations had no answer within %v", hung, serverprocess.Timeout))
 	}
 	if err := g.JudgeWithUnknown(ctx, of.began, of.unsure); err != nil {
 		return verdict.FindingError(fmt.Sprintf("%v (cluster %d)", err, of.number))
@@ -137,7 +137,7 @@ func (e *experiment) keysOf(ctx context.Context, p *process) (keys map[string]ui
 		return nil, 0, err
 	}
 	defer own.Close() //nolint:errcheck // all was read
-	ctx, cancel := context.WithTimeout(ctx, servers.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
 	defer cancel()
 	for next, more := (client.Range{KeysOnly: true, Freshness: client.Stale(0)}), true; more; {
 		page, err := own.Range(ctx, next)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 )
 
 // A fault is injected into a cluster while clients work, and then repaired. It lasts up to six election timeouts, which is
@@ -119,7 +119,7 @@ func restart(ctx context.Context, later time.Duration, victims ...*process) erro
 			return err
 		}
 	}
-	err := servers.Sleep(ctx, later)
+	err := serverprocess.Sleep(ctx, later)
 	for _, p := range victims {
 		err = errors.Join(err, p.start(ctx))
 	}
@@ -131,7 +131,7 @@ func suspend(ctx context.Context, duration time.Duration, p *process) error {
 	if err := p.Signal(syscall.SIGSTOP); err != nil {
 		return err
 	}
-	return errors.Join(servers.Sleep(ctx, duration), p.Signal(syscall.SIGCONT))
+	return errors.Join(serverprocess.Sleep(ctx, duration), p.Signal(syscall.SIGCONT))
 }
 
 // isolate drops the messages to a server, or those from it, or both.
@@ -145,7 +145,7 @@ func (c *cluster) isolate(ctx context.Context, p *process, deaf, dumb bool, dura
 		}
 	}
 	defer c.network.unblock()
-	return servers.Sleep(ctx, duration)
+	return serverprocess.Sleep(ctx, duration)
 }
 
 // progressBetween is how many operations clients complete between two faults, so that they meet each state of the

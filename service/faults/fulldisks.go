@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -111,7 +111,7 @@ func fillOne(ctx context.Context, e *experiment, leader *process, duration time.
 		err = e.awaitProgress(ctx, "a disk was full")
 	}
 	if err == nil {
-		err = servers.Sleep(ctx, duration)
+		err = serverprocess.Sleep(ctx, duration)
 	}
 	if err == nil {
 		err = e.awaitProgress(ctx, "a disk was full for a while")
@@ -122,12 +122,12 @@ func fillOne(ctx context.Context, e *experiment, leader *process, duration time.
 // awaitFullDisk keeps a server's disk full until the server logs that it has no space. Until then it uses the space that
 // it has reserved, and frees some by compacting its log.
 func (c *cluster) awaitFullDisk(ctx context.Context, p *process, after int) error {
-	for late := time.Now().Add(servers.Timeout); ; {
+	for late := time.Now().Add(serverprocess.Timeout); ; {
 		if err := p.fillDisk(); err != nil {
 			return err
 		}
 		within, cancel := context.WithTimeout(ctx, time.Second)
-		_, err := c.logs.Await(within, after, servers.HasMessage(p.Number, "there is no space for a snapshot"))
+		_, err := c.logs.Await(within, after, serverprocess.HasMessage(p.Number, "there is no space for a snapshot"))
 		cancel()
 		switch {
 		case err == nil, ctx.Err() != nil:
@@ -149,7 +149,7 @@ func fillUntilRefused(all bool) func(context.Context, *experiment, *process, tim
 		}
 		err = e.awaitRefusal(ctx, victims)
 		if err == nil {
-			err = servers.Sleep(ctx, duration)
+			err = serverprocess.Sleep(ctx, duration)
 		}
 		if err == nil {
 			_, err = e.callAll(ctx, "", e.servers...)
@@ -164,7 +164,7 @@ func fillUntilRefused(all bool) func(context.Context, *experiment, *process, tim
 // awaitRefusal keeps disks full until writes are refused. Until then the servers use the space that they have reserved,
 // and free some by compacting their logs.
 func (e *experiment) awaitRefusal(ctx context.Context, victims []*process) error {
-	for late := time.Now().Add(servers.Timeout); ; {
+	for late := time.Now().Add(serverprocess.Timeout); ; {
 		for _, p := range victims {
 			if err := p.fillDisk(); err != nil {
 				return err
@@ -177,7 +177,7 @@ func (e *experiment) awaitRefusal(ctx context.Context, victims []*process) error
 		if time.Now().After(late) {
 			return verdict.FindingError("silent: with full disks no write is refused with LOG_FULL")
 		}
-		if err := servers.Sleep(ctx, 100*time.Millisecond); err != nil {
+		if err := serverprocess.Sleep(ctx, 100*time.Millisecond); err != nil {
 			return err
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -69,7 +69,7 @@ func (e *experiment) add(ctx context.Context, p *process) error {
 
 // remove has an operator remove a member. It repeats the command until the member is gone.
 func (e *experiment) remove(ctx context.Context, p *process) error {
-	late := time.Now().Add(servers.Timeout)
+	late := time.Now().Add(serverprocess.Timeout)
 	for {
 		_, refusal := e.operator.command(ctx, "cluster", "remove", fmt.Sprint(p.Number))
 		if _, refused := errors.AsType[*commandError](refusal); refusal != nil && !refused {
@@ -145,7 +145,7 @@ func loseNewMember(ctx context.Context, e *experiment, _ *process, duration time
 		_, err := e.operator.command(ctx, "cluster", "add", memberArgument(newMember))
 		ended <- err
 	}()
-	err := errors.Join(servers.Sleep(ctx, duration/4), e.retire(newMember))
+	err := errors.Join(serverprocess.Sleep(ctx, duration/4), e.retire(newMember))
 	if _, refused := errors.AsType[*commandError](<-ended); err != nil || refused && ctx.Err() != nil {
 		return err
 	}

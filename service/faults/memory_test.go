@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 )
 
 // heap returns the size of a server's heap after a garbage collection, in MiB.
@@ -25,9 +25,9 @@ func (t *trial) heap(p *process) uint64 {
 	before := t.logs.Length()
 	_, err := io.WriteString(p, measureHeap)
 	t.must(err)
-	ctx, cancel := context.WithTimeoutCause(t.Context(), servers.Timeout, fmt.Errorf("server %d does not measure its heap", p.Number))
+	ctx, cancel := context.WithTimeoutCause(t.Context(), serverprocess.Timeout, fmt.Errorf("server %d does not measure its heap", p.Number))
 	defer cancel()
-	line, err := t.logs.Await(ctx, before, servers.HasMessage(p.Number, eventHeap))
+	line, err := t.logs.Await(ctx, before, serverprocess.HasMessage(p.Number, eventHeap))
 	t.must(err)
 	var heap struct{ Live uint64 }
 	t.must(json.Unmarshal([]byte(line.Text), &heap))
@@ -42,7 +42,7 @@ func (t *trial) bounded(what string, mostMiB uint64, of ...*process) {
 		for _, p := range of {
 			worst = max(worst, t.heap(p))
 		}
-		t.must(servers.Sleep(t.Context(), 200*time.Millisecond))
+		t.must(serverprocess.Sleep(t.Context(), 200*time.Millisecond))
 	}
 	t.Logf("%s: %d MiB", what, worst)
 	if worst > mostMiB {
@@ -53,9 +53,9 @@ func (t *trial) bounded(what string, mostMiB uint64, of ...*process) {
 // leading waits until a server leads, and returns it.
 func (t *trial) leading() (leader *process) {
 	t.Helper()
-	t.must(servers.Until(t.Context(), "no server leads", func(ctx context.Context) bool {
+	t.must(serverprocess.Until(t.Context(), "no server leads", func(ctx context.Context) bool {
 		for _, p := range t.servers {
-			if s, err := servers.Status(ctx, t.Client, p.ClientAddress); err == nil && s.GetRole() == "leader" {
+			if s, err := serverprocess.Status(ctx, t.Client, p.ClientAddress); err == nil && s.GetRole() == "leader" {
 				leader = p
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -80,14 +80,6 @@ func restoreOldDisk(running, behind bool) func(context.Context, *experiment, *pr
 	}
 }
 
-// kill ends servers, as a loss of power does.
-func kill(victims ...*process) (err error) {
-	for _, p := range victims {
-		err = errors.Join(err, p.Kill())
-	}
-	return err
-}
-
 // copyDisk takes a consistent copy of a server's directory.
 func (e *experiment) copyDisk(ctx context.Context, p *process, running bool) (old string, err error) {
 	old = filepath.Join(e.folder, "old")
@@ -95,7 +87,7 @@ func (e *experiment) copyDisk(ctx context.Context, p *process, running bool) (ol
 		return old, errors.Join(p.Kill(), copyDirectory(p.Directory, old), p.start(ctx))
 	}
 	err = errors.Join(p.Signal(syscall.SIGSTOP), copyDirectory(p.Directory, old), p.Signal(syscall.SIGCONT))
-	return old, errors.Join(err, servers.Sleep(ctx, renewal))
+	return old, errors.Join(err, serverprocess.Sleep(ctx, renewal))
 }
 
 // refusesToStart starts a server twice, and reports whether it ends with an error each time.
@@ -106,7 +98,7 @@ func (e *experiment) refusesToStart(ctx context.Context, p *process) (bool, erro
 			return false, err
 		}
 		within, cancel := context.WithTimeout(ctx, refusalTime)
-		line, err := e.logs.Await(within, before, servers.HasMessage(p.Number, eventEnded))
+		line, err := e.logs.Await(within, before, serverprocess.HasMessage(p.Number, eventEnded))
 		cancel()
 		if err != nil {
 			return false, context.Cause(ctx)

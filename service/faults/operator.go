@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -80,7 +80,7 @@ func (o *operator) command(ctx context.Context, words ...string) ([]byte, error)
 // retry repeats a command until it succeeds, because it may fail while the leader changes. If it never succeeds, that is a
 // finding.
 func (o *operator) retry(ctx context.Context, words ...string) (out []byte, err error) {
-	late := time.Now().Add(servers.Timeout)
+	late := time.Now().Add(serverprocess.Timeout)
 	for {
 		out, err = o.command(ctx, words...)
 		if _, refused := errors.AsType[*commandError](err); !refused {
@@ -89,7 +89,7 @@ func (o *operator) retry(ctx context.Context, words ...string) (out []byte, err 
 		if time.Now().After(late) {
 			return nil, verdict.FindingError(fmt.Sprintf("an operator can't do what the manual says: %v", err))
 		}
-		if err := servers.Sleep(ctx, time.Second); err != nil {
+		if err := serverprocess.Sleep(ctx, time.Second); err != nil {
 			return nil, err
 		}
 	}

@@ -23,7 +23,7 @@ type report struct {
 	Unknown    int            `json:"unknown"`         // changes whose outcome the client did not learn
 	Replayed   uint64         `json:"inputs_replayed"` // from the servers' journals
 	Troubles   map[string]int `json:"troubles,omitempty"`
-	Answers    outageCalls        `json:"answers"`         // of servers while the cluster was unavailable
+	Answers    outageCalls    `json:"answers"`         // of servers while the cluster was unavailable
 	Reread     int            `json:"watches_renewed"` // watches that ended with an error, after which the watcher read the store again
 	Spoiled    int            `json:"spoiled"`         // entries that were corrupted on a disk
 	Kills      *failoverTimes `json:"kills,omitempty"`

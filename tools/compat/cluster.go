@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -31,13 +31,13 @@ const segmentBytes = 4 << 20
 type cluster struct {
 	folder  string
 	subnet  string // the first three bytes of all addresses
-	logs    *servers.Logs
+	logs    *serverprocess.Logs
 	members []*member
 }
 
 // A member is one server, with its own directory.
 type member struct {
-	servers.Process
+	serverprocess.Process
 	cluster   *cluster
 	directory string
 	settings  []string // flags beside the addresses
@@ -46,7 +46,7 @@ type member struct {
 // newCluster makes an empty cluster in a folder. Each has addresses of its own in 127.0.0.0/8, which
 // no other program takes while a server is restarted.
 func newCluster(folder string) (*cluster, error) {
-	c := &cluster{folder: folder, subnet: fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250)), logs: servers.NewLogs()}
+	c := &cluster{folder: folder, subnet: fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250)), logs: serverprocess.NewLogs()}
 	free, err := net.Listen("tcp", c.at(1, clientPort))
 	if err != nil {
 		return nil, fmt.Errorf("servers need loopback addresses beside 127.0.0.1, as Linux has them: %w", err)
@@ -98,7 +98,7 @@ func (m *member) launch(ctx context.Context, environment []string, words ...stri
 	if err := m.Launch(command); err != nil {
 		return err
 	}
-	within, cancel := context.WithTimeoutCause(ctx, servers.Timeout, verdict.FindingError(fmt.Sprintf("server %d does not start", m.Number)))
+	within, cancel := context.WithTimeoutCause(ctx, serverprocess.Timeout, verdict.FindingError(fmt.Sprintf("server %d does not start", m.Number)))
 	defer cancel()
 	return m.await(within, before, "serving")
 }
@@ -115,7 +115,7 @@ func (m *member) await(ctx context.Context, after int, message string) error {
 		case <-ctx.Done():
 		}
 	}()
-	_, err := m.Logs.Await(ctx, after, servers.HasMessage(m.Number, message))
+	_, err := m.Logs.Await(ctx, after, serverprocess.HasMessage(m.Number, message))
 	return err
 }
 
@@ -125,7 +125,7 @@ func (m *member) stop(ctx context.Context) error {
 	if err := m.Signal(syscall.SIGTERM); err != nil {
 		return err
 	}
-	within, cancel := context.WithTimeout(ctx, servers.Timeout)
+	within, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
 	defer cancel()
 	select {
 	case <-m.Exited():

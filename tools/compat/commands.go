@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 )
 
 // A command is a line that users and scripts type. {1} is where server 1 serves clients.
@@ -139,13 +139,13 @@ func (u *user) awaitLeader(ctx context.Context) error {
 		return err
 	}
 	defer c.Close() //nolint:errcheck // all that was asked has been answered
-	_, err = servers.Leader(ctx, c, addresses)
+	_, err = serverprocess.Leader(ctx, c, addresses)
 	return err
 }
 
 // run runs a command and records its outcome.
 func (u *user) run(ctx context.Context, c *command) (*outcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, servers.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
 	defer cancel()
 	var places []string
 	for number := range u.cluster.members {

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -70,7 +70,7 @@ func (u *user) downgrade(ctx context.Context, m *member, program string, refused
 	before := m.Logs.Length()
 	err := m.start(ctx, program)
 	if refused {
-		within, cancel := context.WithTimeout(ctx, servers.Timeout)
+		within, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
 		defer cancel()
 		select { // it may serve until it has read the rule in its log
 		case <-m.Exited():

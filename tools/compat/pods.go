@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -58,7 +58,7 @@ func runPods(ctx context.Context, c *cluster, objects map[string]object, program
 	if err != nil {
 		return err
 	}
-	within, cancel := context.WithTimeout(ctx, servers.Timeout)
+	within, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
 	defer cancel()
 	if _, err := output(within, c.folder, environment, words...); err != nil {
 		return verdict.FindingError(err.Error())
@@ -67,7 +67,7 @@ func runPods(ctx context.Context, c *cluster, objects map[string]object, program
 		path := containers[0].text(probe, "httpGet", "path")
 		for _, m := range c.members {
 			finding := fmt.Sprintf("%s of server %d, GET %s, does not succeed", probe, m.Number, path)
-			if err := servers.Until(ctx, finding, func(ctx context.Context) bool {
+			if err := serverprocess.Until(ctx, finding, func(ctx context.Context) bool {
 				o, err := (&request{method: "GET", path: path, plain: true}).send(ctx, c.at(m.Number, adminPort))
 				return err == nil && o.code == 200
 			}); err != nil {

@@ -21,7 +21,7 @@ type release struct {
 	source string // the directory with its source
 
 	program string // driftless
-	caller  string // internal/caller/program, with this release's client library
+	caller  string // internal/clientprocess/program, with this release's client library
 }
 
 // releases reads the list of released programs, or of the one with a name.
@@ -77,7 +77,7 @@ func (r *release) checkOut(ctx context.Context, repository, folder string) error
 }
 
 // callerSource is a program that uses the client library.
-const callerSource = "internal/caller"
+const callerSource = "internal/clientprocess"
 
 // build builds the release's programs in a folder. The caller is always
 // today's source, and must compile against each release's client library.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/caller"
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/clientprocess"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/service/faults/callers"
 )
@@ -29,9 +29,9 @@ const (
 type rollingUpgrade struct {
 	*cluster
 	*client.Client
-	group     *callers.Group
-	changeLog *changeRecorder
-	random    *rand.Rand
+	group   *callers.Group
+	changes *changeRecorder
+	random  *rand.Rand
 }
 
 // upgrade runs rounds of rolling upgrade and downgrade under load.
@@ -59,9 +59,9 @@ func (t *comparison) upgrade(ctx context.Context) error {
 		return err
 	}
 	defer end()
-	u.changeLog = newChangeRecorder(u.Client, other)
-	defer u.changeLog.stop()
-	u.group = callers.Work(u.changeLog, upgradeCallers, u.random)
+	u.changes = newChangeRecorder(u.Client, other)
+	defer u.changes.stop()
+	u.group = callers.Work(u.changes, upgradeCallers, u.random)
 	defer u.group.End()
 	err = t.rounds(ctx, u)
 	t.recordError(fmt.Sprintf("a cluster is upgraded and downgraded under load (%d times, %d operations)", t.Rounds, u.group.Progress()), err)
@@ -130,7 +130,7 @@ func (u *rollingUpgrade) otherLibrary(program string) (_ library, end func(), er
 	if err != nil {
 		return nil, nil, err
 	}
-	return caller.NewStore(requests, answers), func() {
+	return clientprocess.NewStore(requests, answers), func() {
 		_ = requests.Close()
 		_ = process.Wait()
 	}, process.Start()
@@ -170,7 +170,7 @@ func (u *rollingUpgrade) rollingRestart(ctx context.Context, to *release) error 
 		if err := m.start(ctx, to.program); err != nil {
 			return err
 		}
-		if _, err := servers.Leader(ctx, u.Client, u.clients(upgradedServers)); err != nil {
+		if _, err := serverprocess.Leader(ctx, u.Client, u.clients(upgradedServers)); err != nil {
 			return fmt.Errorf("after server %d was started with %s program: %w: %s", m.Number, to.name, err, u.logs.Last(m.Number, before))
 		}
 		if err := u.awaitProgress(ctx, fmt.Sprintf("with server %d on %s program", m.Number, to.name)); err != nil {
@@ -182,7 +182,7 @@ func (u *rollingUpgrade) rollingRestart(ctx context.Context, to *release) error 
 
 // fill writes enough to start a new log segment.
 func (u *rollingUpgrade) fill(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, servers.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
 	defer cancel()
 	value := make([]byte, 256<<10)
 	for range segmentBytes/len(value) + 1 {
@@ -196,7 +196,7 @@ func (u *rollingUpgrade) fill(ctx context.Context) error {
 // awaitProgress waits until callers have been answered for a while.
 func (u *rollingUpgrade) awaitProgress(ctx context.Context, where string) error {
 	done := u.group.Progress()
-	return servers.Until(ctx, "clients make no progress "+where, func(context.Context) bool {
+	return serverprocess.Until(ctx, "clients make no progress "+where, func(context.Context) bool {
 		return u.group.Progress() >= done+progressBetween
 	})
 }
@@ -208,7 +208,7 @@ func (u *rollingUpgrade) snapshot(ctx context.Context, without *member) error {
 			continue
 		}
 		var last error
-		if err := servers.Until(ctx, fmt.Sprintf("server %d takes no snapshot", m.Number), func(ctx context.Context) bool {
+		if err := serverprocess.Until(ctx, fmt.Sprintf("server %d takes no snapshot", m.Number), func(ctx context.Context) bool {
 			last = u.callClusterService(m, func(c api.ClusterClient) error {
 				_, err := c.Snapshot(ctx, &api.SnapshotRequest{})
 				return err
@@ -228,11 +228,11 @@ func (u *rollingUpgrade) verify(ctx context.Context) error {
 	if err := u.group.Judge(ctx, 0); err != nil {
 		return err
 	}
-	leader, err := servers.Leader(ctx, u.Client, u.clients(upgradedServers))
+	leader, err := serverprocess.Leader(ctx, u.Client, u.clients(upgradedServers))
 	if err != nil {
 		return err
 	}
-	expected, err := u.changeLog.awaitRevision(ctx, leader.GetRevision())
+	expected, err := u.changes.awaitRevision(ctx, leader.GetRevision())
 	if err != nil {
 		return err
 	}
@@ -254,8 +254,8 @@ func (u *rollingUpgrade) contentsAt(ctx context.Context, m *member, revision uin
 	if err != nil {
 		return nil, err
 	}
-	if err := servers.Until(ctx, fmt.Sprintf("server %d does not come to revision %d", m.Number, revision), func(ctx context.Context) bool {
-		s, err := servers.Status(ctx, u.Client, u.at(m.Number, clientPort))
+	if err := serverprocess.Until(ctx, fmt.Sprintf("server %d does not come to revision %d", m.Number, revision), func(ctx context.Context) bool {
+		s, err := serverprocess.Status(ctx, u.Client, u.at(m.Number, clientPort))
 		return err == nil && s.GetRevision() == revision
 	}); err != nil {
 		return nil, err

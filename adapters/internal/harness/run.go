@@ -103,7 +103,7 @@ func (t *tester) scriptOf(seed uint64) script {
 }
 
 // runConcurrently lets calls overlap as in the library. It comes last, since a race on a map ends the process
-// without a story.
+// without an explanation.
 func (t *tester) runConcurrently(first, last uint64) {
 	t.t.Helper()
 	beside := t.Persist

@@ -1,7 +1,7 @@
 // Package harness tests state machines that were written for other Raft libraries.
 //
 // A simulated cluster yields a script: which server applies, snapshots, crashes and restores, and
-// when. A player makes those calls on the machines under test, and compares their answers with
+// when. A runner makes those calls on the machines under test, and compares their answers with
 // those of a reference machine that only applies the log. A failing script is shrunk, and then
 // reported as three sentences and a Go test.
 //

@@ -54,9 +54,9 @@ func ExpectFound(t *testing.T, faults []Fault) {
 			begin := time.Now()
 			report := Failure(t, fault.Run)
 			t.Logf("reported after %.2f s: %s", time.Since(begin).Seconds(), report)
-			story, _, _ := strings.Cut(strings.TrimSpace(report), "\n\n")
+			explanation, _, _ := strings.Cut(strings.TrimSpace(report), "\n\n")
 			replay := replaySource.FindStringSubmatch(report)
-			if !regexp.MustCompile(fault.Says).MatchString(story) || strings.Count(story, "\n") > 2 || replay == nil {
+			if !regexp.MustCompile(fault.Says).MatchString(explanation) || strings.Count(explanation, "\n") > 2 || replay == nil {
 				t.Fatalf("want at most three sentences that match %s, and a test", fault.Says)
 			}
 			lock.Lock()

@@ -205,7 +205,9 @@ func (g *Group) End() {
 
 // Judge checks the results of all callers, once they have stopped. Others must have made exactly the given number of
 // changes to the store.
-func (g *Group) Judge(ctx context.Context, others uint64) error { return g.JudgeWithUnknown(ctx, others, 0) }
+func (g *Group) Judge(ctx context.Context, others uint64) error {
+	return g.JudgeWithUnknown(ctx, others, 0)
+}
 
 // JudgeWithUnknown is Judge where others may have made some more changes, whose outcome is unknown.
 func (g *Group) JudgeWithUnknown(ctx context.Context, others, unsure uint64) error {

@@ -20,7 +20,7 @@ func Example() {
 		Blocks: 4, Entries: make([]memory.EntrySlot, 128), Bytes: make([]byte, 2048),
 		Configurations: make([]memory.ConfigurationSlot, 4), Snapshots: [2][]byte{make([]byte, 256), make([]byte, 256)},
 	})
-	node.Format(&embedded.Settings{CheckPromises: 16, Settings: raft.Settings{
+	node.Format(&embedded.Settings{Keep: 16, Settings: raft.Settings{
 		ElectionTimeout: 500_000_000, Heartbeat: 100_000_000, Reserve: 32, // nanoseconds, and entries
 		MaxMessageBytes: 128, MaxInflightBytes: 512, MaxUncommittedBytes: 1024, ChunkBytes: 64,
 	}}, &embedded.Ports{

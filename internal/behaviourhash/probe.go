@@ -1,4 +1,4 @@
-package behaviour
+package behaviourhash
 
 import "github.com/driftless-raft/driftless/raft"
 

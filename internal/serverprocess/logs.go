@@ -1,6 +1,6 @@
-// Package servers runs real servers as local processes and observes their logs
+// Package serverprocess runs real servers as local processes and observes their logs
 // and status. The commands that test real clusters share it.
-package servers
+package serverprocess
 
 import (
 	"bufio"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/servers"
+	"github.com/driftless-raft/driftless/internal/serverprocess"
 	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -141,7 +141,7 @@ func (e *experiment) create(ctx context.Context, command []string) error {
 // checkInherited compares the data with which the present cluster was created with what it has. Changes that were in flight
 // when the old cluster ended may have been applied in this one.
 func (e *experiment) checkInherited(ctx context.Context, expected kv.View, old *clusterGeneration) error {
-	ctx, cancel := context.WithTimeout(ctx, servers.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
 	defer cancel()
 	found := map[string]string{}
 	for next, more := (client.Range{}), true; more; {

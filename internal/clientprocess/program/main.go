@@ -1,4 +1,4 @@
-// Command program runs package caller with the client library that it was built with:
+// Command program runs package clientprocess with the client library that it was built with:
 //
 //	program serve ADDRESS …         carries out requests on standard input
 //	program calls SPARE ADDRESS …   makes every call there is, and prints what it returns
@@ -13,7 +13,7 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/caller"
+	"github.com/driftless-raft/driftless/internal/clientprocess"
 )
 
 func main() {
@@ -37,8 +37,8 @@ func run(arguments []string) error {
 	}
 	defer c.Close() //nolint:errcheck // the process ends
 	if mode == "serve" {
-		return caller.Serve(c, os.Stdin, os.Stdout)
+		return clientprocess.Serve(c, os.Stdin, os.Stdout)
 	}
-	caller.Calls(context.Background(), c, servers, arguments[1], os.Stdout)
+	clientprocess.Calls(context.Background(), c, servers, arguments[1], os.Stdout)
 	return nil
 }

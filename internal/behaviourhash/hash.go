@@ -1,4 +1,4 @@
-package behaviour
+package behaviourhash
 
 import (
 	"crypto/sha256"

@@ -1,10 +1,10 @@
-// Package behaviour runs the core on fixed inputs and hashes the results.
+// Package behaviourhash runs the core on fixed inputs and hashes the results.
 //
 // A change to package raft that keeps all results is a refactoring. The inputs are seeded
 // clusters with faults, starts from inconsistent disks, all states of some small
 // clusters, and the scripts of package script. internal/laws compares the results with
 // the recorded ones.
-package behaviour
+package behaviourhash
 
 import (
 	"context"

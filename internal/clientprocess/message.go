@@ -1,6 +1,6 @@
-// Package caller uses the client library from another process. Its source is compiled with the
+// Package clientprocess uses the client library from another process. Its source is compiled with the
 // library of a released version, too: it may use only what every release has.
-package caller
+package clientprocess
 
 import (
 	"errors"
