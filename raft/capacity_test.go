@@ -432,3 +432,18 @@ func TestLeadersThatComeAndGoWithoutACommitLeaveRoomForTheNextTerm(t *testing.T)
 	leads := one.node().Role() == raft.Leader || tc.server(2).node().Role() == raft.Leader
 	tc.check(leads && one.node().Commit() == one.node().Last(), "servers 1 and 2 should elect a leader and commit")
 }
+
+func TestALeaderStoresItsCommitIndexBeforeItDropsATermRun(t *testing.T) {
+	const term, last = raft.MaxTermRuns, raft.MaxTermRuns + 1
+	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries = 2 * raft.MaxTermRuns })
+	s := tc.server(1)
+	s.receiveTerms(term, term)
+	s.slow = true // so that the campaign stores a lower one
+	s.receiveAppend(2, term, term, term, last, commands(last, term, "")...)
+	s.receive(raft.Message{Kind: raft.TimeoutNow, From: memberOf(2), Term: term})
+	s.persist()
+	s.receive(raft.Message{Kind: raft.VoteReply, From: memberOf(2), Term: term + 1})
+	var stored raft.Stored
+	s.Stored(&stored)
+	tc.check(s.node().Role() == raft.Leader && stored.HardState.Commit == last, "it has stored %+v", stored.HardState)
+}

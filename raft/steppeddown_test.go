@@ -170,3 +170,40 @@ func TestTheSnapshotThatADeposedLeaderWasSendingMayBeReplaced(t *testing.T) {
 	from(s, raft.Message{Kind: raft.Heartbeat, Term: 2})
 	s.snapshotAt(index)
 }
+
+func TestACandidateShowsNoReadRequestOfItsTimeAsAFollower(t *testing.T) {
+	const inFlight = 104
+	s := inRole(t, raft.Follower)
+	s.read(raft.Linearizable)
+	s.tc.check(field(s.node(), inFlight) == 1, "the follower has no request in flight")
+	s.receive(raft.Message{Kind: raft.TimeoutNow, From: s.node().Leader(), Term: s.node().Term()})
+	s.tc.check(s.node().Role() == raft.Candidate && field(s.node(), inFlight) == 0, "the request is still in flight")
+}
+
+func TestAStartedServerShowsNoTransferAndNoUnansweredReadRequest(t *testing.T) {
+	const request, answered, transferDeadline = 41, 42, 53
+	tc := newTestCluster(t, 3)
+	n := tc.server(1).node()
+	got := [2]uint64{field(n, request) - field(n, answered), field(n, transferDeadline)}
+	tc.check(got == [2]uint64{1: 1<<64 - 1}, "got %v", got)
+}
+
+func TestASnapshotOfADeposedLeaderChangesNothingAboutItsPeers(t *testing.T) {
+	const firstOfAPeer = 192
+	tc, s := withLaggingFollower(t)
+	index, _ := s.propose("more")
+	tc.deliverWhere(cutOff(3))
+	from(s, raft.Message{Kind: raft.Heartbeat, Term: s.node().Term() + 1})
+	peers := func() (values []uint64) {
+		f := fieldsOf(s.node())
+		for i, number := range f.fields {
+			if number>>16 >= firstOfAPeer {
+				values = append(values, f.values[i])
+			}
+		}
+		return values
+	}
+	before := peers()
+	s.snapshotAt(index)
+	tc.check(slices.Equal(peers(), before), "got %v, want %v", peers(), before)
+}

@@ -154,3 +154,25 @@ func TestALeaderRemembersTheCommittedEntriesThatPeersHaveAcknowledged(t *testing
 		}
 	})
 }
+
+func TestALeaderRemembersNothingThatARemovedLearnerAcknowledges(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.lead()
+		s.commitAll()
+		change := func(to *raft.Configuration) {
+			_, refusal := s.driver.Change(to)
+			s.same("the change", refusal.Code, raft.OK)
+			s.completeWrites()
+		}
+		withLearner := votersOf(1, 2, 3, 4)
+		withLearner.Voters, withLearner.Learners = 0b0111, 0b1000
+		change(withLearner)
+		learner := s.sender(4)
+		s.commitAll()
+		change(votersOf(1, 2, 3))
+		s.hear(4, raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()}, raft.Payload{})
+		s.commitAll()
+		s.recordAcknowledged()
+		s.same("the learner's entry", s.rollbackState.recordOf(learner.directory).Index, raft.Index(0))
+	})
+}

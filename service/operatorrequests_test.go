@@ -161,3 +161,33 @@ func TestFinalizingAnUpgradeWaitsBrieflyForAMemberThatIsStarted(t *testing.T) {
 		}
 	})
 }
+
+// A lateContext has ended. A caller notices that at once only the first time, and later after the server has answered.
+type lateContext struct {
+	context.Context
+	asked  bool
+	resume func() // the server
+}
+
+func (l *lateContext) Done() <-chan struct{} {
+	if l.asked {
+		l.resume()
+		synctest.Wait()
+	}
+	l.asked = true
+	return l.Context.Done()
+}
+
+func TestACancelledRequestForASnapshotIsNotAnsweredWithAnOldOne(t *testing.T) {
+	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
+		busy, resume := context.WithCancel(c.Ctx)
+		defer resume()
+		go func() { _ = c.Services[1].Server().Read(c.Ctx, raft.Stale, func() { <-busy.Done() }) }()
+		synctest.Wait()
+		ended, cancel := context.WithCancel(c.Ctx)
+		cancel()
+		if got, err := operatorAt(c, 1).Snapshot(&lateContext{Context: ended, resume: resume}, nil); err == nil {
+			c.Errorf("got %v", got)
+		}
+	})
+}

@@ -216,3 +216,11 @@ func TestAnOccupiedSlotWithoutAMemberIsRefused(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestAnAppendWithoutEntriesArrivesWithTheZeroPayload(t *testing.T) {
+	var f wire.Frame
+	damage := f.Decode(encoded(&raft.Message{Kind: raft.Append, Index: 7, Last: 7}, &raft.Payload{}))
+	if damage != wire.Intact || f.Payload.Entries != nil {
+		t.Errorf("got %#v, %v", f.Payload, damage)
+	}
+}

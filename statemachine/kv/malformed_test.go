@@ -98,3 +98,10 @@ func TestASnapshotThatEndsAnywhereIsTruncated(t *testing.T) {
 		}
 	}
 }
+
+func TestAnItemOfNothingButItsHeaderIsParsed(t *testing.T) {
+	answer := append([]byte{byte(kv.Done), 10: 1, 13: 0}, make([]byte, 14)...)
+	if items, _, _, ok := kv.ParseRange(answer); !ok || len(items) != 1 {
+		t.Errorf("got %v, %v", items, ok)
+	}
+}

@@ -299,3 +299,16 @@ func TestAResponseOfTheLengthOfASessionsIDOpensNoSession(t *testing.T) {
 		t.Errorf("got %v, %d, %q", status, id, wrapped)
 	}
 }
+
+// A program may have several commands in one entry.
+func TestOfSessionsLastUsedAtOneIndexTheFirstOpenedEnds(t *testing.T) {
+	s := newSubject(t)
+	ids := [capacity]uint64{s.open(t), s.open(t), s.open(t)}
+	for _, id := range ids {
+		s.index = capacity
+		s.add(id, 1)
+	}
+	s.open(t)
+	s.expect(t, ids[0], 2, session.Ended, 0)
+	s.expect(t, ids[2], 2, session.Done, capacity+1)
+}

@@ -315,3 +315,11 @@ func TestNothingIsAllocatedOnceTheStoreHasBeenFull(t *testing.T) {
 		}
 	})
 }
+
+func TestAReadStopsBeforeAnEntryOfALowerTermToo(t *testing.T) {
+	onEach(t, func(s *testStore) {
+		s.append(2, "a")
+		s.append(1, "b")
+		equal(s, "entries", s.Entries(1, 2, unlimited, make([]raft.Entry, 2)), 1)
+	})
+}

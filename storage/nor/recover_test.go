@@ -250,3 +250,14 @@ func TestAMissingPieceIsNotLookedForWhereTheMemoryHadOneBefore(t *testing.T) {
 		SnapshotBytes: 9, Pieces: [2][]nor.Address{{elsewhere, elsewhere}, {elsewhere, elsewhere}}, Buffer: make([]byte, 9),
 	}).Reason, nor.SnapshotLost)
 }
+
+// Flash with error correction returns bytes together with an error.
+func TestBytesThatComeWithAnErrorAreNotTakenForAShiftedLog(t *testing.T) {
+	device := flash.New(flash.Options{Sectors: 16, SectorBytes: 4096, BlockBytes: 4}, always(0))
+	r := &testLog{tb: t, shape: small}
+	failing := scripted{Device: device, read: func([]byte, int64) error { return errors.New("uncorrectable") }}
+	want := r.tryOpenOn(failing)
+	equal(t, "the reason", want.Reason, nor.Unreadable)
+	r.openOn(shifted{device, 4096})
+	equal(t, "the refusal", r.tryOpenOn(failing), want)
+}

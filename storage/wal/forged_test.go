@@ -180,3 +180,32 @@ func TestOnlyOneBatchOfALaterVersionIsEnoughToRefuseALog(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestAHeaderOfALaterVersionIsRecognizedAtTheVeryEndOfAFile(t *testing.T) {
+	const fixedBytes = 56
+	header := append([]byte("DWAL"), make([]byte, fixedBytes-4)...)
+	header[8], header[12] = 99, fixedBytes
+	seal(header)
+	err := written(t, false).holding(secondSegment, string(header)).tryOpen()
+	if _, is := errors.AsType[*wal.VersionError](err); !is {
+		t.Errorf("got %v", err)
+	}
+}
+
+// sparseFiles say that nothing was written to the second segment.
+type sparseFiles struct{ wal.Files }
+
+func (f sparseFiles) Written(file wal.File) (uint64, error) {
+	if file == secondSegment {
+		return 0, nil
+	}
+	return f.Size(file)
+}
+
+func TestAnUnreadableBlockThatWasNeverWrittenDoesNotKeepALogClosed(t *testing.T) {
+	r := written(t, false).copied()
+	r.disk.FailReads(secondSegment, 0)
+	damage(t, r.copied().tryOpen())
+	_, _, err := wal.Open(r.options, sparseFiles{r.disk}, r.disk)
+	equal(t, "the error", err, nil)
+}

@@ -65,6 +65,7 @@ func TestAReaderShowsALogUpToItsCutAndChangesNothing(t *testing.T) {
 		{segment(2), 64<<10 - 20, 20, 0, nil},
 		{segment(2), 64<<10 - 19, 0, 0, io.EOF},
 		{segment(7), 0, 0, 0, fs.ErrNotExist},
+		{segment(7), 1 << 62, 0, 0, fs.ErrNotExist},
 	} {
 		into := bytes.Repeat([]byte{9}, 20)
 		count, err := r.ReadAt(c.file, into, c.offset)

@@ -85,3 +85,40 @@ func TestFilesAreReadWhileAWorkerCreatesRenamesAndRemovesOthers(t *testing.T) {
 	for range worker.Done() {
 	}
 }
+
+// The race detector is the judge of the lock.
+func TestADirectoryMayBeClosedWhileAFileIsRead(t *testing.T) {
+	d, err := osfile.Open(withFiles(t, segment(1)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := d.Size(segment(1)); err != nil { // which opens the file
+		t.Error(err)
+	}
+	var reader sync.WaitGroup
+	defer reader.Wait()
+	reader.Go(func() {
+		for refusals := 0; refusals < 2; runtime.Gosched() {
+			if _, err := d.ReadAt(segment(1), make([]byte, 1), 0); errors.Is(err, fs.ErrClosed) {
+				refusals++
+			} else if err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	if err := d.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAMissingFileIsReportedUpToTheHighestOffset(t *testing.T) {
+	d, err := osfile.Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	if _, err := d.ReadAt(segment(1), make([]byte, 1), 1<<62); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("got %v", err)
+	}
+}
