@@ -25,12 +25,12 @@ func (n *Node) AutoBootstrap(tag uint32, identity *raft.Identity, c *raft.Config
 }
 
 // askFounders asks the founders that have not answered for their terms. The question is a
-// RollbackCheck and the answer a RollbackCheckReply, both with Probe and the nonce as Offset.
+// OldCopyCheck and the answer an OldCopyCheckReply, both with Probe and the nonce as Offset.
 func (n *Node) askFounders() {
 	a := &n.pending
 	for slot := range a.configuration.Members {
 		if a.unanswered>>slot&1 != 0 {
-			n.frame.Message = raft.Message{Kind: wire.RollbackCheck, Probe: true, Offset: a.nonce}
+			n.frame.Message = raft.Message{Kind: wire.OldCopyCheck, Probe: true, Offset: a.nonce}
 			n.sendAs(&a.identity, a.configuration.Members[slot])
 		}
 	}
@@ -43,8 +43,8 @@ func (n *Node) receiveFromFounder(self *raft.Identity, term raft.Term) {
 	a, m := &n.pending, &n.frame.Message
 	switch {
 	case m.Cluster != self.Cluster || m.To != self.Self:
-	case m.Kind == wire.RollbackCheck:
-		m.Kind, m.Term = wire.RollbackCheckReply, term
+	case m.Kind == wire.OldCopyCheck:
+		m.Kind, m.Term = wire.OldCopyCheckReply, term
 		n.sendAs(self, m.From)
 	case a.unanswered == 0 || m.Offset != a.nonce: // an answer from before a wipe proves nothing
 	case m.Term != 0:

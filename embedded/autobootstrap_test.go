@@ -69,7 +69,7 @@ func TestAFounderIgnoresAnswersToOtherQuestions(t *testing.T) {
 	p := newTestCluster(t, 2, 0)
 	b := p.boards[0]
 	b.foundTogether()
-	old := raft.Message{Kind: wire.RollbackCheckReply, Probe: true, Cluster: 7, From: p.boards[1].member, To: b.member, Offset: 12345}
+	old := raft.Message{Kind: wire.OldCopyCheckReply, Probe: true, Cluster: 7, From: p.boards[1].member, To: b.member, Offset: 12345}
 	frame := make([]byte, frameBytes)
 	b.Receive(frame[:wire.Encode(&old, &raft.Payload{}, frame)])
 	p.run(5 * timeout)

@@ -45,7 +45,7 @@ type board struct {
 	store    store
 	flash    *flash.Device // nil: the store is in memory
 	log      nor.Log       // there
-	program  program       // which knows of the rollback state there
+	program  program       // which knows of the history there
 	random   *rand.Rand
 	deadline raft.Instant // by its clock
 	polls    int
@@ -119,7 +119,7 @@ var settings = embedded.Settings{
 func (b *board) power() {
 	deps := &embedded.Dependencies{Clock: b, Store: &b.store, Link: cable{b}, Transport: &b.node, Machine: b.machine(), Client: b.client, Observer: b}
 	if b.flash != nil {
-		deps.Store, deps.RollbackStore = b.openFlash()
+		deps.Store, deps.HistoryStore = b.openFlash()
 	}
 	b.Init(&b.settings, deps,
 		&embedded.Memory{

@@ -60,7 +60,7 @@ func (n *Node) checkPendingIdentity(frame []byte) {
 		return
 	}
 	switch damage := n.frame.Decode(frame); {
-	case damage == wire.RollbackCheckFrame && m.Probe && a.bootstrap:
+	case damage == wire.OldCopyCheckFrame && m.Probe && a.bootstrap:
 		n.receiveFromFounder(&a.identity, 0)
 	case damage != wire.Intact || m.Cluster != a.identity.Cluster:
 	case !a.bootstrap && m.To == a.identity.Self:

@@ -32,8 +32,8 @@ type Dependencies struct {
 	// Machine must be in its initial state whenever the node starts.
 	Machine statemachine.Machine
 	Client  Client
-	// RollbackStore may be nil. A rollback of the store then goes undetected.
-	RollbackStore RollbackStore
+	// HistoryStore may be nil. An old copy of the store then goes undetected.
+	HistoryStore HistoryStore
 	// Flash may be nil. While it is crowded, the node compacts all that is applied: see
 	// the method of that name in package nor.
 	Flash interface{ Crowded() bool }
@@ -72,20 +72,20 @@ type Settings struct {
 type Node struct {
 	// The driver is the largest field and comes last, because small offsets
 	// need shorter instructions.
-	rollbackCheck rollbackCheck
-	running       bool
-	refusal       raft.Refusal // of the last start
-	unreadable    bool         // a required snapshot failed to load
-	oversized     bool         // the last snapshot did not fit
-	applied       raft.Index
-	snapshotAt    raft.Instant // earliest time of the next automatic snapshot
-	cell          int          // bytes for each applied entry that is remembered
-	counts        Counts
-	pending       pendingIdentity
-	deps          Dependencies
-	memory        Memory
-	settings      Settings
-	rollbackState rollbackState
+	oldCopyCheck oldCopyCheck
+	running      bool
+	refusal      raft.Refusal // of the last start
+	unreadable   bool         // a required snapshot failed to load
+	oversized    bool         // the last snapshot did not fit
+	applied      raft.Index
+	snapshotAt   raft.Instant // earliest time of the next automatic snapshot
+	cell         int          // bytes for each applied entry that is remembered
+	counts       Counts
+	pending      pendingIdentity
+	deps         Dependencies
+	memory       Memory
+	settings     Settings
+	history      storedHistory
 
 	// Scratch variables that are too large for the stack or would escape
 	// through an interface.
@@ -122,7 +122,7 @@ func (n *Node) Init(settings *Settings, deps *Dependencies, memory *Memory) bool
 	n.cell = len(memory.Bytes) / len(memory.Applied)
 	n.counts = Counts{}
 	n.pending.until, n.pending.unanswered = 0, 0
-	n.rollbackCheck.claimed.Generation.BootID = 0
+	n.oldCopyCheck.claimed.Generation.BootID = 0
 	n.resetVolatile()
 	return true
 }
@@ -130,7 +130,7 @@ func (n *Node) Init(settings *Settings, deps *Dependencies, memory *Memory) bool
 // Start starts the node from its store. It returns the refusals of
 // [raft.Driver.Start], BadSettings if a message could exceed a frame, the code
 // of SnapshotTooLarge if the machine's initial state exceeds [Memory.State], or
-// that of StoreOutdated after a detected rollback. A node that has not started
+// that of StoreOutdated if the store is an old copy. A node that has not started
 // stays out of the cluster and refuses all requests.
 func (n *Node) Start() raft.Refusal {
 	n.running, n.unreadable = false, false
@@ -211,16 +211,16 @@ func (n *Node) Receive(frame []byte) {
 		return
 	}
 	damage := n.frame.Decode(frame)
-	if damage != wire.Intact && damage != wire.RollbackCheckFrame {
+	if damage != wire.Intact && damage != wire.OldCopyCheckFrame {
 		n.counts.Damaged++
 		return
 	}
 	n.counts.Received++
-	if damage == wire.RollbackCheckFrame && n.frame.Message.Probe {
+	if damage == wire.OldCopyCheckFrame && n.frame.Message.Probe {
 		n.receiveFromFounder(&n.stored.Identity, n.driver.Node().Term())
 		return
 	}
-	if !n.acceptsSender(wire.BootID(frame), damage == wire.RollbackCheckFrame) {
+	if !n.acceptsSender(wire.BootID(frame), damage == wire.OldCopyCheckFrame) {
 		return
 	}
 	if !n.receiveSubmitted() && n.driver.Receive(&n.frame.Message, &n.frame.Payload).Code != raft.OK {
@@ -237,7 +237,7 @@ func (n *Node) Send(m *raft.Message, payload *raft.Payload) {
 		return
 	}
 	n.counts.Sent++
-	n.deps.Link.Send(m.To.ID, n.memory.Frame[:wire.PutBootID(n.memory.Frame, size, uint32(n.rollbackCheck.claimed.Generation.BootID))])
+	n.deps.Link.Send(m.To.ID, n.memory.Frame[:wire.PutBootID(n.memory.Frame, size, uint32(n.oldCopyCheck.claimed.Generation.BootID))])
 }
 
 // Poll implements [Task]. Poll a node after every other call to it, because

@@ -58,7 +58,7 @@ const (
 	// MemberExists: the cluster already knows this member, which has lost
 	// its log. It must join with a new incarnation.
 	MemberExists
-	// StoreOutdated: the store was rolled back and lacks votes or entries that
+	// StoreOutdated: the store is an old copy and lacks votes or entries that
 	// the cluster relies on. The node stays stopped, even after a restart.
 	// Wipe it and add it as a new member.
 	StoreOutdated

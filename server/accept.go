@@ -67,7 +67,7 @@ func (s *Server) serve(connection net.Conn) error {
 	if err != nil {
 		return err
 	}
-	defer s.loop.rollbackState.save() //nolint:errcheck // what the peer has acknowledged meanwhile: it is in memory, too
+	defer s.loop.history.save() //nolint:errcheck // what the peer has acknowledged meanwhile: it is in memory, too
 	if err := connection.SetDeadline(time.Time{}); err != nil {
 		return err
 	}
@@ -101,12 +101,12 @@ func (s *Server) acceptHandshake(in *bufio.Reader, out io.Writer) (*handshake, e
 	if h.info, err = decodePeerInfo(first.bytes); err != nil {
 		return nil, err
 	}
-	isLater, err := s.loop.rollbackState.acceptHandshake(h)
+	isLater, err := s.loop.history.acceptHandshake(h)
 	if err != nil {
 		return nil, fmt.Errorf("server %d: %w", h.identity.Self.ID, err)
 	}
 	if isLater {
-		_ = s.loop.rollbackState.save() // before anything relies on the peer; a full disk is no reason to ignore it
+		_ = s.loop.history.save() // before anything relies on the peer; a full disk is no reason to ignore it
 	}
 	return h, nil
 }
@@ -150,12 +150,12 @@ func (s *Server) updatePeerInfo(from *handshake, frame []byte) error {
 	if err != nil {
 		return err
 	}
-	isLater, err := s.loop.rollbackState.updatePeer(from.directory, &now)
+	isLater, err := s.loop.history.updatePeer(from.directory, &now)
 	if err != nil {
 		return fmt.Errorf("server %d: %w", from.identity.Self.ID, err)
 	}
 	if isLater {
-		s.tasks.Go(func() { _ = s.loop.rollbackState.save() })
+		s.tasks.Go(func() { _ = s.loop.history.save() })
 	}
 	return nil
 }
@@ -197,8 +197,8 @@ func (s *Server) replyToHandshake(to io.Writer, h *handshake) (uint16, error) {
 	case version == 0:
 		rest = fmt.Sprintf("this server speaks the protocols %d to %d, not %d to %d", oldestProtocol, newestProtocol, h.oldest, h.newest)
 	default:
-		h.directory = s.loop.rollbackState.peer(h.identity.Self)
-		h.reportedRecord = s.loop.rollbackState.recordOf(h.directory)
+		h.directory = s.loop.history.peer(h.identity.Self)
+		h.reportedRecord = s.loop.history.recordOf(h.directory)
 		rest = s.config.timeouts().encode() + encodePeerRecord(&h.reportedRecord) + s.loop.cloneDetector.encodeFor(h.identity.Self.ID)
 	}
 	if err := writeHandshakeReply(to, own.Self.ID, version, rest); err != nil {

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/internal/rollback"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/wire"
 )
@@ -53,7 +53,7 @@ func (s *steppedServer) serveRecorded(failing string, parts ...any) (*bytes.Buff
 }
 
 func infoFrame(bootID, count uint64, index raft.Index) []byte {
-	return (&peerInfo{version: "v2", generation: rollback.Generation{BootID: bootID, Count: count}, index: index}).encode()
+	return (&peerInfo{version: "v2", generation: oldcopy.Generation{BootID: bootID, Count: count}, index: index}).encode()
 }
 
 func heartbeatFrame(from raft.ID) []byte {
@@ -93,7 +93,7 @@ func TestTheFramesOfAPeerReachTheMainLoopInOrder(t *testing.T) {
 		s.same("events in protocol 1", s.takeEvents(), "[handshake of 2  round 4 of 2]")
 		reply, err := readHandshakeReply(said, 1)
 		s.same("the reply", []any{reply, err}, []any{handshakeReply{
-			1, s.config.timeouts(), rollback.PeerRecord{Generation: rollback.Generation{BootID: 5, Count: 2}, Index: 8}, 11, 22,
+			1, s.config.timeouts(), oldcopy.PeerRecord{Generation: oldcopy.Generation{BootID: 5, Count: 2}, Index: 8}, 11, 22,
 		}, nil})
 	})
 }
@@ -103,8 +103,8 @@ func TestAPeersGenerationIsStoredAtOnceAndItsIndexWhenItLeaves(t *testing.T) {
 		stored := func(count uint64, index raft.Index) betweenFrames {
 			return func() {
 				s.pass(0)
-				var state storedRollbackState
-				text, _ := new(rollbackStateFile).read(s.config.Directory)
+				var state storedHistory
+				text, _ := new(directoryHistoryFile).read(s.config.Directory)
 				s.same("the file", json.Unmarshal(text, &state), nil)
 				s.same("stored", state.Peers, []storedPeer{{ID: 2, Incarnation: 1, BootID: 5, Count: count, Index: index}})
 			}
@@ -121,7 +121,7 @@ func TestAConnectionEndsAtTheFirstThingThatIsWrongWithIt(t *testing.T) {
 		hello, info, beat := peerHandshake(firstIncarnation(2)).encode(nil), infoFrame(5, 1, 0), heartbeatFrame(2)
 		restarted := func(bootID, count uint64) betweenFrames {
 			return func() {
-				_, _ = s.rollbackState.updatePeer(s.rollbackState.peer(firstIncarnation(2)), &peerInfo{generation: rollback.Generation{BootID: bootID, Count: count}})
+				_, _ = s.history.updatePeer(s.history.peer(firstIncarnation(2)), &peerInfo{generation: oldcopy.Generation{BootID: bootID, Count: count}})
 			}
 		}
 		superseded := "server 2: " + errSuperseded.Error()

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -51,9 +51,9 @@ type handshake struct {
 	release        uint32
 	addresses      addresses
 	info           peerInfo
-	directory      *peerDirectory      // what this server remembers of the sender's data directory
-	reportedRecord rollback.PeerRecord // the part of that which the sender was told
-	sequence       uint64              // counts the handshakes that this server has received
+	directory      *peerDirectory     // what this server remembers of the sender's data directory
+	reportedRecord oldcopy.PeerRecord // the part of that which the sender was told
+	sequence       uint64             // counts the handshakes that this server has received
 }
 
 func (h *handshake) encode(into []byte) []byte {
@@ -103,8 +103,8 @@ func readHandshake(from io.Reader) (*handshake, error) {
 // superseded reports whether the sender was restarted since, perhaps from a copy of its directory. Only its latest boot
 // counts.
 func (h *handshake) superseded() bool {
-	run := h.info.generation.BootID
-	return run != 0 && run != h.directory.bootID.Load()
+	bootID := h.info.generation.BootID
+	return bootID != 0 && bootID != h.directory.bootID.Load()
 }
 
 // commonProtocol returns the newest protocol that both sides support, or 0.
@@ -119,24 +119,24 @@ func (h *handshake) commonProtocol() uint16 {
 type handshakeReply struct {
 	protocol      uint16
 	timeouts      leaseTimeouts
-	remembered    rollback.PeerRecord // of the dialling server's data directory
-	process       uint64              // number of the answering process
-	linkedProcess uint64              // to which the answering server has a link under the dialling server's ID; 0: none
+	remembered    oldcopy.PeerRecord // of the dialling server's data directory
+	process       uint64             // number of the answering process
+	linkedProcess uint64             // to which the answering server has a link under the dialling server's ID; 0: none
 }
 
 const memoryBytes = 32
 
 // encodePeerRecord encodes what follows the timeouts in a reply. Programs up to 0.6.0 ignore it.
-func encodePeerRecord(m *rollback.PeerRecord) string {
+func encodePeerRecord(m *oldcopy.PeerRecord) string {
 	into := binary.LittleEndian.AppendUint64(nil, m.Generation.BootID)
 	into = binary.LittleEndian.AppendUint64(into, m.Generation.Count)
 	into = binary.LittleEndian.AppendUint64(into, uint64(m.Term))
 	return string(binary.LittleEndian.AppendUint64(into, uint64(m.Index)))
 }
 
-func decodePeerRecord(from []byte) (m rollback.PeerRecord) {
+func decodePeerRecord(from []byte) (m oldcopy.PeerRecord) {
 	if len(from) >= memoryBytes {
-		m.Generation = rollback.Generation{BootID: binary.LittleEndian.Uint64(from), Count: binary.LittleEndian.Uint64(from[8:])}
+		m.Generation = oldcopy.Generation{BootID: binary.LittleEndian.Uint64(from), Count: binary.LittleEndian.Uint64(from[8:])}
 		m.Term, m.Index = raft.Term(binary.LittleEndian.Uint64(from[16:])), raft.Index(binary.LittleEndian.Uint64(from[24:]))
 	}
 	return m

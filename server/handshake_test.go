@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -68,7 +68,7 @@ func TestTheFieldsOfProtocol2StayWhereTheyAre(t *testing.T) {
 	)
 	said := handshakeReply{
 		protocol: 2, timeouts: leaseTimeouts{500 * time.Millisecond, 100 * time.Millisecond},
-		remembered: rollback.PeerRecord{Generation: rollback.Generation{BootID: 0x1122334455667788, Count: 5}, Term: 7, Index: 300},
+		remembered: oldcopy.PeerRecord{Generation: oldcopy.Generation{BootID: 0x1122334455667788, Count: 5}, Term: 7, Index: 300},
 	}
 	var put bytes.Buffer
 	if err := writeHandshakeReply(&put, 2, said.protocol, said.timeouts.encode()+encodePeerRecord(&said.remembered)); err != nil {
@@ -95,7 +95,7 @@ func TestFieldsOfNewerProgramsAreIgnored(t *testing.T) {
 	const news = "\x01\x02\x03"
 	said := handshakeReply{
 		protocol: newestProtocol, timeouts: leaseTimeouts{time.Second, 100 * time.Millisecond},
-		remembered: rollback.PeerRecord{Generation: rollback.Generation{BootID: 1, Count: 2}, Term: 3, Index: 4}, process: 5, linkedProcess: 6,
+		remembered: oldcopy.PeerRecord{Generation: oldcopy.Generation{BootID: 1, Count: 2}, Term: 3, Index: 4}, process: 5, linkedProcess: 6,
 	}
 	var longer bytes.Buffer
 	if err := writeHandshakeReply(&longer, 2, said.protocol, said.timeouts.encode()+encodePeerRecord(&said.remembered)+encodeProcesses(5, 6)+news); err != nil {

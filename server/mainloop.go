@@ -16,7 +16,7 @@ import (
 )
 
 // A mainLoop is the server's main goroutine and what it owns: the driver with its log, the state machine, and the
-// requests that wait for them. Only identity, initialMembers, rollbackState, cloneDetector and recentDialers are shared
+// requests that wait for them. Only identity, initialMembers, history, cloneDetector and recentDialers are shared
 // with the goroutines of connections.
 type mainLoop struct {
 	config     *Config
@@ -30,16 +30,16 @@ type mainLoop struct {
 
 	identity       atomic.Pointer[raft.Identity] // nil: the server belongs to no cluster
 	initialMembers initialMembers
-	rollbackState  rollbackState
+	history        directoryHistory
 	cloneDetector  cloneDetector
 	recentDialers  recentDialers
 
-	running       bool      // it belongs to a cluster and takes part
-	now           time.Time // when the loop last woke up
-	stored        raft.Stored
-	entries       [raft.MaxBatch]raft.Entry
-	rollbackCheck rollbackCheck
-	generation    generationSchedule
+	running      bool      // it belongs to a cluster and takes part
+	now          time.Time // when the loop last woke up
+	stored       raft.Stored
+	entries      [raft.MaxBatch]raft.Entry
+	oldCopyCheck oldCopyCheck
+	generation   generationSchedule
 
 	// Requests.
 	proposals     proposals
@@ -114,10 +114,10 @@ func (m *mainLoop) start(isNew bool) error {
 	m.now = time.Now()
 	m.lastRoleAt = m.now
 	m.log.Stored(&m.stored)
-	if err := m.openRollbackState(); err != nil {
+	if err := m.openHistory(); err != nil {
 		return err
 	}
-	m.startRollbackCheck(isNew)
+	m.startOldCopyCheck(isNew)
 	m.setIdentity(&m.stored.Identity)
 	m.readLoggedMetadata()
 	m.loadMismatch()
@@ -219,8 +219,8 @@ func (m *mainLoop) enqueue(r *request) {
 //  4. maintain does what no caller waits for.
 //  5. finish notifies callers last: it is the only phase that runs code of theirs.
 func (m *mainLoop) settle() {
-	if m.running && m.rollbackCheck.pending() {
-		if m.awaitRollbackCheck(); m.rollbackCheck.pending() {
+	if m.running && m.oldCopyCheck.pending() {
+		if m.awaitOldCopyCheck(); m.oldCopyCheck.pending() {
 			return // requests wait until it is known that this directory is no old copy
 		}
 	}
@@ -295,8 +295,8 @@ func (m *mainLoop) markLogEnd() {
 // pause returns how long the loop may sleep if there are no events.
 func (m *mainLoop) pause() time.Duration {
 	pause := time.Hour
-	if m.running && m.rollbackCheck.pending() {
-		return max(0, time.Duration(m.rollbackCheck.until-m.config.environment.clock.Now()))
+	if m.running && m.oldCopyCheck.pending() {
+		return max(0, time.Duration(m.oldCopyCheck.until-m.config.environment.clock.Now()))
 	}
 	if m.running {
 		if deadline, now := m.driver.Deadline(), m.config.environment.clock.Now(); deadline <= now {
@@ -330,11 +330,11 @@ func (m *mainLoop) failure() error {
 		m.config.Logger.Error("this server refuses to go on", "error", m.comparison.mismatch)
 		return m.comparison.mismatch
 	}
-	if oldCopy := m.rollbackCheck.oldCopy; oldCopy != nil {
+	if oldCopy := m.oldCopyCheck.oldCopy; oldCopy != nil {
 		m.config.Logger.Error("the data directory is an older copy", "error", oldCopy)
 		return oldCopy
 	}
-	if removed := m.rollbackCheck.removed; removed != nil {
+	if removed := m.oldCopyCheck.removed; removed != nil {
 		m.config.Logger.Error("this server can store nothing any more, and stops", "error", removed)
 		return removed
 	}
@@ -434,7 +434,7 @@ func (m *mainLoop) close() error {
 		m.flushAll(time.After(10 * m.config.ElectionTimeout)) // more than a healthy disk needs
 	}
 	if m.running {
-		_ = m.rollbackState.save() // the last acknowledgements of peers
+		_ = m.history.save() // the last acknowledgements of peers
 	}
 	if m.recorder != nil {
 		m.recorder.end()

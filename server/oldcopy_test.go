@@ -277,11 +277,11 @@ func TestAServerStartsWhereItsHistoryCanNotBeWritten(t *testing.T) {
 				return err
 			}
 		}
-		before := s.server.loop.rollbackState.generation()
+		before := s.server.loop.history.generation()
 		if err := errors.Join(os.RemoveAll(filepath.Join(s.directory(), historyFile+".part")), c.proposeFor(ctx, 2*generationInterval)); err != nil {
 			return err
 		}
-		if s.server.loop.rollbackState.generation() == before {
+		if s.server.loop.history.generation() == before {
 			return errors.New("the mark is not renewed when there is space again")
 		}
 		return nil
@@ -312,7 +312,7 @@ func TestAPeerThatIsDownDelaysAStartByAtMostAnElectionTimeout(t *testing.T) {
 			}
 			begun := time.Now()
 			for pending := true; pending; time.Sleep(unit / 10) {
-				if err := s.server.inLoop(ctx, func(m *mainLoop) { pending = m.rollbackCheck.pending() }); err != nil {
+				if err := s.server.inLoop(ctx, func(m *mainLoop) { pending = m.oldCopyCheck.pending() }); err != nil {
 					return err
 				}
 			}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -21,7 +21,7 @@ import (
 // It is sent again when its generation or index has changed.
 type peerInfo struct {
 	version    string // of the program, as text
-	generation rollback.Generation
+	generation oldcopy.Generation
 	index      raft.Index
 }
 
@@ -54,7 +54,7 @@ func decodePeerInfo(frame []byte) (d peerInfo, err error) {
 	}
 	d.version = strings.ToValidUTF8(string(fields[1:1+length]), "") // clients get it as text
 	if rest := fields[1+length:]; len(rest) >= 24 {
-		d.generation = rollback.Generation{BootID: binary.LittleEndian.Uint64(rest), Count: binary.LittleEndian.Uint64(rest[8:])}
+		d.generation = oldcopy.Generation{BootID: binary.LittleEndian.Uint64(rest), Count: binary.LittleEndian.Uint64(rest[8:])}
 		d.index = raft.Index(binary.LittleEndian.Uint64(rest[16:]))
 	}
 	return d, nil

@@ -53,7 +53,7 @@ func Salvage(directory string, machine statemachine.Machine, committed func()) (
 	}
 	defer files.Close() //nolint:errcheck // nothing was written
 	committed = sync.OnceFunc(committed)
-	history, _ := new(rollbackStateFile).load(directory) // without it there is less reason for doubt
+	history, _ := new(directoryHistoryFile).load(directory) // without it there is less reason for doubt
 	s, to := &Salvaged{Doubt: doubtOf(directory, &history)}, newReplicatedState(machine)
 	log, err := s.open(files)
 	switch _, damaged := errors.AsType[*wal.DamageError](err); {
@@ -79,7 +79,7 @@ func Salvage(directory string, machine statemachine.Machine, committed func()) (
 }
 
 // doubtOf returns what other servers have found against a directory.
-func doubtOf(directory string, history *storedRollbackState) error {
+func doubtOf(directory string, history *storedHistory) error {
 	if history.Refused != "" {
 		return fmt.Errorf("it is an old copy: %s", history.Refused)
 	}
@@ -90,7 +90,7 @@ func doubtOf(directory string, history *storedRollbackState) error {
 }
 
 // committedAtPeers returns the last entry that a peer has reported as committed.
-func (s *storedRollbackState) committedAtPeers() (last raft.Index) {
+func (s *storedHistory) committedAtPeers() (last raft.Index) {
 	for _, peer := range s.Peers {
 		last = max(last, peer.Index)
 	}

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/wire"
 )
@@ -22,7 +22,7 @@ type soloPeers struct {
 	// What they answer when they are dialled.
 	down       map[raft.ID]bool
 	timeouts   map[raft.ID]leaseTimeouts // by default the server's own
-	remembered rollback.PeerRecord
+	remembered oldcopy.PeerRecord
 
 	// What they have got.
 	dialled  []string

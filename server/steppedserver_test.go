@@ -152,7 +152,7 @@ func peerHandshake(member raft.Member) *handshake {
 
 // greet has a peer connect.
 func (s *steppedServer) greet(h *handshake) *handshake {
-	h.directory = s.rollbackState.peer(h.identity.Self)
+	h.directory = s.history.peer(h.identity.Self)
 	s.addresses.number(h)
 	s.addHandshake(h)
 	s.senders[h.identity.Self.ID] = h

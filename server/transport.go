@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -15,7 +15,7 @@ type transport struct {
 	members   raft.Configuration // whose members have links
 	connected bool               // all of them, as far as their addresses are known
 
-	comparePeerRecord func(context.Context, raft.ID, rollback.PeerRecord) error // for dialBack
+	comparePeerRecord func(context.Context, raft.ID, oldcopy.PeerRecord) error // for dialBack
 
 	// See the fields of link.
 	checkPeerRecord func(context.Context, raft.ID, *handshakeReply) (peerInfo, error)
@@ -37,7 +37,7 @@ func (m *mainLoop) setIdentity(identity *raft.Identity) {
 // Send implements [raft.Transport].
 func (m *mainLoop) Send(message *raft.Message, payload *raft.Payload) {
 	peer := m.linkTo(message.To.ID)
-	if peer == nil || m.rollbackCheck.pending() {
+	if peer == nil || m.oldCopyCheck.pending() {
 		return
 	}
 	if message.Kind == raft.Append {
@@ -111,7 +111,7 @@ func (m *mainLoop) countSent(message *raft.Message, payload *raft.Payload) {
 // ownPeerInfo returns what this server reports to its peers now.
 func (m *mainLoop) ownPeerInfo() peerInfo {
 	d := m.transport.handshake.info
-	d.generation, d.index = m.rollbackState.generation(), m.durableCommit()
+	d.generation, d.index = m.history.generation(), m.durableCommit()
 	return d
 }
 
@@ -123,15 +123,15 @@ func (m *mainLoop) sendPeerInfo() {
 	}
 }
 
-// receive gives the core a message, unless this server does not take part yet, another run of the sender is heard
+// receive gives the core a message, unless this server does not take part yet, another boot of the sender is heard
 // instead, it is an outdated program's part in an election, or there is no space for what the message brings.
 func (m *mainLoop) receive(in *inboundMessage) {
 	message, n := &in.frame.Message, m.driver.Node()
-	if m.rollbackCheck.pending() {
+	if m.oldCopyCheck.pending() {
 		members, _ := n.Configuration()
-		m.rollbackCheck.ObserveMessage(message, members.Find(message.From), n.Term())
+		m.oldCopyCheck.ObserveMessage(message, members.Find(message.From), n.Term())
 	}
-	if !m.rollbackCheck.pending() && !in.sender.superseded() && !m.isOutdatedVoter(in) && m.hasSpaceFor(in) {
+	if !m.oldCopyCheck.pending() && !in.sender.superseded() && !m.isOutdatedVoter(in) && m.hasSpaceFor(in) {
 		m.observe(in)
 		m.driver.Receive(message, &in.frame.Payload)
 	}

@@ -21,7 +21,7 @@ func TestAServerPresentsItselfWithItsSettings(t *testing.T) {
 		s.takeFrames(2)
 		s.linkTo(2).startProtocol(newestProtocol)
 		s.sendPeerInfo()
-		s.same("the peer info", s.takeFrames(2), [][]byte{(&peerInfo{"v1", s.rollbackState.generation(), 2}).encode()})
+		s.same("the peer info", s.takeFrames(2), [][]byte{(&peerInfo{"v1", s.history.generation(), 2}).encode()})
 	})
 }
 
@@ -70,7 +70,7 @@ func TestARestartedServerIsSilentUntilALeaderHasConfirmedItsDirectory(t *testing
 		s.hear(2, beat, raft.Payload{})
 		s.Send(&beat, &raft.Payload{})
 		s.same("the term, and frames", []any{s.driver.Node().Term(), len(s.takeFrames(2))}, "[0 0]")
-		s.rollbackCheck.Answered(votersOf(1, 2, 3).Find(firstIncarnation(2)))
+		s.oldCopyCheck.Answered(votersOf(1, 2, 3).Find(firstIncarnation(2)))
 		s.hear(2, beat, raft.Payload{})
 		s.same("the term, and frames afterwards", []any{s.driver.Node().Term(), len(s.takeFrames(2))}, "[5 1]")
 	})
@@ -96,7 +96,7 @@ func TestAServerNotesWhatMessagesSayAboutTheirSender(t *testing.T) {
 		s.hear(2, raft.Message{Kind: raft.HeartbeatReply, Term: 3, Force: true, Full: true}, raft.Payload{})
 		s.same("the term of the last transfer", s.transferTerm, 1)
 		s.same("the sender is full", s.fullPeers.fullFor(firstIncarnation(2), s.now, 0), true)
-		s.same("the sender's term", s.rollbackState.recordOf(s.sender(2).directory).Term, 3)
+		s.same("the sender's term", s.history.recordOf(s.sender(2).directory).Term, 3)
 		s.same("a snapshot is arriving", !s.snapshot.arrivingSince.IsZero(), false)
 		s.pass(50 * time.Millisecond)
 		s.same("silences", []time.Duration{s.silence(2), s.silence(3)}, "[50ms 150ms]")

@@ -198,9 +198,9 @@ func TestFitAllowsAByteMoreForEachEntryFromHalfAMebibyteOn(t *testing.T) {
 	}
 }
 
-func TestBothKindsOfARollbackCheckAreToldFromDamage(t *testing.T) {
+func TestBothKindsOfAnOldCopyCheckAreToldFromDamage(t *testing.T) {
 	for kind, want := range map[raft.MessageKind]wire.Damage{
-		wire.RollbackCheck: wire.RollbackCheckFrame, wire.RollbackCheckReply: wire.RollbackCheckFrame, wire.RollbackCheckReply + 1: wire.Malformed,
+		wire.OldCopyCheck: wire.OldCopyCheckFrame, wire.OldCopyCheckReply: wire.OldCopyCheckFrame, wire.OldCopyCheckReply + 1: wire.Malformed,
 	} {
 		if got := new(wire.Frame).Decode(encoded(&raft.Message{Kind: kind}, &raft.Payload{})); got != want {
 			t.Errorf("kind %d: %v", kind, got)

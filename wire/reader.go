@@ -26,8 +26,8 @@ const (
 	// TooLarge: the peer was built for more entries in a message, or for more
 	// members, than fit here.
 	TooLarge
-	// RollbackCheckFrame: the frame is a [RollbackCheck] or a [RollbackCheckReply], which the core does not handle.
-	RollbackCheckFrame
+	// OldCopyCheckFrame: the frame is an [OldCopyCheck] or an [OldCopyCheckReply], which the core does not handle.
+	OldCopyCheckFrame
 )
 
 // String returns a sentence about the damage.
@@ -47,7 +47,7 @@ func (d Damage) String() string {
 		return "the frame holds no message"
 	case TooLarge:
 		return "the frame has more entries or members than fit here"
-	case RollbackCheckFrame:
+	case OldCopyCheckFrame:
 		return "the frame is about stores, and no message for a core"
 	}
 	return "unknown damage"
@@ -86,11 +86,11 @@ func (f *Frame) Decode(from []byte) Damage {
 		value := r.number()
 		r.require(value != 0 && setNumber(m, i, value))
 	}
-	r.require(m.Kind >= raft.PreVote && m.Kind <= RollbackCheckReply && used < flagsEnd)
+	r.require(m.Kind >= raft.PreVote && m.Kind <= OldCopyCheckReply && used < flagsEnd)
 	f.payload(&r)
 	r.require(r.at == len(body))
 	if m.Kind > raft.FetchEntryReply {
-		r.fail(RollbackCheckFrame)
+		r.fail(OldCopyCheckFrame)
 	}
 	return r.damage
 }

@@ -175,8 +175,8 @@ func TestDamageIsReportedByItsKind(t *testing.T) {
 		{"a later version", changed(1, 2), wire.UnknownVersion},
 		{"another byte", changed(20, 1), wire.WrongChecksum},
 		{"no kind", sealed(changed(5, 0)), wire.Malformed},
-		{"an unknown kind", sealed(changed(5, byte(wire.RollbackCheckReply)+1)), wire.Malformed},
-		{"a claim", sealed(changed(5, byte(wire.RollbackCheck))), wire.RollbackCheckFrame},
+		{"an unknown kind", sealed(changed(5, byte(wire.OldCopyCheckReply)+1)), wire.Malformed},
+		{"a claim", sealed(changed(5, byte(wire.OldCopyCheck))), wire.OldCopyCheckFrame},
 		{"an unknown flag", sealed(changed(7, 0x80)), wire.Malformed},
 		{"too many entries", frame(&batch), wire.TooLarge},
 	} {

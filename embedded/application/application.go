@@ -36,11 +36,11 @@ func StartProgram(b *Board, p *Program) {
 	}
 	settings.ElectionTimeout, settings.Heartbeat = board.Timing.ElectionTimeout, board.Timing.Heartbeat
 	deps.Clock, deps.Store, deps.Link, deps.Transport = glue{}, board.Log, link{}, glue{}
-	deps.Machine, deps.Client, deps.RollbackStore, deps.Flash = program.Machine, glue{}, nil, nil
+	deps.Machine, deps.Client, deps.HistoryStore, deps.Flash = program.Machine, glue{}, nil, nil
 	room := len(program.Snapshot) // for a snapshot, in the log too
 	switch board.Log.(type) {
 	case embedded.StoreIn[inFlash, *nor.Log]:
-		deps.RollbackStore, deps.Flash = rollbackStore{}, inFlash{}
+		deps.HistoryStore, deps.Flash = historyStore{}, inFlash{}
 		room = min(room, flashSnapshotBytes)
 	case embedded.StoreIn[inRAM, *memory.Blocks]:
 		room = min(room, StateBytes)

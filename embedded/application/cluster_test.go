@@ -138,14 +138,14 @@ func (p *peer) start(c *cluster, self int, timing application.Timing) {
 	p.log.Open(c.flash(&p.now, &c.inbox[self]), &nor.Memory{
 		Sectors: make([]nor.Sector, 16), Entries: make([]nor.Address, 256), Bytes: 16384, Configurations: 4,
 		SnapshotBytes: application.StateBytes, Pieces: [2][]nor.Address{make([]nor.Address, 7), make([]nor.Address, 7)},
-		Buffer: make([]byte, 256), UserDataBytes: embedded.RollbackStateBytes,
+		Buffer: make([]byte, 256), UserDataBytes: embedded.HistoryBytes,
 	})
 	p.Init(
 		&embedded.Settings{Keep: 16, Settings: raft.Settings{
 			ElectionTimeout: timing.ElectionTimeout, Heartbeat: timing.Heartbeat, MaxMessageBytes: 256, MaxInflightBytes: 512,
 			MaxUncommittedBytes: 1024, ChunkBytes: 256, Reserve: 28, LeaseReads: true, MaxClockErrorPPM: 500,
 		}},
-		&embedded.Dependencies{Clock: p, Store: &p.log, RollbackStore: &p.log, Flash: &p.log, Link: peerLink{p}, Transport: &p.Node, Machine: &p.machine, Client: p},
+		&embedded.Dependencies{Clock: p, Store: &p.log, HistoryStore: &p.log, Flash: &p.log, Link: peerLink{p}, Transport: &p.Node, Machine: &p.machine, Client: p},
 		&embedded.Memory{Frame: make([]byte, application.FrameBytes), State: make([]byte, application.StateBytes), Applied: make([]embedded.AppliedSlot, 1)})
 	p.Start()
 	configuration := raft.Configuration{Voters: 0b111}

@@ -35,17 +35,17 @@ func (inFlash) Store() *nor.Log { return &flash }
 // Crowded is [nor.Log.Crowded].
 func (inFlash) Crowded() bool { return flash.Crowded() }
 
-// rollbackStore stores the node's rollback detection state in the flash log.
-type rollbackStore struct{}
+// historyStore stores the node's history in the flash log.
+type historyStore struct{}
 
-// Sequence implements [embedded.RollbackStore].
-func (rollbackStore) Sequence() uint64 { return flash.Sequence() }
+// Sequence implements [embedded.HistoryStore].
+func (historyStore) Sequence() uint64 { return flash.Sequence() }
 
-// ReadUserData implements [embedded.RollbackStore].
-func (rollbackStore) ReadUserData(into []byte) bool { return flash.ReadUserData(into) }
+// ReadUserData implements [embedded.HistoryStore].
+func (historyStore) ReadUserData(into []byte) bool { return flash.ReadUserData(into) }
 
-// WriteUserData implements [embedded.RollbackStore].
-func (rollbackStore) WriteUserData(state []byte) { flash.WriteUserData(state) }
+// WriteUserData implements [embedded.HistoryStore].
+func (historyStore) WriteUserData(state []byte) { flash.WriteUserData(state) }
 
 // FlashLog opens the log in the first sixteen sectors of a NOR flash, so a
 // board keeps its identity across a power loss. An erased flash has no
@@ -62,7 +62,7 @@ func FlashLog(d nor.Device) (embedded.Store, nor.Refusal) {
 // Snapshots come in pieces of 256 bytes, and the leader reserves 28 entries of the log.
 func FlashLogWithSizes(d nor.Device, m *nor.Memory) (embedded.Store, nor.Refusal) {
 	flashDevice.Device, flashDevice.erases = d, 0
-	m.Buffer, m.UserDataBytes = flashBuffer[:], embedded.RollbackStateBytes
+	m.Buffer, m.UserDataBytes = flashBuffer[:], embedded.HistoryBytes
 	flashSnapshotBytes = int(m.SnapshotBytes)
 	return embedded.StoreIn[inFlash, *nor.Log]{}, flash.Open(&flashDevice, m)
 }

@@ -91,7 +91,7 @@ func TestABoardWithAnOldCopyOfItsFlashSaysSoAndTakesNoPart(t *testing.T) {
 	d.powerWith(device)
 	d.expect("bootstrap 7 1/b 1/b 2/c", "done")
 	d.output.Reset()
-	later := raft.Message{Kind: wire.RollbackCheckReply, Cluster: 7, From: raft.Member{ID: 2, Incarnation: 0xc}, To: raft.Member{ID: 1, Incarnation: 0xb}, Commit: 9}
+	later := raft.Message{Kind: wire.OldCopyCheckReply, Cluster: 7, From: raft.Member{ID: 2, Incarnation: 0xc}, To: raft.Member{ID: 1, Incarnation: 0xb}, Commit: 9}
 	frame := make([]byte, 256)
 	d.frames = append(d.frames, frame[:wire.Encode(&later, &raft.Payload{}, frame)])
 	application.WakeFrames()

@@ -1,7 +1,7 @@
 package nor
 
 // User data is bytes that a program stores beside the log, such as a node's
-// rollback detection state. It is the body of a no-op record, which older
+// history for detecting old copies. It is the body of a no-op record, which older
 // programs skip.
 
 // WriteUserData durably replaces the user data with at most [Memory.UserDataBytes] bytes.

@@ -102,7 +102,7 @@ func (w *Cluster) resetServer(i int) {
 	s.DrawClockRate()
 	s.Custom, s.Earlier, s.Dead = nil, false, false
 	s.chooseTimeout()
-	s.RollbackCheck.reset(w)
+	s.OldCopyCheck.reset(w)
 	s.Disk.Run, s.Disk.Owner, s.Disk.Host = &w.Engine, &s.Process, w.observer
 	s.Disk.Format(&w.Options)
 	w.Workload.DropRequests(s)
@@ -120,13 +120,13 @@ func (w *Cluster) Bootstrap() {
 	for i := range w.Count {
 		if s := w.Servers[i]; i < int(w.Options.Nodes) {
 			s.bootstrap(&initial)
-			s.RollbackCheck.members = w.slotsOf(&initial)
+			s.OldCopyCheck.members = w.slotsOf(&initial)
 		} else {
 			s.join()
 		}
 	}
 	for i := range w.Count {
-		w.Servers[i].StartWithRollbackCheck()
+		w.Servers[i].StartWithOldCopyCheck()
 	}
 }
 

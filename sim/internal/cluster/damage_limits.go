@@ -27,7 +27,7 @@ import (
 // DiskLossPending reports whether a server has lost its disk, or is going to, and is not yet
 // replaced.
 func (w *Cluster) DiskLossPending() bool {
-	return w.Unreplaced || slices.ContainsFunc(w.Servers[:w.Count], func(s *Server) bool { return s.Disk.Unrecoverable || s.RollbackCheck.restored != nil })
+	return w.Unreplaced || slices.ContainsFunc(w.Servers[:w.Count], func(s *Server) bool { return s.Disk.Unrecoverable || s.OldCopyCheck.restored != nil })
 }
 
 // CopiesRequired is how many other servers must have a body that one loses. Where one is enough

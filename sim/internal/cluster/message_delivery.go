@@ -71,7 +71,7 @@ func (w *Cluster) pack(m *raft.Message, payload *raft.Payload) uint32 {
 	handle := w.Network.Packets.Copy(m, payload)
 	w.Network.Packets.All[handle].Number = w.Sends
 	if w.detectsOldDisks() {
-		w.Network.Packets.All[handle].Generation = w.Find(m.From.ID).RollbackCheck.history.Generation()
+		w.Network.Packets.All[handle].Generation = w.Find(m.From.ID).OldCopyCheck.history.Generation()
 	}
 	return handle
 }

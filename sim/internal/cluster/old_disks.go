@@ -3,7 +3,7 @@ package cluster
 import (
 	"slices"
 
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 	device "github.com/driftless-raft/driftless/sim/disk"
 	"github.com/driftless-raft/driftless/sim/internal/fifo"
@@ -15,7 +15,7 @@ import (
 // A DiskCopy is all that the disk of a server held at some time, with its reference logs.
 type DiskCopy struct {
 	member  raft.Member
-	history rollback.History
+	history oldcopy.History
 	Members raft.MemberSet
 
 	device           *device.Disk
@@ -29,7 +29,7 @@ type DiskCopy struct {
 
 // CopyDisk copies the disk of a server, whether it runs or not.
 func (s *Server) CopyDisk() *DiskCopy {
-	d, l, a := &s.Disk, s.Disk.Wal, &s.RollbackCheck
+	d, l, a := &s.Disk, s.Disk.Wal, &s.OldCopyCheck
 	i := &DiskCopy{
 		member: s.Member, history: cloneHistory(&a.history), Members: a.members,
 		device: l.Device.Clone(l), layout: l.Layout,
@@ -51,8 +51,8 @@ func (s *Server) EmptyDiskCopy() *DiskCopy {
 }
 
 // cloneHistory returns a deep copy.
-func cloneHistory(h *rollback.History) rollback.History {
-	return rollback.History{Boots: append(make([]rollback.Boot, 0, bootsKept), h.Boots...), Count: h.Count}
+func cloneHistory(h *oldcopy.History) oldcopy.History {
+	return oldcopy.History{Boots: append(make([]oldcopy.Boot, 0, bootsKept), h.Boots...), Count: h.Count}
 }
 
 // slotsOf are the slots of the servers that are members of a configuration.
@@ -65,14 +65,14 @@ func (w *Cluster) slotsOf(c *raft.Configuration) (set raft.MemberSet) {
 
 // outdatedBy reports whether a peer has heard from a newer state of the store.
 func (i *DiskCopy) outdatedBy(peer *Server) bool {
-	p := &peer.RollbackCheck.peers[i.member.ID-1]
+	p := &peer.OldCopyCheck.peers[i.member.ID-1]
 	return p.member == i.member && p.Generation.Count > i.history.Count
 }
 
 // maybeCopyDisk has the operator copy a server's disk now and then, instead of the copy before.
 func (s *Server) maybeCopyDisk() {
 	if l := s.Disk.Wal; !s.Cluster.Healed && s.Intact() && !l.MisdirectNext && l.Misdirected == (device.Location{}) && s.Cluster.Decisions.Draw(3) == 2 {
-		s.RollbackCheck.DiskCopy = s.CopyDisk()
+		s.OldCopyCheck.DiskCopy = s.CopyDisk()
 	}
 }
 
@@ -80,7 +80,7 @@ func (s *Server) maybeCopyDisk() {
 // copy of its disk. What is there now stays until it is known whether the server notices: until
 // then the checks treat the disk as lost.
 func (s *Server) RestartFromDiskCopy(i *DiskCopy) {
-	a := &s.RollbackCheck
+	a := &s.OldCopyCheck
 	s.Halt()
 	s.Disk.Crash()
 	a.restored, a.history, a.members = i, cloneHistory(&i.history), i.Members
@@ -90,7 +90,7 @@ func (s *Server) RestartFromDiskCopy(i *DiskCopy) {
 func (s *Server) RestoreDiskCopy(i *DiskCopy) {
 	d, l := &s.Disk, s.Disk.Wal
 	s.Cluster.Tracef(&s.Process, "starts on an old disk, although a peer knows a newer state")
-	s.RollbackCheck.restored, s.RollbackCheck.DiskCopy = nil, nil
+	s.OldCopyCheck.restored, s.OldCopyCheck.DiskCopy = nil, nil
 	if i.device == nil {
 		d.Wipe()
 		s.join()

@@ -43,7 +43,7 @@ type Server struct {
 	Earlier        bool                      // runs the release before
 	Dead           bool                      // it has ended for good
 	Timeout        uint64                    // its election timeout
-	RollbackCheck  rollbackCheck
+	OldCopyCheck   oldCopyCheck
 }
 
 // LastState is the node's state after its last step.
@@ -94,7 +94,7 @@ func (s *Server) Start() {
 		s.Disk.Wal.SchedulePending()
 	}
 	if w.detectsOldDisks() {
-		s.rollbackCheckEvent(w.Now+generationEvery*w.Options.ElectionTimeout, advanceGeneration)
+		s.oldCopyCheckEvent(w.Now+generationEvery*w.Options.ElectionTimeout, advanceGeneration)
 	}
 	w.AddToHash(uint64(s.Slot)|1<<32, w.Now)
 	if w.Emit != nil {

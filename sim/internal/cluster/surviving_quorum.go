@@ -28,7 +28,7 @@ func (s *Server) Intact() bool { return len(s.Disk.LostBodies) == 0 && s.DiskUsa
 
 // DiskUsable reports whether a server can start and run on its disk.
 func (s *Server) DiskUsable() bool {
-	return !s.Disk.Unrecoverable && s.RollbackCheck.restored == nil && (s.Disk.Wal == nil || s.Disk.Wal.Refusal == nil)
+	return !s.Disk.Unrecoverable && s.OldCopyCheck.restored == nil && (s.Disk.Wal == nil || s.Disk.Wal.Refusal == nil)
 }
 
 // IsSurvivingQuorum reports whether a set of servers is a quorum of both halves of every

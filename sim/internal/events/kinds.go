@@ -17,7 +17,7 @@ const (
 	Operator
 	AbortTransfer // a transfer is given up
 	Fault         // a fault begins or ends
-	RollbackCheck // value: what a server asks, answers or stores about the history of a store
+	OldCopyCheck  // value: what a server asks, answers or stores about the history of a store
 	Kinds
 )
 
@@ -25,5 +25,5 @@ const (
 var Names = [Kinds]string{
 	Deliver: "deliver", Wake: "wake", DiskComplete: "complete", EndMarker: "seal", Apply: "apply", Restart: "restart",
 	Client: "client", Request: "request", ReadAtDeposedLeader: "deposed", Operator: "operator", AbortTransfer: "abort",
-	Fault: "nemesis", RollbackCheck: "history",
+	Fault: "nemesis", OldCopyCheck: "history",
 }

@@ -32,12 +32,12 @@ func (w *Faults) loseServer() {
 func (w *Faults) restoreOldDisk() {
 	s := w.AnyServer()
 	for range w.Count {
-		if s.RollbackCheck.DiskCopy != nil {
+		if s.OldCopyCheck.DiskCopy != nil {
 			break
 		}
 		s = w.Servers[(int(s.Slot)+1)%w.Count]
 	}
-	old := s.RollbackCheck.DiskCopy
+	old := s.OldCopyCheck.DiskCopy
 	repeats := w.Decisions.Draw(4) == 3
 	if repeats {
 		old = s.EmptyDiskCopy()

@@ -1,7 +1,7 @@
 package network
 
 import (
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
@@ -17,7 +17,7 @@ type Packet struct {
 	Configuration raft.Configuration
 	snapshot      raft.Snapshot
 	References    int
-	Generation    rollback.Generation // of the sender's store
+	Generation    oldcopy.Generation // of the sender's store
 }
 
 // packets is the pool.

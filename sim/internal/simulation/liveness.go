@@ -88,7 +88,7 @@ func (w *Simulation) healServer(s *cluster.Server) {
 	switch {
 	case !s.Up:
 		w.Coverage[coverage.Restarts]++
-		s.StartWithRollbackCheck()
+		s.StartWithOldCopyCheck()
 	case s.Disk.Unrecoverable:
 		s.Crash() // the operator restarts it to find out
 	}

@@ -137,8 +137,8 @@ func (w *Simulation) dispatch(e *events.Event) {
 		s.AfterDriverCall()
 	case events.Restart:
 		w.Coverage[coverage.Restarts]++
-		s.StartWithRollbackCheck()
-	case events.RollbackCheck:
-		s.HandleRollbackCheckEvent(e.Value)
+		s.StartWithOldCopyCheck()
+	case events.OldCopyCheck:
+		s.HandleOldCopyCheckEvent(e.Value)
 	}
 }

@@ -13,51 +13,51 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// historyFile tells an old copy of a data directory from the present one: see package rollback. It holds the directory's
+// historyFile tells an old copy of a data directory from the present one: see package oldcopy. It holds the directory's
 // own history, and what this server remembers of its peers' directories.
 const historyFile = "history.json"
 
 // maxBoots is how many starts of a server its history holds.
 const maxBoots = 256
 
-// A rollbackState is what detects that a data directory was replaced by an older copy: the contents of historyFile, and
+// A directoryHistory is what detects that a data directory was replaced by an older copy: the contents of historyFile, and
 // what is not written yet.
-type rollbackState struct {
+type directoryHistory struct {
 	logger   *slog.Logger
 	identity raft.Identity
 	begun    bool // the present boot is in the file
 
 	writing sync.Mutex // locked while the file is written
-	file    rollbackStateFile
+	file    directoryHistoryFile
 	written []byte // the history in the file
 	failed  bool   // the last write has failed
 
 	mutex   sync.Mutex
-	own     rollback.History // as in the file
-	refused string           // why a peer has refused this directory; empty: none has
+	own     oldcopy.History // as in the file
+	refused string          // why a peer has refused this directory; empty: none has
 	peers   map[raft.Member]*peerDirectory
 }
 
 // A peerDirectory is what this server remembers of a peer's data directory.
 type peerDirectory struct {
-	generation rollback.Generation // guarded by rollbackState.mutex
-	bootID     atomic.Uint64       // of the generation
+	generation oldcopy.Generation // guarded by directoryHistory.mutex
+	bootID     atomic.Uint64      // of the generation
 	term       atomic.Uint64
 	index      atomic.Uint64
 }
 
-// storedRollbackState is the format of a history in the file.
-type storedRollbackState struct {
+// storedHistory is the format of a history in the file.
+type storedHistory struct {
 	Cluster     uint64       `json:"cluster"`
 	ID          raft.ID      `json:"id"`
 	Incarnation uint32       `json:"incarnation"`
 	Count       uint64       `json:"count"`
-	Boots       []storedBoot `json:"runs"`
+	Boots       []storedBoot `json:"runs"` // the file calls a boot a run
 	Refused     string       `json:"refused,omitempty"`
 	Peers       []storedPeer `json:"peers,omitempty"`
 }
@@ -78,9 +78,9 @@ type storedPeer struct {
 
 // open reads the file, if there is one for this identity. Directories of programs up to 0.6.0 have none. Peers that are
 // no longer members are dropped.
-func (h *rollbackState) open(directory *osfile.Directory, c *Config, identity *raft.Identity, members *raft.Configuration) {
-	h.file, h.logger, h.identity = rollbackStateFile{directory: directory}, c.Logger, *identity
-	h.own, h.peers = rollback.History{Boots: make([]rollback.Boot, 0, maxBoots)}, map[raft.Member]*peerDirectory{}
+func (h *directoryHistory) open(directory *osfile.Directory, c *Config, identity *raft.Identity, members *raft.Configuration) {
+	h.file, h.logger, h.identity = directoryHistoryFile{directory: directory}, c.Logger, *identity
+	h.own, h.peers = oldcopy.History{Boots: make([]oldcopy.Boot, 0, maxBoots)}, map[raft.Member]*peerDirectory{}
 	stored, err := h.file.load(c.Directory)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
@@ -93,13 +93,13 @@ func (h *rollbackState) open(directory *osfile.Directory, c *Config, identity *r
 		return // it was left by an earlier member
 	}
 	h.refused, h.own.Count = stored.Refused, stored.Count
-	for _, run := range stored.Boots[max(0, len(stored.Boots)-maxBoots):] {
-		h.own.Boots = append(h.own.Boots, rollback.Boot(run))
+	for _, boot := range stored.Boots[max(0, len(stored.Boots)-maxBoots):] {
+		h.own.Boots = append(h.own.Boots, oldcopy.Boot(boot))
 	}
 	for _, p := range stored.Peers {
 		if member := (raft.Member{ID: p.ID, Incarnation: p.Incarnation}); members.Find(member) != 0 {
 			peer := h.peer(member)
-			peer.generation = rollback.Generation{BootID: p.BootID, Count: p.Count}
+			peer.generation = oldcopy.Generation{BootID: p.BootID, Count: p.Count}
 			peer.bootID.Store(p.BootID)
 			peer.term.Store(uint64(p.Term))
 			peer.index.Store(uint64(p.Index))
@@ -108,7 +108,7 @@ func (h *rollbackState) open(directory *osfile.Directory, c *Config, identity *r
 }
 
 // peer returns what is remembered of a peer's directory.
-func (h *rollbackState) peer(member raft.Member) *peerDirectory {
+func (h *directoryHistory) peer(member raft.Member) *peerDirectory {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	peer := h.peers[member]
@@ -120,32 +120,32 @@ func (h *rollbackState) peer(member raft.Member) *peerDirectory {
 }
 
 // recordOf returns what a peer learns about its directory from the reply to its handshake.
-func (h *rollbackState) recordOf(peer *peerDirectory) rollback.PeerRecord {
+func (h *directoryHistory) recordOf(peer *peerDirectory) oldcopy.PeerRecord {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
-	return rollback.PeerRecord{Generation: peer.generation, Term: raft.Term(peer.term.Load()), Index: raft.Index(peer.index.Load())}
+	return oldcopy.PeerRecord{Generation: peer.generation, Term: raft.Term(peer.term.Load()), Index: raft.Index(peer.index.Load())}
 }
 
 // generation returns the present generation, which is in the file.
-func (h *rollbackState) generation() rollback.Generation {
+func (h *directoryHistory) generation() oldcopy.Generation {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	return h.own.Generation()
 }
 
 // older reports whether this directory is in an older state than a peer remembers.
-func (h *rollbackState) older(m rollback.PeerRecord, term raft.Term, last raft.Index) bool {
+func (h *directoryHistory) older(m oldcopy.PeerRecord, term raft.Term, last raft.Index) bool {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	return h.own.Older(m, term, last)
 }
 
 // advance replaces the generation by a later one. If that can't be written, nothing changes.
-func (h *rollbackState) advance() error {
+func (h *directoryHistory) advance() error {
 	h.writing.Lock()
 	defer h.writing.Unlock()
 	h.mutex.Lock()
-	next := rollback.History{Boots: append(make([]rollback.Boot, 0, maxBoots), h.own.Boots...), Count: h.own.Count}
+	next := oldcopy.History{Boots: append(make([]oldcopy.Boot, 0, maxBoots), h.own.Boots...), Count: h.own.Count}
 	h.mutex.Unlock()
 	if h.begun {
 		next.Advance()
@@ -163,7 +163,7 @@ func (h *rollbackState) advance() error {
 }
 
 // refuse stores why this directory is refused, so that every later start fails as well.
-func (h *rollbackState) refuse(why string) {
+func (h *directoryHistory) refuse(why string) {
 	h.mutex.Lock()
 	h.refused = why
 	h.mutex.Unlock()
@@ -171,7 +171,7 @@ func (h *rollbackState) refuse(why string) {
 }
 
 // save writes the file if anything has changed.
-func (h *rollbackState) save() error {
+func (h *directoryHistory) save() error {
 	h.writing.Lock()
 	defer h.writing.Unlock()
 	h.mutex.Lock()
@@ -181,7 +181,7 @@ func (h *rollbackState) save() error {
 }
 
 // write stores the history. If that fails, the server continues.
-func (h *rollbackState) write(own *rollback.History) error {
+func (h *directoryHistory) write(own *oldcopy.History) error {
 	text, err := json.Marshal(h.stored(own))
 	if err == nil && bytes.Equal(text, h.written) {
 		return nil
@@ -201,13 +201,13 @@ func (h *rollbackState) write(own *rollback.History) error {
 }
 
 // stored returns what the file is to hold.
-func (h *rollbackState) stored(own *rollback.History) *storedRollbackState {
+func (h *directoryHistory) stored(own *oldcopy.History) *storedHistory {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	self := h.identity.Self
-	s := &storedRollbackState{Cluster: h.identity.Cluster, ID: self.ID, Incarnation: self.Incarnation, Count: own.Count, Refused: h.refused}
-	for _, run := range own.Boots {
-		s.Boots = append(s.Boots, storedBoot(run))
+	s := &storedHistory{Cluster: h.identity.Cluster, ID: self.ID, Incarnation: self.Incarnation, Count: own.Count, Refused: h.refused}
+	for _, boot := range own.Boots {
+		s.Boots = append(s.Boots, storedBoot(boot))
 	}
 	for member, peer := range h.peers {
 		s.Peers = append(s.Peers, storedPeer{
@@ -223,9 +223,9 @@ func (h *rollbackState) stored(own *rollback.History) *storedRollbackState {
 
 // acceptHandshake is updatePeer for a new connection. If another copy of the peer's directory has acknowledged something
 // since the peer was told what is remembered, the peer may lack that, and must repeat the handshake.
-func (h *rollbackState) acceptHandshake(from *handshake) (isLater bool, err error) {
-	now, run := h.recordOf(from.directory), from.info.generation.BootID
-	if run != 0 && run != now.Generation.BootID && (now.Term > from.reportedRecord.Term || now.Index > from.reportedRecord.Index) {
+func (h *directoryHistory) acceptHandshake(from *handshake) (isLater bool, err error) {
+	now, bootID := h.recordOf(from.directory), from.info.generation.BootID
+	if bootID != 0 && bootID != now.Generation.BootID && (now.Term > from.reportedRecord.Term || now.Index > from.reportedRecord.Index) {
 		return false, errSuperseded
 	}
 	return h.updatePeer(from.directory, &from.info)
@@ -233,7 +233,7 @@ func (h *rollbackState) acceptHandshake(from *handshake) (isLater bool, err erro
 
 // updatePeer takes in what a peer says about its directory, and reports whether the directory has a later generation now. It
 // returns an error if another copy of the directory was heard from since the peer's handshake.
-func (h *rollbackState) updatePeer(peer *peerDirectory, reported *peerInfo) (isLater bool, err error) {
+func (h *directoryHistory) updatePeer(peer *peerDirectory, reported *peerInfo) (isLater bool, err error) {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	isLater, refused := peer.generation.Observe(reported.generation)
@@ -253,7 +253,7 @@ func (p *peerDirectory) acknowledge(index raft.Index) { raiseTo(&p.index, uint64
 
 // observeTerm notes the term of a message that the peer has sent.
 func (p *peerDirectory) observeTerm(m *raft.Message) {
-	raiseTo(&p.term, uint64(rollback.StoredTerm(m)))
+	raiseTo(&p.term, uint64(oldcopy.StoredTerm(m)))
 }
 
 func raiseTo(value *atomic.Uint64, to uint64) {

@@ -13,28 +13,28 @@ import (
 // historySlotBytes holds maxBoots boots and some hundred peers. Slots grow if that is not enough.
 const historySlotBytes = 32 << 10
 
-// A rollbackStateFile stores the state so that a change needs no new space, which a full disk would refuse. The file has two
+// A directoryHistoryFile stores the state so that a change needs no new space, which a full disk would refuse. The file has two
 // halves, each one line of JSON that is padded with spaces. They are overwritten in turns, so a crash damages at most the
 // older one.
-type rollbackStateFile struct {
+type directoryHistoryFile struct {
 	directory *osfile.Directory
 	slotBytes int    // 0: the file has no slots yet
 	sequence  uint64 // of the newer slot, whose position is sequence%2
 }
 
-// A rollbackStateSlot is the format of a half of the file.
-type rollbackStateSlot struct {
+// A historySlot is the format of a half of the file.
+type historySlot struct {
 	Sequence uint64          `json:"sequence"`
 	Checksum uint32          `json:"checksum"` // CRC-32 of the history's text, with the sequence as its initial value
 	History  json.RawMessage `json:"history"`
 }
 
-func (s *rollbackStateSlot) checksum() uint32 {
+func (s *historySlot) checksum() uint32 {
 	return crc32.Update(uint32(s.Sequence), crc32.IEEETable, s.History)
 }
 
 // load decodes the newest history in the file.
-func (f *rollbackStateFile) load(directory string) (stored storedRollbackState, err error) {
+func (f *directoryHistoryFile) load(directory string) (stored storedHistory, err error) {
 	text, err := f.read(directory)
 	if err == nil {
 		err = json.Unmarshal(text, &stored)
@@ -43,7 +43,7 @@ func (f *rollbackStateFile) load(directory string) (stored storedRollbackState, 
 }
 
 // read returns the newest history in the file.
-func (f *rollbackStateFile) read(directory string) ([]byte, error) {
+func (f *directoryHistoryFile) read(directory string) ([]byte, error) {
 	text, err := os.ReadFile(filepath.Join(directory, historyFile))
 	if err != nil {
 		return nil, err
@@ -53,10 +53,10 @@ func (f *rollbackStateFile) read(directory string) ([]byte, error) {
 
 // newest returns the history in the newer intact slot. A file without one is taken to be a history and nothing else, which
 // is the earlier format.
-func (f *rollbackStateFile) newest(file []byte) []byte {
+func (f *directoryHistoryFile) newest(file []byte) []byte {
 	history, half := file, len(file)/2
 	for position := range 2 {
-		var slot rollbackStateSlot
+		var slot historySlot
 		if json.Unmarshal(file[position*half:][:half], &slot) == nil && slot.Checksum == slot.checksum() &&
 			slot.Sequence > f.sequence && slot.Sequence%2 == uint64(position) {
 			history, f.slotBytes, f.sequence = slot.History, half, slot.Sequence
@@ -66,8 +66,8 @@ func (f *rollbackStateFile) newest(file []byte) []byte {
 }
 
 // write makes a history durable: in place if it can, else in a new file.
-func (f *rollbackStateFile) write(history []byte) error {
-	slot := rollbackStateSlot{Sequence: f.sequence + 1, History: history}
+func (f *directoryHistoryFile) write(history []byte) error {
+	slot := historySlot{Sequence: f.sequence + 1, History: history}
 	slot.Checksum = slot.checksum()
 	text, err := json.Marshal(&slot)
 	if err != nil {

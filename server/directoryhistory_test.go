@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -20,31 +20,31 @@ func TestACopyMustRepeatItsHandshakeIfTheOriginalHasAcknowledgedSomething(t *tes
 		"an entry": func(p *peerDirectory) { p.acknowledge(11) },
 		"a term":   func(p *peerDirectory) { p.observeTerm(&raft.Message{Kind: raft.VoteReply, Term: 3}) },
 	} {
-		h := rollbackState{peers: map[raft.Member]*peerDirectory{}}
+		h := directoryHistory{peers: map[raft.Member]*peerDirectory{}}
 		peer := h.peer(raft.Member{ID: 2, Incarnation: 7})
-		connect := func(generation rollback.Generation, meanwhile func(*peerDirectory)) (*handshake, error) {
+		connect := func(generation oldcopy.Generation, meanwhile func(*peerDirectory)) (*handshake, error) {
 			from := &handshake{directory: peer, reportedRecord: h.recordOf(peer), info: peerInfo{generation: generation}}
 			meanwhile(peer)
 			_, err := h.acceptHandshake(from)
 			return from, err
 		}
 		nothing := func(*peerDirectory) {}
-		original, err := connect(rollback.Generation{BootID: 1, Count: 5}, nothing)
+		original, err := connect(oldcopy.Generation{BootID: 1, Count: 5}, nothing)
 		if err != nil || original.superseded() {
 			t.Fatalf("the original is refused: %v", err)
 		}
-		if _, err := connect(rollback.Generation{BootID: 2, Count: 6}, acknowledge); !errors.Is(err, errSuperseded) || original.superseded() {
+		if _, err := connect(oldcopy.Generation{BootID: 2, Count: 6}, acknowledge); !errors.Is(err, errSuperseded) || original.superseded() {
 			t.Errorf("%s that the original has acknowledged is unknown to its copy, which is heard: %v", name, err)
 		}
-		if _, err := connect(rollback.Generation{BootID: 2, Count: 6}, nothing); err != nil || !original.superseded() {
+		if _, err := connect(oldcopy.Generation{BootID: 2, Count: 6}, nothing); err != nil || !original.superseded() {
 			t.Errorf("a copy that was told of %s is refused: %v", name, err)
 		}
 	}
 }
 
-// A historyOnDisk is the rollbackState of server 1 of three.
+// A historyOnDisk is the directoryHistory of server 1 of three.
 type historyOnDisk struct {
-	rollbackState
+	directoryHistory
 	unreadLog
 	path string
 }
@@ -63,7 +63,7 @@ func openHistory(t *testing.T, text string) *historyOnDisk {
 
 func (h *historyOnDisk) expectStored(want string) {
 	h.t.Helper()
-	if got, err := new(rollbackStateFile).read(h.path); err != nil || string(got) != want {
+	if got, err := new(directoryHistoryFile).read(h.path); err != nil || string(got) != want {
 		h.t.Errorf("stored %s, %v; want %s", got, err, want)
 	}
 }
@@ -78,8 +78,8 @@ func TestAHistoryIsStoredAsItWasReadWithoutFormerMembers(t *testing.T) {
 	h.expectStored(kept + "]}")
 	h.expectLogged("with an intact file")
 	peer := h.peer(firstIncarnation(2))
-	generation := rollback.Generation{BootID: 21, Count: 22}
-	if got := h.recordOf(peer); got != (rollback.PeerRecord{Generation: generation, Term: 23, Index: 24}) {
+	generation := oldcopy.Generation{BootID: 21, Count: 22}
+	if got := h.recordOf(peer); got != (oldcopy.PeerRecord{Generation: generation, Term: 23, Index: 24}) {
 		t.Errorf("server 2 is remembered as %+v", got)
 	}
 	if (&handshake{directory: peer, info: peerInfo{generation: generation}}).superseded() {
@@ -146,20 +146,20 @@ func TestAHistoryThatCanNotBeWrittenKeepsItsGenerationAndIsLoggedOnce(t *testing
 }
 
 func TestAHandshakeIsRefusedOnlyIfAnotherBootWasHeardMeanwhile(t *testing.T) {
-	remembered := rollback.PeerRecord{Generation: rollback.Generation{BootID: 1, Count: 5}, Term: 3, Index: 10}
+	remembered := oldcopy.PeerRecord{Generation: oldcopy.Generation{BootID: 1, Count: 5}, Term: 3, Index: 10}
 	for name, c := range map[string]struct {
-		generation rollback.Generation
-		told       rollback.PeerRecord
+		generation oldcopy.Generation
+		told       oldcopy.PeerRecord
 		later      bool
 		err        error
 		index      raft.Index
 	}{
-		"the same boot":           {generation: rollback.Generation{BootID: 1, Count: 5}, index: 12},
+		"the same boot":           {generation: oldcopy.Generation{BootID: 1, Count: 5}, index: 12},
 		"a program without boots": {index: 12},
-		"a later boot":            {generation: rollback.Generation{BootID: 2, Count: 6}, told: remembered, later: true, index: 12},
-		"an earlier boot":         {generation: rollback.Generation{BootID: 2, Count: 4}, told: remembered, err: errSuperseded, index: 10},
+		"a later boot":            {generation: oldcopy.Generation{BootID: 2, Count: 6}, told: remembered, later: true, index: 12},
+		"an earlier boot":         {generation: oldcopy.Generation{BootID: 2, Count: 4}, told: remembered, err: errSuperseded, index: 10},
 	} {
-		h, peer := new(rollbackState), &peerDirectory{generation: remembered.Generation}
+		h, peer := new(directoryHistory), &peerDirectory{generation: remembered.Generation}
 		peer.observeTerm(&raft.Message{Kind: raft.Heartbeat, Term: 3})
 		peer.acknowledge(10)
 		later, err := h.acceptHandshake(&handshake{directory: peer, reportedRecord: c.told, info: peerInfo{generation: c.generation, index: 12}})
@@ -175,10 +175,10 @@ func TestTheHistoryIsUsedByTwoGoroutinesAtOnce(t *testing.T) {
 	h := openHistory(t, "")
 	peer := h.peer(firstIncarnation(2))
 	advance, refuse := func() { h.advance() }, func() { h.refuse("why") }
-	update := func() { h.updatePeer(peer, &peerInfo{generation: rollback.Generation{BootID: 1, Count: 1}}) }
+	update := func() { h.updatePeer(peer, &peerInfo{generation: oldcopy.Generation{BootID: 1, Count: 1}}) }
 	for _, pair := range [][2]func(){
 		{func() { h.generation() }, advance},
-		{func() { h.older(rollback.PeerRecord{Generation: rollback.Generation{BootID: 1}}, 0, 0) }, advance},
+		{func() { h.older(oldcopy.PeerRecord{Generation: oldcopy.Generation{BootID: 1}}, 0, 0) }, advance},
 		{func() { h.recordOf(peer) }, update},
 		{func() { h.peer(firstIncarnation(3)) }, advance},
 		{advance, func() { h.save() }},
@@ -191,7 +191,7 @@ func TestTheHistoryIsUsedByTwoGoroutinesAtOnce(t *testing.T) {
 			other.Wait()
 		}
 	}
-	if stored, err := new(rollbackStateFile).load(h.path); err != nil || stored.Count != 8*rounds || len(stored.Boots) != 1 || stored.Refused != "why" {
+	if stored, err := new(directoryHistoryFile).load(h.path); err != nil || stored.Count != 8*rounds || len(stored.Boots) != 1 || stored.Refused != "why" {
 		t.Errorf("stored %+v, %v", stored, err)
 	}
 }

@@ -47,7 +47,7 @@ func TestAServerWithAFullDiskRemembersTheMarksOfOthers(t *testing.T) {
 		if err := errors.Join(s.copyDisk(), s.start(nil)); err != nil {
 			return err
 		}
-		for h := &witness.server.loop.rollbackState; h.recordOf(h.peer(s.member())).Generation != s.server.loop.rollbackState.generation(); {
+		for h := &witness.server.loop.history; h.recordOf(h.peer(s.member())).Generation != s.server.loop.history.generation(); {
 			time.Sleep(unit)
 		}
 		for _, one := range c.servers {

@@ -26,7 +26,7 @@ const (
 // there after a restart.
 var ErrDirectoryRemoved = errors.New("the data directory of this server was removed")
 
-// A generationSchedule says when the data directory's generation (see package rollback) was last advanced, and when
+// A generationSchedule says when the data directory's generation (see package oldcopy) was last advanced, and when
 // the durable index was last reported.
 type generationSchedule struct {
 	advancedFor logEnd // the log when the generation began
@@ -65,7 +65,7 @@ func (m *mainLoop) advanceGeneration() {
 	m.background.tasks.Go(func() { // the disk may be slow
 		err := checkNotEmptied(m.config.Directory)
 		if err == nil {
-			err = m.rollbackState.advance()
+			err = m.history.advance()
 		}
 		if err == nil && lacksSegments(m.config.Directory) { // to stop would lose them for good, perhaps on all servers
 			m.config.Logger.Error("the files of the log were removed", "directory", m.config.Directory)
@@ -99,7 +99,7 @@ func (m *mainLoop) generationAdvanced(r *generationWritten) {
 	case r.err == nil:
 		m.sendPeerInfo()
 	case errors.Is(r.err, fs.ErrNotExist): // the log continues in files that have no names
-		m.rollbackCheck.removed = fmt.Errorf("server: %w: %w", ErrDirectoryRemoved, r.err)
+		m.oldCopyCheck.removed = fmt.Errorf("server: %w: %w", ErrDirectoryRemoved, r.err)
 	}
 }
 

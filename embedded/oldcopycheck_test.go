@@ -27,8 +27,8 @@ type program int
 
 const (
 	present  program = iota
-	earlier          // 0.6.0, which knows of no rollback state
-	returned         // the present one after 0.6.0 has used the flash, and dropped the rollback state
+	earlier          // 0.6.0, which knows of no history
+	returned         // the present one after 0.6.0 has used the flash, and dropped the history
 )
 
 // withoutUserData is a log that an earlier program has used.
@@ -37,12 +37,12 @@ type withoutUserData struct{ *nor.Log }
 func (withoutUserData) ReadUserData([]byte) bool { return false }
 
 // openFlash opens the log in a board's flash, as when power comes.
-func (b *board) openFlash() (embedded.Store, embedded.RollbackStore) {
+func (b *board) openFlash() (embedded.Store, embedded.HistoryStore) {
 	const snapshot, chunk = 4096, 64
 	refusal := b.log.Open(b.flash, &nor.Memory{
 		Sectors: make([]nor.Sector, 16), Entries: make([]nor.Address, logEntries), Bytes: 16384, Configurations: 16,
 		SnapshotBytes: snapshot, Pieces: [2][]nor.Address{make([]nor.Address, snapshot/chunk+1), make([]nor.Address, snapshot/chunk+1)},
-		Buffer: make([]byte, 512), UserDataBytes: embedded.RollbackStateBytes,
+		Buffer: make([]byte, 512), UserDataBytes: embedded.HistoryBytes,
 	})
 	if refusal.Reason != nor.Opened {
 		panic(refusal.Reason.String())
@@ -149,7 +149,7 @@ func TestAnOutdatedBoardStaysOutWithoutAnotherRecall(t *testing.T) {
 	old.refused(old.propose("a", "1"), embedded.StoreOutdated)
 }
 
-// Also where an earlier program has run in between, which drops the rollback state, and beside members that run it.
+// Also where an earlier program has run in between, which drops the history, and beside members that run it.
 func TestABoardWithTheFlashThatItHadIsNeverTakenForAnOutdatedOne(t *testing.T) {
 	p := newFlashCluster(t, 1, 3)
 	for round := range 60 {
@@ -170,7 +170,7 @@ func TestABoardWithTheFlashThatItHadIsNeverTakenForAnOutdatedOne(t *testing.T) {
 	}
 }
 
-func TestAnImageFromBeforeTheRollbackStateIsOutdated(t *testing.T) {
+func TestAnImageFromBeforeTheHistoryIsOutdated(t *testing.T) {
 	p := newFlashCluster(t, 1, 3)
 	old, _ := p.followers()
 	old.powerCut()

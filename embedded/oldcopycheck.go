@@ -3,94 +3,94 @@ package embedded
 import (
 	"unsafe"
 
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// A RollbackStore stores a node's rollback detection state. It must use
-// the same flash as the log, so that both are rolled back together. The log
+// A HistoryStore stores the history by which an old copy of a node's flash is detected. It must use
+// the same flash as the log, so that a copy has both. The log
 // must be synchronous.
-type RollbackStore interface {
+type HistoryStore interface {
 	// Sequence rises with each start, and regularly as the log is written.
 	Sequence() uint64
 	// ReadUserData reads the state that was made durable last, and reports whether there is any.
 	ReadUserData(into []byte) bool
-	// WriteUserData makes at most RollbackStateBytes of state durable.
+	// WriteUserData makes at most HistoryBytes of state durable.
 	WriteUserData(state []byte)
 }
 
-// RollbackStateBytes is the most that a [RollbackStore] is given.
-const RollbackStateBytes = uint32(unsafe.Sizeof(rollbackState{}))
+// HistoryBytes is the most that a [HistoryStore] is given.
+const HistoryBytes = uint32(unsafe.Sizeof(storedHistory{}))
 
-// A rollbackState holds the history of this store and the known state of the peers'
+// A storedHistory holds the history of this store and the known state of the peers'
 // stores. It is stored in memory layout, so every field has the same size
 // on all machines.
-type rollbackState struct {
+type storedHistory struct {
 	outdated uint64 // not 0: a peer remembers what this store lacks
-	runs     [8]rollback.Boot
+	boots    [8]oldcopy.Boot
 	peers    [raft.MaxMembers]peerStore // by slot
 }
 
 type peerStore struct {
 	member raft.Member
-	rollback.PeerRecord
+	oldcopy.PeerRecord
 }
 
-// A rollbackCheck detects that the node's store was rolled back to an old copy.
-// Peers remember the store's run, term and commit index. They drop messages
-// from a later run until it has checked itself against those values. The node
+// An oldCopyCheck detects that the node's store was replaced by an old copy.
+// Peers remember the store's boot, term and commit index. They drop messages
+// from a later boot until it has checked itself against those values. The node
 // asks them during its first election timeout, when the core grants no votes.
-type rollbackCheck struct {
-	own         rollback.History    // of this store; without a RollbackStore it has none
-	claimed     rollback.PeerRecord // this store's state as last sent to the peers
-	term        raft.Term           // of the store when the run began
-	last        raft.Index          // its last entry then
-	startupEnds raft.Instant        // until then, claims repeat every heartbeat
-	claimAt     raft.Instant        // earliest time of the next claim
+type oldCopyCheck struct {
+	own         oldcopy.History    // of this store; without a HistoryStore it has none
+	claimed     oldcopy.PeerRecord // this store's state as last sent to the peers
+	term        raft.Term          // of the store when the boot began
+	last        raft.Index         // its last entry then
+	startupEnds raft.Instant       // until then, claims repeat every heartbeat
+	claimAt     raft.Instant       // earliest time of the next claim
 }
 
-// beginBoot begins a boot (a run) of the store. It returns false if the store was found to be outdated before.
+// beginBoot begins a boot of the store. It returns false if the store was found to be outdated before.
 func (n *Node) beginBoot() bool {
-	p, core, store := &n.rollbackCheck, n.driver.Node(), n.deps.RollbackStore
-	*p, n.rollbackState = rollbackCheck{}, rollbackState{}
+	p, core, store := &n.oldCopyCheck, n.driver.Node(), n.deps.HistoryStore
+	*p, n.history = oldCopyCheck{}, storedHistory{}
 	n.deps.Store.Stored(&n.stored)
 	if store == nil {
 		return true
 	}
-	_ = store.ReadUserData(unsafe.Slice((*byte)(unsafe.Pointer(&n.rollbackState)), RollbackStateBytes))
-	if n.rollbackState.outdated != 0 {
+	_ = store.ReadUserData(unsafe.Slice((*byte)(unsafe.Pointer(&n.history)), HistoryBytes))
+	if n.history.outdated != 0 {
 		n.stopOutdated()
 		return false
 	}
-	p.own.Boots = n.rollbackState.runs[:]
-	p.own.Count = max(store.Sequence(), n.rollbackState.runs[len(n.rollbackState.runs)-1].From)
+	p.own.Boots = n.history.boots[:]
+	p.own.Count = max(store.Sequence(), n.history.boots[len(n.history.boots)-1].From)
 	p.own.Start(uint64(n.deps.Clock.Jitter(1<<32-1)) + 1)
 	p.claimed.Generation = p.own.Generation()
-	n.saveRollbackState()
+	n.saveHistory()
 	p.term, p.last = core.Term(), core.Last()
 	p.startupEnds = n.deps.Clock.Now() + raft.Instant(n.settings.ElectionTimeout)
 	return true
 }
 
-// saveRollbackState makes the state durable, without the zeros at its end.
-func (n *Node) saveRollbackState() {
-	if n.deps.RollbackStore == nil {
+// saveHistory makes the state durable, without the zeros at its end.
+func (n *Node) saveHistory() {
+	if n.deps.HistoryStore == nil {
 		return
 	}
-	bytes := unsafe.Slice((*byte)(unsafe.Pointer(&n.rollbackState)), RollbackStateBytes)
+	bytes := unsafe.Slice((*byte)(unsafe.Pointer(&n.history)), HistoryBytes)
 	for bytes[len(bytes)-1] == 0 {
 		bytes = bytes[:len(bytes)-1]
 	}
-	n.deps.RollbackStore.WriteUserData(bytes)
+	n.deps.HistoryStore.WriteUserData(bytes)
 }
 
 // stopOutdated stops a node whose store is outdated. Restarts do not undo
 // this.
 func (n *Node) stopOutdated() {
 	n.running, n.refusal = false, raft.Refusal{Code: raft.Code(StoreOutdated)}
-	n.rollbackState.outdated = 1
-	n.saveRollbackState()
+	n.history.outdated = 1
+	n.saveHistory()
 	n.abandonRequests()
 	n.refuse(0, StoreOutdated)
 }
@@ -100,17 +100,17 @@ func (n *Node) stopOutdated() {
 //
 //go:noinline
 func (n *Node) advanceGeneration(now raft.Instant) raft.Instant {
-	p, core := &n.rollbackCheck, n.driver.Node()
-	if n.deps.RollbackStore == nil || now >= p.startupEnds && p.claimed.Index == core.Commit() {
+	p, core := &n.oldCopyCheck, n.driver.Node()
+	if n.deps.HistoryStore == nil || now >= p.startupEnds && p.claimed.Index == core.Commit() {
 		return Never
 	}
 	if now < p.claimAt {
 		return p.claimAt
 	}
-	if sequence := n.deps.RollbackStore.Sequence(); sequence > p.own.Count {
+	if sequence := n.deps.HistoryStore.Sequence(); sequence > p.own.Count {
 		stores := sequence/storeEvery != p.own.Count/storeEvery
 		if p.own.Count = sequence; stores {
-			n.saveRollbackState()
+			n.saveHistory()
 		}
 	}
 	p.claimed.Generation.Count, p.claimed.Term, p.claimed.Index = p.own.Count, core.Term(), core.Commit()
@@ -121,7 +121,7 @@ func (n *Node) advanceGeneration(now raft.Instant) raft.Instant {
 	configuration, _ := core.Configuration()
 	for slot := range configuration.Members {
 		if member := &configuration.Members[slot]; member.ID != 0 && *member != n.stored.Identity.Self {
-			n.sendPeerRecord(wire.RollbackCheck, *member, &p.claimed, 0)
+			n.sendPeerRecord(wire.OldCopyCheck, *member, &p.claimed, 0)
 		}
 	}
 	return p.claimAt
@@ -131,12 +131,12 @@ const (
 	// claimInterval is the minimum time between updates to the peers.
 	claimInterval = 1_000_000_000
 	// storeEvery is the number of log sectors between saves of the peers'
-	// state. The generation of a peer's new run is saved at once.
+	// state. The generation of a peer's new boot is saved at once.
 	storeEvery = 4
 )
 
 // sendPeerRecord sends this store's state (a claim), or in reply what is remembered of the peer's.
-func (n *Node) sendPeerRecord(kind raft.MessageKind, to raft.Member, store *rollback.PeerRecord, remembered raft.Instant) {
+func (n *Node) sendPeerRecord(kind raft.MessageKind, to raft.Member, store *oldcopy.PeerRecord, remembered raft.Instant) {
 	m := &n.frame.Message
 	*m = raft.Message{}
 	m.Kind, m.Offset = kind, uint64(remembered)
@@ -145,16 +145,16 @@ func (n *Node) sendPeerRecord(kind raft.MessageKind, to raft.Member, store *roll
 }
 
 // acceptsSender records the received message's information about stores, and reports
-// whether the core should see the message. The sender's run must be known, so
-// a rolled-back sender finds out before it can affect the core.
+// whether the core should see the message. The sender's boot must be known, so
+// a sender with an old copy finds out before it can affect the core.
 //
 //go:noinline
-func (n *Node) acceptsSender(run uint32, ofStores bool) bool {
+func (n *Node) acceptsSender(bootID uint32, ofStores bool) bool {
 	m, self := &n.frame.Message, &n.stored.Identity
 	if m.Cluster != self.Cluster || m.To != self.Self {
 		return !ofStores // the core refuses it with a reason
 	}
-	if m.Kind == wire.RollbackCheckReply {
+	if m.Kind == wire.OldCopyCheckReply {
 		n.comparePeerRecord(m)
 		return false
 	}
@@ -162,34 +162,34 @@ func (n *Node) acceptsSender(run uint32, ofStores bool) bool {
 	if p == nil { // its vote does not count here
 		return !ofStores
 	}
-	if run != 0 && uint64(run) != p.Generation.BootID {
+	if bootID != 0 && uint64(bootID) != p.Generation.BootID {
 		if !ofStores || m.Offset != p.Generation.Count || uint64(m.Stamp) <= p.Generation.Count {
-			n.sendPeerRecord(wire.RollbackCheckReply, m.From, &p.PeerRecord, 0)
+			n.sendPeerRecord(wire.OldCopyCheckReply, m.From, &p.PeerRecord, 0)
 			return false
 		}
-		p.Generation = rollback.Generation{BootID: uint64(run), Count: uint64(m.Stamp)}
-		n.saveRollbackState()
+		p.Generation = oldcopy.Generation{BootID: uint64(bootID), Count: uint64(m.Stamp)}
+		n.saveHistory()
 	}
 	if ofStores {
 		p.Generation.Count = max(p.Generation.Count, uint64(m.Stamp))
 	}
-	if m.Kind != raft.PreVote && m.Kind != raft.PreVoteReply { // rollback.StoredTerm, inlined to save 144 bytes of flash
+	if m.Kind != raft.PreVote && m.Kind != raft.PreVoteReply { // oldcopy.StoredTerm, inlined to save 144 bytes of flash
 		p.Term = max(p.Term, m.Term)
 	}
 	p.Index = max(p.Index, m.Commit)
-	return !ofStores && (!m.Force || n.deps.Clock.Now() >= n.rollbackCheck.startupEnds) // else this board might vote too early
+	return !ofStores && (!m.Force || n.deps.Clock.Now() >= n.oldCopyCheck.startupEnds) // else this board might vote too early
 }
 
 // comparePeerRecord compares this store with a peer's record of it. The node stops
 // if the store is older, and otherwise confirms with a claim.
 func (n *Node) comparePeerRecord(m *raft.Message) {
-	recalled := rollback.PeerRecord{Generation: rollback.Generation{BootID: m.Round, Count: uint64(m.Stamp)}, Term: m.Term, Index: m.Commit}
+	recalled := oldcopy.PeerRecord{Generation: oldcopy.Generation{BootID: m.Round, Count: uint64(m.Stamp)}, Term: m.Term, Index: m.Commit}
 	switch {
-	case recalled.Generation.BootID == n.rollbackCheck.claimed.Generation.BootID: // the peer already knows this run
-	case n.rollbackCheck.own.Older(recalled, n.rollbackCheck.term, n.rollbackCheck.last):
+	case recalled.Generation.BootID == n.oldCopyCheck.claimed.Generation.BootID: // the peer already knows this boot
+	case n.oldCopyCheck.own.Older(recalled, n.oldCopyCheck.term, n.oldCopyCheck.last):
 		n.stopOutdated()
 	default:
-		n.sendPeerRecord(wire.RollbackCheck, m.From, &n.rollbackCheck.claimed, m.Stamp)
+		n.sendPeerRecord(wire.OldCopyCheck, m.From, &n.oldCopyCheck.claimed, m.Stamp)
 	}
 }
 
@@ -200,7 +200,7 @@ func (n *Node) peer(m raft.Member) *peerStore {
 		if configuration.Members[slot] != m {
 			continue
 		}
-		p := &n.rollbackState.peers[slot]
+		p := &n.history.peers[slot]
 		if p.member != m {
 			*p = peerStore{member: m}
 		}

@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/events"
@@ -9,19 +9,19 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// A rollbackCheck is what keeps a server with an old copy of its store out of the cluster, as package server
+// An oldCopyCheck is what keeps a server with an old copy of its store out of the cluster, as package server
 // does it: a server that starts asks the members it knows what they remember of its store, and takes part
 // when all have answered, or after an election timeout. Its peers have its generation on their disks before they
 // rely on what it says. Only runs with Options.OldDisks have it.
-type rollbackCheck struct {
-	history rollback.History               // of the server's store; always durable
+type oldCopyCheck struct {
+	history oldcopy.History                // of the server's store; always durable
 	members raft.MemberSet                 // of its configuration, by the slots of their servers
 	peers   [options.ServersMax]peerRecord // by slot
 	stored  [options.ServersMax]peerRecord // the same as it is on the disk
 	savedBy uint64                         // when all of peers is
-	answers []rollback.PeerRecord          // under way to this server
+	answers []oldcopy.PeerRecord           // under way to this server
 
-	rollback.Admission
+	oldcopy.Admission
 	askingBoot uint32         // the boot number of the process that waits for admission
 	witnesses  raft.MemberSet // members that were reachable throughout and know that the store is old
 
@@ -32,7 +32,7 @@ type rollbackCheck struct {
 // A peerRecord is what a server remembers of a peer's store.
 type peerRecord struct {
 	member raft.Member
-	rollback.PeerRecord
+	oldcopy.PeerRecord
 }
 
 // What a history event is for; the rest of its value is the number of an answer, or the slot of the server
@@ -57,18 +57,18 @@ const (
 func (w *Cluster) detectsOldDisks() bool { return w.Options.OldDisks > 0 }
 
 // reset prepares the admission of an empty store.
-func (a *rollbackCheck) reset(w *Cluster) {
-	*a = rollbackCheck{answers: a.answers}
+func (a *oldCopyCheck) reset(w *Cluster) {
+	*a = oldCopyCheck{answers: a.answers}
 	if w.detectsOldDisks() {
-		a.history.Boots = make([]rollback.Boot, 0, bootsKept)
+		a.history.Boots = make([]oldcopy.Boot, 0, bootsKept)
 		a.history.Start(w.Decisions.Between(1, 1<<40))
 	}
 }
 
-// StartWithRollbackCheck starts the server, after it has asked its peers whether its store is an old
+// StartWithOldCopyCheck starts the server, after it has asked its peers whether its store is an old
 // one.
-func (s *Server) StartWithRollbackCheck() {
-	w, a := s.Cluster, &s.RollbackCheck
+func (s *Server) StartWithOldCopyCheck() {
+	w, a := s.Cluster, &s.OldCopyCheck
 	if !w.detectsOldDisks() {
 		s.Start()
 		return
@@ -76,12 +76,12 @@ func (s *Server) StartWithRollbackCheck() {
 	a.history.Start(w.Decisions.Between(1, 1<<40))
 	peers := a.members &^ (1 << s.Slot)
 	if a.Begin(peers); !a.Pending() {
-		s.finishRollbackCheck()
+		s.finishOldCopyCheck()
 		return
 	}
 	s.Boot++
 	a.askingBoot, a.witnesses, a.answers = s.Boot, peers, a.answers[:0]
-	s.rollbackCheckEvent(s.fileSyncTime(), askPeers)
+	s.oldCopyCheckEvent(s.fileSyncTime(), askPeers)
 }
 
 // Halt ends the server's process, if there is one, and has another begin some time later.
@@ -90,7 +90,7 @@ func (s *Server) Halt() {
 	switch {
 	case s.Up:
 		s.EndProcess()
-	case s.inRollbackCheck():
+	case s.inOldCopyCheck():
 		s.Boot++
 	default:
 		return
@@ -98,13 +98,13 @@ func (s *Server) Halt() {
 	w.Queue.Push(events.Event{At: w.Now + w.FaultLength(), Kind: events.Restart, Server: s.Slot, Boot: s.Boot})
 }
 
-// inRollbackCheck reports whether the server's process runs, but takes no part yet.
-func (s *Server) inRollbackCheck() bool {
-	return !s.Up && s.Boot == s.RollbackCheck.askingBoot && s.Boot != 0
+// inOldCopyCheck reports whether the server's process runs, but takes no part yet.
+func (s *Server) inOldCopyCheck() bool {
+	return !s.Up && s.Boot == s.OldCopyCheck.askingBoot && s.Boot != 0
 }
 
-func (s *Server) rollbackCheckEvent(at, value uint64) {
-	s.Cluster.Queue.Push(events.Event{At: at, Kind: events.RollbackCheck, Server: s.Slot, Boot: s.Boot, Value: value})
+func (s *Server) oldCopyCheckEvent(at, value uint64) {
+	s.Cluster.Queue.Push(events.Event{At: at, Kind: events.OldCopyCheck, Server: s.Slot, Boot: s.Boot, Value: value})
 }
 
 // fileSyncTime is when a small file is on the disk that is written now.
@@ -113,20 +113,20 @@ func (s *Server) fileSyncTime() uint64 {
 	return max(w.Now, s.Disk.HungUntil) + w.Decisions.Between(w.Options.DiskDelayMin, w.Options.DiskDelayMax)
 }
 
-// HandleRollbackCheckEvent handles an event of the admission protocol.
-func (s *Server) HandleRollbackCheckEvent(value uint64) {
-	w, a := s.Cluster, &s.RollbackCheck
+// HandleOldCopyCheckEvent handles an event of the admission protocol.
+func (s *Server) HandleOldCopyCheckEvent(value uint64) {
+	w, a := s.Cluster, &s.OldCopyCheck
 	switch rest := value >> 8; value & 0xff {
 	case askPeers:
 		s.ask()
 	case questionArrives:
-		if s.Up || s.inRollbackCheck() {
+		if s.Up || s.inOldCopyCheck() {
 			asker := w.Servers[rest]
-			asker.RollbackCheck.answers = append(asker.RollbackCheck.answers, a.recordOf(asker.Member).PeerRecord)
-			s.sendRollbackCheck(asker, answerArrives|uint64(s.Slot)<<8|uint64(len(asker.RollbackCheck.answers)-1)<<16)
+			asker.OldCopyCheck.answers = append(asker.OldCopyCheck.answers, a.recordOf(asker.Member).PeerRecord)
+			s.sendOldCopyCheck(asker, answerArrives|uint64(s.Slot)<<8|uint64(len(asker.OldCopyCheck.answers)-1)<<16)
 		}
 	case answerArrives:
-		if s.inRollbackCheck() {
+		if s.inOldCopyCheck() {
 			s.handleAnswer(w.Servers[rest&0xff], &a.answers[rest>>8])
 		}
 	case peerRecordsSaved:
@@ -136,43 +136,43 @@ func (s *Server) HandleRollbackCheckEvent(value uint64) {
 			a.history.Advance()
 		}
 		s.maybeCopyDisk()
-		s.rollbackCheckEvent(w.Now+generationEvery*w.Options.ElectionTimeout, advanceGeneration)
+		s.oldCopyCheckEvent(w.Now+generationEvery*w.Options.ElectionTimeout, advanceGeneration)
 	}
 }
 
 // ask asks the peers again and again. The server hears no leader meanwhile: where another peer recognizes an old disk
 // a moment later than the leader lets it in, the checks would already have failed.
 func (s *Server) ask() {
-	w, a := s.Cluster, &s.RollbackCheck
+	w, a := s.Cluster, &s.OldCopyCheck
 	if a.Wait(raft.Instant(w.Now), raft.Duration(w.Options.ElectionTimeout)); !a.Pending() {
-		s.finishRollbackCheck()
+		s.finishOldCopyCheck()
 		return
 	}
 	for _, peer := range w.Servers[:w.Count] {
 		if a.Silent()>>peer.Slot&1 != 0 {
-			s.sendRollbackCheck(peer, questionArrives|uint64(s.Slot)<<8)
+			s.sendOldCopyCheck(peer, questionArrives|uint64(s.Slot)<<8)
 		}
 		if !s.canExchangeWith(peer) || a.restored == nil || !a.restored.outdatedBy(peer) {
 			a.witnesses &^= 1 << peer.Slot
 		}
 	}
-	s.rollbackCheckEvent(w.Now+w.Options.ElectionTimeout/questionsMax, askPeers)
+	s.oldCopyCheckEvent(w.Now+w.Options.ElectionTimeout/questionsMax, askPeers)
 }
 
-// sendRollbackCheck sends a question or an answer.
-func (s *Server) sendRollbackCheck(to *Server, value uint64) {
+// sendOldCopyCheck sends a question or an answer.
+func (s *Server) sendOldCopyCheck(to *Server, value uint64) {
 	w, o := s.Cluster, &s.Cluster.Options
 	l := &w.Network.Links[s.Slot][to.Slot]
 	if l.Cut || l.Flapping.Down(w.Now) || l.StalledUntil > w.Now || !w.Healed && w.Decisions.Chance(o.Loss) {
 		return
 	}
-	w.Queue.Push(events.Event{At: w.Now + w.Decisions.Between(o.DelayMin, o.DelayMax) + to.Lag, Kind: events.RollbackCheck, Server: to.Slot, Boot: to.Boot, Value: value})
+	w.Queue.Push(events.Event{At: w.Now + w.Decisions.Between(o.DelayMin, o.DelayMax) + to.Lag, Kind: events.OldCopyCheck, Server: to.Slot, Boot: to.Boot, Value: value})
 }
 
 // canExchangeWith reports whether questions and answers get through between a server that starts and a peer, now.
 func (s *Server) canExchangeWith(peer *Server) bool {
 	w := s.Cluster
-	if !peer.Up && !peer.inRollbackCheck() || peer.PausedUntil > w.Now || peer.Lag > 0 || s.Lag > 0 {
+	if !peer.Up && !peer.inOldCopyCheck() || peer.PausedUntil > w.Now || peer.Lag > 0 || s.Lag > 0 {
 		return false
 	}
 	for _, l := range [...]*network.Link{&w.Network.Links[s.Slot][peer.Slot], &w.Network.Links[peer.Slot][s.Slot]} {
@@ -184,8 +184,8 @@ func (s *Server) canExchangeWith(peer *Server) bool {
 }
 
 // handleAnswer checks the server's store against what a peer remembers of it.
-func (s *Server) handleAnswer(peer *Server, m *rollback.PeerRecord) {
-	a := &s.RollbackCheck
+func (s *Server) handleAnswer(peer *Server, m *oldcopy.PeerRecord) {
+	a := &s.OldCopyCheck
 	term, last := s.Disk.DurableLog.Hard.Term, s.Disk.DurableLog.Last
 	if a.restored != nil {
 		term, last = a.restored.durable.Hard.Term, a.restored.durable.Last
@@ -201,15 +201,15 @@ func (s *Server) handleAnswer(peer *Server, m *rollback.PeerRecord) {
 		return
 	}
 	if a.Answered(1 << peer.Slot); !a.Pending() {
-		s.finishRollbackCheck()
+		s.finishOldCopyCheck()
 	}
 }
 
-// finishRollbackCheck ends the admission. A server with a restored disk starts on the old state if a peer
+// finishOldCopyCheck ends the admission. A server with a restored disk starts on the old state if a peer
 // could have detected it throughout, so that the checks catch the miss. Otherwise no protocol
 // could, and the operator replaces the disk.
-func (s *Server) finishRollbackCheck() {
-	a := &s.RollbackCheck
+func (s *Server) finishOldCopyCheck() {
+	a := &s.OldCopyCheck
 	if a.restored != nil {
 		if a.witnesses == 0 {
 			s.Cluster.CountRare(coverage.OldDiskUnknown)
@@ -222,7 +222,7 @@ func (s *Server) finishRollbackCheck() {
 }
 
 // recordOf is what a server remembers of a member's store, if it knows of no later incarnation.
-func (a *rollbackCheck) recordOf(m raft.Member) *peerRecord {
+func (a *oldCopyCheck) recordOf(m raft.Member) *peerRecord {
 	p := &a.peers[m.ID-1]
 	switch {
 	case m.Incarnation < p.member.Incarnation:
@@ -233,10 +233,10 @@ func (a *rollbackCheck) recordOf(m raft.Member) *peerRecord {
 	return p
 }
 
-// awaitsGeneration has a message wait until the run of the sender's store that it comes from is on the receiver's
+// awaitsGeneration has a message wait until the boot of the sender's store that it comes from is on the receiver's
 // disk.
 func (s *Server) awaitsGeneration(k *network.Packet, e *events.Event) bool {
-	w, a := s.Cluster, &s.RollbackCheck
+	w, a := s.Cluster, &s.OldCopyCheck
 	if !w.detectsOldDisks() {
 		return false
 	}
@@ -244,9 +244,9 @@ func (s *Server) awaitsGeneration(k *network.Packet, e *events.Event) bool {
 	if p != &a.peers[k.Message.From.ID-1] {
 		return false // the core ignores it
 	}
-	if later, _ := p.Generation.Observe(k.Generation); later { // what an earlier run has sent may still arrive
+	if later, _ := p.Generation.Observe(k.Generation); later { // what an earlier boot has sent may still arrive
 		a.savedBy = s.fileSyncTime()
-		s.rollbackCheckEvent(a.savedBy, peerRecordsSaved)
+		s.oldCopyCheckEvent(a.savedBy, peerRecordsSaved)
 	}
 	if stored := &a.stored[k.Message.From.ID-1]; stored.member == p.member && (stored.Generation.BootID == k.Generation.BootID || stored.Generation.Count >= k.Generation.Count) {
 		return false
@@ -262,8 +262,8 @@ func (s *Server) rememberSender(m *raft.Message) {
 	if !s.Cluster.detectsOldDisks() || !s.Up {
 		return
 	}
-	p := s.RollbackCheck.recordOf(m.From)
-	p.Term = max(p.Term, rollback.StoredTerm(m))
+	p := s.OldCopyCheck.recordOf(m.From)
+	p.Term = max(p.Term, oldcopy.StoredTerm(m))
 	if m.Kind == raft.AppendReply && !m.Reject && !m.Full && s.LastState.Role == raft.Leader && m.Term == s.LastState.Term {
 		p.Index = max(p.Index, min(m.Index, s.LastState.Commit))
 	}

@@ -1,4 +1,4 @@
-// Package rollback detects a store that was restored to an older state. Such a
+// Package oldcopy detects a store that was replaced by an older copy. Such a
 // store has lost votes and entries that its server acknowledged, and Raft
 // relies on both (§3.8).
 //
@@ -8,14 +8,14 @@
 // restarts.
 //
 // Nothing here allocates: boards have the same rule as servers.
-package rollback
+package oldcopy
 
 import "github.com/driftless-raft/driftless/raft"
 
-// A Generation identifies a state of a store. A copy taken earlier has a lower one.
+// A Generation is the version number of a whole store. A copy taken earlier has a lower one.
 type Generation struct {
 	BootID uint64 // a random number, drawn at each start of the server; 0: there is no generation
-	Count  uint64 // rises at each start, and regularly while the server boots
+	Count  uint64 // rises at each start, and regularly while the store is written
 }
 
 // Observe updates the remembered generation m with a peer's current one. If that is
@@ -33,7 +33,7 @@ func (m *Generation) Observe(now Generation) (later, refused bool) {
 	return false, now.BootID != m.BootID
 }
 
-// A Boot is one run of the server, from its start until the next one.
+// A Boot lasts from a start of the server process, or of the board, until the next one.
 type Boot struct {
 	Number uint64 // random
 	From   uint64 // its first count
@@ -95,11 +95,11 @@ func (h *History) Older(m PeerRecord, term raft.Term, last raft.Index) bool {
 func (h *History) includes(m Generation) bool {
 	until := h.Count
 	for i := len(h.Boots) - 1; i >= 0; i-- {
-		run := &h.Boots[i]
-		if run.Number == m.BootID {
+		boot := &h.Boots[i]
+		if boot.Number == m.BootID {
 			return m.Count <= until
 		}
-		until = min(until, run.From-1) // an element that holds no boot yet changes nothing
+		until = min(until, boot.From-1) // an element that holds no boot yet changes nothing
 	}
 	return len(h.Boots) == cap(h.Boots) && m.Count <= until // of a boot that is no longer kept
 }

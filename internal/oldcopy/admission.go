@@ -1,4 +1,4 @@
-package rollback
+package oldcopy
 
 import "github.com/driftless-raft/driftless/raft"
 
@@ -6,7 +6,7 @@ import "github.com/driftless-raft/driftless/raft"
 // reported what they remember of its store. The zero value waits for no peer.
 type Admission struct {
 	silent   raft.MemberSet // peers that have not reported yet
-	answered raft.MemberSet // peers whose report showed no rollback
+	answered raft.MemberSet // peers whose report showed no old copy
 	until    raft.Instant
 }
 
@@ -32,7 +32,7 @@ func (a *Admission) Wait(now raft.Instant, electionTimeout raft.Duration) (until
 	return a.until
 }
 
-// Answered records that a peer's report showed no rollback.
+// Answered records that a peer's report showed no old copy.
 func (a *Admission) Answered(peer raft.MemberSet) {
 	a.silent &^= peer
 	a.answered |= peer
@@ -40,7 +40,7 @@ func (a *Admission) Answered(peer raft.MemberSet) {
 
 // ObserveMessage ends the wait early on a message from a leader that has reported,
 // because a leader has all committed entries (§3.6.3). The other peers still
-// report, and the caller stops the server if one of them reveals a rollback.
+// report, and the caller stops the server if one of them reveals an old copy.
 func (a *Admission) ObserveMessage(m *raft.Message, from raft.MemberSet, term raft.Term) {
 	leads := m.Kind == raft.Heartbeat || m.Kind == raft.Append || m.Kind == raft.SnapshotChunk
 	if leads && m.Term >= term && a.answered&from != 0 {

@@ -1,11 +1,11 @@
-package rollback_test
+package oldcopy_test
 
 import (
 	"math/rand/v2"
 	"slices"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -15,8 +15,8 @@ func TestAStoreIsOlderWhereItLacksWhatAPeerRemembers(t *testing.T) {
 	random := rand.New(rand.NewPCG(18, 4))
 	found := 0
 	for range 2000 {
-		store := image{history: rollback.History{Boots: make([]rollback.Boot, 0, 64)}}
-		var memory rollback.PeerRecord
+		store := image{history: oldcopy.History{Boots: make([]oldcopy.Boot, 0, 64)}}
+		var memory oldcopy.PeerRecord
 		remembered := 0 // the state that the memory is of
 		states := 0
 		advance := func() {
@@ -47,10 +47,10 @@ func TestAStoreIsOlderWhereItLacksWhatAPeerRemembers(t *testing.T) {
 				}
 				if older {
 					found++
-					store = image{history: rollback.History{Boots: make([]rollback.Boot, 0, 64)}}
+					store = image{history: oldcopy.History{Boots: make([]oldcopy.Boot, 0, 64)}}
 					store.history.Start(random.Uint64() | 1)
 					advance()
-					memory = rollback.PeerRecord{}
+					memory = oldcopy.PeerRecord{}
 				}
 				if mark := store.history.Generation(); mark.Count > memory.Generation.Count {
 					memory.Generation = mark
@@ -66,19 +66,19 @@ func TestAStoreIsOlderWhereItLacksWhatAPeerRemembers(t *testing.T) {
 
 // An image is a store's history, and the states that it has been in.
 type image struct {
-	history rollback.History
+	history oldcopy.History
 	past    []int
 }
 
 func (i image) clone() image {
-	runs := append(make([]rollback.Boot, 0, cap(i.history.Boots)), i.history.Boots...)
-	return image{rollback.History{Boots: runs, Count: i.history.Count}, slices.Clone(i.past)}
+	boots := append(make([]oldcopy.Boot, 0, cap(i.history.Boots)), i.history.Boots...)
+	return image{oldcopy.History{Boots: boots, Count: i.history.Count}, slices.Clone(i.past)}
 }
 
 func TestAStoreIsOlderThatLacksATermOrAnEntry(t *testing.T) {
-	history := rollback.History{Boots: make([]rollback.Boot, 0, 1)}
+	history := oldcopy.History{Boots: make([]oldcopy.Boot, 0, 1)}
 	history.Start(7)
-	memory := rollback.PeerRecord{Generation: history.Generation(), Term: 4, Index: 100}
+	memory := oldcopy.PeerRecord{Generation: history.Generation(), Term: 4, Index: 100}
 	for _, c := range []struct {
 		term, last uint64
 		older      bool
@@ -90,16 +90,16 @@ func TestAStoreIsOlderThatLacksATermOrAnEntry(t *testing.T) {
 }
 
 func TestARunThatIsNoLongerKeptIsNotHeldAgainstAStore(t *testing.T) {
-	history := rollback.History{Boots: make([]rollback.Boot, 0, 3)}
+	history := oldcopy.History{Boots: make([]oldcopy.Boot, 0, 3)}
 	history.Start(1)
 	first := history.Generation()
 	for number := uint64(2); number < 9; number++ {
 		history.Start(number)
 	}
-	if history.Older(rollback.PeerRecord{Generation: first}, 0, 0) {
-		t.Error("the first run of this very store makes it older")
+	if history.Older(oldcopy.PeerRecord{Generation: first}, 0, 0) {
+		t.Error("the first boot of this very store makes it older")
 	}
-	if !history.Older(rollback.PeerRecord{Generation: rollback.Generation{BootID: 99, Count: history.Count}}, 0, 0) {
-		t.Error("an unknown run within those that are kept does not make the store older")
+	if !history.Older(oldcopy.PeerRecord{Generation: oldcopy.Generation{BootID: 99, Count: history.Count}}, 0, 0) {
+		t.Error("an unknown boot within those that are kept does not make the store older")
 	}
 }

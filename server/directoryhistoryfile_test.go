@@ -26,7 +26,7 @@ func TestAHistorySurvivesAWriteThatIsTornAnywhere(t *testing.T) {
 	}
 	for i, length := range []int{1, 20, 3, 2 * historySlotBytes, 4, 5} {
 		next := fmt.Sprintf(`{"count":%d,"refused":%q}`, i, strings.Repeat("x", length))
-		slots := rollbackStateFile{directory: directory}
+		slots := directoryHistoryFile{directory: directory}
 		if got, err := slots.read(path); err != nil || string(got) != previous {
 			t.Fatalf("write %d is read as %.50s, %v", i-1, got, err)
 		}
@@ -39,7 +39,7 @@ func TestAHistorySurvivesAWriteThatIsTornAnywhere(t *testing.T) {
 		for cut := 0; cut < 100 && len(before) == len(after); cut++ { // a file of another size is replaced as a whole
 			torn := bytes.Clone(before)
 			copy(torn, after[:int(slots.sequence%2)*slots.slotBytes+cut])
-			if got := string(new(rollbackStateFile).newest(torn)); got != previous && got != next {
+			if got := string(new(directoryHistoryFile).newest(torn)); got != previous && got != next {
 				t.Fatalf("write %d, torn after %d bytes, is read as %.50s", i, cut, got)
 			}
 		}
@@ -51,31 +51,31 @@ func FuzzHistorySlots(f *testing.F) {
 	f.Add([]byte(`{"count":3}`))
 	f.Add(bytes.Repeat(paddedLine([]byte(`{"sequence":1,"checksum":1}`), 40), 2))
 	f.Fuzz(func(t *testing.T, file []byte) {
-		var slots rollbackStateFile
+		var slots directoryHistoryFile
 		if history := slots.newest(file); !bytes.Contains(file, history) || 2*slots.slotBytes > len(file) {
 			t.Errorf("%q in slots of %d bytes is not in the file", history, slots.slotBytes)
 		}
 	})
 }
 
-// historySlot returns a slot of 100 bytes.
-func historySlot(sequence uint64, history string) string {
-	checksum := (&rollbackStateSlot{Sequence: sequence, History: []byte(history)}).checksum()
+// slotText returns a slot of 100 bytes.
+func slotText(sequence uint64, history string) string {
+	checksum := (&historySlot{Sequence: sequence, History: []byte(history)}).checksum()
 	return fmt.Sprintf("%-99s\n", fmt.Sprintf(`{"sequence":%d,"checksum":%d,"history":%s}`, sequence, checksum, history))
 }
 
 func TestTheNewerIntactSlotInItsOwnHalfIsRead(t *testing.T) {
-	older, earlierFormat := historySlot(1, `"older"`), `{"count":3}`+strings.Repeat(" ", 11)
-	malformed := strings.Replace(historySlot(2, `"newer"`), "}"+strings.Repeat(" ", 14), `,"checksum":""}`, 1)
+	older, earlierFormat := slotText(1, `"older"`), `{"count":3}`+strings.Repeat(" ", 11)
+	malformed := strings.Replace(slotText(2, `"newer"`), "}"+strings.Repeat(" ", 14), `,"checksum":""}`, 1)
 	for file, want := range map[string]string{
-		historySlot(2, `"newer"`) + older:                               `"newer"`,
-		historySlot(2, `"older"`) + historySlot(3, `"newer"`):           `"newer"`,
-		strings.Replace(historySlot(2, `"newer"`), "w", "v", 1) + older: `"older"`,
-		historySlot(3, `"newer"`) + older:                               `"older"`, // the next write would overwrite the other one
-		malformed + older:                                               `"older"`,
-		earlierFormat:                                                   earlierFormat,
+		slotText(2, `"newer"`) + older:                               `"newer"`,
+		slotText(2, `"older"`) + slotText(3, `"newer"`):              `"newer"`,
+		strings.Replace(slotText(2, `"newer"`), "w", "v", 1) + older: `"older"`,
+		slotText(3, `"newer"`) + older:                               `"older"`, // the next write would overwrite the other one
+		malformed + older:                                            `"older"`,
+		earlierFormat:                                                earlierFormat,
 	} {
-		if got := string(new(rollbackStateFile).newest([]byte(file))); got != want {
+		if got := string(new(directoryHistoryFile).newest([]byte(file))); got != want {
 			t.Errorf("%q is read as %q, want %q", file, got, want)
 		}
 	}
@@ -102,7 +102,7 @@ func refuseNewHistoryFile(t *testing.T, directory string) (allow func()) {
 func TestHistoriesAreWrittenInPlaceToTheTwoSlotsInTurns(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		directory, path := openHistoryDirectory(t)
-		slots := rollbackStateFile{directory: directory}
+		slots := directoryHistoryFile{directory: directory}
 		mustSucceed(t, slots.write([]byte("1")))
 		refuseNewHistoryFile(t, path)
 		mustSucceed(t, slots.write([]byte("2")), slots.write([]byte("3")))
@@ -110,7 +110,7 @@ func TestHistoriesAreWrittenInPlaceToTheTwoSlotsInTurns(t *testing.T) {
 			t.Error("a history that could not be read again is accepted")
 		}
 		file, err := os.ReadFile(filepath.Join(path, historyFile))
-		got, want := strings.ReplaceAll(string(file), " ", ""), strings.ReplaceAll(historySlot(2, "2")+historySlot(3, "3"), " ", "")
+		got, want := strings.ReplaceAll(string(file), " ", ""), strings.ReplaceAll(slotText(2, "2")+slotText(3, "3"), " ", "")
 		if err != nil || got != want || len(file) != 2*historySlotBytes {
 			t.Errorf("the file has %d bytes: %q, %v; want %q", len(file), got, err, want)
 		}
@@ -125,14 +125,14 @@ func TestHistoriesAreWrittenInPlaceToTheTwoSlotsInTurns(t *testing.T) {
 
 func TestSlotsGrowForAHistoryThatLeavesNoRoomForTheLineEnd(t *testing.T) {
 	directory, path := openHistoryDirectory(t)
-	slots := rollbackStateFile{directory: directory}
+	slots := directoryHistoryFile{directory: directory}
 	mustSucceed(t, slots.write([]byte("1")))
 	var history string
-	for letter := 'a'; len(historySlot(2, history)) != historySlotBytes+len("\n"); letter++ { // until the checksum has ten digits
+	for letter := 'a'; len(slotText(2, history)) != historySlotBytes+len("\n"); letter++ { // until the checksum has ten digits
 		history = `"` + strings.Repeat(string(letter), historySlotBytes-len(`{"sequence":2,"checksum":1234567890,"history":""}`)) + `"`
 	}
 	mustSucceed(t, slots.write([]byte(history)))
-	if got, err := new(rollbackStateFile).read(path); err != nil || string(got) != history {
+	if got, err := new(directoryHistoryFile).read(path); err != nil || string(got) != history {
 		t.Errorf("read %.50q, %v", got, err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -23,11 +23,11 @@ func TestARestartedServerAppliesItsLogAndDialsWhileItWaitsForPeers(t *testing.T)
 		}
 		s.appendLetter()
 		s.sleep(heldTimeout - 1)
-		if s.awaitRollbackCheck(); !s.rollbackCheck.pending() || len(s.device.done) == 0 {
-			t.Errorf("before the timeout it waits: %t; %d operations were started for a write", s.rollbackCheck.pending(), len(s.device.done))
+		if s.awaitOldCopyCheck(); !s.oldCopyCheck.pending() || len(s.device.done) == 0 {
+			t.Errorf("before the timeout it waits: %t; %d operations were started for a write", s.oldCopyCheck.pending(), len(s.device.done))
 		}
 		s.sleep(1)
-		if s.awaitRollbackCheck(); s.rollbackCheck.pending() {
+		if s.awaitOldCopyCheck(); s.oldCopyCheck.pending() {
 			t.Error("it still waits after an election timeout")
 		}
 	})
@@ -36,7 +36,7 @@ func TestARestartedServerAppliesItsLogAndDialsWhileItWaitsForPeers(t *testing.T)
 func TestARestartedServerTakesPartOnceAllPeersHaveConfirmedIt(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		s := holdServer(buildStore(t, votersUpTo(3)).letters("abc").hardState(1, 2))
-		generation, process := s.rollbackState.generation(), s.cloneDetector.process
+		generation, process := s.history.generation(), s.cloneDetector.process
 		s.release()
 		for i, step := range []struct {
 			peer    raft.ID
@@ -44,11 +44,11 @@ func TestARestartedServerTakesPartOnceAllPeersHaveConfirmedIt(t *testing.T) {
 			err     error
 			pending bool
 		}{{2, 0, nil, true}, {3, process + 2, errAlreadyRunning, true}, {9, 0, nil, true}, {3, process, nil, false}} {
-			reply := &handshakeReply{linkedProcess: step.linked, remembered: rollback.PeerRecord{Generation: generation, Term: 1, Index: 3}}
+			reply := &handshakeReply{linkedProcess: step.linked, remembered: oldcopy.PeerRecord{Generation: generation, Term: 1, Index: 3}}
 			own, err := s.server.checkPeerRecord(t.Context(), step.peer, reply)
 			synctest.Wait()
-			if !errors.Is(err, step.err) || err == nil && own != (peerInfo{generation: generation, index: 2}) || s.rollbackCheck.pending() != step.pending {
-				t.Errorf("step %d: %+v, %v; it waits: %t", i, own, err, s.rollbackCheck.pending())
+			if !errors.Is(err, step.err) || err == nil && own != (peerInfo{generation: generation, index: 2}) || s.oldCopyCheck.pending() != step.pending {
+				t.Errorf("step %d: %+v, %v; it waits: %t", i, own, err, s.oldCopyCheck.pending())
 			}
 		}
 		if generation.Count != 1 {
@@ -58,10 +58,10 @@ func TestARestartedServerTakesPartOnceAllPeersHaveConfirmedIt(t *testing.T) {
 }
 
 func TestAnOldCopyEndsWithWhatThePeerRemembersAndNeverStartsAgain(t *testing.T) {
-	for why, remembered := range map[string]rollback.PeerRecord{
+	for why, remembered := range map[string]oldcopy.PeerRecord{
 		"that entry 4 was acknowledged, and the log ends at 3": {Term: 2, Index: 4},
 		"term 2, and this directory knows terms up to 1":       {Term: 2, Index: 3},
-		"a later state of it":                                  {Term: 1, Index: 3, Generation: rollback.Generation{BootID: 2, Count: 9}},
+		"a later state of it":                                  {Term: 1, Index: 3, Generation: oldcopy.Generation{BootID: 2, Count: 9}},
 	} {
 		runInVirtualTime(t, func(t *testing.T) {
 			b := buildStore(t, votersUpTo(2)).letters("abc")
@@ -69,7 +69,7 @@ func TestAnOldCopyEndsWithWhatThePeerRemembersAndNeverStartsAgain(t *testing.T) 
 			s.release()
 			_, refused := s.server.checkPeerRecord(t.Context(), 2, &handshakeReply{remembered: remembered})
 			s.stop()
-			s.checkNotRolledBack(3, remembered) // the first reason stays
+			s.checkNotOldCopy(3, remembered) // the first reason stays
 			config := *s.config
 			config.Listener = &pipeListener{closed: make(chan struct{})}
 			again, restarted := New(&config, new(letterMachine))
@@ -81,7 +81,7 @@ func TestAnOldCopyEndsWithWhatThePeerRemembersAndNeverStartsAgain(t *testing.T) 
 					t.Errorf("got %v, want %s", err, why)
 				}
 			}
-			if !s.rollbackCheck.pending() {
+			if !s.oldCopyCheck.pending() {
 				t.Error("it takes part since all peers have answered")
 			}
 		})
@@ -89,7 +89,7 @@ func TestAnOldCopyEndsWithWhatThePeerRemembersAndNeverStartsAgain(t *testing.T) 
 }
 
 // answerWithRecord returns a dial function whose peer replies with a record, and reports if it is sent anything more.
-func answerWithRecord(id raft.ID, record rollback.PeerRecord, sentMore chan<- bool) func(context.Context, string) (net.Conn, error) {
+func answerWithRecord(id raft.ID, record oldcopy.PeerRecord, sentMore chan<- bool) func(context.Context, string) (net.Conn, error) {
 	return func(context.Context, string) (net.Conn, error) {
 		near, far := net.Pipe()
 		go func() {
@@ -121,7 +121,7 @@ func TestAPeerThatIsNoMemberInTheLogIsAskedWhatItRemembers(t *testing.T) {
 			sentMore := make(chan bool, 9)
 			s := holdServer(buildStore(t, votersUpTo(3)), func(config *Config, _ *instantDisk) {
 				config.Peers = map[raft.ID]string{9: c.address}
-				config.environment.dial = answerWithRecord(c.peer.ID, rollback.PeerRecord{Index: c.index}, sentMore)
+				config.environment.dial = answerWithRecord(c.peer.ID, oldcopy.PeerRecord{Index: c.index}, sentMore)
 			})
 			s.dialBack(&handshake{identity: raft.Identity{Self: c.peer}, addresses: addresses{peer: c.address}})
 			s.release()
@@ -148,7 +148,7 @@ func TestALeaderRemembersTheCommittedEntriesThatPeersHaveAcknowledged(t *testing
 			s.addresses.handshakes[id] = &handshake{identity: raft.Identity{Self: firstIncarnation(id)}, directory: directory}
 			s.deliver(id, raft.Message{Kind: raft.AppendReply, Index: c.match})
 			s.recordAcknowledged()
-			if index := s.rollbackState.recordOf(directory).Index; index != c.want {
+			if index := s.history.recordOf(directory).Index; index != c.want {
 				t.Errorf("server %d is remembered with entry %d, want %d", id, index, c.want)
 			}
 		}

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/driftless-raft/driftless/internal/rollback"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -15,32 +15,32 @@ import (
 // acknowledged entries that the others rely on (§3.8), and must not take part any more.
 var ErrOldCopy = errors.New("the data directory of this server is an older copy")
 
-// A rollbackCheck keeps a server out of the cluster until its peers have confirmed that its data directory is no older
+// An oldCopyCheck keeps a server out of the cluster until its peers have confirmed that its data directory is no older
 // copy.
-type rollbackCheck struct {
-	rollback.Admission
+type oldCopyCheck struct {
+	oldcopy.Admission
 	until   raft.Instant // when the server stops waiting for peers
 	oldCopy error        // the directory is an older copy
 	removed error        // the directory was removed
 }
 
-// startRollbackCheck has a restarted server wait for its peers. A new one has nothing to forget.
-func (m *mainLoop) startRollbackCheck(isNew bool) {
+// startOldCopyCheck has a restarted server wait for its peers. A new one has nothing to forget.
+func (m *mainLoop) startOldCopyCheck(isNew bool) {
 	n := m.driver.Node()
 	m.generation = generationSchedule{advancedFor: logEnd{n.Term(), n.Last()}, advancedAt: m.now}
 	if members, _ := n.Configuration(); !isNew {
-		m.rollbackCheck.Begin(members.AllMembers() &^ members.Find(n.Self()))
+		m.oldCopyCheck.Begin(members.AllMembers() &^ members.Find(n.Self()))
 	}
 }
 
 // pending reports whether the server must not take part yet, or at all.
-func (a *rollbackCheck) pending() bool { return a.oldCopy != nil || a.Pending() }
+func (a *oldCopyCheck) pending() bool { return a.oldCopy != nil || a.Pending() }
 
-// awaitRollbackCheck does what a server may do before it takes part.
-func (m *mainLoop) awaitRollbackCheck() {
+// awaitOldCopyCheck does what a server may do before it takes part.
+func (m *mainLoop) awaitOldCopyCheck() {
 	m.apply() // first, since it may take long, and the wait for peers has a limit
 	m.connectMembers()
-	m.rollbackCheck.until = m.rollbackCheck.Wait(m.config.environment.clock.Now(), raft.Duration(m.config.ElectionTimeout))
+	m.oldCopyCheck.until = m.oldCopyCheck.Wait(m.config.environment.clock.Now(), raft.Duration(m.config.ElectionTimeout))
 	m.log.Flush()
 }
 
@@ -65,8 +65,8 @@ func (m *mainLoop) dialBack(h *handshake) {
 }
 
 // comparePeerRecord ends this server if its directory lacks what a peer remembers of it.
-func (s *Server) comparePeerRecord(ctx context.Context, peer raft.ID, remembered rollback.PeerRecord) error {
-	return s.inLoop(ctx, func(m *mainLoop) { m.checkNotRolledBack(peer, remembered) })
+func (s *Server) comparePeerRecord(ctx context.Context, peer raft.ID, remembered oldcopy.PeerRecord) error {
+	return s.inLoop(ctx, func(m *mainLoop) { m.checkNotOldCopy(peer, remembered) })
 }
 
 // checkPeerRecord is called by a link with what its peer remembers of this server's directory. It returns the peerInfo
@@ -77,18 +77,18 @@ func (s *Server) checkPeerRecord(ctx context.Context, peer raft.ID, reply *hands
 	}
 	var oldCopy error
 	err = s.inLoop(ctx, func(m *mainLoop) {
-		m.checkNotRolledBack(peer, reply.remembered)
+		m.checkNotOldCopy(peer, reply.remembered)
 		members, _ := m.driver.Node().Configuration()
-		m.rollbackCheck.Answered(slotsOf(members, peer))
-		oldCopy, own = m.rollbackCheck.oldCopy, m.ownPeerInfo()
+		m.oldCopyCheck.Answered(slotsOf(members, peer))
+		oldCopy, own = m.oldCopyCheck.oldCopy, m.ownPeerInfo()
 	})
 	return own, errors.Join(err, oldCopy)
 }
 
-// checkNotRolledBack ends this server if its directory lacks what a peer remembers of it.
-func (m *mainLoop) checkNotRolledBack(peer raft.ID, remembered rollback.PeerRecord) {
+// checkNotOldCopy ends this server if its directory lacks what a peer remembers of it.
+func (m *mainLoop) checkNotOldCopy(peer raft.ID, remembered oldcopy.PeerRecord) {
 	n := m.driver.Node()
-	if m.rollbackCheck.oldCopy == nil && m.rollbackState.older(remembered, n.Term(), n.Last()) {
+	if m.oldCopyCheck.oldCopy == nil && m.history.older(remembered, n.Term(), n.Last()) {
 		why := fmt.Sprintf("server %d remembers a later state of it", peer)
 		switch {
 		case remembered.Index > n.Last():
@@ -96,8 +96,8 @@ func (m *mainLoop) checkNotRolledBack(peer raft.ID, remembered rollback.PeerReco
 		case remembered.Term > n.Term():
 			why = fmt.Sprintf("server %d remembers term %d, and this directory knows terms up to %d", peer, remembered.Term, n.Term())
 		}
-		m.rollbackState.refuse(why)
-		m.rollbackCheck.oldCopy = oldCopyError(why, n.Self().ID)
+		m.history.refuse(why)
+		m.oldCopyCheck.oldCopy = oldCopyError(why, n.Self().ID)
 	}
 }
 
@@ -111,16 +111,16 @@ func slotsOf(members *raft.Configuration, id raft.ID) (slots raft.MemberSet) {
 	return slots
 }
 
-// openRollbackState adds this start to the history of the directory, or returns an error if a peer has refused the directory
+// openHistory adds this start to the history of the directory, or returns an error if a peer has refused the directory
 // before.
-func (m *mainLoop) openRollbackState() error {
+func (m *mainLoop) openHistory() error {
 	n := m.driver.Node()
 	members, _ := n.Configuration()
-	m.rollbackState.open(m.directory, m.config, &m.stored.Identity, members)
-	if m.rollbackState.refused != "" {
-		return oldCopyError(m.rollbackState.refused, n.Self().ID)
+	m.history.open(m.directory, m.config, &m.stored.Identity, members)
+	if m.history.refused != "" {
+		return oldCopyError(m.history.refused, n.Self().ID)
 	}
-	_ = m.rollbackState.advance() // on a full disk the earlier generation serves as well, and the next advance tries again
+	_ = m.history.advance() // on a full disk the earlier generation serves as well, and the next advance tries again
 	return nil
 }
 
