@@ -46,7 +46,7 @@ func (s *Server) accept(ctx context.Context) {
 		s.tasks.Go(func() {
 			defer context.AfterFunc(ctx, func() { _ = connection.Close() })()
 			defer connection.Close() //nolint:errcheck // nothing was written that could be lost
-			if err := s.serve(connection); ctx.Err() == nil && !errors.Is(err, io.EOF) {
+			if err := s.receiveFromPeer(connection); ctx.Err() == nil && !errors.Is(err, io.EOF) {
 				host, _, _ := net.SplitHostPort(connection.RemoteAddr().String())
 				s.warnings.Warn(s.config.Logger, "a connection was ended", host, err)
 			}
@@ -54,8 +54,8 @@ func (s *Server) accept(ctx context.Context) {
 	}
 }
 
-// serve receives from a peer until the connection ends, and returns the reason.
-func (s *Server) serve(connection net.Conn) error {
+// receiveFromPeer receives from a peer until the connection ends, and returns the reason.
+func (s *Server) receiveFromPeer(connection net.Conn) error {
 	if err := connection.SetDeadline(time.Now().Add(max(4*s.config.ElectionTimeout, time.Second))); err != nil {
 		return err
 	}
@@ -129,8 +129,8 @@ func (s *Server) handleFrame(from *handshake, in *inboundMessage) error {
 		inboundMessages.Put(in)
 		return err
 	}
-	if from.superseded() {
-		return fmt.Errorf("server %d: %w", id, errSuperseded)
+	if from.senderRestarted() {
+		return fmt.Errorf("server %d: %w", id, errRestartedSince)
 	}
 	if damage := in.frame.Decode(in.bytes); damage != wire.Intact {
 		return fmt.Errorf("server %d has sent an invalid message: %v", id, damage)
@@ -190,7 +190,7 @@ func (s *Server) replyToHandshake(to io.Writer, h *handshake) (uint16, error) {
 	switch {
 	case own == nil:
 		own = new(raft.Identity)
-		s.loop.recentDialers.add(h.addresses.client)
+		s.loop.refusedPeers.add(h.addresses.client)
 		version, rest = 0, "this server belongs to no cluster yet: found one or join one"
 	case h.identity.Cluster != own.Cluster:
 		version, rest = 0, fmt.Sprintf("this server belongs to cluster %016x, not to %016x", own.Cluster, h.identity.Cluster)
@@ -213,32 +213,32 @@ func (s *Server) replyToHandshake(to io.Writer, h *handshake) (uint16, error) {
 	return version, nil
 }
 
-// recentDialers are the servers that have dialled this one while it belongs to no cluster. They probably take it for a member,
-// whose disk is lost.
-type recentDialers struct {
-	since time.Time // when the server began to listen
+// refusedPeers are the servers whose handshakes this one has refused because it belongs to no cluster. They
+// probably take it for a member whose disk is lost.
+type refusedPeers struct {
+	listeningSince time.Time
 
 	mutex  sync.Mutex
-	latest []recentDialer // oldest first
+	latest []refusedPeer // oldest first
 }
 
-type recentDialer struct {
+type refusedPeer struct {
 	clientAddress string
 	at            time.Time
 }
 
-func (d *recentDialers) add(clientAddress string) {
-	d.mutex.Lock()
-	defer d.mutex.Unlock()
-	d.latest = slices.DeleteFunc(d.latest, func(one recentDialer) bool { return one.clientAddress == clientAddress })
-	d.latest = append(d.latest[max(0, len(d.latest)+1-raft.MaxMembers):], recentDialer{clientAddress, time.Now()})
+func (r *refusedPeers) add(clientAddress string) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.latest = slices.DeleteFunc(r.latest, func(one refusedPeer) bool { return one.clientAddress == clientAddress })
+	r.latest = append(r.latest[max(0, len(r.latest)+1-raft.MaxMembers):], refusedPeer{clientAddress, time.Now()})
 }
 
 // recent returns the client addresses of those that may still be dialling.
-func (d *recentDialers) recent() (addresses []string) {
-	d.mutex.Lock()
-	defer d.mutex.Unlock()
-	for _, one := range d.latest {
+func (r *refusedPeers) recent() (addresses []string) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	for _, one := range r.latest {
 		if time.Since(one.at) < protocol.DialledByWindow {
 			addresses = append(addresses, one.clientAddress)
 		}

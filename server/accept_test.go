@@ -49,7 +49,7 @@ func (s *steppedServer) serveRecorded(failing string, parts ...any) (*bytes.Buff
 		readers = append(readers, part.(io.Reader))
 	}
 	c := &recordedConn{said: io.MultiReader(readers...)}
-	return &c.reply, s.server.serve(newFaultyConn(c, failing))
+	return &c.reply, s.server.receiveFromPeer(newFaultyConn(c, failing))
 }
 
 func infoFrame(bootID, count uint64, index raft.Index) []byte {
@@ -124,7 +124,7 @@ func TestAConnectionEndsAtTheFirstThingThatIsWrongWithIt(t *testing.T) {
 				_, _ = s.history.updatePeer(s.history.peer(firstIncarnation(2)), &peerInfo{generation: oldcopy.Generation{BootID: bootID, Count: count}})
 			}
 		}
-		superseded := "server 2: " + errSuperseded.Error()
+		superseded := "server 2: " + errRestartedSince.Error()
 		for i, test := range []struct {
 			failing string
 			parts   []any
@@ -136,9 +136,9 @@ func TestAConnectionEndsAtTheFirstThingThatIsWrongWithIt(t *testing.T) {
 			{"SetDeadline 2", []any{hello, info}, 0, "injected"},
 			{"", []any{make([]byte, handshakeBytes)}, 0, errNoHandshake.Error()},
 			{"", []any{hello, info[:10]}, 0, "unexpected EOF"},
-			{"", []any{hello, beat}, 0, "the first frame begins with 0xd7, and details with 0x44"},
+			{"", []any{hello, beat}, 0, "the first frame begins with 0xd7, and peer info with 0x44"},
 			{"", []any{hello, info, beat[:10]}, 1, "unexpected EOF"},
-			{"", []any{hello, info, []byte("D\x01\x06\x00\x00\x09")}, 1, "details end within a version of 9 bytes"},
+			{"", []any{hello, info, []byte("D\x01\x06\x00\x00\x09")}, 1, "peer info ends within a version of 9 bytes"},
 			{"", []any{hello, info, []byte("X\x01\x05\x00\x00")}, 1, "server 2 has sent an invalid message: " + new(wire.Frame).Decode([]byte("X\x01\x05\x00\x00")).String()},
 			{"", []any{hello, info, heartbeatFrame(3)}, 1, "server 2 has sent a message in the name of server 3"},
 			{"", []any{hello, info, restarted(6, 2), beat}, 1, superseded},
@@ -166,7 +166,7 @@ func TestARefusedPeerAndTheServerBothLearnTheReason(t *testing.T) {
 		refused(newer, fmt.Sprintf("this server speaks the protocols 1 to %d, not 8 to 9", newestProtocol), "server 2 was refused: REASON")
 		s.identity.Store(nil)
 		refused(foreign, "this server belongs to no cluster yet: found one or join one", "EOF")
-		s.same("dialled by", s.recentDialers.recent(), "[client2]")
+		s.same("dialled by", s.refusedPeers.recent(), "[client2]")
 	})
 }
 
@@ -265,9 +265,9 @@ func TestAServerWithTLSAnswersAPeerWithACertificate(t *testing.T) {
 	})
 }
 
-func TestAServerWithoutAClusterListsItsLatestDialersForAWhile(t *testing.T) {
+func TestAServerWithoutAClusterListsTheLatestRefusedPeersForAWhile(t *testing.T) {
 	withTimeline(t, func(l *timeline) {
-		var d recentDialers
+		var d refusedPeers
 		for i := range raft.MaxMembers + 1 {
 			d.add(fmt.Sprint(i))
 		}
@@ -279,8 +279,8 @@ func TestAServerWithoutAClusterListsItsLatestDialersForAWhile(t *testing.T) {
 	})
 }
 
-func TestDialersAreAddedAndListedConcurrently(t *testing.T) {
-	var d recentDialers
+func TestRefusedPeersAreAddedAndListedConcurrently(t *testing.T) {
+	var d refusedPeers
 	var all sync.WaitGroup
 	all.Go(func() { d.add("a") })
 	all.Go(func() { d.add("b") })

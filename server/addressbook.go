@@ -74,7 +74,7 @@ func (b *addressBook) handshakeOf(m raft.Member) *handshake {
 	return nil
 }
 
-// readLoggedMetadata reads addresses and releases from entries that may be uncommitted. After a start only entries from before the
+// readLoggedMetadata reads addresses and cluster versions from entries that may be uncommitted. After a start only entries from before the
 // last election are known to be committed, and servers that have all restarted must find each other to commit more.
 func (m *mainLoop) readLoggedMetadata() {
 	for index := m.driver.Node().Commit() + 1; index <= m.stored.Last; {
@@ -83,8 +83,8 @@ func (m *mainLoop) readLoggedMetadata() {
 			if id, a, valid := decodeAddressCommand(m.entries[i].Data); valid && m.entries[i].Kind == raft.Command {
 				m.addresses.logged[id] = loggedAddresses{a, m.entries[i].Index}
 			}
-			if release, valid := decodeReleaseCommand(m.entries[i].Data); valid && m.entries[i].Kind == raft.Command {
-				m.loggedRelease = loggedRelease{release, m.entries[i].Index}
+			if version, valid := decodeClusterVersionCommand(m.entries[i].Data); valid && m.entries[i].Kind == raft.Command {
+				m.loggedClusterVersion = loggedClusterVersion{version, m.entries[i].Index}
 			}
 		}
 		index += raft.Index(max(count, 1)) // 0: the data of this entry is lost

@@ -30,7 +30,7 @@ func TestTheMostRecentSourceOfAnAddressCounts(t *testing.T) {
 
 func TestARestartedServerReadsMetadataFromUncommittedEntries(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.replicate(0, encodeReleaseCommand(2), encodeAddressCommand(2, addresses{"b", "B"}), []byte{programCommand}, []byte("\x01damaged"))
+		s.replicate(0, encodeClusterVersionCommand(2), encodeAddressCommand(2, addresses{"b", "B"}), []byte{programCommand}, []byte("\x01damaged"))
 		s.replicate(0, encodeAddressCommand(3, addresses{"c", "C"}))
 		s.log.WriteEndMarker()
 		s.completeWrites()
@@ -39,7 +39,7 @@ func TestARestartedServerReadsMetadataFromUncommittedEntries(t *testing.T) {
 		s.restart()
 		s.same("the damaged entry", s.log.Room().Damaged, 4)
 		s.same("addresses", s.addresses.logged, "map[2:{{b B} 2} 3:{{c C} 5}]")
-		s.same("the release", s.loggedRelease, loggedRelease{2, 1})
+		s.same("the release", s.loggedClusterVersion, loggedClusterVersion{2, 1})
 	})
 }
 

@@ -12,15 +12,15 @@ type Call struct {
 	// Command is to be replicated, as by [Server.Propose]. If it is nil Look is called, as
 	// by [Server.Read], or by [Server.ReadWithin] if there is a Staleness.
 	Command []byte
-	// Headed says that the first byte of Command is not part of it, but free for the server, which need not copy the
-	// command then.
-	Headed    bool
-	Mode      raft.ReadMode
-	Staleness time.Duration
-	Look      func()
+	// FirstByteReserved says that the first byte of Command is not part of it, but free for the server, which need not
+	// copy the command then.
+	FirstByteReserved bool
+	Mode              raft.ReadMode
+	Staleness         time.Duration
+	Look              func() // reads the state machine
 	// Trace is the trace that a command belongs to. It is ignored without a [Tracer].
 	Trace Trace
-	// Of is for the caller's own use.
+	// Of is user data: the server does not touch it.
 	Of any
 
 	// Response and Err are what those methods return, once the call is answered.
@@ -80,7 +80,7 @@ func (c *Calls) Start(calls []*Call) {
 
 // encodeCall returns a call's command as the log holds it.
 func (s *Server) encodeCall(c *Call) ([]byte, error) {
-	if !c.Headed || len(c.Command) == 0 {
+	if !c.FirstByteReserved || len(c.Command) == 0 {
 		return s.encodeCommand(c.Command)
 	}
 	if len(c.Command)-commandHeaderBytes > s.config.CommandBytes {

@@ -30,8 +30,8 @@ func TestCallsThatEndTogetherAreReportedTogether(t *testing.T) {
 		s.lead("vvv")
 		start, notified := soloCalls(s)
 		start(&Call{Of: 1, Command: []byte("one")}, &Call{Of: 2, Command: []byte("four")},
-			&Call{Of: 3, Command: []byte("-two"), Headed: true}, &Call{Of: 4, Command: []byte("-four"), Headed: true},
-			&Call{Of: 5, Command: []byte{}, Headed: true})
+			&Call{Of: 3, Command: []byte("-two"), FirstByteReserved: true}, &Call{Of: 4, Command: []byte("-four"), FirstByteReserved: true},
+			&Call{Of: 5, Command: []byte{}, FirstByteReserved: true})
 		s.acknowledge(2)
 		const tooLong = `"" refused: the proposal is too large: the command is too long`
 		s.equal("notifications", *notified, [][]string{

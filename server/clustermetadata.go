@@ -4,14 +4,14 @@ import "github.com/driftless-raft/driftless/raft"
 
 // proposedMetadata is what this server has proposed for the replicated state while it leads in a term.
 type proposedMetadata struct {
-	term            raft.Term
-	addresses       map[raft.ID]addresses
-	isFirstLeader   bool // the log had no addresses: no leader was before this one
-	choosingRelease bool // the first release is not proposed yet
+	term                   raft.Term
+	addresses              map[raft.ID]addresses
+	isFirstLeader          bool // the log had no addresses: no leader was before this one
+	choosingClusterVersion bool // the first cluster version is not proposed yet
 }
 
 // proposeMetadata has a leader replicate addresses of members that the replicated state lacks, and in a new cluster the
-// first release.
+// first cluster version.
 func (m *mainLoop) proposeMetadata() {
 	n, p := m.driver.Node(), &m.metadata
 	if n.Role() != raft.Leader || m.state.applied < n.Commit() || n.Fate(m.state.applied, n.Term()) != raft.Committed {
@@ -19,10 +19,10 @@ func (m *mainLoop) proposeMetadata() {
 	}
 	if p.term != n.Term() {
 		isFirst := len(m.state.addresses) == 0
-		*p = proposedMetadata{term: n.Term(), addresses: map[raft.ID]addresses{}, isFirstLeader: isFirst, choosingRelease: isFirst}
+		*p = proposedMetadata{term: n.Term(), addresses: map[raft.ID]addresses{}, isFirstLeader: isFirst, choosingClusterVersion: isFirst}
 	}
-	if p.choosingRelease {
-		m.chooseFirstRelease()
+	if p.choosingClusterVersion {
+		m.chooseFirstClusterVersion()
 	}
 	configuration, _ := n.Configuration()
 	for slot, member := range configuration.Members {

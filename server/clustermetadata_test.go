@@ -19,21 +19,21 @@ func (s *steppedServer) expectMetadata(when string, want ...string) {
 		if id, a, valid := decodeAddressCommand(entry[0].Data); valid {
 			got = append(got, fmt.Sprint(id, " at ", a.peer))
 		} else {
-			release, _ := decodeReleaseCommand(entry[0].Data)
-			got = append(got, fmt.Sprint("release ", release))
+			version, _ := decodeClusterVersionCommand(entry[0].Data)
+			got = append(got, fmt.Sprint("release ", version))
 		}
 	}
 	s.same(when, got, want)
 }
 
-func TestTheFirstLeaderProposesTheReleaseAndEachMembersAddressOnce(t *testing.T) {
+func TestTheFirstLeaderProposesTheClusterVersionAndEachMembersAddressOnce(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.sender(3)
 		s.setAddresses(0, addresses{peer: "of no member"})
 		s.lead()
 		s.expectMetadata("before its first entry is committed")
 		s.commitAll()
-		s.expectMetadata("afterwards", fmt.Sprint("release ", newestRelease), "1 at peer1", "2 at peer2", "3 at peer3")
+		s.expectMetadata("afterwards", fmt.Sprint("release ", newestClusterVersion), "1 at peer1", "2 at peer2", "3 at peer3")
 		s.same("the first leader", s.status().FirstLeader, true)
 		s.hear(2, raft.Message{Kind: raft.AppendReply, Index: 1}, raft.Payload{})
 		s.expectMetadata("while they are not committed")

@@ -45,7 +45,7 @@ type Config struct {
 	// all servers.
 	CommandBytes int
 	// StableResponses: all versions of the program give the same response to a command. Then a server whose
-	// responses differ from those of a majority stops with [ErrDiffers]. Otherwise the difference is only
+	// responses differ from those of a majority stops with [ErrDiverged]. Otherwise the difference is only
 	// reported, since it may be due to an upgrade. A server that has applied other commands than a majority
 	// always stops.
 	StableResponses bool
@@ -84,7 +84,7 @@ const (
 	defaultSnapshotRate    = 64 << 20
 	defaultJournalBytes    = 64 << 20
 	chunkBytes             = 256 << 10
-	reserve                = 64 // entries that only no-ops and removals of members may use
+	reservedEntries        = 64 // entries that only no-ops and removals of members may use
 )
 
 // A ConfigError names a field of [Config] with an invalid value.
@@ -99,8 +99,8 @@ func (e *ConfigError) Error() string {
 	return fmt.Sprintf("server: %s is %v, and must be %s", e.Field, e.Value, e.Want)
 }
 
-// complete fills in the defaults, and checks the values.
-func (c *Config) complete() error {
+// setDefaultsAndCheck fills in the defaults, and checks the values.
+func (c *Config) setDefaultsAndCheck() error {
 	if c.Address == "" {
 		c.Address = "127.0.0.1:0"
 	}
@@ -125,8 +125,8 @@ func (c *Config) complete() error {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	c.environment.adopt(c.Listener)
-	c.environment.complete(c.LeaseReads)
+	c.environment.useMemoryNetwork(c.Listener)
+	c.environment.setDefaults(c.LeaseReads)
 	switch {
 	case c.Directory == "":
 		return &ConfigError{"Directory", `""`, "the path of a directory"}
@@ -161,7 +161,7 @@ func (c *Config) settings() raft.Settings {
 		MaxInflightBytes:    4 * message,
 		MaxUncommittedBytes: 16 * message,
 		ChunkBytes:          chunkBytes,
-		Reserve:             reserve,
+		Reserve:             reservedEntries,
 		LeaseReads:          c.LeaseReads,
 		MaxClockErrorPPM:    c.clockErrorPPM(),
 	}

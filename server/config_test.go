@@ -13,7 +13,7 @@ import (
 
 func TestSettingsHaveTheDocumentedDefaults(t *testing.T) {
 	c := Config{Directory: "data"}
-	if err := c.complete(); err != nil {
+	if err := c.setDefaultsAndCheck(); err != nil {
 		t.Fatal(err)
 	}
 	got := fmt.Sprintln(c.Address, c.ElectionTimeout, c.Heartbeat, c.CommandBytes, c.MaxClockErrorPPM, c.SnapshotRate>>20, c.JournalBytes>>20)
@@ -42,11 +42,11 @@ func TestSettingsAreAcceptedExactlyWithinTheirRanges(t *testing.T) {
 		{Config{SnapshotRate: 256<<10 - 1}, "server: SnapshotRate is 262143, and must be at least 262,144 bytes a second"},
 	} {
 		test.config.Directory = "data"
-		if err := test.config.complete(); (err != nil || test.want != "") && fmt.Sprint(err) != test.want {
+		if err := test.config.setDefaultsAndCheck(); (err != nil || test.want != "") && fmt.Sprint(err) != test.want {
 			t.Errorf("case %d: got %v, want %q", i, err, test.want)
 		}
 	}
-	if err := new(Config).complete(); fmt.Sprint(err) != `server: Directory is "", and must be the path of a directory` {
+	if err := new(Config).setDefaultsAndCheck(); fmt.Sprint(err) != `server: Directory is "", and must be the path of a directory` {
 		t.Errorf("without a directory: %v", err)
 	}
 }
@@ -66,7 +66,7 @@ func TestTLSIsAcceptedOnlyIfClientCertificatesAreVerified(t *testing.T) {
 		{&tls.Config{ClientAuth: tls.RequireAnyClientCert}, false},
 		{&tls.Config{ClientAuth: tls.RequestClientCert, VerifyConnection: connection}, false},
 	} {
-		err := (&Config{Directory: "data", TLS: test.settings}).complete()
+		err := (&Config{Directory: "data", TLS: test.settings}).setDefaultsAndCheck()
 		if refused, is := errors.AsType[*ConfigError](err); is == test.accepted || is && refused.Field != "TLS.ClientAuth" {
 			t.Errorf("case %d: %v", i, err)
 		}

@@ -46,18 +46,18 @@ func (r runner) Start(setup contract.Setup) (contract.Cluster, error) {
 		bubble: newBubble(r.t), directory: r.t.TempDir(),
 		network: &network{unit: unit, listeners: map[string]*pipeListener{}, dials: map[string]int{}, cut: map[[2]int]bool{}},
 	}
-	var founders []contract.Member
+	var initial []contract.Member
 	for number := 1; number <= setup.Servers; number++ {
 		c.servers = append(c.servers, &testServer{cluster: c, number: number, earlier: setup.Earlier})
 		if number <= setup.Founders {
-			founders = append(founders, contract.Member{Server: number})
+			initial = append(initial, contract.Member{Server: number})
 		}
 	}
 	var failed error
 	c.bubble.do(func() {
 		for _, s := range c.servers {
 			if s.number <= setup.Founders {
-				failed = errors.Join(failed, s.start(founders))
+				failed = errors.Join(failed, s.start(initial))
 			} else {
 				failed = errors.Join(failed, s.start(nil))
 			}

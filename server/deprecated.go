@@ -21,6 +21,11 @@ type PeerFigures = PeerMetrics
 // Deprecated: use Exemplar.
 type Example = Exemplar
 
+// ErrForgotten is the name of [ErrReplacedBySnapshot] in release 0.6.0.
+//
+// Deprecated: use ErrReplacedBySnapshot.
+var ErrForgotten = ErrReplacedBySnapshot
+
 // Figures is the name of [Server.Metrics] in release 0.6.0.
 //
 // Deprecated: use Metrics.

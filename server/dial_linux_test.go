@@ -14,7 +14,7 @@ func TestTheSystemEndsALinkAfterTwoSecondsWithoutAcknowledgement(t *testing.T) {
 	}
 	defer listener.Close()
 	var w environment
-	w.complete(false)
+	w.setDefaults(false)
 	connection, err := w.dial(t.Context(), listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 )
 
 // A digest sums up the commands that a state machine has applied, and its responses, since the entry that put
-// digestRelease in force. Servers that have applied the same entries have the same digest. It is stored in snapshots and
+// digestClusterVersion in force. Servers that have applied the same entries have the same digest. It is stored in snapshots and
 // sent to peers, so the way to compute it never changes.
 type digest struct {
 	commands  uint64 // with their indexes
@@ -16,11 +16,11 @@ type digest struct {
 	state     uint64 // of a statemachine.Digester, or 0
 }
 
-// digestBytes is the length of a digest in frames, and historyBytes in snapshots, which don't need the digest of the
+// digestBytes is the length of a digest in frames, and storedDigestBytes in snapshots, which don't need the digest of the
 // state.
 const (
-	digestBytes  = historyBytes + 8
-	historyBytes = 16
+	digestBytes       = storedDigestBytes + 8
+	storedDigestBytes = 16
 )
 
 // add takes in a command and its response.
@@ -29,14 +29,14 @@ func (d *digest) add(index raft.Index, command, response []byte) {
 	d.responses = hash.Mix(d.responses, hash.Of(response))
 }
 
-// encodeHistory appends the part that snapshots hold.
-func (d *digest) encodeHistory(into []byte) []byte {
+// encodeStored appends the part that snapshots hold.
+func (d *digest) encodeStored(into []byte) []byte {
 	into = binary.LittleEndian.AppendUint64(into, d.commands)
 	return binary.LittleEndian.AppendUint64(into, d.responses)
 }
 
-// decodeHistory reads the part that snapshots hold.
-func decodeHistory(from []byte) digest {
+// decodeStoredDigest reads the part that snapshots hold.
+func decodeStoredDigest(from []byte) digest {
 	return digest{commands: binary.LittleEndian.Uint64(from), responses: binary.LittleEndian.Uint64(from[8:])}
 }
 

@@ -19,7 +19,7 @@ var errUnverified = errors.New("the data of this server differed from that of a 
 func (m *mainLoop) loadMismatch() {
 	frame, _ := os.ReadFile(filepath.Join(m.config.Directory, mismatchFile)) // without the file the peers' digests show the same
 	if c := decodeIndexDigest(frame); c != nil {
-		m.comparison.unverified = *c
+		m.divergence.unverified = *c
 	}
 }
 
@@ -30,10 +30,10 @@ func (m *mainLoop) storeMismatch(majority indexDigest) {
 
 // verifyDigest compares this server's digest with the majority's, once that entry or a later snapshot is applied.
 func (m *mainLoop) verifyDigest() {
-	if majority := &m.comparison.unverified; m.state.applied == majority.index && !m.config.incompatible(&m.state.digest, &majority.digest) {
+	if majority := &m.divergence.unverified; m.state.applied == majority.index && !m.config.incompatible(&m.state.digest, &majority.digest) {
 		m.clearMismatch()
 	} else {
-		m.comparison.mismatch = fmt.Errorf("server: %w at index %d, as before it was started again. %s", ErrDiffers, majority.index, howToReplace)
+		m.divergence.mismatch = fmt.Errorf("server: %w at index %d, as before it was started again. %s", ErrDiverged, majority.index, howToReplace)
 	}
 }
 
@@ -41,7 +41,7 @@ func (m *mainLoop) verifyDigest() {
 // once. If it came back after a power failure, together with a later snapshot, the server would be taken for one with
 // wrong data.
 func (m *mainLoop) clearMismatch() {
-	m.comparison.unverified = indexDigest{}
+	m.divergence.unverified = indexDigest{}
 	err := m.directory.WriteFile(mismatchFile, nil)
 	m.warnOfMismatchFile(errors.Join(err, os.Remove(filepath.Join(m.config.Directory, mismatchFile))))
 }

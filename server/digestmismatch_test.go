@@ -17,8 +17,8 @@ func TestARestartedServerContinuesOnceItHasTheDigestOfTheMajority(t *testing.T) 
 		for _, applied := range []raft.Index{4, 5, 6} {
 			s.commitUpTo(applied)
 			_, err := os.Stat(filepath.Join(b.path, mismatchFile))
-			if waits := applied < 5; s.failure() != nil || (err == nil) != waits || (s.comparison.unverified.index != 0) != waits {
-				t.Errorf("at %d: failure %v, file %v, unverified %+v", applied, s.failure(), err, s.comparison.unverified)
+			if waits := applied < 5; s.failure() != nil || (err == nil) != waits || (s.divergence.unverified.index != 0) != waits {
+				t.Errorf("at %d: failure %v, file %v, unverified %+v", applied, s.failure(), err, s.divergence.unverified)
 			}
 		}
 		s.expectLogged("with the right data")
@@ -35,7 +35,7 @@ func TestARestartedServerStopsAgainUnlessItHasTheDigestOfTheMajority(t *testing.
 			s.stop()
 			err := s.server.Wait()
 			_, missing := os.Stat(filepath.Join(b.path, mismatchFile))
-			if !errors.Is(err, ErrDiffers) || !strings.Contains(err.Error(), "at index 5, as before it was started again. "+howToReplace) || missing != nil {
+			if !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "at index 5, as before it was started again. "+howToReplace) || missing != nil {
 				t.Errorf("the server ends with %v; its file: %v", err, missing)
 			}
 		}

@@ -25,8 +25,8 @@ const historyFile = "history.json"
 // maxBoots is how many starts of a server its history holds.
 const maxBoots = 256
 
-// A directoryHistory is what detects that a data directory was replaced by an older copy: the contents of historyFile, and
-// what is not written yet.
+// A directoryHistory holds the contents of historyFile, and what is not written yet. An oldCopyCheck compares it with
+// what peers remember.
 type directoryHistory struct {
 	logger   *slog.Logger
 	identity raft.Identity
@@ -226,7 +226,7 @@ func (h *directoryHistory) stored(own *oldcopy.History) *storedHistory {
 func (h *directoryHistory) acceptHandshake(from *handshake) (isLater bool, err error) {
 	now, bootID := h.recordOf(from.directory), from.info.generation.BootID
 	if bootID != 0 && bootID != now.Generation.BootID && (now.Term > from.reportedRecord.Term || now.Index > from.reportedRecord.Index) {
-		return false, errSuperseded
+		return false, errRestartedSince
 	}
 	return h.updatePeer(from.directory, &from.info)
 }
@@ -238,15 +238,15 @@ func (h *directoryHistory) updatePeer(peer *peerDirectory, reported *peerInfo) (
 	defer h.mutex.Unlock()
 	isLater, refused := peer.generation.Observe(reported.generation)
 	if refused {
-		return false, errSuperseded
+		return false, errRestartedSince
 	}
 	peer.acknowledge(reported.index)
 	peer.bootID.Store(peer.generation.BootID)
 	return isLater, nil
 }
 
-// errSuperseded: only the latest boot of a server counts, be it a restart or a copy.
-var errSuperseded = errors.New("this server has been started again since, from the same data directory or a copy of it")
+// errRestartedSince: only the latest boot of a server counts, be it a restart or a copy.
+var errRestartedSince = errors.New("this server has been started again since, from the same data directory or a copy of it")
 
 // acknowledge notes a committed entry that the peer has.
 func (p *peerDirectory) acknowledge(index raft.Index) { raiseTo(&p.index, uint64(index)) }

@@ -30,13 +30,13 @@ func TestACopyMustRepeatItsHandshakeIfTheOriginalHasAcknowledgedSomething(t *tes
 		}
 		nothing := func(*peerDirectory) {}
 		original, err := connect(oldcopy.Generation{BootID: 1, Count: 5}, nothing)
-		if err != nil || original.superseded() {
+		if err != nil || original.senderRestarted() {
 			t.Fatalf("the original is refused: %v", err)
 		}
-		if _, err := connect(oldcopy.Generation{BootID: 2, Count: 6}, acknowledge); !errors.Is(err, errSuperseded) || original.superseded() {
+		if _, err := connect(oldcopy.Generation{BootID: 2, Count: 6}, acknowledge); !errors.Is(err, errRestartedSince) || original.senderRestarted() {
 			t.Errorf("%s that the original has acknowledged is unknown to its copy, which is heard: %v", name, err)
 		}
-		if _, err := connect(oldcopy.Generation{BootID: 2, Count: 6}, nothing); err != nil || !original.superseded() {
+		if _, err := connect(oldcopy.Generation{BootID: 2, Count: 6}, nothing); err != nil || !original.senderRestarted() {
 			t.Errorf("a copy that was told of %s is refused: %v", name, err)
 		}
 	}
@@ -82,7 +82,7 @@ func TestAHistoryIsStoredAsItWasReadWithoutFormerMembers(t *testing.T) {
 	if got := h.recordOf(peer); got != (oldcopy.PeerRecord{Generation: generation, Term: 23, Index: 24}) {
 		t.Errorf("server 2 is remembered as %+v", got)
 	}
-	if (&handshake{directory: peer, info: peerInfo{generation: generation}}).superseded() {
+	if (&handshake{directory: peer, info: peerInfo{generation: generation}}).senderRestarted() {
 		t.Error("the remembered boot of server 2 counts as superseded")
 	}
 	for id := raft.ID(40); id > 3; id-- {
@@ -157,7 +157,7 @@ func TestAHandshakeIsRefusedOnlyIfAnotherBootWasHeardMeanwhile(t *testing.T) {
 		"the same boot":           {generation: oldcopy.Generation{BootID: 1, Count: 5}, index: 12},
 		"a program without boots": {index: 12},
 		"a later boot":            {generation: oldcopy.Generation{BootID: 2, Count: 6}, told: remembered, later: true, index: 12},
-		"an earlier boot":         {generation: oldcopy.Generation{BootID: 2, Count: 4}, told: remembered, err: errSuperseded, index: 10},
+		"an earlier boot":         {generation: oldcopy.Generation{BootID: 2, Count: 4}, told: remembered, err: errRestartedSince, index: 10},
 	} {
 		h, peer := new(directoryHistory), &peerDirectory{generation: remembered.Generation}
 		peer.observeTerm(&raft.Message{Kind: raft.Heartbeat, Term: 3})

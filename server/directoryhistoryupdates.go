@@ -26,9 +26,9 @@ const (
 // there after a restart.
 var ErrDirectoryRemoved = errors.New("the data directory of this server was removed")
 
-// A generationSchedule says when the data directory's generation (see package oldcopy) was last advanced, and when
-// the durable index was last reported.
-type generationSchedule struct {
+// A historySchedule says when the data directory's generation (its version number: see package oldcopy) was last
+// advanced, and when the durable index was last reported.
+type historySchedule struct {
 	advancedFor logEnd // the log when the generation began
 	advancedAt  time.Time
 	reported    raft.Index // the durable index that peers were last told
@@ -41,8 +41,8 @@ type logEnd struct {
 	last raft.Index
 }
 
-// A generationWritten is the result of writing a new generation.
-type generationWritten struct{ err error }
+// A historyWritten is the result of writing a new generation.
+type historyWritten struct{ err error }
 
 // durableCommit returns the last committed entry that is durable here.
 func (m *mainLoop) durableCommit() raft.Index {
@@ -50,18 +50,18 @@ func (m *mainLoop) durableCommit() raft.Index {
 	return min(n.Durable(), n.Commit())
 }
 
-// advanceGeneration starts the next generation, and tells peers what is durable here, if anything has changed and it is time.
-func (m *mainLoop) advanceGeneration() {
+// updateHistory starts the next generation, and tells peers what is durable here, if anything has changed and it is time.
+func (m *mainLoop) updateHistory() {
 	n := m.driver.Node()
-	if m.durableCommit() > m.generation.reported && m.now.Sub(m.generation.reportedAt) >= reportInterval {
-		m.generation.reported, m.generation.reportedAt = m.durableCommit(), m.now
+	if m.durableCommit() > m.historySchedule.reported && m.now.Sub(m.historySchedule.reportedAt) >= reportInterval {
+		m.historySchedule.reported, m.historySchedule.reportedAt = m.durableCommit(), m.now
 		m.sendPeerInfo()
 	}
 	now := logEnd{n.Term(), n.Last()}
-	if now == m.generation.advancedFor || m.now.Sub(m.generation.advancedAt) < generationInterval {
+	if now == m.historySchedule.advancedFor || m.now.Sub(m.historySchedule.advancedAt) < generationInterval {
 		return
 	}
-	m.generation.advancedFor, m.generation.advancedAt = now, m.now
+	m.historySchedule.advancedFor, m.historySchedule.advancedAt = now, m.now
 	m.background.tasks.Go(func() { // the disk may be slow
 		err := checkNotEmptied(m.config.Directory)
 		if err == nil {
@@ -70,7 +70,7 @@ func (m *mainLoop) advanceGeneration() {
 		if err == nil && lacksSegments(m.config.Directory) { // to stop would lose them for good, perhaps on all servers
 			m.config.Logger.Error("the files of the log were removed", "directory", m.config.Directory)
 		}
-		_ = m.background.events.push(event{generation: &generationWritten{err}}) // it fails only when the server ends
+		_ = m.background.events.push(event{history: &historyWritten{err}}) // it fails only when the server ends
 	})
 }
 
@@ -93,8 +93,8 @@ func lacksSegments(directory string) bool {
 	})
 }
 
-// generationAdvanced takes in the result of advanceGeneration.
-func (m *mainLoop) generationAdvanced(r *generationWritten) {
+// handleHistoryWritten takes in the result of updateHistory.
+func (m *mainLoop) handleHistoryWritten(r *historyWritten) {
 	switch {
 	case r.err == nil:
 		m.sendPeerInfo()
@@ -103,14 +103,14 @@ func (m *mainLoop) generationAdvanced(r *generationWritten) {
 	}
 }
 
-// generationPause returns how long advanceGeneration has nothing to do.
-func (m *mainLoop) generationPause() time.Duration {
-	pause, n := time.Hour, m.driver.Node()
-	if m.durableCommit() > m.generation.reported {
-		pause = max(0, reportInterval-time.Since(m.generation.reportedAt))
+// timeUntilHistoryUpdate returns how long updateHistory has nothing to do.
+func (m *mainLoop) timeUntilHistoryUpdate() time.Duration {
+	wait, n := time.Hour, m.driver.Node()
+	if m.durableCommit() > m.historySchedule.reported {
+		wait = max(0, reportInterval-time.Since(m.historySchedule.reportedAt))
 	}
-	if m.generation.advancedFor != (logEnd{n.Term(), n.Last()}) {
-		pause = min(pause, max(0, generationInterval-time.Since(m.generation.advancedAt)))
+	if m.historySchedule.advancedFor != (logEnd{n.Term(), n.Last()}) {
+		wait = min(wait, max(0, generationInterval-time.Since(m.historySchedule.advancedAt)))
 	}
-	return pause
+	return wait
 }

@@ -15,7 +15,7 @@ import (
 // updateGeneration lets time pass, and has the server advance its generation if that is due.
 func (s *heldServer) updateGeneration(after time.Duration) {
 	s.sleep(after)
-	s.advanceGeneration()
+	s.updateHistory()
 	synctest.Wait()
 	for _, e := range s.server.events.drain(nil, 0) {
 		s.handle(&e)
@@ -34,8 +34,8 @@ func TestPeersAreToldOfCommitsEachSecondAndOfGenerationsEveryTen(t *testing.T) {
 				info, _ := decodePeerInfo(frame)
 				sent = append(sent, fmt.Sprintf("generation %d, index %d", info.generation.Count, info.index))
 			}
-			if !slices.Equal(sent, want) || s.generationPause() != pause {
-				t.Errorf("sent %q, and pauses for %v; want %q and %v", sent, s.generationPause(), want, pause)
+			if !slices.Equal(sent, want) || s.timeUntilHistoryUpdate() != pause {
+				t.Errorf("sent %q, and pauses for %v; want %q and %v", sent, s.timeUntilHistoryUpdate(), want, pause)
 			}
 		}
 		expect(0, time.Hour)

@@ -10,8 +10,8 @@ import (
 // A diskSpace is what the server knows about free space on its disk. It is measured when the log starts a segment, and
 // now and then while there is no space for another one.
 type diskSpace struct {
-	tight           bool       // the log uses at least half of the space that there is for it
-	last            raft.Index // the end of the log at that time
+	logUsesHalf     bool       // the log uses at least half of the space that there is for it
+	lastIndex       raft.Index // the end of the log at that time
 	noSnapshotSpace bool       // for the next snapshot
 }
 
@@ -25,8 +25,8 @@ func (m *mainLoop) updateDiskSpace(done *osfile.Completion) {
 	m.log.Stored(&m.stored)
 	needed := uint64(m.state.program.SnapshotBytes()) + spaceMargin + m.unappliedBytes() // for the next snapshot
 	m.log.KeepFree(needed)
-	s.tight = segments > 1 && done.Free < needed+bytes // of a single segment nothing can be cut
-	s.last = m.stored.Last
+	s.logUsesHalf = segments > 1 && done.Free < needed+bytes // of a single segment nothing can be cut
+	s.lastIndex = m.stored.Last
 	if s.noSnapshotSpace = full && done.Free < needed; s.noSnapshotSpace {
 		m.reportNoSpace(fmt.Errorf("%d bytes are free, and it needs %d", done.Free, needed))
 	}
@@ -64,11 +64,11 @@ func (m *mainLoop) hasSpaceFor(in *inboundMessage) bool {
 // shouldCompactForSpace reports whether a snapshot is worth taking because the disk is filling up: once all entries of the older
 // segments are applied.
 func (m *mainLoop) shouldCompactForSpace() bool {
-	if !m.diskSpace.tight || m.state.applied < m.diskSpace.last {
+	if !m.diskSpace.logUsesHalf || m.state.applied < m.diskSpace.lastIndex {
 		return false
 	}
 	m.log.Stored(&m.stored)
-	return m.stored.Snapshot.Index < m.diskSpace.last
+	return m.stored.Snapshot.Index < m.diskSpace.lastIndex
 }
 
 // allowReserve lets the core use the last entries of a full log when the cluster needs them to have a leader: one must be
@@ -79,7 +79,7 @@ func (m *mainLoop) allowReserve() {
 	switch {
 	case m.lastRole.leader == 0 && m.now.Sub(m.lastRoleAt) >= 3*m.config.ElectionTimeout,
 		m.lastRole.leader != 0 && n.Fate(n.Commit(), n.Term()) != raft.Committed:
-		m.log.AllowReserve(reserve)
+		m.log.AllowReserve(reservedEntries)
 	case m.lastRole.leader != 0:
 		m.log.AllowReserve(0)
 	}

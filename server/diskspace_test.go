@@ -269,15 +269,15 @@ func withoutNextSegment(_ *Config, d *instantDisk) { d.full = true }
 func TestFreeSpaceIsComparedWithWhatTheNextSnapshotAndTheLogNeed(t *testing.T) {
 	const needed, segments = spaceMargin + 4 + 2*2, 2 * builtSegmentBytes // four letters are applied, and two are not
 	for _, c := range []struct {
-		oneSegment, full           bool
-		free                       uint64
-		tight, noSnapshot, dropOld bool
+		oneSegment, full                 bool
+		free                             uint64
+		logUsesHalf, noSnapshot, dropOld bool
 	}{
 		{free: needed + segments},
-		{free: needed + segments - 1, tight: true},
-		{free: needed - 1, tight: true},
-		{full: true, free: needed, tight: true},
-		{full: true, free: needed - 1, tight: true, noSnapshot: true, dropOld: true},
+		{free: needed + segments - 1, logUsesHalf: true},
+		{free: needed - 1, logUsesHalf: true},
+		{full: true, free: needed, logUsesHalf: true},
+		{full: true, free: needed - 1, logUsesHalf: true, noSnapshot: true, dropOld: true},
 		{oneSegment: true},
 		{oneSegment: true, full: true, free: needed, dropOld: true},
 	} {
@@ -290,7 +290,7 @@ func TestFreeSpaceIsComparedWithWhatTheNextSnapshotAndTheLogNeed(t *testing.T) {
 				done.Err = wal.ErrNoSpace
 			}
 			s.updateDiskSpace(&done)
-			if want := (diskSpace{c.tight, 6, c.noSnapshot}); s.diskSpace != want || s.recorder.lowSpace.Load() != c.dropOld {
+			if want := (diskSpace{c.logUsesHalf, 6, c.noSnapshot}); s.diskSpace != want || s.recorder.lowSpace.Load() != c.dropOld {
 				t.Errorf("%+v: %+v; old journals are removed: %t", c, s.diskSpace, s.recorder.lowSpace.Load())
 			}
 			var logged []string
@@ -386,12 +386,12 @@ func TestTheReserveOfAFullLogIsUsedOnlyToGetALeader(t *testing.T) {
 		} {
 			s.commitUpTo(step.commit)
 			s.lastRole.leader, s.lastRoleAt = step.leader, s.now.Add(-step.since)
-			if s.allowReserve(); (s.log.Room().Entries == reserve) != step.allowed {
+			if s.allowReserve(); (s.log.Room().Entries == reservedEntries) != step.allowed {
 				t.Errorf("step %d: room for %d entries", i, s.log.Room().Entries)
 			}
 		}
 		s.deliver(2, raft.Message{Kind: raft.Heartbeat, Term: 2})
-		if s.allowReserve(); s.log.Room().Entries != reserve {
+		if s.allowReserve(); s.log.Room().Entries != reservedEntries {
 			t.Errorf("before the leader has committed in its term: room for %d entries", s.log.Room().Entries)
 		}
 	})

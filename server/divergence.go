@@ -11,8 +11,8 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// ErrDiffers says that a server has stopped because its data differs from that of a majority.
-var ErrDiffers = errors.New("the data of this server differs from that of a majority")
+// ErrDiverged says that a server has stopped because its data differs from that of a majority.
+var ErrDiverged = errors.New("the data of this server differs from that of a majority")
 
 // sendDigestInterval is the shortest time between two digests that a server sends to its peers. If nothing was applied
 // since the last one, none is sent.
@@ -54,19 +54,19 @@ const howToReplace = "To replace it, move its directory away, start it with an e
 // maxConflicting is how many digests are kept: those of all members for a few indexes.
 const maxConflicting = 4 * raft.MaxMembers
 
-// recordDigest records the digest after the entry or the snapshot that was applied last, once digestRelease is in force.
+// recordDigest records the digest after the entry or the snapshot that was applied last, once digestClusterVersion is in force.
 func (m *mainLoop) recordDigest() {
 	if m.state.hasDigest {
-		m.comparison.history.add(m.state.applied, m.state.digest)
+		m.divergence.history.add(m.state.applied, m.state.digest)
 	}
-	if index := m.comparison.unverified.index; index != 0 && m.state.applied >= index {
+	if index := m.divergence.unverified.index; index != 0 && m.state.applied >= index {
 		m.verifyDigest()
 	}
 }
 
 // receiveDigest compares a peer's digest, now or once its entry is applied here.
 func (m *mainLoop) receiveDigest(s *peerDigest) {
-	c := &m.comparison
+	c := &m.divergence
 	if members, _ := m.driver.Node().Configuration(); members.Find(s.from) == 0 {
 		return
 	}
@@ -84,7 +84,7 @@ func (m *mainLoop) receiveDigest(s *peerDigest) {
 
 // compareDigests compares pending digests whose entries are applied now, and sends this server's own if it is time.
 func (m *mainLoop) compareDigests() {
-	c := &m.comparison
+	c := &m.divergence
 	for from, d := range c.pending {
 		if d.index <= c.history.last {
 			delete(c.pending, from)
@@ -98,8 +98,8 @@ func (m *mainLoop) compareDigests() {
 	}
 }
 
-// pause returns how long there is no digest to send.
-func (c *divergenceCheck) pause(now time.Time) time.Duration {
+// timeUntilNextDigest returns how long there is no digest to send.
+func (c *divergenceCheck) timeUntilNextDigest(now time.Time) time.Duration {
 	if c.history.last > c.lastSent {
 		return max(0, sendDigestInterval-now.Sub(c.lastSentAt))
 	}
@@ -108,7 +108,7 @@ func (c *divergenceCheck) pause(now time.Time) time.Duration {
 
 // sendDigest sends all peers this server's digest of an index.
 func (m *mainLoop) sendDigest(index raft.Index) {
-	if own, known := m.comparison.history.at(index); known {
+	if own, known := m.divergence.history.at(index); known {
 		for _, peer := range m.transport.byPeer {
 			peer.sendDigest(indexDigest{index, own})
 		}
@@ -117,7 +117,7 @@ func (m *mainLoop) sendDigest(index raft.Index) {
 
 // compare compares a peer's digest with this server's, and reports if they began or ceased to differ.
 func (m *mainLoop) compare(s *peerDigest) {
-	c := &m.comparison
+	c := &m.divergence
 	own, known := c.history.at(s.index)
 	if !known {
 		return
@@ -144,7 +144,7 @@ func (m *mainLoop) compare(s *peerDigest) {
 
 // checkMajority stops this server if a majority has the digest that a peer has instead of this server's.
 func (m *mainLoop) checkMajority(s *peerDigest, own digest) {
-	c, self := &m.comparison, m.driver.Node().Self()
+	c, self := &m.divergence, m.driver.Node().Self()
 	members, _ := m.driver.Node().Configuration()
 	sent, agreeing := false, members.Find(s.from)
 	for i := range c.conflicting {
@@ -172,7 +172,7 @@ func (m *mainLoop) checkMajority(s *peerDigest, own digest) {
 	if equal := c.results[s.from].equal; equal != 0 {
 		since = fmt.Sprintf(", and was the same at index %d", equal)
 	}
-	c.mismatch = fmt.Errorf("server: %w at index %d%s. %s", ErrDiffers, s.index, since, howToReplace)
+	c.mismatch = fmt.Errorf("server: %w at index %d%s. %s", ErrDiverged, s.index, since, howToReplace)
 	m.storeMismatch(s.indexDigest)
 }
 
@@ -196,7 +196,7 @@ const (
 func (c *indexDigest) encode(into []byte) []byte {
 	into = append(into[:0], digestMagic, 1, digestFrameBytes, 0, 0)
 	into = binary.LittleEndian.AppendUint64(into, uint64(c.index))
-	into = binary.LittleEndian.AppendUint64(c.digest.encodeHistory(into), c.digest.state)
+	into = binary.LittleEndian.AppendUint64(c.digest.encodeStored(into), c.digest.state)
 	return binary.LittleEndian.AppendUint32(into, statemachine.Checksum(0, into))
 }
 
@@ -206,7 +206,7 @@ func decodeIndexDigest(frame []byte) *indexDigest {
 	if len(frame) != digestFrameBytes || frame[0] != digestMagic || binary.LittleEndian.Uint32(frame[end:]) != statemachine.Checksum(0, frame[:end]) {
 		return nil
 	}
-	c := &indexDigest{raft.Index(binary.LittleEndian.Uint64(frame[frameHeadBytes:])), decodeHistory(frame[frameHeadBytes+8:])}
+	c := &indexDigest{raft.Index(binary.LittleEndian.Uint64(frame[frameHeadBytes:])), decodeStoredDigest(frame[frameHeadBytes+8:])}
 	c.digest.state = binary.LittleEndian.Uint64(frame[end-8:])
 	return c
 }

@@ -39,7 +39,7 @@ func (s *testServer) expectStopped() error {
 		return fmt.Errorf("server %d still runs", s.number)
 	}
 	s.up = false
-	if err := s.server.Wait(); !errors.Is(err, ErrDiffers) || !strings.Contains(err.Error(), "cluster replace") {
+	if err := s.server.Wait(); !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "cluster replace") {
 		return fmt.Errorf("server %d has ended with %w", s.number, err)
 	}
 	return nil
@@ -147,12 +147,14 @@ func TestDifferentResponsesAreOnlyReportedUnlessTheyAreStable(t *testing.T) {
 	})
 }
 
-func TestNothingIsComparedBeforeTheReleaseIsInForce(t *testing.T) {
+func TestNothingIsComparedBeforeTheClusterVersionIsInForce(t *testing.T) {
 	withSetup(t, contract.Setup{Servers: 3, Founders: 3, Earlier: true}, func(ctx context.Context, c *testCluster) error {
 		leader := c.leader(ctx)
 		time.Sleep(time.Second)
 		for _, s := range c.servers { // as if they had been created by 0.6.0
-			err := s.server.inLoop(ctx, func(m *mainLoop) { m.state.release, m.state.hasDigest, m.comparison = 1, false, divergenceCheck{} })
+			err := s.server.inLoop(ctx, func(m *mainLoop) {
+				m.state.clusterVersion, m.state.hasDigest, m.divergence = 1, false, divergenceCheck{}
+			})
 			if err != nil {
 				return err
 			}
@@ -177,7 +179,7 @@ func tamper(folder string, change func(*mainLoop) error) error {
 		return err
 	}
 	m := mainLoop{config: &Config{Directory: folder}, directory: directory, disk: osfile.NewWorker(directory)}
-	err = errors.Join(m.config.complete(), m.open())
+	err = errors.Join(m.config.setDefaultsAndCheck(), m.open())
 	if err == nil {
 		err = change(&m)
 	}

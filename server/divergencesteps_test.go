@@ -21,7 +21,7 @@ import (
 // storeWithDigests has ten entries, and digests from the second on.
 func storeWithDigests(t *testing.T, voters raft.ID) *storeBuilder {
 	t.Helper()
-	return buildStore(t, votersUpTo(voters)).letters("a").release(digestRelease).letters("cdefghij")
+	return buildStore(t, votersUpTo(voters)).letters("a").clusterVersion(digestClusterVersion).letters("cdefghij")
 }
 
 // digestFrom returns a peer's digest of an entry. It differs from the right one by an offset.
@@ -93,11 +93,11 @@ func TestTheBeginningAndTheEndOfADifferenceAreLoggedOnce(t *testing.T) {
 		s.expectLogged("after different digests", `level=ERROR msg="the data of a peer differs" peer=2 index=4 equal=3`)
 		for range 2 * maxConflicting {
 			s.receiveDigest(b.digestFrom(2, 4, digest{state: 1}))
-			if len(s.comparison.conflicting) < maxConflicting {
+			if len(s.divergence.conflicting) < maxConflicting {
 				b.expectDigestSent("after the same digest again", link, 0)
 			}
 		}
-		if kept := len(s.comparison.conflicting); kept != maxConflicting {
+		if kept := len(s.divergence.conflicting); kept != maxConflicting {
 			t.Errorf("%d digests are kept", kept)
 		}
 		s.receiveDigest(b.digestFrom(2, 6, digest{}))
@@ -132,7 +132,7 @@ func TestAServerStopsOnlyIfAMajorityAgreesOnAnIncompatibleDigest(t *testing.T) {
 				want:    "6, and was the same at index 4",
 			},
 		} {
-			s.comparison, s.config.StableResponses = divergenceCheck{history: s.comparison.history}, c.stable
+			s.divergence, s.config.StableResponses = divergenceCheck{history: s.divergence.history}, c.stable
 			for _, d := range c.digests {
 				s.receiveDigest(d)
 			}
@@ -143,7 +143,7 @@ func TestAServerStopsOnlyIfAMajorityAgreesOnAnIncompatibleDigest(t *testing.T) {
 				if err != nil || stored != nil {
 					t.Errorf("%s: the server stops with %v, and stores %x", name, err, stored)
 				}
-			} else if !errors.Is(err, ErrDiffers) || !strings.HasSuffix(err.Error(), " at index "+c.want+". "+howToReplace) ||
+			} else if !errors.Is(err, ErrDiverged) || !strings.HasSuffix(err.Error(), " at index "+c.want+". "+howToReplace) ||
 				!bytes.Equal(stored, c.digests[len(c.digests)-1].encode(nil)) {
 				t.Errorf("%s: the server stops with %v, and stores %x", name, err, stored)
 			}
@@ -176,7 +176,7 @@ func TestANewDigestIsSentAtMostOnceASecond(t *testing.T) {
 		} {
 			s.sleep(step.sleep)
 			s.commitUpTo(step.applied)
-			if pause := s.comparison.pause(s.now); pause != step.pause {
+			if pause := s.divergence.timeUntilNextDigest(s.now); pause != step.pause {
 				t.Errorf("step %d: the next digest is due in %v, want %v", i, pause, step.pause)
 			}
 			s.compareDigests()

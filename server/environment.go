@@ -22,8 +22,8 @@ type environment struct {
 	sharedFileSystem func(directory string) string
 	// clockMayStop: it may be that of a virtual machine.
 	clockMayStop bool
-	// release is the newest that this program supports.
-	release uint32
+	// newestClusterVersion is the newest that this program supports.
+	newestClusterVersion uint32
 }
 
 // A disk carries out the log's operations, as [osfile.Worker] does.
@@ -38,8 +38,8 @@ type disk interface {
 // connections, and without this limit the system would go on sending to its old address for a quarter of an hour.
 const maxSilence = 2 * time.Second
 
-// adopt has a server that listens on a network in memory dial there too, and use the time of its test.
-func (w *environment) adopt(listener net.Listener) {
+// useMemoryNetwork has a server that listens on a network in memory dial there too, and use the time of its test.
+func (w *environment) useMemoryNetwork(listener net.Listener) {
 	if dial := memnet.DialerOf(listener); dial != nil {
 		w.dial, w.clock = dial, virtualClock{newClock(false)}
 	}
@@ -51,8 +51,8 @@ type virtualClock struct{ clock }
 // CountsSuspendedTime implements [raft.Clock].
 func (virtualClock) CountsSuspendedTime() bool { return true }
 
-// complete fills in the real parts.
-func (w *environment) complete(leases bool) {
+// setDefaults fills in the real parts.
+func (w *environment) setDefaults(leases bool) {
 	if w.machine == nil {
 		w.machine = platform.ThisMachine
 	}
@@ -74,7 +74,7 @@ func (w *environment) complete(leases bool) {
 	if w.disk == nil {
 		w.disk = func(d *osfile.Directory) disk { return osfile.NewWorker(d) }
 	}
-	if w.release == 0 {
-		w.release = newestRelease
+	if w.newestClusterVersion == 0 {
+		w.newestClusterVersion = newestClusterVersion
 	}
 }

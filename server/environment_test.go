@@ -14,7 +14,7 @@ func TestOnlyLeasesOnAMachineThatMayBeVirtualDoubtTheClock(t *testing.T) {
 	for _, machine := range []platform.Machine{platform.Physical, platform.Virtual, platform.Unknown} {
 		for _, leases := range []bool{false, true} {
 			w := environment{machine: func() platform.Machine { return machine }}
-			w.complete(leases)
+			w.setDefaults(leases)
 			if w.clockMayStop != (leases && machine != platform.Physical) || w.clock.CountsSuspendedTime() != (leases && hasBootTime) {
 				t.Errorf("%s, leases %t: the clock %+v may stop: %t", machine, leases, w.clock, w.clockMayStop)
 			}
@@ -24,8 +24,8 @@ func TestOnlyLeasesOnAMachineThatMayBeVirtualDoubtTheClock(t *testing.T) {
 
 func TestAnEnvironmentHasAllRealPartsByDefault(t *testing.T) {
 	var w environment
-	w.complete(true)
-	if w.dial == nil || w.disk == nil || w.sharedFileSystem == nil || w.release != newestRelease {
+	w.setDefaults(true)
+	if w.dial == nil || w.disk == nil || w.sharedFileSystem == nil || w.newestClusterVersion != newestClusterVersion {
 		t.Errorf("got %+v", w)
 	}
 }
@@ -38,7 +38,7 @@ func TestOnlyAServerThatListensInMemoryDialsThereInVirtualTime(t *testing.T) {
 	ownDial.environment.dial = func(context.Context, string) (net.Conn, error) { return nil, errRefused }
 	for c, want := range map[*Config]bool{&inMemory: true, &outside: false, &ownDial: false} {
 		c.Directory = "data"
-		err := c.complete()
+		err := c.setDefaultsAndCheck()
 		if _, virtual := c.environment.clock.(virtualClock); err != nil || virtual != want {
 			t.Fatalf("with the listener %v the clock is %T (%v)", c.Listener, c.environment.clock, err)
 		}

@@ -29,16 +29,16 @@ var (
 	ErrBusy = errors.New("too many requests are waiting")
 	// ErrSuperseded: another leader's entry was committed in place of the command.
 	ErrSuperseded = errors.New("another entry was committed in its place")
-	// ErrForgotten: a snapshot has replaced the entry, so that only the state shows whether it was applied.
-	ErrForgotten = errors.New("a snapshot has taken the entry's place")
+	// ErrReplacedBySnapshot: a snapshot has replaced the entry, so that only the state shows whether it was applied.
+	ErrReplacedBySnapshot = errors.New("a snapshot has taken the entry's place")
 	// ErrTooLarge: a command is longer than Config.CommandBytes.
 	ErrTooLarge = errors.New("the command is too long")
 	// ErrNothingToCompact: nothing was applied since the last snapshot.
 	ErrNothingToCompact = errors.New("nothing was applied since the last snapshot")
-	errAddress          = errors.New("an address has more than 1,024 bytes")
-	errLost             = errors.New("the leader has changed")
+	errAddressTooLong   = errors.New("an address has more than 1,024 bytes")
+	errLeaderChanged    = errors.New("the leader has changed")
 	errSnapshotRunning  = errors.New("the log is full until the snapshot that is being taken is durable")
-	errFull             = errors.New("a majority of the servers has no space for it")
+	errMajorityFull     = errors.New("a majority of the servers has no space for it")
 	errReadMode         = errors.New("unknown read mode: there are Linearizable, Lease and Stale")
 )
 

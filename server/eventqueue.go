@@ -4,14 +4,14 @@ import "sync"
 
 // An event is something for the main loop: exactly one of its fields is set.
 type event struct {
-	message    *inboundMessage // from a peer
-	handshake  *handshake      // a peer has connected
-	traced     *tracedCommand  // a leader has named a sampled command
-	digest     *peerDigest     // a peer has sent a digest of its data
-	request    *request
-	requests   []*request
-	action     *loopCall
-	generation *generationWritten // the generation of the data directory was written
+	message   *inboundMessage // from a peer
+	handshake *handshake      // a peer has connected
+	traced    *tracedCommand  // a leader has named a sampled command
+	digest    *peerDigest     // a peer has sent a digest of its data
+	request   *request
+	requests  []*request
+	action    *loopCall
+	history   *historyWritten // the data directory has a new generation
 }
 
 // requestCount returns how many requests the event adds to those that wait for their answer.

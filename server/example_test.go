@@ -31,8 +31,8 @@ func Example() {
 	defer s.Close(ctx)
 
 	self := raft.Member{ID: 1, Incarnation: 4711} // a random number, as is the cluster's
-	founders := raft.Configuration{Members: [raft.MaxMembers]raft.Member{self}, Voters: 1}
-	if err := s.Bootstrap(ctx, &raft.Identity{Cluster: 1234, Self: self}, &founders); err != nil {
+	initial := raft.Configuration{Members: [raft.MaxMembers]raft.Member{self}, Voters: 1}
+	if err := s.Bootstrap(ctx, &raft.Identity{Cluster: 1234, Self: self}, &initial); err != nil {
 		panic(err)
 	}
 	for status := (server.Status{}); status.Role != raft.Leader; time.Sleep(time.Millisecond) {

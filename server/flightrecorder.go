@@ -29,7 +29,7 @@ type flightRecorder struct {
 
 	node     *raft.Node
 	journal  *trace.Journal
-	spool    *journalWriter
+	output   *journalWriter
 	writers  sync.WaitGroup // the goroutines of journalWriters
 	failing  atomic.Bool    // the last failure is logged, and nothing was written since
 	lowSpace atomic.Bool    // the log needs the space of earlier files
@@ -39,12 +39,12 @@ type flightRecorder struct {
 }
 
 const (
-	journalPrefix = "journal-"
-	journalShare  = 8    // a file has at most an eighth of maxBytes
-	journalFiles  = 1000 // at most: a server that restarts often leaves many small ones
-	journalRetry  = time.Second
-	journalFlush  = time.Second // the longest time until a record is in its file
-	spoolBlocks   = 64
+	journalPrefix   = "journal-"
+	journalShare    = 8    // a file has at most an eighth of maxBytes
+	journalFiles    = 1000 // at most: a server that restarts often leaves many small ones
+	journalRetry    = time.Second
+	journalFlush    = time.Second // the longest time until a record is in its file
+	maxQueuedBlocks = 64
 )
 
 // start starts the first file, when the node starts.
@@ -58,9 +58,9 @@ func (r *flightRecorder) start(n *raft.Node) {
 
 // Stepped implements [raft.Observer].
 func (r *flightRecorder) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
-	if r.spool != nil {
+	if r.output != nil {
 		r.journal.Stepped(r.node, now, in, out)
-		if !r.spool.full() {
+		if !r.output.full() {
 			return
 		}
 	}
@@ -69,14 +69,14 @@ func (r *flightRecorder) Stepped(now raft.Instant, in *raft.Input, out *raft.Eff
 
 // flush writes out buffered records, at most once every journalFlush.
 func (r *flightRecorder) flush() {
-	if r.spool == nil {
+	if r.output == nil {
 		return
 	}
 	if now := time.Now(); now.Sub(r.flushed) >= journalFlush {
 		r.flushed = now
 		if err := r.journal.Flush(); err != nil {
-			r.spool.close()
-			r.spool, r.retryAt = nil, now.Add(journalRetry)
+			r.output.close()
+			r.output, r.retryAt = nil, now.Add(journalRetry)
 		}
 	}
 }
@@ -89,10 +89,10 @@ func (r *flightRecorder) rotate(begin func(*trace.Journal, *raft.Node)) {
 		return
 	}
 	r.number++
-	r.spool = &journalWriter{blocks: make(chan []byte, spoolBlocks), maxBytes: r.maxBytes / journalShare}
-	s, number := r.spool, r.number
+	r.output = &journalWriter{blocks: make(chan []byte, maxQueuedBlocks), maxBytes: r.maxBytes / journalShare}
+	s, number := r.output, r.number
 	r.writers.Go(func() { r.write(s, number) })
-	r.journal = trace.NewJournal(r.spool, r.version)
+	r.journal = trace.NewJournal(r.output, r.version)
 	begin(r.journal, r.node)
 }
 
@@ -172,10 +172,10 @@ func (r *flightRecorder) size(number uint64) int64 {
 
 // end ends the present file. Its last blocks may be written later.
 func (r *flightRecorder) end() {
-	if r.spool != nil {
+	if r.output != nil {
 		_ = r.journal.Close() // a journal may lack its end
-		r.spool.close()
-		r.spool = nil
+		r.output.close()
+		r.output = nil
 	}
 }
 
@@ -208,7 +208,7 @@ func Journals(directory string) []string {
 	return paths
 }
 
-var errSpool = errors.New("the disk is too slow for the journal, or full")
+var errJournalWrite = errors.New("the disk is too slow for the journal, or full")
 
 // A journalWriter passes blocks to a goroutine that creates a journal file and writes them.
 type journalWriter struct {
@@ -221,14 +221,14 @@ type journalWriter struct {
 // Write implements [io.Writer]. It never blocks.
 func (s *journalWriter) Write(p []byte) (int, error) {
 	if s.failed.Load() {
-		return 0, errSpool
+		return 0, errJournalWrite
 	}
 	select {
 	case s.blocks <- append([]byte(nil), p...):
 		s.written += int64(len(p))
 		return len(p), nil
 	default:
-		return 0, errSpool
+		return 0, errJournalWrite
 	}
 }
 

@@ -208,7 +208,7 @@ func TestAFullJournalIsContinuedInTheFileWithTheNextNumber(t *testing.T) {
 		b := buildStore(t, votersUpTo(3)).file("journal-0000000000000010", nil).file("journal-2", nil).file("journal-notes", nil).file("ff", nil)
 		s := holdRecordingServer(b, 1<<20)
 		s.recordInput(0)
-		s.recorder.spool.maxBytes = s.recorder.spool.written
+		s.recorder.output.maxBytes = s.recorder.output.written
 		s.recordInput(0)
 		s.recordInput(0)
 		s.stop()
@@ -227,7 +227,7 @@ func TestTheRecorderPausesForASecondAfterTheDiskWasTooSlow(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		s := holdRecordingServer(buildStore(t, votersUpTo(3)), 1<<20)
 		s.recordInput(0)
-		s.recorder.spool.failed.Store(true)
+		s.recorder.output.failed.Store(true)
 		s.recordInput(journalFlush)
 		s.recorder.writers.Wait()
 		s.recordInput(journalRetry - 1)
@@ -304,7 +304,7 @@ func TestAJournalIsFullOnceItHasTakenItsBytes(t *testing.T) {
 		block string
 		err   error
 		full  bool
-	}{{"ab", nil, false}, {"c", errSpool, false}, {"c", nil, true}} {
+	}{{"ab", nil, false}, {"c", errJournalWrite, false}, {"c", nil, true}} {
 		if _, err := w.Write([]byte(step.block)); !errors.Is(err, step.err) || w.full() != step.full {
 			t.Errorf("step %d: %v; full: %t", i, err, w.full())
 		}

@@ -8,11 +8,11 @@ import (
 
 // A fullLog decides when a leader whose log stays full gives up leadership.
 type fullLog struct {
-	// excess is for how much longer the log was full than not, of late. A log may have space for a few entries after each
+	// netTimeFull is for how much longer the log was full than not, of late. A log may have space for a few entries after each
 	// snapshot, and be full again at once.
-	excess    time.Duration
-	wasFull   bool // when last updated
-	updatedAt time.Time
+	netTimeFull time.Duration
+	wasFull     bool // when last updated
+	updatedAt   time.Time
 
 	logged     bool
 	transferAt time.Time // no transfer before
@@ -21,9 +21,9 @@ type fullLog struct {
 // update takes in whether the log is full now.
 func (f *fullLog) update(full bool, now time.Time) {
 	if passed := now.Sub(f.updatedAt); f.wasFull {
-		f.excess += passed
+		f.netTimeFull += passed
 	} else {
-		f.excess = max(0, f.excess-passed)
+		f.netTimeFull = max(0, f.netTimeFull-passed)
 	}
 	f.wasFull, f.updatedAt = full, now
 }
@@ -40,9 +40,9 @@ func (m *mainLoop) isLogFull() bool {
 func (m *mainLoop) transferIfFull() {
 	f, now := &m.fullLog, time.Now()
 	switch f.update(m.isLogFull(), now); {
-	case f.excess == 0:
+	case f.netTimeFull == 0:
 		f.transferAt, f.logged = time.Time{}, false
-	case f.excess < m.config.ElectionTimeout:
+	case f.netTimeFull < m.config.ElectionTimeout:
 	case !f.logged:
 		f.logged = true
 		m.config.Logger.Warn("nothing can be written here: the log is full, and no space becomes free")

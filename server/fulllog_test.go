@@ -17,13 +17,13 @@ func TestTheTimeWithSpaceIsSubtractedFromTheTimeThatALogWasFull(t *testing.T) {
 	var f fullLog
 	now := time.Unix(0, 0)
 	for i, step := range []struct {
-		passed time.Duration
-		full   bool
-		excess time.Duration
+		passed      time.Duration
+		full        bool
+		netTimeFull time.Duration
 	}{{0, true, 0}, {5, true, 5}, {2, false, 7}, {3, true, 4}, {1, false, 5}, {9, false, 0}} {
 		now = now.Add(step.passed)
-		if f.update(step.full, now); f.excess != step.excess {
-			t.Errorf("step %d: %v, want %v", i, f.excess, step.excess)
+		if f.update(step.full, now); f.netTimeFull != step.netTimeFull {
+			t.Errorf("step %d: %v, want %v", i, f.netTimeFull, step.netTimeFull)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 // FuzzHandshake decodes handshakes: a valid one is encoded as it was.
 func FuzzHandshake(f *testing.F) {
-	h := handshake{oldest: 1, newest: 2, release: 3, addresses: addresses{"10.0.0.1:7000", "example.org:7001"}}
+	h := handshake{oldest: 1, newest: 2, newestClusterVersion: 3, addresses: addresses{"10.0.0.1:7000", "example.org:7001"}}
 	h.identity = raft.Identity{Cluster: 7, Self: raft.Member{ID: 1, Incarnation: 2}}
 	f.Add(h.encode(nil))
 	f.Add([]byte(linkMagic))
@@ -63,10 +63,10 @@ func FuzzIndexDigest(f *testing.F) {
 func FuzzReplicatedState(f *testing.F) {
 	r := newReplicatedState(new(idleMachine))
 	r.apply(&raft.Entry{Index: 1, Data: encodeAddressCommand(1, addresses{"10.0.0.1:7000", "example.org:7001"})})
-	r.apply(&raft.Entry{Index: 2, Data: encodeReleaseCommand(2)})
+	r.apply(&raft.Entry{Index: 2, Data: encodeClusterVersionCommand(2)})
 	f.Add(encodeAddressCommand(3, addresses{"here", "there"}), snapshotOf(r))
-	f.Add(encodeReleaseCommand(9), []byte{})
-	f.Add([]byte{programCommand}, make([]byte, historyBytes+7))
+	f.Add(encodeClusterVersionCommand(9), []byte{})
+	f.Add([]byte{programCommand}, make([]byte, storedDigestBytes+7))
 	f.Add([]byte{addressCommand, 1, 0, 0, 0, 255, 255}, []byte("rost"))
 	f.Fuzz(func(t *testing.T, command, snapshot []byte) {
 		r := newReplicatedState(new(idleMachine))

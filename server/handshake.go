@@ -19,7 +19,7 @@ import (
 //	2+2 oldest and newest protocol          2  the protocol that both use; 0: refused
 //	8   cluster                             2  length of what follows the ID
 //	4+4 ID and incarnation of the sender    4  ID of the sender
-//	4   newest release it supports          …  why it refuses, as text; or else
+//	4   its newest cluster version          …  why it refuses, as text; or else
 //	2+2 lengths of the addresses            8  its election timeout, in nanoseconds
 //	…   address for peers, and for clients  8  its heartbeat interval, in nanoseconds
 //	                                        32 what it remembers of the other server's data directory:
@@ -46,14 +46,14 @@ const (
 
 // A handshake is what a server says about itself when it opens a link.
 type handshake struct {
-	oldest, newest uint16 // protocols
-	identity       raft.Identity
-	release        uint32
-	addresses      addresses
-	info           peerInfo
-	directory      *peerDirectory     // what this server remembers of the sender's data directory
-	reportedRecord oldcopy.PeerRecord // the part of that which the sender was told
-	sequence       uint64             // counts the handshakes that this server has received
+	oldest, newest       uint16 // protocols
+	identity             raft.Identity
+	newestClusterVersion uint32 // that its program supports
+	addresses            addresses
+	info                 peerInfo
+	directory            *peerDirectory     // what this server remembers of the sender's data directory
+	reportedRecord       oldcopy.PeerRecord // the part of that which the sender was told
+	sequence             uint64             // counts the handshakes that this server has received
 }
 
 func (h *handshake) encode(into []byte) []byte {
@@ -63,7 +63,7 @@ func (h *handshake) encode(into []byte) []byte {
 	into = binary.LittleEndian.AppendUint64(into, h.identity.Cluster)
 	into = binary.LittleEndian.AppendUint32(into, uint32(h.identity.Self.ID))
 	into = binary.LittleEndian.AppendUint32(into, h.identity.Self.Incarnation)
-	into = binary.LittleEndian.AppendUint32(into, h.release)
+	into = binary.LittleEndian.AppendUint32(into, h.newestClusterVersion)
 	into = binary.LittleEndian.AppendUint16(into, uint16(len(h.addresses.peer)))
 	into = binary.LittleEndian.AppendUint16(into, uint16(len(h.addresses.client)))
 	return append(append(into, h.addresses.peer...), h.addresses.client...)
@@ -84,7 +84,7 @@ func readHandshake(from io.Reader) (*handshake, error) {
 	}
 	h := &handshake{
 		oldest: binary.LittleEndian.Uint16(head[4:]), newest: binary.LittleEndian.Uint16(head[6:]),
-		release: binary.LittleEndian.Uint32(head[24:]),
+		newestClusterVersion: binary.LittleEndian.Uint32(head[24:]),
 	}
 	h.identity.Cluster = binary.LittleEndian.Uint64(head[8:])
 	h.identity.Self = raft.Member{ID: raft.ID(binary.LittleEndian.Uint32(head[16:])), Incarnation: binary.LittleEndian.Uint32(head[20:])}
@@ -100,9 +100,9 @@ func readHandshake(from io.Reader) (*handshake, error) {
 	return h, nil
 }
 
-// superseded reports whether the sender was restarted since, perhaps from a copy of its directory. Only its latest boot
+// senderRestarted reports whether the sender was restarted since, perhaps from a copy of its directory. Only its latest boot
 // counts.
-func (h *handshake) superseded() bool {
+func (h *handshake) senderRestarted() bool {
 	bootID := h.info.generation.BootID
 	return bootID != 0 && bootID != h.directory.bootID.Load()
 }
@@ -124,7 +124,7 @@ type handshakeReply struct {
 	linkedProcess uint64             // to which the answering server has a link under the dialling server's ID; 0: none
 }
 
-const memoryBytes = 32
+const peerRecordBytes = 32
 
 // encodePeerRecord encodes what follows the timeouts in a reply. Programs up to 0.6.0 ignore it.
 func encodePeerRecord(m *oldcopy.PeerRecord) string {
@@ -135,7 +135,7 @@ func encodePeerRecord(m *oldcopy.PeerRecord) string {
 }
 
 func decodePeerRecord(from []byte) (m oldcopy.PeerRecord) {
-	if len(from) >= memoryBytes {
+	if len(from) >= peerRecordBytes {
 		m.Generation = oldcopy.Generation{BootID: binary.LittleEndian.Uint64(from), Count: binary.LittleEndian.Uint64(from[8:])}
 		m.Term, m.Index = raft.Term(binary.LittleEndian.Uint64(from[16:])), raft.Index(binary.LittleEndian.Uint64(from[24:]))
 	}
@@ -174,6 +174,6 @@ func readHandshakeReply(from io.Reader, to raft.ID) (w handshakeReply, err error
 		return w, fmt.Errorf("this is the address of server %d", there)
 	}
 	w = handshakeReply{protocol: protocol, timeouts: decodeTimeouts(rest), remembered: decodePeerRecord(rest[min(timeoutsBytes, length):])}
-	w.process, w.linkedProcess = decodeProcesses(rest[min(timeoutsBytes+memoryBytes, length):])
+	w.process, w.linkedProcess = decodeProcesses(rest[min(timeoutsBytes+peerRecordBytes, length):])
 	return w, nil
 }

@@ -27,7 +27,7 @@ func TestHandshakesAreCompatibleWith060(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	expected := handshake{oldest: 1, newest: 1, release: 1, addresses: addresses{"127.0.0.1:27301", "127.0.0.1:27401"}}
+	expected := handshake{oldest: 1, newest: 1, newestClusterVersion: 1, addresses: addresses{"127.0.0.1:27301", "127.0.0.1:27401"}}
 	expected.identity = raft.Identity{Cluster: 0x9b8ddb53e51e7f4a, Self: raft.Member{ID: 1, Incarnation: 0x7df1fd46}}
 	if *h != expected || h.commonProtocol() != 1 {
 		t.Errorf("%+v, in protocol %d, instead of %+v", *h, h.commonProtocol(), expected)
@@ -64,7 +64,7 @@ func TestTheFieldsOfProtocol2StayWhereTheyAre(t *testing.T) {
 	const (
 		sampleReply = "4452465402003000" + "02000000" + "0065cd1d00000000" + "00e1f50500000000" +
 			"8877665544332211" + "0500000000000000" + "0700000000000000" + "2c01000000000000"
-		sampleDetails = "4401" + "240000" + "06" + "76302e372e30" + "8877665544332211" + "0500000000000000" + "2c01000000000000"
+		samplePeerInfo = "4401" + "240000" + "06" + "76302e372e30" + "8877665544332211" + "0500000000000000" + "2c01000000000000"
 	)
 	said := handshakeReply{
 		protocol: 2, timeouts: leaseTimeouts{500 * time.Millisecond, 100 * time.Millisecond},
@@ -83,11 +83,11 @@ func TestTheFieldsOfProtocol2StayWhereTheyAre(t *testing.T) {
 
 	own := peerInfo{version: "v0.7.0", generation: said.remembered.Generation, index: 300}
 	frame := own.encode()
-	if now := hex.EncodeToString(frame); now != sampleDetails {
-		t.Errorf("details are %s now, and were %s", now, sampleDetails)
+	if now := hex.EncodeToString(frame); now != samplePeerInfo {
+		t.Errorf("peer info is %s now, and were %s", now, samplePeerInfo)
 	}
 	if understood, err := decodePeerInfo(frame); understood != own || err != nil {
-		t.Errorf("details are understood as %+v (%v)", understood, err)
+		t.Errorf("peer info is understood as %+v (%v)", understood, err)
 	}
 }
 
@@ -107,10 +107,10 @@ func TestFieldsOfNewerProgramsAreIgnored(t *testing.T) {
 
 	own := peerInfo{version: "v0.7.0"}
 	if told, err := decodePeerInfo(append(own.encode(), news...)); err != nil || told != own {
-		t.Errorf("longer details are understood as %+v (%v)", told, err)
+		t.Errorf("longer peer info is understood as %+v (%v)", told, err)
 	}
 	if told, err := decodePeerInfo(own.encode()[:frameHeadBytes]); err != nil || told != (peerInfo{}) {
-		t.Errorf("details without fields are understood as %+v (%v)", told, err)
+		t.Errorf("peer info without fields is understood as %+v (%v)", told, err)
 	}
 	own.version = strings.Repeat("ö", 200) // the last one is cut in two
 	if told, err := decodePeerInfo(own.encode()); err != nil || told.version != own.version[:maxVersionBytes-1] {

@@ -13,9 +13,9 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// foundersFile holds the addresses of the other initial members. The first leader writes the addresses into the log, and
+// initialMembersFile holds the addresses of the other initial members. The first leader writes the addresses into the log, and
 // from then on the log counts. Servers that all restart before need the file to find each other.
-const foundersFile = "founders.json"
+const initialMembersFile = "founders.json"
 
 // initialMembers are the contents of the file.
 type initialMembers struct {
@@ -32,7 +32,7 @@ type initialMemberAddresses struct {
 // open reads the file, if there is one. The server also starts without it.
 func (f *initialMembers) open(directory *osfile.Directory, c *Config) {
 	f.directory = directory
-	text, err := os.ReadFile(filepath.Join(c.Directory, foundersFile))
+	text, err := os.ReadFile(filepath.Join(c.Directory, initialMembersFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
@@ -40,7 +40,7 @@ func (f *initialMembers) open(directory *osfile.Directory, c *Config) {
 		err = json.Unmarshal(text, &f.addresses)
 	}
 	if err != nil {
-		c.Logger.Warn("the founders' addresses can't be read", "file", foundersFile, "error", err)
+		c.Logger.Warn("the founders' addresses can't be read", "file", initialMembersFile, "error", err)
 	}
 }
 
@@ -54,7 +54,7 @@ func (f *initialMembers) add(id raft.ID, a addresses) error {
 	f.addresses[id] = initialMemberAddresses{a.peer, a.client}
 	text, err := json.Marshal(f.addresses)
 	if err == nil {
-		err = f.directory.WriteFile(foundersFile, text)
+		err = f.directory.WriteFile(initialMembersFile, text)
 	}
 	if err != nil {
 		return fmt.Errorf("the address of server %d can't be stored: %w", id, err)

@@ -52,7 +52,7 @@ func TestAddressesOfInitialMembersAreReadAgainAfterARestart(t *testing.T) {
 func TestADamagedFileOfInitialMembersIsReplaced(t *testing.T) {
 	path, open := initialMembersIn(t)
 	for text, reported := range map[string]bool{`{"2":`: true, "null": false} {
-		if err := os.WriteFile(filepath.Join(path, foundersFile), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(path, initialMembersFile), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		f, logged := open()

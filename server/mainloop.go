@@ -16,7 +16,7 @@ import (
 )
 
 // A mainLoop is the server's main goroutine and what it owns: the driver with its log, the state machine, and the
-// requests that wait for them. Only identity, initialMembers, history, cloneDetector and recentDialers are shared
+// requests that wait for them. Only identity, initialMembers, history, cloneDetector and refusedPeers are shared
 // with the goroutines of connections.
 type mainLoop struct {
 	config     *Config
@@ -32,14 +32,14 @@ type mainLoop struct {
 	initialMembers initialMembers
 	history        directoryHistory
 	cloneDetector  cloneDetector
-	recentDialers  recentDialers
+	refusedPeers   refusedPeers
 
-	running      bool      // it belongs to a cluster and takes part
-	now          time.Time // when the loop last woke up
-	stored       raft.Stored
-	entries      [raft.MaxBatch]raft.Entry
-	oldCopyCheck oldCopyCheck
-	generation   generationSchedule
+	running         bool      // it belongs to a cluster and takes part
+	now             time.Time // when the loop last woke up
+	stored          raft.Stored
+	entries         [raft.MaxBatch]raft.Entry
+	oldCopyCheck    oldCopyCheck
+	historySchedule historySchedule
 
 	// Requests.
 	proposals     proposals
@@ -47,13 +47,13 @@ type mainLoop struct {
 	answeredCalls []*Calls
 
 	// Peers.
-	transport     transport
-	addresses     addressBook
-	loggedRelease loggedRelease
-	metadata      proposedMetadata
-	comparison    divergenceCheck
-	fullPeers     fullPeers
-	lastContact   map[raft.ID]time.Time
+	transport            transport
+	addresses            addressBook
+	loggedClusterVersion loggedClusterVersion
+	metadata             proposedMetadata
+	divergence           divergenceCheck
+	fullPeers            fullPeers
+	lastContact          map[raft.ID]time.Time
 
 	// The log.
 	snapshot         snapshotTask
@@ -126,7 +126,7 @@ func (m *mainLoop) start(isNew bool) error {
 		m.recorder.start(m.driver.Node())
 		m.driver.Observe(m.recorder)
 	}
-	m.settle()
+	m.processPending()
 	last, self := m.stored.Last, m.stored.Identity.Self.ID
 	m.state.onAddress = func(index raft.Index, id raft.ID, to addresses) {
 		if index > last && id != self { // earlier entries may be older than the settings
@@ -157,15 +157,15 @@ func (m *mainLoop) run(ctx context.Context, queue *eventQueue) error {
 		}
 		clear(events)
 		m.completeOperations()
-		m.settle()
+		m.processPending()
 		if err := m.failure(); err != nil {
 			return err
 		}
-		timer.Reset(m.pause())
+		timer.Reset(m.sleepTime())
 	}
 }
 
-// handle takes in an event. Messages go to the core at once; commands and reads are only queued, and settle handles all
+// handle takes in an event. Messages go to the core at once; commands and reads are only queued, and processPending handles all
 // that have arrived together.
 func (m *mainLoop) handle(e *event) {
 	switch {
@@ -182,8 +182,8 @@ func (m *mainLoop) handle(e *event) {
 		m.traced.addFromLeader(e.traced)
 	case e.digest != nil:
 		m.receiveDigest(e.digest)
-	case e.generation != nil:
-		m.generationAdvanced(e.generation)
+	case e.history != nil:
+		m.handleHistoryWritten(e.history)
 	case e.action != nil:
 		m.submitProposals()
 		if e.action.claim() {
@@ -210,7 +210,7 @@ func (m *mainLoop) enqueue(r *request) {
 	}
 }
 
-// settle does everything that follows from the events since it was last called. The order of its phases matters:
+// processPending does everything that follows from the events since it was last called. The order of its phases matters:
 //
 //  1. submit proposes all queued commands together, so that one write and one message to each peer carry many. Then the
 //     disk is busy while the next phase uses the processor.
@@ -218,7 +218,7 @@ func (m *mainLoop) enqueue(r *request) {
 //  3. answer is skipped if this server's data is known to be wrong.
 //  4. maintain does what no caller waits for.
 //  5. finish notifies callers last: it is the only phase that runs code of theirs.
-func (m *mainLoop) settle() {
+func (m *mainLoop) processPending() {
 	if m.running && m.oldCopyCheck.pending() {
 		if m.awaitOldCopyCheck(); m.oldCopyCheck.pending() {
 			return // requests wait until it is known that this directory is no old copy
@@ -227,7 +227,7 @@ func (m *mainLoop) settle() {
 	m.submit()
 	if m.running {
 		m.apply()
-		if m.compareDigests(); m.comparison.mismatch != nil {
+		if m.compareDigests(); m.divergence.mismatch != nil {
 			return
 		}
 		m.answer()
@@ -263,7 +263,7 @@ func (m *mainLoop) maintain() {
 	m.updateRole()
 	m.allowReserve()
 	m.recordAcknowledged()
-	m.advanceGeneration()
+	m.updateHistory()
 	if m.recorder != nil {
 		m.recorder.flush()
 	}
@@ -292,32 +292,32 @@ func (m *mainLoop) markLogEnd() {
 	}
 }
 
-// pause returns how long the loop may sleep if there are no events.
-func (m *mainLoop) pause() time.Duration {
-	pause := time.Hour
+// sleepTime returns how long the loop may sleep if there are no events.
+func (m *mainLoop) sleepTime() time.Duration {
+	sleep := time.Hour
 	if m.running && m.oldCopyCheck.pending() {
 		return max(0, time.Duration(m.oldCopyCheck.until-m.config.environment.clock.Now()))
 	}
 	if m.running {
 		if deadline, now := m.driver.Deadline(), m.config.environment.clock.Now(); deadline <= now {
 			return 0
-		} else if until := time.Duration(deadline - now); until > 0 && until < pause {
-			pause = until
+		} else if until := time.Duration(deadline - now); until > 0 && until < sleep {
+			sleep = until
 		}
-		pause = min(pause, m.generationPause())
+		sleep = min(sleep, m.timeUntilHistoryUpdate())
 	}
 	if m.endMarkerPending {
-		pause = min(pause, max(0, endMarkerAfter-time.Since(m.endUnmarkedSince)))
+		sleep = min(sleep, max(0, endMarkerAfter-time.Since(m.endUnmarkedSince)))
 	}
-	pause = min(pause, m.comparison.pause(m.now))
+	sleep = min(sleep, m.divergence.timeUntilNextDigest(m.now))
 	// The core of a server without a vote has no deadline by which these would be answered.
 	if len(m.proposals.staleTerm) > 0 {
-		pause = min(pause, max(0, m.config.ElectionTimeout-time.Since(m.proposals.staleSince)))
+		sleep = min(sleep, max(0, m.config.ElectionTimeout-time.Since(m.proposals.staleSince)))
 	}
 	if len(m.reads.waiting) > 0 {
-		pause = min(pause, m.config.ElectionTimeout)
+		sleep = min(sleep, m.config.ElectionTimeout)
 	}
-	return pause
+	return sleep
 }
 
 // failure returns why the server can't continue, or nil.
@@ -326,11 +326,11 @@ func (m *mainLoop) failure() error {
 		m.config.Logger.Error("the disk has failed: this server stops, and must be started again", "error", cause)
 		return cause
 	}
-	if m.comparison.mismatch != nil {
-		m.config.Logger.Error("this server refuses to go on", "error", m.comparison.mismatch)
-		return m.comparison.mismatch
+	if m.divergence.mismatch != nil {
+		m.config.Logger.Error("this server refuses to go on", "error", m.divergence.mismatch)
+		return m.divergence.mismatch
 	}
-	if oldCopy := m.oldCopyCheck.oldCopy; oldCopy != nil {
+	if oldCopy := m.oldCopyCheck.detected; oldCopy != nil {
 		m.config.Logger.Error("the data directory is an older copy", "error", oldCopy)
 		return oldCopy
 	}
@@ -340,7 +340,7 @@ func (m *mainLoop) failure() error {
 	}
 	if m.needsNewerProgram() {
 		return fmt.Errorf("server: the cluster requires release %d, and this program supports releases up to %d: install a newer one",
-			m.state.release, m.config.environment.release)
+			m.state.clusterVersion, m.config.environment.newestClusterVersion)
 	}
 	if m.running && m.driver.Node().Role() == raft.Stopped {
 		err := &Error{Code: m.driver.Node().Stopped(), Err: m.snapshot.unreadable}
@@ -350,18 +350,20 @@ func (m *mainLoop) failure() error {
 	return m.snapshot.unreadable
 }
 
-// needsNewerProgram reports whether the release in force is newer than this program supports.
-func (m *mainLoop) needsNewerProgram() bool { return m.state.release > m.config.environment.release }
+// needsNewerProgram reports whether the cluster version is newer than this program supports.
+func (m *mainLoop) needsNewerProgram() bool {
+	return m.state.clusterVersion > m.config.environment.newestClusterVersion
+}
 
-// apply applies the committed entries and answers their commands. It stops at an entry that puts a release in force
-// which this program does not support: it might apply later entries wrongly.
+// apply applies the committed entries and answers their commands. It stops at an entry that raises the cluster version
+// beyond what this program supports: it might apply later entries wrongly.
 func (m *mainLoop) apply() {
 	var begun time.Time
 	for m.snapshot.unreadable == nil && !m.needsNewerProgram() {
 		count, snapshot := m.driver.Next(m.entries[:])
 		switch {
 		case snapshot != nil:
-			m.snapshot.unreadable = m.load(snapshot)
+			m.snapshot.unreadable = m.loadSnapshot(snapshot)
 			continue
 		case count == 0:
 			if !begun.IsZero() {
@@ -374,7 +376,7 @@ func (m *mainLoop) apply() {
 		for i := 0; i < count && !m.needsNewerProgram(); i++ {
 			e := &m.entries[i]
 			response := m.state.apply(e)
-			if m.recordDigest(); m.comparison.mismatch != nil {
+			if m.recordDigest(); m.divergence.mismatch != nil {
 				return
 			}
 			m.proposals.applied(e, response, begun)
@@ -383,8 +385,8 @@ func (m *mainLoop) apply() {
 	}
 }
 
-// load replaces the state by that of the present snapshot.
-func (m *mainLoop) load(s *raft.Snapshot) error {
+// loadSnapshot replaces the state by that of the present snapshot.
+func (m *mainLoop) loadSnapshot(s *raft.Snapshot) error {
 	begun := time.Now()
 	image := &snapshotReader{log: m.log, bytesLeft: s.Size}
 	switch damage := image.load(m.state.load); {
@@ -394,7 +396,7 @@ func (m *mainLoop) load(s *raft.Snapshot) error {
 		return fmt.Errorf("server: the snapshot at index %d, %d bytes: %v", s.Index, s.Size, damage)
 	}
 	m.state.applied = s.Index
-	if !m.snapshot.arrivingSince.IsZero() && m.comparison.unverified.index != 0 {
+	if !m.snapshot.arrivingSince.IsZero() && m.divergence.unverified.index != 0 {
 		m.clearMismatch() // this is the leader's data
 	}
 	m.recordDigest()

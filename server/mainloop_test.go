@@ -93,7 +93,7 @@ func TestAnIdleServerSendsItsDigestAfterASecond(t *testing.T) {
 	withSolo(t, nil, func(s *soloServer) {
 		s.follow("lv")
 		s.disk.hold() // so that there is nothing else to report
-		s.commitEntries(raft.Entry{Data: encodeReleaseCommand(digestRelease)})
+		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)})
 		s.commitEntries(soloCommand("a"))
 		s.equal("at first", len(s.digests), 1)
 		s.sleep(sendDigestInterval)
@@ -134,7 +134,7 @@ func TestTheLeadersSnapshotIsLoadedReportedAndCompared(t *testing.T) {
 	withSolo(t, nil, func(s *soloServer) {
 		s.follow("vvv")
 		s.must(os.MkdirAll(filepath.Join(s.settings.Directory, mismatchFile, "can't be written"), 0o700))
-		same := s.sendSnapshot(5, raft.Entry{Data: encodeReleaseCommand(digestRelease)}, soloCommand("a"))
+		same := s.sendSnapshot(5, raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)}, soloCommand("a"))
 		s.write(2, same.encode(nil))
 		f := s.view()
 		s.equal("applied, installed, equal", []any{f.Applied, f.SnapshotsInstalled, f.Members[1].Equal}, []any{5, 1, 5})

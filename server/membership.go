@@ -9,8 +9,8 @@ import (
 // Bootstrap makes an empty server an initial member of a new cluster. It is called once for each member of the
 // configuration, with the same random cluster number and random incarnations. It is refused with [raft.NotEmpty] where a
 // server belongs to a cluster already.
-func (s *Server) Bootstrap(ctx context.Context, identity *raft.Identity, founders *raft.Configuration) error {
-	return s.setIdentity(ctx, func(m *mainLoop) raft.Refusal { return m.driver.Bootstrap(m.log, identity, founders) })
+func (s *Server) Bootstrap(ctx context.Context, identity *raft.Identity, initial *raft.Configuration) error {
+	return s.setIdentity(ctx, func(m *mainLoop) raft.Refusal { return m.driver.Bootstrap(m.log, identity, initial) })
 }
 
 // Locate tells this server alone the addresses of a member. It is for initial members, which have no other way to find
@@ -101,7 +101,7 @@ func (s *Server) Compact(ctx context.Context) error {
 // tell them itself. Only the leader can.
 func (s *Server) Introduce(ctx context.Context, id raft.ID, address, clientAddress string) error {
 	if max(len(address), len(clientAddress)) > maxAddressBytes {
-		return &Error{Code: raft.TooLarge, Err: errAddress}
+		return &Error{Code: raft.TooLarge, Err: errAddressTooLong}
 	}
 	r := newRequest()
 	r.command = encodeAddressCommand(id, addresses{address, clientAddress})

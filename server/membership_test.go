@@ -136,7 +136,7 @@ func TestALocatedAddressOverridesTheSettingsIfItCanBeStored(t *testing.T) {
 		s.equal("the address", s.view().Members[1].Address, "located")
 		s.settings.Peers = nil
 		s.restart()
-		file := filepath.Join(s.settings.Directory, foundersFile)
+		file := filepath.Join(s.settings.Directory, initialMembersFile)
 		s.equal("after a restart", s.view().Members[1].Address, "located")
 		s.must(errors.Join(os.Remove(file), os.MkdirAll(filepath.Join(file, "in its place"), 0o700)))
 		err := s.Locate(s.t.Context(), 2, "lost", "")

@@ -36,8 +36,8 @@ func TestAServerKeepsNoCopyOfTheSnapshotItHasLoaded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	founders := raft.Configuration{Voters: 1, Members: [raft.MaxMembers]raft.Member{{ID: 1, Incarnation: 1}}}
-	if err := first.Bootstrap(t.Context(), &raft.Identity{Cluster: 1, Self: founders.Members[0]}, &founders); err != nil {
+	initial := raft.Configuration{Voters: 1, Members: [raft.MaxMembers]raft.Member{{ID: 1, Incarnation: 1}}}
+	if err := first.Bootstrap(t.Context(), &raft.Identity{Cluster: 1, Self: initial.Members[0]}, &initial); err != nil {
 		t.Fatal(err)
 	}
 	for status := (server.Status{}); status.Snapshot == 0; time.Sleep(time.Millisecond) {

@@ -14,7 +14,7 @@ func TestAServerOnANetworkInMemoryDialsThereAndHasTheTestsTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New()
 		config := Config{Directory: "unused", Listener: n.Listen("127.0.0.1:0"), LeaseReads: true}
-		if err := config.complete(); err != nil {
+		if err := config.setDefaultsAndCheck(); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := config.environment.dial(t.Context(), "127.0.0.1:0"); err != nil { // no real socket has that port

@@ -49,7 +49,7 @@ type PeerMetrics struct {
 	Lost    uint64
 }
 
-// A Tally is what a server counts.
+// A Tally holds the counters and histograms of a server.
 type Tally struct {
 	// Campaigns of this server, after an election timeout or by a leadership transfer.
 	CampaignsByTimeout, CampaignsByTransfer uint64
@@ -98,7 +98,7 @@ func (m *mainLoop) metrics() *Metrics {
 		return f
 	}
 	f.Leaderships = slices.Clone(m.leaderships)
-	f.Recording = m.recorder != nil && m.recorder.spool != nil
+	f.Recording = m.recorder != nil && m.recorder.output != nil
 	f.ClockDrift, f.ClockDriftKnown = m.clockDrift.ratio, m.clockDrift.known && m.clockDrift.leader == f.Leader
 	if m.lastRole.leader == 0 {
 		f.Leaderless += time.Since(m.lastRoleAt)

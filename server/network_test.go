@@ -128,11 +128,11 @@ func (n *network) forwardMessages(from, to net.Conn, receiver int) {
 		return
 	}
 	if h.commonProtocol() >= peerInfoProtocol {
-		var details inboundMessage
-		if details.read(in, 1<<24) != nil {
+		var info inboundMessage
+		if info.read(in, 1<<24) != nil {
 			return
 		}
-		if _, err := to.Write(details.bytes); err != nil {
+		if _, err := to.Write(info.bytes); err != nil {
 			return
 		}
 	}

@@ -19,22 +19,22 @@ var ErrOldCopy = errors.New("the data directory of this server is an older copy"
 // copy.
 type oldCopyCheck struct {
 	oldcopy.Admission
-	until   raft.Instant // when the server stops waiting for peers
-	oldCopy error        // the directory is an older copy
-	removed error        // the directory was removed
+	until    raft.Instant // when the server stops waiting for peers
+	detected error        // the directory is an older copy
+	removed  error        // the directory was removed
 }
 
 // startOldCopyCheck has a restarted server wait for its peers. A new one has nothing to forget.
 func (m *mainLoop) startOldCopyCheck(isNew bool) {
 	n := m.driver.Node()
-	m.generation = generationSchedule{advancedFor: logEnd{n.Term(), n.Last()}, advancedAt: m.now}
+	m.historySchedule = historySchedule{advancedFor: logEnd{n.Term(), n.Last()}, advancedAt: m.now}
 	if members, _ := n.Configuration(); !isNew {
 		m.oldCopyCheck.Begin(members.AllMembers() &^ members.Find(n.Self()))
 	}
 }
 
 // pending reports whether the server must not take part yet, or at all.
-func (a *oldCopyCheck) pending() bool { return a.oldCopy != nil || a.Pending() }
+func (a *oldCopyCheck) pending() bool { return a.detected != nil || a.Pending() }
 
 // awaitOldCopyCheck does what a server may do before it takes part.
 func (m *mainLoop) awaitOldCopyCheck() {
@@ -80,7 +80,7 @@ func (s *Server) checkPeerRecord(ctx context.Context, peer raft.ID, reply *hands
 		m.checkNotOldCopy(peer, reply.remembered)
 		members, _ := m.driver.Node().Configuration()
 		m.oldCopyCheck.Answered(slotsOf(members, peer))
-		oldCopy, own = m.oldCopyCheck.oldCopy, m.ownPeerInfo()
+		oldCopy, own = m.oldCopyCheck.detected, m.ownPeerInfo()
 	})
 	return own, errors.Join(err, oldCopy)
 }
@@ -88,7 +88,7 @@ func (s *Server) checkPeerRecord(ctx context.Context, peer raft.ID, reply *hands
 // checkNotOldCopy ends this server if its directory lacks what a peer remembers of it.
 func (m *mainLoop) checkNotOldCopy(peer raft.ID, remembered oldcopy.PeerRecord) {
 	n := m.driver.Node()
-	if m.oldCopyCheck.oldCopy == nil && m.history.older(remembered, n.Term(), n.Last()) {
+	if m.oldCopyCheck.detected == nil && m.history.older(remembered, n.Term(), n.Last()) {
 		why := fmt.Sprintf("server %d remembers a later state of it", peer)
 		switch {
 		case remembered.Index > n.Last():
@@ -97,7 +97,7 @@ func (m *mainLoop) checkNotOldCopy(peer raft.ID, remembered oldcopy.PeerRecord) 
 			why = fmt.Sprintf("server %d remembers term %d, and this directory knows terms up to %d", peer, remembered.Term, n.Term())
 		}
 		m.history.refuse(why)
-		m.oldCopyCheck.oldCopy = oldCopyError(why, n.Self().ID)
+		m.oldCopyCheck.detected = oldCopyError(why, n.Self().ID)
 	}
 }
 

@@ -18,8 +18,8 @@ func TestARestartedServerAppliesItsLogAndDialsWhileItWaitsForPeers(t *testing.T)
 		s := holdServer(buildStore(t, votersUpTo(3)).letters("abc").hardState(1, 2), func(c *Config, _ *instantDisk) {
 			c.Peers = map[raft.ID]string{2: "two"}
 		})
-		if s.state.applied != 2 || s.transport.byPeer[2] == nil || s.pause() != heldTimeout {
-			t.Errorf("it has applied %d entries, has the links %v, and waits for %v", s.state.applied, s.transport.byPeer, s.pause())
+		if s.state.applied != 2 || s.transport.byPeer[2] == nil || s.sleepTime() != heldTimeout {
+			t.Errorf("it has applied %d entries, has the links %v, and waits for %v", s.state.applied, s.transport.byPeer, s.sleepTime())
 		}
 		s.appendLetter()
 		s.sleep(heldTimeout - 1)

@@ -42,7 +42,7 @@ func (d *peerInfo) encode() []byte {
 
 func decodePeerInfo(frame []byte) (d peerInfo, err error) {
 	if frame[0] != peerInfoMagic {
-		return d, fmt.Errorf("the first frame begins with %#x, and details with %#x", frame[0], peerInfoMagic)
+		return d, fmt.Errorf("the first frame begins with %#x, and peer info with %#x", frame[0], peerInfoMagic)
 	}
 	fields := frame[frameHeadBytes:]
 	if len(fields) == 0 {
@@ -50,7 +50,7 @@ func decodePeerInfo(frame []byte) (d peerInfo, err error) {
 	}
 	length := int(fields[0])
 	if len(fields) <= length {
-		return d, fmt.Errorf("details end within a version of %d bytes", length)
+		return d, fmt.Errorf("peer info ends within a version of %d bytes", length)
 	}
 	d.version = strings.ToValidUTF8(string(fields[1:1+length]), "") // clients get it as text
 	if rest := fields[1+length:]; len(rest) >= 24 {

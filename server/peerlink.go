@@ -190,23 +190,23 @@ func (l *peerLink) setMember(member bool) {
 
 // reconnectTimer fires when the link is reconnected although there is nothing to send. For a peer that is no member it
 // never does.
-func (l *peerLink) reconnectTimer(pause time.Duration) <-chan time.Time {
+func (l *peerLink) reconnectTimer(backoff time.Duration) <-chan time.Time {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if !l.member {
 		return nil
 	}
-	return time.After(min(10*pause, maxReconnectDelay))
+	return time.After(min(10*backoff, maxReconnectDelay))
 }
 
 // run connects the link whenever there is something to send, and to a member at once, until the context ends.
 func (l *peerLink) run(ctx context.Context) {
-	for pause := time.Duration(0); ; {
+	for backoff := time.Duration(0); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-l.wake:
-		case <-l.reconnectTimer(pause):
+		case <-l.reconnectTimer(backoff):
 		}
 		attempt, disconnect := context.WithCancel(ctx)
 		l.mutex.Lock()
@@ -222,7 +222,7 @@ func (l *peerLink) run(ctx context.Context) {
 			l.logState(slog.LevelInfo, "linked", nil)
 			begun := time.Now()
 			if err = l.sendFrames(attempt, connection); time.Since(begun) >= l.config.ElectionTimeout {
-				pause = 0 // a shorter connection means that the peer refuses what it is sent, and would again
+				backoff = 0 // a shorter connection means that the peer refuses what it is sent, and would again
 			}
 		}
 		disconnect()
@@ -230,15 +230,15 @@ func (l *peerLink) run(ctx context.Context) {
 			return
 		}
 		l.dropQueue()
-		pause = min(max(2*pause, 10*time.Millisecond), l.config.ElectionTimeout)
-		if l.lastLogged == "linked" || pause >= l.config.ElectionTimeout/4 { // before that the peer may be about to start
+		backoff = min(max(2*backoff, 10*time.Millisecond), l.config.ElectionTimeout)
+		if l.lastLogged == "linked" || backoff >= l.config.ElectionTimeout/4 { // before that the peer may be about to start
 			l.logState(slog.LevelWarn, "no link", err)
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-l.addressChanged:
-		case <-time.After(pause):
+		case <-time.After(backoff):
 		}
 	}
 }
@@ -356,13 +356,13 @@ func (l *peerLink) performHandshake(ctx context.Context, connection net.Conn) er
 	}
 	l.timeouts.Store(&answered.timeouts)
 	l.startProtocol(answered.protocol)
-	details, err := l.checkPeerRecord(ctx, l.peer, &answered)
+	info, err := l.checkPeerRecord(ctx, l.peer, &answered)
 	if err != nil {
 		return err
 	}
 	l.reportProcess(l.peer, answered.process)
 	if answered.protocol >= peerInfoProtocol {
-		_, err = connection.Write(details.encode())
+		_, err = connection.Write(info.encode())
 	}
 	return err
 }

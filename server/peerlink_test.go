@@ -57,7 +57,7 @@ func TestAPeerThatClosesEachConnectionIsDialledLessOften(t *testing.T) {
 			}()
 			return near, nil
 		}
-		if err := config.complete(); err != nil {
+		if err := config.setDefaultsAndCheck(); err != nil {
 			t.Fatal(err)
 		}
 		h := handshake{identity: raft.Identity{Self: raft.Member{ID: 1}}}

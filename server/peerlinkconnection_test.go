@@ -139,7 +139,7 @@ func withPlayedLink(t *testing.T, do func(*playedLink)) {
 // answerHandshake answers as process 9 of server 2.
 func answerHandshake(far net.Conn, protocol uint16) {
 	if _, err := readHandshake(far); err == nil {
-		_ = writeHandshakeReply(far, 2, protocol, leaseTimeouts{3, 1}.encode()+strings.Repeat("\x00", memoryBytes)+encodeProcesses(9, 0))
+		_ = writeHandshakeReply(far, 2, protocol, leaseTimeouts{3, 1}.encode()+strings.Repeat("\x00", peerRecordBytes)+encodeProcesses(9, 0))
 	}
 }
 

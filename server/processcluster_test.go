@@ -52,17 +52,17 @@ type processServer struct {
 // startProcesses starts a processCluster.
 func startProcesses(h hosts, unit time.Duration, setup contract.Setup) (contract.Cluster, error) {
 	c := &processCluster{hosts: h, unit: unit}
-	var founders []contract.Member
+	var initial []contract.Member
 	for number := 1; number <= setup.Servers; number++ {
 		c.servers = append(c.servers, &processServer{number: number, earlier: setup.Earlier})
 		if number <= setup.Founders {
-			founders = append(founders, contract.Member{Server: number})
+			initial = append(initial, contract.Member{Server: number})
 		}
 	}
 	for _, s := range c.servers {
 		var err error
 		if s.number <= setup.Founders {
-			err = c.start(s, founders)
+			err = c.start(s, initial)
 		} else {
 			err = c.start(s, nil)
 		}
@@ -74,10 +74,10 @@ func startProcesses(h hosts, unit time.Duration, setup contract.Setup) (contract
 }
 
 // start starts a server.
-func (c *processCluster) start(s *processServer, founders []contract.Member) (err error) {
+func (c *processCluster) start(s *processServer, initial []contract.Member) (err error) {
 	request := &StartRequest{
 		Earlier: s.earlier, Timeout: c.unit * time.Duration(contract.ElectionTimeout), Peers: map[raft.ID]string{},
-		Self: contract.Member{Server: s.number, Life: s.wipes}, Founders: founders,
+		Self: contract.Member{Server: s.number, Life: s.wipes}, Founders: initial,
 	}
 	for _, peer := range c.servers {
 		request.Peers[raft.ID(peer.number)] = c.address(peer.number)

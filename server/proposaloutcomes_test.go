@@ -106,7 +106,7 @@ func TestCommandsAreAnsweredWhileAMajorityHasNoSpace(t *testing.T) {
 }
 
 func TestAFullLogIsReportedAsBusyWhileASnapshotIsTaken(t *testing.T) {
-	withSolo(t, func(c *Config) { c.Storage.Entries = reserve + 5 }, func(s *soloServer) {
+	withSolo(t, func(c *Config) { c.Storage.Entries = reservedEntries + 5 }, func(s *soloServer) {
 		s.lead("vvv") // with five entries
 		s.disk.hold()
 		s.propose("a").is("refused: the log is full")

@@ -124,7 +124,7 @@ func (m *mainLoop) expireProposals() {
 	p := &m.proposals
 	if m.blockedByFullPeers() {
 		for _, r := range p.waiting {
-			p.answer(r, nil, &Error{Unknown: true, Code: raft.NoRoom, Err: errFull})
+			p.answer(r, nil, &Error{Unknown: true, Code: raft.NoRoom, Err: errMajorityFull})
 		}
 		p.waiting = removeFirst(p.waiting, len(p.waiting))
 	}
@@ -135,7 +135,7 @@ func (m *mainLoop) expireProposals() {
 	}
 	if len(p.staleTerm) > 0 && time.Since(p.staleSince) >= m.config.ElectionTimeout {
 		for _, r := range p.staleTerm {
-			p.answer(r, nil, &Error{Unknown: true, Err: errLost})
+			p.answer(r, nil, &Error{Unknown: true, Err: errLeaderChanged})
 		}
 		p.staleTerm = removeFirst(p.staleTerm, len(p.staleTerm))
 	}
@@ -180,7 +180,7 @@ func (p *proposals) resolveBySnapshot(last raft.Index) {
 		if r.index > last {
 			return false
 		}
-		p.answer(r, nil, &Error{Unknown: true, Err: ErrForgotten})
+		p.answer(r, nil, &Error{Unknown: true, Err: ErrReplacedBySnapshot})
 		return true
 	}
 	p.staleTerm, p.waiting = removeAnswered(p.staleTerm, forget), removeAnswered(p.waiting, forget)

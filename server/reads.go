@@ -43,7 +43,7 @@ func (m *mainLoop) readPoint(mode raft.ReadMode) (raft.ReadPoint, *Error) {
 	if !m.running {
 		return raft.ReadPoint{}, m.refusal(raft.EmptyStore)
 	}
-	if m.comparison.unverified.index != 0 {
+	if m.divergence.unverified.index != 0 {
 		return raft.ReadPoint{}, &Error{Code: raft.NoLeader, Err: errUnverified}
 	}
 	point, refusal := m.driver.Read(mode)
@@ -84,7 +84,7 @@ func (m *mainLoop) answerReads() {
 			r.serve()
 			m.counters.ReadTimes[r.mode].add(now.Sub(r.since))
 		case raft.ReadLost:
-			r.answer(nil, &Error{Code: raft.NotLeader, Err: errLost})
+			r.answer(nil, &Error{Code: raft.NotLeader, Err: errLeaderChanged})
 		case raft.ReadPending:
 			if redirect {
 				r.answer(nil, m.refusal(raft.NotLeader))

@@ -12,9 +12,9 @@ import (
 
 // A command in the log begins with one of these bytes. Numbers are little endian.
 const (
-	programCommand = 1 // the program's command
-	addressCommand = 2 // id (4 bytes), length (2 bytes), address for peers, address for clients
-	releaseCommand = 3 // release (4 bytes)
+	programCommand        = 1 // the program's command
+	addressCommand        = 2 // id (4 bytes), length (2 bytes), address for peers, address for clients
+	clusterVersionCommand = 3 // cluster version (4 bytes)
 
 	commandHeaderBytes = 1 // in front of a program's command
 	maxAddressBytes    = 1 << 10
@@ -24,19 +24,19 @@ const (
 type addresses struct{ peer, client string }
 
 // A replicatedState is the state machine that the log drives: the program's own, and around it the cluster's metadata,
-// which are the addresses of members and the release in force.
+// which are the addresses of members and the cluster version.
 type replicatedState struct {
-	program   statemachine.Machine
-	applied   raft.Index
-	addresses map[raft.ID]addresses
-	release   uint32
-	hasDigest bool // digestRelease is in force
-	digest    digest
-	onAddress func(raft.Index, raft.ID, addresses) // called before an address changes; or nil
+	program        statemachine.Machine
+	applied        raft.Index
+	addresses      map[raft.ID]addresses
+	clusterVersion uint32
+	hasDigest      bool // digestClusterVersion is in force
+	digest         digest
+	onAddress      func(raft.Index, raft.ID, addresses) // called before an address changes; or nil
 }
 
 func newReplicatedState(program statemachine.Machine) *replicatedState {
-	return &replicatedState{program: program, addresses: map[raft.ID]addresses{}, release: 1}
+	return &replicatedState{program: program, addresses: map[raft.ID]addresses{}, clusterVersion: 1}
 }
 
 // encodeAddressCommand returns the command that sets a member's addresses.
@@ -60,14 +60,14 @@ func decodeAddressCommand(command []byte) (id raft.ID, a addresses, valid bool) 
 	return id, addresses{string(rest[:length]), string(rest[length:])}, true
 }
 
-// encodeReleaseCommand returns the command that puts a release in force.
-func encodeReleaseCommand(release uint32) []byte {
-	return binary.LittleEndian.AppendUint32([]byte{releaseCommand}, release)
+// encodeClusterVersionCommand returns the command that raises the cluster version.
+func encodeClusterVersionCommand(version uint32) []byte {
+	return binary.LittleEndian.AppendUint32([]byte{clusterVersionCommand}, version)
 }
 
-// decodeReleaseCommand returns false if the command is another one.
-func decodeReleaseCommand(command []byte) (release uint32, valid bool) {
-	if len(command) != 5 || command[0] != releaseCommand {
+// decodeClusterVersionCommand returns false if the command is another one.
+func decodeClusterVersionCommand(command []byte) (version uint32, valid bool) {
+	if len(command) != 5 || command[0] != clusterVersionCommand {
 		return 0, false
 	}
 	return binary.LittleEndian.Uint32(command[1:]), true
@@ -106,11 +106,11 @@ func (r *replicatedState) execute(index raft.Index, command []byte) []byte {
 			r.reportAddress(index, id, a)
 			r.addresses[id] = a
 		}
-	case releaseCommand:
-		if release, valid := decodeReleaseCommand(command); valid {
-			before := r.release
-			r.release = max(before, release)
-			r.hasDigest = r.hasDigest || before < digestRelease && r.release >= digestRelease
+	case clusterVersionCommand:
+		if version, valid := decodeClusterVersionCommand(command); valid {
+			before := r.clusterVersion
+			r.clusterVersion = max(before, version)
+			r.hasDigest = r.hasDigest || before < digestClusterVersion && r.clusterVersion >= digestClusterVersion
 		}
 	}
 	return nil
@@ -126,7 +126,7 @@ func (r *replicatedState) reportAddress(index raft.Index, id raft.ID, a addresse
 // The body of a snapshot, numbers little endian:
 //
 //	8 + 8    the digests of commands and responses, since version 2
-//	4 bytes  release
+//	4 bytes  cluster version
 //	4 bytes  number of members with addresses
 //	         for each, by rising id:
 //	4 bytes    id
@@ -134,7 +134,7 @@ func (r *replicatedState) reportAddress(index raft.Index, id raft.ID, a addresse
 //	…          both addresses
 //	…        the program's snapshot
 //
-// Without a digest version 1 is written, which programs of release 1 can read.
+// Without a digest version 1 is written, which programs of cluster version 1 can read.
 var (
 	stateFormat              = statemachine.Format{Name: [4]byte{'r', 'o', 's', 't'}, Version: 2}
 	stateFormatWithoutDigest = statemachine.Format{Name: stateFormat.Name, Version: 1}
@@ -145,9 +145,9 @@ var (
 func (r *replicatedState) freeze() (uint64, func(io.Writer) error) {
 	format, head := &stateFormatWithoutDigest, []byte(nil)
 	if r.hasDigest {
-		format, head = &stateFormat, r.digest.encodeHistory(nil)
+		format, head = &stateFormat, r.digest.encodeStored(nil)
 	}
-	head = binary.LittleEndian.AppendUint32(head, r.release)
+	head = binary.LittleEndian.AppendUint32(head, r.clusterVersion)
 	head = binary.LittleEndian.AppendUint32(head, uint32(len(r.addresses)))
 	for _, id := range slices.Sorted(maps.Keys(r.addresses)) {
 		p := r.addresses[id]
@@ -182,7 +182,7 @@ func (r *replicatedState) load(from io.Reader) statemachine.Damage {
 		for id, p := range next.addresses {
 			r.reportAddress(^raft.Index(0), id, p)
 		}
-		r.release, r.addresses, r.hasDigest, r.digest = next.release, next.addresses, next.hasDigest, next.digest
+		r.clusterVersion, r.addresses, r.hasDigest, r.digest = next.clusterVersion, next.addresses, next.hasDigest, next.digest
 		r.digest.state = r.stateDigest()
 		return statemachine.Intact
 	})
@@ -192,16 +192,16 @@ func (r *replicatedState) load(from io.Reader) statemachine.Damage {
 func (r *replicatedState) loadMetadata(from io.Reader) error {
 	var counts [8]byte
 	if r.hasDigest {
-		var saved [historyBytes]byte
+		var saved [storedDigestBytes]byte
 		if _, err := io.ReadFull(from, saved[:]); err != nil {
 			return err
 		}
-		r.digest = decodeHistory(saved[:])
+		r.digest = decodeStoredDigest(saved[:])
 	}
 	if _, err := io.ReadFull(from, counts[:]); err != nil {
 		return err
 	}
-	r.release, r.addresses = binary.LittleEndian.Uint32(counts[:]), map[raft.ID]addresses{}
+	r.clusterVersion, r.addresses = binary.LittleEndian.Uint32(counts[:]), map[raft.ID]addresses{}
 	for range binary.LittleEndian.Uint32(counts[4:]) {
 		var one [8]byte
 		if _, err := io.ReadFull(from, one[:]); err != nil {

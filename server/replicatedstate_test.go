@@ -32,23 +32,23 @@ func TestOnlyWellFormedAddressCommandsAreDecoded(t *testing.T) {
 }
 
 func TestMalformedCommandsAndOtherEntriesChangeNoState(t *testing.T) {
-	release := encodeReleaseCommand(2)
+	version := encodeClusterVersionCommand(2)
 	r := newReplicatedState(new(letterMachine))
 	before := snapshotOf(r)
 	for i, e := range []raft.Entry{
-		{}, {Data: []byte{99}}, {Data: []byte{addressCommand}}, {Data: release[:4]}, {Data: append(release, 0)}, {Kind: raft.NoOp, Data: letterCommand("a")},
+		{}, {Data: []byte{99}}, {Data: []byte{addressCommand}}, {Data: version[:4]}, {Data: append(version, 0)}, {Kind: raft.NoOp, Data: letterCommand("a")},
 	} {
 		e.Index = raft.Index(i + 1)
 		if response := r.apply(&e); response != nil || r.applied != e.Index || !bytes.Equal(snapshotOf(r), before) {
 			t.Errorf("%+v has the response %q, and leaves %+v", e, response, r)
 		}
 	}
-	if decoded, valid := decodeReleaseCommand(letterCommand("four")); valid {
+	if decoded, valid := decodeClusterVersionCommand(letterCommand("four")); valid {
 		t.Errorf("a program's command is taken for release %d", decoded)
 	}
 }
 
-func TestTheReleaseOnlyRisesAndDigestsBeginWhenItReachesTheirs(t *testing.T) {
+func TestTheClusterVersionOnlyRisesAndDigestsBeginWhenItReachesTheirs(t *testing.T) {
 	for _, c := range []struct {
 		from      uint32 // 2: of a snapshot without a digest, from which none can be continued
 		commands  []uint32
@@ -61,22 +61,22 @@ func TestTheReleaseOnlyRisesAndDigestsBeginWhenItReachesTheirs(t *testing.T) {
 		{2, []uint32{3}, 3, false},
 	} {
 		r := newReplicatedState(&letterMachine{"a"})
-		r.release = c.from
-		for _, release := range c.commands {
-			r.apply(&raft.Entry{Data: encodeReleaseCommand(release)})
+		r.clusterVersion = c.from
+		for _, version := range c.commands {
+			r.apply(&raft.Entry{Data: encodeClusterVersionCommand(version)})
 		}
 		response := r.apply(&raft.Entry{Data: letterCommand("b")})
-		if r.release != c.want || (r.digest.commands != 0) != c.hasDigest || (r.digest.state == 2) != c.hasDigest || string(response) != "ab" {
-			t.Errorf("%+v: release %d, digest %+v, response %q", c, r.release, r.digest, response)
+		if r.clusterVersion != c.want || (r.digest.commands != 0) != c.hasDigest || (r.digest.state == 2) != c.hasDigest || string(response) != "ab" {
+			t.Errorf("%+v: release %d, digest %+v, response %q", c, r.clusterVersion, r.digest, response)
 		}
 	}
 }
 
-// stateWithAddresses has applied a release, the addresses of servers 2 and 3, and the letter a.
-func stateWithAddresses(release uint32) *replicatedState {
+// stateWithAddresses has applied a cluster version, the addresses of servers 2 and 3, and the letter a.
+func stateWithAddresses(version uint32) *replicatedState {
 	r := newReplicatedState(new(letterMachine))
 	for _, command := range [][]byte{
-		encodeReleaseCommand(release), encodeAddressCommand(2, addresses{"p2", "c2"}), encodeAddressCommand(3, addresses{"p3", "c3"}), letterCommand("a"),
+		encodeClusterVersionCommand(version), encodeAddressCommand(2, addresses{"p2", "c2"}), encodeAddressCommand(3, addresses{"p3", "c3"}), letterCommand("a"),
 	} {
 		r.apply(&raft.Entry{Data: command})
 	}
@@ -99,8 +99,8 @@ func TestEntriesAndSnapshotsReportOnlyAddressesThatChange(t *testing.T) {
 }
 
 func TestALoadedSnapshotIsTheStateThatWasSaved(t *testing.T) {
-	for _, release := range []uint32{1, digestRelease} {
-		saved, loaded := stateWithAddresses(release), newReplicatedState(new(letterMachine))
+	for _, version := range []uint32{1, digestClusterVersion} {
+		saved, loaded := stateWithAddresses(version), newReplicatedState(new(letterMachine))
 		damage := loaded.load(bytes.NewReader(snapshotOf(saved)))
 		if !saved.hasDigest {
 			loaded.digest.state = 0 // it is not used
@@ -112,7 +112,7 @@ func TestALoadedSnapshotIsTheStateThatWasSaved(t *testing.T) {
 }
 
 func TestASnapshotWithIncompleteMetadataOrARefusedStateIsDamaged(t *testing.T) {
-	body, _ := stateFormat.Open(snapshotOf(stateWithAddresses(digestRelease)))
+	body, _ := stateFormat.Open(snapshotOf(stateWithAddresses(digestClusterVersion)))
 	load := func(body []byte) statemachine.Damage {
 		frame := make([]byte, statemachine.FrameBytes+len(body))
 		copy(stateFormat.Frame(frame, len(body)), body)
@@ -140,7 +140,7 @@ func (n *nthWriteFails) Write(p []byte) (int, error) {
 }
 
 func TestEachFailedWriteOfASnapshotIsReturned(t *testing.T) {
-	_, write := stateWithAddresses(digestRelease).freeze()
+	_, write := stateWithAddresses(digestClusterVersion).freeze()
 	for failing := range nthWriteFails(4) {
 		to := failing
 		if err := write(&to); !errors.Is(err, io.ErrShortWrite) {

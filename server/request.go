@@ -12,24 +12,24 @@ import (
 // cancels it: a cancelled command is certainly not proposed, and a cancelled function not called.
 type waitingCaller struct {
 	claimed atomic.Uint32
-	done    chan struct{} // closed by the member when there is an answer
+	done    chan struct{} // closed by the main loop when there is an answer
 }
 
 const (
 	unclaimed = iota
-	claimedByMember
-	claimedByCaller
+	claimedByLoop
+	cancelledByCaller
 )
 
 func newCaller() waitingCaller { return waitingCaller{done: make(chan struct{})} }
 
-// claim is called by the member, and returns false if the caller has cancelled.
+// claim is called by the main loop, and returns false if the caller has cancelled.
 func (c *waitingCaller) claim() bool {
-	return c.claimed.CompareAndSwap(unclaimed, claimedByMember) || c.claimed.Load() == claimedByMember
+	return c.claimed.CompareAndSwap(unclaimed, claimedByLoop) || c.claimed.Load() == claimedByLoop
 }
 
-// cancel returns false if the member has claimed the request before.
-func (c *waitingCaller) cancel() bool { return c.claimed.CompareAndSwap(unclaimed, claimedByCaller) }
+// cancel returns false if the main loop has claimed the request before.
+func (c *waitingCaller) cancel() bool { return c.claimed.CompareAndSwap(unclaimed, cancelledByCaller) }
 
 // A loopCall is a function that the main loop calls.
 type loopCall struct {
@@ -82,7 +82,7 @@ func (r *request) serve() {
 	r.answer(nil, nil)
 }
 
-// wait queues an event and waits until the member has answered its caller. If it returns an error there may be no
+// wait queues an event and waits until the main loop has answered its caller. If it returns an error there may be no
 // answer.
 func (s *Server) wait(ctx context.Context, e event, c *waitingCaller, isCommand bool) error {
 	if err := s.events.push(e); err != nil {
@@ -156,7 +156,7 @@ func (s *Server) encodeCommand(command []byte) ([]byte, error) {
 }
 
 // reportReply ends the trace of a command when its caller continues, and logs a slow command, at most one a second. If
-// the command has failed, only since and command may be read: the member may be writing its answer.
+// the command has failed, only since and command may be read: the main loop may be writing its answer.
 func (s *Server) reportReply(ctx context.Context, r *request, failed error, now time.Time) {
 	if took := now.Sub(r.since); took > s.config.ElectionTimeout {
 		if last, second := s.slowAt.Load(), now.Unix(); second != last && s.slowAt.CompareAndSwap(last, second) {

@@ -33,7 +33,7 @@ type runningServer struct {
 // volumes holds the volume of each directory whose disk has a limited size.
 var volumes sync.Map
 
-// startServer starts a server on a directory. earlier: it supports only the previous release.
+// startServer starts a server on a directory. earlier: it supports only the previous cluster version.
 func startServer(directory string, earlier bool, config *Config) (*runningServer, error) {
 	registers, ledger := contract.NewMachine(), newLedger()
 	s := &runningServer{server: auditedServer{ledger: ledger}, machine: &recordingMachine{Machine: registers, registers: registers, ledger: ledger}}
@@ -53,23 +53,23 @@ func startServer(directory string, earlier bool, config *Config) (*runningServer
 	config.Version = "earlier"
 	if !earlier {
 		config.Version = "newest"
-		config.environment.release = newestRelease + 1 // a release without changes
+		config.environment.newestClusterVersion = newestClusterVersion + 1 // a cluster version without changes
 	}
 	var err error
 	s.server.Server, err = New(config, s.machine)
 	return s, err
 }
 
-// identify makes an empty server an initial member, or a new member if there are no founders.
-func (s *runningServer) identify(self contract.Member, founders []contract.Member) error {
+// identify makes an empty server an initial member, or a new member if there are no initial members.
+func (s *runningServer) identify(self contract.Member, initial []contract.Member) error {
 	if s.server.loop.identity.Load() != nil {
 		return nil
 	}
 	identity := raft.Identity{Cluster: clusterNumber, Self: raftMember(self)}
-	if len(founders) == 0 {
+	if len(initial) == 0 {
 		return s.server.Join(context.Background(), &identity)
 	}
-	return s.server.Bootstrap(context.Background(), &identity, configuration(founders, nil))
+	return s.server.Bootstrap(context.Background(), &identity, configuration(initial, nil))
 }
 
 // startSingleServer starts a server that is a cluster of its own.

@@ -49,7 +49,7 @@ func New(config *Config, machine statemachine.Machine) (*Server, error) {
 
 // open opens the directory, and starts the server.
 func (s *Server) open(machine statemachine.Machine) error {
-	if err := s.config.complete(); err != nil {
+	if err := s.config.setDefaultsAndCheck(); err != nil {
 		return err
 	}
 	directory, err := osfile.Open(s.config.Directory)
@@ -62,7 +62,7 @@ func (s *Server) open(machine statemachine.Machine) error {
 		traced: tracedCommands{tracer: s.config.Tracer}, sent: lastSentMessages{snapshots: map[raft.Member]raft.Index{}}, lastContact: map[raft.ID]time.Time{},
 	}
 	m := s.loop
-	m.cloneDetector.process, m.recentDialers.since = rand.Uint64()|1, time.Now()
+	m.cloneDetector.process, m.refusedPeers.listeningSince = rand.Uint64()|1, time.Now()
 	m.proposals.counters = &m.counters
 	m.initialMembers.open(directory, &s.config)
 	m.addresses = newAddressBook(&s.config, m.state, &m.initialMembers)
@@ -121,7 +121,7 @@ func (s *Server) Address() string { return s.listener.Addr().String() }
 func (s *Server) run(ctx context.Context) {
 	cause := s.loop.run(ctx, s.events)
 	s.events.close()
-	if errors.Is(cause, ErrDiffers) {
+	if errors.Is(cause, ErrDiverged) {
 		time.Sleep(s.config.Heartbeat) // the links still have to send the peers this server's digest
 	}
 	s.cancel()

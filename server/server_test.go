@@ -51,14 +51,14 @@ func startClusterWith(t testing.TB, count int, adapt func(*server.Config)) *clus
 		}
 		c.addresses[raft.ID(i+1)] = listeners[i].Addr().String()
 	}
-	var founders raft.Configuration
+	var initial raft.Configuration
 	for i := range count {
-		founders.Members[i] = raft.Member{ID: raft.ID(i + 1), Incarnation: uint32(100 + i)}
-		founders.Voters |= 1 << i
+		initial.Members[i] = raft.Member{ID: raft.ID(i + 1), Incarnation: uint32(100 + i)}
+		initial.Voters |= 1 << i
 		c.start(raft.ID(i+1), listeners[i])
 	}
 	for id, s := range c.servers {
-		if err := s.Bootstrap(t.Context(), &raft.Identity{Cluster: 7, Self: founders.Members[id-1]}, &founders); err != nil {
+		if err := s.Bootstrap(t.Context(), &raft.Identity{Cluster: 7, Self: initial.Members[id-1]}, &initial); err != nil {
 			t.Fatal(err)
 		}
 	}

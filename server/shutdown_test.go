@@ -96,7 +96,7 @@ func TestWhatPeersHaveAcknowledgedIsStoredAtTheEnd(t *testing.T) {
 func TestAServerWhoseDataDiffersServesNothingAndTellsItsPeers(t *testing.T) {
 	withSolo(t, nil, func(s *soloServer) {
 		s.follow("vvv")
-		s.commitEntries(raft.Entry{Data: encodeReleaseCommand(digestRelease)}, soloCommand("a"))
+		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)}, soloCommand("a"))
 		var read *soloRequest
 		s.together(func() {
 			s.write(2, (&indexDigest{index: 2}).encode(nil))
@@ -104,7 +104,7 @@ func TestAServerWhoseDataDiffersServesNothingAndTellsItsPeers(t *testing.T) {
 			read = s.read(raft.Stale)
 		})
 		read.becomes(soloClosed, soloHeartbeat) // the time for its links
-		s.equal("it has ended for that", errors.Is(s.Wait(), ErrDiffers), true)
+		s.equal("it has ended for that", errors.Is(s.Wait(), ErrDiverged), true)
 		s.logged(1, `ERROR msg="this server refuses to go on" error="server: the data of this server differs`)
 	})
 }
@@ -134,10 +134,10 @@ func TestAServerThatCannotContinueSaysWhy(t *testing.T) {
 	}
 }
 
-func TestNothingIsAppliedAfterAReleaseThatIsTooNew(t *testing.T) {
-	withSolo(t, func(c *Config) { c.environment.release = 2 }, func(s *soloServer) {
+func TestNothingIsAppliedAfterAClusterVersionThatIsTooNew(t *testing.T) {
+	withSolo(t, func(c *Config) { c.environment.newestClusterVersion = 2 }, func(s *soloServer) {
 		s.follow("vvv")
-		s.commitEntries(raft.Entry{Data: encodeReleaseCommand(2)}, soloCommand("before"), raft.Entry{Data: encodeReleaseCommand(3)}, soloCommand("after"))
+		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(2)}, soloCommand("before"), raft.Entry{Data: encodeClusterVersionCommand(3)}, soloCommand("after"))
 		s.ending().is("server: the cluster requires release 3, and this program supports releases up to 2: install a newer one")
 		s.equal("applied", s.machine.commands, []string{"before"})
 	})

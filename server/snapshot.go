@@ -12,7 +12,7 @@ import (
 const keepEntries = 10_000
 
 // A snapshotTask takes a snapshot step by step, while the server continues: a goroutine encodes the state, the log takes
-// it piece by piece and makes it durable, and then the core cuts the log.
+// it chunk by chunk and makes it durable, and then the core cuts the log.
 type snapshotTask struct {
 	active    bool
 	requested bool            // by Compact: a caller may wait for it
@@ -90,7 +90,7 @@ func (m *mainLoop) startSnapshot(cutAt raft.Index) error {
 	return nil
 }
 
-// storeState gives the log the pieces of the state that are ready.
+// storeState gives the log the chunks of the state that are ready.
 func (m *mainLoop) storeState() {
 	s := &m.snapshot
 	ended, complete := s.state.writeTo(m.log, &s.result, m.snapshotPause())
@@ -111,10 +111,10 @@ func (m *mainLoop) storeState() {
 	}
 }
 
-// piecePause limits a snapshot to about 25 MB a second.
-const piecePause = 10 * time.Millisecond
+// chunkPause limits a snapshot to about 25 MB a second.
+const chunkPause = 10 * time.Millisecond
 
-// snapshotPause returns the pause after a piece of the snapshot. All servers take theirs at about the same time, since
+// snapshotPause returns the pause after a chunk of the snapshot. All servers take theirs at about the same time, since
 // their logs are equal, and at full speed they would take disk and processor away from requests.
 //
 // A snapshot starts when the log is half full. It pauses only while it is on course to end before the log is three
@@ -123,10 +123,10 @@ func (m *mainLoop) snapshotPause() time.Duration {
 	s := &m.snapshot
 	behind := m.logUsage() > 0.5+s.state.progress()/4
 	obsolete := m.stored.Snapshot.Index >= s.index // the leader's was installed: this one only holds memory
-	if behind || obsolete || s.requested || m.driver.WantsSnapshot() || m.diskSpace.tight {
+	if behind || obsolete || s.requested || m.driver.WantsSnapshot() || m.diskSpace.logUsesHalf {
 		return 0
 	}
-	return piecePause
+	return chunkPause
 }
 
 // completeSnapshot has the core cut the log once the snapshot is durable.

@@ -175,15 +175,15 @@ func TestCommandsAreRefusedAsTooManyWhileASnapshotIsAboutToFreeTheLog(t *testing
 	})
 }
 
-// A pacedMachine has a snapshot that takes pacedTime with a pause after each piece.
+// A pacedMachine has a snapshot that takes pacedTime with a pause after each chunk.
 type pacedMachine struct{ statemachine.Machine }
 
 const (
-	pacedPieces = 128
-	pacedTime   = pacedPieces * piecePause
+	pacedChunks = 128
+	pacedTime   = pacedChunks * chunkPause
 )
 
-func (pacedMachine) SnapshotBytes() int { return pacedPieces * pieceBytes }
+func (pacedMachine) SnapshotBytes() int { return pacedChunks * streamChunkBytes }
 
 func (p pacedMachine) Save([]byte) int { return p.SnapshotBytes() }
 
@@ -205,7 +205,7 @@ func TestASnapshotPausesUnlessItIsUrgent(t *testing.T) {
 				}
 				started := time.Now()
 				test.meanwhile(ctx, s)
-				for status := (Status{}); status.Snapshot == 0; time.Sleep(piecePause) {
+				for status := (Status{}); status.Snapshot == 0; time.Sleep(chunkPause) {
 					if status, err = s.server.Status(ctx); err != nil {
 						return err
 					}

@@ -56,7 +56,7 @@ func TestASnapshotStartsWhenItFreesEnoughAndCutsWhatPeersCanSpare(t *testing.T) 
 		"more, and more is applied":  {applied(66, 130, 1, nil), [2]raft.Index{66, 34}},
 		"over half of the bytes":     {applied(10, 10, 4000, nil), [2]raft.Index{10, 8}},
 		"the core asks":              {applied(10, 10, 1, (*steppedServer).overflowLog), [2]raft.Index{10, 8}},
-		"the disk is filling up":     {applied(10, 10, 1, func(s *steppedServer) { s.diskSpace = diskSpace{tight: true, last: 10} }), [2]raft.Index{10, 10}},
+		"the disk is filling up":     {applied(10, 10, 1, func(s *steppedServer) { s.diskSpace = diskSpace{logUsesHalf: true, lastIndex: 10} }), [2]raft.Index{10, 10}},
 		"it would not fit":           {applied(10, 10, 4000, func(s *steppedServer) { s.diskSpace.noSnapshotSpace = true }), [2]raft.Index{}},
 		"full, before the core asks": {(*steppedServer).fillLog, [2]raft.Index{}},
 		"full, and the core asks": {func(s *steppedServer) {
@@ -118,11 +118,11 @@ func TestASnapshotPausesOnlyWhileNothingNeedsIt(t *testing.T) {
 		meanwhile func(*steppedServer)
 		want      time.Duration
 	}{
-		"it is on course":           {func(*steppedServer) {}, piecePause},
+		"it is on course":           {func(*steppedServer) {}, chunkPause},
 		"the log grows faster":      {func(s *steppedServer) { s.replicate(0, commandsOf(1, 1)...) }, 0},
 		"a caller asks for it":      {func(s *steppedServer) { _ = s.compact() }, 0},
 		"the core asks for it":      {(*steppedServer).overflowLog, 0},
-		"the disk is filling up":    {func(s *steppedServer) { s.diskSpace.tight = true }, 0},
+		"the disk is filling up":    {func(s *steppedServer) { s.diskSpace.logUsesHalf = true }, 0},
 		"the leader's is installed": {install, 0},
 		"that has the same index":   {func(s *steppedServer) { install(s); s.snapshot.index = 200 }, 0},
 	} {
@@ -153,7 +153,7 @@ func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
 		save(func(io.Writer) error { return nil }, event+`"it wrote another length"`)
 		var ended error
 		save(func(to io.Writer) error {
-			_, ended = to.Write(make([]byte, pieceBytes+1))
+			_, ended = to.Write(make([]byte, streamChunkBytes+1))
 			return ended
 		}, event+`"it wrote another length"`)
 		s.same("the writer of too much", ended, "context canceled")

@@ -13,30 +13,30 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// A snapshotStream is a snapshot on its way to the log. A goroutine encodes it and hands it over piece by piece, so that
+// A snapshotStream is a snapshot on its way to the log. A goroutine encodes it and hands it over chunk by chunk, so that
 // there is never a whole copy of it in memory.
 type snapshotStream struct {
 	length    uint64
 	bytesLeft uint64                // that the log has not taken
-	piece     []byte                // the present piece, or the part of it that the log has not taken
-	pieces    <-chan []byte         // closed after the last one
-	taken     chan<- time.Duration  // how long the goroutine pauses before the next piece
+	chunk     []byte                // the present chunk, or the part of it that the log has not taken
+	chunks    <-chan []byte         // closed after the last one
+	taken     chan<- time.Duration  // how long the goroutine pauses before the next chunk
 	stop      context.CancelFunc    // ends the goroutine
 	failure   atomic.Pointer[error] // why the state could not be written, if that is known
 }
 
-// pieceBytes is the longest piece. Requests wait while the log hashes it, for about a quarter of a millisecond.
-const pieceBytes = 256 << 10
+// streamChunkBytes is the longest chunk. Requests wait while the log hashes it, for about a quarter of a millisecond.
+const streamChunkBytes = 256 << 10
 
 // streamState starts to encode a state of the given length.
 func (b *backgroundTasks) streamState(length uint64, write func(io.Writer) error) *snapshotStream {
-	pieces, taken := make(chan []byte, 1), make(chan time.Duration, 1)
+	chunks, taken := make(chan []byte, 1), make(chan time.Duration, 1)
 	ctx, stop := context.WithCancel(b.context)
-	s := &snapshotStream{length: length, bytesLeft: length, pieces: pieces, taken: taken, stop: stop}
+	s := &snapshotStream{length: length, bytesLeft: length, chunks: chunks, taken: taken, stop: stop}
 	b.tasks.Go(func() {
 		defer b.events.signal()
-		defer close(pieces)
-		to := bufio.NewWriterSize(snapshotStreamWriter{ctx, b.events, pieces, taken}, pieceBytes)
+		defer close(chunks)
+		to := bufio.NewWriterSize(snapshotStreamWriter{ctx, b.events, chunks, taken}, streamChunkBytes)
 		if err := write(to); err == nil {
 			_ = to.Flush() // it fails only when the server ends
 		} else if ctx.Err() == nil {
@@ -49,27 +49,27 @@ func (b *backgroundTasks) streamState(length uint64, write func(io.Writer) error
 // progress is the share of the state that the log has taken, from 0 to 1.
 func (s *snapshotStream) progress() float64 { return 1 - float64(s.bytesLeft)/float64(s.length) }
 
-// writeTo gives a log the pieces that are ready, and has the goroutine pause after each. ended: there are no more.
+// writeTo gives a log the chunks that are ready, and has the goroutine pause after each. ended: there are no more.
 // complete: their length is the expected one.
 func (s *snapshotStream) writeTo(log *wal.Log, result *raft.Snapshot, pause time.Duration) (ended, complete bool) {
 	for s.bytesLeft > 0 {
-		if s.piece == nil {
+		if s.chunk == nil {
 			select {
-			case s.piece = <-s.pieces:
-				if s.piece == nil || uint64(len(s.piece)) > s.bytesLeft {
+			case s.chunk = <-s.chunks:
+				if s.chunk == nil || uint64(len(s.chunk)) > s.bytesLeft {
 					return true, false
 				}
 			default:
 				return false, false
 			}
 		}
-		rest := log.AddSnapshot(s.piece, result)
-		s.bytesLeft -= uint64(len(s.piece) - len(rest))
+		rest := log.AddSnapshot(s.chunk, result)
+		s.bytesLeft -= uint64(len(s.chunk) - len(rest))
 		if len(rest) > 0 {
-			s.piece = rest
+			s.chunk = rest
 			return false, false // the disk has enough to do
 		}
-		s.piece = nil
+		s.chunk = nil
 		s.taken <- pause
 	}
 	return true, true
@@ -80,16 +80,16 @@ func (s *snapshotStream) writeTo(log *wal.Log, result *raft.Snapshot, pause time
 type snapshotStreamWriter struct {
 	context context.Context
 	events  *eventQueue
-	pieces  chan<- []byte
+	chunks  chan<- []byte
 	taken   <-chan time.Duration
 }
 
 // Write implements [io.Writer].
 func (w snapshotStreamWriter) Write(b []byte) (int, error) {
 	for rest := b; len(rest) > 0; {
-		piece := rest[:min(len(rest), pieceBytes)]
-		rest = rest[len(piece):]
-		w.pieces <- piece // the previous one was taken
+		chunk := rest[:min(len(rest), streamChunkBytes)]
+		rest = rest[len(chunk):]
+		w.chunks <- chunk // the previous one was taken
 		w.events.signal()
 		select {
 		case pause := <-w.taken:
@@ -126,7 +126,7 @@ func (s *snapshotReader) load(load func(io.Reader) statemachine.Damage) statemac
 	return damage
 }
 
-// next reads the next piece from the log, once the last one is used up.
+// next reads the next chunk from the log, once the last one is used up.
 func (s *snapshotReader) next() error {
 	switch {
 	case len(s.chunk) > 0:
@@ -154,7 +154,7 @@ func (s *snapshotReader) Read(into []byte) (int, error) {
 	return n, nil
 }
 
-// WriteTo implements [io.WriterTo]. It does not copy the pieces.
+// WriteTo implements [io.WriterTo]. It does not copy the chunks.
 func (s *snapshotReader) WriteTo(to io.Writer) (written int64, err error) {
 	for err = s.next(); err == nil; err = s.next() {
 		n, err := to.Write(s.chunk)

@@ -28,19 +28,19 @@ func TestAStreamKeepsWhyItsStateWasNotWritten(t *testing.T) {
 	}
 }
 
-// twoPieces returns a state of a whole piece and a part of another one.
-func twoPieces() []byte { return bytes.Repeat([]byte("0123456"), pieceBytes*3/2/7) }
+// twoChunks returns a state of a whole chunk and a part of another one.
+func twoChunks() []byte { return bytes.Repeat([]byte("0123456"), streamChunkBytes*3/2/7) }
 
-func TestAStateReachesTheLogInPiecesAsFastAsPausesAndTheDiskAllow(t *testing.T) {
+func TestAStateReachesTheLogInChunksAsFastAsPausesAndTheDiskAllow(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		const queued = 8 // writes that the disk has to do already
-		state, result := twoPieces(), new(raft.Snapshot)
+		state, result := twoChunks(), new(raft.Snapshot)
 		s.log.BeginSnapshot(1, uint64(len(state)))
 		for i := range queued {
 			s.log.AddSnapshot(state[i:i+1], result)
 		}
-		last := uint64(len(state) - queued - pieceBytes)
-		stream := s.background.streamState(last+pieceBytes, func(to io.Writer) error {
+		last := uint64(len(state) - queued - streamChunkBytes)
+		stream := s.background.streamState(last+streamChunkBytes, func(to io.Writer) error {
 			_, err := to.Write(state[queued:])
 			return err
 		})
@@ -54,7 +54,7 @@ func TestAStateReachesTheLogInPiecesAsFastAsPausesAndTheDiskAllow(t *testing.T) 
 			ended, complete := stream.writeTo(s.log, result, time.Second)
 			s.same(when+": woken, bytes left, ended, complete", []any{woken, stream.bytesLeft, ended, complete}, want)
 		}
-		step("with a busy disk", 0, true, last+pieceBytes, false, false)
+		step("with a busy disk", 0, true, last+streamChunkBytes, false, false)
 		s.completeWrites()
 		step("with an idle disk", 0, false, last, false, false)
 		step("during the pause", time.Second-1, false, last, false, false)
@@ -62,7 +62,7 @@ func TestAStateReachesTheLogInPiecesAsFastAsPausesAndTheDiskAllow(t *testing.T) 
 		step("when the writer has ended", time.Second, true, 0, true, true)
 		hash := fnv.New64a()
 		hash.Write(state)
-		s.same("the digest, and pieces left", []any{result.Digest, len(stream.pieces)}, []any{hash.Sum64(), 0})
+		s.same("the digest, and pieces left", []any{result.Digest, len(stream.chunks)}, []any{hash.Sum64(), 0})
 	})
 }
 
@@ -82,7 +82,7 @@ func (w *chunkWriter) Write(b []byte) (int, error) {
 
 // snapshotInTwoChunks takes a snapshot, and returns its bytes and a function that opens it.
 func (s *steppedServer) snapshotInTwoChunks() ([]byte, func() *snapshotReader) {
-	s.machine.state = twoPieces()
+	s.machine.state = twoChunks()
 	s.replicate(1, commandsOf(1, 1)...)
 	s.compactNow()
 	want := snapshotOf(s.state)

@@ -128,7 +128,7 @@ func (s *soloServer) connectAs(member raft.Member, address string) (handshakeRep
 	s.connections[member.ID], s.members[member.ID] = near, member
 	h := handshake{
 		oldest: oldestProtocol, newest: newestProtocol, identity: raft.Identity{Cluster: clusterNumber, Self: member},
-		release: newestRelease, addresses: addresses{address, fmt.Sprint("client-", member.ID)},
+		newestClusterVersion: newestClusterVersion, addresses: addresses{address, fmt.Sprint("client-", member.ID)},
 	}
 	s.write(member.ID, h.encode(nil))
 	reply, err := readHandshakeReply(near, 1)

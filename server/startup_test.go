@@ -168,7 +168,7 @@ func TestAServerWhoseDataStillDiffersAppliesNothingFurther(t *testing.T) {
 		s.follow("vvv")
 		s.restartUnverified(indexDigest{1, digest{commands: 1}})
 		s.commitEntries(soloCommand("differs"), soloCommand("later"))
-		s.equal("it has ended for that", errors.Is(s.Wait(), ErrDiffers), true)
+		s.equal("it has ended for that", errors.Is(s.Wait(), ErrDiverged), true)
 		s.equal("applied", s.machine.commands, []string{"differs"})
 	})
 }

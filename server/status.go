@@ -19,11 +19,11 @@ type Status struct {
 	First, Last, Durable, Commit, Applied raft.Index
 	// Snapshot is the last entry that the present snapshot contains.
 	Snapshot raft.Index
-	// Release is the release in force: see [Server.FinalizeUpgrade]. NewestRelease is the newest that this
-	// program supports.
+	// Release is the cluster version, which the manual calls the release in force: see [Server.FinalizeUpgrade].
+	// NewestRelease is the newest that this program supports.
 	Release, NewestRelease uint32
-	// FirstLeader: this server is the first leader of a new cluster. It is about to put the first
-	// release in force.
+	// FirstLeader: this server is the first leader of a new cluster. It is about to set the first
+	// cluster version.
 	FirstLeader bool
 	// Members are those of the newest configuration in the log. Settled: that configuration is
 	// committed, and not joint.
@@ -49,12 +49,12 @@ type MemberStatus struct {
 	// Address is its address for peers, and ClientAddress the one for clients; empty if they are
 	// not known.
 	Address, ClientAddress string
-	// NewestRelease is the newest release that its program supports, and Version the program's own
+	// NewestRelease is the newest cluster version that its program supports, and Version the program's own
 	// [Config.Version]; 0 and empty if they are not known. Programs up to 0.6.0 don't tell their version.
 	NewestRelease uint32
 	Version       string
 	// Equal is the newest index at which its data is known to be the same as this server's. Differs is the
-	// index at which its data was found to be different, or 0. Data is compared since release 2.
+	// index at which its data was found to be different, or 0. Data is compared since cluster version 2.
 	Equal, Differs raft.Index
 }
 
@@ -67,9 +67,9 @@ func (s *Server) Status(ctx context.Context) (Status, error) {
 
 func (m *mainLoop) status() Status {
 	m.log.Stored(&m.stored)
-	status := Status{Identity: m.stored.Identity, Release: m.state.release, NewestRelease: m.config.environment.release}
+	status := Status{Identity: m.stored.Identity, Release: m.state.clusterVersion, NewestRelease: m.config.environment.newestClusterVersion}
 	if status.Identity.Cluster == 0 {
-		status.DialledBy, status.JustStarted = m.recentDialers.recent(), time.Since(m.recentDialers.since) < 2*m.config.ElectionTimeout
+		status.DialledBy, status.JustStarted = m.refusedPeers.recent(), time.Since(m.refusedPeers.listeningSince) < 2*m.config.ElectionTimeout
 	}
 	if !m.running {
 		return status
@@ -97,9 +97,9 @@ func (m *mainLoop) status() Status {
 			Voter: configuration.Voters&bit != 0, Outgoing: configuration.Outgoing&bit != 0, Learner: configuration.Learners&bit != 0,
 		}
 		if h := m.addresses.handshakeOf(member); h != nil {
-			one.NewestRelease, one.Version = h.release, h.info.version
+			one.NewestRelease, one.Version = h.newestClusterVersion, h.info.version
 		}
-		result := m.comparison.results[member]
+		result := m.divergence.results[member]
 		one.Equal, one.Differs = result.equal, result.differs
 		status.Members = append(status.Members, one)
 	}

@@ -12,7 +12,7 @@ import (
 func TestAServerWithoutAClusterSaysWhoHasDialledIt(t *testing.T) {
 	withSolo(t, nil, func(s *soloServer) {
 		s.connectAs(soloMember(2), "peer-2")
-		want := Status{Release: 1, NewestRelease: newestRelease, DialledBy: []string{"client-2"}, JustStarted: true}
+		want := Status{Release: 1, NewestRelease: newestClusterVersion, DialledBy: []string{"client-2"}, JustStarted: true}
 		s.sleep(2*soloTimeout - 1)
 		s.equal("the status", s.view().Status, want)
 		s.sleep(1)
@@ -25,7 +25,7 @@ func TestAServerWithoutAClusterSaysWhoHasDialledIt(t *testing.T) {
 
 func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 	withSolo(t, nil, func(s *soloServer) {
-		s.lead("vvl") // a no-op, the release, and three addresses
+		s.lead("vvl") // a no-op, the cluster version, and three addresses
 		s.must(s.Compact(s.t.Context()))
 		s.propose("a")
 		s.acknowledge(2)
@@ -37,13 +37,13 @@ func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 		status, err := s.Status(s.t.Context())
 		s.must(err)
 		member := func(id raft.ID, m MemberStatus) MemberStatus {
-			m.Member, m.Heard, m.NewestRelease = soloMember(id), true, newestRelease
+			m.Member, m.Heard, m.NewestRelease = soloMember(id), true, newestClusterVersion
 			m.Address, m.ClientAddress, m.Version = fmt.Sprint("peer-", id), fmt.Sprint("client-", id), fmt.Sprint("version-", id)
 			return m
 		}
 		s.equal("the status", status, Status{
 			Identity: soloIdentity, Role: raft.Leader, Term: 1, Leader: soloMember(1), FirstLeader: true, Settled: true,
-			First: 6, Last: 8, Durable: 7, Commit: 6, Applied: 6, Snapshot: 5, Release: newestRelease, NewestRelease: newestRelease,
+			First: 6, Last: 8, Durable: 7, Commit: 6, Applied: 6, Snapshot: 5, Release: newestClusterVersion, NewestRelease: newestClusterVersion,
 			Members: []MemberStatus{
 				member(1, MemberStatus{Voter: true, Match: 7}), member(2, MemberStatus{Voter: true, Match: 6, Differs: 5}),
 				member(3, MemberStatus{Learner: true, Match: 5, Equal: 6}),

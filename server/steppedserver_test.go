@@ -103,7 +103,7 @@ func (s *steppedServer) reopen() {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	s.same("the settings", server.config.complete(), nil)
+	s.same("the settings", server.config.setDefaultsAndCheck(), nil)
 	directory, err := osfile.Open(s.settings.Directory)
 	s.same("opening the directory", err, nil)
 	s.stop = func() {
@@ -145,7 +145,7 @@ func (s *steppedServer) completeWrites() {
 // peerHandshake returns the handshake of a member whose addresses are peerN and clientN.
 func peerHandshake(member raft.Member) *handshake {
 	return &handshake{
-		oldest: oldestProtocol, newest: newestProtocol, identity: raft.Identity{Cluster: clusterNumber, Self: member}, release: newestRelease,
+		oldest: oldestProtocol, newest: newestProtocol, identity: raft.Identity{Cluster: clusterNumber, Self: member}, newestClusterVersion: newestClusterVersion,
 		addresses: addresses{fmt.Sprint("peer", member.ID), fmt.Sprint("client", member.ID)},
 	}
 }

@@ -112,15 +112,15 @@ type storeBuilder struct {
 	directory *osfile.Directory // nil: it is closed
 	disk      instantDisk
 	log       *wal.Log
-	founders  *raft.Configuration
+	initial   *raft.Configuration
 	term      raft.Term
 	entries   []raft.Entry
 }
 
 // buildStore begins a directory in term 1.
-func buildStore(t *testing.T, founders *raft.Configuration) *storeBuilder {
+func buildStore(t *testing.T, initial *raft.Configuration) *storeBuilder {
 	t.Helper()
-	b := &storeBuilder{t: t, path: t.TempDir(), founders: founders}
+	b := &storeBuilder{t: t, path: t.TempDir(), initial: initial}
 	var err error
 	b.directory, err = osfile.Open(b.path)
 	mustSucceed(t, err)
@@ -128,7 +128,7 @@ func buildStore(t *testing.T, founders *raft.Configuration) *storeBuilder {
 	mustSucceed(t, err)
 	t.Cleanup(b.close)
 	identity := raft.Identity{Cluster: clusterNumber, Self: firstIncarnation(1)}
-	return b.write(raft.Write{Kind: raft.WriteIdentity, Identity: identity, Snapshot: &raft.Snapshot{Configuration: *founders}}).hardState(1, 0)
+	return b.write(raft.Write{Kind: raft.WriteIdentity, Identity: identity, Snapshot: &raft.Snapshot{Configuration: *initial}}).hardState(1, 0)
 }
 
 func (b *storeBuilder) write(w raft.Write) *storeBuilder {
@@ -161,8 +161,8 @@ func (b *storeBuilder) letters(text string) *storeBuilder {
 	return b.add(entries...)
 }
 
-func (b *storeBuilder) release(release uint32) *storeBuilder {
-	return b.add(raft.Entry{Data: encodeReleaseCommand(release)})
+func (b *storeBuilder) clusterVersion(version uint32) *storeBuilder {
+	return b.add(raft.Entry{Data: encodeClusterVersionCommand(version)})
 }
 
 func (b *storeBuilder) configure(c *raft.Configuration) *storeBuilder {
@@ -182,7 +182,7 @@ func (b *storeBuilder) stateAt(index raft.Index) *replicatedState {
 func (b *storeBuilder) snapshot(index raft.Index) *storeBuilder {
 	var taken raft.Snapshot
 	b.log.TakeSnapshot(index, snapshotOf(b.stateAt(index)), &taken)
-	taken.Term, taken.Configuration = b.entries[index-1].Term, *b.founders
+	taken.Term, taken.Configuration = b.entries[index-1].Term, *b.initial
 	return b.write(raft.Write{Kind: raft.WriteSnapshot, Snapshot: &taken}).write(raft.Write{Kind: raft.WriteCompact, Index: index, Term: taken.Term})
 }
 

@@ -29,20 +29,20 @@ func startStores(t *testing.T) *storeCluster {
 	t.Helper()
 	leaks.Check(t)
 	s := &storeCluster{T: t, folder: t.TempDir(), peers: map[raft.ID]string{}, servers: map[raft.ID]*Server{}}
-	listeners, founders := map[raft.ID]net.Listener{}, &raft.Configuration{Voters: 0b111}
+	listeners, initial := map[raft.ID]net.Listener{}, &raft.Configuration{Voters: 0b111}
 	for id := raft.ID(1); id <= 3; id++ {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
 		listeners[id], s.peers[id] = listener, listener.Addr().String()
-		founders.Members[id-1] = raft.Member{ID: id, Incarnation: 1}
+		initial.Members[id-1] = raft.Member{ID: id, Incarnation: 1}
 	}
 	for id, listener := range listeners {
 		s.start(id, listener)
 	}
 	for id, server := range s.servers {
-		if err := server.Bootstrap(t.Context(), &raft.Identity{Cluster: clusterNumber, Self: founders.Members[id-1]}, founders); err != nil {
+		if err := server.Bootstrap(t.Context(), &raft.Identity{Cluster: clusterNumber, Self: initial.Members[id-1]}, initial); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -120,7 +120,7 @@ func TestAServerWithAnotherValueInItsSnapshotStops(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Fatal("the server still runs")
 	}
-	if err := s.servers[2].Wait(); !errors.Is(err, ErrDiffers) {
+	if err := s.servers[2].Wait(); !errors.Is(err, ErrDiverged) {
 		t.Error(err)
 	}
 	s.put("another", "value")

@@ -32,7 +32,7 @@ type testServer struct {
 	cluster       *testCluster
 	number        int
 	wipes         int  // how often its disk was replaced
-	earlier       bool // it supports only the previous release
+	earlier       bool // it supports only the previous cluster version
 	up            bool
 	addressOffset int           // its address is its number and this offset
 	segmentBytes  uint32        // of its log; 0: the shortest possible
@@ -48,13 +48,13 @@ func (s *testServer) directory() string {
 	return filepath.Join(s.cluster.directory, fmt.Sprintf("%d-%d", s.number, s.wipes))
 }
 
-// start starts the server on its disk. If that is empty, the server becomes an initial member or, without founders, a
+// start starts the server on its disk. If that is empty, the server becomes an initial member or, without initial members, a
 // new one.
-func (s *testServer) start(founders []contract.Member) error {
+func (s *testServer) start(initial []contract.Member) error {
 	if err := s.open(); err != nil {
 		return err
 	}
-	return s.identify(contract.Member{Server: s.number, Life: s.wipes}, founders)
+	return s.identify(contract.Member{Server: s.number, Life: s.wipes}, initial)
 }
 
 // open starts the server on its disk.
@@ -246,7 +246,7 @@ func proposeMany(leader *testServer, count int) error {
 	return nil
 }
 
-// restart restarts the server. earlier: it supports only the previous release.
+// restart restarts the server. earlier: it supports only the previous cluster version.
 func (s *testServer) restart(earlier bool) error {
 	s.crash()
 	s.earlier = earlier

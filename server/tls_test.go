@@ -118,8 +118,8 @@ func startSingleServer(t *testing.T, config *server.Config) (*server.Server, *lo
 			t.Error(err)
 		}
 	})
-	founders := raft.Configuration{Voters: 1, Members: [raft.MaxMembers]raft.Member{{ID: 1, Incarnation: 1}}}
-	if err := s.Bootstrap(t.Context(), &raft.Identity{Cluster: clusters.Add(1), Self: founders.Members[0]}, &founders); err != nil {
+	initial := raft.Configuration{Voters: 1, Members: [raft.MaxMembers]raft.Member{{ID: 1, Incarnation: 1}}}
+	if err := s.Bootstrap(t.Context(), &raft.Identity{Cluster: clusters.Add(1), Self: initial.Members[0]}, &initial); err != nil {
 		t.Fatal(err)
 	}
 	return s, log

@@ -27,7 +27,7 @@ func (m *mainLoop) setIdentity(identity *raft.Identity) {
 	own := *identity
 	at := addresses{m.config.Advertise, m.config.ClientAddress}
 	m.transport.handshake = &handshake{
-		oldest: oldestProtocol, newest: newestProtocol, identity: own, release: m.config.environment.release, addresses: at,
+		oldest: oldestProtocol, newest: newestProtocol, identity: own, newestClusterVersion: m.config.environment.newestClusterVersion, addresses: at,
 		info: peerInfo{version: m.config.Version},
 	}
 	m.addresses.handshakes[own.Self.ID], m.addresses.latest[own.Self.ID] = m.transport.handshake, at
@@ -117,9 +117,9 @@ func (m *mainLoop) ownPeerInfo() peerInfo {
 
 // sendPeerInfo tells all peers what has changed about this server.
 func (m *mainLoop) sendPeerInfo() {
-	details := m.ownPeerInfo()
+	info := m.ownPeerInfo()
 	for _, peer := range m.transport.byPeer {
-		peer.sendPeerInfo(&details)
+		peer.sendPeerInfo(&info)
 	}
 }
 
@@ -131,7 +131,7 @@ func (m *mainLoop) receive(in *inboundMessage) {
 		members, _ := n.Configuration()
 		m.oldCopyCheck.ObserveMessage(message, members.Find(message.From), n.Term())
 	}
-	if !m.oldCopyCheck.pending() && !in.sender.superseded() && !m.isOutdatedVoter(in) && m.hasSpaceFor(in) {
+	if !m.oldCopyCheck.pending() && !in.sender.senderRestarted() && !m.isOutdatedVoter(in) && m.hasSpaceFor(in) {
 		m.observe(in)
 		m.driver.Receive(message, &in.frame.Payload)
 	}

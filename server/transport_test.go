@@ -15,7 +15,7 @@ func TestAServerPresentsItselfWithItsSettings(t *testing.T) {
 		s.same("the handshake", s.transport.handshake.encode(nil), want.encode(nil))
 		s.same("the identity", s.identity.Load(), &want.identity)
 		own := s.status().Members[0]
-		s.same("the status", []any{own.Address, own.ClientAddress, own.Version, own.NewestRelease}, []any{"peer1", "client1", "v1", newestRelease})
+		s.same("the status", []any{own.Address, own.ClientAddress, own.Version, own.NewestRelease}, []any{"peer1", "client1", "v1", newestClusterVersion})
 
 		s.replicate(2, commandsOf(3, 1)...)
 		s.takeFrames(2)
@@ -79,7 +79,7 @@ func TestARestartedServerIsSilentUntilALeaderHasConfirmedItsDirectory(t *testing
 func TestTheCoreGetsNoMessageThatItMustNotRelyOn(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		replaced, outdated := *s.sender(2), *s.sender(2)
-		replaced.info.generation.BootID, outdated.release, s.files.free = 5, 0, 1
+		replaced.info.generation.BootID, outdated.newestClusterVersion, s.files.free = 5, 0, 1
 		s.deliver(&replaced, raft.Message{Kind: raft.Heartbeat, Term: 1}, raft.Payload{})
 		s.deliver(&outdated, raft.Message{Kind: raft.Vote, Term: 2, Force: true}, raft.Payload{})
 		send, length := s.leadersSnapshot(10)

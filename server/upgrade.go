@@ -8,29 +8,29 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A release is a set of rules that all members of a cluster share. The release in force is part of the
-// replicatedState, and only rises. Whatever programs of earlier releases could not read, or would do
-// differently, needs a new release: add a constant here, raise newestRelease, and compare the constant
-// with replicatedState.release where the rule applies. Until the new release is in force, every member can
-// go back to its earlier program.
+// The cluster version numbers the set of rules that all members of a cluster share. Exported names, messages and the
+// manual call it the release in force. It is part of the replicatedState, and only rises. Whatever earlier programs
+// could not read, or would do differently, needs a new version: add a constant here, raise newestClusterVersion, and
+// compare the constant with replicatedState.clusterVersion where the rule applies. Until the new version is in force,
+// every member can go back to its earlier program.
 //
 //	1  the rules of 0.6.0
 //	2  clients' session numbers name their cluster (service/sessions.go), and servers compare what they
 //	   have applied (divergence.go)
 const (
-	digestRelease = 2
-	// newestRelease is the newest release that this program supports.
-	newestRelease = 2
+	digestClusterVersion = 2
+	// newestClusterVersion is the newest that this program supports.
+	newestClusterVersion = 2
 )
 
-// ErrNotUpgraded says that a member's program does not support the newest release that another one supports, or that the
+// ErrNotUpgraded says that a member's program does not support the newest cluster version that another one supports, or that the
 // member does not answer.
 var ErrNotUpgraded = errors.New("the upgrade is not complete")
 
-// FinalizeUpgrade puts the newest release that any member supports in force, and returns it. From then on members with
-// older programs end with an error, and can't be started again. It is refused with [ErrNotUpgraded] unless all members
-// support that release, and does nothing if the release is in force already. Only the leader can do it.
-func (s *Server) FinalizeUpgrade(ctx context.Context) (release uint32, err error) {
+// FinalizeUpgrade raises the cluster version, [Status.Release], to the newest that any member supports, and returns it. From
+// then on members with older programs end with an error, and can't be started again. It is refused with [ErrNotUpgraded] unless
+// all members support that version, and does nothing if it is in force already. Only the leader can do it.
+func (s *Server) FinalizeUpgrade(ctx context.Context) (version uint32, err error) {
 	var status Status
 	err = s.askCore(ctx, func(m *mainLoop) raft.Code {
 		if m.driver.Node().Role() != raft.Leader {
@@ -42,24 +42,24 @@ func (s *Server) FinalizeUpgrade(ctx context.Context) (release uint32, err error
 	if err != nil {
 		return 0, err
 	}
-	release, err = status.finalRelease()
+	version, err = status.finalClusterVersion()
 	if err != nil {
 		return 0, &Error{Err: err}
 	}
-	if release == status.Release {
-		return release, nil
+	if version == status.Release {
+		return version, nil
 	}
 	r := newRequest()
-	r.command = encodeReleaseCommand(release)
+	r.command = encodeClusterVersionCommand(version)
 	if err := s.submit(ctx, r); err != nil {
 		return 0, err
 	}
-	s.config.Logger.InfoContext(ctx, "the upgrade is final", "release", release)
-	return release, nil
+	s.config.Logger.InfoContext(ctx, "the upgrade is final", "release", version)
+	return version, nil
 }
 
-// finalRelease returns the newest release that any member supports, or an error if not all do.
-func (s *Status) finalRelease() (uint32, error) {
+// finalClusterVersion returns the newest cluster version that any member supports, or an error if not all do.
+func (s *Status) finalClusterVersion() (uint32, error) {
 	newest := s.Release
 	for i := range s.Members {
 		newest = max(newest, s.Members[i].NewestRelease)
@@ -80,43 +80,43 @@ func (s *Status) finalRelease() (uint32, error) {
 	return newest, nil
 }
 
-// chooseFirstRelease has the first leader of a new cluster put the newest release in force that all initial members
+// chooseFirstClusterVersion has the first leader of a new cluster set the newest version that all initial members
 // support. None of them has run an older program there that it could go back to.
-func (m *mainLoop) chooseFirstRelease() {
-	release, complete := m.config.environment.release, true
+func (m *mainLoop) chooseFirstClusterVersion() {
+	version, complete := m.config.environment.newestClusterVersion, true
 	configuration, _ := m.driver.Node().Configuration()
 	for slot, member := range configuration.Members {
 		if configuration.AllMembers()>>slot&1 == 0 {
 			continue
 		}
 		if h := m.addresses.handshakeOf(member); h != nil {
-			release = min(release, h.release)
+			version = min(version, h.newestClusterVersion)
 		} else {
 			complete = false
 		}
 	}
 	switch {
-	case release <= m.state.release: // an older program takes part: the operator decides
-		m.metadata.choosingRelease = false
+	case version <= m.state.clusterVersion: // an older program takes part: the operator decides
+		m.metadata.choosingClusterVersion = false
 	case complete:
-		m.metadata.choosingRelease = !m.proposeInternal(encodeReleaseCommand(release))
+		m.metadata.choosingClusterVersion = !m.proposeInternal(encodeClusterVersionCommand(version))
 	}
 }
 
-// A loggedRelease is an entry that puts a release in force, and was not known to be committed when this server started.
-type loggedRelease struct {
-	release uint32
-	index   raft.Index
+// A loggedClusterVersion is an entry that raises the cluster version, and was not known to be committed when this server started.
+type loggedClusterVersion struct {
+	clusterVersion uint32
+	index          raft.Index
 }
 
 // isOutdatedVoter reports whether a message is a vote, or a request for one, from a program that does not support the
-// release in force. All members did when it was proposed, so that machine was rolled back, and may have forgotten entries.
+// cluster version. All members did when it was proposed, so that machine was rolled back, and may have forgotten entries.
 // A program of 0.6.0 does not notice that itself.
 func (m *mainLoop) isOutdatedVoter(in *inboundMessage) bool {
-	inForce := m.state.release
-	if m.loggedRelease.index > m.state.applied {
-		inForce = max(inForce, m.loggedRelease.release)
+	inForce := m.state.clusterVersion
+	if m.loggedClusterVersion.index > m.state.applied {
+		inForce = max(inForce, m.loggedClusterVersion.clusterVersion)
 	}
 	kind := in.frame.Message.Kind
-	return in.sender.release < inForce && (kind == raft.PreVote || kind == raft.PreVoteReply || kind == raft.Vote || kind == raft.VoteReply)
+	return in.sender.newestClusterVersion < inForce && (kind == raft.PreVote || kind == raft.PreVoteReply || kind == raft.Vote || kind == raft.VoteReply)
 }

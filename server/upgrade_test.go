@@ -19,26 +19,26 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// expectRelease expects a release to be in force on all servers that are up, after a second.
-func (c *testCluster) expectRelease(ctx context.Context, release uint32) error {
+// expectClusterVersion expects a cluster version to be in force on all servers that are up, after a second.
+func (c *testCluster) expectClusterVersion(ctx context.Context, version uint32) error {
 	time.Sleep(time.Second)
 	for _, s := range c.servers {
 		if !s.up {
 			continue
 		}
-		if status, err := s.server.Status(ctx); err != nil || status.Release != release {
-			return fmt.Errorf("at server %d release %d is in force instead of %d (%w)", s.number, status.Release, release, err)
+		if status, err := s.server.Status(ctx); err != nil || status.Release != version {
+			return fmt.Errorf("at server %d release %d is in force instead of %d (%w)", s.number, status.Release, version, err)
 		}
 	}
 	return nil
 }
 
-// finalize has the leader finalize the upgrade to the newest release.
+// finalize has the leader finalize the upgrade to the newest cluster version.
 func (c *testCluster) finalize(ctx context.Context, leader *testServer) error {
-	if release, err := leader.server.FinalizeUpgrade(ctx); err != nil || release != newestRelease+1 {
-		return fmt.Errorf("release %d is final (%w)", release, err)
+	if version, err := leader.server.FinalizeUpgrade(ctx); err != nil || version != newestClusterVersion+1 {
+		return fmt.Errorf("release %d is final (%w)", version, err)
 	}
-	return c.expectRelease(ctx, newestRelease+1)
+	return c.expectClusterVersion(ctx, newestClusterVersion+1)
 }
 
 // expectUpgradeRefused expects a leader to refuse to finalize an upgrade, and to name the reason.
@@ -64,7 +64,7 @@ func TestEveryServerCanGoBackUntilTheUpgradeIsFinalized(t *testing.T) {
 				if err := leader.server.Compact(ctx); err != nil { // which the other program has to read
 					return err
 				}
-				if err := c.expectRelease(ctx, newestRelease); err != nil {
+				if err := c.expectClusterVersion(ctx, newestClusterVersion); err != nil {
 					return err
 				}
 			}
@@ -82,14 +82,14 @@ func TestEveryServerCanGoBackUntilTheUpgradeIsFinalized(t *testing.T) {
 				return err
 			}
 		}
-		return c.expectRelease(ctx, newestRelease+1)
+		return c.expectClusterVersion(ctx, newestClusterVersion+1)
 	})
 }
 
 func TestAnUpgradeIsFinalizedOnlyWhenAllMembersSupportIt(t *testing.T) {
 	withSetup(t, contract.Setup{Servers: 3, Founders: 3, Earlier: true}, func(ctx context.Context, c *testCluster) error {
-		if release, err := c.leader(ctx).server.FinalizeUpgrade(ctx); release != newestRelease || err != nil {
-			return fmt.Errorf("without an upgrade release %d is final (%w)", release, err)
+		if version, err := c.leader(ctx).server.FinalizeUpgrade(ctx); version != newestClusterVersion || err != nil {
+			return fmt.Errorf("without an upgrade release %d is final (%w)", version, err)
 		}
 		if err := c.upgrade(ctx, 1, 2); err != nil {
 			return err
@@ -109,7 +109,7 @@ func TestAnUpgradeIsFinalizedOnlyWhenAllMembersSupportIt(t *testing.T) {
 		if err := expectUpgradeRefused(ctx, c.at(1), "server 2 does not answer"); err != nil {
 			return err
 		}
-		if err := c.expectRelease(ctx, newestRelease); err != nil {
+		if err := c.expectClusterVersion(ctx, newestClusterVersion); err != nil {
 			return err
 		}
 		if err := c.at(2).start(nil); err != nil {
@@ -159,9 +159,9 @@ func TestEveryServerKnowsWhichProgramsTheMembersRun(t *testing.T) {
 				return err
 			}
 			for i := range status.Members {
-				expected := MemberStatus{NewestRelease: newestRelease, Version: "earlier"}
+				expected := MemberStatus{NewestRelease: newestClusterVersion, Version: "earlier"}
 				if status.Members[i].ID == 2 {
-					expected = MemberStatus{NewestRelease: newestRelease + 1, Version: "newest"}
+					expected = MemberStatus{NewestRelease: newestClusterVersion + 1, Version: "newest"}
 				}
 				if m := status.Members[i]; m.NewestRelease != expected.NewestRelease || m.Version != expected.Version {
 					return fmt.Errorf("server %d knows of server %d: program %q, release %d", s.number, m.ID, m.Version, m.NewestRelease)
@@ -172,26 +172,26 @@ func TestEveryServerKnowsWhichProgramsTheMembersRun(t *testing.T) {
 	})
 }
 
-func TestANewClusterBeginsWithTheNewestReleaseThatItsFoundersSupport(t *testing.T) {
+func TestANewClusterBeginsWithTheNewestClusterVersionThatItsInitialMembersSupport(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		c.leader(ctx)
-		return c.expectRelease(ctx, newestRelease+1)
+		return c.expectClusterVersion(ctx, newestClusterVersion+1)
 	})
 }
 
-func TestAFounderWithAnOlderProgramLeavesTheFirstReleaseToTheOperator(t *testing.T) {
+func TestAnInitialMemberWithAnOlderProgramLeavesTheFirstClusterVersionToTheOperator(t *testing.T) {
 	for _, earlier := range []bool{false, true} {
 		withSetup(t, contract.Setup{Servers: 3, Founders: 3, Earlier: true}, func(ctx context.Context, c *testCluster) error {
 			c.at(3).crash()
-			if err := errors.Join(c.at(1).restart(false), c.at(2).restart(false), c.waitForLeader(ctx), c.expectRelease(ctx, 1)); err != nil {
+			if err := errors.Join(c.at(1).restart(false), c.at(2).restart(false), c.waitForLeader(ctx), c.expectClusterVersion(ctx, 1)); err != nil {
 				return err
 			}
 			c.at(3).earlier = earlier
 			if err := c.at(3).start(nil); err != nil || !earlier {
-				return errors.Join(err, c.expectRelease(ctx, newestRelease+1))
+				return errors.Join(err, c.expectClusterVersion(ctx, newestClusterVersion+1))
 			}
 			c.leader(ctx)
-			return errors.Join(c.at(3).restart(false), c.expectRelease(ctx, newestRelease))
+			return errors.Join(c.at(3).restart(false), c.expectClusterVersion(ctx, newestClusterVersion))
 		})
 	}
 }
@@ -208,18 +208,18 @@ func TestMetadataIsSavedAsBy060(t *testing.T) {
 	}
 }
 
-func TestMetadataWithADigestIsSavedAsByRelease2(t *testing.T) {
+func TestMetadataWithADigestIsSavedAsInClusterVersion2(t *testing.T) {
 	const saved = "726f7374020000003d00000000000000" + "cac2c65db74e0ce8" + "ae91b43ddea66198" + "02000000" + "01000000" +
 		"01000000" + "0d001000" + "31302e302e302e313a37303030" + "6578616d706c652e6f72673a37303031" + "582c28ff"
 	r := newReplicatedState(new(idleMachine))
 	r.apply(&raft.Entry{Index: 1, Data: encodeAddressCommand(1, addresses{"10.0.0.1:7000", "example.org:7001"})})
-	r.apply(&raft.Entry{Index: 2, Data: encodeReleaseCommand(2)})
+	r.apply(&raft.Entry{Index: 2, Data: encodeClusterVersionCommand(2)})
 	r.apply(&raft.Entry{Index: 3, Data: []byte{programCommand, 'x'}})
 	if now := hex.EncodeToString(snapshotOf(r)); now != saved {
 		t.Errorf("it is saved as %s, and was as %s", now, saved)
 	}
 	before, _ := hex.DecodeString(saved)
-	if loaded := newReplicatedState(new(idleMachine)); loaded.load(bytes.NewReader(before)) != statemachine.Intact || loaded.digest != r.digest || loaded.release != 2 {
+	if loaded := newReplicatedState(new(idleMachine)); loaded.load(bytes.NewReader(before)) != statemachine.Intact || loaded.digest != r.digest || loaded.clusterVersion != 2 {
 		t.Errorf("it is loaded with the digest %+v instead of %+v", loaded.digest, r.digest)
 	}
 }
@@ -248,7 +248,7 @@ func TestAProgramTooOldForItsClusterSaysSo(t *testing.T) {
 	})
 }
 
-// upgrade restarts servers with the newest release, one after the other.
+// upgrade restarts servers with the newest cluster version, one after the other.
 func (c *testCluster) upgrade(ctx context.Context, numbers ...int) error {
 	for _, number := range numbers {
 		if err := c.at(number).restart(false); err != nil {
@@ -286,7 +286,7 @@ func TestAnUpgradeIsFinalizedAfterAReplacementThatTheNextLeaderMissed(t *testing
 	})
 }
 
-func TestTheFinalReleaseIsTheNewestOneIfAllMembersSupportIt(t *testing.T) {
+func TestTheFinalClusterVersionIsTheNewestOneIfAllMembersSupportIt(t *testing.T) {
 	for _, c := range []struct {
 		heard    bool // of server 2, as is supports
 		supports uint32
@@ -302,7 +302,7 @@ func TestTheFinalReleaseIsTheNewestOneIfAllMembersSupportIt(t *testing.T) {
 		status := Status{Release: c.inForce, Members: []MemberStatus{
 			{Member: firstIncarnation(1), Heard: true, NewestRelease: 3}, {Member: firstIncarnation(2), Heard: c.heard, NewestRelease: c.supports},
 		}}
-		if got := fmt.Sprintln(status.finalRelease()); !strings.HasPrefix(got, c.want) {
+		if got := fmt.Sprintln(status.finalClusterVersion()); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}
@@ -319,7 +319,7 @@ func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
 		"a leader":         {members: votersUpTo(1)},
 		"a follower":       {members: votersUpTo(3), want: raft.NotLeader.String()},
 		"a silent learner": {members: withLearner, want: "refused: " + ErrNotUpgraded.Error()},
-		"a full log":       {members: votersUpTo(1), room: reserve, want: "the log is full"},
+		"a full log":       {members: votersUpTo(1), room: reservedEntries, want: "the log is full"},
 	} {
 		runInVirtualTime(t, func(t *testing.T) {
 			b := buildStore(t, c.members).add(raft.Entry{Data: encodeAddressCommand(1, addresses{})}) // the cluster is not new
@@ -328,9 +328,9 @@ func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
 			time.Sleep(3 * heldTimeout)
 			before, _ := s.server.Status(t.Context())
 			for range 2 {
-				release, err := s.server.FinalizeUpgrade(t.Context())
-				if !strings.Contains(fmt.Sprint(err), cmp.Or(c.want, "<nil>")) || (release == newestRelease) != (c.want == "") {
-					t.Errorf("%s: release %d, %v; want %v", name, release, err, c.want)
+				version, err := s.server.FinalizeUpgrade(t.Context())
+				if !strings.Contains(fmt.Sprint(err), cmp.Or(c.want, "<nil>")) || (version == newestClusterVersion) != (c.want == "") {
+					t.Errorf("%s: release %d, %v; want %v", name, version, err, c.want)
 				}
 			}
 			after, _ := s.server.Status(t.Context())
@@ -343,9 +343,9 @@ func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
 	}
 }
 
-func TestTheFirstLeaderProposesTheNewestReleaseOfAllInitialMembers(t *testing.T) {
+func TestTheFirstLeaderProposesTheNewestClusterVersionOfAllInitialMembers(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		s := holdServer(buildStore(t, votersUpTo(3)), func(c *Config, _ *instantDisk) { c.environment.release = 4 })
+		s := holdServer(buildStore(t, votersUpTo(3)), func(c *Config, _ *instantDisk) { c.environment.newestClusterVersion = 4 })
 		s.elect()
 		for _, c := range []struct {
 			supported    []uint32 // by servers 2 and 3, as far as they have connected
@@ -358,38 +358,38 @@ func TestTheFirstLeaderProposesTheNewestReleaseOfAllInitialMembers(t *testing.T)
 			{supported: []uint32{3, 5}, proposed: 3},
 			{supported: []uint32{3, 5}, transferring: true, choosing: true},
 		} {
-			for i, release := range c.supported {
+			for i, version := range c.supported {
 				id := raft.ID(2 + i)
-				s.addresses.handshakes[id] = &handshake{identity: raft.Identity{Self: firstIncarnation(id)}, release: release}
+				s.addresses.handshakes[id] = &handshake{identity: raft.Identity{Self: firstIncarnation(id)}, newestClusterVersion: version}
 			}
 			if c.transferring {
 				s.driver.Transfer(firstIncarnation(2))
 			}
 			next, entries := s.driver.Node().Last()+1, make([]raft.Entry, 1)
-			s.metadata.choosingRelease = true
-			s.chooseFirstRelease()
+			s.metadata.choosingClusterVersion = true
+			s.chooseFirstClusterVersion()
 			s.log.Entries(next, next, chunkBytes, entries)
-			if proposed, _ := decodeReleaseCommand(entries[0].Data); proposed != c.proposed || s.metadata.choosingRelease != c.choosing {
-				t.Errorf("%+v: proposed %d; still choosing: %t", c, proposed, s.metadata.choosingRelease)
+			if proposed, _ := decodeClusterVersionCommand(entries[0].Data); proposed != c.proposed || s.metadata.choosingClusterVersion != c.choosing {
+				t.Errorf("%+v: proposed %d; still choosing: %t", c, proposed, s.metadata.choosingClusterVersion)
 			}
 		}
 	})
 }
 
-func TestOnlyElectionMessagesOfProgramsOlderThanTheReleaseAreIgnored(t *testing.T) {
+func TestOnlyElectionMessagesOfProgramsOlderThanTheClusterVersionAreIgnored(t *testing.T) {
 	for _, c := range []struct {
-		logged   loggedRelease
+		logged   loggedClusterVersion
 		sender   uint32
 		outdated bool
 	}{
-		{loggedRelease{}, 1, true},
-		{loggedRelease{}, 2, false},
-		{loggedRelease{3, 6}, 2, true},
-		{loggedRelease{3, 5}, 2, false}, // another entry was applied in its place
-		{loggedRelease{1, 6}, 1, true},
+		{loggedClusterVersion{}, 1, true},
+		{loggedClusterVersion{}, 2, false},
+		{loggedClusterVersion{3, 6}, 2, true},
+		{loggedClusterVersion{3, 5}, 2, false}, // another entry was applied in its place
+		{loggedClusterVersion{1, 6}, 1, true},
 	} {
-		m := &mainLoop{state: &replicatedState{release: 2, applied: 5}, loggedRelease: c.logged}
-		in := &inboundMessage{sender: &handshake{release: c.sender}}
+		m := &mainLoop{state: &replicatedState{clusterVersion: 2, applied: 5}, loggedClusterVersion: c.logged}
+		in := &inboundMessage{sender: &handshake{newestClusterVersion: c.sender}}
 		for kind := raft.PreVote; kind <= raft.FetchEntryReply; kind++ {
 			if in.frame.Message.Kind = kind; m.isOutdatedVoter(in) != (c.outdated && kind <= raft.VoteReply) {
 				t.Errorf("%+v: %v is ignored: %t", c, kind, m.isOutdatedVoter(in))

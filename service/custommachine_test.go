@@ -226,8 +226,8 @@ func TestTheDirectoryOfTheOtherKindOfMachineIsRefused(t *testing.T) {
 	if err := errors.Join(open(ofProgram, true), open(ofStore, false), open(ofProgram, true)); err != nil {
 		t.Fatal(err)
 	}
-	_, salvaged := service.Salvage(ofProgram)
-	for name, err := range map[string]error{"store": open(ofProgram, false), "program": open(ofStore, true), "salvage": salvaged} {
+	_, recovered := service.ReadForRecovery(ofProgram)
+	for name, err := range map[string]error{"store": open(ofProgram, false), "program": open(ofStore, true), "salvage": recovered} {
 		if err == nil || !strings.Contains(err.Error(), " holds ") {
 			t.Errorf("%s: got %v, want a refusal of the directory", name, err)
 		}

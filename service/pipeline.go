@@ -163,7 +163,7 @@ func (p *pipeline) prepareCall(codec sessionCodec, r *pipelinedRequest) bool {
 		if err != nil || !p.values.addPending(command) {
 			return false
 		}
-		r.call.Command, r.call.Headed = command, true
+		r.call.Command, r.call.FirstByteReserved = command, true
 		return true
 	}
 	return false

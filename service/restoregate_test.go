@@ -71,7 +71,7 @@ func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
 	if err := s.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if left, err := Salvage(directory); err != nil || left.Doubt == nil {
+	if left, err := ReadForRecovery(directory); err != nil || left.Warning == nil {
 		t.Errorf("half a restore is salvaged without doubt: %v", err)
 	}
 	s = startAlone(t, directory, Config{}, nil)

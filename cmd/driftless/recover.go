@@ -99,7 +99,7 @@ func (r *recoverCommand) Run(s streams) error {
 		return s.fail(exitUsage, fmt.Errorf("%s exists already: name a new file for the backup", r.Backup))
 	}
 	stop := s.printDelayNotices(func() string { return "reading " + r.Directory })
-	left, err := service.Salvage(r.Directory)
+	left, err := service.ReadForRecovery(r.Directory)
 	stop()
 	switch {
 	case errors.Is(err, server.ErrNoStore), errors.Is(err, fs.ErrNotExist):
@@ -125,8 +125,8 @@ func (r *recoverCommand) Run(s streams) error {
 	return r.finish(s, found)
 }
 
-// report describes the salvaged data.
-func (r *recoverCommand) report(left *service.Salvaged) *recoverResult {
+// report describes the recovered data.
+func (r *recoverCommand) report(left *service.RecoveredData) *recoverResult {
 	found := &recoverResult{
 		Directory: r.Directory, Cluster: clusterName(left.Identity.Cluster), Server: uint32(left.Identity.Self.ID), Term: uint64(left.Term),
 		Committed: uint64(left.Committed), Last: uint64(left.Last), LastTerm: uint64(left.LastTerm), Read: uint64(left.Applied),
@@ -140,8 +140,8 @@ func (r *recoverCommand) report(left *service.Salvaged) *recoverResult {
 	case left.Applied < left.Last:
 		found.Damage = fmt.Sprintf("entry %d is damaged, so it and all later ones are left out", left.Applied+1)
 	}
-	if left.Doubt != nil {
-		doubt := fmt.Sprintf("%v; compare its revision, %d, with those of this cluster's other directories and backups", left.Doubt, found.Revision)
+	if left.Warning != nil {
+		doubt := fmt.Sprintf("%v; compare its revision, %d, with those of this cluster's other directories and backups", left.Warning, found.Revision)
 		found.Damage = strings.TrimPrefix(found.Damage+"; the directory is in doubt: "+doubt, "; ")
 	}
 	return found

@@ -17,7 +17,7 @@ func nextProgram(t *testing.T) string {
 		t.Fatal(err)
 	}
 	directory := t.TempDir()
-	overlay := overlayOf(t, directory, mutated(t, root, directory, "server/upgrade.go", "newestRelease = ", "newestRelease = 1 + "))
+	overlay := overlayOf(t, directory, mutated(t, root, directory, "server/upgrade.go", "newestClusterVersion = ", "newestClusterVersion = 1 + "))
 	program := filepath.Join(directory, "driftless")
 	if out, code := runProgram(t, root, "go", "build", "-overlay", overlay, "-o", program, "./cmd/driftless"); code != 0 {
 		t.Fatalf("%s", out)

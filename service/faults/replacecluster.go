@@ -52,7 +52,7 @@ func replaceCluster(with string) func(context.Context, *experiment, *process, ti
 				return err
 			}
 		}
-		best, left, err := salvage(e.retired[directories:])
+		best, left, err := bestDirectory(e.retired[directories:])
 		if err != nil {
 			return err
 		}
@@ -92,13 +92,13 @@ func (e *experiment) backUp(ctx context.Context, name string) (kv.View, error) {
 	return held.View(), e.awaitProgress(ctx, "a backup")
 }
 
-// salvage reads the data of stopped servers, and returns the directory that the manual tells an operator to choose: the
+// bestDirectory reads the data of stopped servers, and returns the directory that the manual tells an operator to choose: the
 // one whose last entry has the highest term and, among those, the highest index.
-func salvage(directories []string) (best string, left kv.View, err error) {
-	var last *service.Salvaged
+func bestDirectory(directories []string) (best string, left kv.View, err error) {
+	var last *service.RecoveredData
 	var failed error
 	for _, directory := range directories {
-		found, err := service.Salvage(directory)
+		found, err := service.ReadForRecovery(directory)
 		if err != nil {
 			failed = errors.Join(failed, err)
 			continue

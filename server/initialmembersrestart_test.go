@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/server"
 )
 
-func TestFoundersThatRestartBeforeTheFirstElectionFindEachOther(t *testing.T) {
+func TestInitialMembersThatRestartBeforeTheFirstElectionFindEachOther(t *testing.T) {
 	t.Parallel()
 	noElection := true // until they restart
 	c := startClusterWith(t, 3, func(config *server.Config) {

@@ -44,8 +44,8 @@ func writeLog(b *testing.B, path string, entries int) {
 		w.Number = number
 		log.Write(&w)
 	}
-	founders := raft.Configuration{Voters: 1, Members: [raft.MaxMembers]raft.Member{{ID: 1, Incarnation: 1}}}
-	write(raft.Write{Kind: raft.WriteIdentity, Identity: raft.Identity{Cluster: 7, Self: founders.Members[0]}, Snapshot: &raft.Snapshot{Configuration: founders}})
+	initial := raft.Configuration{Voters: 1, Members: [raft.MaxMembers]raft.Member{{ID: 1, Incarnation: 1}}}
+	write(raft.Write{Kind: raft.WriteIdentity, Identity: raft.Identity{Cluster: 7, Self: initial.Members[0]}, Snapshot: &raft.Snapshot{Configuration: initial}})
 	batch := make([]raft.Entry, 100)
 	data := make([]byte, 128)
 	data[0] = programCommand

@@ -21,12 +21,12 @@ const (
 	firstSnapshotName = "snapshot-0000000000000002" // the identity has used number 1
 )
 
-// salvage returns what Salvage finds, and the machine's state: with a bar where the committed entries end.
-func (b *storeBuilder) salvage() (*Salvaged, string, error) {
+// readForRecovery returns what ReadForRecovery finds, and the machine's state: with a bar where the committed entries end.
+func (b *storeBuilder) readForRecovery() (*RecoveredData, string, error) {
 	b.t.Helper()
 	b.close()
 	machine := new(letterMachine)
-	found, err := Salvage(b.path, machine, func() { machine.text += "|" })
+	found, err := ReadForRecovery(b.path, machine, func() { machine.text += "|" })
 	directory, locked := osfile.Open(b.path)
 	mustSucceed(b.t, locked)
 	mustSucceed(b.t, directory.Close())
@@ -65,30 +65,30 @@ func (b *storeBuilder) removeSegments() *storeBuilder {
 // letterSnapshot returns the snapshot of a letterMachine.
 func letterSnapshot(text string) []byte { return snapshotOf(newReplicatedState(&letterMachine{text})) }
 
-func TestSalvageAppliesAllEntriesAndSaysWhichAreCommitted(t *testing.T) {
+func TestRecoveryAppliesAllEntriesAndSaysWhichAreCommitted(t *testing.T) {
 	three := func() *storeBuilder { return buildStore(t, votersUpTo(3)) }
 	for _, c := range []struct {
 		store *storeBuilder
 		state string
-		want  Salvaged
+		want  RecoveredData
 	}{
-		{three().letters("abc").hardState(2, 0).letters("d").hardState(3, 2), "ab|cd", Salvaged{Term: 3, Last: 4, LastTerm: 2, Committed: 2, Applied: 4}},
-		{three().letters("ab").hardState(1, 2), "ab|", Salvaged{Term: 1, Last: 2, LastTerm: 1, Committed: 2, Applied: 2}},
-		{three().letters("abc").snapshot(2), "ab|c", Salvaged{Term: 1, Snapshot: 2, Last: 3, LastTerm: 1, Committed: 2, Applied: 3}},
-		{three().letters("ab").snapshot(2), "ab|", Salvaged{Term: 1, Snapshot: 2, Last: 2, LastTerm: 1, Committed: 2, Applied: 2}},
-		{three().letters("abc").hardState(1, 1).damageEntry(2), "a|", Salvaged{Term: 1, Last: 3, LastTerm: 1, Committed: 1, Applied: 1}},
-		{three().letters("abc").hardState(1, 3).damageEntry(2), "a|", Salvaged{Term: 1, Last: 3, LastTerm: 1, Committed: 3, Applied: 1}},
-		{three().letters("a").file(firstSnapshotName, letterSnapshot("left over")), "|a", Salvaged{Term: 1, Last: 1, LastTerm: 1, Applied: 1}},
-		{three().letters("a").overwrite(damagedBatchAt+2*4096, []byte("torn")), "|a", Salvaged{Term: 1, Last: 1, LastTerm: 1, Applied: 1, TornBytes: 4}},
+		{three().letters("abc").hardState(2, 0).letters("d").hardState(3, 2), "ab|cd", RecoveredData{Term: 3, Last: 4, LastTerm: 2, Committed: 2, Applied: 4}},
+		{three().letters("ab").hardState(1, 2), "ab|", RecoveredData{Term: 1, Last: 2, LastTerm: 1, Committed: 2, Applied: 2}},
+		{three().letters("abc").snapshot(2), "ab|c", RecoveredData{Term: 1, Snapshot: 2, Last: 3, LastTerm: 1, Committed: 2, Applied: 3}},
+		{three().letters("ab").snapshot(2), "ab|", RecoveredData{Term: 1, Snapshot: 2, Last: 2, LastTerm: 1, Committed: 2, Applied: 2}},
+		{three().letters("abc").hardState(1, 1).damageEntry(2), "a|", RecoveredData{Term: 1, Last: 3, LastTerm: 1, Committed: 1, Applied: 1}},
+		{three().letters("abc").hardState(1, 3).damageEntry(2), "a|", RecoveredData{Term: 1, Last: 3, LastTerm: 1, Committed: 3, Applied: 1}},
+		{three().letters("a").file(firstSnapshotName, letterSnapshot("left over")), "|a", RecoveredData{Term: 1, Last: 1, LastTerm: 1, Applied: 1}},
+		{three().letters("a").overwrite(damagedBatchAt+2*4096, []byte("torn")), "|a", RecoveredData{Term: 1, Last: 1, LastTerm: 1, Applied: 1, TornBytes: 4}},
 	} {
 		c.want.Identity = raft.Identity{Cluster: clusterNumber, Self: firstIncarnation(1)}
-		if found, state, err := c.store.salvage(); err != nil || *found != c.want || state != c.state {
+		if found, state, err := c.store.readForRecovery(); err != nil || *found != c.want || state != c.state {
 			t.Errorf("%q, %+v, %v; want %q, %+v", state, found, err, c.state, c.want)
 		}
 	}
 }
 
-func TestSalvageInfersCommittedEntriesFromConfigurations(t *testing.T) {
+func TestRecoveryInfersCommittedEntriesFromConfigurations(t *testing.T) {
 	alone, three, joint, learner := votersUpTo(1), votersUpTo(3), votersUpTo(3), votersUpTo(2)
 	joint.Voters, joint.Outgoing = 0b001, 0b111
 	learner.Voters, learner.Learners = 0b10, 0b01
@@ -104,14 +104,14 @@ func TestSalvageInfersCommittedEntriesFromConfigurations(t *testing.T) {
 		"a learner":          {store: buildStore(t, learner).letters("a"), state: "|a"},
 		"not added yet":      {store: buildStore(t, new(raft.Configuration)).letters("a"), state: "|a", doubted: true},
 	} {
-		found, state, err := c.store.salvage()
-		if err != nil || state != c.state || strings.Contains(fmt.Sprint(found.Doubt), "its server was removed from the cluster") != c.doubted {
+		found, state, err := c.store.readForRecovery()
+		if err != nil || state != c.state || strings.Contains(fmt.Sprint(found.Warning), "its server was removed from the cluster") != c.doubted {
 			t.Errorf("%s: %q, %+v, %v; want %q", name, state, found, err, c.state)
 		}
 	}
 }
 
-func TestSalvageNamesTheGravestReasonToDoubtADirectory(t *testing.T) {
+func TestRecoveryNamesTheGravestReasonToDistrustADirectory(t *testing.T) {
 	const behind = `"peers":[{"index":3},{"index":1}]`
 	member := buildStore(t, votersUpTo(3)).letters("ab")
 	removed := buildStore(t, new(raft.Configuration)).letters("ab")
@@ -128,14 +128,14 @@ func TestSalvageNamesTheGravestReasonToDoubtADirectory(t *testing.T) {
 		{removed, `{"cluster":7,` + behind + `}`, new(indexDigest).encode(nil), "its data differed from that of a majority"},
 		{removed, `{"cluster":7,"refused":"why"}`, new(indexDigest).encode(nil), "it is an old copy: why"},
 	} {
-		found, _, err := c.store.file(historyFile, []byte(c.history)).file(mismatchFile, c.differs).salvage()
-		if err != nil || fmt.Sprint(found.Doubt) != c.want {
+		found, _, err := c.store.file(historyFile, []byte(c.history)).file(mismatchFile, c.differs).readForRecovery()
+		if err != nil || fmt.Sprint(found.Warning) != c.want {
 			t.Errorf("with %s: %+v, %v; want %s", c.history, found, err, c.want)
 		}
 	}
 }
 
-func TestSalvageOfADamagedLogKeepsWhatIsBeforeOrTheNewestSnapshot(t *testing.T) {
+func TestRecoveryOfADamagedLogKeepsWhatIsBeforeOrTheNewestSnapshot(t *testing.T) {
 	batches := func() *storeBuilder { return buildStore(t, votersUpTo(3)).letters("ab").letters("c").letters("d") }
 	inBatch := fmt.Sprintf("%s at offset %d: expected a valid copy of a batch header, found none", firstSegmentName, damagedBatchAt)
 	for _, c := range []struct {
@@ -157,42 +157,42 @@ func TestSalvageOfADamagedLogKeepsWhatIsBeforeOrTheNewestSnapshot(t *testing.T) 
 			"new|", "found no segment at all", 0,
 		},
 	} {
-		found, state, err := c.store.salvage()
+		found, state, err := c.store.readForRecovery()
 		if err != nil || state != c.state || found.Last != c.last || !strings.Contains(fmt.Sprint(found.Damage), c.damage) {
 			t.Errorf("%q, %+v, %v; want %q and %s", state, found, err, c.state, c.damage)
 		}
 	}
 }
 
-func TestSalvageSaysWhyNothingCanBeSaved(t *testing.T) {
+func TestRecoverySaysWhyNothingCanBeSaved(t *testing.T) {
 	three := func() *storeBuilder { return buildStore(t, votersUpTo(3)) }
 	const tooNew = "and this program supports up to 2: use a newer one"
 	for i, c := range []struct {
 		store *storeBuilder
 		want  string
 	}{
-		{three().release(newestRelease), "<nil>"},
-		{three().release(newestRelease + 1), tooNew},
-		{three().release(newestRelease + 1).snapshot(1).removeSegments(), tooNew},
+		{three().clusterVersion(newestClusterVersion), "<nil>"},
+		{three().clusterVersion(newestClusterVersion + 1), tooNew},
+		{three().clusterVersion(newestClusterVersion + 1).snapshot(1).removeSegments(), tooNew},
 		{three().letters("?").snapshot(1), "the snapshot at index 1: " + statemachine.WrongFormat.String()},
 		{three().removeSegments(), "found no segment at all, and there is no undamaged snapshot"},
 		{&storeBuilder{t: t, path: t.TempDir()}, ErrNoStore.Error()},
 	} {
-		if found, _, err := c.store.salvage(); (found == nil) == (err == nil) || !strings.HasSuffix(fmt.Sprint(err), c.want) {
+		if found, _, err := c.store.readForRecovery(); (found == nil) == (err == nil) || !strings.HasSuffix(fmt.Sprint(err), c.want) {
 			t.Errorf("case %d: %+v, %v; want %s", i, found, err, c.want)
 		}
 	}
-	if _, err := Salvage(filepath.Join(t.TempDir(), "missing"), new(letterMachine), func() {}); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := ReadForRecovery(filepath.Join(t.TempDir(), "missing"), new(letterMachine), func() {}); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("without a directory: %v", err)
 	}
 }
 
-func TestSalvageDoesNotTakeAFileThatCanNotBeOpenedForDamage(t *testing.T) {
+func TestRecoveryDoesNotTakeAFileThatCanNotBeOpenedForDamage(t *testing.T) {
 	b := buildStore(t, votersUpTo(3)).letters("a").snapshot(1).removeSegments()
 	if err := os.Symlink("missing", filepath.Join(b.path, firstSegmentName)); err != nil {
 		t.Skipf("it takes a symbolic link: %v", err)
 	}
-	if found, state, err := b.salvage(); !errors.Is(err, fs.ErrNotExist) || state != "" {
+	if found, state, err := b.readForRecovery(); !errors.Is(err, fs.ErrNotExist) || state != "" {
 		t.Errorf("%q, %+v, %v", state, found, err)
 	}
 }
@@ -208,13 +208,13 @@ func (m *truncatingMachine) LoadFrom(from io.Reader) statemachine.Damage {
 	return statemachine.LoadState(&m.letterMachine, from)
 }
 
-func TestSalvageReportsASnapshotThatBecomesUnreadable(t *testing.T) {
+func TestRecoveryReportsASnapshotThatBecomesUnreadable(t *testing.T) {
 	b := buildStore(t, votersUpTo(3))
 	for range 2 {
 		b.add(raft.Entry{Data: letterCommand(strings.Repeat("a", chunkBytes/2))})
 	}
 	b.snapshot(2).close()
-	_, err := Salvage(b.path, &truncatingMachine{path: filepath.Join(b.path, firstSnapshotName)}, func() {})
+	_, err := ReadForRecovery(b.path, &truncatingMachine{path: filepath.Join(b.path, firstSnapshotName)}, func() {})
 	if _, is := errors.AsType[*wal.DamageError](err); !is || !strings.Contains(err.Error(), "the snapshot at index 2 can't be read") {
 		t.Errorf("got %v", err)
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// Salvaged is what a stopped server has left in its directory.
-type Salvaged struct {
+// RecoveredData describes what a stopped server has left in its directory.
+type RecoveredData struct {
 	Identity raft.Identity // of the server
 	Term     raft.Term
 	// Snapshot is the last entry that the snapshot contains, and Last the last one of the log.
@@ -33,28 +33,28 @@ type Salvaged struct {
 	Damage error
 	// TornBytes is how much follows the last entry and can't be read: a write that a crash has interrupted, or damage.
 	TornBytes uint64
-	// Doubt is why the directory is known to be outdated, incomplete or wrong, or nil.
-	Doubt error
+	// Warning is why the directory is known to be outdated, incomplete or wrong, or nil.
+	Warning error
 }
 
 // ErrNoStore says that a directory has no log of a cluster's member.
 var ErrNoStore = errors.New("the directory has no log of a cluster member")
 
-// Salvage applies to a machine, which must be in its first state, everything that the directory of a stopped server
+// ReadForRecovery applies to a machine, which must be in its first state, everything that the directory of a stopped server
 // holds, whether it was committed or not. It does not change the directory. It is the last resort when a majority of the
 // servers is lost for good. The function is called when the machine has applied what is certainly committed, and nothing
 // else yet.
 //
-// It is not for a directory of package service, which wraps the commands of its machine: see service.Salvage.
-func Salvage(directory string, machine statemachine.Machine, committed func()) (*Salvaged, error) {
+// It is not for a directory of package service, which wraps the commands of its machine: see service.ReadForRecovery.
+func ReadForRecovery(directory string, machine statemachine.Machine, committed func()) (*RecoveredData, error) {
 	files, err := osfile.Read(directory)
 	if err != nil {
 		return nil, fmt.Errorf("server: %s can't be read: %w", directory, err)
 	}
 	defer files.Close() //nolint:errcheck // nothing was written
 	committed = sync.OnceFunc(committed)
-	history, _ := new(directoryHistoryFile).load(directory) // without it there is less reason for doubt
-	s, to := &Salvaged{Doubt: doubtOf(directory, &history)}, newReplicatedState(machine)
+	history, _ := new(directoryHistoryFile).load(directory) // without it there is less to warn of
+	s, to := &RecoveredData{Warning: recordedWarning(directory, &history)}, newReplicatedState(machine)
 	log, err := s.open(files)
 	switch _, damaged := errors.AsType[*wal.DamageError](err); {
 	case damaged:
@@ -68,18 +68,18 @@ func Salvage(directory string, machine statemachine.Machine, committed func()) (
 		if err := s.readLog(log, to, committed); err != nil {
 			return nil, fmt.Errorf("server: %s: %w", directory, err)
 		}
-		if known := history.committedAtPeers(); s.Doubt == nil && history.Cluster == s.Identity.Cluster && known > s.Last {
-			s.Doubt = fmt.Errorf("it had fallen behind: other servers had committed entries up to %d, and its last is %d", known, s.Last)
+		if known := history.committedAtPeers(); s.Warning == nil && history.Cluster == s.Identity.Cluster && known > s.Last {
+			s.Warning = fmt.Errorf("it had fallen behind: other servers had committed entries up to %d, and its last is %d", known, s.Last)
 		}
 	}
-	if to.release > newestRelease {
-		return nil, fmt.Errorf("server: release %d is in force in %s, and this program supports up to %d: use a newer one", to.release, directory, newestRelease)
+	if to.clusterVersion > newestClusterVersion {
+		return nil, fmt.Errorf("server: release %d is in force in %s, and this program supports up to %d: use a newer one", to.clusterVersion, directory, newestClusterVersion)
 	}
 	return s, nil
 }
 
-// doubtOf returns what other servers have found against a directory.
-func doubtOf(directory string, history *storedHistory) error {
+// recordedWarning returns what other servers have found against a directory.
+func recordedWarning(directory string, history *storedHistory) error {
 	if history.Refused != "" {
 		return fmt.Errorf("it is an old copy: %s", history.Refused)
 	}
@@ -99,7 +99,7 @@ func (s *storedHistory) committedAtPeers() (last raft.Index) {
 
 // open opens the log, without the parts that are damaged and later. It returns a *wal.DamageError if nothing is left, or
 // a newer snapshot has more.
-func (s *Salvaged) open(files *osfile.Reader) (*wal.Log, error) {
+func (s *RecoveredData) open(files *osfile.Reader) (*wal.Log, error) {
 	tried := map[wal.DamageError]bool{}
 	for {
 		log, report, err := wal.Open(wal.Options{}, files, files)
@@ -150,7 +150,7 @@ func (f snapshotFile) ReadAt(into []byte, offset int64) (int, error) {
 }
 
 // readLog applies the log up to its end, or to the first damaged entry.
-func (s *Salvaged) readLog(log *wal.Log, to *replicatedState, committed func()) error {
+func (s *RecoveredData) readLog(log *wal.Log, to *replicatedState, committed func()) error {
 	var stored raft.Stored
 	log.Stored(&stored)
 	if stored.Identity == (raft.Identity{}) {
@@ -159,8 +159,8 @@ func (s *Salvaged) readLog(log *wal.Log, to *replicatedState, committed func()) 
 	s.Identity, s.Term = stored.Identity, stored.HardState.Term
 	committedUpTo, newest := certainlyCommitted(log, &stored)
 	s.Snapshot, s.Last, s.Committed = stored.Snapshot.Index, stored.Last, committedUpTo
-	if s.Doubt == nil && newest.Find(stored.Identity.Self)&(newest.Voters|newest.Learners) == 0 {
-		s.Doubt = errors.New("its server was removed from the cluster, or had not caught up after joining")
+	if s.Warning == nil && newest.Find(stored.Identity.Self)&(newest.Voters|newest.Learners) == 0 {
+		s.Warning = errors.New("its server was removed from the cluster, or had not caught up after joining")
 	}
 	s.LastTerm = stored.BaseTerm
 	if term, _, _, holds := log.Header(stored.Last); holds {

@@ -7,32 +7,32 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// Salvaged is the store as a stopped server has left it.
-type Salvaged struct {
-	server.Salvaged
+// RecoveredData is the store as a stopped server has left it.
+type RecoveredData struct {
+	server.RecoveredData
 	// Certain is the store with the entries that are certainly committed, All with all entries of the log.
 	Certain, All kv.View
 }
 
-// Salvage reads the store from the directory of a stopped server, without changing anything there. See
-// [server.Salvage].
-func Salvage(directory string) (*Salvaged, error) {
+// ReadForRecovery reads the store from the directory of a stopped server, without changing anything there. See
+// [server.ReadForRecovery].
+func ReadForRecovery(directory string) (*RecoveredData, error) {
 	if err := checkStoreDirectory(directory); err != nil {
 		return nil, err
 	}
 	m := newMachine(1, sessionsMax)
-	s := &Salvaged{}
-	found, err := server.Salvage(directory, m, func() { s.Certain = m.store.View() })
+	s := &RecoveredData{}
+	found, err := server.ReadForRecovery(directory, m, func() { s.Certain = m.store.View() })
 	if err != nil {
 		return nil, err
 	}
-	s.Salvaged, s.All = *found, m.store.View()
+	s.RecoveredData, s.All = *found, m.store.View()
 	var gate restoreGate
 	if err := gate.open(directory); err != nil {
 		return nil, err
 	}
 	if record := gate.record.Load(); record != nil && s.All.Revision() < record.Items && (s.Identity.Cluster == record.Cluster || s.Identity.Cluster == 0) {
-		s.Doubt = fmt.Errorf("it has only %d of the %d keys of the backup that its cluster was created for", s.All.Revision(), record.Items)
+		s.Warning = fmt.Errorf("it has only %d of the %d keys of the backup that its cluster was created for", s.All.Revision(), record.Items)
 	}
 	return s, nil
 }

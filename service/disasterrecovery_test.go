@@ -37,40 +37,40 @@ func digests(t *testing.T, directory string) map[string][32]byte {
 	return found
 }
 
-func TestSalvageReadsAllDataAndChangesNothing(t *testing.T) {
+func TestRecoveryReadsAllDataAndChangesNothing(t *testing.T) {
 	t.Parallel()
 	var cluster released.Cluster
 	released.Expect(t, "0.6.0/cluster", &cluster)
 	status := parsed(t, cluster.Status, &api.StatusResponse{})
 	directory := released.Unpack(t, "0.6.0/server1")
 	before := digests(t, directory)
-	left, err := service.Salvage(directory)
+	left, err := service.ReadForRecovery(directory)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if left.Identity.Cluster != status.GetCluster() || left.Damage != nil || left.Applied != left.Last || left.Committed > left.Last ||
 		uint64(left.All.Items()) != status.GetItems() || left.All.Revision() != status.GetRevision() || left.Certain.Revision() > left.All.Revision() {
-		t.Errorf("read %+v, and the cluster had %v", left.Salvaged, status)
+		t.Errorf("read %+v, and the cluster had %v", left.RecoveredData, status)
 	}
 	if !maps.Equal(before, digests(t, directory)) {
 		t.Error("the directory was changed")
 	}
 }
 
-func TestSalvageDoubtsADirectoryThatWasRefusedAsOld(t *testing.T) {
+func TestRecoveryWarnsOfADirectoryThatWasRefusedAsOld(t *testing.T) {
 	t.Parallel()
 	directory := released.Unpack(t, "0.6.0/server1")
 	for _, refused := range []string{"", "server 2 remembers a later mark"} {
 		if err := os.WriteFile(filepath.Join(directory, "history.json"), []byte(`{"refused":"`+refused+`"}`), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if left, err := service.Salvage(directory); err != nil || (left.Doubt != nil) != (refused != "") {
+		if left, err := service.ReadForRecovery(directory); err != nil || (left.Warning != nil) != (refused != "") {
 			t.Errorf("refused %q: %+v, %v", refused, left, err)
 		}
 	}
 }
 
-func TestSalvageDoubtsADirectoryWhosePeersHadCommittedMore(t *testing.T) {
+func TestRecoveryWarnsOfADirectoryWhosePeersHadCommittedMore(t *testing.T) {
 	t.Parallel()
 	directory, whole, _, _ := releasedLog(t)
 	for _, index := range []raft.Index{whole.Last, whole.Last + 1} {
@@ -78,17 +78,17 @@ func TestSalvageDoubtsADirectoryWhosePeersHadCommittedMore(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(directory, "history.json"), []byte(history), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if left, err := service.Salvage(directory); err != nil || (left.Doubt != nil) != (index > whole.Last) {
+		if left, err := service.ReadForRecovery(directory); err != nil || (left.Warning != nil) != (index > whole.Last) {
 			t.Errorf("a peer at %d: %+v, %v", index, left, err)
 		}
 	}
 }
 
-// releasedLog unpacks a server of 0.6.0. It returns what is salvaged from it, and the path and content of its first segment.
-func releasedLog(t *testing.T) (directory string, whole *service.Salvaged, segment string, log []byte) {
+// releasedLog unpacks a server of 0.6.0. It returns what is recovered from it, and the path and content of its first segment.
+func releasedLog(t *testing.T) (directory string, whole *service.RecoveredData, segment string, log []byte) {
 	t.Helper()
 	directory = released.Unpack(t, "0.6.0/server1")
-	whole, err := service.Salvage(directory)
+	whole, err := service.ReadForRecovery(directory)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func releasedLog(t *testing.T) (directory string, whole *service.Salvaged, segme
 	return directory, whole, segments[0], log
 }
 
-func TestSalvageReadsTheLogUpToTheDamage(t *testing.T) {
+func TestRecoveryReadsTheLogUpToTheDamage(t *testing.T) {
 	t.Parallel()
 	directory, whole, segment, log := releasedLog(t)
 	half := len(strings.TrimRight(string(log), "\x00")) / 2 / 4096 * 4096
@@ -111,31 +111,31 @@ func TestSalvageReadsTheLogUpToTheDamage(t *testing.T) {
 	if err := os.WriteFile(segment, log, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	left, err := service.Salvage(directory)
+	left, err := service.ReadForRecovery(directory)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if left.Damage == nil || left.All.Items() == 0 || left.Last >= whole.Last {
-		t.Errorf("of %+v with %d keys %+v was read, with %d", whole.Salvaged, whole.All.Items(), left.Salvaged, left.All.Items())
+		t.Errorf("of %+v with %d keys %+v was read, with %d", whole.RecoveredData, whole.All.Items(), left.RecoveredData, left.All.Items())
 	}
 }
 
-func TestSalvageReadsALogWhoseCopyHasBrokenOff(t *testing.T) {
+func TestRecoveryReadsALogWhoseCopyHasBrokenOff(t *testing.T) {
 	t.Parallel()
 	directory, whole, segment, log := releasedLog(t)
 	if err := os.Truncate(segment, int64(len(log)-100)); err != nil { // only zeros are lost
 		t.Fatal(err)
 	}
-	left, err := service.Salvage(directory)
+	left, err := service.ReadForRecovery(directory)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if left.Damage == nil || left.Last != whole.Last || left.All.Items() != whole.All.Items() {
-		t.Errorf("of %+v with %d keys %+v was read, with %d", whole.Salvaged, whole.All.Items(), left.Salvaged, left.All.Items())
+		t.Errorf("of %+v with %d keys %+v was read, with %d", whole.RecoveredData, whole.All.Items(), left.RecoveredData, left.All.Items())
 	}
 }
 
-func TestSalvageReportsAnOverwrittenEndOfTheLog(t *testing.T) {
+func TestRecoveryReportsAnOverwrittenEndOfTheLog(t *testing.T) {
 	t.Parallel()
 	directory, whole, segment, log := releasedLog(t)
 	end := len(strings.TrimRight(string(log), "\x00"))
@@ -144,36 +144,36 @@ func TestSalvageReportsAnOverwrittenEndOfTheLog(t *testing.T) {
 	if err := os.WriteFile(segment, log, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	left, err := service.Salvage(directory)
+	left, err := service.ReadForRecovery(directory)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if whole.TornBytes != 0 || left.Last >= whole.Last || left.TornBytes < uint64(end-start) {
-		t.Errorf("of %+v, with %d bytes overwritten, %+v was read", whole.Salvaged, end-start, left.Salvaged)
+		t.Errorf("of %+v, with %d bytes overwritten, %+v was read", whole.RecoveredData, end-start, left.RecoveredData)
 	}
 }
 
-func TestSalvageSurvivesTheLossOfEachFile(t *testing.T) {
+func TestRecoverySurvivesTheLossOfEachFile(t *testing.T) {
 	t.Parallel()
 	for name := range digests(t, released.Unpack(t, "0.6.0/server1")) {
 		directory, whole, _, _ := releasedLog(t)
 		if err := os.Remove(filepath.Join(directory, name)); err != nil {
 			t.Fatal(err)
 		}
-		left, err := service.Salvage(directory)
+		left, err := service.ReadForRecovery(directory)
 		if err == nil && left.Damage == nil && left.All.Revision() != whole.All.Revision() {
 			t.Errorf("without %s, revision %d of %d is read, and no damage", name, left.All.Revision(), whole.All.Revision())
 		}
 	}
 }
 
-func TestSalvageFailsInADirectoryWithoutAStore(t *testing.T) {
+func TestRecoveryFailsInADirectoryWithoutAStore(t *testing.T) {
 	t.Parallel()
-	if _, err := service.Salvage(t.TempDir()); !errors.Is(err, server.ErrNoStore) {
+	if _, err := service.ReadForRecovery(t.TempDir()); !errors.Is(err, server.ErrNoStore) {
 		t.Errorf("of an empty directory: %v", err)
 	}
 	missing := filepath.Join(t.TempDir(), "missing")
-	if _, err := service.Salvage(missing); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := service.ReadForRecovery(missing); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("of none: %v", err)
 	}
 	if _, err := os.Stat(missing); err == nil {
@@ -181,8 +181,8 @@ func TestSalvageFailsInADirectoryWithoutAStore(t *testing.T) {
 	}
 }
 
-// salvageable stops a server with one key in a snapshot, and returns its directory.
-func salvageable(c *service.VirtualCluster) string {
+// recoverable stops a server with one key in a snapshot, and returns its directory.
+func recoverable(c *service.VirtualCluster) string {
 	c.Helper()
 	_, err := api.NewKeyValueClient(c.Dial(1)).Put(c.Ctx, &api.PutRequest{Key: "key"})
 	if err == nil {
@@ -195,17 +195,17 @@ func salvageable(c *service.VirtualCluster) string {
 	return c.Directory(1)
 }
 
-func TestSalvageDoubtsAStoreWhoseRestoreHasNotEnded(t *testing.T) {
+func TestRecoveryWarnsOfAStoreWhoseRestoreHasNotEnded(t *testing.T) {
 	service.WithCluster(t, 1, nil, func(c *service.VirtualCluster) {
-		directory := salvageable(c)
+		directory := recoverable(c)
 		const incomplete = "it has only 1 of the 2 keys of the backup that its cluster was created for"
 		expect := func(record, doubt string) {
 			c.Helper()
 			if record != "" {
 				os.WriteFile(filepath.Join(directory, "restore.json"), []byte(record), 0o600)
 			}
-			left, err := service.Salvage(directory)
-			if err != nil || fmt.Sprint(left.Doubt) != doubt || left.Certain.Items() != 1 || left.All.Items() != 1 {
+			left, err := service.ReadForRecovery(directory)
+			if err != nil || fmt.Sprint(left.Warning) != doubt || left.Certain.Items() != 1 || left.All.Items() != 1 {
 				c.Errorf("with the record %q: %+v, %v", record, left, err)
 			}
 		}
@@ -221,7 +221,7 @@ func TestSalvageDoubtsAStoreWhoseRestoreHasNotEnded(t *testing.T) {
 
 		for _, file := range []string{"restore.json", "program-machine"} {
 			os.WriteFile(filepath.Join(directory, file), nil, 0o600)
-			if _, err := service.Salvage(directory); err == nil || strings.Contains(err.Error(), "restore.json") != (file == "restore.json") {
+			if _, err := service.ReadForRecovery(directory); err == nil || strings.Contains(err.Error(), "restore.json") != (file == "restore.json") {
 				c.Errorf("with an empty %s: %v", file, err)
 			}
 		}
