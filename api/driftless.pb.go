@@ -187,7 +187,7 @@ func (x *PipelineRequest) GetCluster() uint64 {
 	return 0
 }
 
-// A Question is one request in a pipeline, and an Answer is its response.
+// A Question is one request in a pipeline, of any kind.
 type Question struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Number uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // repeated in the answer
@@ -434,6 +434,7 @@ func (x *PipelineResponse) GetCluster() uint64 {
 	return 0
 }
 
+// An Answer is the response to one request in a pipeline.
 type Answer struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Number uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
@@ -1998,7 +1999,7 @@ type StatusResponse struct {
 	Version       string                 `protobuf:"bytes,17,opt,name=version,proto3" json:"version,omitempty"`
 	Release       uint32                 `protobuf:"varint,18,opt,name=release,proto3" json:"release,omitempty"`                                  // the release in force
 	Address       string                 `protobuf:"bytes,19,opt,name=address,proto3" json:"address,omitempty"`                                   // of the asked server, for peers
-	Program       bool                   `protobuf:"varint,20,opt,name=program,proto3" json:"program,omitempty"`                                  // it runs a program's own state machine instead of the store
+	Program       bool                   `protobuf:"varint,20,opt,name=program,proto3" json:"program,omitempty"`                                  // it runs a custom state machine instead of the store
 	NewestRelease uint32                 `protobuf:"varint,21,opt,name=newest_release,json=newestRelease,proto3" json:"newest_release,omitempty"` // that the asked server supports; 0 in 0.6.0
 	Removed       bool                   `protobuf:"varint,22,opt,name=removed,proto3" json:"removed,omitempty"`                                  // the leader has told that the asked server is no longer a member
 	Restoring     bool                   `protobuf:"varint,23,opt,name=restoring,proto3" json:"restoring,omitempty"`                              // the asked server refuses clients, because it has not seen its cluster's restore end

@@ -429,12 +429,12 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Machine is a program's own state machine, on servers that run one instead of the store. OpenSession
+// Machine is a custom state machine, on servers that run one instead of the store. OpenSession
 // and Pipeline of KeyValue serve it, too.
 type MachineClient interface {
 	// Apply replicates a command, and returns the machine's response.
 	Apply(ctx context.Context, in *ApplyRequest, opts ...grpc.CallOption) (*ApplyResponse, error)
-	// Query asks the machine a question, which changes nothing.
+	// Query reads from the machine, and changes nothing.
 	Query(ctx context.Context, in *QueryRequest, opts ...grpc.CallOption) (*QueryResponse, error)
 }
 
@@ -470,12 +470,12 @@ func (c *machineClient) Query(ctx context.Context, in *QueryRequest, opts ...grp
 // All implementations must embed UnimplementedMachineServer
 // for forward compatibility.
 //
-// Machine is a program's own state machine, on servers that run one instead of the store. OpenSession
+// Machine is a custom state machine, on servers that run one instead of the store. OpenSession
 // and Pipeline of KeyValue serve it, too.
 type MachineServer interface {
 	// Apply replicates a command, and returns the machine's response.
 	Apply(context.Context, *ApplyRequest) (*ApplyResponse, error)
-	// Query asks the machine a question, which changes nothing.
+	// Query reads from the machine, and changes nothing.
 	Query(context.Context, *QueryRequest) (*QueryResponse, error)
 	mustEmbedUnimplementedMachineServer()
 }

@@ -37,7 +37,7 @@ type Config struct {
 // A Client talks to one cluster. Its methods may be called by any goroutine.
 type Client struct {
 	servers  servers
-	sessions sessions
+	sessions sessionPool
 	tracer   trace.Tracer // or nil
 	sampler  *sampling.Sampler
 	cancel   context.CancelFunc
@@ -58,14 +58,14 @@ func New(config *Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{servers: servers{dial: dial}, sessions: sessions{inUse: make(chan struct{}, changesMax)}}
+	c := &Client{servers: servers{dial: dial}, sessions: sessionPool{inUse: make(chan struct{}, changesMax)}}
 	if config.Tracing != nil {
 		c.sampler = sampling.New(config.TraceRate)
 		c.tracer = config.Tracing.Tracer("github.com/driftless-raft/driftless/client")
 	}
 	var ctx context.Context
 	ctx, c.cancel = context.WithCancel(context.Background())
-	c.servers.begin(ctx, &c.tasks, config)
+	c.servers.init(ctx, &c.tasks, config)
 	for _, address := range config.Servers {
 		s, err := c.servers.at(address)
 		if err != nil {
@@ -101,7 +101,7 @@ func (c *Client) Member(address string) (grpc.ClientConnInterface, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.forwardable.Store(true)
+	s.allowForwarding.Store(true)
 	return s, nil
 }
 
@@ -110,7 +110,7 @@ func (c *Client) Member(address string) (grpc.ClientConnInterface, error) {
 func (c *Client) Cluster(ctx context.Context, do func(api.ClusterClient) error) error {
 	_, err := c.retryAtLeader(ctx, func(s *server) (*api.Answer, error) {
 		// A request that was sent may take effect although its answer is lost.
-		sent := s.connect(ctx) || s.forwardable.Load() && s.servers.connected() != nil
+		sent := s.connect(ctx) || s.allowForwarding.Load() && s.servers.connected() != nil
 		service := api.NewClusterClient(s)
 		if s.servers.cluster.Load() == 0 { // learn the cluster first: a redirect may lead to a server of another one
 			if status, err := service.Status(ctx, &api.StatusRequest{}); err == nil {

@@ -130,7 +130,7 @@ func TestAnOperatorsRequestHasAnUnknownOutcomeOnlyIfItMayHaveArrived(t *testing.
 			f.start(c.running)
 			client := f.client("a", "b")
 			f.known(client, "b").connect(f.ctx)
-			f.known(client, "a").forwardable.Store(c.member)
+			f.known(client, "a").allowForwarding.Store(c.member)
 			ctx, cancel := context.WithCancel(f.ctx)
 			defer cancel()
 			err := client.Cluster(ctx, func(api.ClusterClient) error {

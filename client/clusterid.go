@@ -19,7 +19,7 @@ import (
 
 // confirmCluster notes the cluster of a server that has answered. Servers of 0.6.0 don't name it.
 func (s *servers) confirmCluster(cluster uint64) {
-	if cluster == 0 || s.cluster.Load() == cluster && !s.refused.Load() {
+	if cluster == 0 || s.cluster.Load() == cluster && !s.clusterRefused.Load() {
 		return
 	}
 	s.mutex.Lock()
@@ -32,14 +32,14 @@ func (s *servers) confirmCluster(cluster uint64) {
 // clearRefusals forgets which servers have refused the client.
 func (s *servers) clearRefusals() {
 	for _, known := range s.known {
-		known.foreign = false
+		known.outsideCluster = false
 	}
-	s.refused.Store(false)
+	s.clusterRefused.Store(false)
 }
 
-// checkCluster handles the refusal of a server that belongs to another cluster, or to none. The refusal is final if
+// handleClusterRefusal handles the refusal of a server that belongs to another cluster, or to none. The refusal is final if
 // all servers refuse the client. Unreachable servers count as well, but only after a while.
-func (s *servers) checkCluster(asked *server, failure *Error) {
+func (s *servers) handleClusterRefusal(asked *server, failure *Error) {
 	own := s.cluster.Load()
 	otherCluster := failure.cluster != 0 && failure.cluster != own && own != 0
 	if !otherCluster && (failure.Reason != protocol.NoCluster || own != 0) { // a client that had a cluster waits for the next one
@@ -47,28 +47,28 @@ func (s *servers) checkCluster(asked *server, failure *Error) {
 	}
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	if !s.refused.Swap(true) {
-		s.refusedSince = time.Now()
+	if !s.clusterRefused.Swap(true) {
+		s.clusterRefusedSince = time.Now()
 	}
-	asked.foreign = true
+	asked.outsideCluster = true
 	configured, refusing := 0, 0
 	for _, known := range s.known {
 		if known.configured {
 			configured++
 		}
-		if known.configured && known.foreign {
+		if known.configured && known.outsideCluster {
 			refusing++
 		}
-		gone := known.connection.GetState() == connectivity.TransientFailure && time.Since(s.refusedSince) > requestTimeout
-		if !known.foreign && !gone {
+		gone := known.connection.GetState() == connectivity.TransientFailure && time.Since(s.clusterRefusedSince) > requestTimeout
+		if !known.outsideCluster && !gone {
 			return
 		}
 	}
-	if otherCluster && !s.pinned && refusing <= configured/2 {
+	if otherCluster && !s.clusterFixed && refusing <= configured/2 {
 		return
 	}
 	s.clearRefusals()
-	if failure.final = !otherCluster || s.pinned; !failure.final {
+	if failure.final = !otherCluster || s.clusterFixed; !failure.final {
 		s.cluster.CompareAndSwap(own, 0)
 	}
 }

@@ -30,8 +30,8 @@ func playRefusals(f *fakeCluster, c *Client, steps string) string {
 		case address == "ok":
 			c.servers.confirmCluster(cluster)
 		default:
-			before, failure, result := c.servers.cluster.Load(), &Error{Reason: reason, cluster: cluster, retry: time.Second}, "wait"
-			if c.servers.checkCluster(f.known(c, address), failure); failure.permanent() {
+			before, failure, result := c.servers.cluster.Load(), &Error{Reason: reason, cluster: cluster, retryDelay: time.Second}, "wait"
+			if c.servers.handleClusterRefusal(f.known(c, address), failure); failure.permanent() {
 				result = "fail"
 			}
 			if c.servers.cluster.Load() != before {

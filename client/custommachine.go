@@ -15,7 +15,7 @@ import (
 // [Error], which would say that the command was not applied, or may not have been.
 var ErrResponseTooLong = fmt.Errorf("driftless: the command was applied, but its response has more than %d bytes", protocol.ResponseBytesMax)
 
-// Apply has a program's own state machine apply a command exactly once, and returns its response. Commands have up to
+// Apply has a custom state machine apply a command exactly once, and returns its response. Commands have up to
 // 1 MiB, responses up to 8 KiB.
 func (c *Client) Apply(ctx context.Context, command []byte) ([]byte, error) {
 	if err := checkLength("command", command); err != nil {
@@ -30,20 +30,20 @@ func (c *Client) Apply(ctx context.Context, command []byte) ([]byte, error) {
 	return answer.GetApply().GetResponse(), err
 }
 
-// Query asks a program's own state machine a question, and returns its answer. Both have up to 1 MiB.
-func (c *Client) Query(ctx context.Context, question []byte, freshness Freshness) ([]byte, error) {
-	if err := checkLength("question", question); err != nil {
+// Query sends a query to a custom state machine, and returns its answer. Both have up to 1 MiB.
+func (c *Client) Query(ctx context.Context, query []byte, freshness Freshness) ([]byte, error) {
+	if err := checkLength("question", query); err != nil {
 		return nil, err
 	}
 	answer, err := c.read(ctx, "query", freshness, func() *api.Question {
 		return &api.Question{Request: &api.Question_Query{
-			Query: &api.QueryRequest{Question: question, Freshness: freshness.mode, StalenessMaxMs: freshness.boundMs},
+			Query: &api.QueryRequest{Question: query, Freshness: freshness.mode, StalenessMaxMs: freshness.boundMs},
 		}}
 	})
 	return answer.GetQuery().GetAnswer(), err
 }
 
-// checkLength is checkItem for a command or a question.
+// checkLength is checkItem for a command or a query.
 func checkLength(what string, bytes []byte) error {
 	if len(bytes) > protocol.ValueBytesMax {
 		return &Error{Reason: protocol.ValueTooLong, code: codes.InvalidArgument, Message: fmt.Sprintf("a %s has at most %d bytes, not %d", what, protocol.ValueBytesMax, len(bytes))}

@@ -11,7 +11,7 @@
 // whether the change may have been made. If the servers' disks are full, changes fail after a
 // second.
 //
-// If the servers run a program's own state machine instead of the store, [Client.Apply] and [Client.Query] use
+// If the servers run a custom state machine instead of the store, [Client.Apply] and [Client.Query] use
 // it, with the same guarantees.
 //
 // Any number of goroutines may use a client, and should share one: it batches their requests.

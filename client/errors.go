@@ -25,9 +25,9 @@ type Error struct {
 	// Err is what ended the attempts, such as [context.DeadlineExceeded]; or nil.
 	Err error
 
-	code   codes.Code
-	retry  time.Duration // the pause before another attempt; 0: no attempt can help
-	leader string        // the leader's address, if the server named it
+	code       codes.Code
+	retryDelay time.Duration // the pause before another attempt; 0: no attempt can help
+	leader     string        // the leader's address, if the server named it
 
 	cluster uint64 // of the server, if it named it
 	final   bool   // no known server belongs to the client's cluster
@@ -79,7 +79,7 @@ func errorOf(err error) *Error {
 				e.cluster, _ = strconv.ParseUint(d.GetMetadata()[protocol.ServerCluster], 16, 64) // or 0
 			}
 		case *errdetails.RetryInfo:
-			e.retry = d.GetRetryDelay().AsDuration()
+			e.retryDelay = d.GetRetryDelay().AsDuration()
 		}
 	}
 	e.Unknown = e.Reason == protocol.OutcomeUnknown
@@ -103,7 +103,7 @@ func (e *Error) permanent() bool {
 	if e.Reason == protocol.NoCluster || e.Reason == protocol.WrongCluster { // another server may belong to the client's cluster
 		return e.final
 	}
-	return e.retry == 0 && !e.Unknown
+	return e.retryDelay == 0 && !e.Unknown
 }
 
 // gaveUp returns the error of a request whose attempts were ended by a cause, such as the context. The last attempt

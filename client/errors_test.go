@@ -19,7 +19,7 @@ func TestTheDetailsOfAServersErrorAreUnderstood(t *testing.T) {
 	foreign, _ := status.New(code, "foreign").WithDetails(&errdetails.ErrorInfo{Domain: "other", Reason: protocol.Busy})
 	own := Error{Reason: protocol.Busy, Message: "own", Unknown: true}
 	for err, want := range map[error]Error{
-		redirectTo("b"):                     {Reason: protocol.NotLeader, Message: "not_leader", code: code, retry: time.Millisecond, leader: "b"},
+		redirectTo("b"):                     {Reason: protocol.NotLeader, Message: "not_leader", code: code, retryDelay: time.Millisecond, leader: "b"},
 		refused(protocol.OutcomeUnknown, 0): {Reason: protocol.OutcomeUnknown, Message: "outcome_unknown", code: code, Unknown: true},
 		foreign.Err():                       {Message: "foreign", code: code},
 		fmt.Errorf("wrapped: %w", &own):     own,

@@ -27,7 +27,7 @@ func (s *server) connect(ctx context.Context) bool {
 // route returns the connection for requests to the server, and the context that they need. It is the server's own
 // connection or, if that fails and other members may forward the requests, the connection to one of them.
 func (s *server) route(ctx context.Context) (context.Context, *grpc.ClientConn) {
-	if s.forwardable.Load() && !s.connect(ctx) {
+	if s.allowForwarding.Load() && !s.connect(ctx) {
 		if other := s.servers.connected(); other != nil {
 			return metadata.AppendToOutgoingContext(ctx, protocol.ForMetadata, s.address), other.connection
 		}

@@ -90,7 +90,7 @@ func (c *Client) read(ctx context.Context, name string, freshness Freshness, que
 	traceparent, end := c.trace(ctx, name)
 	defer func() { end(outcome) }()
 	attempt := func(s *server) (*api.Answer, error) {
-		answer, err := s.ask(ctx, traceparent, question())
+		answer, err := s.roundTrip(ctx, traceparent, question())
 		if err != nil {
 			failure := errorOf(err)
 			failure.Unknown = false // a read has no effect

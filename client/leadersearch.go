@@ -28,8 +28,8 @@ func newLeaderSearch() leaderSearch {
 }
 
 // leader returns the leader if it is known. Otherwise it waits until the search succeeds, or until the caller may
-// search itself: then it returns the next candidate. A caller that searches must then call found, failed or
-// endSearch.
+// search itself: then it returns the next candidate. A caller that searches must then call leaderFound,
+// attemptFailed or endSearch.
 func (s *servers) leader(ctx context.Context) (leader *server, searching bool, err error) {
 	for {
 		s.mutex.Lock()
@@ -75,8 +75,8 @@ func (s *servers) endSearch(searching bool) {
 	}
 }
 
-// found ends the search: a server has answered as only the leader can.
-func (s *servers) found(leader *server, searching bool) {
+// leaderFound ends the search: a server has answered as only the leader can.
+func (s *servers) leaderFound(leader *server, searching bool) {
 	if !searching {
 		return
 	}
@@ -89,21 +89,21 @@ func (s *servers) found(leader *server, searching bool) {
 	s.endSearch(true)
 }
 
-// failed notes that a server did not answer as the leader, and pauses before the next attempt unless the server
+// attemptFailed notes that a server did not answer as the leader, and pauses before the next attempt unless the server
 // named the leader. If redirects lead to an unreachable server as often as there are servers, others are asked to
 // forward its requests: the leader may have an address that only they can reach.
-func (s *servers) failed(ctx context.Context, asked *server, searching bool, failure *Error) {
+func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bool, failure *Error) {
 	s.mutex.Lock()
 	if s.search.leader == asked {
 		s.search.leader, s.search.found = nil, make(chan struct{})
 	}
 	follow := false
 	if failure.leader != "" && failure.leader != asked.address {
-		if named, err := s.locate(failure.leader); err == nil {
+		if named, err := s.atLocked(failure.leader); err == nil {
 			follow, s.search.redirect = !s.search.redirected, named // two servers may name each other for a while
 			if searching && named.connection.GetState() == connectivity.TransientFailure {
 				s.search.failedRedirects++
-				named.forwardable.Store(named.forwardable.Load() || s.search.failedRedirects >= len(s.known))
+				named.allowForwarding.Store(named.allowForwarding.Load() || s.search.failedRedirects >= len(s.known))
 			}
 		}
 	}

@@ -56,8 +56,8 @@ func TestCallersWaitForASearchOnlyWhileTheLeaderIsUnknown(t *testing.T) {
 		if _, _, err := c.servers.leader(f.within(time.Second)); !searching || !errors.Is(err, context.DeadlineExceeded) {
 			t.Fatalf("the first caller searches: %v; the second: %v", searching, err)
 		}
-		c.servers.found(a, searching)
-		c.servers.failed(f.ctx, f.known(c, "b"), false, errorOf(redirectTo("c"))) // an old request
+		c.servers.leaderFound(a, searching)
+		c.servers.attemptFailed(f.ctx, f.known(c, "b"), false, errorOf(redirectTo("c"))) // an old request
 		if got, searching, err := c.servers.leader(f.ctx); got != a || searching || err != nil {
 			t.Errorf("got %v, searching: %v, %v", got, searching, err)
 		}
@@ -77,15 +77,15 @@ func TestForwardingBeginsAfterAsManyFailedRedirectsAsThereAreServers(t *testing.
 				if searching {
 					c.servers.search.searching <- struct{}{}
 				}
-				c.servers.failed(f.ctx, a, searching, errorOf(redirectTo("far")))
+				c.servers.attemptFailed(f.ctx, a, searching, errorOf(redirectTo("far")))
 			}
-			if got := far.forwardable.Load(); got != want {
+			if got := far.allowForwarding.Load(); got != want {
 				t.Fatalf("requests are forwarded: %v", got)
 			}
 		}
 		found := func() {
 			c.servers.search.searching <- struct{}{}
-			c.servers.found(a, true)
+			c.servers.leaderFound(a, true)
 		}
 		redirect(3, true, false) // it was not tried yet
 		far.connect(f.ctx)

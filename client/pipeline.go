@@ -39,7 +39,7 @@ type pipeline struct {
 // A call is a request in a pipeline.
 type call struct {
 	question *api.Question // nil: cancelled before it was sent
-	begun    int           // the tick at which it was queued
+	queuedAt int           // the tick at which it was queued
 	sent     bool
 	done     chan struct{} // closed when there is an answer or a failure
 	answer   *api.Answer
@@ -53,16 +53,16 @@ const (
 	// ticksPerTimeout is how often waiting calls are checked during that time. A timer for each call would cost
 	// more.
 	ticksPerTimeout = 30
-	// suspectAfter is the number of ticks without any answer after which the client asks another server for the
+	// suspectAfterTicks is the number of ticks without any answer after which the client asks another server for the
 	// leader: the cluster may have elected a new one.
-	suspectAfter = 2
+	suspectAfterTicks = 2
 	// batchBytes is about how much is sent in one message.
 	batchBytes = 64 << 10
 )
 
-// ask sends a request and waits for the answer. The traceparent comes from [Client.trace]. If an error is Unknown,
+// roundTrip sends a request and waits for the answer. The traceparent comes from [Client.trace]. If an error is Unknown,
 // the request was sent.
-func (s *server) ask(ctx context.Context, traceparent string, question *api.Question) (*api.Answer, error) {
+func (s *server) roundTrip(ctx context.Context, traceparent string, question *api.Question) (*api.Answer, error) {
 	question.Traceparent = traceparent
 	p, c := s.enqueue(question)
 	select {
@@ -120,7 +120,7 @@ func (p *pipeline) add(c *call) bool {
 		return false
 	}
 	p.number++
-	c.question.Number, c.begun = p.number, p.ticks
+	c.question.Number, c.queuedAt = p.number, p.ticks
 	p.waiting[p.number] = c
 	p.queue = append(p.queue, c)
 	p.mutex.Unlock()
@@ -165,7 +165,7 @@ func (p *pipeline) monitor(ctx context.Context, direct bool) {
 			continue
 		}
 		asking, cancel := context.WithTimeout(ctx, tick)
-		if leader := p.server.servers.replacement(asking, p.server); leader != "" {
+		if leader := p.server.servers.askForNewLeader(asking, p.server); leader != "" {
 			p.redirect(leader)
 		}
 		cancel()
@@ -179,11 +179,11 @@ func (p *pipeline) tick() (timedOut, suspect bool) {
 	defer p.mutex.Unlock()
 	p.ticks++
 	for number, c := range p.waiting {
-		switch waited := p.ticks - c.begun; {
+		switch waited := p.ticks - c.queuedAt; {
 		case waited > ticksPerTimeout:
 			timedOut = true
 			p.fail(number, c, &Error{Message: p.server.address + " does not answer", code: codes.Unavailable})
-		case waited > suspectAfter && p.ticks-p.lastAnswer > suspectAfter:
+		case waited > suspectAfterTicks && p.ticks-p.lastAnswer > suspectAfterTicks:
 			suspect = true
 		}
 	}

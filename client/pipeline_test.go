@@ -134,7 +134,7 @@ func TestAServerThatAnswersOtherCallsIsLeftOnlyAfterTheTimeout(t *testing.T) {
 		caller.Go(func() { f.get(c) })
 		time.Sleep(50 * time.Millisecond)
 		for range 16 {
-			f.known(c, "a").ask(f.ctx, "", getQuestion("key"))
+			f.known(c, "a").roundTrip(f.ctx, "", getQuestion("key"))
 			time.Sleep(200 * time.Millisecond)
 		}
 		caller.Wait()
@@ -181,7 +181,7 @@ func TestABrokenPipelineReportsWhyAndLeavesNoGoroutines(t *testing.T) {
 			a.pipeline = c.pipeline
 			client := f.client(c.address)
 			s := f.known(client, c.address)
-			if _, err := s.ask(f.ctx, "", getQuestion(c.key)); err == nil || !strings.Contains(err.Error(), c.want) {
+			if _, err := s.roundTrip(f.ctx, "", getQuestion(c.key)); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
 			client.tasks.Wait()
@@ -189,7 +189,7 @@ func TestABrokenPipelineReportsWhyAndLeavesNoGoroutines(t *testing.T) {
 			f.start("down")
 			time.Sleep(time.Second)
 			synctest.Wait()
-			if _, err := s.ask(f.ctx, "", getQuestion("key")); err != nil {
+			if _, err := s.roundTrip(f.ctx, "", getQuestion("key")); err != nil {
 				t.Errorf("the next call: %v", err)
 			}
 		})
@@ -207,7 +207,7 @@ func putThenReuse(ctx context.Context, p *pipeline, value []byte) (returned chan
 	p.server.pipeline, returned = p, make(chan struct{})
 	go func() {
 		defer close(returned)
-		p.server.ask(ctx, "", &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Value: value}}})
+		p.server.roundTrip(ctx, "", &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Value: value}}})
 		value[0]++
 	}()
 	<-p.wake

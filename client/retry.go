@@ -22,11 +22,11 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 		}
 		answer, failure := attempt(s)
 		if failure == nil {
-			c.servers.found(s, searching)
+			c.servers.leaderFound(s, searching)
 			return answer, nil
 		}
 		last = errorOf(failure)
-		c.servers.checkCluster(s, last)
+		c.servers.handleClusterRefusal(s, last)
 		unknown = unknown || last.Unknown
 		if last.Reason != protocol.LogFull {
 			fullSince = time.Time{}
@@ -42,11 +42,11 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 			last.Unknown = unknown
 			return nil, last
 		case last.overloaded():
-			c.servers.found(s, searching)
+			c.servers.leaderFound(s, searching)
 			overload = min(2*overload, time.Second)
 			_ = pause(ctx, overload/2+rand.N(overload))
 		default:
-			c.servers.failed(ctx, s, searching, last)
+			c.servers.attemptFailed(ctx, s, searching, last)
 		}
 		if ctx.Err() != nil { // during the pause: another attempt could take effect, and would hide the reason of this one
 			return nil, gaveUp(context.Cause(ctx), last, unknown)
@@ -67,11 +67,11 @@ func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*a
 			return answer, nil
 		}
 		last := errorOf(failure)
-		c.servers.checkCluster(s, last)
+		c.servers.handleClusterRefusal(s, last)
 		if last.permanent() {
 			return nil, last
 		}
-		if pause(ctx, max(last.retry, retryPause)) != nil {
+		if pause(ctx, max(last.retryDelay, retryPause)) != nil {
 			return nil, gaveUp(context.Cause(ctx), last, false)
 		}
 	}

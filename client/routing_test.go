@@ -70,7 +70,7 @@ func TestAPipelineIsForwardedUntilItsServerCanBeReached(t *testing.T) {
 		c.Member("far")
 		ask := func() {
 			t.Helper()
-			if _, err := f.known(c, "far").ask(f.ctx, "", getQuestion("key")); err != nil {
+			if _, err := f.known(c, "far").roundTrip(f.ctx, "", getQuestion("key")); err != nil {
 				t.Error(err)
 			}
 		}

@@ -26,10 +26,10 @@ type servers struct {
 	security credentials.TransportCredentials
 	dial     dialer
 
-	cluster      atomic.Uint64 // the client's cluster; 0: unknown
-	pinned       bool          // the configuration names the cluster: it never changes
-	refused      atomic.Bool   // a server has refused the client's cluster since it was confirmed last
-	refusedSince time.Time
+	cluster             atomic.Uint64 // the client's cluster; 0: unknown
+	clusterFixed        bool          // the configuration names the cluster: it never changes
+	clusterRefused      atomic.Bool   // a server has refused the client's cluster since it was confirmed last
+	clusterRefusedSince time.Time
 
 	mutex  sync.Mutex
 	known  []*server
@@ -39,28 +39,28 @@ type servers struct {
 
 // A server is one that the client knows.
 type server struct {
-	address     string
-	connection  *grpc.ClientConn
-	servers     *servers
-	forwardable atomic.Bool // other members may forward requests that can't reach it
-	configured  bool        // it is one of [Config.Servers]
-	foreign     bool        // it has answered that it does not belong to the client's cluster
+	address         string
+	connection      *grpc.ClientConn
+	servers         *servers
+	allowForwarding atomic.Bool // other members may forward requests that can't reach it
+	configured      bool        // it is one of [Config.Servers]
+	outsideCluster  bool        // it has answered that it does not belong to the client's cluster
 
 	mutex    sync.Mutex
 	pipeline *pipeline // nil: none is open
 }
 
-// messageBytesMost is the size of the longest answer: a page whose last item is as long as a page.
-const messageBytesMost = 8 << 20
+// messageBytesMax is the size of the longest answer: a page whose last item is as long as a page.
+const messageBytesMax = 8 << 20
 
 // windowBytes is how many bytes of answers a server may send before they are read. The size is fixed: to adapt it,
 // gRPC would send a ping with most messages.
 const windowBytes = 4 << 20
 
-func (s *servers) begin(ctx context.Context, tasks *sync.WaitGroup, config *Config) {
+func (s *servers) init(ctx context.Context, tasks *sync.WaitGroup, config *Config) {
 	s.context, s.tasks, s.search = ctx, tasks, newLeaderSearch()
 	s.cluster.Store(config.Cluster)
-	s.pinned = config.Cluster != 0
+	s.clusterFixed = config.Cluster != 0
 	s.security = insecure.NewCredentials()
 	if config.TLS != nil {
 		s.security = clientconn.Credentials(config.TLS)
@@ -71,11 +71,11 @@ func (s *servers) begin(ctx context.Context, tasks *sync.WaitGroup, config *Conf
 func (s *servers) at(address string) (*server, error) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	return s.locate(address)
+	return s.atLocked(address)
 }
 
-// locate is at, for callers that hold the mutex.
-func (s *servers) locate(address string) (*server, error) {
+// atLocked is at, for callers that hold the mutex.
+func (s *servers) atLocked(address string) (*server, error) {
 	for _, known := range s.known {
 		if known.address == address {
 			return known, nil
@@ -91,7 +91,7 @@ func (s *servers) locate(address string) (*server, error) {
 			MinConnectTimeout: 2 * time.Second,
 		}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageBytesMost)),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageBytesMax)),
 		grpc.WithStaticStreamWindowSize(windowBytes), grpc.WithStaticConnWindowSize(windowBytes),
 	)
 	if err != nil {
@@ -139,9 +139,9 @@ func (s *servers) connected() *server {
 	return nil
 }
 
-// replacement asks another server for the leader, and returns its address unless it is still the server that does
+// askForNewLeader asks another server for the leader, and returns its address unless it is still the server that does
 // not answer.
-func (s *servers) replacement(ctx context.Context, silent *server) string {
+func (s *servers) askForNewLeader(ctx context.Context, silent *server) string {
 	other, err := s.next(silent)
 	if err != nil || other == silent {
 		return ""

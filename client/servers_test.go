@@ -58,11 +58,11 @@ func TestOnlyAnotherServerOfTheSameClusterCanNameANewLeader(t *testing.T) {
 			f.start("a").leader, f.start("b").leader = c.leader, c.leader
 			client := f.clientWith(&c.config)
 			a := f.known(client, "a")
-			if got := client.servers.replacement(f.ctx, a); got != c.want {
+			if got := client.servers.askForNewLeader(f.ctx, a); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			client.Close()
-			if got := client.servers.replacement(f.ctx, a); got != "" {
+			if got := client.servers.askForNewLeader(f.ctx, a); got != "" {
 				t.Errorf("a closed client got %q", got)
 			}
 		})
@@ -79,15 +79,15 @@ func TestManyGoroutinesMayUseAndAddServers(t *testing.T) {
 	}
 	find := func() {
 		s.search.searching <- struct{}{}
-		s.found(a, true)
+		s.leaderFound(a, true)
 	}
-	fail := func() { s.failed(t.Context(), a, false, &Error{}) }
+	fail := func() { s.attemptFailed(t.Context(), a, false, &Error{}) }
 	concurrently(add, func() { s.next(nil) }, func() { s.connected() }, func() { s.count() }, func() { s.candidate() })
 	concurrently(find, fail, func() { s.candidate() }, func() {
 		_, searching, _ := s.leader(t.Context())
 		s.endSearch(searching)
 	})
-	concurrently(func() { s.confirmCluster(7) }, func() { s.checkCluster(a, &Error{Reason: protocol.WrongCluster, cluster: 9}) })
+	concurrently(func() { s.confirmCluster(7) }, func() { s.handleClusterRefusal(a, &Error{Reason: protocol.WrongCluster, cluster: 9}) })
 	concurrently(add, func() { s.close() })
 	if got := s.count(); got != 2+added {
 		t.Errorf("%d servers are known, want %d", got, 2+added)

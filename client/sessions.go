@@ -36,8 +36,8 @@ func (s *session) next() uint64 {
 // and open so many sessions that the cluster ends those of all clients.
 const changesMax = 4096
 
-// sessions is the pool of idle sessions. There are as many sessions as there were concurrent changes.
-type sessions struct {
+// A sessionPool holds the idle sessions. There are as many sessions as there were concurrent changes.
+type sessionPool struct {
 	inUse chan struct{} // holds an element for each change in progress
 
 	mutex sync.Mutex
@@ -45,7 +45,7 @@ type sessions struct {
 }
 
 // admit waits until another change may start, and adds it to inUse.
-func (s *sessions) admit(ctx context.Context) *Error {
+func (s *sessionPool) admit(ctx context.Context) *Error {
 	select {
 	case s.inUse <- struct{}{}:
 		return nil
@@ -58,14 +58,14 @@ func (s *sessions) admit(ctx context.Context) *Error {
 	}
 }
 
-func (s *sessions) put(idle *session) {
+func (s *sessionPool) put(idle *session) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	s.idle = append(s.idle, idle)
 }
 
 // take returns an idle session, or nil.
-func (s *sessions) take() *session {
+func (s *sessionPool) take() *session {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	last := len(s.idle) - 1
@@ -83,7 +83,7 @@ func (c *Client) session(ctx context.Context, traceparent string) (*session, *Er
 		return idle, nil
 	}
 	answer, err := c.retryAtLeader(ctx, func(s *server) (*api.Answer, error) {
-		return s.ask(ctx, traceparent, &api.Question{Request: &api.Question_OpenSession{OpenSession: &api.OpenSessionRequest{}}})
+		return s.roundTrip(ctx, traceparent, &api.Question{Request: &api.Question_OpenSession{OpenSession: &api.OpenSessionRequest{}}})
 	})
 	if err != nil {
 		err.Unknown = false // the change itself was not sent
@@ -118,7 +118,7 @@ func (c *Client) changeIf(ctx context.Context, name string, revision uint64, que
 		}
 		sequence := session.next()
 		answer, err := c.retryAtLeader(ctx, func(s *server) (*api.Answer, error) {
-			return s.ask(ctx, traceparent, question(&api.Session{Id: session.id, Sequence: sequence}))
+			return s.roundTrip(ctx, traceparent, question(&api.Session{Id: session.id, Sequence: sequence}))
 		})
 		switch {
 		case err == nil:

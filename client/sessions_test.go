@@ -108,7 +108,7 @@ func TestConcurrentChangesHaveDifferentSessions(t *testing.T) {
 }
 
 func TestManyGoroutinesMayTakeAndReturnSessions(t *testing.T) {
-	var pool sessions
+	var pool sessionPool
 	taken := 0
 	concurrently(func() { pool.put(&session{}) }, func() {
 		if pool.take() != nil {

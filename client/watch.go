@@ -51,10 +51,10 @@ func (c *Client) WatchAfter(ctx context.Context, prefix string, page Page) iter.
 
 // A watch continues at another server when one fails.
 type watch struct {
-	client    *Client
-	request   *api.WatchRequest // where to continue
-	yield     func(Event, error) bool
-	forgotten int // servers in a row that no longer remember the next change
+	client           *Client
+	request          *api.WatchRequest // where to continue
+	yield            func(Event, error) bool
+	forgottenAnswers int // servers in a row that no longer remember the next change
 }
 
 // run watches at one server, and returns nil when the caller stops.
@@ -71,7 +71,7 @@ func (w *watch) run(ctx context.Context, s *server) error {
 			return w.errorOf(err)
 		}
 		if response.GetRevision() > w.request.GetAfter() {
-			w.forgotten = 0 // this server has the changes that follow, and does not just wait for them
+			w.forgottenAnswers = 0 // this server has the changes that follow, and does not just wait for them
 		}
 		w.client.servers.confirmCluster(response.GetCluster())
 		for _, event := range response.GetEvents() {
@@ -90,8 +90,8 @@ func (w *watch) run(ctx context.Context, s *server) error {
 func (w *watch) errorOf(err error) error {
 	failure := errorOf(err)
 	if failure.Reason == protocol.Forgotten {
-		if w.forgotten++; w.forgotten <= w.client.servers.count() {
-			failure.retry = retryPause
+		if w.forgottenAnswers++; w.forgottenAnswers <= w.client.servers.count() {
+			failure.retryDelay = retryPause
 		}
 	}
 	return failure

@@ -58,7 +58,7 @@ func (n *Node) compactIfNeeded() {
 		return
 	}
 	through := n.applied
-	if n.deps.Flash == nil || !n.deps.Flash.Crowded() {
+	if n.deps.Flash == nil || !n.deps.Flash.NeedsCompaction() {
 		if !n.driver.WantsSnapshot() {
 			return
 		}

@@ -34,9 +34,9 @@ type Dependencies struct {
 	Client  Client
 	// HistoryStore may be nil. An old copy of the store then goes undetected.
 	HistoryStore HistoryStore
-	// Flash may be nil. While it is crowded, the node compacts all that is applied: see
-	// the method of that name in package nor.
-	Flash interface{ Crowded() bool }
+	// Flash may be nil. While it needs compaction, the node compacts all that is applied:
+	// see NeedsCompaction in package nor.
+	Flash interface{ NeedsCompaction() bool }
 	// Observer may be nil.
 	Observer Observer
 }

@@ -507,7 +507,7 @@ func (d *Driver) send(m *Message) {
 		if !d.loadEntries(m, m.Index+1, m.Last) {
 			return
 		}
-		d.measure(m)
+		d.fitAppendToLoaded(m)
 	case m.Kind == FetchEntryReply && m.Reject: // a placeholder with term 0, which no real entry has
 		d.scratch[0] = Entry{Index: m.Index, Kind: NoOp}
 		d.payload.Entries = d.scratch[:1]
@@ -541,10 +541,10 @@ func (d *Driver) loadEntries(m *Message, first, last Index) bool {
 	return count > 0
 }
 
-// measure corrects an Append to the entries that were loaded. There are fewer than the
+// fitAppendToLoaded corrects an Append to the entries that were loaded. There are fewer than the
 // node asked for if one is damaged, or if the node did not know their sizes. In the
 // second case the node gets an EntriesSent input.
-func (d *Driver) measure(m *Message) {
+func (d *Driver) fitAppendToLoaded(m *Message) {
 	entries := d.payload.Entries
 	m.Last = m.Index + Index(len(entries))
 	m.Configured = entries[len(entries)-1].Kind == ConfigurationChange

@@ -132,11 +132,11 @@ func (n *Node) Step(now Instant, in *Input, out *Effects) {
 	case Persisted:
 		n.handlePersisted(in, out)
 	case EntriesSent:
-		n.handleSent(in)
+		n.handleEntriesSent(in)
 	case Compact:
 		n.takeSnapshot(in, out)
 	case SnapshotChecked:
-		n.handleChecked(in, out)
+		n.handleSnapshotChecked(in, out)
 	}
 	n.sendOwed(out)
 }

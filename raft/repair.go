@@ -80,10 +80,10 @@ func (n *Node) snapshotRepairs(in *Input, index Index) bool {
 	return in.Room.Damaged > n.log.base && in.Room.Damaged <= index && index > n.snapshot.Index
 }
 
-// adoptSnapshot saves a received snapshot whose last entry is already in the log. Later
+// installSnapshotKeepLog saves a received snapshot whose last entry is already in the log. Later
 // entries are kept, because they may have been acknowledged. The log is compacted once
 // the snapshot is durable.
-func (n *Node) adoptSnapshot(out *Effects) {
+func (n *Node) installSnapshotKeepLog(out *Effects) {
 	s := &n.incoming.snapshot
 	if _, known := n.log.termAt(s.Index); known && s.Index > n.snapshot.Index && n.compaction.write == 0 {
 		n.snapshot = *s

@@ -142,8 +142,8 @@ func (n *Node) fillAppend(m *Message, slot int) {
 	}
 }
 
-// handleSent records how much of an Unmeasured Append the driver has sent.
-func (n *Node) handleSent(in *Input) {
+// handleEntriesSent records how much of an Unmeasured Append the driver has sent.
+func (n *Node) handleEntriesSent(in *Input) {
 	bit := n.findPeer(in.Peer)
 	if n.role != Leader || bit == 0 {
 		return

@@ -205,9 +205,9 @@ func (n *Node) requestChunk(leader Member, out *Effects) {
 	reply.Index, reply.LogTerm, reply.Offset = n.incoming.snapshot.Index, n.incoming.snapshot.Term, n.incoming.offset
 }
 
-// handleChecked installs a completely received snapshot, or requests it again if its
+// handleSnapshotChecked installs a completely received snapshot, or requests it again if its
 // digest is wrong.
-func (n *Node) handleChecked(in *Input, out *Effects) {
+func (n *Node) handleSnapshotChecked(in *Input, out *Effects) {
 	i := &n.incoming
 	if !i.checking || i.snapshot.Index != in.Snapshot.Index || i.snapshot.Digest != in.Snapshot.Digest {
 		return
@@ -220,7 +220,7 @@ func (n *Node) handleChecked(in *Input, out *Effects) {
 		return
 	case n.alreadyHas(i.snapshot.Index, i.snapshot.Term): // a repair, or the entries arrived meanwhile
 		n.learnCommit(i.snapshot.Index)
-		n.adoptSnapshot(out)
+		n.installSnapshotKeepLog(out)
 	default:
 		n.installSnapshot(i, out)
 	}

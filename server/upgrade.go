@@ -15,7 +15,7 @@ import (
 // every member can go back to its earlier program.
 //
 //	1  the rules of 0.6.0
-//	2  clients' session numbers name their cluster (service/sessions.go), and servers compare what they
+//	2  clients' session numbers name their cluster (service/sessionnumbers.go), and servers compare what they
 //	   have applied (divergence.go)
 const (
 	digestClusterVersion = 2

@@ -19,7 +19,7 @@ func (c *clusterServer) Add(ctx context.Context, r *api.AddRequest) (*api.AddRes
 	if newMember.ID == 0 || newMember.Incarnation == 0 || r.GetAddress() == "" {
 		return nil, refuse(protocol.BadRequest, "a member needs an id, an incarnation and an address; Join fills them in")
 	}
-	if err := c.values.awaitRestored(ctx); err != nil { // a new member would not know of the restore, and serve clients
+	if err := c.keyValue.awaitRestored(ctx); err != nil { // a new member would not know of the restore, and serve clients
 		return nil, err
 	}
 	if _, pending := c.additions.LoadOrStore(newMember.ID, nil); pending {
@@ -65,7 +65,7 @@ func (c *clusterServer) awaitFreeID(ctx context.Context, newMember raft.Member) 
 		switch {
 		case at < 0, waited >= voterTimeout && !status.Members[at].Heard:
 			return true, nil
-		case waited >= voterTimeout+2*c.contactTimeout():
+		case waited >= voterTimeout+2*c.electionTimeout():
 			return false, refuse(protocol.BadMembers, fmt.Sprintf("another server has ID %d, and answers: stop it before you replace it, or choose another ID", newMember.ID))
 		}
 		return false, nil

@@ -29,17 +29,17 @@ import (
 // because a silent one may hold the data.
 type autoJoin struct {
 	*clusterServer
-	members  []string // sorted
-	own      string
-	marker   string                // the path of votersMarker
-	obstacle atomic.Pointer[error] // why the last step has failed
-	done     chan struct{}
-	err      error // set before done is closed
+	members        []string // sorted
+	ownAddress     string
+	marker         string                // the path of votersMarker
+	notReadyReason atomic.Pointer[error] // why the last step has failed
+	done           chan struct{}
+	err            error // set before done is closed
 }
 
 const (
 	autoJoinPause = 50 * time.Millisecond
-	surveyTimeout = time.Second      // for each member's status
+	statusTimeout = time.Second      // for each member's status
 	joinTimeout   = 10 * time.Second // then the next step looks for the leader again, and continues
 )
 
@@ -58,11 +58,11 @@ var (
 )
 
 func newAutoJoin(c *clusterServer) *autoJoin {
-	a := &autoJoin{clusterServer: c, members: c.config.Members, own: c.config.Server.ClientAddress, done: make(chan struct{})}
+	a := &autoJoin{clusterServer: c, members: c.config.Members, ownAddress: c.config.Server.ClientAddress, done: make(chan struct{})}
 	a.marker = filepath.Join(c.config.Server.Directory, votersMarker)
 	_, missing := os.Stat(a.marker)
-	c.values.awaitsVoters.Store(missing != nil)
-	a.obstacle.Store(&errNoLeader)
+	c.keyValue.awaitsVoters.Store(missing != nil)
+	a.notReadyReason.Store(&errNoLeader)
 	return a
 }
 
@@ -88,7 +88,7 @@ func (a *autoJoin) run(ctx context.Context) {
 			logged, loggedAt = err.Error(), time.Now()
 			logger.Info("this server is not ready", "because", logged)
 		}
-		a.obstacle.Store(&err)
+		a.notReadyReason.Store(&err)
 		_ = pause(ctx, autoJoinPause) // the next status fails if the context has ended
 	}
 }
@@ -102,7 +102,7 @@ func (a *autoJoin) wait(ctx context.Context) error {
 		}
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("service: the server is not ready: %w (%w)", *a.obstacle.Load(), context.Cause(ctx))
+		return fmt.Errorf("service: the server is not ready: %w (%w)", *a.notReadyReason.Load(), context.Cause(ctx))
 	}
 }
 
@@ -114,27 +114,27 @@ func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 			voters++
 		}
 	}
-	if own.Settled && voters >= min(len(a.members), votersMin) && a.values.awaitsVoters.Swap(false) {
+	if own.Settled && voters >= min(len(a.members), votersMin) && a.keyValue.awaitsVoters.Swap(false) {
 		_ = os.WriteFile(a.marker, nil, 0o600) // without it, the next start counts the voters again
 	}
 	if own.Leader.ID != 0 && voter(own, own.Identity.Self.ID) == own.Identity.Self {
 		if !own.Settled { // until then the cluster does not survive the loss of another server
 			return errors.New("a change of the members is not complete")
 		}
-		if a.values.awaitsVoters.Load() {
+		if a.keyValue.awaitsVoters.Load() {
 			return fmt.Errorf("only %d of the %d members are voters", voters, len(a.members))
 		}
 		return nil
 	}
-	found, err := a.survey(ctx, own.Identity.Cluster)
+	leader, err := a.findLeader(ctx, own.Identity.Cluster)
 	switch {
-	case found != nil:
-		return a.join(ctx, own, found)
+	case leader != nil:
+		return a.join(ctx, own, leader)
 	case err != nil:
 		return err
 	case own.Identity.Cluster != 0:
 		return errNoLeader
-	case a.own != a.members[0]:
+	case a.ownAddress != a.members[0]:
 		return fmt.Errorf("the member at %s has not created the cluster yet", a.members[0])
 	case len(own.DialledBy) > 0:
 		return fmt.Errorf("the server at %s takes this one for a member of its cluster: list that cluster's servers in Config.Members", own.DialledBy[0])
@@ -149,28 +149,28 @@ func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 	return errNoLeader
 }
 
-// survey returns the status of the leader of the server's cluster, or of the members' if the server is empty. If it
+// findLeader returns the status of the leader of the server's cluster, or of the members' if the server is empty. If it
 // finds none, it returns an error unless all other members answer and are empty.
-func (a *autoJoin) survey(ctx context.Context, cluster uint64) (leader *api.StatusResponse, obstacle error) {
+func (a *autoJoin) findLeader(ctx context.Context, cluster uint64) (leader *api.StatusResponse, failure error) {
 	for _, address := range a.members {
-		if address == a.own {
+		if address == a.ownAddress {
 			continue
 		}
 		switch other, err := a.statusAt(ctx, address); {
 		case err != nil:
-			obstacle = cmp.Or(obstacle, fmt.Errorf("the member at %s does not answer: %s", address, status.Convert(err).Message()))
-		case other.GetProgram() != (a.values.program != nil):
-			obstacle = fmt.Errorf("the server at %s runs another kind of state machine", address)
+			failure = cmp.Or(failure, fmt.Errorf("the member at %s does not answer: %s", address, status.Convert(err).Message()))
+		case other.GetProgram() != (a.keyValue.custom != nil):
+			failure = fmt.Errorf("the server at %s runs another kind of state machine", address)
 		case other.GetCluster() == 0:
-		case cluster != 0 && other.GetCluster() != cluster, cluster == 0 && !a.isOfMembers(other):
-			obstacle = fmt.Errorf("the server at %s belongs to cluster %016x, which is not that of these members", address, other.GetCluster())
+		case cluster != 0 && other.GetCluster() != cluster, cluster == 0 && !a.matchesMemberList(other):
+			failure = fmt.Errorf("the server at %s belongs to cluster %016x, which is not that of these members", address, other.GetCluster())
 		case other.GetLeader() == other.GetId():
 			return other, nil
 		default:
-			obstacle = cmp.Or(obstacle, errNoLeader)
+			failure = cmp.Or(failure, errNoLeader)
 		}
 	}
-	return nil, obstacle
+	return nil, failure
 }
 
 func (a *autoJoin) statusAt(ctx context.Context, address string) (*api.StatusResponse, error) {
@@ -178,14 +178,14 @@ func (a *autoJoin) statusAt(ctx context.Context, address string) (*api.StatusRes
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	return api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{})
 }
 
-// isOfMembers reports whether most servers of a cluster, as far as their addresses are known, are among the members.
+// matchesMemberList reports whether most servers of a cluster, as far as their addresses are known, are among the members.
 // One mistyped address must not lead a server into another cluster.
-func (a *autoJoin) isOfMembers(other *api.StatusResponse) bool {
+func (a *autoJoin) matchesMemberList(other *api.StatusResponse) bool {
 	listed, unlisted := 0, 0
 	for _, m := range other.GetMembers() {
 		if slices.Contains(a.members, m.GetClientAddress()) {
@@ -213,7 +213,7 @@ func (a *autoJoin) join(ctx context.Context, own *server.Status, leader *api.Sta
 	case isTaken && voter(own, self.ID) == self: // if it has never been a voter, it is the replacement
 		return errReplaced
 	case request.GetId() == 0:
-		request.Id = a.idIn(leader.GetMembers())
+		request.Id = a.chooseID(leader.GetMembers())
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
@@ -223,13 +223,13 @@ func (a *autoJoin) join(ctx context.Context, own *server.Status, leader *api.Sta
 	return fmt.Errorf("this server was added, and waits for the leader at its address for peers, %s", a.address())
 }
 
-// idIn returns the ID with which an empty server joins: that of the member at its address, or else a free one that no
+// chooseID returns the ID with which an empty server joins: that of the member at its address, or else a free one that no
 // other of the members would choose.
-func (a *autoJoin) idIn(present []*api.Member) uint32 {
-	if at := slices.IndexFunc(present, func(m *api.Member) bool { return m.GetClientAddress() == a.own }); at >= 0 {
+func (a *autoJoin) chooseID(present []*api.Member) uint32 {
+	if at := slices.IndexFunc(present, func(m *api.Member) bool { return m.GetClientAddress() == a.ownAddress }); at >= 0 {
 		return present[at].GetId()
 	}
-	id := uint32(1 + slices.Index(a.members, a.own))
+	id := uint32(1 + slices.Index(a.members, a.ownAddress))
 	for slices.ContainsFunc(present, func(m *api.Member) bool { return m.GetId() == id }) {
 		id += uint32(len(a.members))
 	}

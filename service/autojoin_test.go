@@ -268,7 +268,7 @@ func TestAClusterThatWasCompleteRestartsWithFewerVoters(t *testing.T) {
 func TestAnEmptyMemberDoesNotJoinAnotherKindOfMachine(t *testing.T) {
 	t.Parallel()
 	m := newMembers(t, 1)
-	m.addresses = append(m.addresses, startProgram(t).addresses[0])
+	m.addresses = append(m.addresses, startCustomCluster(t).addresses[0])
 	m.start(1)
 	m.awaitObstacle(1, "another kind of state machine")
 }

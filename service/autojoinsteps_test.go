@@ -31,14 +31,14 @@ func asMembers(size raft.ID) func(raft.ID, *Config) {
 
 // stepsAt returns an autoJoin for a service without one, whose steps the test takes.
 func stepsAt(c *VirtualCluster, id raft.ID, members []string) *autoJoin {
-	return &autoJoin{clusterServer: operatorAt(c, id), members: members, own: memcluster.Address(id), marker: filepath.Join(c.Directory(id), votersMarker)}
+	return &autoJoin{clusterServer: operatorAt(c, id), members: members, ownAddress: memcluster.Address(id), marker: filepath.Join(c.Directory(id), votersMarker)}
 }
 
 func TestMembersFormAClusterAndRememberThatItWasComplete(t *testing.T) {
 	WithServices(t, 3, asMembers(3), func(c *VirtualCluster) {
 		c.Start(2, 1)
 		expectOutcome(c, c.Services[1].Ready(limitedTo(c, 110*time.Millisecond)), "", "not ready: the member at 192.0.2.3:7400 does not answer")
-		expectOutcome(c, errOf(operatorAt(c, 1).values.Put(c.Ctx, &api.PutRequest{Key: "k"})), protocol.NoLeader, "waits for other members to join")
+		expectOutcome(c, errOf(operatorAt(c, 1).keyValue.Put(c.Ctx, &api.PutRequest{Key: "k"})), protocol.NoLeader, "waits for other members to join")
 		c.Start(3)
 		for id, s := range c.Services {
 			mustSucceed(c, s.Ready(limitedTo(c, 10*time.Second)))
@@ -72,7 +72,7 @@ func TestAMemberLogsEachNewObstacleButAtMostOneASecond(t *testing.T) {
 		expectAfter(2*time.Millisecond, 2)
 		expectAfter(1500*time.Millisecond, 2)
 		other.follow(neverAnswering)
-		expectAfter(surveyTimeout/2, 2)
+		expectAfter(statusTimeout/2, 2)
 		c.Kill(1) // which cancels the request
 		expectAfter(0, 2)
 		if err := c.Services[1].Ready(c.Ctx); !errors.Is(err, server.ErrClosed) {
@@ -111,10 +111,10 @@ func TestANewClusterIsReadyWithThreeCommittedVotersOrAll(t *testing.T) {
 			a, own := stepsAt(c, 1, addressesUpTo(step.members)), ownStatusAmong(2, 3)
 			own.Members, own.Settled, own.Leader = own.Members[:step.voters+step.learners], step.settled, own.Identity.Self
 			own.Members[len(own.Members)-1].Voter = step.learners == 0
-			a.values.awaitsVoters.Store(true)
+			a.keyValue.awaitsVoters.Store(true)
 			expectOutcome(c, a.step(c.Ctx, own), "", step.want)
-			if marked := os.Remove(a.marker) == nil; marked != (step.want == "") || a.values.awaitsVoters.Load() == marked {
-				c.Errorf("%+v: marked as complete: %t, refuses writes: %t", step, marked, a.values.awaitsVoters.Load())
+			if marked := os.Remove(a.marker) == nil; marked != (step.want == "") || a.keyValue.awaitsVoters.Load() == marked {
+				c.Errorf("%+v: marked as complete: %t, refuses writes: %t", step, marked, a.keyValue.awaitsVoters.Load())
 			}
 			if _ = a.step(c.Ctx, own); os.Remove(a.marker) == nil {
 				c.Errorf("%+v: the next step has written the marker", step)
@@ -206,16 +206,16 @@ func TestAClusterIsThatOfTheMembersIfMostKnownAddressesAreListed(t *testing.T) {
 		for address := range strings.SplitSeq(addresses, ",") {
 			other.Members = append(other.Members, &api.Member{ClientAddress: address})
 		}
-		if got := a.isOfMembers(other); got != want {
+		if got := a.matchesMemberList(other); got != want {
 			t.Errorf("with members at %q: got %t", addresses, got)
 		}
 	}
 }
 
 func TestAnEmptyMemberTakesItsOldIDOrOneThatNoOtherWouldChoose(t *testing.T) {
-	a := &autoJoin{members: []string{"a", "b", "c"}, own: "b"}
+	a := &autoJoin{members: []string{"a", "b", "c"}, ownAddress: "b"}
 	for want, present := range map[uint32][]*api.Member{2: {{Id: 1}}, 8: {{Id: 2}, {Id: 5}}, 9: {{Id: 9, ClientAddress: "b"}, {Id: 1}}} {
-		if got := a.idIn(present); got != want {
+		if got := a.chooseID(present); got != want {
 			t.Errorf("among %v: got %d, want %d", present, got, want)
 		}
 	}

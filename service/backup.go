@@ -22,31 +22,31 @@ import (
 )
 
 const (
-	pieceBytes = 256 << 10
-	restorers  = 256 // concurrent puts of a restore
+	backupPieceBytes = 256 << 10
+	restoreWorkers   = 256 // concurrent puts of a restore
 )
 
 // Backup implements [api.ClusterServer].
 func (c *clusterServer) Backup(r *api.BackupRequest, stream grpc.ServerStreamingServer[api.BackupResponse]) error {
-	if err := c.values.checkMachine(false); err != nil {
+	if err := c.keyValue.checkMachine(false); err != nil {
 		return err
 	}
-	if err := c.values.awaitRestored(stream.Context()); err != nil {
+	if err := c.keyValue.awaitRestored(stream.Context()); err != nil {
 		return err
 	}
 	freshness := api.Freshness_LINEARIZABLE
 	if r.GetStale() {
 		freshness = api.Freshness_STALE
 	}
-	view, err := c.values.view(stream.Context(), freshness, 0)
+	view, err := c.keyValue.view(stream.Context(), freshness, 0)
 	if err != nil {
 		return err
 	}
-	own, err := c.values.cluster(stream.Context())
+	own, err := c.keyValue.cluster(stream.Context())
 	if err != nil {
 		return err
 	}
-	out := bufio.NewWriterSize(backupWriter{stream, own, view.Revision()}, pieceBytes)
+	out := bufio.NewWriterSize(backupWriter{stream, own, view.Revision()}, backupPieceBytes)
 	if _, err := view.WriteTo(out); err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (c *clusterServer) Restore(stream grpc.ClientStreamingServer[api.RestoreReq
 		return notLeaderError(&own)
 	}
 	var backup []byte
-	var whole *api.BackupSummary
+	var summary *api.BackupSummary
 	for {
 		request, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -90,8 +90,8 @@ func (c *clusterServer) Restore(stream grpc.ClientStreamingServer[api.RestoreReq
 		if err != nil {
 			return err
 		}
-		backup, whole = append(backup, request.GetPiece()...), cmp.Or(whole, request.GetRestore())
-		if quota := c.values.quota; quota > 0 && int64(len(backup)) > quota+uploadSlack {
+		backup, summary = append(backup, request.GetPiece()...), cmp.Or(summary, request.GetRestore())
+		if quota := c.keyValue.quota; quota > 0 && int64(len(backup)) > quota+uploadSlack {
 			return refuse(protocol.QuotaExceeded, fmt.Sprintf("the backup is larger than the quota of %d bytes: raise the servers' setting quota-bytes", quota))
 		}
 	}
@@ -100,10 +100,10 @@ func (c *clusterServer) Restore(stream grpc.ClientStreamingServer[api.RestoreReq
 		return refuse(protocol.BadBackup, fmt.Sprintf("these %d bytes are not an intact backup: %v", len(backup), damage))
 	}
 	backup = nil //nolint:ineffassign,wastedassign // it may be large: free its memory
-	if err := c.values.checkSource(stream.Context(), whole); err != nil {
+	if err := c.keyValue.checkExpectedBackup(stream.Context(), summary); err != nil {
 		return err
 	}
-	response, err := c.restore(stream, store.View(), whole)
+	response, err := c.restore(stream, store.View(), summary)
 	if err != nil {
 		return err
 	}
@@ -112,14 +112,14 @@ func (c *clusterServer) Restore(stream grpc.ClientStreamingServer[api.RestoreReq
 
 // restore puts the items of a view whose keys the store does not have. The view may be a part of the backup that the
 // cluster was created for.
-func (c *clusterServer) restore(stream grpc.ServerStream, view kv.View, whole *api.BackupSummary) (*api.RestoreResponse, error) {
-	items, failed := make(chan kv.Item), make(chan error, restorers)
+func (c *clusterServer) restore(stream grpc.ServerStream, view kv.View, summary *api.BackupSummary) (*api.RestoreResponse, error) {
+	items, failed := make(chan kv.Item), make(chan error, restoreWorkers)
 	var restored, present atomic.Uint64
 	var unknown atomic.Bool // a put has failed, and may still take effect
 	var tasks sync.WaitGroup
 	// Clients may have deleted keys since the restore ended.
-	ended := func() bool { return whole != nil && c.values.machine.view().Revision() >= whole.GetItems() }
-	for range restorers {
+	ended := func() bool { return summary != nil && c.keyValue.machine.view().Revision() >= summary.GetItems() }
+	for range restoreWorkers {
 		tasks.Go(func() {
 			for item := range items {
 				if ended() {
@@ -163,8 +163,8 @@ func (c *clusterServer) restore(stream grpc.ServerStream, view kv.View, whole *a
 // concurrent puts of long values can exceed the limit by themselves.
 func (c *clusterServer) restoreItem(ctx context.Context, item *kv.Item) (*api.CompareAndSwapResponse, error) {
 	for {
-		answer, err := c.values.write(ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}})
-		if reason, _ := errorinfo.Reason(err); reason != protocol.Busy || pause(ctx, errorReasonFor(protocol.Busy).retry) != nil {
+		answer, err := c.keyValue.write(ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}})
+		if reason, _ := errorinfo.Reason(err); reason != protocol.Busy || pause(ctx, errorReasonFor(protocol.Busy).retryDelay) != nil {
 			return answer.GetCompareAndSwap(), err
 		}
 	}

@@ -31,8 +31,8 @@ func (u upload) Context() context.Context { return u.ctx }
 func TestARestoreWaitsWhileTooManyCommandsArePending(t *testing.T) {
 	t.Parallel()
 	s := single(t)
-	values := s.cluster.values
-	if _, err := serveOrForward(t.Context(), &httpGateway{values: values, connections: s.connections, started: time.Now()}, &api.PutRequest{Key: "key"}, values.Put, memberClient.Put); err != nil {
+	values := s.cluster.keyValue
+	if _, err := serveOrForward(t.Context(), &httpGateway{keyValue: values, connections: s.connections, started: time.Now()}, &api.PutRequest{Key: "key"}, values.Put, memberClient.Put); err != nil {
 		t.Fatal(err)
 	}
 	backup := kv.New(1)
@@ -41,8 +41,8 @@ func TestARestoreWaitsWhileTooManyCommandsArePending(t *testing.T) {
 		t.Fatal(err)
 	}
 	backup.Apply(1, put)
-	values.pending.Add(pendingBytesMax)
-	time.AfterFunc(500*time.Millisecond, func() { values.pending.Add(-pendingBytesMax) })
+	values.pendingBytes.Add(pendingBytesMax)
+	time.AfterFunc(500*time.Millisecond, func() { values.pendingBytes.Add(-pendingBytesMax) })
 	if r, err := s.cluster.restore(upload{ctx: t.Context()}, backup.View(), nil); err != nil || r.GetRestored() != 1 {
 		t.Errorf("%v, %v", r, err)
 	}
@@ -112,7 +112,7 @@ func TestARestorePutsMissingKeysAndReportsHowFarItGot(t *testing.T) {
 		expectRestored(c.Ctx, c.T, s, savedKeys("a", "b", "c"), nil, "1 restored, 2 present")
 		expectRestored(c.Ctx, c.T, s, savedKeys("a", "\xff"), nil, "BAD_KEY: ")
 		expectRestored(c.Ctx, c.T, s, savedKeys("d", "\xff"), nil, `OUTCOME_UNKNOWN: 1 of 2 keys were put, and perhaps some more: the key "\xff" is not UTF-8`)
-		if items := s.cluster.values.machine.view().Items(); items != 4 {
+		if items := s.cluster.keyValue.machine.view().Items(); items != 4 {
 			c.Errorf("the store has %d keys", items)
 		}
 	})
@@ -126,10 +126,10 @@ func TestARestoreIsRefusedUnlessALeaderGetsAWholeBackup(t *testing.T) {
 		c.Bootstrap(memcluster.ID)
 		expectRestored(c.Ctx, c.T, s, long[1:], nil, "BAD_BACKUP: these 4194305 bytes are not an intact backup: ")
 		expectRestored(c.Ctx, c.T, s, long, nil, "QUOTA_EXCEEDED: the backup is larger than the quota of 1 bytes")
-		s.cluster.values.quota = 0
+		s.cluster.keyValue.quota = 0
 		expectRestored(c.Ctx, c.T, s, long, nil, "BAD_BACKUP: ")
 		broken := &scriptedUpload{upload: upload{ctx: c.Ctx}, requests: []*api.RestoreRequest{{Piece: savedKeys("a")}}, end: io.ErrClosedPipe}
-		if err := s.cluster.Restore(broken); !errors.Is(err, io.ErrClosedPipe) || s.cluster.values.machine.view().Items() != 0 {
+		if err := s.cluster.Restore(broken); !errors.Is(err, io.ErrClosedPipe) || s.cluster.keyValue.machine.view().Items() != 0 {
 			c.Errorf("an upload that breaks off: %v", err)
 		}
 		c.Kill(1)
@@ -145,7 +145,7 @@ func TestARepeatedRestoreDoesNotBringBackDeletedKeys(t *testing.T) {
 		expectRestored(c.Ctx, c.T, s, savedKeys("a", "b"), whole, "2 restored, 0 present")
 		expectRestored(c.Ctx, c.T, s, savedKeys("c"), whole, "1 restored, 0 present")
 		expectRestored(c.Ctx, c.T, s, savedKeys("x"), whole, "0 restored, 1 present")
-		if _, err := s.cluster.values.Delete(c.Ctx, &api.DeleteRequest{Key: "a"}); err != nil {
+		if _, err := s.cluster.keyValue.Delete(c.Ctx, &api.DeleteRequest{Key: "a"}); err != nil {
 			c.Fatal(err)
 		}
 		expectRestored(c.Ctx, c.T, s, savedKeys("a", "b"), whole, "0 restored, 2 present")
@@ -155,8 +155,8 @@ func TestARepeatedRestoreDoesNotBringBackDeletedKeys(t *testing.T) {
 func TestARestoreWaitsForPendingCommandsUntilItsDeadline(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
 		s := c.Services[1]
-		s.cluster.values.pending.Add(pendingBytesMax)
-		time.AfterFunc(2*time.Second, func() { s.cluster.values.pending.Add(-pendingBytesMax) })
+		s.cluster.keyValue.pendingBytes.Add(pendingBytesMax)
+		time.AfterFunc(2*time.Second, func() { s.cluster.keyValue.pendingBytes.Add(-pendingBytesMax) })
 		ctx, cancel := context.WithTimeout(c.Ctx, time.Second)
 		defer cancel()
 		expectRestored(ctx, c.T, s, savedKeys("a"), nil, "BUSY: ")
@@ -198,7 +198,7 @@ func TestABackupIsSentInPiecesOnceTheStoreIsComplete(t *testing.T) {
 			c.Errorf("during a restore: %q", got)
 		}
 		expectRestored(c.Ctx, c.T, s, savedKeys("a"), whole, "1 restored")
-		s.cluster.values.Put(c.Ctx, &api.PutRequest{Key: "long", Value: make([]byte, pieceBytes)})
+		s.cluster.keyValue.Put(c.Ctx, &api.PutRequest{Key: "long", Value: make([]byte, backupPieceBytes)})
 		err := s.cluster.Backup(&api.BackupRequest{}, stream)
 		var backup []byte
 		for _, piece := range stream.pieces {

@@ -83,10 +83,10 @@ func TestABootstrapStoresTheAddressesOfOthersUntilThereIsALeader(t *testing.T) {
 func TestTheWaitForAFirstLeaderBeginsWithTheBootstrap(t *testing.T) {
 	WithServices(t, 2, shortLog, func(c *VirtualCluster) {
 		c.Start(1)
-		time.Sleep(2 * leaderSilence)
+		time.Sleep(2 * leaderSilenceMax)
 		mustSucceed(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(7, 2, nil))))
 		begun := time.Now()
-		if code, body := serveHTTP(c.T, c.Services[1], http.MethodPut, "/v1/keys/k", ""); time.Since(begun) < leaderSilence {
+		if code, body := serveHTTP(c.T, c.Services[1], http.MethodPut, "/v1/keys/k", ""); time.Since(begun) < leaderSilenceMax {
 			c.Errorf("after only %v: %d %s", time.Since(begun), code, body)
 		}
 	})
@@ -151,7 +151,7 @@ func TestAJoinFollowsTheLeaderAndKeepsItsIdentityWhenRepeated(t *testing.T) {
 			return &api.AddResponse{}, proto.Unmarshal(request.ProtoReflect().GetUnknown(), added)
 		})
 		join := func(id uint32, through string) (*api.JoinResponse, error) {
-			return operatorAt(c, 1).Join(limitedTo(c, 10*soon+soon/2), &api.JoinRequest{Id: id, Through: through})
+			return operatorAt(c, 1).Join(limitedTo(c, 10*shortRetryDelay+shortRetryDelay/2), &api.JoinRequest{Id: id, Through: through})
 		}
 		for _, id := range []uint32{5, 5, 0} {
 			joined, err := join(id, through)
@@ -162,7 +162,7 @@ func TestAJoinFollowsTheLeaderAndKeepsItsIdentityWhenRepeated(t *testing.T) {
 		}
 		expectOutcome(c, errOf(join(6, through)), protocol.OtherCluster, "already server 5 of cluster 0000000000000007")
 		expectOutcome(c, errOf(join(5, "%zz")), protocol.BadRequest, "%zz")
-		for reason, lasts := range map[string]time.Duration{protocol.BadMembers: 0, protocol.ChangePending: 10*soon + soon/2} {
+		for reason, lasts := range map[string]time.Duration{protocol.BadMembers: 0, protocol.ChangePending: 10*shortRetryDelay + shortRetryDelay/2} {
 			follower.follow(failingWith(refuse(reason, "not now")))
 			expectDuration(c, lasts, func() { expectOutcome(c, errOf(join(5, through)), reason, "not now") })
 		}

@@ -26,7 +26,7 @@ import (
 type clusterServer struct {
 	api.UnimplementedClusterServer
 	server      *server.Server
-	values      *keyValueServer
+	keyValue    *keyValueServer
 	connections *memberConnections
 	limit       *connectionLimit
 	config      *Config
@@ -43,8 +43,8 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 		return nil, clientError(err)
 	}
 	response := apistatus.Of(&status)
-	response.Address, response.Program = c.address(), c.values.program != nil
-	response.Removed, response.QuotaBytes, response.JustStarted = c.removed.Load(), uint64(c.values.quota), status.JustStarted
+	response.Address, response.Program = c.address(), c.keyValue.custom != nil
+	response.Removed, response.QuotaBytes, response.JustStarted = c.removed.Load(), uint64(c.keyValue.quota), status.JustStarted
 	for _, address := range status.DialledBy {
 		response.DialledBy = append(response.DialledBy, strings.ToValidUTF8(address, "?")) // or no status could be sent
 	}
@@ -56,12 +56,12 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 		response.Version = build.Main.Version
 	}
 	if status.Identity.Cluster != 0 {
-		view, err := c.values.view(ctx, api.Freshness_STALE, 0)
+		view, err := c.keyValue.view(ctx, api.Freshness_STALE, 0)
 		if err != nil {
 			return nil, err
 		}
 		response.Revision, response.Items = view.Revision(), uint64(view.Items())
-		response.StoredBytes, response.Restoring = view.SnapshotBytes(), c.values.checkRestored() != nil
+		response.StoredBytes, response.Restoring = view.SnapshotBytes(), c.keyValue.checkRestored() != nil
 	}
 	return response, nil
 }
@@ -69,15 +69,15 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 // Bootstrap implements [api.ClusterServer].
 func (c *clusterServer) Bootstrap(ctx context.Context, r *api.BootstrapRequest) (*api.BootstrapResponse, error) {
 	identity := raft.Identity{Cluster: r.GetCluster()}
-	var founders raft.Configuration
+	var initial raft.Configuration
 	if r.GetCluster() == 0 || len(r.GetMembers()) > raft.MaxMembers {
 		return nil, refuse(protocol.BadRequest, fmt.Sprintf("a cluster needs a random number that is not 0, and 1 to %d members", raft.MaxMembers))
 	}
 	for i, m := range r.GetMembers() {
-		founders.Members[i] = raft.Member{ID: raft.ID(m.GetId()), Incarnation: m.GetIncarnation()}
-		founders.Voters |= 1 << i
+		initial.Members[i] = raft.Member{ID: raft.ID(m.GetId()), Incarnation: m.GetIncarnation()}
+		initial.Voters |= 1 << i
 		if m.GetId() == r.GetId() {
-			identity.Self = founders.Members[i]
+			identity.Self = initial.Members[i]
 		}
 	}
 	if identity.Self.ID == 0 {
@@ -88,9 +88,9 @@ func (c *clusterServer) Bootstrap(ctx context.Context, r *api.BootstrapRequest) 
 	if err := c.expectRestore(ctx, r); err != nil {
 		return nil, err
 	}
-	err := c.server.Bootstrap(ctx, &identity, &founders)
+	err := c.server.Bootstrap(ctx, &identity, &initial)
 	if err == nil {
-		c.values.bootstrapped.Store(new(time.Now()))
+		c.keyValue.bootstrappedAt.Store(new(time.Now()))
 	}
 	own, unknown := c.server.Status(ctx)
 	if err != nil && unknown == nil && own.Identity == identity {
@@ -104,7 +104,7 @@ func (c *clusterServer) Bootstrap(ctx context.Context, r *api.BootstrapRequest) 
 	return &api.BootstrapResponse{}, clientError(err)
 }
 
-// expectRestore closes the gate of an empty server if the cluster is created for a backup.
+// expectRestore has an empty server refuse clients until the restore has ended, if the cluster is created for a backup.
 func (c *clusterServer) expectRestore(ctx context.Context, r *api.BootstrapRequest) error {
 	const digestBytesMax = 64
 	if r.GetRestore() == nil {
@@ -114,10 +114,10 @@ func (c *clusterServer) expectRestore(ctx context.Context, r *api.BootstrapReque
 		return refuse(protocol.BadRequest, fmt.Sprintf("the digest of a backup has at most %d bytes", digestBytesMax))
 	}
 	status, err := c.server.Status(ctx)
-	if err := cmp.Or(clientError(err), c.values.checkMachine(false)); err != nil || status.Identity.Cluster != 0 {
+	if err := cmp.Or(clientError(err), c.keyValue.checkMachine(false)); err != nil || status.Identity.Cluster != 0 {
 		return err
 	}
-	return c.values.gate.close(r.GetCluster(), r.GetRestore())
+	return c.keyValue.gate.expectBackup(r.GetCluster(), r.GetRestore())
 }
 
 // address returns the address at which peers reach this server.
@@ -127,7 +127,7 @@ func (c *clusterServer) address() string {
 
 // Join implements [api.ClusterServer].
 func (c *clusterServer) Join(ctx context.Context, r *api.JoinRequest) (*api.JoinResponse, error) {
-	own, err := c.identify(ctx, r)
+	own, err := c.ensureIdentity(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -145,17 +145,17 @@ func (c *clusterServer) Join(ctx context.Context, r *api.JoinRequest) (*api.Join
 			return &api.JoinResponse{Cluster: own.Cluster, Incarnation: own.Self.Incarnation}, nil
 		}
 		reason, details := errorinfo.Reason(err)
-		if at = cmp.Or(details[protocol.LeaderAddress], r.GetThrough()); reason != "" && errorReasonFor(reason).retry == 0 {
+		if at = cmp.Or(details[protocol.LeaderAddress], r.GetThrough()); reason != "" && errorReasonFor(reason).retryDelay == 0 {
 			return nil, err
 		}
-		if late := pause(ctx, soon); late != nil {
+		if late := pause(ctx, shortRetryDelay); late != nil {
 			return nil, err
 		}
 	}
 }
 
-// identify gives an empty server an identity in the cluster of another one. It returns the identity that the server has.
-func (c *clusterServer) identify(ctx context.Context, r *api.JoinRequest) (raft.Identity, error) {
+// ensureIdentity gives an empty server an identity in the cluster of another one. It returns the identity that the server has.
+func (c *clusterServer) ensureIdentity(ctx context.Context, r *api.JoinRequest) (raft.Identity, error) {
 	status, err := c.server.Status(ctx)
 	own := status.Identity
 	if err != nil {
@@ -181,7 +181,7 @@ func (c *clusterServer) identify(ctx context.Context, r *api.JoinRequest) (raft.
 	if known.GetCluster() == 0 {
 		return own, refuse(protocol.NoCluster, fmt.Sprintf("the server at %s belongs to no cluster yet", r.GetThrough()))
 	}
-	if err := c.values.checkMachine(known.GetProgram()); err != nil {
+	if err := c.keyValue.checkMachine(known.GetProgram()); err != nil {
 		return own, err
 	}
 	if known.GetRestoring() {
@@ -232,17 +232,6 @@ func voter(status *server.Status, id raft.ID) raft.Member {
 	return raft.Member{}
 }
 
-// notLeaderError tells a client which server leads, if any.
-func notLeaderError(status *server.Status) error {
-	switch {
-	case status.Identity.Cluster == 0:
-		return refuse(protocol.NoCluster, "this server belongs to no cluster yet")
-	case status.Leader.ID == 0:
-		return refuse(protocol.NoLeader, "no leader is known")
-	}
-	return refuse(protocol.NotLeader, fmt.Sprintf("server %d leads", status.Leader.ID), "leader", fmt.Sprint(status.Leader.ID), protocol.LeaderAddress, leaderAddress(status))
-}
-
 // Snapshot implements [api.ClusterServer].
 func (c *clusterServer) Snapshot(ctx context.Context, _ *api.SnapshotRequest) (*api.SnapshotResponse, error) {
 	before, err := c.server.Status(ctx)
@@ -269,7 +258,7 @@ func (c *clusterServer) FinalizeUpgrade(ctx context.Context, _ *api.FinalizeUpgr
 	started, response := time.Now(), &api.FinalizeUpgradeResponse{}
 	err := poll(ctx, func() (done bool, err error) {
 		response.Release, err = c.server.FinalizeUpgrade(ctx)
-		if errors.Is(err, server.ErrNotUpgraded) && time.Since(started) < voterTimeout+c.contactTimeout() {
+		if errors.Is(err, server.ErrNotUpgraded) && time.Since(started) < voterTimeout+c.electionTimeout() {
 			return false, nil // the leader may not have heard yet from a member that was just started
 		}
 		return true, clientError(err)

@@ -12,8 +12,8 @@ import (
 
 // commandOf checks a write and returns its command. The first byte is left free for the server's header.
 func (k *keyValueServer) commandOf(w write, codec sessionCodec) ([]byte, error) {
-	_, isForProgram := w.(applyOperation)
-	if err := k.checkMachine(isForProgram); err != nil {
+	_, isForCustom := w.(applyOperation)
+	if err := k.checkMachine(isForCustom); err != nil {
 		return nil, err
 	}
 	if k.awaitsVoters.Load() {
@@ -41,7 +41,7 @@ func (k *keyValueServer) admit(w write, bytes int) error {
 			return err
 		}
 	}
-	// A restored cluster assigns no bare numbers. This one is of the original, whose commands may be in the backup.
+	// A restored cluster assigns no unencoded numbers. This one is of the original, whose commands may be in the backup.
 	if s := w.GetSession(); s != nil && !isEncoded(s.GetId()) && k.restoreRecord() != nil {
 		return noSuchSession(s)
 	}
@@ -81,7 +81,7 @@ func bytesToReserve(key string, value []byte) int {
 func commandHeader(codec sessionCodec, s *api.Session, bytes int) ([]byte, error) {
 	header := make([]byte, 2, 1+headerBytes+bytes)
 	if s == nil {
-		header[1] = direct
+		header[1] = directCommand
 		return header, nil
 	}
 	index, sequence, err := codec.decode(s)
@@ -89,7 +89,7 @@ func commandHeader(codec sessionCodec, s *api.Session, bytes int) ([]byte, error
 		return nil, err
 	}
 	header = header[:2+session.HeaderBytes]
-	header[1] = inSession
+	header[1] = sessionCommand
 	session.PutCommand(header[2:], index, sequence, 0)
 	return header, nil
 }
@@ -100,7 +100,7 @@ func answerOf(w write, response []byte) (*api.Answer, error) {
 		var status session.Status
 		switch status, _, response = session.ParseResponse(response); {
 		case status == session.Done:
-		case status == session.Ended, status == session.StaleSequence && !isEncoded(s.GetId()): // a bare number may be another cluster's
+		case status == session.Ended, status == session.StaleSequence && !isEncoded(s.GetId()): // an unencoded number may be another cluster's
 			return nil, noSuchSession(s)
 		case status == session.StaleSequence:
 			return nil, refuse(protocol.SessionOvertaken, fmt.Sprintf("session %d already has a later command than %d", s.GetId(), s.GetSequence()))

@@ -15,14 +15,14 @@ import (
 
 // unreplicatedStore returns the store of cluster 7 without a server. It remembers so many changes.
 func unreplicatedStore(events int) *keyValueServer {
-	k := &keyValueServer{machine: newMachine(events, 2)}
+	k := &keyValueServer{machine: newStoreMachine(events, 2)}
 	k.clusterID.Store(7)
 	return k
 }
 
 // storeDirectly changes the store without an entry in the log.
 func (k *keyValueServer) storeDirectly(key string, value []byte) {
-	command, _ := kv.AppendPut([]byte{direct}, key, value)
+	command, _ := kv.AppendPut([]byte{directCommand}, key, value)
 	k.machine.Apply(1, command)
 }
 
@@ -83,7 +83,7 @@ func TestAKeyThatIsTooLongIsRefusedWithoutBeingRepeated(t *testing.T) {
 func TestACommandInASessionIsAppliedOnceAndOnlyInItsOrder(t *testing.T) {
 	k, codec := unreplicatedStore(1), sessionCodecOf(7)
 	open := make([]byte, 1+session.OpenBytes)
-	open[0] = inSession
+	open[0] = sessionCommand
 	session.PutOpen(open[1:])
 	k.machine.Apply(5, open)
 	for i, c := range []struct {
@@ -95,7 +95,7 @@ func TestACommandInASessionIsAppliedOnceAndOnlyInItsOrder(t *testing.T) {
 		{putOperation{&api.PutRequest{Key: "key"}}, 2, ""},
 		{putInSession(codec.encode(5), 2), 1, ""},
 		{putInSession(codec.encode(5), 1), 0, protocol.SessionOvertaken},
-		{putInSession(5, 3), 0, protocol.SessionEnded}, // a bare number of another cluster
+		{putInSession(5, 3), 0, protocol.SessionEnded}, // an unencoded number of another cluster
 		{putInSession(codec.encode(6), 1), 0, protocol.SessionEnded},
 	} {
 		command, err := k.commandOf(c.write, codec)

@@ -15,18 +15,18 @@ var errTooManyConnections = errors.New("there are as many connections as the lim
 // A connectionLimit bounds the clients' connections. If they took all open files that the process may have, the log could
 // not create its next segment, and the server would stop.
 type connectionLimit struct {
-	most int64 // 0: no limit
-	open atomic.Int64
+	openMax int64 // 0: no limit
+	open    atomic.Int64
 }
 
-// limitConnections returns the limit for a process that may have so many open files; 0: any number.
-func limitConnections(files uint64) *connectionLimit {
-	return &connectionLimit{most: int64(min(files, 1<<30) - min(files/2, reservedFiles))}
+// newConnectionLimit returns the limit for a process that may have so many open files; 0: any number.
+func newConnectionLimit(files uint64) *connectionLimit {
+	return &connectionLimit{openMax: int64(min(files, 1<<30) - min(files/2, reservedFiles))}
 }
 
 // admit counts a connection until it is closed. If there are too many, it closes the connection.
 func (l *connectionLimit) admit(connection net.Conn) (net.Conn, error) {
-	if l.open.Add(1) > l.most && l.most > 0 {
+	if l.open.Add(1) > l.openMax && l.openMax > 0 {
 		l.open.Add(-1)
 		return nil, errors.Join(errTooManyConnections, connection.Close())
 	}

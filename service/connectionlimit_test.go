@@ -19,7 +19,7 @@ func TestClientsLeaveOpenFilesToTheLog(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	m := newProtocolMux(listener, nil, slog.New(slog.DiscardHandler))
-	m.limit = limitConnections(4) // two for clients
+	m.limit = newConnectionLimit(4) // two for clients
 	server := &http.Server{Handler: http.NotFoundHandler()}
 	served := make(chan error, 2)
 	go func() { served <- server.Serve(m.http) }()
@@ -62,7 +62,7 @@ func TestClientsLeaveOpenFilesToTheLog(t *testing.T) {
 
 func TestHalfOfTheOpenFilesButAtMost256AreReserved(t *testing.T) {
 	for files, want := range map[uint64]int64{0: 0, 4: 2, 512: 256, 1024: 768, math.MaxUint64: 1<<30 - 256} {
-		if most := limitConnections(files).most; most != want {
+		if most := newConnectionLimit(files).openMax; most != want {
 			t.Errorf("%d files allow %d connections, want %d", files, most, want)
 		}
 	}
@@ -78,8 +78,8 @@ func TestAConnectionCountsTowardsTheLimitUntilItIsFirstClosed(t *testing.T) {
 		}
 		return admitted
 	}
-	admit(limitConnections(0), nil)
-	two := limitConnections(4)
+	admit(newConnectionLimit(0), nil)
+	two := newConnectionLimit(4)
 	first := admit(two, nil)
 	admit(two, nil)
 	admit(two, errTooManyConnections)

@@ -13,29 +13,30 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// programSessions is how many sessions a program's machine may have open: 64 MiB if all have a long response. Like
+// customSessionsMax is how many sessions a custom machine may have open: 64 MiB if all have a long response. Like
 // [sessionsMax], it must be the same on all servers.
-const programSessions = 1 << 13
+const customSessionsMax = 1 << 13
 
-// A customMachine is [Config.Machine] with a table of sessions. Commands reach it directly or in a session.
+// A customMachine is [Config.Machine] with a table of sessions; in a status, the field "program" reports it. Commands
+// reach it directly or in a session.
 type customMachine struct {
 	session.Machine
-	program statemachine.Machine
+	inner statemachine.Machine
 }
 
-func newCustomMachine(program statemachine.Machine) *customMachine {
-	m := &customMachine{program: program}
+func newCustomMachine(inner statemachine.Machine) *customMachine {
+	m := &customMachine{inner: inner}
 	m.Format(&session.Memory{
-		Slots:     make([]session.TableEntry, programSessions),
-		Responses: make([]byte, programSessions*session.CellBytes(protocol.ResponseBytesMax)),
-	}, program)
+		Slots:     make([]session.TableEntry, customSessionsMax),
+		Responses: make([]byte, customSessionsMax*session.CellBytes(protocol.ResponseBytesMax)),
+	}, inner)
 	return m
 }
 
 // Apply implements [statemachine.Machine].
 func (m *customMachine) Apply(index raft.Index, command []byte) []byte {
-	// The bytes are the log's, and may yet be sent to a follower: a program that changes them must not change that.
-	return dispatch(index, slices.Clone(command), m.program, &m.Machine)
+	// The bytes are the log's, and may yet be sent to a follower: a machine that changes them must not change that.
+	return dispatch(index, slices.Clone(command), m.inner, &m.Machine)
 }
 
 // Freeze implements [statemachine.Freezer].
@@ -44,7 +45,7 @@ func (m *customMachine) Freeze() statemachine.State {
 	return frozenCustomMachine{state, state.(io.WriterTo), m} //nolint:errcheck // that of sessions is one
 }
 
-// A frozenCustomMachine names its machine, or [statemachine.Freeze] would have the program measure its state a second time.
+// A frozenCustomMachine names its machine, or [statemachine.Freeze] would have the inner one measure its state a second time.
 type frozenCustomMachine struct {
 	statemachine.State
 	io.WriterTo
@@ -57,20 +58,20 @@ func (f frozenCustomMachine) Source() statemachine.Machine { return f.machine }
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *customMachine) LoadFrom(from io.Reader) statemachine.Damage { return m.LoadStream(from) }
 
-// Digest implements [statemachine.Digester]. It is 0 if the program keeps none.
+// Digest implements [statemachine.Digester]. It is 0 if the inner machine keeps none.
 func (m *customMachine) Digest() uint64 {
-	if digester, is := m.program.(statemachine.Digester); is {
+	if digester, is := m.inner.(statemachine.Digester); is {
 		return digester.Digest()
 	}
 	return 0
 }
 
-// checkMachine returns an error if a request is for the store and the server runs a program's machine, or the reverse.
-func (k *keyValueServer) checkMachine(isForProgram bool) error {
+// checkMachine returns an error if a request is for the store and the server runs a custom machine, or the reverse.
+func (k *keyValueServer) checkMachine(isForCustom bool) error {
 	switch {
-	case isForProgram && k.program == nil:
+	case isForCustom && k.custom == nil:
 		return refuse(protocol.WrongMachine, "this server runs the key-value store, not a program's own state machine")
-	case !isForProgram && k.program != nil:
+	case !isForCustom && k.custom != nil:
 		return refuse(protocol.WrongMachine, "this server runs a program's own state machine, not the key-value store")
 	}
 	return nil
@@ -105,7 +106,7 @@ func responseTooLong() error {
 	return refuse(protocol.ResponseTooLong, fmt.Sprintf("the command was applied, but its response has more than %d bytes", protocol.ResponseBytesMax))
 }
 
-// checkLength returns an error if a command or a question is too long.
+// checkLength returns an error if a command or a query is too long.
 func checkLength(what string, bytes []byte) error {
 	if len(bytes) > protocol.ValueBytesMax {
 		return refuse(protocol.ValueTooLong, fmt.Sprintf("a %s has at most %d bytes, not %d", what, protocol.ValueBytesMax, len(bytes)))
@@ -113,7 +114,7 @@ func checkLength(what string, bytes []byte) error {
 	return nil
 }
 
-// A queryOperation is no [read]: a program's machine has no views, so it answers in the server's goroutine.
+// A queryOperation is no [read]: a custom machine has no views, so it answers in the server's goroutine.
 type queryOperation struct{ *api.QueryRequest }
 
 func (queryOperation) method() string { return api.Machine_Query_FullMethodName }
@@ -127,7 +128,7 @@ func (k *keyValueServer) Query(ctx context.Context, r *api.QueryRequest) (*api.Q
 		return nil, err
 	}
 	var answer []byte
-	err := k.readMachine(ctx, r.GetFreshness(), r.GetStalenessMaxMs(), func() { answer = slices.Clone(k.program.Query(r.GetQuestion())) })
+	err := k.readMachine(ctx, r.GetFreshness(), r.GetStalenessMaxMs(), func() { answer = slices.Clone(k.custom.Query(r.GetQuestion())) })
 	switch {
 	case err != nil:
 		return nil, err

@@ -34,16 +34,16 @@ func (t *Tally) Query(padding int) (Tally, error) {
 	return Tally{t.Count, strings.Repeat("x", padding)}, nil
 }
 
-// A programCluster runs a Tally.
-type programCluster struct {
+// A customCluster runs a Tally.
+type customCluster struct {
 	*servicetest.Cluster
 	configs   map[raft.ID]service.Config
 	addresses []string
 }
 
-func startProgram(t *testing.T) *programCluster {
+func startCustomCluster(t *testing.T) *customCluster {
 	t.Helper()
-	c := &programCluster{configs: map[raft.ID]service.Config{}}
+	c := &customCluster{configs: map[raft.ID]service.Config{}}
 	c.Cluster = servicetest.StartCluster(t, nil, func(id raft.ID, config *service.Config) {
 		config.Machine = typed.New(&Tally{})
 		c.configs[id] = *config
@@ -55,7 +55,7 @@ func startProgram(t *testing.T) *programCluster {
 }
 
 // restart kills a server and starts it with a new machine.
-func (c *programCluster) restart(id raft.ID) {
+func (c *customCluster) restart(id raft.ID) {
 	c.Helper()
 	c.Kill(id)
 	config := c.configs[id]
@@ -63,10 +63,10 @@ func (c *programCluster) restart(id raft.ID) {
 	c.Start(id, config)
 }
 
-func TestAProgramsCommandsAreAppliedOnceThoughLeadersAreKilled(t *testing.T) {
+func TestACustomMachinesCommandsAreAppliedOnceThoughLeadersAreKilled(t *testing.T) {
 	t.Parallel()
 	const callers, commands = 8, 60
-	c := startProgram(t)
+	c := startCustomCluster(t)
 	ctx, from := clientOf(t, c.addresses...)
 	counts := make(chan int)
 	var tasks sync.WaitGroup
@@ -102,7 +102,7 @@ func TestAProgramsCommandsAreAppliedOnceThoughLeadersAreKilled(t *testing.T) {
 
 func TestMoreQueriesThanAPipelineRunsAtATimeAreAllAnswered(t *testing.T) {
 	t.Parallel()
-	ctx, from := clientOf(t, startProgram(t).addresses...)
+	ctx, from := clientOf(t, startCustomCluster(t).addresses...)
 	var tasks sync.WaitGroup
 	for padding := range 500 {
 		tasks.Go(func() {
@@ -114,9 +114,9 @@ func TestMoreQueriesThanAPipelineRunsAtATimeAreAllAnswered(t *testing.T) {
 	tasks.Wait()
 }
 
-func TestAProgramsStateAndSessionsAreRestoredFromASnapshot(t *testing.T) {
+func TestACustomMachinesStateAndSessionsAreRestoredFromASnapshot(t *testing.T) {
 	t.Parallel()
-	c := startProgram(t)
+	c := startCustomCluster(t)
 	at := "http://" + c.Services[c.Follower()].Address()
 	_, opened := curl(t, "POST", at+"/v1/sessions", "")
 	apply := at + "/v1/apply?sequence=5&session=" + strings.Trim(strings.TrimPrefix(opened, `{"session":`), "}")
@@ -152,7 +152,7 @@ func reasonFor(err error) string {
 
 func TestLongCommandsAndResultsAreRefusedByTheirCause(t *testing.T) {
 	t.Parallel()
-	c := startProgram(t)
+	c := startCustomCluster(t)
 	ctx, from := clientOf(t, c.addresses...)
 	if _, err := typed.Apply[Tally](ctx, from, 8<<10); !errors.Is(err, client.ErrResponseTooLong) {
 		t.Errorf("a long response: %v", err)
@@ -176,16 +176,16 @@ func TestLongCommandsAndResultsAreRefusedByTheirCause(t *testing.T) {
 
 func TestRequestsForTheOtherKindOfMachineAreRefused(t *testing.T) {
 	t.Parallel()
-	program, store := startProgram(t), servicetest.StartCluster(t, nil, nil)
-	ctx, ofProgram := clientOf(t, program.addresses...)
+	program, store := startCustomCluster(t), servicetest.StartCluster(t, nil, nil)
+	ctx, ofCustom := clientOf(t, program.addresses...)
 	_, ofStore := clientOf(t, store.Services[store.Leader()].Address())
 	errs := map[string]error{}
-	_, errs["put"] = ofProgram.Put(ctx, "key", nil)
-	_, _, errs["get"] = ofProgram.Get(ctx, "key", client.Linearizable)
-	_, errs["range"] = ofProgram.Range(ctx, client.Range{})
+	_, errs["put"] = ofCustom.Put(ctx, "key", nil)
+	_, _, errs["get"] = ofCustom.Get(ctx, "key", client.Linearizable)
+	_, errs["range"] = ofCustom.Range(ctx, client.Range{})
 	_, errs["apply"] = ofStore.Apply(ctx, []byte("0"))
 	_, errs["query"] = ofStore.Query(ctx, []byte("0"), client.Linearizable)
-	errs["backup"] = ofProgram.Cluster(ctx, func(c api.ClusterClient) error {
+	errs["backup"] = ofCustom.Cluster(ctx, func(c api.ClusterClient) error {
 		stream, err := c.Backup(ctx, &api.BackupRequest{})
 		if err == nil {
 			_, err = stream.Recv()
@@ -210,10 +210,10 @@ func TestRequestsForTheOtherKindOfMachineAreRefused(t *testing.T) {
 
 func TestTheDirectoryOfTheOtherKindOfMachineIsRefused(t *testing.T) {
 	t.Parallel()
-	ofProgram, ofStore := t.TempDir(), t.TempDir()
-	open := func(directory string, withProgram bool) error {
+	ofCustom, ofStore := t.TempDir(), t.TempDir()
+	open := func(directory string, isCustom bool) error {
 		config := &service.Config{Server: server.Config{Directory: directory, Storage: wal.Options{SegmentBytes: 1 << 22}}}
-		if withProgram {
+		if isCustom {
 			config.Machine = typed.New(&Tally{})
 		}
 		s, err := service.New(config)
@@ -223,11 +223,11 @@ func TestTheDirectoryOfTheOtherKindOfMachineIsRefused(t *testing.T) {
 		_, err = s.Cluster().Bootstrap(t.Context(), &api.BootstrapRequest{Cluster: 7, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}})
 		return errors.Join(err, s.Close(t.Context()))
 	}
-	if err := errors.Join(open(ofProgram, true), open(ofStore, false), open(ofProgram, true)); err != nil {
+	if err := errors.Join(open(ofCustom, true), open(ofStore, false), open(ofCustom, true)); err != nil {
 		t.Fatal(err)
 	}
-	_, recovered := service.ReadForRecovery(ofProgram)
-	for name, err := range map[string]error{"store": open(ofProgram, false), "program": open(ofStore, true), "salvage": recovered} {
+	_, recovered := service.ReadForRecovery(ofCustom)
+	for name, err := range map[string]error{"store": open(ofCustom, false), "program": open(ofStore, true), "salvage": recovered} {
 		if err == nil || !strings.Contains(err.Error(), " holds ") {
 			t.Errorf("%s: got %v, want a refusal of the directory", name, err)
 		}

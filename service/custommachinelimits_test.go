@@ -12,34 +12,34 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A paddingProgram answers a command or a question, which is a number, with so many bytes. It keeps no digest.
-type paddingProgram struct{ statemachine.Machine }
+// A paddingMachine answers a command or a question, which is a number, with so many bytes. It keeps no digest.
+type paddingMachine struct{ statemachine.Machine }
 
-func (p paddingProgram) Apply(_ raft.Index, command []byte) []byte { return p.Query(command) }
+func (p paddingMachine) Apply(_ raft.Index, command []byte) []byte { return p.Query(command) }
 
-func (paddingProgram) Query(question []byte) []byte {
+func (paddingMachine) Query(question []byte) []byte {
 	bytes, _ := strconv.Atoi(string(question))
 	return make([]byte, bytes)
 }
 
-// An overwritingProgram clears each command.
-type overwritingProgram struct{ statemachine.Machine }
+// An overwritingMachine clears each command.
+type overwritingMachine struct{ statemachine.Machine }
 
-func (overwritingProgram) Apply(_ raft.Index, command []byte) []byte {
+func (overwritingMachine) Apply(_ raft.Index, command []byte) []byte {
 	clear(command)
 	return nil
 }
 
-func TestAProgramCannotChangeTheBytesOfTheLog(t *testing.T) {
-	entry := []byte{direct, 7}
-	if newCustomMachine(overwritingProgram{kv.New(1)}).Apply(1, entry); entry[1] != 7 {
+func TestACustomMachineCannotChangeTheBytesOfTheLog(t *testing.T) {
+	entry := []byte{directCommand, 7}
+	if newCustomMachine(overwritingMachine{kv.New(1)}).Apply(1, entry); entry[1] != 7 {
 		t.Errorf("the entry has become %v", entry)
 	}
 }
 
-func TestAProgramsRequestsAndResultsAreLimitedInLength(t *testing.T) {
-	WithCluster(t, 1, func(_ raft.ID, config *Config) { config.Machine = paddingProgram{kv.New(1)} }, func(c *VirtualCluster) {
-		k := c.Services[1].cluster.values
+func TestACustomMachinesRequestsAndResultsAreLimitedInLength(t *testing.T) {
+	WithCluster(t, 1, func(_ raft.ID, config *Config) { config.Machine = paddingMachine{kv.New(1)} }, func(c *VirtualCluster) {
+		k := c.Services[1].cluster.keyValue
 		opened, _ := k.OpenSession(c.Ctx, nil)
 		sequence := uint64(0)
 		apply := func(s *api.Session, command string) (int, error) {
@@ -79,22 +79,22 @@ func TestAProgramsRequestsAndResultsAreLimitedInLength(t *testing.T) {
 }
 
 func TestAServerNamesItsKindOfMachineWhenItRefusesARequest(t *testing.T) {
-	store, program := unreplicatedStore(1), &keyValueServer{program: &customMachine{}}
+	store, program := unreplicatedStore(1), &keyValueServer{custom: &customMachine{}}
 	if ofStore, ofProgram := store.checkMachine(false), program.checkMachine(true); ofStore != nil || ofProgram != nil {
 		t.Errorf("requests of the right kind: %v, %v", ofStore, ofProgram)
 	}
 	if _, err := store.Query(t.Context(), nil); reasonAndText(err) != "WRONG_MACHINE: this server runs the key-value store, not a program's own state machine" {
 		t.Errorf("a query: %v", err)
 	}
-	if err := (&clusterServer{values: program}).Backup(nil, nil); reasonAndText(err) != "WRONG_MACHINE: this server runs a program's own state machine, not the key-value store" {
+	if err := (&clusterServer{keyValue: program}).Backup(nil, nil); reasonAndText(err) != "WRONG_MACHINE: this server runs a program's own state machine, not the key-value store" {
 		t.Errorf("a backup: %v", err)
 	}
 }
 
-func TestTheDigestOfAProgramsMachineIsThatOfTheProgramOrZero(t *testing.T) {
+func TestTheDigestOfACustomMachineIsItsOwnOrZero(t *testing.T) {
 	program := kv.New(1)
 	program.Apply(1, directPut("key")[1:])
-	with, without := &customMachine{program: program}, &customMachine{program: paddingProgram{program}}
+	with, without := &customMachine{inner: program}, &customMachine{inner: paddingMachine{program}}
 	if with.Digest() != program.Digest() || with.Digest() == 0 || without.Digest() != 0 {
 		t.Errorf("got %x and %x, and the program has %x", with.Digest(), without.Digest(), program.Digest())
 	}

@@ -10,8 +10,8 @@ import (
 // RecoveredData is the store as a stopped server has left it.
 type RecoveredData struct {
 	server.RecoveredData
-	// Certain is the store with the entries that are certainly committed, All with all entries of the log.
-	Certain, All kv.View
+	// CommittedView is the store with the entries that are certainly committed, LatestView with all entries of the log.
+	CommittedView, LatestView kv.View
 }
 
 // ReadForRecovery reads the store from the directory of a stopped server, without changing anything there. See
@@ -20,19 +20,19 @@ func ReadForRecovery(directory string) (*RecoveredData, error) {
 	if err := checkStoreDirectory(directory); err != nil {
 		return nil, err
 	}
-	m := newMachine(1, sessionsMax)
+	m := newStoreMachine(1, sessionsMax)
 	s := &RecoveredData{}
-	found, err := server.ReadForRecovery(directory, m, func() { s.Certain = m.store.View() })
+	found, err := server.ReadForRecovery(directory, m, func() { s.CommittedView = m.store.View() })
 	if err != nil {
 		return nil, err
 	}
-	s.RecoveredData, s.All = *found, m.store.View()
+	s.RecoveredData, s.LatestView = *found, m.store.View()
 	var gate restoreGate
-	if err := gate.open(directory); err != nil {
+	if err := gate.load(directory); err != nil {
 		return nil, err
 	}
-	if record := gate.record.Load(); record != nil && s.All.Revision() < record.Items && (s.Identity.Cluster == record.Cluster || s.Identity.Cluster == 0) {
-		s.Warning = fmt.Errorf("it has only %d of the %d keys of the backup that its cluster was created for", s.All.Revision(), record.Items)
+	if record := gate.record.Load(); record != nil && s.LatestView.Revision() < record.Items && (s.Identity.Cluster == record.Cluster || s.Identity.Cluster == 0) {
+		s.Warning = fmt.Errorf("it has only %d of the %d keys of the backup that its cluster was created for", s.LatestView.Revision(), record.Items)
 	}
 	return s, nil
 }

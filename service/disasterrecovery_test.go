@@ -49,7 +49,7 @@ func TestRecoveryReadsAllDataAndChangesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	if left.Identity.Cluster != status.GetCluster() || left.Damage != nil || left.Applied != left.Last || left.Committed > left.Last ||
-		uint64(left.All.Items()) != status.GetItems() || left.All.Revision() != status.GetRevision() || left.Certain.Revision() > left.All.Revision() {
+		uint64(left.LatestView.Items()) != status.GetItems() || left.LatestView.Revision() != status.GetRevision() || left.CommittedView.Revision() > left.LatestView.Revision() {
 		t.Errorf("read %+v, and the cluster had %v", left.RecoveredData, status)
 	}
 	if !maps.Equal(before, digests(t, directory)) {
@@ -115,8 +115,8 @@ func TestRecoveryReadsTheLogUpToTheDamage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if left.Damage == nil || left.All.Items() == 0 || left.Last >= whole.Last {
-		t.Errorf("of %+v with %d keys %+v was read, with %d", whole.RecoveredData, whole.All.Items(), left.RecoveredData, left.All.Items())
+	if left.Damage == nil || left.LatestView.Items() == 0 || left.Last >= whole.Last {
+		t.Errorf("of %+v with %d keys %+v was read, with %d", whole.RecoveredData, whole.LatestView.Items(), left.RecoveredData, left.LatestView.Items())
 	}
 }
 
@@ -130,8 +130,8 @@ func TestRecoveryReadsALogWhoseCopyHasBrokenOff(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if left.Damage == nil || left.Last != whole.Last || left.All.Items() != whole.All.Items() {
-		t.Errorf("of %+v with %d keys %+v was read, with %d", whole.RecoveredData, whole.All.Items(), left.RecoveredData, left.All.Items())
+	if left.Damage == nil || left.Last != whole.Last || left.LatestView.Items() != whole.LatestView.Items() {
+		t.Errorf("of %+v with %d keys %+v was read, with %d", whole.RecoveredData, whole.LatestView.Items(), left.RecoveredData, left.LatestView.Items())
 	}
 }
 
@@ -161,8 +161,8 @@ func TestRecoverySurvivesTheLossOfEachFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		left, err := service.ReadForRecovery(directory)
-		if err == nil && left.Damage == nil && left.All.Revision() != whole.All.Revision() {
-			t.Errorf("without %s, revision %d of %d is read, and no damage", name, left.All.Revision(), whole.All.Revision())
+		if err == nil && left.Damage == nil && left.LatestView.Revision() != whole.LatestView.Revision() {
+			t.Errorf("without %s, revision %d of %d is read, and no damage", name, left.LatestView.Revision(), whole.LatestView.Revision())
 		}
 	}
 }
@@ -205,7 +205,7 @@ func TestRecoveryWarnsOfAStoreWhoseRestoreHasNotEnded(t *testing.T) {
 				os.WriteFile(filepath.Join(directory, "restore.json"), []byte(record), 0o600)
 			}
 			left, err := service.ReadForRecovery(directory)
-			if err != nil || fmt.Sprint(left.Warning) != doubt || left.Certain.Items() != 1 || left.All.Items() != 1 {
+			if err != nil || fmt.Sprint(left.Warning) != doubt || left.CommittedView.Items() != 1 || left.LatestView.Items() != 1 {
 				c.Errorf("with the record %q: %+v, %v", record, left, err)
 			}
 		}

@@ -12,10 +12,11 @@
 // A new server belongs to no cluster, and refuses requests with reason NO_CLUSTER, until it creates one
 // (Cluster.Bootstrap) or joins one (Cluster.Join). With [Config.Members] it does either by itself.
 //
-// With [Config.Machine] the service runs a program's own state machine instead of the store, with the same sessions,
-// reads and operators' commands. docs/first-program.md builds such a program.
+// With [Config.Machine] the service runs a custom machine, a program's own state machine, instead of the store, with
+// the same sessions, reads and operators' commands. docs/first-program.md builds such a program.
 //
-// docs/reads.md explains the kinds of reads, docs/errors.md the errors.
+// docs/reads.md explains the kinds of reads, docs/errors.md the errors. Package statemachine/session detects
+// repeated commands.
 //
 // # Design
 //

@@ -22,31 +22,31 @@ import (
 
 // An errorReason describes a reason for which requests fail: a row of docs/errors.md.
 type errorReason struct {
-	reason string        // of package protocol
-	code   codes.Code    // of gRPC
-	status int           // of HTTP
-	retry  time.Duration // the pause before the same request may succeed; 0: it can't
-	means  string        // and the way out
+	reason      string        // of package protocol
+	code        codes.Code    // of gRPC
+	httpStatus  int           // of HTTP
+	retryDelay  time.Duration // the pause before the same request may succeed; 0: it can't
+	explanation string        // and the way out
 }
 
 const (
-	soon  = 50 * time.Millisecond
-	later = time.Second
+	shortRetryDelay = 50 * time.Millisecond
+	longRetryDelay  = time.Second
 )
 
-// refusals are all reasons, in the order of docs/errors.md.
-var refusals = []errorReason{
-	{protocol.NotLeader, codes.Unavailable, http.StatusServiceUnavailable, soon, "Another server leads: the metadata `leader` and, if known, `address` name it."},
-	{protocol.NoLeader, codes.Unavailable, http.StatusServiceUnavailable, soon, "An election is in progress, a majority or the requested member is unreachable, or this server is not ready."},
-	{protocol.LeaderChanged, codes.Unavailable, http.StatusServiceUnavailable, soon, "The leader changed or was lost, and the request had no effect."},
-	{protocol.Busy, codes.Unavailable, http.StatusServiceUnavailable, soon, "The server is overloaded. Back off."},
-	{protocol.LogFull, codes.ResourceExhausted, http.StatusInsufficientStorage, later, "A log or disk is full. If that persists, check all disks."},
-	{protocol.Stopped, codes.Unavailable, http.StatusServiceUnavailable, soon, "This server is stopping or stopped. Ask another."},
+// errorReasons are all reasons, in the order of docs/errors.md.
+var errorReasons = []errorReason{
+	{protocol.NotLeader, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "Another server leads: the metadata `leader` and, if known, `address` name it."},
+	{protocol.NoLeader, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "An election is in progress, a majority or the requested member is unreachable, or this server is not ready."},
+	{protocol.LeaderChanged, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "The leader changed or was lost, and the request had no effect."},
+	{protocol.Busy, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "The server is overloaded. Back off."},
+	{protocol.LogFull, codes.ResourceExhausted, http.StatusInsufficientStorage, longRetryDelay, "A log or disk is full. If that persists, check all disks."},
+	{protocol.Stopped, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "This server is stopping or stopped. Ask another."},
 	{protocol.NoCluster, codes.FailedPrecondition, http.StatusServiceUnavailable, 0, "This server has no cluster yet. Bootstrap one, or add the server to one."},
 	{protocol.OutcomeUnknown, codes.Unknown, http.StatusGatewayTimeout, 0, "The command may have been applied, or may still be. Repeat it in its session: a read can't rule it out."},
 	{protocol.TimedOut, codes.DeadlineExceeded, http.StatusGatewayTimeout, 0, "The deadline passed."},
 	{protocol.Cancelled, codes.Canceled, 499, 0, "The client cancelled the request."},
-	{protocol.Restoring, codes.Unavailable, http.StatusServiceUnavailable, later, "The cluster's restore has not ended. If the command was interrupted, run it again."},
+	{protocol.Restoring, codes.Unavailable, http.StatusServiceUnavailable, longRetryDelay, "The cluster's restore has not ended. If the command was interrupted, run it again."},
 	{protocol.QuotaExceeded, codes.ResourceExhausted, http.StatusInsufficientStorage, 0, "The store would exceed its quota. Delete keys, or raise `quota-bytes`."},
 	{protocol.WrongHost, codes.PermissionDenied, http.StatusForbidden, 0, "This `Host` is not in the setting `hosts`."},
 	{protocol.WrongMethod, codes.Unimplemented, http.StatusMethodNotAllowed, 0, "Use an HTTP method from the header `Allow`."},
@@ -59,7 +59,7 @@ var refusals = []errorReason{
 	{protocol.SessionOvertaken, codes.FailedPrecondition, http.StatusConflict, 0, "The session has a later command. An earlier attempt of this one may have been applied."},
 	{protocol.Forgotten, codes.OutOfRange, http.StatusGone, 0, "This server lacks the changes after that revision, or it is not this cluster's. Read again, and watch from there. The metadata `oldest` is a revision still available."},
 	{protocol.TooSlow, codes.OutOfRange, http.StatusGone, 0, "The watcher fell behind the changes that are kept. Read again."},
-	{protocol.ChangePending, codes.Unavailable, http.StatusServiceUnavailable, soon, "A membership change or leadership transfer is in progress."},
+	{protocol.ChangePending, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "A membership change or leadership transfer is in progress."},
 	{protocol.NotCaughtUp, codes.FailedPrecondition, http.StatusConflict, 0, "The learner lags, and has taken no entry for 30 seconds. Check that the leader can reach it."},
 	{protocol.NoQuorum, codes.FailedPrecondition, http.StatusConflict, 0, "Too few voters would answer after the change. First start, remove or replace those that the message names."},
 	{protocol.TooManyMembers, codes.FailedPrecondition, http.StatusConflict, 0, "The cluster is full. Remove a member first."},
@@ -67,7 +67,7 @@ var refusals = []errorReason{
 	{protocol.NoSuchMember, codes.NotFound, http.StatusNotFound, 0, "The cluster has no such member, or no such voter to lead."},
 	{protocol.OtherCluster, codes.AlreadyExists, http.StatusConflict, 0, "This server already has a cluster. To reuse it, start it with an empty directory."},
 	{protocol.WrongCluster, codes.FailedPrecondition, http.StatusMisdirectedRequest, 0, "The request is for another cluster. If yours was replaced, read again: its revisions and sessions are invalid."},
-	{protocol.SnapshotPending, codes.Unavailable, http.StatusServiceUnavailable, later, "A snapshot is being taken."},
+	{protocol.SnapshotPending, codes.Unavailable, http.StatusServiceUnavailable, longRetryDelay, "A snapshot is being taken."},
 	{protocol.BadBackup, codes.InvalidArgument, http.StatusBadRequest, 0, "The backup is unreadable, or the cluster was created for another. Nothing was restored."},
 	{protocol.NotUpgraded, codes.FailedPrecondition, http.StatusConflict, 0, "The upgrade is not final, or can't be until the server that the message names is started, upgraded or removed."},
 	{protocol.NotOperator, codes.PermissionDenied, http.StatusForbidden, 0, "The client's certificate is not in the setting `operators`."},
@@ -78,12 +78,12 @@ var refusals = []errorReason{
 
 // errorReasonFor returns the description of a reason.
 func errorReasonFor(reason string) *errorReason {
-	for i := range refusals {
-		if refusals[i].reason == reason {
-			return &refusals[i]
+	for i := range errorReasons {
+		if errorReasons[i].reason == reason {
+			return &errorReasons[i]
 		}
 	}
-	return &refusals[len(refusals)-1]
+	return &errorReasons[len(errorReasons)-1]
 }
 
 // refuse returns the error for a client. Metadata are pairs of names and values.
@@ -97,8 +97,8 @@ func refuse(reason, message string, metadata ...string) error {
 		}
 	}
 	details := []protoadapt.MessageV1{info}
-	if r.retry > 0 {
-		details = append(details, &errdetails.RetryInfo{RetryDelay: durationpb.New(r.retry)})
+	if r.retryDelay > 0 {
+		details = append(details, &errdetails.RetryInfo{RetryDelay: durationpb.New(r.retryDelay)})
 	}
 	refused, err := status.New(r.code, message).WithDetails(details...)
 	if err != nil {
@@ -167,4 +167,15 @@ func clientErrorOfServer(e *server.Error) error {
 		return refuse(reason, e.Error())
 	}
 	return refuse(reason, e.Error(), "leader", fmt.Sprint(e.Leader), protocol.LeaderAddress, e.LeaderAddress)
+}
+
+// notLeaderError tells a client which server leads, if any.
+func notLeaderError(status *server.Status) error {
+	switch {
+	case status.Identity.Cluster == 0:
+		return refuse(protocol.NoCluster, "this server belongs to no cluster yet")
+	case status.Leader.ID == 0:
+		return refuse(protocol.NoLeader, "no leader is known")
+	}
+	return refuse(protocol.NotLeader, fmt.Sprintf("server %d leads", status.Leader.ID), "leader", fmt.Sprint(status.Leader.ID), protocol.LeaderAddress, leaderAddress(status))
 }

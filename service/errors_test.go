@@ -32,12 +32,12 @@ const (
 func TestThePageOfErrorsIsComplete(t *testing.T) {
 	var table strings.Builder
 	table.WriteString("\n| reason | gRPC code, HTTP status, pause before a retry | meaning |\n|---|---|---|\n")
-	for _, r := range refusals {
+	for _, r := range errorReasons {
 		again := ""
-		if r.retry > 0 {
-			again = ", " + r.retry.String()
+		if r.retryDelay > 0 {
+			again = ", " + r.retryDelay.String()
 		}
-		fmt.Fprintf(&table, "| `%s` | %s, %d%s | %s |\n", r.reason, r.code, r.status, again, r.means)
+		fmt.Fprintf(&table, "| `%s` | %s, %d%s | %s |\n", r.reason, r.code, r.httpStatus, again, r.explanation)
 	}
 	page, err := os.ReadFile(errorsPage)
 	if err != nil {
@@ -109,7 +109,7 @@ func TestAnErrorReachesTheClientWithItsReasonTextAndMetadata(t *testing.T) {
 }
 
 func TestARefusalNamesAPauseOnlyIfARetryMaySucceed(t *testing.T) {
-	for _, r := range refusals {
+	for _, r := range errorReasons {
 		refused := status.Convert(refuse(r.reason, "text"))
 		var pauses []time.Duration
 		for _, detail := range refused.Details() {
@@ -117,7 +117,7 @@ func TestARefusalNamesAPauseOnlyIfARetryMaySucceed(t *testing.T) {
 				pauses = append(pauses, retry.GetRetryDelay().AsDuration())
 			}
 		}
-		if refused.Code() != r.code || (len(pauses) == 0) != (r.retry == 0) || len(pauses) > 0 && pauses[0] != r.retry {
+		if refused.Code() != r.code || (len(pauses) == 0) != (r.retryDelay == 0) || len(pauses) > 0 && pauses[0] != r.retryDelay {
 			t.Errorf("%s has the code %v and the pauses %v", r.reason, refused.Code(), pauses)
 		}
 	}

@@ -127,11 +127,11 @@ func TestNeitherALateAnswerNorTheClientsCancellationIsALostAnswer(t *testing.T) 
 			}
 			return nil // the answer has arrived just as the leader was given up
 		}
-		connections := newConnections(nil, grpc.WithContextDialer(c.Network.Dialer(memcluster.Host(2))), grpc.WithUnaryInterceptor(late))
+		connections := newMemberConnections(nil, grpc.WithContextDialer(c.Network.Dialer(memcluster.Host(2))), grpc.WithUnaryInterceptor(late))
 		defer connections.close()
 		forward := func(timeout time.Duration) error {
 			ctx := metadata.NewIncomingContext(limitedTo(c, timeout), metadata.Pairs(protocol.ForMetadata, protocol.ForLeader))
-			forwarder := grpcForwarder{values: operatorAt(c, 2).values, connections: connections}
+			forwarder := grpcForwarder{keyValue: operatorAt(c, 2).keyValue, connections: connections}
 			return errOf(forwarder.unary(ctx, nil, &grpc.UnaryServerInfo{FullMethod: api.Cluster_Promote_FullMethodName}, nil))
 		}
 		expectOutcome(c, forward(time.Millisecond), "", "deadline exceeded")

@@ -17,20 +17,20 @@ func FuzzMachine(f *testing.F) {
 		f.Fatal(err)
 	}
 	within := make([]byte, 1+session.HeaderBytes+len(put))
-	within[0] = inSession
+	within[0] = sessionCommand
 	session.PutCommand(within[1:], 1, 1, len(put))
 	copy(within[1+session.HeaderBytes:], put)
-	m := newMachine(4, 4)
-	m.Apply(1, []byte{inSession, 1})
+	m := newStoreMachine(4, 4)
+	m.Apply(1, []byte{sessionCommand, 1})
 	m.Apply(2, within)
-	f.Add(append([]byte{direct}, put...), within, save(m))
-	f.Add([]byte{}, []byte{inSession}, []byte{})
+	f.Add(append([]byte{directCommand}, put...), within, save(m))
+	f.Add([]byte{}, []byte{sessionCommand}, []byte{})
 	f.Fuzz(func(t *testing.T, first, second, snapshot []byte) {
-		m := newMachine(4, 4)
+		m := newStoreMachine(4, 4)
 		m.Load(snapshot)
 		m.Apply(1<<40, first)
 		m.Apply(1<<40+1, second)
-		saved, again := save(m), newMachine(4, 4)
+		saved, again := save(m), newStoreMachine(4, 4)
 		if damage := again.Load(saved); damage != statemachine.Intact || !bytes.Equal(save(again), saved) {
 			t.Errorf("a saved state is %v when it is loaded: %x", damage, saved)
 		}

@@ -23,20 +23,20 @@ import (
 // A grpcForwarder forwards gRPC requests to another member, for clients that can't reach it. Their metadata name the member,
 // or the leader; see [protocol.ForMetadata]. A forwarded request lacks them, so it is not forwarded again.
 type grpcForwarder struct {
-	values      *keyValueServer
+	keyValue    *keyValueServer
 	connections *memberConnections
-	own         string // this server's client address
+	ownAddress  string // this server's client address
 }
 
 // target returns the connection to the member that a request is for, or nil if that is this server. If the member
 // leads, target returns its address, too.
 func (p *grpcForwarder) target(ctx context.Context) (connection *grpc.ClientConn, leader string, err error) {
 	addresses := metadata.ValueFromIncomingContext(ctx, protocol.ForMetadata)
-	if len(addresses) == 0 || addresses[0] == p.own {
+	if len(addresses) == 0 || addresses[0] == p.ownAddress {
 		return nil, "", nil
 	}
 	address := addresses[0]
-	known, err := p.values.server.Status(ctx)
+	known, err := p.keyValue.server.Status(ctx)
 	if err != nil {
 		return nil, "", clientError(err)
 	}
@@ -71,7 +71,7 @@ func (p *grpcForwarder) unary(ctx context.Context, request any, call *grpc.Unary
 	forwarded := ctx
 	if leader != "" && call.FullMethod != api.Cluster_Snapshot_FullMethodName { // a snapshot takes long, and any member can take it
 		var end context.CancelFunc
-		forwarded, end = p.values.whileLeading(ctx, leader)
+		forwarded, end = p.keyValue.whileLeading(ctx, leader)
 		defer end()
 	}
 	answer := new(emptypb.Empty) // it keeps all fields as unknown ones
@@ -121,7 +121,7 @@ func (p *grpcForwarder) stream(service any, client grpc.ServerStream, call *grpc
 			return nil
 		}
 		return err
-	case <-p.values.ended:
+	case <-p.keyValue.ended:
 		// The leader may have put keys of a restore already.
 		return clientError(&server.Error{Err: server.ErrClosed, Unknown: call.FullMethod == api.Cluster_Restore_FullMethodName})
 	}

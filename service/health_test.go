@@ -78,7 +78,7 @@ type healthStream = recordedStream[struct{}, grpc_health_v1.HealthCheckResponse]
 func TestAWatcherOfHealthGetsEachChangeOnceUntilTheServerStops(t *testing.T) {
 	WithCluster(t, 2, nil, func(c *VirtualCluster) {
 		id := c.Follower()
-		health := &healthServer{values: c.Services[id].cluster.values}
+		health := &healthServer{keyValue: c.Services[id].cluster.keyValue}
 		s := recordStream(c, func(s *healthStream) error { return health.Watch(nil, s) })
 		time.Sleep(3 * healthInterval)
 		loseLeader(c, id)
@@ -96,7 +96,7 @@ func TestAWatcherOfHealthGetsEachChangeOnceUntilTheServerStops(t *testing.T) {
 func TestAWatchOfHealthEndsWithItsClient(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		c.Start()
-		health := &healthServer{values: c.Services[1].cluster.values}
+		health := &healthServer{keyValue: c.Services[1].cluster.keyValue}
 		broken := recordStream(c, func(s *healthStream) error { s.sendErr = errors.New("broken"); return health.Watch(nil, s) })
 		gone := recordStream(c, func(s *healthStream) error { s.cancel(); return health.Watch(nil, s) })
 		if broken.outcome() != "broken" || gone.outcome() != "context canceled" || len(gone.sent) > 0 {

@@ -17,10 +17,10 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// An httpGateway serves the store, or a program's machine, to clients that speak HTTP and JSON, such as curl. Clients may use any server: a
+// An httpGateway serves the store, or a custom machine, to clients that speak HTTP and JSON, such as curl. Clients may use any server: a
 // follower forwards requests that only the leader can serve.
 type httpGateway struct {
-	values      *keyValueServer
+	keyValue    *keyValueServer
 	connections *memberConnections
 	origins     allowedOrigins
 	started     time.Time
@@ -39,8 +39,8 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	var answer any
 	var err error
-	if g.values.traces != nil {
-		ctx, end := g.values.traces.start(r.Context(), r.Method, r.Header.Get(traceHeader), r.Header.Values(traceStateHeader)...)
+	if g.keyValue.traces != nil {
+		ctx, end := g.keyValue.traces.start(r.Context(), r.Method, r.Header.Get(traceHeader), r.Header.Values(traceStateHeader)...)
 		r = r.WithContext(ctx)
 		defer func() { end(err) }()
 	}
@@ -61,8 +61,8 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/v1/watch" && r.Method == http.MethodGet:
 		g.watch(ctx, w, r, cluster)
 		return
-	case cluster != 0 && cluster != g.values.clusterID.Load():
-		_, err = g.values.clusterFor(ctx, cluster)
+	case cluster != 0 && cluster != g.keyValue.clusterID.Load():
+		_, err = g.keyValue.clusterFor(ctx, cluster)
 	case one && r.Method == http.MethodGet:
 		answer, err = g.get(ctx, w, r, key)
 	case one && r.Method == http.MethodPut:
@@ -137,7 +137,7 @@ const clusterHeader = "Driftless-Cluster"
 // requestedCluster returns the cluster of the parameter ?cluster=, or 0 if the request is for any. It also sets the
 // header that names the server's own cluster.
 func (g *httpGateway) requestedCluster(ctx context.Context, w http.ResponseWriter, r *http.Request) (uint64, error) {
-	if own, err := g.values.cluster(ctx); err == nil { // otherwise the request fails where it needs the cluster
+	if own, err := g.keyValue.cluster(ctx); err == nil { // otherwise the request fails where it needs the cluster
 		w.Header().Set(clusterHeader, fmt.Sprintf("%016x", own))
 	}
 	values, given := r.URL.Query()["cluster"]
@@ -157,8 +157,8 @@ type openedSession struct {
 }
 
 func (g *httpGateway) openSession(ctx context.Context) (any, error) {
-	opened, err := serveOrForward(ctx, g, &api.OpenSessionRequest{}, g.values.OpenSession, memberClient.OpenSession)
-	// A bare number says that members may run 0.6.0, which ignores a session's parameters and applies a repeated change again.
+	opened, err := serveOrForward(ctx, g, &api.OpenSessionRequest{}, g.keyValue.OpenSession, memberClient.OpenSession)
+	// An unencoded number says that members may run 0.6.0, which ignores a session's parameters and applies a repeated change again.
 	if err == nil && !isEncoded(opened.GetId()) {
 		err = refuse(protocol.NotUpgraded, "sessions over HTTP need a final upgrade: see 'driftless cluster finalize-upgrade'")
 	}
@@ -166,7 +166,7 @@ func (g *httpGateway) openSession(ctx context.Context) (any, error) {
 }
 
 func (g *httpGateway) health(ctx context.Context) (any, error) {
-	server := healthServer{values: g.values}
+	server := healthServer{keyValue: g.keyValue}
 	if server.status(ctx) != grpc_health_v1.HealthCheckResponse_SERVING {
 		return nil, refuse(protocol.NoLeader, "this server has no leader, or lags behind it")
 	}

@@ -79,13 +79,13 @@ func TestTheGatewayRetriesOnlyWhileThatMayHelp(t *testing.T) {
 			{refuse(protocol.Stopped, ""), nil, "STOPPED", 0},
 			{refuse(protocol.Restoring, ""), nil, "RESTORING", 0},
 			{refuse(protocol.LogFull, ""), nil, "LOG_FULL", time.Second},
-			{refuse(protocol.NoLeader, ""), nil, "NO_LEADER", leaderSilence},
+			{refuse(protocol.NoLeader, ""), nil, "NO_LEADER", leaderSilenceMax},
 			{redirect(protocol.Busy, memcluster.Address(1)), nil, "BUSY", timeout},
 			{redirect(protocol.NotLeader, ""), nil, "NOT_LEADER", timeout},
-			{redirect(protocol.NotLeader, memcluster.Address(9)), nil, "NO_LEADER: no server can be reached", leaderSilence},
+			{redirect(protocol.NotLeader, memcluster.Address(9)), nil, "NO_LEADER: no server can be reached", leaderSilenceMax},
 			{toLeader, nil, "", 0},
 			{toLeader, errors.New("reset"), "OUTCOME_UNKNOWN: the answer was lost: reset", 0},
-			{toLeader, refuse(protocol.WrongCluster, ""), "NO_LEADER: the leader's client address is", leaderSilence},
+			{toLeader, refuse(protocol.WrongCluster, ""), "NO_LEADER: the leader's client address is", leaderSilenceMax},
 		})
 		c.Bootstrap(memcluster.ID)
 		expectRetries(c, []retryCase{{refuse(protocol.NoLeader, ""), nil, "NO_LEADER", timeout}}) // the majority has not failed

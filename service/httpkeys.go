@@ -47,7 +47,7 @@ func (g *httpGateway) get(ctx context.Context, w http.ResponseWriter, r *http.Re
 	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
 		return nil, err
 	}
-	answer, err := serveOrForward(ctx, g, request, g.values.Get, memberClient.Get)
+	answer, err := serveOrForward(ctx, g, request, g.keyValue.Get, memberClient.Get)
 	if err != nil {
 		return nil, err
 	}
@@ -86,16 +86,16 @@ func (g *httpGateway) put(ctx context.Context, w http.ResponseWriter, r *http.Re
 	if err != nil {
 		return nil, err
 	}
-	expected, conditional, err := condition(r)
+	expected, conditional, err := conditionOf(r)
 	if err != nil {
 		return nil, err
 	}
 	if !conditional {
-		done, err := serveOrForward(ctx, g, &api.PutRequest{Key: key, Value: value, Session: session}, g.values.Put, memberClient.Put)
+		done, err := serveOrForward(ctx, g, &api.PutRequest{Key: key, Value: value, Session: session}, g.keyValue.Put, memberClient.Put)
 		return changeResult{Key: key, Revision: done.GetRevision()}, err
 	}
 	swap := &api.CompareAndSwapRequest{Key: key, Value: value, Expected: expected, Session: session}
-	done, err := serveOrForward(ctx, g, swap, g.values.CompareAndSwap, memberClient.CompareAndSwap)
+	done, err := serveOrForward(ctx, g, swap, g.keyValue.CompareAndSwap, memberClient.CompareAndSwap)
 	if err == nil && !done.GetSwapped() {
 		err = refuse(protocol.Mismatch, fmt.Sprintf("%q has revision %d, not %d", key, done.GetRevision(), expected), "revision", fmt.Sprint(done.GetRevision()))
 	}
@@ -103,7 +103,7 @@ func (g *httpGateway) put(ctx context.Context, w http.ResponseWriter, r *http.Re
 }
 
 func (g *httpGateway) delete(ctx context.Context, r *http.Request, key string) (any, error) {
-	switch _, conditional, err := condition(r); {
+	switch _, conditional, err := conditionOf(r); {
 	case err != nil:
 		return nil, err
 	case conditional:
@@ -113,7 +113,7 @@ func (g *httpGateway) delete(ctx context.Context, r *http.Request, key string) (
 	if err != nil {
 		return nil, err
 	}
-	done, err := serveOrForward(ctx, g, &api.DeleteRequest{Key: key, Session: session}, g.values.Delete, memberClient.Delete)
+	done, err := serveOrForward(ctx, g, &api.DeleteRequest{Key: key, Session: session}, g.keyValue.Delete, memberClient.Delete)
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +144,7 @@ func (g *httpGateway) list(ctx context.Context, r *http.Request) (any, error) {
 	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
 		return nil, err
 	}
-	answer, err := serveOrForward(ctx, g, request, g.values.Range, memberClient.Range)
+	answer, err := serveOrForward(ctx, g, request, g.keyValue.Range, memberClient.Range)
 	if err != nil {
 		return nil, err
 	}
@@ -161,7 +161,7 @@ func (g *httpGateway) unapplied(ctx context.Context, freshness api.Freshness) ui
 	if freshness != api.Freshness_STALE {
 		return 0
 	}
-	status, err := g.values.server.Status(ctx)
+	status, err := g.keyValue.server.Status(ctx)
 	if err != nil || status.Leader.ID != 0 {
 		return 0
 	}

@@ -18,7 +18,7 @@ func TestAPutWhoseValueNeverArrivesEnds(t *testing.T) {
 		clients := newMuxListener(&net.TCPAddr{})
 		values := &keyValueServer{}
 		values.clusterID.Store(1)
-		s := http.Server{Handler: &httpGateway{values: values}}
+		s := http.Server{Handler: &httpGateway{keyValue: values}}
 		ended := make(chan error, 1)
 		go func() { ended <- s.Serve(clients) }()
 		client, end := net.Pipe()
@@ -72,7 +72,7 @@ func TestOnlyAStaleReadWithoutALeaderReportsUnappliedEntries(t *testing.T) {
 		id := c.Leader()
 		putKeys(c.T, c.Services[id], "a")
 		c.Isolate(id)
-		go c.Services[id].cluster.values.Put(c.Ctx, &api.PutRequest{Key: "b"})
+		go c.Services[id].cluster.keyValue.Put(c.Ctx, &api.PutRequest{Key: "b"})
 		synctest.Wait()
 		expectExchanges(c, id, []httpExchange{{"GET /v1/keys/a?stale", "", 200, "!unapplied"}})
 		loseLeader(c, id)

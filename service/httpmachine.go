@@ -8,9 +8,9 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// apply passes the body to the program's machine as a command, and answers with its response.
+// apply passes the body to the custom machine as a command, and answers with its response.
 func (g *httpGateway) apply(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
-	if _, conditional, err := condition(r); conditional || err != nil {
+	if _, conditional, err := conditionOf(r); conditional || err != nil {
 		return refuse(protocol.BadRequest, "a command has no revision, and nothing was applied: put the condition into the command")
 	}
 	command, err := bodyOf(w, r)
@@ -21,24 +21,24 @@ func (g *httpGateway) apply(ctx context.Context, w http.ResponseWriter, r *http.
 	if err != nil {
 		return err
 	}
-	applied, err := serveOrForward(ctx, g, &api.ApplyRequest{Command: command, Session: session}, g.values.Apply, memberClient.Apply)
+	applied, err := serveOrForward(ctx, g, &api.ApplyRequest{Command: command, Session: session}, g.keyValue.Apply, memberClient.Apply)
 	if err == nil {
 		respondBytes(w, applied.GetResponse())
 	}
 	return err
 }
 
-// query passes the body to the program's machine as a question, and answers with its answer.
+// query passes the body to the custom machine as a query, and answers with its answer.
 func (g *httpGateway) query(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
-	question, err := bodyOf(w, r)
+	query, err := bodyOf(w, r)
 	if err != nil {
 		return err
 	}
-	request := &api.QueryRequest{Question: question}
+	request := &api.QueryRequest{Question: query}
 	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
 		return err
 	}
-	queried, err := serveOrForward(ctx, g, request, g.values.Query, memberClient.Query)
+	queried, err := serveOrForward(ctx, g, request, g.keyValue.Query, memberClient.Query)
 	if err == nil {
 		respondBytes(w, queried.GetAnswer())
 	}

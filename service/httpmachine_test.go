@@ -10,7 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A repeatingMachine is a program's machine that repeats commands and questions, and counts them.
+// A repeatingMachine is a custom machine that repeats commands and questions, and counts them.
 type repeatingMachine struct {
 	statemachine.Machine
 	commands, questions atomic.Int64
@@ -26,9 +26,9 @@ func (m *repeatingMachine) Query(question []byte) []byte {
 
 func withRepeatingMachine(_ raft.ID, c *Config) { c.Machine = &repeatingMachine{Machine: kv.New(1)} }
 
-func TestAProgramsMachineTakesCommandsAndQuestionsOverHTTP(t *testing.T) {
+func TestACustomMachineTakesCommandsAndQueriesOverHTTP(t *testing.T) {
 	WithCluster(t, 1, withRepeatingMachine, func(c *VirtualCluster) {
-		opened, err := c.Services[1].cluster.values.OpenSession(c.Ctx, nil)
+		opened, err := c.Services[1].cluster.keyValue.OpenSession(c.Ctx, nil)
 		if err != nil {
 			c.Fatal(err)
 		}

@@ -39,7 +39,7 @@ func checkParameters(r *http.Request) error {
 	return nil
 }
 
-// bodyOf reads the body of a request: a value, a command or a question.
+// bodyOf reads the body of a request: a value, a command or a query.
 func bodyOf(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if r.Header.Get("Content-Range") != "" { // RFC 9110, section 14.5
 		return nil, refuse(protocol.BadRequest, "Content-Range is not supported: send the whole value")
@@ -69,9 +69,9 @@ func sessionOf(r *http.Request) (*api.Session, error) {
 	return &api.Session{Id: id, Sequence: sequence}, nil
 }
 
-// condition returns the revision that the key's item must have: by ?revision=7 or If-Match: 7. With ?revision=0 or
+// conditionOf returns the revision that the key's item must have: by ?revision=7 or If-Match: 7. With ?revision=0 or
 // If-None-Match: * there must be no item. An empty revision is refused: a script has probably lost its number.
-func condition(r *http.Request) (expected uint64, conditional bool, err error) {
+func conditionOf(r *http.Request) (expected uint64, conditional bool, err error) {
 	revisions := slices.Clone(r.URL.Query()["revision"])
 	for _, match := range r.Header["If-Match"] {
 		revisions = append(revisions, strings.Trim(match, `"`))

@@ -26,8 +26,8 @@ func errorJSON(err error) (int, *errorResponse) {
 	r := errorReasonFor(reason)
 	response := &errorResponse{}
 	response.Error.Code, response.Error.Reason, response.Error.Message = r.code.String(), r.reason, status.Convert(err).Message()
-	response.Error.RetryAfterMs, response.Error.Metadata = r.retry.Milliseconds(), metadata
-	return r.status, response
+	response.Error.RetryAfterMs, response.Error.Metadata = r.retryDelay.Milliseconds(), metadata
+	return r.httpStatus, response
 }
 
 func respondError(w http.ResponseWriter, err error) {

@@ -102,14 +102,14 @@ func TestEachRouteOfAServerWithoutAClusterSaysSo(t *testing.T) {
 			exchanges = append(exchanges, httpExchange{request, "", 503, "NO_CLUSTER|!Driftless-Cluster"})
 		}
 		expectExchanges(c, 1, exchanges)
-		c.Services[1].cluster.values.awaitsVoters.Store(true)
+		c.Services[1].cluster.keyValue.awaitsVoters.Store(true)
 		expectExchanges(c, 1, []httpExchange{{"GET /v1/keys/a", "", 503, "NO_LEADER|is joining its cluster"}})
 		c.Kill(1)
 		expectExchanges(c, 1, []httpExchange{{"GET /v1/keys/a", "", 503, "STOPPED"}})
 	})
 }
 
-// A leaderOfFirstRelease opens sessions with bare numbers.
+// A leaderOfFirstRelease opens sessions with unencoded numbers.
 type leaderOfFirstRelease struct {
 	api.UnimplementedKeyValueServer
 }
@@ -145,5 +145,5 @@ func TestAForeignHostIsRefusedOnALoopbackPortWithoutTLS(t *testing.T) {
 // loseLeader cuts a server off, and waits until it has long been without a leader.
 func loseLeader(c *VirtualCluster, id raft.ID) {
 	c.Isolate(id)
-	time.Sleep(leaderSilence + time.Second)
+	time.Sleep(leaderSilenceMax + time.Second)
 }

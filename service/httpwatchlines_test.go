@@ -57,7 +57,7 @@ func TestAWatchOverHTTPHasALineForEachChangeAndOneForItsEnd(t *testing.T) {
 func TestAWatchOverHTTPWaitsForALeaderUntilItsTimeout(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		c.Start()
-		c.Services[1].cluster.values.awaitsVoters.Store(true)
+		c.Services[1].cluster.keyValue.awaitsVoters.Store(true)
 		ctx, cancel := context.WithTimeout(c.Ctx, 1010*time.Millisecond) // between two attempts
 		defer cancel()
 		refused := httptest.NewRecorder()

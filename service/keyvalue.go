@@ -19,20 +19,20 @@ import (
 type keyValueServer struct {
 	api.UnimplementedKeyValueServer
 	api.UnimplementedMachineServer
-	server       *server.Server
-	machine      *storeMachine   // the store; empty if there is a program
-	program      *customMachine  // nil: the server runs the store
-	ended        <-chan struct{} // closed when the server has ended
-	pending      atomic.Int64    // bytes of commands whose outcome is not known yet
-	inProgress   chan struct{}   // holds an element for each unary request at the server
-	traces       *tracing        // or nil
-	clusterID    atomic.Uint64   // 0: not known yet
-	leader       knownLeader
-	bootstrapped atomic.Pointer[time.Time] // when; nil: not since the server was started
-	gate         restoreGate
-	saved        atomic.Pointer[savedWatchHistory] // nil: none
-	quiet        watchProgress
-	quota        int64 // of the store, in bytes; 0: none
+	server         *server.Server
+	machine        *storeMachine   // the store; empty if there is a custom machine
+	custom         *customMachine  // nil: the server runs the store
+	ended          <-chan struct{} // closed when the server has ended
+	pendingBytes   atomic.Int64    // bytes of commands whose outcome is not known yet
+	inProgress     chan struct{}   // holds an element for each unary request at the server
+	traces         *tracing        // or nil
+	clusterID      atomic.Uint64   // 0: not known yet
+	leader         knownLeader
+	bootstrappedAt atomic.Pointer[time.Time] // when; nil: not since the server was started
+	gate           restoreGate
+	savedHistory   atomic.Pointer[savedWatchHistory] // nil: none
+	progress       watchProgress
+	quota          int64 // of the store, in bytes; 0: none
 	// awaitsVoters: writes are refused, because the cluster starts with one voter, and too few have joined it.
 	awaitsVoters atomic.Bool
 }
@@ -113,14 +113,14 @@ func (k *keyValueServer) propose(ctx context.Context, command []byte) ([]byte, e
 
 // addPending counts a command as pending, or returns false if that would exceed the limit.
 func (k *keyValueServer) addPending(command []byte) bool {
-	if k.pending.Add(int64(len(command))) > pendingBytesMax {
+	if k.pendingBytes.Add(int64(len(command))) > pendingBytesMax {
 		k.removePending(command)
 		return false
 	}
 	return true
 }
 
-func (k *keyValueServer) removePending(command []byte) { k.pending.Add(-int64(len(command))) }
+func (k *keyValueServer) removePending(command []byte) { k.pendingBytes.Add(-int64(len(command))) }
 
 func tooManyPending() error {
 	return refuse(protocol.Busy, fmt.Sprintf("commands of more than %d bytes are pending", pendingBytesMax))
@@ -184,7 +184,7 @@ func (k *keyValueServer) view(ctx context.Context, freshness api.Freshness, stal
 }
 
 // readMachine calls a function in the server's goroutine, once the machine has the given freshness.
-func (k *keyValueServer) readMachine(ctx context.Context, freshness api.Freshness, staleMs uint32, look func()) error {
+func (k *keyValueServer) readMachine(ctx context.Context, freshness api.Freshness, staleMs uint32, read func()) error {
 	_, err := k.cluster(ctx)
 	if err == nil {
 		err = k.acquire(ctx)
@@ -195,13 +195,13 @@ func (k *keyValueServer) readMachine(ctx context.Context, freshness api.Freshnes
 	defer k.release()
 	switch mode, staleness := modeOf(freshness, staleMs); {
 	case staleness > 0:
-		err = k.server.ReadWithin(ctx, staleness, look)
+		err = k.server.ReadWithin(ctx, staleness, read)
 	default:
-		err = k.server.Read(ctx, mode, look)
+		err = k.server.Read(ctx, mode, read)
 	}
 	var refused *server.Error
 	if freshness == api.Freshness_LEASE && errors.As(err, &refused) && (refused.Code == raft.NoLease || refused.Code == raft.NotLeader) {
-		err = k.server.Read(ctx, raft.Linearizable, look)
+		err = k.server.Read(ctx, raft.Linearizable, read)
 	}
 	return clientError(err)
 }

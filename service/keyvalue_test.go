@@ -18,16 +18,16 @@ import (
 func TestCommandsBeyondTheLimitForPendingOnesAreRefused(t *testing.T) {
 	var k keyValueServer
 	k.clusterID.Store(1)
-	k.pending.Store(pendingBytesMax)
+	k.pendingBytes.Store(pendingBytesMax)
 	_, err := k.Put(t.Context(), &api.PutRequest{Key: "key"})
-	if why, _ := errorinfo.Reason(err); why != protocol.Busy || k.pending.Load() != pendingBytesMax {
-		t.Errorf("%v, and %d bytes wait", err, k.pending.Load())
+	if why, _ := errorinfo.Reason(err); why != protocol.Busy || k.pendingBytes.Load() != pendingBytesMax {
+		t.Errorf("%v, and %d bytes wait", err, k.pendingBytes.Load())
 	}
 }
 
 func TestPendingCommandsMayFillTheirLimitExactly(t *testing.T) {
 	var k keyValueServer
-	k.pending.Store(pendingBytesMax - 1)
+	k.pendingBytes.Store(pendingBytesMax - 1)
 	if first, second := k.addPending([]byte{1}), k.addPending([]byte{1}); !first || second {
 		t.Errorf("got %v and %v", first, second)
 	}
@@ -35,7 +35,7 @@ func TestPendingCommandsMayFillTheirLimitExactly(t *testing.T) {
 
 func TestARequestWaitsWhile4096OthersAreAtTheServer(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
-		k := c.Services[1].cluster.values
+		k := c.Services[1].cluster.keyValue
 		for range requestsMax {
 			k.acquire(c.Ctx)
 		}
@@ -57,7 +57,7 @@ func TestARequestWaitsWhile4096OthersAreAtTheServer(t *testing.T) {
 
 func TestAServerThatAwaitsVotersServesReadsOnceItHasACluster(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
-		k := c.Services[1].cluster.values
+		k := c.Services[1].cluster.keyValue
 		k.clusterID.Store(0) // as before the first request
 		k.awaitsVoters.Store(true)
 		expectExchanges(c, 1, []httpExchange{{"GET /v1/keys", "", 200, ""}})
@@ -67,7 +67,7 @@ func TestAServerThatAwaitsVotersServesReadsOnceItHasACluster(t *testing.T) {
 func TestOnlyALeaderCanTellThatARestoreHasNotEnded(t *testing.T) {
 	WithCluster(t, 2, nil, func(c *VirtualCluster) {
 		id := c.Leader()
-		k := c.Services[id].cluster.values
+		k := c.Services[id].cluster.keyValue
 		k.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 9})
 		if _, err := k.write(c.Ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: "a"}}}); err != nil {
 			c.Error(err)
@@ -81,7 +81,7 @@ func TestOnlyALeaderCanTellThatARestoreHasNotEnded(t *testing.T) {
 func TestAFollowerServesAReadByLeaseAsALinearizableOne(t *testing.T) {
 	WithCluster(t, 2, nil, func(c *VirtualCluster) {
 		id := c.Follower()
-		k := c.Services[id].cluster.values
+		k := c.Services[id].cluster.keyValue
 		if _, err := k.Get(c.Ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_LEASE}); err != nil {
 			c.Error(err)
 		}
@@ -110,7 +110,7 @@ func TestALeaderThatAllowsLeasesServesAReadByLease(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for served := 0; served < 3; { // the first may come before the lease
-		if _, err := s.cluster.values.Get(ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_LEASE}); err == nil {
+		if _, err := s.cluster.keyValue.Get(ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_LEASE}); err == nil {
 			served++
 		} else if pause(ctx, time.Millisecond) != nil {
 			t.Fatal(err)

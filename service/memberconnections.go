@@ -35,7 +35,7 @@ type memberConnections struct {
 // connectionsMax is how many connections are kept: more than a cluster has members.
 const connectionsMax = 32
 
-func newConnections(settings func() *tls.Config, options ...grpc.DialOption) *memberConnections {
+func newMemberConnections(settings func() *tls.Config, options ...grpc.DialOption) *memberConnections {
 	c := &memberConnections{security: insecure.NewCredentials(), options: options, byAddress: map[string]*grpc.ClientConn{}}
 	if settings != nil {
 		c.security = reloadedCredentials{clientconn.Credentials(settings()), settings}

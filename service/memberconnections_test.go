@@ -74,7 +74,7 @@ func TestAForwardedRequestEndsWhenTheLeaderLosesItsPower(t *testing.T) {
 	defer s.Stop()
 	api.RegisterClusterServer(s, failingServer{cutPower: cutPower})
 	go func() { _ = s.Serve(poweredListener{listener, powerOff}) }()
-	m := newConnections(nil)
+	m := newMemberConnections(nil)
 	defer m.close()
 	connection, err := m.at(listener.Addr().String())
 	if err != nil {
@@ -92,7 +92,7 @@ func TestAnUnreachableMemberIsDialledOften(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	m := newConnections(nil)
+	m := newMemberConnections(nil)
 	defer m.close()
 	connection, err := m.at(listener.Addr().String())
 	if err != nil {
@@ -118,7 +118,7 @@ func TestASilentMemberIsGivenUpWhileThereIsTimeToTryAnother(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	m := newConnections(nil)
+	m := newMemberConnections(nil)
 	defer m.close()
 	ctx, cancel := context.WithTimeout(t.Context(), gatewayTimeout)
 	defer cancel()
@@ -128,7 +128,7 @@ func TestASilentMemberIsGivenUpWhileThereIsTimeToTryAnother(t *testing.T) {
 }
 
 func TestConnectionsAreKeptUpToALimitAndUntilTheyAreClosed(t *testing.T) {
-	m := newConnections(nil, grpc.WithContextDialer(memnet.New().Dialer(memcluster.ClientHost)))
+	m := newMemberConnections(nil, grpc.WithContextDialer(memnet.New().Dialer(memcluster.ClientHost)))
 	at := func(id raft.ID) *grpc.ClientConn {
 		connection, err := m.at(memcluster.Address(id))
 		mustSucceed(t, err)

@@ -86,7 +86,7 @@ func (c *clusterServer) startChange(ctx context.Context, now, members []server.M
 	switch {
 	case len(members) > raft.MaxMembers:
 		return refuse(protocol.TooManyMembers, fmt.Sprintf("the cluster has %d members, which is the maximum", raft.MaxMembers))
-	case fewerVoters(now, members) && time.Since(requested) < c.contactTimeout():
+	case removesVoter(now, members) && time.Since(requested) < c.electionTimeout():
 		return refuse(protocol.ChangePending, "the leader has not heard yet from the servers that would remain")
 	}
 	return clientError(c.server.Change(ctx, configurationOf(members)))
@@ -111,7 +111,7 @@ func (c *refusedChange) check(refusal error, status *server.Status, members []se
 			c.silentSince = time.Now()
 		}
 		if time.Since(c.silentSince) >= voterTimeout && slices.ContainsFunc(members, isSilent) {
-			return refuse(protocol.NoQuorum, withoutQuorum(members))
+			return refuse(protocol.NoQuorum, noQuorumMessage(members))
 		}
 	default:
 		return refusal
@@ -119,14 +119,14 @@ func (c *refusedChange) check(refusal error, status *server.Status, members []se
 	return nil
 }
 
-// contactTimeout is how long it takes a leader to notice that a voter is silent. To remove another voter before could
+// electionTimeout is how long it takes a leader to notice that a voter is silent. To remove another voter before could
 // stop the cluster for good.
-func (c *clusterServer) contactTimeout() time.Duration {
+func (c *clusterServer) electionTimeout() time.Duration {
 	return cmp.Or(c.config.Server.ElectionTimeout, 500*time.Millisecond) // the server's default
 }
 
-// fewerVoters reports whether a change removes or demotes a voter.
-func fewerVoters(now, wanted []server.MemberStatus) bool {
+// removesVoter reports whether a change removes or demotes a voter.
+func removesVoter(now, wanted []server.MemberStatus) bool {
 	return slices.ContainsFunc(now, func(m server.MemberStatus) bool {
 		return m.Voter && !slices.ContainsFunc(wanted, func(w server.MemberStatus) bool { return w.Member == m.Member && w.Voter })
 	})
@@ -135,8 +135,8 @@ func fewerVoters(now, wanted []server.MemberStatus) bool {
 // isSilent reports whether a member is a voter that does not answer.
 func isSilent(m server.MemberStatus) bool { return m.Voter && !m.Heard }
 
-// withoutQuorum explains why a cluster of these members would have no quorum.
-func withoutQuorum(members []server.MemberStatus) string {
+// noQuorumMessage explains why a cluster of these members would have no quorum.
+func noQuorumMessage(members []server.MemberStatus) string {
 	voters, silent := 0, []string(nil)
 	for i := range members {
 		if !members[i].Voter {

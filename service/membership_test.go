@@ -70,7 +70,7 @@ func TestAVoterIsLostByItsRemovalDemotionOrReplacement(t *testing.T) {
 	}
 	now := []server.MemberStatus{member(1, 1, true), member(2, 1, false)}
 	for wanted, want := range map[server.MemberStatus]bool{member(1, 1, true): false, member(1, 1, false): true, member(1, 2, true): true, member(2, 1, true): true} {
-		if got := fewerVoters(now, []server.MemberStatus{wanted}); got != want {
+		if got := removesVoter(now, []server.MemberStatus{wanted}); got != want {
 			t.Errorf("only %+v remains: got %t", wanted, got)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// An operation is a request: a [write], a [read], a query of a program's machine, or the opening of a session. Each type
+// An operation is a request: a [write], a [read], a query of a custom machine, or the opening of a session. Each type
 // wraps a pointer to its request and nothing else, so that it fits into an interface without an allocation.
 type operation interface {
 	// method returns the name of the gRPC method, which also names the operation's spans.

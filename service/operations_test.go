@@ -26,7 +26,7 @@ func TestEveryRequestOfThePipelineHasAnOperation(t *testing.T) {
 		case write:
 			answer, _ = o.answer(nil) // the kind of the answer is the same for a malformed response
 		case read:
-			answer = o.answer(newMachine(1, 1).view(), 1)
+			answer = o.answer(newStoreMachine(1, 1).view(), 1)
 		case openSessionOperation, queryOperation:
 			continue
 		default:

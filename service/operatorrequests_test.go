@@ -115,7 +115,7 @@ func TestATransferWaitsForAnEarlierOneAndFailsIfALaterOneWins(t *testing.T) {
 	})
 }
 
-// A slowlySaved is a program's machine whose snapshots take a second.
+// A slowlySaved is a custom machine whose snapshots take a second.
 type slowlySaved struct{ statemachine.Machine }
 
 func (m slowlySaved) Freeze() statemachine.State { return slowState{statemachine.Freeze(m.Machine)} }
@@ -131,7 +131,7 @@ func TestASnapshotHoldsWhatWasAppliedBeforeItsRequest(t *testing.T) {
 	WithCluster(t, 1, shortLogAnd(func(config *Config) { config.Machine = slowlySaved{kv.New(1)} }), func(c *VirtualCluster) {
 		mustSucceed(c, c.Services[1].Server().Compact(c.Ctx))
 		synctest.Wait()
-		mustSucceed(c, errOf(operatorAt(c, 1).values.OpenSession(c.Ctx, nil)))
+		mustSucceed(c, errOf(operatorAt(c, 1).keyValue.OpenSession(c.Ctx, nil)))
 		for range 2 { // during an earlier snapshot, and when there is nothing new
 			got, err := operatorAt(c, 1).Snapshot(limitedTo(c, 5*time.Second), nil)
 			if s := c.Status(1); got.GetIndex() != uint64(s.Applied) || s.Snapshot != s.Applied {

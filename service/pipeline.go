@@ -22,13 +22,13 @@ import (
 // client.
 const pipelinedMax = 4096
 
-// queriesMax is how many of them may be queries of a program's machine with an answer, which takes memory until it is sent.
-const queriesMax = 128
+// pipelinedQueriesMax is how many of them may be queries of a custom machine with an answer, which takes memory until it is sent.
+const pipelinedQueriesMax = 128
 
 // A pipeline answers the requests of one stream. Nearly all of them are calls of the server, which need no goroutine
 // each.
 type pipeline struct {
-	values     *keyValueServer
+	keyValue   *keyValueServer
 	stream     grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]
 	calls      *server.Calls
 	inProgress chan struct{} // holds an element for each request whose answer is not sent
@@ -52,8 +52,8 @@ type pipelinedRequest struct {
 
 // Pipeline implements [api.KeyValueServer].
 func (k *keyValueServer) Pipeline(stream grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]) error {
-	p := &pipeline{values: k, stream: stream, inProgress: make(chan struct{}, pipelinedMax), ready: make(chan struct{}, 1)}
-	p.queries = make(chan struct{}, queriesMax)
+	p := &pipeline{keyValue: k, stream: stream, inProgress: make(chan struct{}, pipelinedMax), ready: make(chan struct{}, 1)}
+	p.queries = make(chan struct{}, pipelinedQueriesMax)
 	p.calls = k.server.Calls(p.callsDone)
 	ended := make(chan error, 1)
 	go func() { ended <- p.receive() }() // it ends with the stream, at the latest when this returns
@@ -85,7 +85,7 @@ func (p *pipeline) receive() error {
 		if err != nil {
 			return err
 		}
-		cluster, refusal := p.values.clusterFor(ctx, request.GetCluster())
+		cluster, refusal := p.keyValue.clusterFor(ctx, request.GetCluster())
 		for questions := range slices.Chunk(request.GetQuestions(), pipelinedMax/4) {
 			if err := p.reserve(ctx, len(questions)); err != nil {
 				return err
@@ -126,7 +126,7 @@ func (p *pipeline) start(ctx context.Context, codec sessionCodec, questions []*a
 	for _, question := range questions {
 		r := &pipelinedRequest{number: question.GetNumber(), operation: operationOf(question)}
 		if p.prepareCall(codec, r) {
-			if traces := p.values.traces; traces != nil {
+			if traces := p.keyValue.traces; traces != nil {
 				var traced context.Context
 				traced, r.end = traces.start(context.Background(), r.operation.method()[1:], question.GetTraceparent())
 				r.call.Trace = traces.Sampled(traced)
@@ -142,7 +142,7 @@ func (p *pipeline) start(ctx context.Context, codec sessionCodec, questions []*a
 					return
 				}
 			}
-			r.answer = p.runAlone(ctx, codec, r.operation, question.GetTraceparent())
+			r.answer = p.serveUnbatched(ctx, codec, r.operation, question.GetTraceparent())
 			p.finish(r)
 		}()
 	}
@@ -157,10 +157,10 @@ func (p *pipeline) prepareCall(codec sessionCodec, r *pipelinedRequest) bool {
 		r.call.Mode, r.call.Staleness = modeOf(o.GetFreshness(), o.GetStalenessMaxMs())
 		r.call.Look = func() {} // the store is read when the answer is sent
 
-		return p.values.program == nil && o.check() == nil && p.values.checkRestored() == nil && r.call.Mode != raft.Lease // without a lease, the server has to be asked again
+		return p.keyValue.custom == nil && o.check() == nil && p.keyValue.checkRestored() == nil && r.call.Mode != raft.Lease // without a lease, the server has to be asked again
 	case write:
-		command, err := p.values.commandOf(o, codec)
-		if err != nil || !p.values.addPending(command) {
+		command, err := p.keyValue.commandOf(o, codec)
+		if err != nil || !p.keyValue.addPending(command) {
 			return false
 		}
 		r.call.Command, r.call.FirstByteReserved = command, true
@@ -169,29 +169,29 @@ func (p *pipeline) prepareCall(codec sessionCodec, r *pipelinedRequest) bool {
 	return false
 }
 
-// runAlone handles a request that is not a call. For a read that is allowed it returns nil: the result is looked up
-// later.
-func (p *pipeline) runAlone(ctx context.Context, codec sessionCodec, o operation, traceparent string) (answer *api.Answer) {
+// serveUnbatched handles a request that can't be batched as a [server.Call], in its own goroutine. For a read that is
+// allowed it returns nil: the result is looked up later.
+func (p *pipeline) serveUnbatched(ctx context.Context, codec sessionCodec, o operation, traceparent string) (answer *api.Answer) {
 	var err error
-	if traces := p.values.traces; traces != nil {
+	if traces := p.keyValue.traces; traces != nil {
 		var end func(error)
 		ctx, end = traces.start(ctx, o.method()[1:], traceparent)
 		defer func() { end(err) }()
 	}
 	switch o := o.(type) {
 	case read:
-		_, err = p.values.viewFor(ctx, o)
+		_, err = p.keyValue.viewFor(ctx, o)
 	case write: // prepareCall has refused it
-		if _, err = p.values.commandOf(o, codec); err == nil {
+		if _, err = p.keyValue.commandOf(o, codec); err == nil {
 			err = tooManyPending()
 		}
 	case queryOperation:
 		queried := &api.Answer_Query{}
-		queried.Query, err = p.values.Query(ctx, o.QueryRequest)
+		queried.Query, err = p.keyValue.Query(ctx, o.QueryRequest)
 		answer = &api.Answer{Response: queried}
 	case openSessionOperation:
 		opened := &api.Answer_OpenSession{}
-		opened.OpenSession, err = p.values.OpenSession(ctx, o.OpenSessionRequest)
+		opened.OpenSession, err = p.keyValue.OpenSession(ctx, o.OpenSessionRequest)
 		answer = &api.Answer{Response: opened}
 	default:
 		err = refuse(protocol.BadRequest, "this server does not support this kind of request")
@@ -207,7 +207,7 @@ func (p *pipeline) callsDone(calls []*server.Call) {
 	finished := make([]*pipelinedRequest, len(calls))
 	for i, call := range calls {
 		finished[i], _ = call.Of.(*pipelinedRequest)
-		p.values.removePending(call.Command)
+		p.keyValue.removePending(call.Command)
 	}
 	p.finish(finished...)
 }
@@ -230,7 +230,7 @@ func (p *pipeline) send() error {
 	p.finished = nil
 	p.mutex.Unlock()
 	for len(finished) > 0 {
-		cluster, view := p.values.clusterID.Load(), sync.OnceValue(p.values.machine.view) // only reads need a view
+		cluster, view := p.keyValue.clusterID.Load(), sync.OnceValue(p.keyValue.machine.view) // only reads need a view
 		response := &api.PipelineResponse{Cluster: cluster}
 		for bytes := 0; len(response.Answers) < len(finished) && bytes < pageBytes; {
 			r := finished[len(response.Answers)]

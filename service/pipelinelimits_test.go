@@ -22,7 +22,7 @@ import (
 type pipelineStream = recordedStream[api.PipelineRequest, api.PipelineResponse]
 
 func recordPipeline(c *VirtualCluster, id raft.ID) *pipelineStream {
-	return recordStream(c, func(s *pipelineStream) error { return c.Services[id].cluster.values.Pipeline(s) })
+	return recordStream(c, func(s *pipelineStream) error { return c.Services[id].cluster.keyValue.Pipeline(s) })
 }
 
 // sendQuestions sends questions in the text format of protocol buffers, numbered from 1, and waits until all goroutines do.
@@ -77,10 +77,10 @@ func TestAPipelineAnswersEachKindOfRequestForTheStore(t *testing.T) {
 			`range:{keys_only:true}`, `range:{items:{key:"a" revision:1} revision:1 cluster:7}`,
 			`get:{}`, "BAD_KEY", `put:{}`, "BAD_KEY", `range:{prefix:"a" to:"b"}`, "BAD_REQUEST", `query:{}`, "WRONG_MACHINE", ``, "BAD_REQUEST",
 		)
-		k := c.Services[1].cluster.values
-		k.pending.Add(pendingBytesMax)
+		k := c.Services[1].cluster.keyValue
+		k.pendingBytes.Add(pendingBytesMax)
 		expectAnswers(c, 1, 0, `put:{key:"a"}`, "BUSY")
-		k.pending.Add(-pendingBytesMax)
+		k.pendingBytes.Add(-pendingBytesMax)
 		k.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 9})
 		expectAnswers(c, 1, 0, `get:{key:"a"}`, "RESTORING")
 	})
@@ -101,11 +101,11 @@ func TestAtMost128AnswersToQueriesWaitForAClient(t *testing.T) {
 	WithCluster(t, 1, withRepeatingMachine, func(c *VirtualCluster) {
 		expectAnswers(c, 1, 0, `apply:{command:"a"}`, `apply:{response:"command 1: a"}`, `query:{question:"b"}`, `query:{answer:"question 1: b"}`, `get:{key:"a"}`, "WRONG_MACHINE")
 		asked := &c.Services[1].cluster.config.Machine.(*repeatingMachine).questions
-		for stalled, want := range map[bool]int64{true: queriesMax, false: queriesMax + 1} {
+		for stalled, want := range map[bool]int64{true: pipelinedQueriesMax, false: pipelinedQueriesMax + 1} {
 			asked.Store(0)
 			s := recordPipeline(c, 1)
 			s.stalled = stalled
-			if sendQuestions(c, s, 0, slices.Repeat([]string{`query:{}`}, queriesMax+1)...); asked.Load() != want {
+			if sendQuestions(c, s, 0, slices.Repeat([]string{`query:{}`}, pipelinedQueriesMax+1)...); asked.Load() != want {
 				c.Errorf("stalled %v: the machine was asked %d times", stalled, asked.Load())
 			}
 		}
@@ -120,7 +120,7 @@ func TestARequestBeyondThe4096ThatWaitForAClientIsNotStarted(t *testing.T) {
 		sendQuestions(c, s, 0, `put:{key:"a"}`)
 		sendQuestions(c, s, 0, `put:{key:"b"}`)
 		s.cancel()
-		if outcome, revision := s.outcome(), c.Services[1].cluster.values.machine.view().Revision(); outcome != "context canceled" || revision != 1 {
+		if outcome, revision := s.outcome(), c.Services[1].cluster.keyValue.machine.view().Revision(); outcome != "context canceled" || revision != 1 {
 			c.Errorf("got %s at revision %d", outcome, revision)
 		}
 	})
@@ -143,7 +143,7 @@ func TestAPipelineEndsWithItsStreamOrItsServer(t *testing.T) {
 // finishedReads returns a pipeline without a server, and allowed reads of keys that it counts as in progress.
 func finishedReads(t *testing.T, k *keyValueServer, keys ...string) (p *pipeline, s *pipelineStream, reads []*pipelinedRequest) {
 	s = &pipelineStream{ctx: t.Context()}
-	p = &pipeline{values: k, stream: s, inProgress: make(chan struct{}, len(keys))}
+	p = &pipeline{keyValue: k, stream: s, inProgress: make(chan struct{}, len(keys))}
 	p.reserve(t.Context(), len(keys))
 	for _, key := range keys {
 		reads = append(reads, &pipelinedRequest{operation: getOperation{&api.GetRequest{Key: key}}})

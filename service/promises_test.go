@@ -9,9 +9,9 @@ import (
 
 func TestErrorsKeepTheirPromises(t *testing.T) {
 	p := surface.Promises{}
-	for _, r := range refusals {
-		p.Add(r.reason, fmt.Sprintf("%s, HTTP %d", r.code, r.status))
-		if r.retry > 0 {
+	for _, r := range errorReasons {
+		p.Add(r.reason, fmt.Sprintf("%s, HTTP %d", r.code, r.httpStatus))
+		if r.retryDelay > 0 {
 			p.Add(r.reason+" says when to try again", "")
 		}
 	}

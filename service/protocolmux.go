@@ -37,7 +37,7 @@ func newProtocolMux(listener net.Listener, settings *tls.Config, logger *slog.Lo
 		settings = withProtocols(settings)
 	}
 	return &protocolMux{
-		listener: listener, tls: settings, logger: logger, limit: limitConnections(openFilesMax()),
+		listener: listener, tls: settings, logger: logger, limit: newConnectionLimit(openFilesMax()),
 		grpc: newMuxListener(listener.Addr()), http: newMuxListener(listener.Addr()),
 	}
 }
@@ -136,7 +136,7 @@ func (m *protocolMux) detectProtocol(ctx context.Context, connection net.Conn) (
 	return &peekedConnection{Conn: connection, peeked: first[:read]}, to, connection.SetDeadline(time.Time{})
 }
 
-// A peekedConnection returns the bytes that detect has read, and then the rest.
+// A peekedConnection returns the bytes that detectProtocol has read, and then the rest.
 type peekedConnection struct {
 	net.Conn
 	peeked []byte

@@ -203,7 +203,7 @@ func TestAClientWhoseProtocolStaysUnknownIsDisconnectedAndLogged(t *testing.T) {
 func TestTheMuxContinuesAfterAClientCouldNotBeAccepted(t *testing.T) {
 	memcluster.VirtualTime(t, func(t *testing.T) {
 		m := startMux(t, nil)
-		m.mux.limit.most = 1
+		m.mux.limit.openMax = 1
 		m.failures <- errors.New("too many open files")
 		first, second := m.connect(nil), m.connect(nil)
 		io.WriteString(first, "GET")

@@ -11,9 +11,9 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// quotaShare is which part of the memory the default quota is. The rest is for the tree around the items, for garbage, and
+// quotaDivisor divides the memory to give the default quota. The rest is for the tree around the items, for garbage, and
 // for the older state that a snapshot in progress keeps.
-const quotaShare = 4
+const quotaDivisor = 4
 
 // quotaOf returns the quota for [Config.QuotaBytes], or 0 for none.
 func quotaOf(configured int64) int64 {
@@ -21,7 +21,7 @@ func quotaOf(configured int64) int64 {
 		return max(configured, 0)
 	}
 	memory := uint64(debug.SetMemoryLimit(-1)) // GOMEMLIMIT, or the largest number
-	return int64(leastMemory(memory, memlimit.FromCgroup, memlimit.FromSystem) / quotaShare)
+	return int64(leastMemory(memory, memlimit.FromCgroup, memlimit.FromSystem) / quotaDivisor)
 }
 
 // leastMemory returns the least of an amount of memory and the limits that the providers know.
@@ -47,7 +47,7 @@ func (k *keyValueServer) checkQuota(w write, bytes int) error {
 		return nil
 	}
 	stored := k.machine.storedBytes.Load()
-	if stored+k.pending.Load()+int64(bytes) <= k.quota {
+	if stored+k.pendingBytes.Load()+int64(bytes) <= k.quota {
 		return nil
 	}
 	storing, is := w.(storingOperation)

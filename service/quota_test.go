@@ -72,7 +72,7 @@ func TestOnlyALeaderRefusesAWriteThatWouldExceedTheQuota(t *testing.T) {
 	const quota = 1000
 	WithServices(t, 1, func(_ raft.ID, config *Config) { config.QuotaBytes = quota }, func(c *VirtualCluster) {
 		c.Start()
-		k := c.Services[1].cluster.values
+		k := c.Services[1].cluster.keyValue
 		putOf := func(key, value string) write { return putOperation{&api.PutRequest{Key: key, Value: []byte(value)}} }
 		expect := func(what string, w write, bytes int, want string) {
 			c.Helper()
@@ -90,9 +90,9 @@ func TestOnlyALeaderRefusesAWriteThatWouldExceedTheQuota(t *testing.T) {
 		expect("a longer value", putOf("old", "longer"), free+1, exceeded)
 		expect("an equally long value", putOf("old", "equal"), free+1, "")
 		expect("a deletion", deleteOperation{&api.DeleteRequest{Key: "old"}}, free+1, "")
-		k.pending.Add(1)
+		k.pendingBytes.Add(1)
 		expect("with a pending command", putOf("new", ""), free, "BUSY: with the commands that are pending")
-		k.pending.Add(-1)
+		k.pendingBytes.Add(-1)
 		c.Kill(1)
 		expect("at a stopped server", putOf("new", ""), free+1, "STOPPED")
 		k.quota = 0

@@ -35,8 +35,8 @@ type restoreGate struct {
 	record    atomic.Pointer[restoreRecord] // nil: the server was not bootstrapped for a backup
 }
 
-// open reads the file, if there is one.
-func (g *restoreGate) open(directory string) error {
+// load reads the file, if there is one.
+func (g *restoreGate) load(directory string) error {
 	g.directory = directory
 	name, record := filepath.Join(directory, restoreFile), &restoreRecord{}
 	text, err := os.ReadFile(name)
@@ -53,19 +53,20 @@ func (g *restoreGate) open(directory string) error {
 	return nil
 }
 
-// store writes the file.
-func (g *restoreGate) store(record *restoreRecord) error {
+// save writes the file.
+func (g *restoreGate) save(record *restoreRecord) error {
 	text, err := json.Marshal(record)
 	if err != nil {
 		return err
 	}
-	return replaceFile(g.directory, restoreFile, text)
+	return writeFileAtomically(g.directory, restoreFile, text)
 }
 
-// close is called before the server is bootstrapped, which syncs the directory.
-func (g *restoreGate) close(cluster uint64, backup *api.BackupSummary) error {
+// expectBackup records the backup that clients have to wait for. It is called before the server is bootstrapped, which
+// syncs the directory.
+func (g *restoreGate) expectBackup(cluster uint64, backup *api.BackupSummary) error {
 	record := &restoreRecord{Cluster: cluster, Items: backup.GetItems(), Digest: backup.GetDigest()}
-	if err := g.store(record); err != nil {
+	if err := g.save(record); err != nil {
 		return refuse(protocol.Internal, fmt.Sprintf("%s can't be written: %v", restoreFile, err))
 	}
 	g.record.Store(record)
@@ -93,7 +94,7 @@ func (k *keyValueServer) checkRestored() error {
 	complete := *record
 	complete.Complete = true
 	if k.gate.record.CompareAndSwap(record, &complete) {
-		_ = k.gate.store(&complete) // otherwise the server finds it out again after a restart
+		_ = k.gate.save(&complete) // otherwise the server finds it out again after a restart
 	}
 	return nil
 }
@@ -109,8 +110,8 @@ func (k *keyValueServer) awaitRestored(ctx context.Context) error {
 	return k.checkRestored()
 }
 
-// checkSource returns an error if the cluster waits for another backup than the one that is being restored.
-func (k *keyValueServer) checkSource(ctx context.Context, backup *api.BackupSummary) error {
+// checkExpectedBackup returns an error if the cluster waits for another backup than the one that is being restored.
+func (k *keyValueServer) checkExpectedBackup(ctx context.Context, backup *api.BackupSummary) error {
 	err := k.awaitRestored(ctx)
 	if reason, _ := errorinfo.Reason(err); reason != protocol.Restoring && (err != nil || backup == nil) {
 		return err

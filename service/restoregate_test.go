@@ -35,7 +35,7 @@ func startAlone(t *testing.T, directory string, config Config, backup *api.Backu
 		t.Fatal(err)
 	}
 	for {
-		if _, err := s.cluster.values.view(t.Context(), api.Freshness_LINEARIZABLE, 0); err == nil {
+		if _, err := s.cluster.keyValue.view(t.Context(), api.Freshness_LINEARIZABLE, 0); err == nil {
 			return s
 		} else if pause(t.Context(), pollInterval) != nil {
 			t.Fatal(err)
@@ -86,7 +86,7 @@ func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
 		t.Errorf("a new member: %v", err)
 	}
 	for _, other := range []*api.BackupSummary{nil, {Items: 2, Digest: []byte{2}}} {
-		if reason, _ := errorinfo.Reason(s.cluster.values.checkSource(t.Context(), other)); reason != protocol.BadBackup {
+		if reason, _ := errorinfo.Reason(s.cluster.keyValue.checkExpectedBackup(t.Context(), other)); reason != protocol.BadBackup {
 			t.Errorf("the backup %v is refused with %q", other, reason)
 		}
 	}
@@ -116,7 +116,7 @@ func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
 func TestARestoredClusterRefusesBareSessionNumbers(t *testing.T) {
 	t.Parallel()
 	s := startAlone(t, t.TempDir(), Config{}, &api.BackupSummary{})
-	opened, err := s.cluster.values.OpenSession(t.Context(), nil)
+	opened, err := s.cluster.keyValue.OpenSession(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,7 +130,7 @@ func TestARestoredClusterRefusesBareSessionNumbers(t *testing.T) {
 }
 
 func staleReadAt1(c *VirtualCluster) error {
-	return errOf(operatorAt(c, 1).values.Get(c.Ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_STALE}))
+	return errOf(operatorAt(c, 1).keyValue.Get(c.Ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_STALE}))
 }
 
 func TestTheGateOpensWithTheLastItemOfTheRightBackup(t *testing.T) {
@@ -141,10 +141,10 @@ func TestTheGateOpensWithTheLastItemOfTheRightBackup(t *testing.T) {
 			for backup, reason := range map[*api.BackupSummary]string{
 				whole: "", nil: withoutSummary, {Items: 3, Digest: []byte{1}}: protocol.BadBackup, {Items: 2, Digest: []byte{2}}: protocol.BadBackup,
 			} {
-				expectOutcome(c, operatorAt(c, 1).values.checkSource(c.Ctx, backup), reason, "")
+				expectOutcome(c, operatorAt(c, 1).keyValue.checkExpectedBackup(c.Ctx, backup), reason, "")
 			}
 		}
-		expectOutcome(c, operatorAt(c, 1).values.checkSource(c.Ctx, whole), protocol.NoCluster, "")
+		expectOutcome(c, operatorAt(c, 1).keyValue.checkExpectedBackup(c.Ctx, whole), protocol.NoCluster, "")
 		mustSucceed(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(7, 1, whole))))
 		mustSucceed(c, c.Services[1].Ready(c.Ctx))
 		expectOutcome(c, staleReadAt1(c), protocol.Restoring, "has 0 of 2 keys")
@@ -168,7 +168,7 @@ func TestOnlyAnIncompleteRestoreOfItsClusterKeepsAServerFromStaleReads(t *testin
 		mustSucceed(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(7, 2, nil))))
 		mustSucceed(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(7, 2, &api.BackupSummary{Items: 1})))) // too late
 		mustSucceed(c, staleReadAt1(c))
-		mustSucceed(c, operatorAt(c, 1).values.checkSource(c.Ctx, &api.BackupSummary{Items: 5}))
+		mustSucceed(c, operatorAt(c, 1).keyValue.checkExpectedBackup(c.Ctx, &api.BackupSummary{Items: 5}))
 		for record, reason := range map[string]string{
 			`{"cluster":8,"items":1}`: "", `{"cluster":7,"items":1,"complete":true}`: "",
 			`{"cluster":7,"items":1}`: protocol.NoLeader, // the restore may have ended at the others

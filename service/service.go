@@ -32,7 +32,7 @@ type Config struct {
 	// CommandBytes, and its ClientAddress if that is empty.
 	Server server.Config
 
-	// Machine is a program's own state machine, in its first state, which the service runs instead of the
+	// Machine is a custom state machine, in its first state, which the service runs instead of the
 	// key-value store. It belongs to the service. Nil: the store.
 	Machine statemachine.Machine
 	// Members are the client addresses of all servers of the cluster, this one's included, in any order. With
@@ -138,15 +138,15 @@ func New(config *Config) (*Service, error) {
 		c.Events = defaultEvents
 	}
 	c.Server.CommandBytes = commandBytes
-	values := &keyValueServer{inProgress: make(chan struct{}, requestsMax), traces: newTracing(c.Tracing, c.TraceRate)}
-	if values.traces != nil {
-		c.Server.Tracer = values.traces
+	keyValue := &keyValueServer{inProgress: make(chan struct{}, requestsMax), traces: newTracing(c.Tracing, c.TraceRate)}
+	if keyValue.traces != nil {
+		c.Server.Tracer = keyValue.traces
 	}
-	if err := values.startServer(&c); err != nil {
+	if err := keyValue.startServer(&c); err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	s := &Service{server: values.server, logger: c.Server.Logger, mux: newProtocolMux(listener, c.TLS, c.Server.Logger)}
-	s.serve(&c, values)
+	s := &Service{server: keyValue.server, logger: c.Server.Logger, mux: newProtocolMux(listener, c.TLS, c.Server.Logger)}
+	s.serve(&c, keyValue)
 	return s, nil
 }
 
@@ -164,29 +164,29 @@ func (c *Config) prepare() error {
 	case c.Machine == nil:
 		return checkStoreDirectory(c.Server.Directory)
 	}
-	return markProgramDirectory(c.Server.Directory)
+	return markCustomMachineDirectory(c.Server.Directory)
 }
 
-// startServer starts the server with the store, or with the program's machine.
+// startServer starts the server with the store, or with the custom machine.
 func (k *keyValueServer) startServer(c *Config) (err error) {
 	if c.Machine != nil {
-		k.machine, k.program = newMachine(1, 1), newCustomMachine(c.Machine)
-		k.server, err = server.New(&c.Server, k.program)
+		k.machine, k.custom = newStoreMachine(1, 1), newCustomMachine(c.Machine)
+		k.server, err = server.New(&c.Server, k.custom)
 		return err
 	}
-	if err := k.gate.open(c.Server.Directory); err != nil {
+	if err := k.gate.load(c.Server.Directory); err != nil {
 		return err
 	}
-	k.saved.Store(loadEvents(c.Server.Directory))
+	k.savedHistory.Store(loadEvents(c.Server.Directory))
 	k.quota = quotaOf(c.QuotaBytes)
 	c.Server.StableResponses = true // they change only with a release
-	k.machine = newMachine(c.Events, sessionsMax)
+	k.machine = newStoreMachine(c.Events, sessionsMax)
 	k.server, err = server.New(&c.Server, k.machine)
 	return err
 }
 
 // serve starts the services for clients.
-func (s *Service) serve(c *Config, values *keyValueServer) {
+func (s *Service) serve(c *Config, keyValue *keyValueServer) {
 	var ctx context.Context
 	ctx, s.cancel = context.WithCancel(context.Background())
 	ended := make(chan struct{})
@@ -197,31 +197,31 @@ func (s *Service) serve(c *Config, values *keyValueServer) {
 	if c.ForwardTLS == nil && c.TLS != nil {
 		c.ForwardTLS = func() *tls.Config { return c.TLS }
 	}
-	values.ended = ended
-	check := clusterIDCheck{values}
+	keyValue.ended = ended
+	check := clusterIDCheck{keyValue}
 	options := check.dialOptions()
 	if dial := memnet.DialerOf(c.Listener); dial != nil {
 		options = append(options, grpc.WithContextDialer(dial))
 	}
-	s.connections = newConnections(c.ForwardTLS, options...)
+	s.connections = newMemberConnections(c.ForwardTLS, options...)
 	// Forwarded requests carry this server's certificate, which is an operator's: so the client is authorized first.
-	authorized, forwarded := operatorNames(c.Operators), &grpcForwarder{values: values, connections: s.connections, own: c.Server.ClientAddress}
+	authorized, forwarded := operatorNames(c.Operators), &grpcForwarder{keyValue: keyValue, connections: s.connections, ownAddress: c.Server.ClientAddress}
 	s.grpc = grpc.NewServer(
 		grpc.MaxConcurrentStreams(streamsMax), grpc.MaxRecvMsgSize(messageBytes), grpc.ConnectionTimeout(detectTimeout),
 		grpc.StaticStreamWindowSize(windowBytes), grpc.StaticConnWindowSize(windowBytes),
 		grpc.Creds(muxCredentials{insecure.NewCredentials()}),
-		grpc.ChainUnaryInterceptor(values.traces.unary, unaryTrailers, authorized.unary, check.unary, forwarded.unary),
+		grpc.ChainUnaryInterceptor(keyValue.traces.unary, unaryTrailers, authorized.unary, check.unary, forwarded.unary),
 		grpc.ChainStreamInterceptor(streamTrailers, authorized.stream, check.stream, forwarded.stream),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, Timeout: 20 * time.Second}),
 	)
-	api.RegisterKeyValueServer(s.grpc, values)
-	api.RegisterMachineServer(s.grpc, values)
-	s.cluster = &clusterServer{server: s.server, values: values, connections: s.connections, limit: s.mux.limit, config: c}
+	api.RegisterKeyValueServer(s.grpc, keyValue)
+	api.RegisterMachineServer(s.grpc, keyValue)
+	s.cluster = &clusterServer{server: s.server, keyValue: keyValue, connections: s.connections, limit: s.mux.limit, config: c}
 	api.RegisterClusterServer(s.grpc, s.cluster)
-	grpc_health_v1.RegisterHealthServer(s.grpc, &healthServer{values: values})
+	grpc_health_v1.RegisterHealthServer(s.grpc, &healthServer{keyValue: keyValue})
 	reflection.Register(s.grpc)
-	s.gateway = &httpGateway{values: values, connections: s.connections, origins: c.Origins, started: time.Now()}
+	s.gateway = &httpGateway{keyValue: keyValue, connections: s.connections, origins: c.Origins, started: time.Now()}
 	s.http = &http.Server{
 		Handler:           withHostCheck(s.gateway, c, s.mux.listener.Addr()),
 		ReadHeaderTimeout: detectTimeout, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
@@ -281,7 +281,7 @@ func (s *Service) Close(ctx context.Context) error {
 		s.closeErr = s.server.Close(ctx)
 		s.cancel()
 		if c := s.cluster.config; ctx.Err() == nil && s.closeErr == nil {
-			if err := s.cluster.values.saveEvents(c.Server.Directory, c.Events); err != nil {
+			if err := s.cluster.keyValue.saveEvents(c.Server.Directory, c.Events); err != nil {
 				s.logger.WarnContext(ctx, "recent changes can't be saved for watchers", "error", err)
 			}
 		}

@@ -64,7 +64,7 @@ func (l *closeRecorder) Close() error {
 
 func TestAServiceThatCantStartSaysWhyAndClosesItsListener(t *testing.T) {
 	ofProgram := t.TempDir()
-	mustSucceed(t, markProgramDirectory(ofProgram))
+	mustSucceed(t, markCustomMachineDirectory(ofProgram))
 	for _, c := range []struct {
 		config Config
 		want   string
@@ -100,7 +100,7 @@ func TestAServiceOffersAllItsGRPCServicesAndTakesTheLongestCommand(t *testing.T)
 	})
 }
 
-func TestAProgramsMachineIsReplicatedInPlaceOfTheStore(t *testing.T) {
+func TestACustomMachineIsReplicatedInPlaceOfTheStore(t *testing.T) {
 	WithServices(t, 1, shortLogAnd(func(config *Config) { config.Machine = kv.New(1) }), func(c *VirtualCluster) {
 		c.Start()
 		s := operatorAt(c, 1)
@@ -108,7 +108,7 @@ func TestAProgramsMachineIsReplicatedInPlaceOfTheStore(t *testing.T) {
 		c.Bootstrap(7)
 		before, _ := s.StateHash(c.Ctx)
 		command, _ := kv.Put("key", nil)
-		mustSucceed(c, errOf(s.values.Apply(c.Ctx, &api.ApplyRequest{Command: command})))
+		mustSucceed(c, errOf(s.keyValue.Apply(c.Ctx, &api.ApplyRequest{Command: command})))
 		if after, err := s.StateHash(c.Ctx); err != nil || after == before {
 			c.Errorf("the hash %q has become %q, %v", before, after, err)
 		}

@@ -14,8 +14,8 @@ import (
 
 // The first byte of a command says whether the rest is for the machine itself, or for the table of sessions around it.
 const (
-	direct    = 1
-	inSession = 2
+	directCommand  = 1
+	sessionCommand = 2
 )
 
 const (
@@ -41,7 +41,7 @@ type storeMachine struct {
 	change chan struct{} // closed by the next change; nil: no goroutine waits for it
 }
 
-func newMachine(events, sessions int) *storeMachine {
+func newStoreMachine(events, sessions int) *storeMachine {
 	m := &storeMachine{store: kv.New(events)}
 	m.Machine = withSessions(m.store, sessions)
 	return m
@@ -60,16 +60,16 @@ func withSessions(store *kv.Store, sessions int) session.Machine {
 // Apply implements [statemachine.Machine].
 func (m *storeMachine) Apply(index raft.Index, command []byte) []byte {
 	m.mutex.Lock()
-	defer m.changed()
+	defer m.notifyAndUnlock()
 	return dispatch(index, command, m.store, &m.Machine)
 }
 
 // dispatch applies a command to a machine, directly or through the table of sessions around it.
 func dispatch(index raft.Index, command []byte, inner statemachine.Machine, sessions *session.Machine) []byte {
 	switch {
-	case len(command) > 0 && command[0] == direct:
+	case len(command) > 0 && command[0] == directCommand:
 		return inner.Apply(index, command[1:])
-	case len(command) > 0 && command[0] == inSession:
+	case len(command) > 0 && command[0] == sessionCommand:
 		return sessions.Apply(index, command[1:])
 	}
 	return nil
@@ -81,7 +81,7 @@ func (m *storeMachine) Digest() uint64 { return m.store.Digest() }
 // Load implements [statemachine.Machine]. If the snapshot has memory for more sessions, so has the machine then.
 func (m *storeMachine) Load(from []byte) statemachine.Damage {
 	m.mutex.Lock()
-	defer m.changed()
+	defer m.notifyAndUnlock()
 	damage := m.Machine.Load(from)
 	if larger := m.enlargedFor(from); damage == statemachine.WrongShape && larger != nil {
 		if damage = larger.Load(from); damage == statemachine.Intact {
@@ -94,7 +94,7 @@ func (m *storeMachine) Load(from []byte) statemachine.Damage {
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *storeMachine) LoadFrom(from io.Reader) statemachine.Damage {
 	m.mutex.Lock()
-	defer m.changed()
+	defer m.notifyAndUnlock()
 	in := bufio.NewReader(from)
 	head, _ := in.Peek(session.CapacityBytes) // if there is less, LoadStream reports the damage
 	if larger := m.enlargedFor(head); larger != nil {
@@ -120,8 +120,8 @@ type streamedStore struct{ *kv.Store }
 // LoadFrom implements [statemachine.StreamLoader].
 func (s streamedStore) LoadFrom(from io.Reader) statemachine.Damage { return s.LoadStream(from) }
 
-// changed ends a change: it notifies the goroutines that wait for one, and unlocks the machine.
-func (m *storeMachine) changed() {
+// notifyAndUnlock ends a change: it notifies the goroutines that wait for one, and unlocks the machine.
+func (m *storeMachine) notifyAndUnlock() {
 	m.storedBytes.Store(int64(m.store.SnapshotBytes()))
 	if m.change != nil {
 		close(m.change)

@@ -37,15 +37,15 @@ func nextCommand(c *simtest.Client) simtest.Operation {
 	}
 	switch draw := c.Draw(8); {
 	case own.id == 0 || draw == 0:
-		return simtest.Operation{Command: []byte{inSession, 1}}
+		return simtest.Operation{Command: []byte{sessionCommand, 1}}
 	case draw == 1:
-		return simtest.Operation{Command: append([]byte{direct}, put...)}
+		return simtest.Operation{Command: append([]byte{directCommand}, put...)}
 	case draw < 4 && own.response != nil:
 		return simtest.Operation{Command: own.command, About: own.response}
 	}
 	own.sequence++
 	wrapped := make([]byte, 1+session.HeaderBytes+len(put))
-	wrapped[0] = inSession
+	wrapped[0] = sessionCommand
 	session.PutCommand(wrapped[1:], own.id, own.sequence, len(put))
 	copy(wrapped[1+session.HeaderBytes:], put)
 	own.command, own.response = wrapped, nil
@@ -55,7 +55,7 @@ func nextCommand(c *simtest.Client) simtest.Operation {
 func TestCommandsWithAndWithoutASessionShareOneReplicatedStore(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, simtest.Subject{
-		New:  func() statemachine.Machine { return newMachine(4, 16) },
+		New:  func() statemachine.Machine { return newStoreMachine(4, 16) },
 		Next: nextCommand,
 		Judge: func(o *simtest.Operation) error {
 			first, repeated := o.About.([]byte)
@@ -69,16 +69,16 @@ func TestCommandsWithAndWithoutASessionShareOneReplicatedStore(t *testing.T) {
 
 func TestASnapshotWithAnyNumberOfSessionsIsLoadedWhole(t *testing.T) {
 	for _, sessions := range []int{16, sessionsMax, 3 * sessionsMax} {
-		before := newMachine(1, sessions)
+		before := newStoreMachine(1, sessions)
 		put, err := kv.Put("key", []byte("value"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		before.Apply(1, append([]byte{direct}, put...))
-		before.Apply(2, []byte{inSession, 1})
+		before.Apply(1, append([]byte{directCommand}, put...))
+		before.Apply(2, []byte{sessionCommand, 1})
 		saved := make([]byte, before.SnapshotBytes())
 		before.Save(saved)
-		m := newMachine(1, sessionsMax)
+		m := newStoreMachine(1, sessionsMax)
 		if damage := m.Load(saved); damage != statemachine.Intact || m.Sessions() != 1 {
 			t.Errorf("of %d sessions: %v, %d are open", sessions, damage, m.Sessions())
 		}
@@ -93,12 +93,12 @@ func TestASnapshotWithAnyNumberOfSessionsIsLoadedWhole(t *testing.T) {
 }
 
 func directPut(key string) []byte {
-	command, _ := kv.AppendPut([]byte{direct}, key, nil)
+	command, _ := kv.AppendPut([]byte{directCommand}, key, nil)
 	return command
 }
 
 func TestACommandOfAnUnknownKindIsIgnored(t *testing.T) {
-	m := newMachine(1, 2)
+	m := newStoreMachine(1, 2)
 	before := save(m)
 	for _, command := range [][]byte{nil, {0, 1}, append([]byte{3}, directPut("key")[1:]...)} {
 		if response := m.Apply(1, command); response != nil || !bytes.Equal(save(m), before) {
@@ -117,15 +117,15 @@ func hasWoken(change <-chan struct{}) bool {
 }
 
 func TestEachChangeWakesAllThatWaitAndUpdatesTheStoredBytes(t *testing.T) {
-	source := newMachine(1, 2)
+	source := newStoreMachine(1, 2)
 	source.Apply(1, directPut("key"))
-	source.Apply(2, []byte{inSession, 1})
+	source.Apply(2, []byte{sessionCommand, 1})
 	for name, change := range map[string]func(*storeMachine){
 		"a command":  func(m *storeMachine) { m.Apply(1, directPut("key")) },
 		"a snapshot": func(m *storeMachine) { m.Load(save(source)) },
 		"a stream":   func(m *storeMachine) { m.LoadFrom(bytes.NewReader(save(source))) },
 	} {
-		m := newMachine(1, 2)
+		m := newStoreMachine(1, 2)
 		first, second := m.nextChange(), m.nextChange()
 		change(m)
 		if !m.mutex.TryLock() {
@@ -142,17 +142,17 @@ func TestEachChangeWakesAllThatWaitAndUpdatesTheStoredBytes(t *testing.T) {
 }
 
 func TestTheTableOfSessionsGrowsForASnapshotUpToALimit(t *testing.T) {
-	source := newMachine(1, sessionsMax+1)
-	source.Apply(1, []byte{inSession, 1})
+	source := newStoreMachine(1, sessionsMax+1)
+	source.Apply(1, []byte{sessionCommand, 1})
 	saved := save(source)
-	whole, streamed := newMachine(1, 1), newMachine(1, 1)
+	whole, streamed := newStoreMachine(1, 1), newStoreMachine(1, 1)
 	for m, damage := range map[*storeMachine]statemachine.Damage{whole: whole.Load(saved), streamed: streamed.LoadFrom(bytes.NewReader(saved))} {
 		if damage != statemachine.Intact || !bytes.Equal(save(m), saved) {
 			t.Errorf("got %v, and %d sessions", damage, m.Sessions())
 		}
 	}
-	small := newMachine(1, 1)
-	if damage := small.Load(save(newMachine(1, 2))); damage != statemachine.WrongShape {
+	small := newStoreMachine(1, 1)
+	if damage := small.Load(save(newStoreMachine(1, 2))); damage != statemachine.WrongShape {
 		t.Errorf("a table that has less than the usual size: %v", damage)
 	}
 	for sessions, grows := range map[uint32]bool{sessionsMax: false, snapshotSessionsMax: true, snapshotSessionsMax + 1: false} {
@@ -164,7 +164,7 @@ func TestTheTableOfSessionsGrowsForASnapshotUpToALimit(t *testing.T) {
 }
 
 func TestTheStoreMayBeReadWhileItChanges(t *testing.T) {
-	m := newMachine(1, 2)
+	m := newStoreMachine(1, 2)
 	index := raft.Index(0)
 	for range 10 {
 		for _, read := range []func(){func() { m.view() }, func() { m.nextChange() }, func() { m.Freeze() }} {

@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	// watchEvents is how many changes are read from the history at a time.
-	watchEvents = 512
+	// watchBatchEvents is how many changes are read from the history at a time.
+	watchBatchEvents = 512
 	// unmatchedMax is after how many changes of other keys a watcher gets an empty response with the present
 	// revision. Without it, the history might no longer reach back to where the watcher would continue.
 	unmatchedMax = 1000
-	// leaderSilence is for how long a server may have heard from no leader until its watchers have to continue at
+	// leaderSilenceMax is for how long a server may have heard from no leader until its watchers have to continue at
 	// another one.
-	leaderSilence = 5 * time.Second
+	leaderSilenceMax = 5 * time.Second
 	// slowWatcherInterval is how often the server checks whether the history still has the next change for a watcher
 	// that reads nothing.
 	slowWatcherInterval = time.Second
@@ -55,7 +55,7 @@ func (k *keyValueServer) watch(ctx context.Context, r *api.WatchRequest, keepAli
 	if err != nil {
 		return err
 	}
-	w := watcher{keyValueServer: k, prefix: r.GetPrefix(), after: k.quiet.skip(r.GetPrefix(), after), matched: after, keepAlive: keepAlive}
+	w := watcher{keyValueServer: k, prefix: r.GetPrefix(), after: k.progress.skip(r.GetPrefix(), after), matched: after, keepAlive: keepAlive}
 	responses, failed := make(chan *api.WatchResponse), make(chan error, 1)
 	defer close(responses)
 	go func() {
@@ -103,27 +103,27 @@ func (k *keyValueServer) firstRevision(ctx context.Context, r *api.WatchRequest)
 // run hands over one response after another.
 func (w *watcher) run(ctx context.Context, responses chan<- *api.WatchResponse, failed <-chan error) error {
 	var sentAt time.Time // of the last response
-	quiet := time.NewTimer(leaderSilence)
-	defer quiet.Stop()
+	idle := time.NewTimer(leaderSilenceMax)
+	defer idle.Stop()
 	for {
 		changed := w.machine.nextChange()
 		response, err := w.next(ctx)
 		if err != nil {
 			return err
 		}
-		due := sentAt.IsZero() || w.keepAlive && time.Since(sentAt) >= leaderSilence
+		due := sentAt.IsZero() || w.keepAlive && time.Since(sentAt) >= leaderSilenceMax
 		if !due && len(response.Events) == 0 && response.Revision-w.sent < unmatchedMax {
-			if len(w.events) == watchEvents { // the history may have more
+			if len(w.events) == watchBatchEvents { // the history may have more
 				continue
 			}
-			quiet.Reset(leaderSilence)
+			idle.Reset(leaderSilenceMax)
 			if w.keepAlive {
-				quiet.Reset(leaderSilence - time.Since(sentAt))
+				idle.Reset(leaderSilenceMax - time.Since(sentAt))
 			}
 			select {
 			case <-changed:
 				continue
-			case <-quiet.C:
+			case <-idle.C:
 				if err := w.checkLeader(ctx); err != nil {
 					return err
 				}
@@ -153,7 +153,7 @@ func (k *keyValueServer) checkLeader(ctx context.Context) error {
 func (k *keyValueServer) hearsLeader(ctx context.Context) bool {
 	limited, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	_, err := k.view(limited, api.Freshness_STALE, uint32(leaderSilence.Milliseconds()))
+	_, err := k.view(limited, api.Freshness_STALE, uint32(leaderSilenceMax.Milliseconds()))
 	return err == nil
 }
 
@@ -165,7 +165,7 @@ func (w *watcher) deliver(ctx context.Context, response *api.WatchResponse, resp
 		select {
 		case responses <- response:
 			if len(response.GetEvents()) == 0 {
-				w.quiet.note(w.prefix, unchangedRange{w.matched, w.after})
+				w.progress.record(w.prefix, unchangedRange{w.matched, w.after})
 			}
 			w.sent = response.Revision
 			return nil
@@ -186,7 +186,7 @@ func (w *watcher) deliver(ctx context.Context, response *api.WatchResponse, resp
 
 // next returns the changes since the last response, which may be none.
 func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
-	events, err := w.pull(ctx, watchEvents)
+	events, err := w.pull(ctx, watchBatchEvents)
 	if err != nil {
 		return nil, err
 	}

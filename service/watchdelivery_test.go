@@ -18,7 +18,7 @@ type watchStream = recordedStream[struct{}, api.WatchResponse]
 
 func recordWatch(c *VirtualCluster, id raft.ID, request *api.WatchRequest, keepAlive bool) *watchStream {
 	return recordStream(c, func(s *watchStream) error {
-		return c.Services[id].cluster.values.watch(s.ctx, request, keepAlive, s.Send)
+		return c.Services[id].cluster.keyValue.watch(s.ctx, request, keepAlive, s.Send)
 	})
 }
 
@@ -40,7 +40,7 @@ func expectWatch(c *VirtualCluster, s *watchStream, want string) {
 
 // changeKeys changes one key for each letter in the store of server 1, all before a watcher looks.
 func changeKeys(c *VirtualCluster, letters string, value []byte) {
-	k := c.Services[1].cluster.values
+	k := c.Services[1].cluster.keyValue
 	if err := k.server.Read(c.Ctx, raft.Stale, func() {
 		for _, key := range letters {
 			k.storeDirectly(string(key), value)
@@ -67,7 +67,7 @@ func TestAWatchBeginsOnlyAtARevisionOfThisStoreThatIsRemembered(t *testing.T) {
 		} {
 			expectWatch(c, recordWatch(c, 1, request, false), want)
 		}
-		c.Services[1].cluster.values.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 9})
+		c.Services[1].cluster.keyValue.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 9})
 		expectWatch(c, recordWatch(c, 1, &api.WatchRequest{}, false), "RESTORING")
 	})
 }
@@ -88,18 +88,18 @@ func TestAWatchEndsOnceItsServerHasLongBeenWithoutALeader(t *testing.T) {
 	WithCluster(t, 2, nil, func(c *VirtualCluster) {
 		id, resumed := c.Follower(), &api.WatchRequest{After: new(uint64)}
 		old := recordWatch(c, id, &api.WatchRequest{}, false)
-		time.Sleep(leaderSilence + time.Second)
+		time.Sleep(leaderSilenceMax + time.Second)
 		expectWatch(c, old, "@0 running")
 		expectWatch(c, recordWatch(c, id, &api.WatchRequest{}, false), "@0 running")
 		c.Isolate(id)
 		expectWatch(c, recordWatch(c, id, resumed, false), "@0 running") // it has just heard from the leader
-		time.Sleep(2 * leaderSilence)
+		time.Sleep(2 * leaderSilenceMax)
 		expectWatch(c, old, "NO_LEADER")
 		expectWatch(c, recordWatch(c, id, resumed, false), "NO_LEADER")
 		expectWatch(c, recordWatch(c, id, &api.WatchRequest{}, false), "NO_LEADER")
 		gone, cancel := context.WithCancel(c.Ctx)
 		cancel()
-		if err := c.Services[id].cluster.values.checkLeader(gone); !errors.Is(err, context.Canceled) {
+		if err := c.Services[id].cluster.keyValue.checkLeader(gone); !errors.Is(err, context.Canceled) {
 			c.Errorf("a watcher that is gone gets %v", err)
 		}
 	})
@@ -109,7 +109,7 @@ func TestAWatcherGetsTheRevisionAfterEach1000ChangesOfOtherKeys(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
 		s := recordWatch(c, 1, &api.WatchRequest{Prefix: "a"}, false)
 		for _, step := range []struct{ keys, want string }{
-			{"", "@0 "}, {strings.Repeat("x", 999), ""}, {"x", "@1000 "}, {"x", ""}, {strings.Repeat("x", watchEvents) + "a", "a@1514 "},
+			{"", "@0 "}, {strings.Repeat("x", 999), ""}, {"x", "@1000 "}, {"x", ""}, {strings.Repeat("x", watchBatchEvents) + "a", "a@1514 "},
 		} {
 			changeKeys(c, step.keys, nil)
 			expectWatch(c, s, step.want+"running")
@@ -124,7 +124,7 @@ func TestAnIdleWatchIsKeptAliveAndCanBeResumedAfterItsLastChange(t *testing.T) {
 		s := recordWatch(c, 1, &api.WatchRequest{Prefix: "a"}, true)
 		changeKeys(c, "a", nil)
 		expectWatch(c, s, "@0 a@1 running")
-		time.Sleep(leaderSilence - time.Millisecond)
+		time.Sleep(leaderSilenceMax - time.Millisecond)
 		changeKeys(c, "xxx", nil)
 		changeKeys(c, "xxx", nil)
 		expectWatch(c, s, "running")
@@ -140,7 +140,7 @@ func TestAResponseEndsWithTheChangeThatExceeds1MiB(t *testing.T) {
 		changeKeys(c, "a", make([]byte, pageBytes-len("a")))
 		changeKeys(c, "bc", nil)
 		expectWatch(c, recordWatch(c, 1, &api.WatchRequest{After: new(uint64)}, false), "ab@2 c@3 running")
-		w := watcher{keyValueServer: c.Services[1].cluster.values}
+		w := watcher{keyValueServer: c.Services[1].cluster.keyValue}
 		if _, err := w.next(c.Ctx); err != nil || w.events[0].Value != nil {
 			c.Errorf("%v; a watcher keeps %d bytes of a value that may be overwritten", err, len(w.events[0].Value))
 		}
@@ -152,7 +152,7 @@ func TestAWatchEndsIfItsChangesCantBeSent(t *testing.T) {
 		watch := func(stalled bool, sendErr error) *watchStream {
 			return recordStream(c, func(s *watchStream) error {
 				s.stalled, s.sendErr = stalled, sendErr
-				return c.Services[1].cluster.values.Watch(&api.WatchRequest{}, s)
+				return c.Services[1].cluster.keyValue.Watch(&api.WatchRequest{}, s)
 			})
 		}
 		broken, slow := watch(false, errors.New("broken")), watch(true, nil)

@@ -71,7 +71,7 @@ func decodeEvents(content []byte, seed uint32) *savedWatchHistory {
 func (k *keyValueServer) events(into []kv.Event, after uint64, limit int) ([]kv.Event, error) {
 	into, err := k.machine.store.Events(into, after, limit)
 	forgotten, is := errors.AsType[*kv.CompactedError](err)
-	saved := k.saved.Load()
+	saved := k.savedHistory.Load()
 	if !is || saved == nil || saved.cluster != k.clusterID.Load() {
 		return into, err
 	}
@@ -89,8 +89,8 @@ func (k *keyValueServer) events(into []kv.Event, after uint64, limit int) ([]kv.
 
 // dropSavedEvents frees the saved events once the store remembers as many newer ones.
 func (k *keyValueServer) dropSavedEvents(remembered int) {
-	if saved := k.saved.Load(); saved != nil && k.machine.view().Revision() > saved.events[len(saved.events)-1].Revision+uint64(remembered) {
-		k.saved.Store(nil)
+	if saved := k.savedHistory.Load(); saved != nil && k.machine.view().Revision() > saved.events[len(saved.events)-1].Revision+uint64(remembered) {
+		k.savedHistory.Store(nil)
 	}
 }
 
@@ -109,7 +109,7 @@ func (k *keyValueServer) saveEvents(directory string, remembered int) error {
 	if err != nil {
 		return err
 	}
-	return replaceFile(directory, eventsFile, binary.LittleEndian.AppendUint32(content, crc32.Update(directoryChecksum(directory), crc32.IEEETable, content)))
+	return writeFileAtomically(directory, eventsFile, binary.LittleEndian.AppendUint32(content, crc32.Update(directoryChecksum(directory), crc32.IEEETable, content)))
 }
 
 // latestEvents returns the last events, back to the one with which their keys and values reach a number of bytes.

@@ -24,7 +24,7 @@ import (
 func putKeys(t *testing.T, s *Service, keys ...string) {
 	t.Helper()
 	for _, key := range keys {
-		if _, err := s.cluster.values.Put(t.Context(), &api.PutRequest{Key: key}); err != nil {
+		if _, err := s.cluster.keyValue.Put(t.Context(), &api.PutRequest{Key: key}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -33,10 +33,10 @@ func putKeys(t *testing.T, s *Service, keys ...string) {
 // watchedKeys returns the keys of the changes after a revision up to the present one, or the reason of a refusal.
 func watchedKeys(t *testing.T, s *Service, prefix string, after uint64) (keys []string, reason string) {
 	t.Helper()
-	present := s.cluster.values.machine.view().Revision()
+	present := s.cluster.keyValue.machine.view().Revision()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	err := s.cluster.values.watch(ctx, &api.WatchRequest{Prefix: prefix, After: &after}, false, func(r *api.WatchResponse) error {
+	err := s.cluster.keyValue.watch(ctx, &api.WatchRequest{Prefix: prefix, After: &after}, false, func(r *api.WatchResponse) error {
 		for _, event := range r.GetEvents() {
 			keys = append(keys, event.GetItem().GetKey())
 		}
@@ -117,12 +117,12 @@ func TestAWatcherCatchesUpWithoutWaitingForFurtherChanges(t *testing.T) {
 	t.Parallel()
 	s := startAlone(t, t.TempDir(), Config{}, nil)
 	var writers sync.WaitGroup
-	for range 2*watchEvents + 1 {
-		writers.Go(func() { _, _ = s.cluster.values.Put(t.Context(), &api.PutRequest{Key: "other"}) })
+	for range 2*watchBatchEvents + 1 {
+		writers.Go(func() { _, _ = s.cluster.keyValue.Put(t.Context(), &api.PutRequest{Key: "other"}) })
 	}
 	writers.Wait()
 	putKeys(t, s, "mine")
-	w, responses := watcher{keyValueServer: s.cluster.values, prefix: "mine"}, make(chan *api.WatchResponse, 2)
+	w, responses := watcher{keyValueServer: s.cluster.keyValue, prefix: "mine"}, make(chan *api.WatchResponse, 2)
 	w.keyValueServer = &keyValueServer{server: w.server, machine: w.machine, ended: closedChannel()} // so that the watcher ends once it waits
 	if _ = w.run(t.Context(), responses, nil); w.matched == 0 {
 		t.Errorf("the watcher waits at revision %d", w.after)
@@ -200,7 +200,7 @@ func TestSavedEventsAreServedOnlyIfTheyReachThoseOfTheStore(t *testing.T) {
 		{savedRevisions(7, 8, 8), 2, 9, "those after 6"},
 		{savedRevisions(9, 3, 6), 2, 9, "those after 6"},
 	} {
-		k.saved.Store(c.saved)
+		k.savedHistory.Store(c.saved)
 		events, err := k.events(nil, c.after, c.limit)
 		got := fmt.Sprint(revisionsOfEvents(events))
 		if forgotten, is := errors.AsType[*kv.CompactedError](err); is {
@@ -216,9 +216,9 @@ func TestSavedEventsAreFreedOnceTheStoreRemembersAsManyNewerOnes(t *testing.T) {
 	k := storeAtRevision(8, 2)
 	k.dropSavedEvents(2) // there are none
 	for last, kept := range map[uint64]bool{5: false, 6: true, 8: true} {
-		k.saved.Store(savedRevisions(7, 3, last))
-		if k.dropSavedEvents(2); (k.saved.Load() != nil) != kept {
-			t.Errorf("of the events up to %d remain %v", last, k.saved.Load())
+		k.savedHistory.Store(savedRevisions(7, 3, last))
+		if k.dropSavedEvents(2); (k.savedHistory.Load() != nil) != kept {
+			t.Errorf("of the events up to %d remain %v", last, k.savedHistory.Load())
 		}
 	}
 }

@@ -20,9 +20,9 @@ func TestAWatchSkipsOnlyRevisionsAtWhichItsPrefixIsKnownToBeUnchanged(t *testing
 		{[]unchangedRange{{4, 7}, {1, 3}}, "0123777789"},
 	} {
 		var progress watchProgress
-		progress.note("other", unchangedRange{0, 9})
+		progress.record("other", unchangedRange{0, 9})
 		for _, unchanged := range c.noted {
-			progress.note("prefix", unchanged)
+			progress.record("prefix", unchanged)
 		}
 		var got []byte
 		for after := range uint64(10) {
@@ -37,11 +37,11 @@ func TestAWatchSkipsOnlyRevisionsAtWhichItsPrefixIsKnownToBeUnchanged(t *testing
 func TestTheProgressOf4096PrefixesIsRemembered(t *testing.T) {
 	var progress watchProgress
 	for i := range watchedPrefixesMax + 2 {
-		progress.note(fmt.Sprint(i), unchangedRange{0, 2})
+		progress.record(fmt.Sprint(i), unchangedRange{0, 2})
 	}
-	progress.note(fmt.Sprint(watchedPrefixesMax+1), unchangedRange{3, 4}) // it is known, and displaces none
-	if len(progress.spans) != watchedPrefixesMax {
-		t.Errorf("%d are remembered", len(progress.spans))
+	progress.record(fmt.Sprint(watchedPrefixesMax+1), unchangedRange{3, 4}) // it is known, and displaces none
+	if len(progress.unchanged) != watchedPrefixesMax {
+		t.Errorf("%d are remembered", len(progress.unchanged))
 	}
 }
 
@@ -50,7 +50,7 @@ func TestWatchersShareTheirProgressConcurrently(t *testing.T) {
 	var watchers sync.WaitGroup
 	for i := range 4 {
 		watchers.Go(func() {
-			progress.note(fmt.Sprint(i), unchangedRange{1, 5})
+			progress.record(fmt.Sprint(i), unchangedRange{1, 5})
 			if after := progress.skip(fmt.Sprint(i), 1); after != 5 {
 				t.Errorf("watcher %d begins after %d", i, after)
 			}

@@ -25,7 +25,7 @@ func PutBootID(into []byte, length int, bootID uint32) int {
 		return length
 	}
 	binary.LittleEndian.PutUint32(into[length:], bootID)
-	binary.LittleEndian.PutUint32(into[length+4:], bootID^sumOf(into[:length]))
+	binary.LittleEndian.PutUint32(into[length+4:], bootID^checksumOf(into[:length]))
 	return length + bootIDBytes
 }
 
@@ -36,7 +36,7 @@ func BootID(frame []byte) uint32 {
 		return 0
 	}
 	bootID := binary.LittleEndian.Uint32(frame[length:])
-	if bootID^sumOf(frame[:length]) != binary.LittleEndian.Uint32(frame[length+4:]) {
+	if bootID^checksumOf(frame[:length]) != binary.LittleEndian.Uint32(frame[length+4:]) {
 		return 0 // other padding
 	}
 	return bootID
@@ -45,5 +45,7 @@ func BootID(frame []byte) uint32 {
 // lengthOf returns the length in a frame's header.
 func lengthOf(frame []byte) int { return int(binary.LittleEndian.Uint32(frame[2:]) & frameMax) }
 
-// sumOf is the checksum at the end of a frame.
-func sumOf(frame []byte) uint32 { return binary.LittleEndian.Uint32(frame[len(frame)-checksumBytes:]) }
+// checksumOf is the checksum at the end of a frame.
+func checksumOf(frame []byte) uint32 {
+	return binary.LittleEndian.Uint32(frame[len(frame)-checksumBytes:])
+}

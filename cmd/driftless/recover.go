@@ -112,12 +112,12 @@ func (r *recoverCommand) Run(s streams) error {
 	case len(r.Servers) > 0:
 		r.servers = r.Servers
 		into := keyRestore{targetCluster: &r.targetCluster, soleSource: r.Directory}
-		return into.run(s, left.All, func(done *restoreResult) error {
+		return into.run(s, left.LatestView, func(done *restoreResult) error {
 			found.Created, found.Restored, found.Present = done.Cluster, done.Restored, done.Present
 			return r.finish(s, found)
 		})
 	case r.Backup != "":
-		if err := saveView(r.Backup, left.All); err != nil {
+		if err := saveView(r.Backup, left.LatestView); err != nil {
 			return &outputError{err}
 		}
 		found.Backup = r.Backup
@@ -130,7 +130,7 @@ func (r *recoverCommand) report(left *service.RecoveredData) *recoverResult {
 	found := &recoverResult{
 		Directory: r.Directory, Cluster: clusterName(left.Identity.Cluster), Server: uint32(left.Identity.Self.ID), Term: uint64(left.Term),
 		Committed: uint64(left.Committed), Last: uint64(left.Last), LastTerm: uint64(left.LastTerm), Read: uint64(left.Applied),
-		Keys: uint64(left.All.Items()), Revision: left.All.Revision(), Uncertain: differences(left.Certain, left.All), TornBytes: left.TornBytes,
+		Keys: uint64(left.LatestView.Items()), Revision: left.LatestView.Revision(), Uncertain: differences(left.CommittedView, left.LatestView), TornBytes: left.TornBytes,
 	}
 	switch {
 	case left.Damage != nil && left.Identity.Cluster == 0:

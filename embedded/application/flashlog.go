@@ -32,8 +32,8 @@ type inFlash struct{}
 // Store implements [embedded.Variable].
 func (inFlash) Store() *nor.Log { return &flash }
 
-// Crowded is [nor.Log.Crowded].
-func (inFlash) Crowded() bool { return flash.Crowded() }
+// NeedsCompaction is [nor.Log.NeedsCompaction].
+func (inFlash) NeedsCompaction() bool { return flash.NeedsCompaction() }
 
 // historyStore stores the node's history in the flash log.
 type historyStore struct{}

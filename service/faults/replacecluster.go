@@ -110,7 +110,7 @@ func bestDirectory(directories []string) (best string, left kv.View, err error) 
 	if last == nil {
 		return "", kv.View{}, verdict.FindingError(fmt.Sprintf("lost: no directory can be read: %v", failed))
 	}
-	return best, last.All, nil
+	return best, last.LatestView, nil
 }
 
 // create starts empty servers, and has an operator create a cluster of them. Clients send requests from the start.

@@ -184,17 +184,17 @@ func (c *Cluster) Until(what string, holds func() bool) {
 // Leader waits until a service leads, and returns its ID.
 func (c *Cluster) Leader() raft.ID {
 	c.Helper()
-	return c.one("a leader", func(s *server.Status) bool { return s.Role == raft.Leader })
+	return c.awaitStatus("a leader", func(s *server.Status) bool { return s.Role == raft.Leader })
 }
 
 // Follower waits until a service follows a leader, and returns its ID.
 func (c *Cluster) Follower() raft.ID {
 	c.Helper()
-	return c.one("a follower of a leader", func(s *server.Status) bool { return s.Role == raft.Follower && s.Leader.ID != 0 })
+	return c.awaitStatus("a follower of a leader", func(s *server.Status) bool { return s.Role == raft.Follower && s.Leader.ID != 0 })
 }
 
-// one waits until the status of a service meets a condition.
-func (c *Cluster) one(what string, is func(*server.Status) bool) (found raft.ID) {
+// awaitStatus waits until the status of a service meets a condition.
+func (c *Cluster) awaitStatus(what string, is func(*server.Status) bool) (found raft.ID) {
 	c.Helper()
 	c.Until(what, func() bool {
 		for id, s := range c.Services {

@@ -53,7 +53,7 @@ type record string
 // recordOf copies an item once.
 func recordOf(item *Item) record {
 	head := appendItemHead(make([]byte, 0, itemBytes), item)
-	return asRecord(bytes.Join([][]byte{head, lend(item.Key), item.Value}, nil))
+	return asRecord(bytes.Join([][]byte{head, bytesOfString(item.Key), item.Value}, nil))
 }
 
 func (r record) key() string {
@@ -69,15 +69,15 @@ func (r record) revision() uint64 {
 // size is that of key and value.
 func (r record) size() uint64 { return uint64(len(r) - itemBytes) }
 
-func (r record) digest() uint64 { return digest.Of(lend(string(r))) }
+func (r record) digest() uint64 { return digest.Of(bytesOfString(string(r))) }
 
 func (r record) item() Item {
 	key := r.key()
-	return Item{Key: key, Value: lend(string(r[itemBytes+len(key):])), Revision: r.revision()}
+	return Item{Key: key, Value: bytesOfString(string(r[itemBytes+len(key):])), Revision: r.revision()}
 }
 
-// lend returns the bytes of a string without a copy: a value may have a megabyte, and any number of watchers.
-func lend(s string) []byte {
+// bytesOfString returns the bytes of a string without a copy: a value may have a megabyte, and any number of watchers.
+func bytesOfString(s string) []byte {
 	if s == "" {
 		return []byte{}
 	}

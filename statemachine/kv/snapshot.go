@@ -111,7 +111,7 @@ func (s *Store) LoadStream(from io.Reader) statemachine.Damage {
 	})
 	if damage == statemachine.Intact {
 		s.view = loaded
-		s.history.forget(s.view.revision)
+		s.history.restartAfter(s.view.revision)
 	}
 	return damage
 }

@@ -79,8 +79,8 @@ func (n *node) ascend(from, to string, yield func(record) bool) bool {
 	return true
 }
 
-// own is the node itself, or a copy that may be changed in this epoch.
-func (n *node) own(epoch uint64) *node {
+// mutable is the node itself, or a copy that may be changed in this epoch.
+func (n *node) mutable(epoch uint64) *node {
 	if n.epoch == epoch {
 		return n
 	}
@@ -97,7 +97,7 @@ func (n *node) with(r record, epoch uint64) *node {
 	if n == nil {
 		return &node{epoch: epoch, leaf: repack([]record{r})}
 	}
-	n = n.own(epoch)
+	n = n.mutable(epoch)
 	if next := n.put(r); next.below != nil {
 		return &node{epoch: epoch, branches: append(make([]branch, 0, fanOut), branch{below: n}, next)}
 	}
@@ -124,7 +124,7 @@ func (n *node) put(r record) (next branch) {
 		return next
 	}
 	at := n.branchTo(key)
-	below := n.branches[at].below.own(n.epoch)
+	below := n.branches[at].below.mutable(n.epoch)
 	n.branches[at].below = below
 	added := below.put(r)
 	switch {
@@ -166,7 +166,7 @@ func separator(left, right *leaf) string {
 
 // without is the tree without a key that it has.
 func (n *node) without(key string, epoch uint64) *node {
-	n = n.own(epoch)
+	n = n.mutable(epoch)
 	n.remove(key)
 	switch {
 	case len(n.branches) == 1:
@@ -185,7 +185,7 @@ func (n *node) remove(key string) {
 		return
 	}
 	at := n.branchTo(key)
-	below := n.branches[at].below.own(n.epoch)
+	below := n.branches[at].below.mutable(n.epoch)
 	n.branches[at].below = below
 	below.remove(key)
 	if below.size() <= few {
@@ -200,7 +200,7 @@ func (n *node) join(at int) {
 	if at == len(n.branches) || n.branches[at-1].below.size()+n.branches[at].below.size() > fanOut {
 		return
 	}
-	smaller, greater := n.branches[at-1].below.own(n.epoch), n.branches[at].below
+	smaller, greater := n.branches[at-1].below.mutable(n.epoch), n.branches[at].below
 	smaller.leaf = repack(greater.appendRecords(smaller.appendRecords(make([]record, 0, fanOut))))
 	if greater.branches != nil {
 		end := len(smaller.branches)

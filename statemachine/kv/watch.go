@@ -55,8 +55,8 @@ func (h *history) drop() {
 
 func (e *Event) bytes() int { return len(e.Key) + len(e.Value) }
 
-// forget begins anew after a revision.
-func (h *history) forget(revision uint64) {
+// restartAfter begins anew after a revision.
+func (h *history) restartAfter(revision uint64) {
 	clear(h.ring)
 	h.oldest, h.last, h.bytes = revision, revision, 0
 }

@@ -80,7 +80,7 @@ func (m *Machine) Apply(index raft.Index, command []byte) []byte {
 	case sequence > slot.sequence:
 		m.perform(slot, index, sequence, wrapped)
 	}
-	return m.kept(slot)
+	return m.lastResponse(slot)
 }
 
 // perform carries a command out and keeps its response.
@@ -145,8 +145,8 @@ func (m *Machine) cellOf(slot *TableEntry) []byte {
 	return m.responses[start : start+m.cell]
 }
 
-// kept is the response to a session's last command.
-func (m *Machine) kept(slot *TableEntry) []byte { return m.cellOf(slot)[:slot.length] }
+// lastResponse is the response to a session's last command.
+func (m *Machine) lastResponse(slot *TableEntry) []byte { return m.cellOf(slot)[:slot.length] }
 
 // Query implements [statemachine.Machine]: it asks the wrapped machine. Questions
 // need no session, because repeating one does no harm.

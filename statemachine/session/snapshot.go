@@ -29,11 +29,11 @@ const (
 func (m *Machine) SnapshotBytes() int { return m.bytesWith(m.wrapped) }
 
 func (m *Machine) bytesWith(wrapped statemachine.State) int {
-	return statemachine.FrameBytes + m.ownBytes() + wrapped.SnapshotBytes()
+	return statemachine.FrameBytes + m.tableBytes() + wrapped.SnapshotBytes()
 }
 
-// ownBytes is the length of the body without the wrapped machine's part.
-func (m *Machine) ownBytes() int {
+// tableBytes is the length of the body without the wrapped machine's part.
+func (m *Machine) tableBytes() int {
 	size := tableBytes + slotBytes*m.count
 	for i := range m.slots[:m.count] {
 		size += int(m.slots[i].length)
@@ -70,7 +70,7 @@ func (m *Machine) putTable(body []byte) int {
 		binary.LittleEndian.PutUint64(body[at+16:], slot.sequence)
 		binary.LittleEndian.PutUint32(body[at+24:], slot.length)
 		at += slotBytes
-		at += copy(body[at:], m.kept(slot))
+		at += copy(body[at:], m.lastResponse(slot))
 	}
 	return at
 }
@@ -81,20 +81,20 @@ func (m *Machine) Load(from []byte) statemachine.Damage {
 	if damage != statemachine.Intact {
 		return damage
 	}
-	size, damage := m.check(body)
+	size, damage := m.checkTable(body)
 	if damage != statemachine.Intact {
 		return damage
 	}
 	if damage = m.wrapped.Load(body[size:]); damage != statemachine.Intact {
 		return damage
 	}
-	m.take(body[:size])
+	m.loadTable(body[:size])
 	return statemachine.Intact
 }
 
-// check finds out whether a body begins with a table that this machine can be in,
+// checkTable finds out whether a body begins with a table that this machine can be in,
 // and how long that is.
-func (m *Machine) check(body []byte) (int, statemachine.Damage) {
+func (m *Machine) checkTable(body []byte) (int, statemachine.Damage) {
 	if len(body) < tableBytes {
 		return 0, statemachine.Truncated
 	}
@@ -126,8 +126,8 @@ func (m *Machine) check(body []byte) (int, statemachine.Damage) {
 	return at, statemachine.Intact
 }
 
-// take makes a checked table this machine's, with its capacity: all replicas must end the same sessions.
-func (m *Machine) take(table []byte) {
+// loadTable makes a checked table this machine's, with its capacity: all replicas must end the same sessions.
+func (m *Machine) loadTable(table []byte) {
 	m.slots = m.slots[:binary.LittleEndian.Uint32(table)]
 	m.cell = int(binary.LittleEndian.Uint32(table[4:]))
 	m.count = int(binary.LittleEndian.Uint32(table[8:]))
@@ -143,6 +143,6 @@ func (m *Machine) take(table []byte) {
 		slot.sequence = binary.LittleEndian.Uint64(table[at+16:])
 		slot.length = binary.LittleEndian.Uint32(table[at+24:])
 		at += slotBytes
-		at += copy(m.kept(slot), table[at:])
+		at += copy(m.lastResponse(slot), table[at:])
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 // WriteTo implements [io.WriterTo].
 func (f *frozenTable) WriteTo(to io.Writer) (int64, error) {
-	table := make([]byte, f.table.ownBytes())
+	table := make([]byte, f.table.tableBytes())
 	f.table.putTable(table)
 	body := len(table) + f.wrapped.SnapshotBytes()
 	return format.Write(to, uint64(body), func(to io.Writer) error {
@@ -29,13 +29,13 @@ func (m *Machine) LoadStream(from io.Reader) statemachine.Damage {
 		if err != nil {
 			return statemachine.Truncated
 		}
-		if _, damage := m.check(table); damage != statemachine.Intact {
+		if _, damage := m.checkTable(table); damage != statemachine.Intact {
 			return damage
 		}
 		if damage := statemachine.LoadState(m.wrapped, body); damage != statemachine.Intact {
 			return damage
 		}
-		m.take(table)
+		m.loadTable(table)
 		return statemachine.Intact
 	})
 }

@@ -118,7 +118,7 @@ func (*Blocks) Tidy() bool { return false }
 
 // Write applies a write, which is durable at once.
 func (b *Blocks) Write(w *raft.Write) {
-	b.admit(w)
+	b.beginWrite(w)
 	switch w.Kind {
 	case raft.WriteIdentity:
 		b.identity = w.Identity

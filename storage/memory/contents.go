@@ -37,8 +37,8 @@ func (c *contents) SnapshotBytes() []byte { return c.present.bytes }
 // holds reports whether there is an entry at an index.
 func (c *contents) holds(index raft.Index) bool { return c.base < index && index <= c.last }
 
-// admit asserts that a write is valid and records its number.
-func (c *contents) admit(w *raft.Write) {
+// beginWrite asserts that a write is valid and records its number.
+func (c *contents) beginWrite(w *raft.Write) {
 	assert(w.Number == c.written+1, "the numbers of writes must be consecutive")
 	switch w.Kind {
 	case raft.WriteIdentity:
@@ -60,7 +60,7 @@ func (c *contents) admit(w *raft.Write) {
 
 // replace makes a staged snapshot the current one.
 func (c *contents) replace(staged *snapshotBuffer, s *raft.Snapshot) {
-	assert(staged.is(s), "a snapshot must be taken or received before it can be the store's")
+	assert(staged.matches(s), "a snapshot must be taken or received before it can be the store's")
 	staged.snapshot = *s
 	c.present = staged
 }
@@ -110,14 +110,16 @@ func (m *snapshotBuffer) take(index raft.Index, state []byte, taken *raft.Snapsh
 	*taken = m.snapshot
 }
 
-// is reports whether the buffer is complete and has a snapshot's metadata.
-func (m *snapshotBuffer) is(s *raft.Snapshot) bool {
+// matches reports whether the buffer is complete and has a snapshot's metadata.
+func (m *snapshotBuffer) matches(s *raft.Snapshot) bool {
 	return m.snapshot.Index == s.Index && m.snapshot.Digest == s.Digest &&
 		m.snapshot.Size == s.Size && uint64(len(m.bytes)) == s.Size
 }
 
 // intact is like is, but also verifies the digest of the bytes.
-func (m *snapshotBuffer) intact(s *raft.Snapshot) bool { return m.is(s) && digest(m.bytes) == s.Digest }
+func (m *snapshotBuffer) intact(s *raft.Snapshot) bool {
+	return m.matches(s) && digest(m.bytes) == s.Digest
+}
 
 // digest is the 64-bit FNV-1a hash. It finds accidents, not forgeries.
 func digest(bytes []byte) uint64 {

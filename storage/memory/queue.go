@@ -137,7 +137,7 @@ func (q *Queue) TakeSnapshot(index raft.Index, state []byte, taken *raft.Snapsho
 // Write applies a write, which stays pending until Complete.
 func (q *Queue) Write(w *raft.Write) {
 	u := q.begin(w.Kind)
-	q.admit(w)
+	q.beginWrite(w)
 	switch w.Kind {
 	case raft.WriteIdentity:
 		q.identity = w.Identity

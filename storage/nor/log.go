@@ -274,7 +274,7 @@ func (l *Log) append(h *header, body []byte) uint32 {
 		at := l.at
 		l.at += need
 		h.ordinal = l.ordinal
-		if l.put(at, h, body, 0) && (!h.complete() || l.mark(l.at-l.blockBytes)) {
+		if l.put(at, h, body, 0) && (!h.complete() || l.programCommitMark(l.at-l.blockBytes)) {
 			l.ordinal++
 			l.end = l.at
 			return at

@@ -101,16 +101,16 @@ func (l *Log) readHeader(at uint32, correct bool, h *header) bool {
 // readBody reads a record's body from offset skip, as far as it fits. It
 // corrects one flipped bit, and returns false if there are more.
 func (l *Log) readBody(at uint32, h *header, skip uint32, into []byte) bool {
-	bit, found := checksum.FindFlippedBit(h.size, l.scan(at, h.size, skip, into), h.sum)
+	bit, found := checksum.FindFlippedBit(h.size, l.copyBody(at, h.size, skip, into), h.sum)
 	if wrong := bit / 8; found && skip <= wrong && wrong < min(skip+uint32(len(into)), h.size) {
 		into[wrong-skip] ^= 1 << (bit % 8)
 	}
 	return found
 }
 
-// scan copies a record's body from offset skip, through l.stage, and returns
+// copyBody copies a record's body from offset skip, through l.stage, and returns
 // the checksum of the whole body.
-func (l *Log) scan(at, size, skip uint32, into []byte) uint32 {
+func (l *Log) copyBody(at, size, skip uint32, into []byte) uint32 {
 	sum, end := uint32(0), skip+uint32(len(into))
 	for done := uint32(0); done < size; {
 		piece := l.stage[:min(stageBytes, size-done)]
@@ -146,11 +146,11 @@ func (l *Log) program(size, at uint32) bool {
 	return err == nil
 }
 
-// mark programs a commit mark and reports whether it reads back. The mark
+// programCommitMark programs a commit mark and reports whether it reads back. The mark
 // proves that the preceding record is complete, even if it is the last: a
 // power failure leaves unstable bits only in the block that was being
 // programmed.
-func (l *Log) mark(at uint32) bool {
+func (l *Log) programCommitMark(at uint32) bool {
 	l.stage[0] = 0
 	return l.program(1, at) && l.hasCommitMark(at)
 }
@@ -188,7 +188,7 @@ func (l *Log) putBody(at uint32, h *header, body []byte, from uint32) bool {
 	if from == 0 {
 		h.sum = sum // a copy keeps its checksum, because its body may be corrupt
 	}
-	return l.scan(at, h.size, 0, nil) == sum
+	return l.copyBody(at, h.size, 0, nil) == sum
 }
 
 func (l *Log) putHeader(at uint32, h *header) bool {

@@ -48,7 +48,7 @@ func (l *Log) recover() Reason {
 	if oldest == 0 {
 		return SectorLost
 	}
-	for sequence := oldest; sequence != worn; sequence = l.next(sequence) {
+	for sequence := oldest; sequence != worn; sequence = l.nextSequence(sequence) {
 		if reason := l.replaySector(sequence, sequence == oldest); reason != Opened {
 			return reason
 		}
@@ -58,7 +58,7 @@ func (l *Log) recover() Reason {
 	// Drop an incomplete write: its last record may have read correctly by
 	// chance.
 	l.ordinal = l.complete
-	return l.check()
+	return l.verifyContents()
 }
 
 // scanSectors finds the sectors with a valid header, and the newest of them.
@@ -75,7 +75,7 @@ func (l *Log) scanSectors() bool {
 		l.memory.Sectors[s].sequence = sequence
 		// A blank second header means that the power failed before the sector
 		// was started. That no longer matters once a later sector exists.
-		if sequence > newest && !l.blank((s+1)*l.sectorBytes-headerBytes) {
+		if sequence > newest && !l.isHeaderBlank((s+1)*l.sectorBytes-headerBytes) {
 			newest, l.current = sequence, s
 		}
 	}
@@ -152,7 +152,7 @@ func (l *Log) followChain() uint32 {
 		if sequence <= oldest {
 			break
 		}
-		if s = l.find(previous); s == worn || previous == 0 || previous >= sequence || end > l.sectorBytes-tailBytes {
+		if s = l.sectorWithSequence(previous); s == worn || previous == 0 || previous >= sequence || end > l.sectorBytes-tailBytes {
 			return 0
 		}
 		l.memory.Sectors[s].end = end
@@ -165,8 +165,8 @@ func (l *Log) followChain() uint32 {
 	return oldest
 }
 
-// find is the sector with a sequence, or worn if there is none.
-func (l *Log) find(sequence uint32) uint32 {
+// sectorWithSequence is the sector with a sequence, or worn if there is none.
+func (l *Log) sectorWithSequence(sequence uint32) uint32 {
 	for i := range l.memory.Sectors {
 		if l.memory.Sectors[i].sequence == sequence {
 			return uint32(i)
@@ -175,8 +175,8 @@ func (l *Log) find(sequence uint32) uint32 {
 	return worn
 }
 
-// next is the sequence of the log's next sector, or worn after the newest.
-func (l *Log) next(sequence uint32) uint32 {
+// nextSequence is the sequence of the log's next sector, or worn after the newest.
+func (l *Log) nextSequence(sequence uint32) uint32 {
 	next := uint32(worn)
 	for i := range l.memory.Sectors {
 		if s := &l.memory.Sectors[i]; s.end != 0 && s.sequence > sequence {
@@ -190,7 +190,7 @@ func (l *Log) next(sequence uint32) uint32 {
 // must continue those of the previous sector.
 func (l *Log) replaySector(sequence uint32, first bool) Reason {
 	var h header
-	s := l.find(sequence)
+	s := l.sectorWithSequence(sequence)
 	if s == worn {
 		return SectorLost
 	}
@@ -235,7 +235,7 @@ func (l *Log) replay(s uint32) Reason {
 		var h header
 		if !l.readHeader(at, at == l.at, &h) {
 			// A failed program operation, or the remains of a power failure.
-			at += l.gap()
+			at += l.bytesToSkip()
 			continue
 		}
 		next := at + l.recordBytes(h.size)
@@ -262,9 +262,9 @@ func (l *Log) replay(s uint32) Reason {
 	return Opened
 }
 
-// gap returns how far to skip after an invalid header. Erased bytes allow a
+// bytesToSkip returns how far to skip after an invalid header. Erased bytes allow a
 // longer step, because no header can start in them.
-func (l *Log) gap() uint32 {
+func (l *Log) bytesToSkip() uint32 {
 	if erased(l.raw[:checksumAt]) {
 		return max(l.blockBytes, headerBytes/2)
 	}
@@ -312,9 +312,9 @@ func (l *Log) apply(h *header, at uint32) Reason {
 	return Opened
 }
 
-// check verifies all entries and the snapshot. A corrupt entry body is only
+// verifyContents verifies all entries and the snapshot. A corrupt entry body is only
 // marked as lost, because a peer can repair it.
-func (l *Log) check() Reason {
+func (l *Log) verifyContents() Reason {
 	for i := l.stored.Base + 1; i <= l.stored.Last; i++ {
 		var h header
 		p := l.entry(i)

@@ -69,8 +69,8 @@ func (l *Log) nextFreeSector() (uint32, bool) {
 	return 0, false
 }
 
-// Tidy erases the sector that the log will need next, if that is not yet done, so that
-// writes seldom wait for it. It returns whether there is more to do.
+// Tidy erases the next sector in advance, so that writes seldom wait for an erase. An idle
+// node calls it, as embedded.Store requires. It returns whether there is more to do.
 func (l *Log) Tidy() bool {
 	s, found := l.nextFreeSector()
 	if !found || l.failure != raft.OK || l.ready {
@@ -80,10 +80,10 @@ func (l *Log) Tidy() bool {
 	return !l.ready
 }
 
-// Crowded reports whether the log will soon have to copy its oldest sectors, which can take
+// NeedsCompaction reports whether the log will soon have to copy its oldest sectors, which can take
 // several erases in one write. A snapshot with a compaction of all entries avoids that. After
 // a snapshot it is false until the next sector starts.
-func (l *Log) Crowded() bool {
+func (l *Log) NeedsCompaction() bool {
 	return l.snapshotIn != l.newest && l.sectorsFrom(1)+1 >= l.maxSectors()
 }
 
@@ -140,12 +140,12 @@ func (l *Log) startSector(s uint32) bool {
 	if !ok || !l.putHeader(start, &h) {
 		return false
 	}
-	if !l.putHeader(second, &h) && l.blank(second) {
+	if !l.putHeader(second, &h) && l.isHeaderBlank(second) {
 		return false
 	}
 	if before.sequence != 0 {
 		before.end = beforeEnd
-		l.mark((l.current+1)*l.sectorBytes - tailBytes)
+		l.programCommitMark((l.current+1)*l.sectorBytes - tailBytes)
 	}
 	l.memory.Sectors[s] = Sector{l.newest, end - start}
 	l.release(oldest)
@@ -195,11 +195,11 @@ func (l *Log) relocate(evacuated, at, limit uint32) (uint32, bool) {
 	}
 }
 
-// blank reports whether a header was never programmed. It reads repeatedly,
+// isHeaderBlank reports whether a header was never programmed. It reads repeatedly,
 // because a power failure early in programming leaves unstable bits. A sector
 // with a blank header is erased; a later restart that took it for the newest
 // would rely on partly erased data.
-func (l *Log) blank(at uint32) bool {
+func (l *Log) isHeaderBlank(at uint32) bool {
 	for range 16 {
 		if l.load(l.raw[:], at); !erased(l.raw[:]) {
 			return false

@@ -80,13 +80,13 @@ func TestAWriteFindsItsSectorErasedAheadIfTheLogIsTidied(t *testing.T) {
 	}
 }
 
-func TestALogIsCrowdedFromOneSectorBeforeItsLimitUnlessThatHasASnapshot(t *testing.T) {
+func TestALogNeedsCompactionOneSectorBeforeItsLimitUnlessThatHasASnapshot(t *testing.T) {
 	r := newTestLog(t, shapes[3], always(0)) // it may span six of its eight sectors
 	for sectors := 1; sectors <= 6; sectors++ {
 		r.do(r.entries(1, "entry"))
-		equal(t, "crowded", r.Crowded(), sectors >= 5)
+		equal(t, "needs compaction", r.NeedsCompaction(), sectors >= 5)
 		r.do(r.taken(r.stored().Last, "state"))
-		equal(t, "crowded after a snapshot", r.Crowded(), false)
+		equal(t, "needs compaction after a snapshot", r.NeedsCompaction(), false)
 		r.open()
 	}
 }

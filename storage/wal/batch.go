@@ -111,8 +111,8 @@ func (l *Log) closeBatch(b *batch) {
 	b.closed = true
 	l.cached += b.footprint()
 	b.keep = l.segment
-	if l.slots.holds(l.base + 1) {
-		if headerSegment := l.slots.at(l.base + 1).headerSegment; headerSegment != 0 {
+	if l.locations.holds(l.base + 1) {
+		if headerSegment := l.locations.at(l.base + 1).headerSegment; headerSegment != 0 {
 			b.keep = headerSegment
 		}
 	}
@@ -160,7 +160,7 @@ func (l *Log) startBatch() {
 		l.fail(b.waitsFor.err)
 		return
 	}
-	if b.waitsFor != nil && !b.waitsFor.durable || !l.place(b) {
+	if b.waitsFor != nil && !b.waitsFor.durable || !l.placeBatch(b) {
 		return
 	}
 	l.closeBatch(b)
@@ -212,9 +212,9 @@ func pad(to []byte, block uint64) []byte {
 
 // locate notes in the locations of a batch's entries where their bodies are on disk.
 func (l *Log) locate(b *batch, h header) {
-	b.origin = h.offset + uint32(h.body())
-	for index := max(b.low, l.slots.first); index <= min(b.high, l.slots.last); index++ {
-		s := l.slots.at(index)
+	b.origin = h.offset + uint32(h.bodiesOffset())
+	for index := max(b.low, l.locations.first); index <= min(b.high, l.locations.last); index++ {
+		s := l.locations.at(index)
 		if s.batch != b.sequence {
 			continue
 		}

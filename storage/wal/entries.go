@@ -12,21 +12,21 @@ func (l *Log) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry
 	}
 	bytes := 0
 	for i := range into[:count] {
-		bytes += int(l.slots.at(into[i].Index).size)
+		bytes += int(l.locations.at(into[i].Index).size)
 	}
 	if cap(l.listed) < bytes {
 		l.listed = make([]byte, bytes)
 	}
 	free := l.listed[:bytes]
 	for done := 0; done < count; {
-		if s := l.slots.at(into[done].Index); l.inMemory(s) {
+		if s := l.locations.at(into[done].Index); l.inMemory(s) {
 			b := l.at(s.batch)
 			from := s.offset - b.origin
 			into[done].Data = b.bodies[from : from+s.size : from+s.size]
 			done++
 			continue
 		}
-		run, bytes := l.run(into[done:count])
+		run, bytes := l.adjacentBodies(into[done:count])
 		good := l.load(into[done:done+run], free[:bytes])
 		if done, free = done+good, free[bytes:]; good < run {
 			return done
@@ -39,21 +39,21 @@ func (l *Log) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry
 // in bytes, for tools that examine a disk. It is false as long as it is on its way there,
 // and where there is no entry.
 func (l *Log) Body(index raft.Index) (file File, offset uint64, size uint32, placed bool) {
-	if !l.slots.holds(index) {
+	if !l.locations.holds(index) {
 		return File{}, 0, 0, false
 	}
-	s := l.slots.at(index)
+	s := l.locations.at(index)
 	return File{SegmentFile, uint64(s.segment)}, uint64(s.offset), s.size, s.segment != 0 && s.batch <= l.finished
 }
 
 func (l *Log) inMemory(s *entryLocation) bool { return s.batch >= l.oldest }
 
-// run is how many of the entries have their bodies next to each other on disk, and
+// adjacentBodies is how many of the entries have their bodies next to each other on disk, and
 // how many bytes these are.
-func (l *Log) run(entries []raft.Entry) (count, bytes int) {
-	first := l.slots.at(entries[0].Index)
+func (l *Log) adjacentBodies(entries []raft.Entry) (count, bytes int) {
+	first := l.locations.at(entries[0].Index)
 	for i := range entries {
-		s := l.slots.at(entries[i].Index)
+		s := l.locations.at(entries[i].Index)
 		if l.inMemory(s) || s.segment != first.segment || uint64(s.offset) != uint64(first.offset)+uint64(bytes) {
 			break
 		}
@@ -67,14 +67,14 @@ func (l *Log) run(entries []raft.Entry) (count, bytes int) {
 // good up to the first that is not, which is lost from then on. What can't be read
 // in one go is read one by one, since it may be one bad block.
 func (l *Log) load(entries []raft.Entry, into []byte) int {
-	first := l.slots.at(entries[0].Index)
+	first := l.locations.at(entries[0].Index)
 	file, offset := File{SegmentFile, uint64(first.segment)}, uint64(first.offset)
 	var err error
 	if len(into) > 0 {
 		_, err = l.files.ReadAt(file, into, offset)
 	}
 	for i := range entries {
-		s := l.slots.at(entries[i].Index)
+		s := l.locations.at(entries[i].Index)
 		body := into[:s.size:s.size]
 		if err != nil {
 			if _, alone := l.files.ReadAt(file, body, uint64(s.offset)); alone != nil {
@@ -82,7 +82,7 @@ func (l *Log) load(entries []raft.Entry, into []byte) int {
 			}
 		}
 		if checksum(body) != s.checksum {
-			l.slots.markLost(entries[i].Index)
+			l.locations.markLost(entries[i].Index)
 			return i
 		}
 		entries[i].Data, into = body, into[s.size:]
@@ -94,8 +94,8 @@ func (l *Log) load(entries []raft.Entry, into []byte) int {
 // many they are.
 func (l *Log) selectEntries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
 	count, bytes := 0, uint64(0)
-	for index := first; index <= last && l.slots.holds(index) && count < len(into); index++ {
-		s := l.slots.at(index)
+	for index := first; index <= last && l.locations.holds(index) && count < len(into); index++ {
+		s := l.locations.at(index)
 		bytes += uint64(s.size)
 		if s.lost {
 			break

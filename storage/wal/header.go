@@ -106,10 +106,12 @@ func (h *header) consistent() bool {
 		uint64(h.batchBytes) == layout(uint64(h.headerBytes), uint64(h.bodyBytes), block)
 }
 
-// body is where the bodies begin, counted from the first copy, and second where the
-// second copy does.
-func (h *header) body() uint64   { return roundUp(uint64(h.headerBytes), uint64(1)<<h.blockShift) }
-func (h *header) second() uint64 { return uint64(h.batchBytes) - h.body() }
+// bodiesOffset is where the bodies begin, counted from the first copy, and secondCopyOffset
+// where the second copy does.
+func (h *header) bodiesOffset() uint64 {
+	return roundUp(uint64(h.headerBytes), uint64(1)<<h.blockShift)
+}
+func (h *header) secondCopyOffset() uint64 { return uint64(h.batchBytes) - h.bodiesOffset() }
 
 // layout is the size of a batch: the header, the bodies and the header again, each in
 // blocks of its own. So no block holds both a header and a body, and a copy that is

@@ -14,7 +14,7 @@ type Log struct {
 	files    Files
 	executor Executor
 
-	slots          entryLocations
+	locations      entryLocations
 	configurations []configuration // of the entries that bring one, in order
 
 	submitted uint64 // the number of the last operation
@@ -59,10 +59,10 @@ func (l *Log) Cause() error { return l.cause }
 // Header returns the term, kind and data size of the entry at an index, and false
 // where there is none.
 func (l *Log) Header(index raft.Index) (raft.Term, raft.EntryKind, uint32, bool) {
-	if !l.slots.holds(index) {
+	if !l.locations.holds(index) {
 		return 0, 0, 0, false
 	}
-	s := l.slots.at(index)
+	s := l.locations.at(index)
 	return s.term, s.kind, s.size, true
 }
 
@@ -91,24 +91,24 @@ func (l *Log) configurationAt(index raft.Index) *raft.Configuration {
 // reserved for another segment, half of the last one is filled. Then nothing fits, until a
 // compaction has freed space or [Log.WriteEndMarker] has found some; see also [Log.AllowReserve].
 func (l *Log) Room() raft.Room {
-	room := raft.Room{Damaged: l.slots.firstLost}
+	room := raft.Room{Damaged: l.locations.firstLost}
 	if l.failure != raft.OK {
 		return room
 	}
 	room.Entries = l.options.Entries - min(l.options.Entries, uint32(l.last-l.base))
-	room.Bytes = l.options.Bytes - uint32(min(uint64(l.options.Bytes), l.slots.bytes))
+	room.Bytes = l.options.Bytes - uint32(min(uint64(l.options.Bytes), l.locations.bytes))
 	room.Bytes = min(room.Bytes, l.options.SegmentBytes-segmentOverhead)
 	if !l.full {
 		if l.cautious > 0 { // a follower that has found space for one segment is sent all that it has missed
 			if _, inLast := l.queuedEnd(); inLast {
-				room.Bytes = uint32(min(uint64(room.Bytes), l.rest(l.size/2)))
+				room.Bytes = uint32(min(uint64(room.Bytes), l.bytesThatFit(l.size/2)))
 			}
 		}
 		return room
 	}
-	rest := l.rest(l.size / 2)
+	rest := l.bytesThatFit(l.size / 2)
 	if l.allowedReserve > 0 {
-		rest, room.Entries = l.rest(l.size-l.size/4), min(room.Entries, l.allowedReserve)
+		rest, room.Entries = l.bytesThatFit(l.size-l.size/4), min(room.Entries, l.allowedReserve)
 	}
 	if room.Bytes = uint32(min(uint64(room.Bytes), rest)); rest == 0 {
 		room.Entries = 0
@@ -117,7 +117,7 @@ func (l *Log) Room() raft.Room {
 }
 
 // Bytes is how much data the log's entries have, and may have.
-func (l *Log) Bytes() (held, most uint64) { return l.slots.bytes, uint64(l.options.Bytes) }
+func (l *Log) Bytes() (held, most uint64) { return l.locations.bytes, uint64(l.options.Bytes) }
 
 // Write takes a write. It becomes durable some time after the next [Log.Flush].
 func (l *Log) Write(w *raft.Write) {
@@ -133,20 +133,20 @@ func (l *Log) Write(w *raft.Write) {
 		b.head = putSnapshot(b.head, w.Snapshot, 0)
 		b.needsIdentityFile = true
 		l.retryReserve = true // there may be space for the first segment by now
-		l.change(w, 0)
+		l.applyMetadata(w, 0)
 		l.replacePresent(nil)
 	case raft.WriteHardState:
 		b.head = putHardState(b.head, &w.HardState)
-		l.change(w, 0)
+		l.applyMetadata(w, 0)
 	case raft.WriteTruncate:
 		b.head = little.AppendUint64(b.head, uint64(w.Index))
-		l.change(w, 0)
+		l.applyMetadata(w, 0)
 	case raft.WriteEntries:
 		l.append(b, w.Entries)
 	case raft.WriteCompact:
 		b.head = little.AppendUint64(b.head, uint64(w.Index))
 		b.head = little.AppendUint64(b.head, uint64(w.Term))
-		l.change(w, 0)
+		l.applyMetadata(w, 0)
 	case raft.WriteSnapshot:
 		l.publish(b, w, &l.taken)
 	case raft.WriteInstall, raft.WriteInstallKeepLog:
@@ -201,7 +201,7 @@ func (l *Log) invalidAppend(entries []raft.Entry) string {
 	switch {
 	case uint64(l.last-l.base)+uint64(len(entries)) > uint64(l.options.Entries):
 		return "there was no room for an entry"
-	case l.slots.bytes+bytes > uint64(l.options.Bytes):
+	case l.locations.bytes+bytes > uint64(l.options.Bytes):
 		return "there was no room for an entry's data"
 	case layout(segmentHeadBytes+heads, bytes, blockBytesMax) > uint64(l.options.SegmentBytes):
 		return "a write must fit in a segment"
@@ -209,8 +209,8 @@ func (l *Log) invalidAppend(entries []raft.Entry) string {
 	return ""
 }
 
-// change applies a write to the log's metadata. The caller stores entries and snapshot bytes.
-func (l *Log) change(w *raft.Write, file uint64) {
+// applyMetadata applies a write to the log's metadata. The caller stores entries and snapshot bytes.
+func (l *Log) applyMetadata(w *raft.Write, file uint64) {
 	switch w.Kind {
 	case raft.WriteIdentity:
 		l.identity = w.Identity
@@ -219,16 +219,16 @@ func (l *Log) change(w *raft.Write, file uint64) {
 		l.hardState = w.HardState
 	case raft.WriteTruncate:
 		l.last = w.Index - 1
-		l.slots.truncate(l.last)
+		l.locations.truncate(l.last)
 	case raft.WriteCompact:
 		l.base, l.baseTerm = w.Index, w.Term
-		l.slots.compact(l.base)
+		l.locations.compact(l.base)
 	case raft.WriteSnapshot, raft.WriteInstallKeepLog:
 		l.snapshot, l.snapshotFile = *w.Snapshot, file
 	case raft.WriteInstall:
 		l.snapshot, l.snapshotFile = *w.Snapshot, file
 		l.base, l.baseTerm, l.last = w.Snapshot.Index, w.Snapshot.Term, w.Snapshot.Index
-		l.slots.restart(l.last)
+		l.locations.restart(l.last)
 	}
 	l.forgetConfigurations()
 }
@@ -274,7 +274,7 @@ func bytesOf(entries []raft.Entry) int {
 // push adds an entry to the log.
 func (l *Log) push(s entryLocation, c *raft.Configuration) {
 	l.last++
-	l.slots.push(s)
+	l.locations.push(s)
 	if s.kind == raft.ConfigurationChange {
 		l.configurations = append(l.configurations, configuration{l.last, *c})
 	}
@@ -291,18 +291,18 @@ func (l *Log) repair(b *batch, e *raft.Entry) {
 	if !l.isLostBody(e.Index, e.Term, uint32(len(e.Data)), checksum(e.Data)) {
 		return
 	}
-	s := l.slots.at(e.Index)
+	s := l.locations.at(e.Index)
 	s.segment, s.offset, s.batch = 0, offset, b.sequence
-	l.slots.markRepaired(e.Index)
+	l.locations.markRepaired(e.Index)
 	b.low, b.high = min(b.low, e.Index), max(b.high, e.Index)
 }
 
 // isLostBody reports whether a body is the lost one of an entry.
 func (l *Log) isLostBody(index raft.Index, term raft.Term, size, checksum uint32) bool {
-	if !l.slots.holds(index) {
+	if !l.locations.holds(index) {
 		return false
 	}
-	s := l.slots.at(index)
+	s := l.locations.at(index)
 	return s.lost && s.term == term && s.size == size && s.checksum == checksum
 }
 

@@ -72,7 +72,7 @@ func (l *Log) Complete(number uint64, err error) {
 	case number == l.removing:
 		l.handleRemoved(err)
 	default:
-		l.stored(number, err)
+		l.handleSnapshotOperation(number, err)
 	}
 	l.advance()
 }

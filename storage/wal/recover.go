@@ -23,7 +23,7 @@ func Open(options Options, files Files, executor Executor) (*Log, *Report, error
 		return nil, nil, fmt.Errorf("wal: settling the files before anything is read: %w", err)
 	}
 	l := &Log{options: options, files: files, executor: executor}
-	l.slots.restart(0)
+	l.locations.restart(0)
 	l.oldest, l.newest, l.started, l.finished = 2, 1, 1, 1
 	l.salt, l.blockShift = options.Salt, uint8(bits.TrailingZeros32(options.BlockBytes))
 	r := &recovery{log: l, files: files, report: &Report{}}
@@ -46,16 +46,16 @@ func Open(options Options, files Files, executor Executor) (*Log, *Report, error
 	return l, r.report, nil
 }
 
-// A recovery rebuilds a log from its files.
+// A recovery rebuilds a log from its files. replay.go reads the segments, and torntail.go detects a torn write at their end.
 type recovery struct {
 	log    *Log
 	files  Files
 	report *Report
 
-	segments  []uint64
-	snapshots []uint64
-	hasMarker bool
-	identity  raft.Identity // that the identity file names
+	segments        []uint64
+	snapshots       []uint64
+	hasIdentityFile bool
+	identity        raft.Identity // that the identity file names
 
 	saltKnown        bool // a header was read, so the salt and the size of blocks are known
 	checkpointRead   bool
@@ -75,7 +75,7 @@ func (r *recovery) list() error {
 	for _, file := range files {
 		switch file.Kind {
 		case IdentityFile:
-			r.hasMarker = true
+			r.hasIdentityFile = true
 		case SegmentFile:
 			r.segments = append(r.segments, file.Number)
 		case SnapshotFile:
@@ -144,7 +144,7 @@ func (r *recovery) readIdentityFile() error {
 	l := r.log
 	file := File{Kind: IdentityFile}
 	good := false
-	if r.hasMarker {
+	if r.hasIdentityFile {
 		s, err := r.load(file)
 		if err != nil {
 			return err
@@ -226,13 +226,13 @@ func (r *recovery) finish() {
 	l := r.log
 	l.durable = l.written
 	for index := l.base + 1; index <= l.last; index++ {
-		if l.slots.at(index).lost {
+		if l.locations.at(index).lost {
 			r.report.Damaged = append(r.report.Damaged, index)
 		}
 	}
 	l.firstNeededSegment = l.segment
-	if l.slots.holds(l.base + 1) {
-		l.firstNeededSegment = l.slots.at(l.base + 1).headerSegment
+	if l.locations.holds(l.base + 1) {
+		l.firstNeededSegment = l.locations.at(l.base + 1).headerSegment
 	}
 	if len(r.overwrites) > 0 {
 		l.begin(&l.repairSteps, r.overwrites...)

@@ -12,11 +12,11 @@ import (
 // A parsedBatch is a batch that recovery has read from its segment.
 type parsedBatch struct {
 	header
-	records []byte
-	bodies  []byte
-	good    []byte // a copy of the header with its padding, if the other one is lost
-	lost    uint64 // where that is
-	before  uint64 // where the segment before its own ends
+	records        []byte
+	bodies         []byte
+	intactCopy     []byte // a copy of the header with its padding, if the other one is lost
+	lostCopyOffset uint64 // where that is
+	previousEnd    uint64 // where the segment before its own ends
 }
 
 const segmentMax = 1 << 31
@@ -24,12 +24,12 @@ const segmentMax = 1 << 31
 // readSegments reads the log, one segment after the other.
 func (r *recovery) readSegments() error {
 	if len(r.segments) == 0 {
-		if r.hasMarker {
-			return &DamageError{File{SegmentFile, 1}, 0, "the log of the store that the marker names", "no segment at all"}
+		if r.hasIdentityFile {
+			return &DamageError{File{SegmentFile, 1}, 0, "the log of the store that the identity file names", "no segment at all"}
 		}
 		return nil
 	}
-	run := r.contiguous()
+	run := r.contiguousSegments()
 	if last := run[len(run)-1]; run[0] == 0 || last > segmentMax {
 		return &DamageError{File{SegmentFile, last}, 0, "segments from number 1 to 2,147,483,648", "this name"}
 	}
@@ -44,7 +44,7 @@ func (r *recovery) readSegments() error {
 				return err
 			}
 		}
-		end, follows, err := r.endBefore(&next)
+		end, follows, err := r.previousSegmentEnd(&next)
 		if err != nil {
 			return err
 		}
@@ -78,7 +78,7 @@ func (r *recovery) readSalt(s *loadedFile) error {
 	if r.saltKnown {
 		return nil
 	}
-	f, err := r.find(s, 0)
+	f, err := r.batchAt(s, 0)
 	if f != nil {
 		r.saltKnown = true
 		r.log.salt, r.log.blockShift, r.log.previous = f.salt, f.blockShift, f.previous
@@ -91,7 +91,7 @@ func (r *recovery) readSalt(s *loadedFile) error {
 func (r *recovery) checkNotTruncated(s *loadedFile, end uint64, first bool) error {
 	size := uint64(len(s.content))
 	rest := s.content[min(end, size):]
-	hadFullSize, endsInBatch := end > 0 || first && r.hasMarker, false
+	hadFullSize, endsInBatch := end > 0 || first && r.hasIdentityFile, false
 	var h header
 	if status, _ := h.parse(rest); status == goodHeader {
 		endsInBatch = h.salt == r.log.salt && uint64(h.segment) == s.file.Number && uint64(h.offset) == end && uint64(h.batchBytes) > uint64(len(rest))
@@ -113,7 +113,7 @@ func (r *recovery) checkEmptySegments(segments []uint64, after File) error {
 		if err != nil {
 			return err
 		}
-		_, written, err := r.endBefore(&s)
+		_, written, err := r.previousSegmentEnd(&s)
 		if err != nil {
 			return err
 		}
@@ -124,11 +124,11 @@ func (r *recovery) checkEmptySegments(segments []uint64, after File) error {
 	return nil
 }
 
-// endBefore returns the end of the segment before, from a segment's first batch, and
+// previousSegmentEnd returns the end of the segment before, from a segment's first batch, and
 // whether there is such a batch. Bytes after that end were torn by a crash.
-func (r *recovery) endBefore(s *loadedFile) (end uint64, follows bool, err error) {
+func (r *recovery) previousSegmentEnd(s *loadedFile) (end uint64, follows bool, err error) {
 	end = 1 << 63
-	first, err := r.find(s, 0)
+	first, err := r.batchAt(s, 0)
 	if first == nil {
 		return end, false, err
 	}
@@ -139,9 +139,9 @@ func (r *recovery) endBefore(s *loadedFile) (end uint64, follows bool, err error
 	return end, true, nil
 }
 
-// contiguous are the segments that follow one another up to the last; those before
+// contiguousSegments are the segments that follow one another up to the last; those before
 // a gap were removed, but came back by a crash.
-func (r *recovery) contiguous() []uint64 {
+func (r *recovery) contiguousSegments() []uint64 {
 	from := len(r.segments) - 1
 	for from > 0 && r.segments[from-1]+1 == r.segments[from] {
 		from--
@@ -152,9 +152,9 @@ func (r *recovery) contiguous() []uint64 {
 	return r.segments[from:]
 }
 
-// find is the batch at an offset of a segment, by whichever copy of its header is
+// batchAt is the batch at an offset of a segment, by whichever copy of its header is
 // good, or nil.
-func (r *recovery) find(s *loadedFile, offset uint64) (*parsedBatch, error) {
+func (r *recovery) batchAt(s *loadedFile, offset uint64) (*parsedBatch, error) {
 	for at := offset; at < s.written; at += blockBytesMin {
 		f := &parsedBatch{}
 		verdict, records := f.parse(s.content[at:])
@@ -163,7 +163,7 @@ func (r *recovery) find(s *loadedFile, offset uint64) (*parsedBatch, error) {
 			return nil, &VersionError{s.file, f.version}
 		case verdict != goodHeader || !r.belongs(f, s):
 			continue
-		case at != uint64(f.offset) && at != uint64(f.offset)+f.second():
+		case at != uint64(f.offset) && at != uint64(f.offset)+f.secondCopyOffset():
 			continue // a misdirected write: this one's other copy may be good
 		case uint64(f.offset) > offset:
 			return nil, nil // a later batch: this one's header is lost, or never was
@@ -171,15 +171,15 @@ func (r *recovery) find(s *loadedFile, offset uint64) (*parsedBatch, error) {
 			continue
 		}
 		f.records = records
-		from := offset + f.body()
+		from := offset + f.bodiesOffset()
 		f.bodies = s.content[from : from+uint64(f.bodyBytes)]
-		second := s.content[offset+f.second():][:f.body()]
-		if first := s.content[offset:][:f.body()]; !bytes.Equal(first, second) {
-			f.lost = offset
+		second := s.content[offset+f.secondCopyOffset():][:f.bodiesOffset()]
+		if first := s.content[offset:][:f.bodiesOffset()]; !bytes.Equal(first, second) {
+			f.lostCopyOffset = offset
 			if at == offset {
-				f.lost += f.second()
+				f.lostCopyOffset += f.secondCopyOffset()
 			}
-			f.good = s.content[at:][:f.body()]
+			f.intactCopy = s.content[at:][:f.bodiesOffset()]
 		}
 		return f, nil
 	}
@@ -198,7 +198,7 @@ func (r *recovery) readBatches(s *loadedFile, end uint64) error {
 	l.segment, l.size, l.end = uint32(s.file.Number), uint64(len(s.content)), 0
 	r.report.Segments++
 	for l.end < end {
-		f, err := r.find(s, l.end)
+		f, err := r.batchAt(s, l.end)
 		if f == nil {
 			return err
 		}
@@ -213,7 +213,7 @@ func (r *recovery) readBatches(s *loadedFile, end uint64) error {
 		if l.first == 0 {
 			l.first = l.segment
 		}
-		r.pending, f.before = f, l.previousEnd
+		r.pending, f.previousEnd = f, l.previousEnd
 		l.previous = f.checksum
 		l.end += uint64(f.batchBytes)
 		r.report.Batches++
@@ -221,143 +221,17 @@ func (r *recovery) readBatches(s *loadedFile, end uint64) error {
 	return nil
 }
 
-// checkTail tells a torn write at the end of the log from corruption: no valid batch may follow, in this segment
-// or the next.
-func (r *recovery) checkTail(s, next *loadedFile) error {
-	l := r.log
-	if at := r.findBatchAfter(s, l.end); at != 0 {
-		return &DamageError{s.file, l.end, "a valid copy of a batch header", fmt.Sprintf("none, but a later batch at offset %d", at)}
-	}
-	if at := r.findBatchAfter(next, 0); at != 0 {
-		return &DamageError{next.file, 0, "a valid copy of a batch header", fmt.Sprintf("none, but a later batch at offset %d", at)}
-	}
-	for _, s := range []*loadedFile{s, next} {
-		if s.unreadableEnd > l.end || s == next && s.unreadableEnd != 0 {
-			return &DamageError{s.file, s.unreadableEnd - blockBytesMin, "the end of the log", "a block that can't be read"}
-		}
-	}
-	r.reportTornTail(s, l.end)
-	if r.report.TornBytes == 0 {
-		r.reportTornTail(next, 0)
-	}
-	return r.keepOrDropLastBatch(s)
-}
-
-// keepOrDropLastBatch keeps the last batch if it is complete. No later batch proves that it was durable, so an
-// incomplete one counts as torn.
-func (r *recovery) keepOrDropLastBatch(s *loadedFile) error {
-	l, f := r.log, r.pending
-	if f != nil && r.hasAllBodies(s, f) {
-		l.endUnmarked = f.header.records > 0
-		r.erase(s, l.end)
-		return r.replay(f)
-	}
-	if f != nil {
-		l.end, l.previous = uint64(f.offset), f.previous
-		r.report.Batches--
-		r.reportTornTail(s, l.end)
-	}
-	l.endUnmarked = r.checkpointRead
-	switch {
-	case !r.checkpointRead && s.file.Number != 1:
-		return &DamageError{s.file, 0, "the batch that the log begins with", "a corrupt batch, and no earlier segment"}
-	case f != nil && r.lastBatchCorrupt && l.end == 0:
-		return &DamageError{s.file, 0, "a whole batch after one that is damaged", "a torn batch, which does not show whether the damaged one was torn or corrupted"}
-	case f != nil && r.lastBatchCorrupt:
-		// The torn batch stays: nothing else proves that the batches before it are durable,
-		// until the first batch of the next segment does.
-		l.size = l.end
-		return nil
-	}
-	r.erase(s, l.end)
-	if l.end != 0 {
-		return nil
-	}
-	// The segment's first batch is not there, so the segment before is the last.
-	l.segment--
-	if l.segment == 0 {
-		l.first, l.size = 0, 0
-		return nil
-	}
-	l.end = l.previousEnd
-	size, err := r.files.Size(File{SegmentFile, uint64(l.segment)})
-	l.size = size
-	return err
-}
-
-// findBatchAfter returns the position of a batch after an offset, or 0.
-func (r *recovery) findBatchAfter(s *loadedFile, offset uint64) uint64 {
-	for at := offset; at < s.written; at += blockBytesMin {
-		var f parsedBatch
-		switch verdict, _ := f.parse(s.content[at:]); {
-		case verdict == otherVersion:
-			return at
-		case verdict == goodHeader && r.belongs(&f, s) && uint64(f.offset) > offset:
-			return uint64(f.offset)
-		}
-	}
-	return 0
-}
-
-// reportTornTail adds the bytes after the end of the log to the report.
-func (r *recovery) reportTornTail(s *loadedFile, end uint64) {
-	rest := trimZeros(s.content[min(end, s.written):s.written])
-	if len(rest) != 0 {
-		r.report.Torn, r.report.TornOffset, r.report.TornBytes = s.file, end, uint64(len(rest))
-	}
-}
-
-// trimZeros is all up to the last byte that is not zero.
-func trimZeros(content []byte) []byte {
-	for len(content) >= blockBytesMin && bytes.Equal(content[len(content)-blockBytesMin:], padding[:blockBytesMin]) {
-		content = content[:len(content)-blockBytesMin]
-	}
-	return bytes.TrimRight(content, "\x00")
-}
-
-// erase overwrites a torn tail with zeros, so that it is not mistaken for a part of a later batch. It never was
-// durable.
-func (r *recovery) erase(s *loadedFile, end uint64) {
-	rest := trimZeros(s.content[min(end, s.written):s.written])
-	if len(rest) != 0 {
-		r.overwrite(Operation{Kind: Write, File: s.file, Offset: end, Bytes: make([]byte, roundUp(uint64(len(rest)), blockBytesMin))})
-	}
-}
-
 // overwrite schedules a write that repairs damage, before any other write.
 func (r *recovery) overwrite(write Operation) {
 	r.overwrites = append(r.overwrites, write, Operation{Kind: Sync, File: write.File})
 }
 
-// hasAllBodies reports whether the bodies of a batch match their checksums. An unreadable block counts as
-// written: a crash can't cause one.
-func (r *recovery) hasAllBodies(s *loadedFile, f *parsedBatch) bool {
-	if begin := uint64(f.offset); s.unreadableEnd > begin+f.body() && s.unreadableEnd <= begin+f.second() {
-		return true
-	}
-	body := f.bodies
-	for at := f.records; len(at) > 0; {
-		var w record
-		var ok bool
-		if at, ok = w.parse(at); !ok {
-			return true // a crash can't cause this: replay refuses it
-		}
-		for _, e := range w.entries {
-			if uint64(e.size) > uint64(len(body)) || checksum(body[:e.size]) != e.checksum {
-				return false
-			}
-			body = body[e.size:]
-		}
-	}
-	return true
-}
-
 // replay applies the records of a batch. A body with a wrong checksum is marked as lost.
 func (r *recovery) replay(f *parsedBatch) error {
 	r.lastBatchCorrupt = false
-	if f.good != nil {
+	if f.intactCopy != nil {
 		r.report.Copies++
-		r.overwrite(Operation{Kind: Write, File: File{SegmentFile, uint64(f.segment)}, Offset: f.lost, Bytes: f.good})
+		r.overwrite(Operation{Kind: Write, File: File{SegmentFile, uint64(f.segment)}, Offset: f.lostCopyOffset, Bytes: f.intactCopy})
 	}
 	body := uint64(0)
 	number := f.first
@@ -386,7 +260,7 @@ func (r *recovery) replay(f *parsedBatch) error {
 func (r *recovery) replayRecord(w *record, f *parsedBatch, body, number *uint64) string {
 	l := r.log
 	if w.Kind == checkpointRecord {
-		return r.checkpoint(w, f)
+		return r.replayCheckpoint(w, f)
 	}
 	switch {
 	case !r.checkpointRead:
@@ -407,7 +281,7 @@ func (r *recovery) replayRecord(w *record, f *parsedBatch, body, number *uint64)
 		r.replayRepair(w, f, body)
 	default:
 		if problem = l.invalidWrite(&w.Write); problem == "" {
-			l.change(&w.Write, w.file)
+			l.applyMetadata(&w.Write, w.file)
 		}
 	}
 	l.written = *number
@@ -415,14 +289,14 @@ func (r *recovery) replayRecord(w *record, f *parsedBatch, body, number *uint64)
 	return problem
 }
 
-// checkpoint starts the log, or continues it in the next segment.
-func (r *recovery) checkpoint(w *record, f *parsedBatch) string {
+// replayCheckpoint starts the log, or continues it in the next segment.
+func (r *recovery) replayCheckpoint(w *record, f *parsedBatch) string {
 	l := r.log
 	switch {
 	case f.offset != 0:
 		return "a checkpoint in the middle of a segment"
-	case r.checkpointRead && w.end != f.before:
-		return fmt.Sprintf("that the segment before ends at %d, where it continues to %d", w.end, f.before)
+	case r.checkpointRead && w.end != f.previousEnd:
+		return fmt.Sprintf("that the segment before ends at %d, where it continues to %d", w.end, f.previousEnd)
 	case r.checkpointRead && w.checkpoint != l.contents:
 		return "a checkpoint of another store"
 	case r.checkpointRead:
@@ -432,24 +306,24 @@ func (r *recovery) checkpoint(w *record, f *parsedBatch) string {
 	}
 	r.checkpointRead = true
 	l.contents = w.checkpoint
-	l.slots.restart(l.last)
+	l.locations.restart(l.last)
 	return ""
 }
 
-// next takes the next body of a batch, and reports whether it is good.
-func (f *parsedBatch) next(e *entryHeader, at *uint64) (offset uint64, good bool) {
+// nextBody takes the next body of a batch, and reports whether it is good.
+func (f *parsedBatch) nextBody(e *entryHeader, at *uint64) (offset uint64, good bool) {
 	from, to := *at, *at+uint64(e.size)
 	*at = to
 	if to > uint64(len(f.bodies)) {
 		return from, false
 	}
-	return uint64(f.offset) + f.body() + from, checksum(f.bodies[from:to]) == e.checksum
+	return uint64(f.offset) + f.bodiesOffset() + from, checksum(f.bodies[from:to]) == e.checksum
 }
 
 func (r *recovery) replayAppend(w *record, f *parsedBatch, body *uint64) {
 	brought := 0
 	for _, e := range w.entries {
-		offset, good := f.next(&e, body)
+		offset, good := f.nextBody(&e, body)
 		r.lastBatchCorrupt = r.lastBatchCorrupt || !good
 		var c *raft.Configuration
 		if e.kind == raft.ConfigurationChange {
@@ -462,12 +336,12 @@ func (r *recovery) replayAppend(w *record, f *parsedBatch, body *uint64) {
 
 func (r *recovery) replayRepair(w *record, f *parsedBatch, body *uint64) {
 	l, e := r.log, &w.entries[0]
-	offset, good := f.next(e, body)
+	offset, good := f.nextBody(e, body)
 	r.lastBatchCorrupt = r.lastBatchCorrupt || !good
 	if good && l.isLostBody(w.Index, e.term, e.size, e.checksum) {
-		s := l.slots.at(w.Index)
+		s := l.locations.at(w.Index)
 		s.segment, s.offset = f.segment, uint32(offset)
-		l.slots.markRepaired(w.Index)
+		l.locations.markRepaired(w.Index)
 	}
 }
 
@@ -475,8 +349,8 @@ func (r *recovery) replayRepair(w *record, f *parsedBatch, body *uint64) {
 // them.
 func (r *recovery) checkMissingSegments() error {
 	l := r.log
-	if l.slots.first > l.base+1 {
-		return &DamageError{File{SegmentFile, uint64(l.first) - 1}, 0, fmt.Sprintf("the entries %d to %d", l.base+1, l.slots.first-1), "no file"}
+	if l.locations.first > l.base+1 {
+		return &DamageError{File{SegmentFile, uint64(l.first) - 1}, 0, fmt.Sprintf("the entries %d to %d", l.base+1, l.locations.first-1), "no file"}
 	}
 	return nil
 }

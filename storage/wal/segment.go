@@ -37,7 +37,7 @@ func (l *Log) reserve() {
 	if l.full && !l.retryReserve || l.next.begun() || !l.repairSteps.idle() {
 		return
 	}
-	spare := cmp.Or(l.spare, l.snapshot.Size+l.slots.bytes)
+	spare := cmp.Or(l.spare, l.snapshot.Size+l.locations.bytes)
 	if l.reservedBefore {
 		spare = 0 // it takes back what Create frees, or a restart on a full disk would lose that space
 	}
@@ -76,9 +76,9 @@ func (l *Log) KeepFree(bytes uint64) { l.spare = bytes }
 // some entries to elect a leader, and for others to have what it has.
 func (l *Log) AllowReserve(entries uint32) { l.allowedReserve = entries }
 
-// rest is how much data fits into the last segment up to an offset, after what waits to be written. The
+// bytesThatFit is how much data fits into the last segment up to an offset, after what waits to be written. The
 // last quarter is never promised: terms, votes and compactions must be written whatever there is.
-func (l *Log) rest(limit uint64) uint64 {
+func (l *Log) bytesThatFit(limit uint64) uint64 {
 	end, _ := l.queuedEnd()
 	return limit - min(limit, end+segmentOverhead)
 }
@@ -99,9 +99,9 @@ func (l *Log) queuedEnd() (end uint64, inLast bool) {
 	return end, inLast
 }
 
-// place finds place for a batch: in this segment or in the next. It returns false as
+// placeBatch finds room for a batch: in this segment or in the next. It returns false as
 // long as there is none.
-func (l *Log) place(b *batch) bool {
+func (l *Log) placeBatch(b *batch) bool {
 	block := uint64(1) << l.blockShift
 	headerBytes := uint64(fixedBytes + len(b.head))
 	if l.segment != 0 && l.end+layout(headerBytes, uint64(len(b.bodies)), block) <= l.size {

@@ -158,21 +158,21 @@ func (l *Log) receive(w *raft.Write) {
 	}
 }
 
-// is reports whether this is the whole of a snapshot, down to its bytes.
-func (m *snapshotFile) is(s *raft.Snapshot) bool {
+// matches reports whether this is the whole of a snapshot, down to its bytes.
+func (m *snapshotFile) matches(s *raft.Snapshot) bool {
 	return m != nil && m.snapshot.Index == s.Index && m.snapshot.Digest == s.Digest &&
 		m.snapshot.Size == s.Size && m.arrived == s.Size && m.digest == s.Digest
 }
 
 // Intact reports whether the received snapshot is complete and has the digest it
 // should have.
-func (l *Log) Intact(s *raft.Snapshot) bool { return l.received.is(s) && l.received.err == nil }
+func (l *Log) Intact(s *raft.Snapshot) bool { return l.received.matches(s) && l.received.err == nil }
 
 // publish makes a snapshot the store's by a batch, which waits until the snapshot is
 // durable.
 func (l *Log) publish(b *batch, w *raft.Write, from **snapshotFile) {
 	m := *from
-	assert(m.is(w.Snapshot), "a snapshot must be taken or received before it can be the store's")
+	assert(m.matches(w.Snapshot), "a snapshot must be taken or received before it can be the store's")
 	*from = nil
 	if !m.storing.begun() {
 		l.complete(m)
@@ -180,7 +180,7 @@ func (l *Log) publish(b *batch, w *raft.Write, from **snapshotFile) {
 	m.snapshot = *w.Snapshot
 	b.waitsFor = m
 	b.head = putSnapshot(b.head, w.Snapshot, m.number)
-	l.change(w, m.number)
+	l.applyMetadata(w, m.number)
 	l.replacePresent(m)
 }
 
@@ -216,8 +216,8 @@ func (l *Log) queueObsoleteSnapshots() {
 	l.all = kept
 }
 
-// stored handles the result of an operation on a snapshot.
-func (l *Log) stored(number uint64, err error) {
+// handleSnapshotOperation handles the result of an operation on a snapshot.
+func (l *Log) handleSnapshotOperation(number uint64, err error) {
 	for _, m := range l.all {
 		if number == m.storing.waiting && !m.storing.idle() {
 			l.handleSnapshotStep(m, err)

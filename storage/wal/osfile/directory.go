@@ -56,7 +56,7 @@ func Open(path string) (*Directory, error) {
 	if err := syncParents(path); err != nil {
 		return nil, errors.Join(fmt.Errorf("osfile: making the directory of a store durable: %w", err), taken.release())
 	}
-	d, err := enter(path)
+	d, err := newDirectory(path)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("osfile: opening the directory of a store: %w", err), taken.release())
 	}
@@ -64,8 +64,8 @@ func Open(path string) (*Directory, error) {
 	return d, nil
 }
 
-// enter opens a directory.
-func enter(path string) (*Directory, error) {
+// newDirectory opens a directory.
+func newDirectory(path string) (*Directory, error) {
 	handle, err := openDirectory(path)
 	if err != nil {
 		return nil, err
@@ -98,14 +98,14 @@ func (d *Directory) Submit(o wal.Operation) { d.waiting = append(d.waiting, o) }
 func (d *Directory) Perform(log *wal.Log) {
 	for done := 0; done < len(d.waiting); done++ {
 		o := d.waiting[done]
-		log.Complete(o.Number, d.carryOut(&o))
+		log.Complete(o.Number, d.execute(&o))
 	}
 	clear(d.waiting)
 	d.waiting = d.waiting[:0]
 }
 
-// carryOut does an operation. Only one goroutine may do so.
-func (d *Directory) carryOut(o *wal.Operation) error {
+// execute does an operation. Only one goroutine may do so.
+func (d *Directory) execute(o *wal.Operation) error {
 	err := d.attempt(o)
 	if outOfSpace(err) || o.Kind == wal.Create && tooManyOpenFiles(err) { // nothing was written: another try may succeed
 		return fmt.Errorf("%w: %w", wal.ErrNoSpace, err)
@@ -148,7 +148,7 @@ func (d *Directory) attempt(o *wal.Operation) error {
 
 // create makes an empty file, in place of one that may be there.
 func (d *Directory) create(file wal.File) error {
-	if err := d.shut(file); err != nil {
+	if err := d.closeFile(file); err != nil {
 		return err
 	}
 	handle, err := d.root.OpenFile(file.String(), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640)
@@ -163,7 +163,7 @@ func (d *Directory) create(file wal.File) error {
 // rename moves the handle along with the file, but only after the file has its new name: reads
 // by the old name need the handle until then.
 func (d *Directory) rename(file, target wal.File) error {
-	if err := d.shut(target); err != nil {
+	if err := d.closeFile(target); err != nil {
 		return err
 	}
 	if err := retryWhileHeld(logRetryTimeout, func() error { return d.root.Rename(file.String(), target.String()) }); err != nil {
@@ -181,7 +181,7 @@ func (d *Directory) rename(file, target wal.File) error {
 // remove removes a file's name. Its space is freed when its handle is closed: now, or by the reclaimer.
 func (d *Directory) remove(file wal.File) error {
 	if err := retryWhileHeld(logRetryTimeout, func() error { return d.root.Remove(file.String()) }); err != nil {
-		return errors.Join(err, d.shut(file))
+		return errors.Join(err, d.closeFile(file))
 	}
 	handle := d.takeHandle(file)
 	switch {
@@ -197,7 +197,7 @@ func (d *Directory) remove(file wal.File) error {
 	return nil
 }
 
-func (d *Directory) shut(file wal.File) error {
+func (d *Directory) closeFile(file wal.File) error {
 	if handle := d.takeHandle(file); handle != nil {
 		return handle.Close()
 	}

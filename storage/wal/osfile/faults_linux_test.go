@@ -104,7 +104,7 @@ func TestAFailedSystemCallFailsItsOperationAndSaysIfSpaceWouldHelp(t *testing.T)
 		"free space that is unknown": {fault{unix.SYS_STATFS, unix.EIO, 0}, allocation, false, false, 100},
 	} {
 		d := withSegments(t)
-		err := c.during(t, func() error { return d.carryOut(&c.Operation) })
+		err := c.during(t, func() error { return d.execute(&c.Operation) })
 		size, _ := d.Size(openSegment)
 		if (err != nil) != c.fails || errors.Is(err, c.errno) != c.fails || errors.Is(err, wal.ErrNoSpace) != c.lacksSpace || size != c.size {
 			t.Errorf("%s: got %v, and a file of %d bytes", name, err, size)
@@ -235,7 +235,7 @@ func TestAStoreThatLacksDescriptorsNamesTheStepAndReleasesItsLocks(t *testing.T)
 	if !strings.Contains(texts, "making the directory of a store durable") {
 		t.Errorf("the errors are\n%s", texts)
 	}
-	if _, err := enter(filepath.Join(d.path, "missing")); !errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrInvalid) {
+	if _, err := newDirectory(filepath.Join(d.path, "missing")); !errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrInvalid) {
 		t.Errorf("entering a directory that has gone: %v", err)
 	}
 }

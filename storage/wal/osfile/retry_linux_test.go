@@ -34,15 +34,15 @@ func TestNamesThatAreHeldForAMomentAreChangedAfterwards(t *testing.T) {
 	}
 	defer setImmutable(d.handle, false)
 	temporary, snapshot := wal.File{Kind: wal.TemporaryFile, Number: 1}, wal.File{Kind: wal.SnapshotFile, Number: 1}
-	create := func() error { return d.carryOut(&wal.Operation{Kind: wal.Create, File: temporary}) }
+	create := func() error { return d.execute(&wal.Operation{Kind: wal.Create, File: temporary}) }
 	synctest.Test(t, func(t *testing.T) {
 		if err := create(); !errors.Is(err, syscall.EPERM) {
 			t.Errorf("in a directory that is held for good: %v", err)
 		}
 		for _, change := range []func() error{
 			create,
-			func() error { return d.carryOut(&wal.Operation{Kind: wal.Rename, File: temporary, Target: snapshot}) },
-			func() error { return d.carryOut(&wal.Operation{Kind: wal.Remove, File: snapshot}) },
+			func() error { return d.execute(&wal.Operation{Kind: wal.Rename, File: temporary, Target: snapshot}) },
+			func() error { return d.execute(&wal.Operation{Kind: wal.Remove, File: snapshot}) },
 			func() error { return d.WriteFile("other", []byte{1}) },
 		} {
 			released := make(chan error, 1)

@@ -28,7 +28,7 @@ func TestBehindTheLastDataOfAFileThereAreOnlyZeros(t *testing.T) {
 			operations = append(operations, wal.Operation{Kind: wal.Write, File: file, Offset: at * 4096, Bytes: bytes.Repeat([]byte{7}, 512)})
 		}
 		for i := range operations {
-			if err := directory.carryOut(&operations[i]); err != nil {
+			if err := directory.execute(&operations[i]); err != nil {
 				t.Fatal(err)
 			}
 		}

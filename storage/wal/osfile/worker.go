@@ -46,7 +46,7 @@ func (w *Worker) work() {
 	}()
 	var completed []Completion
 	for o := range w.waiting {
-		completed = append(completed, w.carryOut(&o))
+		completed = append(completed, w.execute(&o))
 		if o.Kind == wal.Write && completed[len(completed)-1].Err == nil && len(w.waiting) > 0 {
 			continue // reported with the sync that follows: the owner wakes up once
 		}
@@ -57,9 +57,9 @@ func (w *Worker) work() {
 	}
 }
 
-func (w *Worker) carryOut(o *wal.Operation) Completion {
+func (w *Worker) execute(o *wal.Operation) Completion {
 	begun := time.Now()
-	done := Completion{Number: o.Number, Err: w.directory.carryOut(o)}
+	done := Completion{Number: o.Number, Err: w.directory.execute(o)}
 	switch o.Kind {
 	case wal.Sync:
 		done.Synced = time.Since(begun)

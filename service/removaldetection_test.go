@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"testing"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -11,63 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
-	"github.com/driftless-raft/driftless/statemachine/kv"
 )
-
-func expectLogged(c *VirtualCluster, id raft.ID, text string, times int) {
-	c.Helper()
-	if got := c.Logged(id).Lines(text); len(got) != times {
-		c.Errorf("server %d has logged %q, want %d times %q", id, got, times, text)
-	}
-}
-
-func TestAStoreWarnsOnceEachTimeItReachesFourFifthsOfItsQuota(t *testing.T) {
-	for quota, each := range map[int64]int{1000: 1, -1: 0} {
-		WithCluster(t, 1, shortLogAnd(func(config *Config) { config.QuotaBytes = quota }), func(c *VirtualCluster) {
-			putKeys(c.T, c.Services[1], "k")
-			values := operatorAt(c, 1).values
-			overhead := values.machine.storedBytes.Load()
-			for _, step := range []struct{ stored, warnings int }{{799, 0}, {800, 1}, {799, 1}, {800, 2}} {
-				mustSucceed(c, errOf(values.Put(c.Ctx, &api.PutRequest{Key: "k"})))
-				mustSucceed(c, errOf(values.Put(c.Ctx, &api.PutRequest{Key: "k", Value: make([]byte, int64(step.stored)-overhead)})))
-				time.Sleep(2 * monitorInterval)
-				expectLogged(c, 1, "near its quota", each*step.warnings)
-			}
-			expectLogged(c, 1, `level=WARN msg="the store is near its quota" stored_bytes=800 quota_bytes=1000`, 2*each)
-		})
-	}
-}
-
-func TestSavedChangesAreFreedOnceNewerOnesHaveReplacedThem(t *testing.T) {
-	WithCluster(t, 1, shortLogAnd(func(config *Config) { config.Events = 1 }), func(c *VirtualCluster) {
-		saved := &operatorAt(c, 1).values.saved
-		saved.Store(&savedWatchHistory{cluster: memcluster.ID, events: []kv.Event{{Item: kv.Item{Revision: 1}}}})
-		putKeys(c.T, c.Services[1], "a", "b", "c")
-		if time.Sleep(monitorInterval); saved.Load() != nil {
-			c.Errorf("%+v is still in memory", saved.Load())
-		}
-	})
-}
-
-func TestAServerReportsItsRemovalUntilItHasALeaderAgain(t *testing.T) {
-	withLeader1(t, 2, func(c *VirtualCluster) {
-		leader := newScriptedMember(c, 1, reporting(statusOfMember(1, 1, 1, 2)))
-		expectRemoved := func(want bool, warnings int) {
-			time.Sleep(2 * monitorInterval)
-			if got, err := operatorAt(c, 2).Status(c.Ctx, nil); err != nil || got.GetRemoved() != want {
-				c.Errorf("%v, %v, want removed: %t", got, err, want)
-			}
-			expectLogged(c, 2, `level=WARN msg="this server was removed from its cluster, or replaced`, warnings)
-		}
-		c.Kill(1)
-		expectRemoved(false, 0)
-		leader.follow(reporting(statusOfMember(1, 1, 1)))
-		expectRemoved(true, 1)
-		c.Start(1)
-		mustSucceed(c, c.Services[2].Ready(c.Ctx))
-		expectRemoved(false, 1)
-	})
-}
 
 // ownStatusAmong returns the status of server 1, which knows no leader, in a cluster with others.
 func ownStatusAmong(others ...raft.ID) *server.Status {

@@ -3,42 +3,11 @@ package service
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
-
-// monitorInterval is how often a service looks for conditions that an operator should know of.
-const monitorInterval = 2 * time.Second
-
-// monitor logs when the store nears its quota, and when the server was removed from its cluster. It also frees saved
-// events that are no longer needed.
-func (s *Service) monitor(ctx context.Context) {
-	values, warned := s.cluster.values, false
-	for pause(ctx, monitorInterval) == nil {
-		values.dropSavedEvents(s.cluster.config.Events)
-		stored := values.machine.storedBytes.Load()
-		near := values.quota > 0 && stored >= values.quota/100*protocol.QuotaWarningPercent
-		if near && !warned {
-			s.logger.WarnContext(ctx, "the store is near its quota", "stored_bytes", stored, "quota_bytes", values.quota)
-		}
-		warned = near
-
-		status, err := s.server.Status(ctx)
-		if err != nil {
-			return
-		}
-		if status.Leader.ID != 0 {
-			s.cluster.removed.Store(false)
-		} else if !s.cluster.removed.Load() && s.isRemoved(ctx, &status) {
-			s.cluster.removed.Store(true)
-			s.logger.WarnContext(ctx, "this server was removed from its cluster, or replaced: stop it, and empty its directory before it joins again")
-		}
-	}
-}
 
 // isRemoved reports whether a leader's committed configuration lacks this server. The server has to ask: it is sent nothing
 // after its removal, and may have been down then.

@@ -22,10 +22,10 @@ import (
 //     chance that it is one of them is 2^-36 at most.
 //   - In the table, the sequence numbers of such a session have [encodedSequence] set.
 //
-// A number below 2^52 is a bare index, as 0.6.0 assigns it. Newer servers do the same until release 2 is in force,
-// because members may go back to 0.6.0. Such a session keeps working for good. A bare index of another cluster can be
-// mistaken only for a session that was assigned bare, too: the sequence numbers of any other session are higher in the
-// table, and the command is refused.
+// A number below 2^52 is an unencoded index, as 0.6.0 assigns it. Newer servers do the same until release 2 is in force,
+// because members may go back to 0.6.0. Such a session keeps working for good. An unencoded number of another cluster can
+// be mistaken only for a session whose number is unencoded, too: the sequence numbers of any other session are higher in
+// the table, and the command is refused.
 const (
 	encodedSession  = 1 << 52
 	encodedSequence = 1 << 63
@@ -66,7 +66,7 @@ func (k *keyValueServer) OpenSession(ctx context.Context, _ *api.OpenSessionRequ
 		return nil, err
 	}
 	command := make([]byte, 1+session.OpenBytes)
-	command[0] = inSession
+	command[0] = sessionCommand
 	session.PutOpen(command[1:])
 	response, err := k.propose(ctx, command)
 	if err != nil {
@@ -86,8 +86,8 @@ func (k *keyValueServer) OpenSession(ctx context.Context, _ *api.OpenSessionRequ
 	return &api.OpenSessionResponse{Id: sessionNumber(&now, index)}, nil
 }
 
-// sessionNumber returns the number by which a client refers to the session that an entry opened: encoded, or the bare
-// index as long as a member may go back to 0.6.0. A new cluster opens its first sessions before its first release is
+// sessionNumber returns the number by which a client refers to the session that an entry opened: encoded, or the
+// index itself as long as a member may go back to 0.6.0. A new cluster opens its first sessions before its first release is
 // in force.
 func sessionNumber(now *server.Status, index uint64) uint64 {
 	older := func(m server.MemberStatus) bool { return m.NewestRelease > 0 && m.NewestRelease < encodingRelease }

@@ -40,9 +40,9 @@ func TestASessionNumberBelongsToOneCluster(t *testing.T) {
 func TestSessionNumbersAreBareAsLongAsAMemberMayGoBack(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		what string
-		now  server.Status
-		bare bool
+		what      string
+		now       server.Status
+		unencoded bool
 	}{
 		{"after an upgrade", server.Status{Release: 1, Members: []server.MemberStatus{{NewestRelease: 2}, {NewestRelease: 2}}}, true},
 		{"after an upgrade that is final", server.Status{Release: 2}, false},
@@ -50,7 +50,7 @@ func TestSessionNumbersAreBareAsLongAsAMemberMayGoBack(t *testing.T) {
 		{"in a new cluster with an older founder", server.Status{Release: 1, FirstLeader: true, Members: []server.MemberStatus{{NewestRelease: 2}, {NewestRelease: 1}}}, true},
 	} {
 		c.now.Identity.Cluster = 7
-		if number := sessionNumber(&c.now, 5); (number == 5) != c.bare {
+		if number := sessionNumber(&c.now, 5); (number == 5) != c.unencoded {
 			t.Errorf("%s session 5 is called %d", c.what, number)
 		}
 	}
@@ -61,7 +61,7 @@ func leading(t *testing.T) *Service {
 	t.Helper()
 	s := single(t)
 	for why := protocol.NoLeader; why != ""; {
-		_, err := s.cluster.values.view(t.Context(), api.Freshness_LINEARIZABLE, 0)
+		_, err := s.cluster.keyValue.view(t.Context(), api.Freshness_LINEARIZABLE, 0)
 		if why, _ = errorinfo.Reason(err); pause(t.Context(), pollInterval) != nil {
 			t.Fatal(err)
 		}
@@ -72,7 +72,7 @@ func leading(t *testing.T) *Service {
 // put stores a key within a session. It returns the revision, or the reason of a refusal.
 func put(t *testing.T, s *Service, key string, number, sequence uint64) (uint64, string) {
 	t.Helper()
-	answer, err := s.cluster.values.Put(t.Context(), &api.PutRequest{Key: key, Session: &api.Session{Id: number, Sequence: sequence}})
+	answer, err := s.cluster.keyValue.Put(t.Context(), &api.PutRequest{Key: key, Session: &api.Session{Id: number, Sequence: sequence}})
 	why, _ := errorinfo.Reason(err)
 	return answer.GetRevision(), why
 }
@@ -80,7 +80,7 @@ func put(t *testing.T, s *Service, key string, number, sequence uint64) (uint64,
 func TestSessionsOfEarlierReleasesContinue(t *testing.T) {
 	t.Parallel()
 	s := leading(t)
-	response, err := s.cluster.values.propose(t.Context(), []byte{inSession, 1}) // as 0.6.0 does
+	response, err := s.cluster.keyValue.propose(t.Context(), []byte{sessionCommand, 1}) // as 0.6.0 does
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +98,7 @@ func TestSessionsOfEarlierReleasesContinue(t *testing.T) {
 func TestABareSessionNumberReachesNoEncodedSession(t *testing.T) {
 	t.Parallel()
 	s := leading(t)
-	opened, err := s.cluster.values.OpenSession(t.Context(), nil)
+	opened, err := s.cluster.keyValue.OpenSession(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +154,7 @@ func TestASessionIsOpenedOnlyByAServerThatTakesWrites(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		whole := &api.BackupSummary{Items: 1}
 		s := bootstrapForBackup(c, whole)
-		k := s.cluster.values
+		k := s.cluster.keyValue
 		expectRefusal := func(want string) {
 			if _, err := k.OpenSession(c.Ctx, nil); !strings.HasPrefix(reasonAndText(err), want) {
 				c.Errorf("got %v, want %s", err, want)
@@ -166,9 +166,9 @@ func TestASessionIsOpenedOnlyByAServerThatTakesWrites(t *testing.T) {
 		if revision, why := put(c.T, s, "key", opened.GetId(), 1); err != nil || revision != 2 {
 			c.Errorf("a put in the session: revision %d, %s, %v", revision, why, err)
 		}
-		k.pending.Add(pendingBytesMax)
+		k.pendingBytes.Add(pendingBytesMax)
 		expectRefusal(protocol.Busy)
-		k.pending.Add(-pendingBytesMax)
+		k.pendingBytes.Add(-pendingBytesMax)
 
 		k.inProgress = make(chan struct{}) // the request waits before and after its command
 		go expectRefusal(protocol.Stopped)
@@ -192,7 +192,7 @@ func TestARestoredClusterAssignsNoBareSessionNumbers(t *testing.T) {
 			}
 			c.Until("a committed entry", func() bool { return c.Status(1).Applied > 0 && c.Status(2).Applied > 0 })
 			c.Restart(c.Leader())
-			opened, err := c.Services[c.Leader()].cluster.values.OpenSession(c.Ctx, nil)
+			opened, err := c.Services[c.Leader()].cluster.keyValue.OpenSession(c.Ctx, nil)
 			if err != nil || isEncoded(opened.GetId()) != (restore != nil) {
 				c.Errorf("restored: %v: session %d, %v", restore != nil, opened.GetId(), err)
 			}

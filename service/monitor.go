@@ -1,0 +1,37 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// monitorInterval is how often a service looks for conditions that an operator should know of.
+const monitorInterval = 2 * time.Second
+
+// monitor logs when the store nears its quota, and when the server was removed from its cluster. It also frees saved
+// events that are no longer needed.
+func (s *Service) monitor(ctx context.Context) {
+	keyValue, warned := s.cluster.keyValue, false
+	for pause(ctx, monitorInterval) == nil {
+		keyValue.dropSavedEvents(s.cluster.config.Events)
+		stored := keyValue.machine.storedBytes.Load()
+		near := keyValue.quota > 0 && stored >= keyValue.quota/100*protocol.QuotaWarningPercent
+		if near && !warned {
+			s.logger.WarnContext(ctx, "the store is near its quota", "stored_bytes", stored, "quota_bytes", keyValue.quota)
+		}
+		warned = near
+
+		status, err := s.server.Status(ctx)
+		if err != nil {
+			return
+		}
+		if status.Leader.ID != 0 {
+			s.cluster.removed.Store(false)
+		} else if !s.cluster.removed.Load() && s.isRemoved(ctx, &status) {
+			s.cluster.removed.Store(true)
+			s.logger.WarnContext(ctx, "this server was removed from its cluster, or replaced: stop it, and empty its directory before it joins again")
+		}
+	}
+}
