@@ -173,6 +173,6 @@ func TestALeaderRemembersNothingThatARemovedLearnerAcknowledges(t *testing.T) {
 		s.hear(4, raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()}, raft.Payload{})
 		s.commitAll()
 		s.recordAcknowledged()
-		s.same("the learner's entry", s.rollbackState.recordOf(learner.directory).Index, raft.Index(0))
+		s.same("the learner's entry", s.history.recordOf(learner.directory).Index, raft.Index(0))
 	})
 }

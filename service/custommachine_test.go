@@ -227,7 +227,7 @@ func TestTheDirectoryOfTheOtherKindOfMachineIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, recovered := service.ReadForRecovery(ofCustom)
-	for name, err := range map[string]error{"store": open(ofCustom, false), "program": open(ofStore, true), "salvage": recovered} {
+	for name, err := range map[string]error{"store": open(ofCustom, false), "program": open(ofStore, true), "recovery": recovered} {
 		if err == nil || !strings.Contains(err.Error(), " holds ") {
 			t.Errorf("%s: got %v, want a refusal of the directory", name, err)
 		}

@@ -72,7 +72,7 @@ func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
 		t.Fatal(err)
 	}
 	if left, err := ReadForRecovery(directory); err != nil || left.Warning == nil {
-		t.Errorf("half a restore is salvaged without doubt: %v", err)
+		t.Errorf("half a restore is recovered without a warning: %v", err)
 	}
 	s = startAlone(t, directory, Config{}, nil)
 	for _, request := range []string{"GET /v1/keys/b", "GET /v1/keys/b?stale", "GET /v1/keys", "PUT /v1/keys/b", "DELETE /v1/keys/a", "GET /v1/watch", "POST /v1/sessions"} {
