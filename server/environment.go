@@ -40,7 +40,7 @@ const maxSilence = 2 * time.Second
 
 // useMemoryNetwork has a server that listens on a network in memory dial there too, and use the time of its test.
 func (w *environment) useMemoryNetwork(listener net.Listener) {
-	if dial := memnet.DialerOf(listener); dial != nil {
+	if dial := memnet.DialerOf(listener); dial != nil && w.dial == nil {
 		w.dial, w.clock = dial, virtualClock{newClock(false)}
 	}
 }
