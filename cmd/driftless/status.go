@@ -81,7 +81,7 @@ func (c *clusterStatus) writeText(out io.Writer) {
 	if c.QuotaBytes > 0 {
 		fmt.Fprintf(out, ", %.1f of %.1f MiB", float64(c.StoredBytes)/(1<<20), float64(c.QuotaBytes)/(1<<20))
 	}
-	fmt.Fprintf(out, "; release %d is in force", c.Release)
+	fmt.Fprintf(out, "; cluster version: release %d is in force", c.Release)
 	if !c.Settled {
 		fmt.Fprint(out, "; a change of the members is under way")
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/clock"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
-	"github.com/driftless-raft/driftless/sim/internal/engine"
 	"github.com/driftless-raft/driftless/sim/internal/events"
 	"github.com/driftless-raft/driftless/sim/internal/network"
 	"github.com/driftless-raft/driftless/sim/internal/referencelog"
+	"github.com/driftless-raft/driftless/sim/internal/runstate"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -39,7 +39,7 @@ func (w *Cluster) crashSteppingServer() {
 
 // A Cluster is the simulated servers and what connects them.
 type Cluster struct {
-	engine.Engine
+	runstate.RunState
 	Network      network.Network
 	Servers      []*Server
 	Count        int
@@ -76,7 +76,7 @@ type wipedMember struct {
 	log         referencelog.Log
 }
 
-// Reset prepares the servers for a run with the engine's options.
+// Reset prepares the servers for a run with its options.
 func (w *Cluster) Reset(o observer, u workload) {
 	w.observer, w.Workload = o, u
 	w.Sends, w.Messages = 0, 0
@@ -103,7 +103,7 @@ func (w *Cluster) resetServer(i int) {
 	s.Custom, s.Earlier, s.Dead = nil, false, false
 	s.chooseTimeout()
 	s.OldCopyCheck.reset(w)
-	s.Disk.Run, s.Disk.Owner, s.Disk.Host = &w.Engine, &s.Process, w.observer
+	s.Disk.Run, s.Disk.Owner, s.Disk.Host = &w.RunState, &s.Process, w.observer
 	s.Disk.Format(&w.Options)
 	w.Workload.DropRequests(s)
 	s.LastState, s.RareEventState = LastState{}, rareEventState{}
@@ -153,7 +153,7 @@ func (w *Cluster) Postpone(s *Server, e *events.Event) {
 func (w *Cluster) RecoverPanic() {
 	switch cause := recover().(type) {
 	case nil:
-	case *engine.Process:
+	case *runstate.Process:
 		w.Coverage[coverage.CrashesInStep]++
 		w.Servers[cause.Slot].Crash()
 	default:

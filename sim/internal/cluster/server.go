@@ -4,12 +4,12 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/clock"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
-	"github.com/driftless-raft/driftless/sim/internal/engine"
 	"github.com/driftless-raft/driftless/sim/internal/events"
 	"github.com/driftless-raft/driftless/sim/internal/machine"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 	"github.com/driftless-raft/driftless/sim/internal/runhash"
+	"github.com/driftless-raft/driftless/sim/internal/runstate"
 	"github.com/driftless-raft/driftless/sim/internal/storage"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/trace"
@@ -18,7 +18,7 @@ import (
 // A Server is one machine of the simulated cluster: a driver with its node, a
 // disk, a clock and a state machine, and what clients have asked of it.
 type Server struct {
-	engine.Process
+	runstate.Process
 	Cluster     *Cluster
 	Member      raft.Member // its current incarnation
 	Incarnation uint8       // that incarnation's number in the whole cluster

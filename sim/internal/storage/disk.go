@@ -4,12 +4,12 @@ package storage
 
 import (
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/sim/internal/engine"
 	"github.com/driftless-raft/driftless/sim/internal/events"
 	"github.com/driftless-raft/driftless/sim/internal/fifo"
 	"github.com/driftless-raft/driftless/sim/internal/machine"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/referencelog"
+	"github.com/driftless-raft/driftless/sim/internal/runstate"
 	"github.com/driftless-raft/driftless/storage/memory"
 )
 
@@ -18,8 +18,8 @@ import (
 // durable. The devices are in sim/disk and sim/flash.
 type Disk struct {
 	raft.Storage
-	Run       *engine.Engine
-	Owner     *engine.Process
+	Run       *runstate.RunState
+	Owner     *runstate.Process
 	Host      Host
 	Queue     *memory.Queue  // or nil
 	Blocks    *memory.Blocks // or nil

@@ -6,8 +6,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/flash"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
-	"github.com/driftless-raft/driftless/sim/internal/engine"
 	"github.com/driftless-raft/driftless/sim/internal/machine"
+	"github.com/driftless-raft/driftless/sim/internal/runstate"
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 
@@ -15,8 +15,8 @@ import (
 // durable at once, but for one in the midst of which the power fails. The run decides what
 // the flash does then.
 type flashStore struct {
-	run    *engine.Engine
-	owner  *engine.Process
+	run    *runstate.RunState
+	owner  *runstate.Process
 	Device *flash.Device
 	memory nor.Memory
 	log    nor.Log

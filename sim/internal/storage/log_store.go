@@ -7,18 +7,18 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	device "github.com/driftless-raft/driftless/sim/disk"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
-	"github.com/driftless-raft/driftless/sim/internal/engine"
 	"github.com/driftless-raft/driftless/sim/internal/events"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/referencelog"
+	"github.com/driftless-raft/driftless/sim/internal/runstate"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 // A LogStore is the log engine that servers run on, on a simulated device, driven as
 // docs/wal.md says. The run decides what the device does, and when.
 type LogStore struct {
-	run     *engine.Engine
-	owner   *engine.Process
+	run     *runstate.RunState
+	owner   *runstate.Process
 	disk    *Disk
 	Options wal.Options
 	Device  *device.Disk

@@ -1,5 +1,5 @@
-// Package engine holds the state that all parts of a run share.
-package engine
+// Package runstate holds the state that all parts of a run share. The event loop is in package simulation.
+package runstate
 
 import (
 	"fmt"
@@ -14,8 +14,8 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// An Engine holds a run's options, decisions, virtual time, event queue, counters and failure.
-type Engine struct {
+// A RunState holds a run's options, decisions, virtual time, event queue, counters and failure.
+type RunState struct {
 	Options   options.Options
 	Decisions decisions.Source
 	Now       uint64 // true time since the start, in nanoseconds
@@ -34,7 +34,7 @@ type Engine struct {
 	Scratch [raft.MaxBatch]raft.Entry // for reading entries
 }
 
-// A Process is the engine's view of a server.
+// A Process is what all parts of a run know of a server.
 type Process struct {
 	ID         raft.ID
 	Slot       uint8
@@ -56,8 +56,8 @@ func (p *Process) CrashPoint() {
 	p.CrashAfter--
 }
 
-// Start prepares the engine for a run.
-func (e *Engine) Start(o *options.Options, t decisions.Source) {
+// Start prepares the state for a run.
+func (e *RunState) Start(o *options.Options, t decisions.Source) {
 	e.Options, e.Decisions, e.Now, e.Healed = *o, t, 1, false
 	if o.BlackBoxOnly {
 		e.Options.Spec, e.Options.ScanStores = false, false
@@ -69,7 +69,7 @@ func (e *Engine) Start(o *options.Options, t decisions.Source) {
 
 // Fail records that a rule is broken. The first failure counts: others follow
 // from it. Where only outcomes count, an invariant may be broken.
-func (e *Engine) Fail(rule, format string, arguments ...any) {
+func (e *RunState) Fail(rule, format string, arguments ...any) {
 	if e.Failure != nil || e.Options.BlackBoxOnly && rules.Classes[rule] == rules.Invariant {
 		return
 	}
@@ -82,14 +82,14 @@ func (e *Engine) Fail(rule, format string, arguments ...any) {
 }
 
 // AddToHash adds an event to the run's hash.
-func (e *Engine) AddToHash(a, b uint64) { e.Hash = runhash.Mix(runhash.Mix(e.Hash, a), b) }
+func (e *RunState) AddToHash(a, b uint64) { e.Hash = runhash.Mix(runhash.Mix(e.Hash, a), b) }
 
 // CountRare counts a rare event.
-func (e *Engine) CountRare(r coverage.RareEvent) { e.Rare[r]++ }
+func (e *RunState) CountRare(r coverage.RareEvent) { e.Rare[r]++ }
 
 // Event returns a trace event for Emit. Callers check first that Emit is set, because tracing is
 // expensive.
-func (e *Engine) Event(kind trace.EventKind, p *Process) trace.Event {
+func (e *RunState) Event(kind trace.EventKind, p *Process) trace.Event {
 	shown := trace.Event{At: e.Now, Step: e.Events, Kind: kind}
 	if p != nil {
 		shown.Server = uint32(p.ID)
@@ -98,7 +98,7 @@ func (e *Engine) Event(kind trace.EventKind, p *Process) trace.Event {
 }
 
 // Tracef emits a fault event for a server, if the run is traced.
-func (e *Engine) Tracef(p *Process, format string, arguments ...any) {
+func (e *RunState) Tracef(p *Process, format string, arguments ...any) {
 	if e.Emit == nil {
 		return
 	}
@@ -108,6 +108,6 @@ func (e *Engine) Tracef(p *Process, format string, arguments ...any) {
 }
 
 // FaultLength is how long a fault lasts.
-func (e *Engine) FaultLength() uint64 {
+func (e *RunState) FaultLength() uint64 {
 	return e.Decisions.Between(e.Options.FaultLength/4, 2*e.Options.FaultLength)
 }

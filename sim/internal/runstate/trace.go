@@ -1,4 +1,4 @@
-package engine
+package runstate
 
 import (
 	"github.com/driftless-raft/driftless/raft"
@@ -6,14 +6,14 @@ import (
 )
 
 // TraceWrite emits a write.
-func (e *Engine) TraceWrite(p *Process, wr *raft.Write) {
+func (e *RunState) TraceWrite(p *Process, wr *raft.Write) {
 	shown, write := e.Event(trace.Write, p), trace.WriteOf(wr)
 	shown.Write = &write
 	e.Emit(&shown)
 }
 
 // TraceDurable emits that a write is durable.
-func (e *Engine) TraceDurable(p *Process, number uint64, kind raft.WriteKind) {
+func (e *RunState) TraceDurable(p *Process, number uint64, kind raft.WriteKind) {
 	shown, write := e.Event(trace.Durable, p), trace.WriteOf(&raft.Write{Number: number, Kind: kind})
 	shown.Write = &write
 	e.Emit(&shown)
