@@ -199,7 +199,7 @@ func (b *bareNode) persist() {
 }
 
 func TestASnapshotWhoseEntriesArriveDuringItsCheckIsSavedOnlyIfItIsOfUse(t *testing.T) {
-	const term = 1000
+	const term, receiving = 1000, 99 // a field
 	p := wholeSnapshot()
 	p.Term = term
 	entries := func(b *bareNode, last raft.Index, previous, of raft.Term) {
@@ -239,6 +239,7 @@ func TestASnapshotWhoseEntriesArriveDuringItsCheckIsSavedOnlyIfItIsOfUse(t *test
 		c.after(b)
 		b.step(raft.Input{Kind: raft.SnapshotChecked, Snapshot: *p.snapshot, Intact: true})
 		b.tc.check(b.Role() == raft.Follower && b.out.SaveSnapshot == c.want, "%s: the write is of kind %d", name, b.out.SaveSnapshot)
+		b.tc.check(field(&b.Node, receiving) == 0, "%s: the transfer has not ended", name)
 	}
 }
 
@@ -260,4 +261,74 @@ func TestASnapshotWithoutBytesIsInstalled(t *testing.T) {
 	p.Bytes, p.chunk, p.snapshot.Size, p.snapshot.Digest = 0, nil, 0, empty.Digest
 	tc.deliverTo(s, p)
 	tc.check(s.applied == p.Index, "it has applied %d", s.applied)
+}
+
+func TestARestartedServerAsksForASnapshotOnceItHasLoadedItsOwn(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s, beat := tc.server(3), validPackets()[raft.Heartbeat]
+	tc.deliverTo(s, wholeSnapshot())
+	s.full = true
+	s.driver.Start(&tc.settings, s, s, s)
+	s.driver.Receive(&beat.Message, nil)
+	tc.check(!s.driver.WantsSnapshot(), "it asks for one that it would refuse")
+	s.applyCommitted()
+	tc.check(s.driver.WantsSnapshot(), "it does not ask")
+}
+
+func TestATransferBeginsAgainInANewTerm(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s, p := tc.server(3), validPackets()[raft.SnapshotChunk]
+	tc.deliverTo(s, p)
+	s.reply(raft.SnapshotReply)
+	p.Term, p.Offset = 3, 2
+	tc.deliverTo(s, p)
+	tc.check(s.reply(raft.SnapshotReply).Offset == 0, "it continues")
+}
+
+func TestADamagedEntryIsNotDiscardedBeforeItsSnapshotIsDurable(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.server(3)
+	s.receiveAppend(1, 1, 0, 0, 2, commands(1, 1, "a", "b")...)
+	s.slow = true
+	s.snapshotAt(2)
+	s.damaged = 2
+	s.receive(raft.Message{Kind: raft.Heartbeat, From: memberOf(1), Term: 1})
+	_, _, _, kept := s.Header(2)
+	tc.check(kept, "the entry is gone")
+}
+
+func TestEntriesThatASnapshotReplacesNoLongerCountAsDurable(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.server(3)
+	s.receiveAppend(1, 1, 0, 0, 1, commands(1, 1, "a", "b")...)
+	s.slow = true
+	tc.deliverTo(s, wholeSnapshot())
+	tc.check(s.node().Commit() == 9 && s.node().Durable() == 1, "only the committed entry should")
+}
+
+func TestARepeatedRequestForAChunkGetsNoSecondCopy(t *testing.T) {
+	tc, leader := withLaggingFollower(t)
+	tc.deliver(kind(raft.SnapshotChunk))
+	request := tc.server(3).reply(raft.SnapshotReply)
+	tc.deliverPacket(request)
+	tc.deliverPacket(request)
+	leader.reply(raft.SnapshotChunk)
+}
+
+func TestALeaderWithoutASnapshotSendsNoChunk(t *testing.T) {
+	leader := inRole(t, raft.Leader)
+	from(leader, raft.Message{Kind: raft.FetchEntry, Term: 5})
+	leader.expectNone(raft.SnapshotChunk)
+}
+
+func TestALeaderThatStartedFromASnapshotKnowsTheSizeOfItsFirstEntry(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.server(3)
+	tc.deliverTo(s, wholeSnapshot())
+	s.restart()
+	s.receive(raft.Message{Kind: raft.TimeoutNow, From: memberOf(2), Term: 2})
+	b := s.bare()
+	b.receive(raft.Message{Kind: raft.VoteReply, From: memberOf(2), Term: 3})
+	sent := b.sent(raft.Append)
+	tc.check(len(sent) == 2 && !sent[0].Unmeasured, "it sends %+v", sent)
 }

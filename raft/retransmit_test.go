@@ -192,3 +192,24 @@ func TestAnAppendThatIsSentAgainEndsAtTheConfiguration(t *testing.T) {
 	sent := b.sent(raft.Append)
 	tc.check(len(sent) == 1 && sent[0].Last == index && sent[0].Configured, "it sends %+v", sent)
 }
+
+func TestAFollowerThatHasCaughtUpGetsTheNextEntryAtOnce(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	leader.propose("a")
+	tc.deliverWhere(cutOff(3))
+	tc.run(heartbeat)
+	index, _ := leader.propose("b")
+	tc.deliverAll()
+	tc.checkAllHaveApplied(index)
+}
+
+func TestACommitIndexThatAHeartbeatCarriesIsNotSentAgain(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader, sent := tc.elect(1), tc.record()
+	last := leader.change(membersOf([]raft.ID{2, 3})) + 1 // whose commit begins a round
+	tc.deliverWhere(func(p *packet) bool { return p.Kind != raft.Heartbeat })
+	for _, p := range *sent {
+		tc.check(p.Commit < last || p.Kind == raft.Heartbeat, "it sends %s", p)
+	}
+}

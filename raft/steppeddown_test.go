@@ -86,6 +86,9 @@ func TestNoChangeBeginsWhileACommittedJointConfigurationWaitsForRoom(t *testing.
 	_, refusal := leader.driver.Change(&two)
 	tc.check(leader.node().Commit() == joint && refusal.Code == raft.ChangePending, "got %v", refusal)
 	tc.check(leader.driver.WantsSnapshot(), "it asks for no snapshot")
+	b := leader.bare()
+	b.Step(tc.now, &raft.Input{Kind: raft.Persisted}, &b.out)
+	tc.check(!b.out.WantSnapshot, "it asks again though nothing more is committed")
 }
 
 func TestAServerThatIsNoVoterCampaignsForNoReason(t *testing.T) {
@@ -206,4 +209,28 @@ func TestASnapshotOfADeposedLeaderChangesNothingAboutItsPeers(t *testing.T) {
 	before := peers()
 	s.snapshotAt(index)
 	tc.check(slices.Equal(peers(), before), "got %v, want %v", peers(), before)
+}
+
+func TestAConfirmedRoundGivesNoReadIndexBeforeTheTermsFirstCommit(t *testing.T) {
+	s := inRole(t, raft.Leader)
+	point := s.read(raft.Linearizable)
+	from(s, raft.Message{Kind: raft.HeartbeatReply, Term: 5, Round: point.Round})
+	_, outcome := s.node().Resolve(&point)
+	s.tc.check(outcome == raft.ReadPending, "the outcome is %d", outcome)
+}
+
+func TestAFollowersReadIsLostWhenItsElectionTimeoutEnds(t *testing.T) {
+	s := inRole(t, raft.Follower)
+	point := s.read(raft.Linearizable)
+	s.tc.advance(timeout)
+	s.tc.check(s.driver.Resolve(&point) == raft.ReadLost, "the read waits")
+}
+
+func TestAPreVoteIsCountedThoughTheCurrentTermIsNotYetDurable(t *testing.T) {
+	b := inRole(t, raft.PreCandidate).bare()
+	b.receive(raft.Message{Kind: raft.VoteReply, From: memberOf(2), Term: 6, Reject: true})
+	compacted := raft.Message{Kind: raft.FetchEntryReply, Cluster: clusterID, From: memberOf(2), To: b.Self(), Term: 6, Index: 1, Reject: true}
+	b.Step(b.tc.now, &raft.Input{Kind: raft.Receive, Message: compacted, Room: raft.Room{Entries: 9, Damaged: 1}}, &b.out)
+	b.receive(raft.Message{Kind: raft.PreVoteReply, From: memberOf(2), Term: 7})
+	b.tc.check(b.Role() == raft.Candidate, "it is %s", b.Role())
 }

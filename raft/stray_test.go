@@ -150,16 +150,20 @@ func TestAnAppendThatSpansTheSnapshotWithAnEarlierTermStopsTheNode(t *testing.T)
 	tc.check(refusal.Code == raft.Diverged, "got %v", refusal)
 }
 
-func TestAReportOfEntriesSentBeyondTheLogOrTheWindowIsIgnored(t *testing.T) {
-	for proposals, index := range map[int]raft.Index{0: 2, 6: 7} {
-		tc := newTestCluster(t, 3)
-		leader := tc.elect(1)
-		for range proposals {
-			leader.propose(string(make([]byte, 1024)))
-		}
-		b := leader.bare()
-		b.step(raft.Input{Kind: raft.EntriesSent, Peer: memberOf(2), Index: index})
-		tc.check(slices.Equal(fieldsOf(&b.Node).values, fieldsOf(leader.node()).values), "a report of entry %d changes the node", index)
+func TestAReportOfEntriesSentIsIgnoredUnlessTheyCanBeInFlight(t *testing.T) {
+	elected := func() *server { return newTestCluster(t, 3).elect(1) }
+	blocked, deposed := elected(), elected()
+	for range 6 {
+		blocked.propose(string(make([]byte, 1024)))
+	}
+	deposed.receiveAppend(3, 2, 1, 1, 1, commands(2, 2, "a")...)
+	for name, c := range map[string]struct {
+		s     *server
+		index raft.Index
+	}{"beyond the log": {elected(), 2}, "beyond the window": {blocked, 7}, "to a follower": {deposed, 2}, "of a probe": {inRole(t, raft.Leader), 1}} {
+		b := c.s.bare()
+		b.step(raft.Input{Kind: raft.EntriesSent, Peer: memberOf(2), Index: c.index})
+		b.tc.check(slices.Equal(fieldsOf(&b.Node).values, fieldsOf(c.s.node()).values), "a report %s changes the node", name)
 	}
 }
 
@@ -205,4 +209,16 @@ func TestNoMessageOfASecondLeaderHasAnEffectButToStopTheNode(t *testing.T) {
 		b.receive(m, *packets[raft.SnapshotChunk].snapshot)
 		b.tc.check(b.Role() == raft.Stopped && b.out == raft.Effects{Refusal: b.out.Refusal, FirstWrite: b.out.FirstWrite}, "after a %s: %+v", kindNames[k], b.out)
 	}
+}
+
+func TestAnAppendWithoutEntriesNeedsNoPayload(t *testing.T) {
+	s := inRole(t, raft.Follower)
+	refusal := s.driver.Receive(&raft.Message{Kind: raft.Append, Cluster: clusterID, From: memberOf(2), To: s.member, Term: 5}, nil)
+	s.tc.check(refusal.Code == raft.OK, "got %v", refusal)
+}
+
+func TestARejectionOfAnIndexThatIsKnownToMatchIsIgnored(t *testing.T) {
+	leader := newTestCluster(t, 3).elect(1)
+	from(leader, raft.Message{Kind: raft.AppendReply, Term: 1, Round: 1, Index: 1, Reject: true})
+	leader.expectNone(raft.Append)
 }

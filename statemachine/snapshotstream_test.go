@@ -175,3 +175,15 @@ func TestAStateThatNamesItsMachineIsFrozenWithoutBeingMeasured(t *testing.T) {
 		t.Errorf("got a %T after %d questions", state, m.asked)
 	}
 }
+
+// A larger machine has more state than the named one that it embeds.
+type larger struct{ named }
+
+func (l *larger) SnapshotBytes() int { return l.named.SnapshotBytes() + 1 }
+
+func TestAStateThatNamesAnEmbeddedMachineIsNotTakenForTheWhole(t *testing.T) {
+	m := new(larger)
+	if got := statemachine.Freeze(m).SnapshotBytes(); got != m.SnapshotBytes() {
+		t.Errorf("the state has %d bytes of %d", got, m.SnapshotBytes())
+	}
+}

@@ -68,7 +68,16 @@ func TestEventsAreRememberedUpToTheirLimitInBytesAndNoneFollowsTheLastRevision(t
 	if forgotten := s.history.ring[1]; forgotten.Value != nil {
 		t.Errorf("the value of revision %d stays in memory", forgotten.Revision)
 	}
+	if s.history.restartAfter(count + 1); s.history.ring[count].Value != nil {
+		t.Error("a value from before a snapshot stays in memory")
+	}
 	if events, err := s.Events(nil, 1<<64-1, 1); len(events) != 0 || err != nil {
 		t.Errorf("after the largest revision there are %d events, %v", len(events), err)
+	}
+}
+
+func TestACompareAndSwapWithAnEmptyKeyIsTooLargeLikeAPut(t *testing.T) {
+	if got, _ := ParseResponse(New(1).Apply(0, append([]byte{compareAndSwap}, make([]byte, 10)...))); got != TooLarge {
+		t.Errorf("got %v", got)
 	}
 }

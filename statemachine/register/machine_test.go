@@ -150,3 +150,12 @@ func TestASnapshotThatDoesNotFitIsNotSaved(t *testing.T) {
 		t.Errorf("%d bytes are saved", saved)
 	}
 }
+
+func TestAChangedSnapshotIsRefusedForItsChecksum(t *testing.T) {
+	var m register.Machine
+	saved := make([]byte, m.SnapshotBytes())
+	saved[m.Save(saved)/2]++
+	if got := m.Load(saved); got != statemachine.WrongChecksum {
+		t.Errorf("got %v", got)
+	}
+}

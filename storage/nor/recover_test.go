@@ -238,8 +238,10 @@ func TestAConfigurationOfAnotherSizeIsNotRead(t *testing.T) {
 
 func TestASectorWhoseHeadersDifferIsOfAnotherSize(t *testing.T) {
 	const sector = 1
-	r := filled(t).forged(t, sector, func(header, _ []byte) { header[20]++ })
-	equal(t, "the reason", r.tryOpen().Reason, nor.OtherFormat)
+	for _, sequence := range []byte{1, 3} {
+		r := filled(t).forged(t, sector, func(header, _ []byte) { header[20] = sequence })
+		equal(t, "the reason", r.tryOpen().Reason, nor.OtherFormat)
+	}
 }
 
 func TestAMissingPieceIsNotLookedForWhereTheMemoryHadOneBefore(t *testing.T) {
@@ -260,4 +262,10 @@ func TestBytesThatComeWithAnErrorAreNotTakenForAShiftedLog(t *testing.T) {
 	equal(t, "the reason", want.Reason, nor.Unreadable)
 	r.openOn(shifted{device, 4096})
 	equal(t, "the refusal", r.tryOpenOn(failing), want)
+}
+
+func TestASectorThatNamesNoPredecessorIsThePlaceOfTheRefusal(t *testing.T) {
+	const sector = 1
+	r := filled(t).forged(t, sector, func(header, _ []byte) { header[7] = 0 }).forged(t, sector, func(header, _ []byte) { header[12] = 0 })
+	equal(t, "the refusal", r.tryOpen(), nor.Refusal{Reason: nor.SectorLost, At: 2 * uint32(r.shape.SectorBytes)})
 }

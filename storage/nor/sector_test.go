@@ -22,9 +22,10 @@ func TestASectorThatIsFullOfEntriesToItsLastByteIsRelocated(t *testing.T) {
 		at, _ := r.Body(r.stored().Last)
 		rest = 2*size - 64 - (at + length + 4)
 	}
-	for range 8 {
-		r.open()
+	for term, begun := raft.Term(1), r.Sequence(); r.Sequence() < begun+8; term++ {
+		r.do(hardState(term, 1, 0))
 	}
+	r.open()
 	r.agree("after its relocation")
 }
 
@@ -158,4 +159,26 @@ func TestASnapshotThatWasNeverTakenPanicsThoughItIsEmpty(t *testing.T) {
 	r := newTestLog(t, small, always(0))
 	defer func() { equal(t, "it panics", recover() != nil, true) }()
 	r.Write(&raft.Write{Number: 1, Kind: raft.WriteSnapshot, Snapshot: &raft.Snapshot{}})
+}
+
+func TestAWriteWhoseMarkIsReportedAsWeakIsMadeAgain(t *testing.T) {
+	r := filled(t)
+	r.openOn(scripted{Device: r.device, write: func(p []byte, at int64) error {
+		if len(p) == 4 && p[0] == 0 && at == int64(r.addressOf(t, "weak"))+4 {
+			return errChip
+		}
+		return nil
+	}})
+	r.do(r.entries(2, "weak"))
+	equal(t, "copies", strings.Count(contentsOf(t, r.device), "weak"), 2)
+}
+
+func TestASectorThatCannotBeErasedIsNeitherProgrammedNorCountedAsUsed(t *testing.T) {
+	r := newTestLog(t, shape{flash.Options{Sectors: 8, SectorBytes: 1024, BlockBytes: 4}, 8, 64, 8, 8, 0}, always(0))
+	r.do(r.entries(1, "a"))
+	r.open()
+	r.open()
+	r.openOn(&unerasable{r.device, 4})
+	equal(t, "the sector", strings.Trim(contentsOf(t, r.device)[4*1024:5*1024], "\xff"), "")
+	equal(t, "nearly full with four sectors of six", r.NeedsCompaction(), false)
 }

@@ -86,6 +86,7 @@ func TestAWriteThatCannotFollowThoseBeforeItIsRefused(t *testing.T) {
 		{"another one", entry, func(header []byte) { header[40]++ }},
 		{"cut short", entry, func(header []byte) { header[12]-- }},
 		{"cut short", entry, func(header []byte) { header[record+9] = 2 }},
+		{"cut short", entry, func(header []byte) { header[record+9], header[record+26] = 2, 0 }}, // and a wrong checksum
 		{"cut short", entry, func(header []byte) { header[record], header[12] = 99, record+1 }},
 		{"cut short", snapshot, func(header []byte) { header[record+41] = raft.MaxMembers + 1 }},
 		{"cut short", entry, func(header []byte) {

@@ -167,3 +167,15 @@ func TestALogOnAFullDiskAsksToBeCalledAgainThoughItsEndIsMarked(t *testing.T) {
 	r.idle()
 	equal(t, "it asks", r.NeedsEndMarker(), true)
 }
+
+func TestEachConfigurationOfOneWriteIsRecovered(t *testing.T) {
+	r := fresh(t)
+	w := r.entries(1, "", "")
+	for i := range w.Entries {
+		w.Entries[i].Kind, w.Entries[i].Configuration = raft.ConfigurationChange, new(members(raft.ID(i+1)))
+	}
+	r.do(w)
+	want := r.describe()
+	r.reopen()
+	equal(t, "the log", r.describe(), want)
+}

@@ -218,3 +218,29 @@ func TestABodyHasAPlaceOnceItIsDurableThoughItReplacedOneOfAWaitingBatch(t *test
 	equal(t, "placed in the end", placed, true)
 	equal(t, "the body", r.bodies()[1], "new")
 }
+
+func TestASnapshotThatIsGivenUpIsRemovedWithoutWaitingForASync(t *testing.T) {
+	r := written(t, true)
+	r.do(raft.Write{Kind: raft.WriteChunk, Snapshot: foreign(9, 3, "received"), Chunk: []byte("rece")})
+	r.give(anIgnoredChunk)
+	r.Flush()
+	r.drainOnly(wal.TemporaryFile)
+	equal(t, "temporary files", len(r.filesOf(wal.TemporaryFile)), 0)
+}
+
+func TestASnapshotWhoseNameCannotBeSyncedIsNotDurable(t *testing.T) {
+	r := written(t, true)
+	r.taken(3, "state")
+	r.drainOnly(wal.TemporaryFile)
+	r.disk.Fail(wal.Sync)
+	r.drain()
+	durable, _ := r.Taken()
+	equal(t, "durable", durable, false)
+}
+
+func TestNoEndMarkerIsNeededWhileABatchIsOnItsWay(t *testing.T) {
+	r := written(t, false)
+	r.give(aTerm)
+	r.Flush()
+	equal(t, "it needs one", r.NeedsEndMarker(), false)
+}

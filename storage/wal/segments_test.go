@@ -204,3 +204,31 @@ func TestBodiesAtAdjacentOffsetsOfTwoSegmentsAreReadFromBoth(t *testing.T) {
 	equal(t, "entries read", r.Entries(1, 2, 100, into), 2)
 	equal(t, "the body", string(into[1].Data), "second")
 }
+
+func TestACheckpointCountsAsARecordAndVersionZeroIsUnknown(t *testing.T) {
+	err := withTerms(t, 1).forged(func(header []byte) {
+		equal(t, "records", header[44], 2)
+		header[8] = 0
+	}).tryOpen()
+	if _, is := errors.AsType[*wal.VersionError](err); !is {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestALaterSegmentThatWasCutAfterABatchIsRefused(t *testing.T) {
+	r, batch := withTerms(t, termsInASegment+2), make([]byte, 1024)
+	r.disk.ReadAt(secondSegment, batch, 0)
+	equal(t, "found", damage(t, r.holding(secondSegment, string(batch)).tryOpen()).Found, "the end of the file")
+}
+
+func TestASegmentKeepsItsSizeWhenTheFirstBatchOfALargerOneIsTorn(t *testing.T) {
+	r := withTerms(t, termsInASegment)
+	r.options.SegmentBytes *= 2
+	r.reopen()
+	r.do(r.entries(1, "torn"))
+	r.rot(2)
+	r.reopen()
+	r.do(aTerm)
+	size, _ := r.disk.Size(firstSegment)
+	equal(t, "the size", size, termsInASegment*1024)
+}

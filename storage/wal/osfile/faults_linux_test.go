@@ -285,12 +285,36 @@ func TestADirectoryFreesItsFilesItselfOnceItsWorkerHasStopped(t *testing.T) {
 	}
 }
 
-func TestAnOpenFileThatIsRenamedLosesItsOldName(t *testing.T) {
+func TestAnOpenFileThatIsRenamedLosesItsOldNameAndIsClosedInTheEnd(t *testing.T) {
 	d := withSegments(t)
+	handle := d.open[openSegment]
 	if err := d.rename(openSegment, closedSegment); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := d.Size(openSegment); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("by its old name: %v", err)
 	}
+	if d.Close(); handle.Close() == nil {
+		t.Error("it is still open")
+	}
+}
+
+func TestAStoreIsNotOpenedWithoutItsLockFile(t *testing.T) {
+	path := t.TempDir()
+	if err := os.Symlink(filepath.Join("missing", lockFile), filepath.Join(path, lockFile)); err != nil {
+		t.Fatal(err)
+	}
+	if err := openAndClose(path); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestAReclaimerThatIsStoppedMakesNoMorePauses(t *testing.T) {
+	withObsoleteFile(t, func(f *obsoleteFile) {
+		begun, r := time.Now(), startReclaimer(f.directory.reclaimer.free)
+		r.files <- f.handle
+		if r.stop(); time.Since(begun) > 0 {
+			f.Errorf("it has taken %v", time.Since(begun))
+		}
+	})
 }

@@ -138,3 +138,16 @@ func TestAFileThatCannotBeOpenedIsAnErrorOfEachCall(t *testing.T) {
 		}
 	}
 }
+
+func TestACutSegmentReadsAsZerosBetweenTheEndOfItsFileAndTheCut(t *testing.T) {
+	r, err := osfile.Read(withFiles(t, segment(1)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	r.Cut(segment(1), 200)
+	into := []byte{9, 9}
+	if _, err := r.ReadAt(segment(1), into, 99); err != nil || !bytes.Equal(into, []byte{1, 0}) {
+		t.Errorf("got %v, %v", into, err)
+	}
+}
