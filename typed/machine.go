@@ -15,7 +15,8 @@ import (
 // A State is a pointer to the replicated data, with its two methods. Their results must depend on the state and the
 // argument alone: not on a clock, on randomness, or on the order of a map. They are never called concurrently.
 //
-// A snapshot restores values: two pointers to one value become two copies, and strings must be UTF-8.
+// A snapshot restores values: two pointers to one value become two copies, an empty slice that is omitempty becomes nil,
+// and strings must be UTF-8.
 type State[Command, Response, Question, Answer any] interface {
 	// Apply carries out a command. An error reaches the client as a [RejectionError], and undoes nothing.
 	Apply(command Command) (Response, error)
@@ -110,24 +111,32 @@ func (s *snapshot) SnapshotBytes() int { return statemachine.FrameBytes + len(s.
 
 // Save implements [statemachine.State].
 func (s *snapshot) Save(into []byte) int {
-	if s.err != nil || len(into) < s.SnapshotBytes() {
+	if len(into) < s.SnapshotBytes() || s.check() != nil {
 		return 0
 	}
 	return format.Seal(into, copy(format.Frame(into, len(s.encoded)), s.encoded))
 }
 
-// WriteTo implements [io.WriterTo]. A server cuts its log once this has succeeded, so it first decodes the snapshot: JSON
-// writes more than it reads, such as values nested deeper than 10,000 levels.
-func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
+// check decodes the snapshot, since a server cuts its log once it is saved. JSON writes more than it reads, such as values
+// nested deeper than 10,000 levels.
+func (s *snapshot) check() error {
 	if s.err != nil {
-		return 0, fmt.Errorf("typed: the state can't be encoded: %w", s.err)
+		return fmt.Errorf("typed: the state can't be encoded: %w", s.err)
 	}
 	loaded, err := s.machine.decode(s.encoded)
 	if err != nil {
-		return 0, fmt.Errorf("typed: the state could not be loaded again: %w", err)
+		return fmt.Errorf("typed: the state could not be loaded again: %w", err)
 	}
 	if again, err := json.Marshal(loaded.Addr().Interface()); err != nil || !bytes.Equal(again, s.encoded) {
-		return 0, errors.New("typed: the state would be loaded as another one: is one of its strings not UTF-8?")
+		return errors.New("typed: the state would be loaded as another one: is one of its strings not UTF-8?")
+	}
+	return nil
+}
+
+// WriteTo implements [io.WriterTo].
+func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
+	if err := s.check(); err != nil {
+		return 0, err
 	}
 	return format.Write(to, uint64(len(s.encoded)), func(to io.Writer) error {
 		_, err := to.Write(s.encoded)

@@ -95,6 +95,9 @@ func TestASnapshotThatCouldNotBeLoadedIsNotWritten(t *testing.T) {
 		if err := statemachine.WriteState(statemachine.Freeze(m), &written); err == nil || written.Len() > 0 {
 			t.Errorf("%s: error %v, and %d bytes", name, err, written.Len())
 		}
+		if count := m.Save(make([]byte, m.SnapshotBytes())); count > 0 { // as a machine that wraps it does
+			t.Errorf("%s: Save writes %d bytes", name, count)
+		}
 	}
 }
 
@@ -171,6 +174,9 @@ func TestTypesThatJSONWouldNotRestoreAreRefused(t *testing.T) {
 		refusalOf[struct{ C chan int }]():  ".Value.C is of type chan int",
 		refusalOf[stamped]():               "embeds time.Time",
 		refusalOf[map[string]big.Int]():    "must be pointers",
+		refusalOf[map[string]*[]string]():  "put the slice into a struct",
+		refusalOf[*map[string]int]():       "put the map into a struct",
+		refusalOf[**int]():                 "a pointer to nil as nil",
 		refusalOf[level]():                 "none to decode it",
 		refusalOf[sparse]():                ".Value.Counts is omitempty",
 		refusalOf[struct {

@@ -39,7 +39,12 @@ func (c typeCheck) check(t part, path string) error {
 			return fmt.Errorf("the keys of %s are of type %s, but JSON needs strings or integers", path, t.Key())
 		}
 		return c.check(part{t.Elem(), false}, path)
-	case reflect.Pointer, reflect.Slice, reflect.Array:
+	case reflect.Pointer:
+		if slices.Contains([]reflect.Kind{reflect.Slice, reflect.Map, reflect.Pointer}, t.Elem().Kind()) {
+			return fmt.Errorf("%s is of type %s, and JSON would restore a pointer to nil as nil: put the %s into a struct", path, t.Type, t.Elem().Kind())
+		}
+		return c.check(part{t.Elem(), true}, path)
+	case reflect.Slice, reflect.Array:
 		return c.check(part{t.Elem(), t.addressable || t.Kind() != reflect.Array}, path)
 	case reflect.Struct:
 		return c.checkFields(t, path, map[string]string{}, nil)
