@@ -240,7 +240,8 @@ func (n *Node) Send(m *raft.Message, payload *raft.Payload) {
 	n.deps.Link.Send(m.To.ID, n.memory.Frame[:wire.PutBootID(n.memory.Frame, size, uint32(n.oldCopyCheck.claimed.Generation.BootID))])
 }
 
-// Poll implements [Task]. Poll a node after every other call to it, because
+// Poll implements [Task]. There is no periodic tick: the driver reads the clock and
+// steps the core when a deadline is due. Poll a node after every other call to it, because
 // that call may have changed its deadline.
 func (n *Node) Poll(now raft.Instant) raft.Instant {
 	if !n.running {

@@ -98,7 +98,7 @@ func (b *buffer) Write(p []byte) (int, error) {
 // WriteTo implements [io.WriterTo].
 func (s state) WriteTo(w io.Writer) (int64, error) { return s.view.WriteTo(w) }
 
-// Load implements [statemachine.Machine]. It keeps nothing of the bytes.
+// Load implements [statemachine.Machine]. It restores the store from a snapshot, and keeps nothing of the bytes.
 func (s *Store) Load(from []byte) statemachine.Damage { return s.LoadStream(bytes.NewReader(from)) }
 
 // LoadStream is Load of what a stream holds, read piece by piece. Nothing is changed if there is damage. A program that

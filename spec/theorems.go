@@ -1,0 +1,25 @@
+package spec
+
+// theorems are Raft's guarantees (Figure 3.2). They follow from the lemmas. ReadIndex and
+// BecomeLeader each require one more. tools/prove proves them, with the hints of hints.go.
+var theorems = []lemma{
+	{"Election Safety", "No two servers lead the same term.", func(s *State, i, j Server) bool {
+		a, b := s.server(i), s.server(j)
+		return implies(a.role == Leader && b.role == Leader && a.term == b.term, i == j)
+	}},
+	{"Log Matching", "Logs that end with the same index and term are the same.", func(s *State, a, b logID) bool {
+		return implies(s.made(a) && s.made(b) && s.last(a) == s.last(b) && s.termOf(a) == s.termOf(b), a == b)
+	}},
+	{"Leader Completeness", "A leader has all that a server of its term or an earlier one takes to be committed.", func(s *State, i, j Server) bool {
+		a, b := s.server(i), s.server(j)
+		return implies(a.role == Leader && b.term <= a.term, s.in(b.commit, a.log))
+	}},
+	{"Commits Agree", "All entries that have ever been committed are in one log.", func(s *State, a, b logID) bool {
+		on(s.committedIn(a), s.committedIn(b))
+		return implies(s.committedIn(a) > 0 && s.committedIn(b) > 0, s.in(a, b) || s.in(b, a))
+	}},
+	{"State Machine Safety", "Of what two servers take to be committed, one is a prefix of the other.", func(s *State, i, j Server) bool {
+		a, b := s.server(i).commit, s.server(j).commit
+		return s.in(a, b) || s.in(b, a)
+	}},
+}
