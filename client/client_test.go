@@ -51,9 +51,9 @@ func TestCloseEndsWaitingRequestsAndRefusesLaterOnes(t *testing.T) {
 		f.start("a").refuse = always(errSilent)
 		c := f.client("a")
 		requests := map[string]func() error{
-			"a put":       func() error { _, err := c.Put(f.ctx, "key", nil); return err },
-			"a get":       func() error { _, _, err := c.Get(f.ctx, "key", Linearizable); return err },
-			"a stale get": func() error { _, _, err := c.Get(f.ctx, "key", Stale(0)); return err },
+			"a put":       func() error { return second(c.Put(f.ctx, "key", nil)) },
+			"a get":       func() error { return third(c.Get(f.ctx, "key", Linearizable)) },
+			"a stale get": func() error { return third(c.Get(f.ctx, "key", Stale(0))) },
 		}
 		var callers sync.WaitGroup
 		callAll := func() {
@@ -71,8 +71,8 @@ func TestCloseEndsWaitingRequestsAndRefusesLaterOnes(t *testing.T) {
 			t.Error(err)
 		}
 		callers.Wait()
-		requests["At"] = func() error { _, err := c.At("b"); return err }
-		requests["Member"] = func() error { _, err := c.Member("b"); return err }
+		requests["At"] = func() error { return second(c.At("b")) }
+		requests["Member"] = func() error { return second(c.Member("b")) }
 		callAll()
 		callers.Wait()
 		if err := c.Close(); status.Code(err) != codes.Canceled {

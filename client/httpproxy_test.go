@@ -55,10 +55,7 @@ func TestTheEnvironmentsProxyIsUsedIfItConnects(t *testing.T) {
 		if cancel(); err != nil {
 			t.Fatalf("after %q: %v", answer, err)
 		}
-		if word, _ := io.ReadAll(connection); string(word) != expected {
-			t.Errorf("after %q the connection is %q", answer, word)
-		}
-		_ = connection.Close()
+		expectGreeting(t, connection, nil, expected)
 	}
 }
 

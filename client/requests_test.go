@@ -69,8 +69,10 @@ func TestAStaleBoundOfAMillisecondOrNoneIsNotLinearizable(t *testing.T) {
 	}
 }
 
+// second drops the result of a request.
 func second[A any](_ A, err error) error { return err }
 
+// third drops both results of a request.
 func third[A, B any](_ A, _ B, err error) error { return err }
 
 func TestWhatAServerWouldRefuseIsNotSent(t *testing.T) {

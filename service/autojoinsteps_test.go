@@ -54,7 +54,7 @@ func TestMembersFormAClusterAndRememberThatItWasComplete(t *testing.T) {
 	})
 }
 
-func TestAMemberLogsEachNewObstacleButAtMostOneASecond(t *testing.T) {
+func TestAMemberLogsEachNewReasonToWaitButAtMostOneASecond(t *testing.T) {
 	WithServices(t, 2, asMembers(2), func(c *VirtualCluster) {
 		other := newScriptedMember(c, 2, neverAnswering)
 		c.Start(1)

@@ -11,22 +11,12 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc"
-
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
-
-// An upload is the stream of a backup that is there.
-type upload struct {
-	grpc.ServerStream
-	ctx context.Context
-}
-
-func (u upload) Context() context.Context { return u.ctx }
 
 func TestARestoreWaitsWhileTooManyCommandsArePending(t *testing.T) {
 	t.Parallel()
@@ -43,14 +33,14 @@ func TestARestoreWaitsWhileTooManyCommandsArePending(t *testing.T) {
 	backup.Apply(1, put)
 	values.pendingBytes.Add(pendingBytesMax)
 	time.AfterFunc(500*time.Millisecond, func() { values.pendingBytes.Add(-pendingBytesMax) })
-	if r, err := s.cluster.restore(upload{ctx: t.Context()}, backup.View(), nil); err != nil || r.GetRestored() != 1 {
+	if r, err := s.cluster.restore(streamInContext{ctx: t.Context()}, backup.View(), nil); err != nil || r.GetRestored() != 1 {
 		t.Errorf("%v, %v", r, err)
 	}
 }
 
 // A scriptedUpload is the stream of a restore. It ends with its error after the last request.
 type scriptedUpload struct {
-	upload
+	streamInContext
 	requests []*api.RestoreRequest
 	end      error
 	response *api.RestoreResponse
@@ -77,14 +67,13 @@ func savedKeys(keys ...string) []byte {
 		put, _ := kv.Put(key, nil)
 		store.Apply(1, put)
 	}
-	backup := make([]byte, store.SnapshotBytes())
-	return backup[:store.Save(backup)]
+	return save(store)
 }
 
 // expectRestored restores a backup in two pieces. The outcome is the start of an error, or the counts of the response.
 func expectRestored(ctx context.Context, t *testing.T, s *Service, backup []byte, whole *api.BackupSummary, want string) {
 	t.Helper()
-	stream := &scriptedUpload{upload: upload{ctx: ctx}, end: io.EOF, requests: []*api.RestoreRequest{{Piece: backup[:1], Restore: whole}, {Piece: backup[1:]}}}
+	stream := &scriptedUpload{streamInContext: streamInContext{ctx: ctx}, end: io.EOF, requests: []*api.RestoreRequest{{Piece: backup[:1], Restore: whole}, {Piece: backup[1:]}}}
 	got := reasonAndText(s.cluster.Restore(stream))
 	if r := stream.response; r != nil {
 		got += fmt.Sprintf("%d restored, %d present", r.GetRestored(), r.GetPresent())
@@ -98,10 +87,7 @@ func expectRestored(ctx context.Context, t *testing.T, s *Service, backup []byte
 func bootstrapForBackup(c *VirtualCluster, whole *api.BackupSummary) *Service {
 	c.Helper()
 	c.Start()
-	request := &api.BootstrapRequest{Cluster: memcluster.ID, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}, Restore: whole}
-	if _, err := c.Services[1].cluster.Bootstrap(c.Ctx, request); err != nil {
-		c.Fatal(err)
-	}
+	bootstrapAt(c, 1, 1, whole)
 	return c.Services[c.Leader()]
 }
 
@@ -128,7 +114,7 @@ func TestARestoreIsRefusedUnlessALeaderGetsAWholeBackup(t *testing.T) {
 		expectRestored(c.Ctx, c.T, s, long, nil, "QUOTA_EXCEEDED: the backup is larger than the quota of 1 bytes")
 		s.cluster.keyValue.quota = 0
 		expectRestored(c.Ctx, c.T, s, long, nil, "BAD_BACKUP: ")
-		broken := &scriptedUpload{upload: upload{ctx: c.Ctx}, requests: []*api.RestoreRequest{{Piece: savedKeys("a")}}, end: io.ErrClosedPipe}
+		broken := &scriptedUpload{streamInContext: streamInContext{ctx: c.Ctx}, requests: []*api.RestoreRequest{{Piece: savedKeys("a")}}, end: io.ErrClosedPipe}
 		if err := s.cluster.Restore(broken); !errors.Is(err, io.ErrClosedPipe) || s.cluster.keyValue.machine.view().Items() != 0 {
 			c.Errorf("an upload that breaks off: %v", err)
 		}
@@ -157,16 +143,14 @@ func TestARestoreWaitsForPendingCommandsUntilItsDeadline(t *testing.T) {
 		s := c.Services[1]
 		s.cluster.keyValue.pendingBytes.Add(pendingBytesMax)
 		time.AfterFunc(2*time.Second, func() { s.cluster.keyValue.pendingBytes.Add(-pendingBytesMax) })
-		ctx, cancel := context.WithTimeout(c.Ctx, time.Second)
-		defer cancel()
-		expectRestored(ctx, c.T, s, savedKeys("a"), nil, "BUSY: ")
+		expectRestored(limitedTo(c, time.Second), c.T, s, savedKeys("a"), nil, "BUSY: ")
 		expectRestored(c.Ctx, c.T, s, savedKeys("a"), nil, "1 restored, 0 present")
 	})
 }
 
 // A download collects the pieces of a backup.
 type download struct {
-	upload
+	streamInContext
 	pieces []*api.BackupResponse
 	err    error
 }
@@ -182,7 +166,7 @@ func TestWithoutAMajorityOnlyAStaleBackupHasAKnownOutcome(t *testing.T) {
 		c.Kill(c.Follower())
 		expectRestored(c.Ctx, c.T, s, savedKeys("a"), nil, "OUTCOME_UNKNOWN: 0 of 1 keys were put, and perhaps some more: ")
 		for _, stale := range []bool{true, false} {
-			stream := &download{upload: upload{ctx: c.Ctx}}
+			stream := &download{streamInContext: streamInContext{ctx: c.Ctx}}
 			if err := s.cluster.Backup(&api.BackupRequest{Stale: stale}, stream); (err == nil) != stale || (stream.pieces != nil) != stale {
 				c.Errorf("stale: %v: %d pieces, %v", stale, len(stream.pieces), err)
 			}
@@ -193,7 +177,7 @@ func TestWithoutAMajorityOnlyAStaleBackupHasAKnownOutcome(t *testing.T) {
 func TestABackupIsSentInPiecesOnceTheStoreIsComplete(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		whole := &api.BackupSummary{Items: 1}
-		s, stream := bootstrapForBackup(c, whole), &download{upload: upload{ctx: c.Ctx}}
+		s, stream := bootstrapForBackup(c, whole), &download{streamInContext: streamInContext{ctx: c.Ctx}}
 		if got := reasonAndText(s.cluster.Backup(&api.BackupRequest{}, stream)); !strings.HasPrefix(got, "RESTORING: ") {
 			c.Errorf("during a restore: %q", got)
 		}
@@ -211,7 +195,7 @@ func TestABackupIsSentInPiecesOnceTheStoreIsComplete(t *testing.T) {
 		if slices.ContainsFunc(stream.pieces, func(p *api.BackupResponse) bool { return p.GetCluster() != memcluster.ID || p.GetRevision() != 2 }) {
 			c.Error("a piece names another cluster or revision")
 		}
-		broken := &download{upload: upload{ctx: c.Ctx}, err: io.ErrClosedPipe}
+		broken := &download{streamInContext: streamInContext{ctx: c.Ctx}, err: io.ErrClosedPipe}
 		if err := s.cluster.Backup(&api.BackupRequest{}, broken); !errors.Is(err, io.ErrClosedPipe) || len(broken.pieces) != 1 {
 			c.Errorf("to a client that has left: %d pieces, %v", len(broken.pieces), err)
 		}

@@ -3,8 +3,6 @@ package service
 import (
 	"context"
 	"net/http"
-	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -28,12 +26,12 @@ func bootstrapOf(cluster uint64, size uint32, backup *api.BackupSummary) *api.Bo
 	return r
 }
 
-// expectDataFile compares a file in the directory of server 1. One that is missing counts as empty.
-func expectDataFile(c *VirtualCluster, name, want string) {
+// bootstrapAt bootstraps one server of cluster 7, which has a size.
+func bootstrapAt(c *VirtualCluster, id raft.ID, size uint32, backup *api.BackupSummary) {
 	c.Helper()
-	if got, _ := os.ReadFile(filepath.Join(c.Directory(1), name)); string(got) != want {
-		c.Errorf("%s holds %q, want %q", name, got, want)
-	}
+	r := bootstrapOf(memcluster.ID, size, backup)
+	r.Id = uint32(id)
+	mustSucceed(c, errOf(operatorAt(c, id).Bootstrap(c.Ctx, r)))
 }
 
 func TestABootstrapIsCheckedAndMayBeRepeated(t *testing.T) {
@@ -70,9 +68,7 @@ func TestABootstrapStoresTheAddressesOfOthersUntilThereIsALeader(t *testing.T) {
 		}
 		mustSucceed(c, bootstrap(7, ":1"))
 		expectOutcome(c, bootstrap(8, ":2"), protocol.OtherCluster, "")
-		second := bootstrapOf(7, 3, nil)
-		second.Id = 2
-		mustSucceed(c, errOf(operatorAt(c, 2).Bootstrap(c.Ctx, second)))
+		bootstrapAt(c, 2, 3, nil)
 		mustSucceed(c, c.Services[1].Ready(c.Ctx))
 		mustSucceed(c, bootstrap(7, ":3"))
 		expectDataFile(c, "founders.json", `{"3":{"peers":"192.0.2.3:1","clients":"192.0.2.3:7400"}}`)
@@ -84,7 +80,7 @@ func TestTheWaitForAFirstLeaderBeginsWithTheBootstrap(t *testing.T) {
 	WithServices(t, 2, shortLog, func(c *VirtualCluster) {
 		c.Start(1)
 		time.Sleep(2 * leaderSilenceMax)
-		mustSucceed(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(7, 2, nil))))
+		bootstrapAt(c, 1, 2, nil)
 		begun := time.Now()
 		if code, body := serveHTTP(c.T, c.Services[1], http.MethodPut, "/v1/keys/k", ""); time.Since(begun) < leaderSilenceMax {
 			c.Errorf("after only %v: %d %s", time.Since(begun), code, body)
@@ -97,14 +93,15 @@ func TestOfTwoConcurrentBootstrapsTheSuccessfulOneNamesTheBackup(t *testing.T) {
 	s, second := startEmptyService(t), make(chan error, 1)
 	overtake := sync.OnceFunc(func() {
 		_, _ = s.Server().Status(t.Context()) // now the first request has found the server empty
-		go func() {
+		sendSecond := func() {
 			second <- errOf(s.cluster.Bootstrap(t.Context(), bootstrapOf(8, 1, &api.BackupSummary{Items: 1})))
-		}()
-		select {
-		case err := <-second:
-			second <- err
-		case <-time.After(100 * time.Millisecond): // it waits for the first one, as it should
 		}
+		if !s.cluster.bootstrapping.TryLock() {
+			go sendSecond() // it waits for the first one, as it should
+			return
+		}
+		s.cluster.bootstrapping.Unlock()
+		sendSecond() // nothing keeps it from overtaking
 	})
 	first := errOf(s.cluster.Bootstrap(steppedContext{t.Context(), overtake}, bootstrapOf(7, 1, &api.BackupSummary{Items: 1})))
 	expectOutcome(t, <-second, protocol.OtherCluster, "")

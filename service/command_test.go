@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/grpc/status"
-
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -24,15 +22,6 @@ func unreplicatedStore(events int) *keyValueServer {
 func (k *keyValueServer) storeDirectly(key string, value []byte) {
 	command, _ := kv.AppendPut([]byte{directCommand}, key, value)
 	k.machine.Apply(1, command)
-}
-
-// reasonAndText returns "REASON: text" for an error of the service, and nothing for nil.
-func reasonAndText(err error) string {
-	if err == nil {
-		return ""
-	}
-	reason, _ := errorinfo.Reason(err)
-	return reason + ": " + status.Convert(err).Message()
 }
 
 func putInSession(id, sequence uint64) putOperation {

@@ -80,8 +80,8 @@ func TestACustomMachinesRequestsAndResultsAreLimitedInLength(t *testing.T) {
 
 func TestAServerNamesItsKindOfMachineWhenItRefusesARequest(t *testing.T) {
 	store, program := unreplicatedStore(1), &keyValueServer{custom: &customMachine{}}
-	if ofStore, ofProgram := store.checkMachine(false), program.checkMachine(true); ofStore != nil || ofProgram != nil {
-		t.Errorf("requests of the right kind: %v, %v", ofStore, ofProgram)
+	if ofStore, ofCustom := store.checkMachine(false), program.checkMachine(true); ofStore != nil || ofCustom != nil {
+		t.Errorf("requests of the right kind: %v, %v", ofStore, ofCustom)
 	}
 	if _, err := store.Query(t.Context(), nil); reasonAndText(err) != "WRONG_MACHINE: this server runs the key-value store, not a program's own state machine" {
 		t.Errorf("a query: %v", err)

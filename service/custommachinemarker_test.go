@@ -12,15 +12,15 @@ import (
 )
 
 func TestADirectoryBelongsToTheKindOfMachineThatUsedItFirst(t *testing.T) {
-	ofProgram, ofStore := filepath.Join(t.TempDir(), "new"), t.TempDir()
+	ofCustom, ofStore := filepath.Join(t.TempDir(), "new"), t.TempDir()
 	segment := wal.File{Kind: wal.SegmentFile, Number: 1}.String()
 	if err := errors.Join(
 		checkStoreDirectory(ofStore), os.WriteFile(filepath.Join(ofStore, segment), nil, 0o600), checkStoreDirectory(ofStore),
-		markCustomMachineDirectory(ofProgram), os.WriteFile(filepath.Join(ofProgram, segment), nil, 0o600), markCustomMachineDirectory(ofProgram),
+		markCustomMachineDirectory(ofCustom), os.WriteFile(filepath.Join(ofCustom, segment), nil, 0o600), markCustomMachineDirectory(ofCustom),
 	); err != nil {
 		t.Fatal(err)
 	}
-	if err := checkStoreDirectory(ofProgram); err == nil || !strings.Contains(err.Error(), ofProgram+" holds the data of a program's own state machine") {
+	if err := checkStoreDirectory(ofCustom); err == nil || !strings.Contains(err.Error(), ofCustom+" holds the data of a program's own state machine") {
 		t.Errorf("the store in a program's directory: %v", err)
 	}
 	if err := markCustomMachineDirectory(ofStore); err == nil || !strings.Contains(err.Error(), ofStore+" holds a log that was not written with Config.Machine") {

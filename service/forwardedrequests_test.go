@@ -17,7 +17,6 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 func meantFor(ctx context.Context, address string) context.Context {
@@ -144,11 +143,7 @@ func TestNeitherALateAnswerNorTheClientsCancellationIsALostAnswer(t *testing.T) 
 func TestAForwardedStreamEndsWithItsLastMessageOrWithTheServer(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
 		connection, ctx := c.Dial(2), meantFor(limitedTo(c, time.Second), protocol.ForLeader)
-		saved := kv.New(1)
-		command, _ := kv.Put("key", nil)
-		saved.Apply(1, command)
-		backup := make([]byte, saved.SnapshotBytes())
-		saved.Save(backup)
+		backup := savedKeys("key")
 		upload, err := api.NewClusterClient(connection).Restore(ctx)
 		mustSucceed(c, err)
 		mustSucceed(c, errors.Join(upload.Send(&api.RestoreRequest{Piece: backup[:5]}), upload.Send(&api.RestoreRequest{Piece: backup[5:]})))

@@ -37,7 +37,7 @@ func FuzzMachine(f *testing.F) {
 	})
 }
 
-func save(m *storeMachine) []byte {
+func save(m statemachine.Machine) []byte {
 	into := make([]byte, m.SnapshotBytes())
 	return into[:m.Save(into)]
 }

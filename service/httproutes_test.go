@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 
@@ -140,10 +139,4 @@ func TestAForeignHostIsRefusedOnALoopbackPortWithoutTLS(t *testing.T) {
 			t.Errorf("%v, with TLS %v: got %d %s", c.config.Hosts, c.config.TLS != nil, w.Code, w.Body)
 		}
 	}
-}
-
-// loseLeader cuts a server off, and waits until it has long been without a leader.
-func loseLeader(c *VirtualCluster, id raft.ID) {
-	c.Isolate(id)
-	time.Sleep(leaderSilenceMax + time.Second)
 }

@@ -58,8 +58,7 @@ func TestAWatchOverHTTPWaitsForALeaderUntilItsTimeout(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		c.Start()
 		c.Services[1].cluster.keyValue.awaitsVoters.Store(true)
-		ctx, cancel := context.WithTimeout(c.Ctx, 1010*time.Millisecond) // between two attempts
-		defer cancel()
+		ctx := limitedTo(c, 1010*time.Millisecond) // between two attempts
 		refused := httptest.NewRecorder()
 		c.Services[1].Handler().ServeHTTP(refused, httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/watch", nil))
 		if !strings.Contains(refused.Body.String(), "NO_LEADER") || ctx.Err() == nil {

@@ -40,8 +40,8 @@ func TestARequestWaitsWhile4096OthersAreAtTheServer(t *testing.T) {
 			k.acquire(c.Ctx)
 		}
 		for _, request := range []func(context.Context) error{
-			func(ctx context.Context) error { _, err := k.Put(ctx, &api.PutRequest{Key: "a"}); return err },
-			func(ctx context.Context) error { _, err := k.Get(ctx, &api.GetRequest{Key: "a"}); return err },
+			func(ctx context.Context) error { return errOf(k.Put(ctx, &api.PutRequest{Key: "a"})) },
+			func(ctx context.Context) error { return errOf(k.Get(ctx, &api.GetRequest{Key: "a"})) },
 		} {
 			ctx, cancel := context.WithTimeout(c.Ctx, time.Second)
 			if got := reasonAndText(request(ctx)); !strings.HasPrefix(got, protocol.TimedOut) || len(k.inProgress) != requestsMax {

@@ -146,3 +146,8 @@ func TestAVoterIsNotRemovedIfTheOthersWouldHaveNoQuorum(t *testing.T) {
 		expectMembers(c, 1, "1 voter, 2 voter, 3 voter, 4 learner")
 	})
 }
+
+// absentLearner returns the request to add a server as a learner. None runs with its incarnation.
+func absentLearner(id raft.ID) *api.AddRequest {
+	return &api.AddRequest{Id: uint32(id), Incarnation: 1, Address: memcluster.PeerAddress(id)}
+}

@@ -2,20 +2,13 @@ package service
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/memcluster"
-	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
-
-func expectLogged(c *VirtualCluster, id raft.ID, text string, times int) {
-	c.Helper()
-	if got := c.Logged(id).Lines(text); len(got) != times {
-		c.Errorf("server %d has logged %q, want %d times %q", id, got, times, text)
-	}
-}
 
 func TestAStoreWarnsOnceEachTimeItReachesFourFifthsOfItsQuota(t *testing.T) {
 	for quota, each := range map[int64]int{1000: 1, -1: 0} {
@@ -39,7 +32,8 @@ func TestSavedChangesAreFreedOnceNewerOnesHaveReplacedThem(t *testing.T) {
 		saved := &operatorAt(c, 1).keyValue.savedHistory
 		saved.Store(&savedWatchHistory{cluster: memcluster.ID, events: []kv.Event{{Item: kv.Item{Revision: 1}}}})
 		putKeys(c.T, c.Services[1], "a", "b", "c")
-		if time.Sleep(monitorInterval); saved.Load() != nil {
+		time.Sleep(monitorInterval)
+		if synctest.Wait(); saved.Load() != nil {
 			c.Errorf("%+v is still in memory", saved.Load())
 		}
 	})

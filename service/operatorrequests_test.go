@@ -32,7 +32,7 @@ func TestTheStatusOfAnEmptyServerTellsItsSettingsAndWhoDialsIt(t *testing.T) {
 			!s.GetJustStarted() || s.GetProgram() || !slices.Equal(s.GetWarnings(), []string{"a warning"}) {
 			c.Errorf("%v, %v", s, err)
 		}
-		mustSucceed(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(7, 2, nil))))
+		bootstrapAt(c, 1, 2, nil)
 		time.Sleep(2 * time.Second)
 		if s, err := empty.Status(c.Ctx, &api.StatusRequest{}); s.GetJustStarted() || !slices.Equal(s.GetDialledBy(), []string{"not?UTF-8"}) {
 			c.Errorf("%v, %v", s, err)
@@ -145,9 +145,7 @@ func TestFinalizingAnUpgradeWaitsBrieflyForAMemberThatIsStarted(t *testing.T) {
 	WithServices(t, 3, shortLog, func(c *VirtualCluster) {
 		start := func(id raft.ID) {
 			c.Start(id)
-			r := bootstrapOf(7, 3, nil)
-			r.Id = uint32(id)
-			mustSucceed(c, errOf(operatorAt(c, id).Bootstrap(c.Ctx, r)))
+			bootstrapAt(c, id, 3, nil)
 		}
 		start(1)
 		start(2)
@@ -190,4 +188,25 @@ func TestACancelledRequestForASnapshotIsNotAnsweredWithAnOldOne(t *testing.T) {
 			c.Errorf("got %v", got)
 		}
 	})
+}
+
+// A steppedContext calls a function whenever a request begins to wait for something.
+type steppedContext struct {
+	context.Context
+	step func()
+}
+
+func (c steppedContext) Done() <-chan struct{} {
+	c.step()
+	return c.Context.Done()
+}
+
+// stoppingAfter returns a context with which server 1 stops once it has answered a number of calls.
+func stoppingAfter(c *VirtualCluster, calls int) context.Context {
+	return steppedContext{c.Ctx, func() {
+		if calls--; calls == 0 {
+			synctest.Wait()
+			stopServer(c, 1)
+		}
+	}}
 }

@@ -3,13 +3,10 @@ package service
 import (
 	"bytes"
 	"context"
-	"crypto/ed25519"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"io"
 	"log/slog"
-	"math/big"
 	"net"
 	"strings"
 	"testing"
@@ -122,17 +119,8 @@ func pipeIsClosed(end net.Conn) bool {
 	return end.SetDeadline(time.Time{}) != nil
 }
 
-func muxTLS(t *testing.T) *tls.Config {
-	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
-	der, err := x509.CreateCertificate(nil, &x509.Certificate{SerialNumber: big.NewInt(1)}, &x509.Certificate{}, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, SessionTicketsDisabled: true}
-}
-
 func TestAConnectionReachesTheServerOfItsProtocolWithAllItsBytes(t *testing.T) {
-	plain := muxTLS(t)
+	plain := trustingItself(t)
 	chosen, declined := &tls.Config{}, plain.Clone()
 	chosen.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return plain, nil }
 	declined.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return nil, nil }
@@ -184,7 +172,7 @@ func TestAClientWhoseProtocolStaysUnknownIsDisconnectedAndLogged(t *testing.T) {
 	}{
 		{nil, nil, func(net.Conn) { time.Sleep(detectTimeout) }, "i/o timeout"},
 		{nil, errors.New("no deadlines"), func(net.Conn) {}, "no deadlines"},
-		{muxTLS(t), nil, func(c net.Conn) { io.WriteString(c, "GET / HTTP/1.1") }, "does not speak TLS"},
+		{trustingItself(t), nil, func(c net.Conn) { io.WriteString(c, "GET / HTTP/1.1") }, "does not speak TLS"},
 		{nil, nil, func(c net.Conn) { io.WriteString(c, "P"); c.Close() }, ""}, // as a probe of the port does
 	} {
 		memcluster.VirtualTime(t, func(t *testing.T) {

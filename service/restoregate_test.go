@@ -48,7 +48,7 @@ func restoreKey(t *testing.T, s *Service, whole *api.BackupSummary, key string) 
 	part := kv.New(1)
 	command, _ := kv.Put(key, []byte("saved"))
 	part.Apply(1, command)
-	response, err := s.cluster.restore(upload{ctx: t.Context()}, part.View(), whole)
+	response, err := s.cluster.restore(streamInContext{ctx: t.Context()}, part.View(), whole)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +113,7 @@ func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
 	}
 }
 
-func TestARestoredClusterRefusesBareSessionNumbers(t *testing.T) {
+func TestARestoredClusterRefusesUnencodedSessionNumbers(t *testing.T) {
 	t.Parallel()
 	s := startAlone(t, t.TempDir(), Config{}, &api.BackupSummary{})
 	opened, err := s.cluster.keyValue.OpenSession(t.Context(), nil)
@@ -145,7 +145,7 @@ func TestTheGateOpensWithTheLastItemOfTheRightBackup(t *testing.T) {
 			}
 		}
 		expectOutcome(c, operatorAt(c, 1).keyValue.checkExpectedBackup(c.Ctx, whole), protocol.NoCluster, "")
-		mustSucceed(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(7, 1, whole))))
+		bootstrapAt(c, 1, 1, whole)
 		mustSucceed(c, c.Services[1].Ready(c.Ctx))
 		expectOutcome(c, staleReadAt1(c), protocol.Restoring, "has 0 of 2 keys")
 		restoreKey(c.T, c.Services[1], whole, "a")
@@ -165,8 +165,8 @@ func TestTheGateOpensWithTheLastItemOfTheRightBackup(t *testing.T) {
 func TestOnlyAnIncompleteRestoreOfItsClusterKeepsAServerFromStaleReads(t *testing.T) {
 	WithServices(t, 2, shortLog, func(c *VirtualCluster) {
 		c.Start(1)
-		mustSucceed(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(7, 2, nil))))
-		mustSucceed(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(7, 2, &api.BackupSummary{Items: 1})))) // too late
+		bootstrapAt(c, 1, 2, nil)
+		bootstrapAt(c, 1, 2, &api.BackupSummary{Items: 1}) // too late
 		mustSucceed(c, staleReadAt1(c))
 		mustSucceed(c, operatorAt(c, 1).keyValue.checkExpectedBackup(c.Ctx, &api.BackupSummary{Items: 5}))
 		for record, reason := range map[string]string{

@@ -2,13 +2,9 @@ package service
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"strings"
 	"sync"
-	"testing"
-	"testing/synctest"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -17,119 +13,9 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/raft"
 )
-
-// Helpers for the tests of what operators and other members ask of a service.
-
-// shortLog makes a service cheaper to start. Its commands must be short.
-func shortLog(_ raft.ID, c *Config) { c.Server.Storage.SegmentBytes, c.Events = 1<<16, 16 }
-
-// shortLogAnd is shortLog with further changes.
-func shortLogAnd(adapt func(*Config)) func(raft.ID, *Config) {
-	return func(id raft.ID, c *Config) { shortLog(id, c); adapt(c) }
-}
-
-func operatorAt(c *VirtualCluster, id raft.ID) *clusterServer { return c.Services[id].cluster }
-
-// errOf drops the response of a request.
-func errOf[R any](_ R, err error) error { return err }
-
-// expectOutcome checks the reason of an error and a part of its message. Without both, there must be no error.
-func expectOutcome(t testing.TB, err error, reason, message string) {
-	t.Helper()
-	if got, _ := errorinfo.Reason(err); got != reason || (err == nil) != (reason+message == "") || !strings.Contains(status.Convert(err).Message(), message) {
-		t.Errorf("got %s %v, want %s %q", got, err, reason, message)
-	}
-}
-
-func mustSucceed(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// expectDuration checks how much virtual time a function takes.
-func expectDuration(t testing.TB, want time.Duration, do func()) {
-	t.Helper()
-	begun := time.Now()
-	if do(); time.Since(begun) != want {
-		t.Errorf("it took %v, want %v", time.Since(begun), want)
-	}
-}
-
-// inBackground starts a request, and returns once it waits.
-func inBackground(request func() error) <-chan error {
-	ended := make(chan error, 1)
-	go func() { ended <- request() }()
-	synctest.Wait()
-	return ended
-}
-
-// limitedTo returns a context that ends after a time.
-func limitedTo(c *VirtualCluster, timeout time.Duration) context.Context {
-	ctx, cancel := context.WithTimeout(c.Ctx, timeout)
-	c.Cleanup(cancel)
-	return ctx
-}
-
-// expectMembers compares the members that a server knows with a text such as "1 voter, 2 learner".
-func expectMembers(c *VirtualCluster, id raft.ID, want string) {
-	c.Helper()
-	var members []string
-	for _, m := range c.Status(id).Members {
-		members = append(members, fmt.Sprint(uint32(m.ID), map[bool]string{true: " voter", false: " learner"}[m.Voter]))
-	}
-	if got := strings.Join(members, ", "); got != want {
-		c.Errorf("the members are %q, want %q", got, want)
-	}
-}
-
-// absentLearner returns the request to add a server as a learner. None runs with its incarnation.
-func absentLearner(id raft.ID) *api.AddRequest {
-	return &api.AddRequest{Id: uint32(id), Incarnation: 1, Address: memcluster.PeerAddress(id)}
-}
-
-// withLeader1 runs a test with a cluster that server 1 leads.
-func withLeader1(t *testing.T, size int, test func(c *VirtualCluster)) {
-	t.Helper()
-	WithCluster(t, size, shortLog, func(c *VirtualCluster) {
-		mustSucceed(c, errOf(operatorAt(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{To: 1})))
-		time.Sleep(200 * time.Millisecond)
-		test(c)
-	})
-}
-
-// stopServer ends the server of a service, which continues to answer.
-func stopServer(c *VirtualCluster, id raft.ID) {
-	ended, cancel := context.WithCancel(c.Ctx)
-	cancel()
-	_ = c.Services[id].Server().Close(ended)
-}
-
-// A steppedContext calls a function whenever a request begins to wait for something.
-type steppedContext struct {
-	context.Context
-	step func()
-}
-
-func (c steppedContext) Done() <-chan struct{} {
-	c.step()
-	return c.Context.Done()
-}
-
-// stoppingAfter returns a context with which server 1 stops once it has answered a number of calls.
-func stoppingAfter(c *VirtualCluster, calls int) context.Context {
-	return steppedContext{c.Ctx, func() {
-		if calls--; calls == 0 {
-			synctest.Wait()
-			stopServer(c, 1)
-		}
-	}}
-}
 
 // A memberScript answers a request, whose message has only unknown fields.
 type memberScript func(ctx context.Context, method string, request proto.Message) (proto.Message, error)

@@ -63,8 +63,8 @@ func (l *closeRecorder) Close() error {
 }
 
 func TestAServiceThatCantStartSaysWhyAndClosesItsListener(t *testing.T) {
-	ofProgram := t.TempDir()
-	mustSucceed(t, markCustomMachineDirectory(ofProgram))
+	ofCustom := t.TempDir()
+	mustSucceed(t, markCustomMachineDirectory(ofCustom))
 	for _, c := range []struct {
 		config Config
 		want   string
@@ -73,7 +73,7 @@ func TestAServiceThatCantStartSaysWhyAndClosesItsListener(t *testing.T) {
 		{Config{Operators: []string{"admin"}, TLS: &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert}}, `Directory is ""`},
 		{Config{Members: []string{"a"}}, "must be a host and a port"},
 		{Config{Machine: kv.New(1)}, `Directory is ""`},
-		{Config{Server: server.Config{Directory: ofProgram}}, "holds the data of a program's own state machine"},
+		{Config{Server: server.Config{Directory: ofCustom}}, "holds the data of a program's own state machine"},
 	} {
 		listener := &closeRecorder{Listener: memnet.New().Listen(memcluster.Address(1))}
 		c.config.Listener = listener
@@ -124,14 +124,15 @@ func TestACustomMachineIsReplicatedInPlaceOfTheStore(t *testing.T) {
 
 func TestTheServersSpansReachTheTracerOfTheService(t *testing.T) {
 	spans := tracetest.NewSpanRecorder()
-	WithCluster(t, 1, shortLogAnd(func(config *Config) { config.Tracing = sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(spans)) }), func(c *VirtualCluster) {
+	WithCluster(t, 1, shortLogAnd(func(config *Config) { tracedTo(spans)(1, config) }), func(c *VirtualCluster) {
 		if !slices.ContainsFunc(spans.Ended(), func(s sdktrace.ReadOnlySpan) bool { return s.Name() == "election" }) {
 			c.Errorf("none of %d spans is of the election", len(spans.Ended()))
 		}
 	})
 }
 
-// trustingItself returns TLS settings for server 1, valid in virtual time, with which it can dial itself.
+// trustingItself returns TLS settings for server 1, valid in virtual time, with which it can dial itself. It sends
+// no session tickets, which would block on a pipe that the client does not read.
 func trustingItself(t *testing.T) *tls.Config {
 	public, private, _ := ed25519.GenerateKey(nil)
 	template := &x509.Certificate{IPAddresses: []net.IP{net.ParseIP(memcluster.Host(1))}, NotAfter: time.Now().Add(time.Hour)}
@@ -140,7 +141,7 @@ func trustingItself(t *testing.T) *tls.Config {
 	certificate, _ := x509.ParseCertificate(der)
 	pool := x509.NewCertPool()
 	pool.AddCert(certificate)
-	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}, RootCAs: pool}
+	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}, RootCAs: pool, SessionTicketsDisabled: true}
 }
 
 func TestOtherMembersAreDialledWithForwardTLSOrElseWithTLS(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
@@ -37,7 +36,7 @@ func TestASessionNumberBelongsToOneCluster(t *testing.T) {
 	}
 }
 
-func TestSessionNumbersAreBareAsLongAsAMemberMayGoBack(t *testing.T) {
+func TestSessionNumbersAreUnencodedAsLongAsAMemberMayGoBack(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		what      string
@@ -56,19 +55,6 @@ func TestSessionNumbersAreBareAsLongAsAMemberMayGoBack(t *testing.T) {
 	}
 }
 
-// leading starts a cluster of one service, and waits until it leads.
-func leading(t *testing.T) *Service {
-	t.Helper()
-	s := single(t)
-	for why := protocol.NoLeader; why != ""; {
-		_, err := s.cluster.keyValue.view(t.Context(), api.Freshness_LINEARIZABLE, 0)
-		if why, _ = errorinfo.Reason(err); pause(t.Context(), pollInterval) != nil {
-			t.Fatal(err)
-		}
-	}
-	return s
-}
-
 // put stores a key within a session. It returns the revision, or the reason of a refusal.
 func put(t *testing.T, s *Service, key string, number, sequence uint64) (uint64, string) {
 	t.Helper()
@@ -79,7 +65,7 @@ func put(t *testing.T, s *Service, key string, number, sequence uint64) (uint64,
 
 func TestSessionsOfEarlierReleasesContinue(t *testing.T) {
 	t.Parallel()
-	s := leading(t)
+	s := startAlone(t, t.TempDir(), Config{}, nil)
 	response, err := s.cluster.keyValue.propose(t.Context(), []byte{sessionCommand, 1}) // as 0.6.0 does
 	if err != nil {
 		t.Fatal(err)
@@ -95,9 +81,9 @@ func TestSessionsOfEarlierReleasesContinue(t *testing.T) {
 	}
 }
 
-func TestABareSessionNumberReachesNoEncodedSession(t *testing.T) {
+func TestAnUnencodedSessionNumberReachesNoEncodedSession(t *testing.T) {
 	t.Parallel()
-	s := leading(t)
+	s := startAlone(t, t.TempDir(), Config{}, nil)
 	opened, err := s.cluster.keyValue.OpenSession(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -141,7 +127,7 @@ func TestTheSessionNumbersOfAClusterNeverChange(t *testing.T) {
 	}
 }
 
-func TestOnlySequenceNumbersOf63BitsAreValidAndBareSessionsKeepThem(t *testing.T) {
+func TestSequenceNumbersHave63BitsAndUnencodedSessionsKeepThem(t *testing.T) {
 	for sequence, valid := range map[uint64]bool{0: false, 1: true, encodedSequence - 1: true, encodedSequence: false} {
 		index, got, err := sessionCodecOf(7).decode(&api.Session{Id: 5, Sequence: sequence})
 		if reason, _ := errorinfo.Reason(err); valid && (index != 5 || got != sequence) || valid == (reason == protocol.BadRequest) {
@@ -180,16 +166,12 @@ func TestASessionIsOpenedOnlyByAServerThatTakesWrites(t *testing.T) {
 	})
 }
 
-func TestARestoredClusterAssignsNoBareSessionNumbers(t *testing.T) {
+func TestARestoredClusterAssignsOnlyEncodedSessionNumbers(t *testing.T) {
 	for _, restore := range []*api.BackupSummary{nil, {}} {
 		WithServices(t, 3, nil, func(c *VirtualCluster) {
 			c.Start(1, 2) // without the third no release comes into force
-			members := []*api.Member{{Id: 1, Incarnation: 1}, {Id: 2, Incarnation: 2}, {Id: 3, Incarnation: 3}}
-			for _, id := range []raft.ID{1, 2} {
-				if _, err := c.Services[id].cluster.Bootstrap(c.Ctx, &api.BootstrapRequest{Cluster: 7, Id: uint32(id), Members: members, Restore: restore}); err != nil {
-					c.Fatal(err)
-				}
-			}
+			bootstrapAt(c, 1, 3, restore)
+			bootstrapAt(c, 2, 3, restore)
 			c.Until("a committed entry", func() bool { return c.Status(1).Applied > 0 && c.Status(2).Applied > 0 })
 			c.Restart(c.Leader())
 			opened, err := c.Services[c.Leader()].cluster.keyValue.OpenSession(c.Ctx, nil)

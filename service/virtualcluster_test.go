@@ -1,15 +1,19 @@
 package service
 
 import (
+	"context"
 	"net"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
 
-// A VirtualCluster is some services in virtual time. The names of this file are exported for package service_test.
+// A VirtualCluster is some services in virtual time. Some names of this file are exported for package service_test.
 type VirtualCluster = memcluster.Cluster[*Service]
 
 // WithCluster runs a test in virtual time with a new cluster that has a leader. The function adapt may change the
@@ -35,4 +39,52 @@ func WithServices(t *testing.T, size int, adapt func(raft.ID, *Config), test fun
 			return New(config)
 		}))
 	})
+}
+
+// shortLog makes a service cheaper to start. Its commands must be short.
+func shortLog(_ raft.ID, c *Config) { c.Server.Storage.SegmentBytes, c.Events = 1<<16, 16 }
+
+// shortLogAnd is shortLog with further changes.
+func shortLogAnd(adapt func(*Config)) func(raft.ID, *Config) {
+	return func(id raft.ID, c *Config) { shortLog(id, c); adapt(c) }
+}
+
+func operatorAt(c *VirtualCluster, id raft.ID) *clusterServer { return c.Services[id].cluster }
+
+// withLeader1 runs a test with a cluster that server 1 leads.
+func withLeader1(t *testing.T, size int, test func(c *VirtualCluster)) {
+	t.Helper()
+	WithCluster(t, size, shortLog, func(c *VirtualCluster) {
+		mustSucceed(c, errOf(operatorAt(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{To: 1})))
+		time.Sleep(200 * time.Millisecond)
+		test(c)
+	})
+}
+
+// stopServer ends the server of a service, which continues to answer.
+func stopServer(c *VirtualCluster, id raft.ID) {
+	ended, cancel := context.WithCancel(c.Ctx)
+	cancel()
+	_ = c.Services[id].Server().Close(ended)
+}
+
+// limitedTo returns a context that ends after a time.
+func limitedTo(c *VirtualCluster, timeout time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(c.Ctx, timeout)
+	c.Cleanup(cancel)
+	return ctx
+}
+
+// inBackground starts a request, and returns once it waits.
+func inBackground(request func() error) <-chan error {
+	ended := make(chan error, 1)
+	go func() { ended <- request() }()
+	synctest.Wait()
+	return ended
+}
+
+// loseLeader cuts a server off, and waits until it has long been without a leader.
+func loseLeader(c *VirtualCluster, id raft.ID) {
+	c.Isolate(id)
+	time.Sleep(leaderSilenceMax + time.Second)
 }
