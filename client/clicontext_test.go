@@ -23,7 +23,7 @@ func TestAContextOfTheCommandLineBecomesAConfiguration(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if config, err := LoadContext(""); err != nil || printed(config.Servers, config.Cluster, config.TLS) != "[a b] 255 <nil>" {
+	if config, err := LoadContext(""); err != nil || formatResults(config.Servers, config.Cluster, config.TLS) != "[a b] 255 <nil>" {
 		t.Errorf("got %+v, %v", config, err)
 	}
 	for name, want := range map[string]string{"other": `driftless: there is no context "other"`, "secure": "driftless: context secure: open "} {

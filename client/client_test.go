@@ -39,21 +39,21 @@ func TestAClientWithTLSSendsNothingInPlaintext(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		f.start("a")
 		c := f.clientWith(&Config{Servers: []string{"a"}, TLS: &tls.Config{CurvePreferences: []tls.CurveID{tls.X25519}}})
-		if _, _, err := c.Get(f.within(time.Millisecond), "key", Linearizable); err == nil || !strings.Contains(err.Error(), "handshake") {
+		if _, _, err := c.Get(f.withTimeout(time.Millisecond), "key", Linearizable); err == nil || !strings.Contains(err.Error(), "handshake") {
 			t.Errorf("got %v", err)
 		}
-		f.expect("")
+		f.expectRequests("")
 	})
 }
 
 func TestCloseEndsWaitingRequestsAndRefusesLaterOnes(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		f.start("a").refuse = always(errSilent)
+		f.start("a").script = always(errNoAnswer)
 		c := f.client("a")
 		requests := map[string]func() error{
-			"a put":       func() error { return second(c.Put(f.ctx, "key", nil)) },
-			"a get":       func() error { return third(c.Get(f.ctx, "key", Linearizable)) },
-			"a stale get": func() error { return third(c.Get(f.ctx, "key", Stale(0))) },
+			"a put":       func() error { return errOf(c.Put(f.ctx, "key", nil)) },
+			"a get":       func() error { return errOfPair(c.Get(f.ctx, "key", Linearizable)) },
+			"a stale get": func() error { return errOfPair(c.Get(f.ctx, "key", Stale(0))) },
 		}
 		var callers sync.WaitGroup
 		callAll := func() {
@@ -71,8 +71,8 @@ func TestCloseEndsWaitingRequestsAndRefusesLaterOnes(t *testing.T) {
 			t.Error(err)
 		}
 		callers.Wait()
-		requests["At"] = func() error { return second(c.At("b")) }
-		requests["Member"] = func() error { return second(c.Member("b")) }
+		requests["At"] = func() error { return errOf(c.At("b")) }
+		requests["Member"] = func() error { return errOf(c.Member("b")) }
 		callAll()
 		callers.Wait()
 		if err := c.Close(); status.Code(err) != codes.Canceled {
@@ -94,7 +94,7 @@ func TestCloseWaitsForTheClientsGoroutines(t *testing.T) {
 
 func TestAnOperatorsRequestNamesTheClusterOfTheFirstServer(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		f.start("a").refuse = always(redirectTo("b"))
+		f.start("a").script = always(redirectTo("b"))
 		f.start("b")
 		if err := f.client("a").Cluster(f.ctx, func(service api.ClusterClient) error {
 			_, err := service.Transfer(f.ctx, &api.TransferRequest{})
@@ -102,7 +102,7 @@ func TestAnOperatorsRequestNamesTheClusterOfTheFirstServer(t *testing.T) {
 		}); err != nil {
 			t.Error(err)
 		}
-		for i, r := range f.expect("0s a status, 0s a transfer, 0s b transfer") {
+		for i, r := range f.expectRequests("0s a status, 0s a transfer, 0s b transfer") {
 			if want := []string{"", "0000000000000007", "0000000000000007"}[i]; r.cluster != want {
 				t.Errorf("%s names cluster %q, want %q", r.summary, r.cluster, want)
 			}
@@ -119,8 +119,8 @@ func TestAnOperatorsRequestHasAnUnknownOutcomeOnlyIfItMayHaveArrived(t *testing.
 		unknown bool
 	}{
 		"the answer is lost":             {"a", false, lost, true},
-		"the server does not know":       {"a", false, refused(protocol.OutcomeUnknown, 0), true},
-		"the server refuses":             {"a", false, refused(protocol.Busy, time.Second), false},
+		"the server does not know":       {"a", false, serverError(protocol.OutcomeUnknown, 0), true},
+		"the server refuses":             {"a", false, serverError(protocol.Busy, time.Second), false},
 		"the server has no such method":  {"a", false, status.Error(codes.Unimplemented, ""), false},
 		"the server can't be reached":    {"b", false, lost, false},
 		"another member has forwarded":   {"b", true, lost, true},
@@ -129,8 +129,8 @@ func TestAnOperatorsRequestHasAnUnknownOutcomeOnlyIfItMayHaveArrived(t *testing.
 		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
 			f.start(c.running)
 			client := f.client("a", "b")
-			f.known(client, "b").connect(f.ctx)
-			f.known(client, "a").allowForwarding.Store(c.member)
+			f.serverOf(client, "b").connect(f.ctx)
+			f.serverOf(client, "a").allowForwarding.Store(c.member)
 			ctx, cancel := context.WithCancel(f.ctx)
 			defer cancel()
 			err := client.Cluster(ctx, func(api.ClusterClient) error {

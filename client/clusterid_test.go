@@ -31,7 +31,7 @@ func playRefusals(f *fakeCluster, c *Client, steps string) string {
 			c.servers.confirmCluster(cluster)
 		default:
 			before, failure, result := c.servers.cluster.Load(), &Error{Reason: reason, cluster: cluster, retryDelay: time.Second}, "wait"
-			if c.servers.handleClusterRefusal(f.known(c, address), failure); failure.permanent() {
+			if c.servers.handleClusterRefusal(f.serverOf(c, address), failure); failure.permanent() {
 				result = "fail"
 			}
 			if c.servers.cluster.Load() != before {
@@ -46,7 +46,7 @@ func playRefusals(f *fakeCluster, c *Client, steps string) string {
 func TestAClientGivesUpItsClusterOnlyWhenNoServerOfItIsLeft(t *testing.T) {
 	for name, c := range map[string]struct {
 		servers     string // the server "down" can't be reached
-		pinned      uint64
+		configured  uint64
 		steps, want string
 	}{
 		"all belong to another cluster":        {"a b", 0, "ok:7 a:9 a:9 b:9", "wait wait change"},
@@ -70,9 +70,9 @@ func TestAClientGivesUpItsClusterOnlyWhenNoServerOfItIsLeft(t *testing.T) {
 		"only configured servers count":        {"a down", 0, "ok:7 a:9 named:9 4s a:9", "wait wait wait"},
 	} {
 		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
-			client := f.clientWith(&Config{Servers: strings.Fields(c.servers), Cluster: c.pinned})
+			client := f.clientWith(&Config{Servers: strings.Fields(c.servers), Cluster: c.configured})
 			if strings.Contains(c.servers, "down") {
-				f.known(client, "down").connect(f.ctx)
+				f.serverOf(client, "down").connect(f.ctx)
 			}
 			if got := playRefusals(f, client, c.steps); got != c.want {
 				t.Errorf("after %q: got %q, want %q", c.steps, got, c.want)

@@ -19,12 +19,12 @@ func TestTheDetailsOfAServersErrorAreUnderstood(t *testing.T) {
 	foreign, _ := status.New(code, "foreign").WithDetails(&errdetails.ErrorInfo{Domain: "other", Reason: protocol.Busy})
 	own := Error{Reason: protocol.Busy, Message: "own", Unknown: true}
 	for err, want := range map[error]Error{
-		redirectTo("b"):                     {Reason: protocol.NotLeader, Message: "not_leader", code: code, retryDelay: time.Millisecond, leader: "b"},
-		refused(protocol.OutcomeUnknown, 0): {Reason: protocol.OutcomeUnknown, Message: "outcome_unknown", code: code, Unknown: true},
-		foreign.Err():                       {Message: "foreign", code: code},
-		fmt.Errorf("wrapped: %w", &own):     own,
+		redirectTo("b"):                         {Reason: protocol.NotLeader, Message: "not_leader", code: code, retryDelay: time.Millisecond, leader: "b"},
+		serverError(protocol.OutcomeUnknown, 0): {Reason: protocol.OutcomeUnknown, Message: "outcome_unknown", code: code, Unknown: true},
+		foreign.Err():                           {Message: "foreign", code: code},
+		fmt.Errorf("wrapped: %w", &own):         own,
 
-		refused(protocol.WrongCluster, 0, protocol.ServerCluster, "00ff"): {Reason: protocol.WrongCluster, Message: "wrong_cluster", code: code, cluster: 255},
+		serverError(protocol.WrongCluster, 0, protocol.ServerCluster, "00ff"): {Reason: protocol.WrongCluster, Message: "wrong_cluster", code: code, cluster: 255},
 	} {
 		if got := errorOf(err); *got != want {
 			t.Errorf("%v: got %#v, want %#v", err, *got, want)

@@ -54,13 +54,13 @@ type fakeServer struct {
 
 	cluster  uint64
 	leader   string                    // in its status
-	refuse   func(*api.Question) error // may wait; nil as the result: the question succeeds
+	script   func(*api.Question) error // may wait; nil as the result: the question succeeds
 	pipeline func(api.KeyValue_PipelineServer) error
 	watch    func(api.KeyValue_WatchServer) error
 }
 
-// errSilent makes a fakeServer leave a question unanswered.
-var errSilent = errors.New("no answer")
+// errNoAnswer makes a fakeServer leave a question unanswered.
+var errNoAnswer = errors.New("no answer")
 
 // inVirtualTime runs a test with a fakeCluster in a bubble of package synctest.
 func inVirtualTime(t *testing.T, test func(*testing.T, *fakeCluster)) {
@@ -80,11 +80,11 @@ func runInVirtualTime(t *testing.T, name string, test func(*testing.T, *fakeClus
 
 func newFakeCluster(t *testing.T) *fakeCluster {
 	f := &fakeCluster{t: t, servers: map[string]*fakeServer{}, begun: time.Now()}
-	f.ctx = f.within(10 * time.Second)
+	f.ctx = f.withTimeout(10 * time.Second)
 	return f
 }
 
-func (f *fakeCluster) within(timeout time.Duration) context.Context {
+func (f *fakeCluster) withTimeout(timeout time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(f.t.Context(), timeout)
 	f.t.Cleanup(cancel)
 	return ctx
@@ -92,7 +92,7 @@ func (f *fakeCluster) within(timeout time.Duration) context.Context {
 
 // start adds a server of cluster 7.
 func (f *fakeCluster) start(address string) *fakeServer {
-	s := &fakeServer{fake: f, address: address, listener: bufconn.Listen(16 << 10), cluster: 7, refuse: always(nil)}
+	s := &fakeServer{fake: f, address: address, listener: bufconn.Listen(16 << 10), cluster: 7, script: always(nil)}
 	server := grpc.NewServer(grpc.WaitForHandlers(true))
 	api.RegisterKeyValueServer(server, s)
 	api.RegisterClusterServer(server, s)
@@ -129,7 +129,7 @@ func (f *fakeCluster) clientWith(config *Config) *Client {
 	c.servers.close()
 	c.servers.dial, c.servers.known, c.servers.last = f.dial, nil, len(unused)-1
 	for _, s := range unused {
-		f.known(c, s.address).configured = s.configured
+		f.serverOf(c, s.address).configured = s.configured
 	}
 	f.t.Cleanup(func() {
 		if changes, searches, calls := c.InUse(); changes+searches+calls != 0 {
@@ -140,8 +140,8 @@ func (f *fakeCluster) clientWith(config *Config) *Client {
 	return c
 }
 
-// known returns the client's server at an address.
-func (f *fakeCluster) known(c *Client, address string) *server {
+// serverOf returns the client's server at an address.
+func (f *fakeCluster) serverOf(c *Client, address string) *server {
 	s, err := c.servers.at(address)
 	if err != nil {
 		f.t.Fatal(err)
@@ -174,8 +174,8 @@ func (f *fakeCluster) received() []fakeRequest {
 	return requests
 }
 
-// expect is received for requests that must have these summaries, such as "0s a get, 10ms b get".
-func (f *fakeCluster) expect(want string) []fakeRequest {
+// expectRequests is received for requests that must have these summaries, such as "0s a get, 10ms b get".
+func (f *fakeCluster) expectRequests(want string) []fakeRequest {
 	f.t.Helper()
 	requests := f.received()
 	var summaries []string
@@ -211,7 +211,7 @@ func (s *fakeServer) Status(ctx context.Context, r *api.StatusRequest) (*api.Sta
 
 func (s *fakeServer) Transfer(ctx context.Context, r *api.TransferRequest) (*api.TransferResponse, error) {
 	s.record(ctx, "transfer", "", r)
-	return &api.TransferResponse{}, s.refuse(nil)
+	return &api.TransferResponse{}, s.script(nil)
 }
 
 func (s *fakeServer) Backup(r *api.BackupRequest, stream api.Cluster_BackupServer) error {
@@ -253,15 +253,15 @@ func (s *fakeServer) Pipeline(stream api.KeyValue_PipelineServer) error {
 
 // answer refuses requests and sessions of other clusters. The number of a session is 100 times its cluster, plus a count.
 func (s *fakeServer) answer(cluster uint64, q *api.Question) *api.Answer {
-	err := s.refuse(q)
+	err := s.script(q)
 	session := q.GetPut().GetSession().GetId() + q.GetCompareAndSwap().GetSession().GetId()
 	switch {
-	case errors.Is(err, errSilent):
+	case errors.Is(err, errNoAnswer):
 		return nil
 	case cluster != 0 && cluster != s.cluster:
-		err = refused(protocol.WrongCluster, 0, protocol.ServerCluster, fmt.Sprintf("%016x", s.cluster))
+		err = serverError(protocol.WrongCluster, 0, protocol.ServerCluster, fmt.Sprintf("%016x", s.cluster))
 	case session != 0 && session/100 != s.cluster:
-		err = refused(protocol.SessionEnded, 0)
+		err = serverError(protocol.SessionEnded, 0)
 	}
 	if err != nil {
 		encoded, _ := proto.Marshal(status.Convert(err).Proto())
@@ -294,8 +294,8 @@ func (s *fakeServer) success(q *api.Question) *api.Answer {
 	return &api.Answer{Response: &api.Answer_Get{Get: &api.GetResponse{Found: true, Item: item}}}
 }
 
-// refused returns a server's error. Its message is the reason in lower case. The details are one name and its value, if any.
-func refused(reason string, retry time.Duration, details ...string) error {
+// serverError returns a server's error. Its message is the reason in lower case. The details are one name and its value, if any.
+func serverError(reason string, retry time.Duration, details ...string) error {
 	info := &errdetails.ErrorInfo{Domain: protocol.ErrorDomain, Reason: reason}
 	if details != nil {
 		info.Metadata = map[string]string{details[0]: details[1]}
@@ -305,15 +305,15 @@ func refused(reason string, retry time.Duration, details ...string) error {
 }
 
 func redirectTo(leader string) error {
-	return refused(protocol.NotLeader, time.Millisecond, protocol.LeaderAddress, leader)
+	return serverError(protocol.NotLeader, time.Millisecond, protocol.LeaderAddress, leader)
 }
 
 func always(err error) func(*api.Question) error {
 	return func(*api.Question) error { return err }
 }
 
-// inTurn returns each error for one question. Later questions succeed.
-func inTurn(errs ...error) func(*api.Question) error {
+// inSequence returns each error for one question. Later questions succeed.
+func inSequence(errs ...error) func(*api.Question) error {
 	left := make(chan error, len(errs))
 	for _, err := range errs {
 		left <- err
@@ -322,8 +322,8 @@ func inTurn(errs ...error) func(*api.Question) error {
 	return func(*api.Question) error { return <-left }
 }
 
-// slowly lets each question succeed after a delay.
-func slowly(delay time.Duration) func(*api.Question) error {
+// succeedAfter lets each question succeed after a delay.
+func succeedAfter(delay time.Duration) func(*api.Question) error {
 	return func(*api.Question) error {
 		time.Sleep(delay)
 		return nil

@@ -96,13 +96,13 @@ func TestALocalServerIsDialledDirectlyUnlessAProxyIsConfigured(t *testing.T) {
 	}
 }
 
-// A hurriedContext has a near deadline when it is first asked, and none later, so that a slow machine can't miss it.
-type hurriedContext struct {
+// A nearDeadlineContext has a near deadline when it is first asked, and none later, so that a slow machine can't miss it.
+type nearDeadlineContext struct {
 	context.Context
 	asked bool
 }
 
-func (c *hurriedContext) Deadline() (time.Time, bool) {
+func (c *nearDeadlineContext) Deadline() (time.Time, bool) {
 	first := !c.asked
 	c.asked = true
 	return time.Now().Add(4 * time.Millisecond), first
@@ -113,7 +113,7 @@ func TestASilentProxyLeavesTimeForADirectConnection(t *testing.T) {
 	expectGreeting(t, connection, err, "proxied")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	connection, err = dialThroughOrDirectly(&hurriedContext{Context: ctx}, fakeProxy(t, ""), greeter(t, "direct"))
+	connection, err = dialThroughOrDirectly(&nearDeadlineContext{Context: ctx}, fakeProxy(t, ""), greeter(t, "direct"))
 	expectGreeting(t, connection, err, "direct")
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 func TestTheSearchFollowsRedirectsAndPausesAfterOtherFailures(t *testing.T) {
-	noLeader := refused(protocol.NoLeader, time.Millisecond)
+	noLeader := serverError(protocol.NoLeader, time.Millisecond)
 	for name, c := range map[string]struct {
 		a, b, c []error // the first answers of each server; the client is configured with a and b
 		want    string
@@ -26,26 +26,26 @@ func TestTheSearchFollowsRedirectsAndPausesAfterOtherFailures(t *testing.T) {
 		"the leader steps down":      {[]error{nil, noLeader}, nil, nil, "0s a get, 0s a get, 0s b get"},
 	} {
 		runInVirtualTime(t, name, func(_ *testing.T, f *fakeCluster) {
-			f.start("a").refuse, f.start("b").refuse, f.start("c").refuse = inTurn(c.a...), inTurn(c.b...), inTurn(c.c...)
+			f.start("a").script, f.start("b").script, f.start("c").script = inSequence(c.a...), inSequence(c.b...), inSequence(c.c...)
 			client := f.client("a", "b")
 			f.get(client)
 			f.get(client)
-			f.expect(c.want)
+			f.expectRequests(c.want)
 		})
 	}
 }
 
 func TestOneCallerSearchesAndThenAllOthersSendAtOnce(t *testing.T) {
 	inVirtualTime(t, func(_ *testing.T, f *fakeCluster) {
-		f.start("a").refuse = always(refused(protocol.NoLeader, time.Millisecond))
-		f.start("b").refuse = slowly(time.Millisecond)
+		f.start("a").script = always(serverError(protocol.NoLeader, time.Millisecond))
+		f.start("b").script = succeedAfter(time.Millisecond)
 		c := f.client("a", "b")
 		var callers sync.WaitGroup
 		for range 3 {
 			callers.Go(func() { f.get(c) })
 		}
 		callers.Wait()
-		f.expect("0s a get, 10ms b get, 11ms b get, 11ms b get")
+		f.expectRequests("0s a get, 10ms b get, 11ms b get, 11ms b get")
 	})
 }
 
@@ -53,11 +53,11 @@ func TestCallersWaitForASearchOnlyWhileTheLeaderIsUnknown(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		c := f.client("a", "b")
 		a, searching, _ := c.servers.leader(f.ctx)
-		if _, _, err := c.servers.leader(f.within(time.Second)); !searching || !errors.Is(err, context.DeadlineExceeded) {
+		if _, _, err := c.servers.leader(f.withTimeout(time.Second)); !searching || !errors.Is(err, context.DeadlineExceeded) {
 			t.Fatalf("the first caller searches: %v; the second: %v", searching, err)
 		}
 		c.servers.leaderFound(a, searching)
-		c.servers.attemptFailed(f.ctx, f.known(c, "b"), false, errorOf(redirectTo("c"))) // an old request
+		c.servers.attemptFailed(f.ctx, f.serverOf(c, "b"), false, errorOf(redirectTo("c"))) // an old request
 		if got, searching, err := c.servers.leader(f.ctx); got != a || searching || err != nil {
 			t.Errorf("got %v, searching: %v, %v", got, searching, err)
 		}
@@ -70,7 +70,7 @@ func TestCallersWaitForASearchOnlyWhileTheLeaderIsUnknown(t *testing.T) {
 func TestForwardingBeginsAfterAsManyFailedRedirectsAsThereAreServers(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		c := f.client("a", "b")
-		a, far := f.known(c, "a"), f.known(c, "far")
+		a, far := f.serverOf(c, "a"), f.serverOf(c, "far")
 		redirect := func(times int, searching, want bool) {
 			t.Helper()
 			for range times {

@@ -25,14 +25,14 @@ func getQuestion(key string) *api.Question {
 	return &api.Question{Request: &api.Question_Get{Get: &api.GetRequest{Key: key}}}
 }
 
-// stoppedPipeline returns a pipeline without goroutines: the test takes its messages and advances its time.
-func stoppedPipeline(s *server) *pipeline {
+// manualPipeline returns a pipeline without goroutines: the test takes its messages and advances its time.
+func manualPipeline(s *server) *pipeline {
 	return &pipeline{server: s, wake: make(chan struct{}, 1), waiting: map[uint64]*call{}}
 }
 
 func detachedServer() *server { return &server{address: "a", servers: &servers{}} }
 
-func queue(p *pipeline, key string) *call {
+func queueGet(p *pipeline, key string) *call {
 	c := &call{question: getQuestion(key), done: make(chan struct{})}
 	p.add(c)
 	return c
@@ -58,9 +58,9 @@ func takeMessages(t *testing.T, p *pipeline) string {
 
 func TestQuestionsAreBatchedUpToTheSizeOfAMessage(t *testing.T) {
 	const half = batchBytes / 2
-	p := stoppedPipeline(detachedServer())
+	p := manualPipeline(detachedServer())
 	for _, size := range []int{half, half, half, half + 1, 2 * batchBytes, half} {
-		if got := proto.Size(queue(p, strings.Repeat("k", size-10)).question); got != size {
+		if got := proto.Size(queueGet(p, strings.Repeat("k", size-10)).question); got != size {
 			t.Fatalf("the question has %d bytes, want %d", got, size)
 		}
 	}
@@ -73,22 +73,22 @@ func TestQuestionsAreBatchedUpToTheSizeOfAMessage(t *testing.T) {
 }
 
 func TestACallThatEndsBeforeItIsSentIsNeverSent(t *testing.T) {
-	p := stoppedPipeline(detachedServer())
-	sent, cancelled := queue(p, "key"), queue(p, "key")
+	p := manualPipeline(detachedServer())
+	sent, cancelled := queueGet(p, "key"), queueGet(p, "key")
 	takeMessages(t, p)
-	if !p.cancel(cancelled) || p.cancel(queue(p, "key")) || len(p.waiting) != 1 {
+	if !p.cancel(cancelled) || p.cancel(queueGet(p, "key")) || len(p.waiting) != 1 {
 		t.Errorf("cancel misreports what was sent, or %d calls wait", len(p.waiting))
 	}
-	queued := queue(p, "key")
+	queued := queueGet(p, "key")
 	p.redirect("b")
 	const text = "a does not answer, and another server leads"
 	expectFailure(t, sent.failure, "", "it may or may not have happened: "+text)
 	expectFailure(t, queued.failure, "", text)
-	queue(p, "key")
+	queueGet(p, "key")
 	if got := takeMessages(t, p); got != "[[5]]" {
 		t.Errorf("sent %s", got)
 	}
-	last := queue(p, "key")
+	last := queueGet(p, "key")
 	p.end(status.Error(codes.Unavailable, "broken"))
 	if expectFailure(t, last.failure, "", "broken"); len(p.queue) != 0 || p.add(&call{question: getQuestion("key")}) {
 		t.Errorf("a broken pipeline has %d calls in its queue", len(p.queue))
@@ -96,11 +96,11 @@ func TestACallThatEndsBeforeItIsSentIsNeverSent(t *testing.T) {
 }
 
 func TestAServerIsSuspectAfterTwoTicksAndACallTimesOutAfterThirty(t *testing.T) {
-	p := stoppedPipeline(detachedServer())
+	p := manualPipeline(detachedServer())
 	for range 5 {
 		p.tick()
 	}
-	c := queue(p, "key")
+	c := queueGet(p, "key")
 	for tick := 1; tick <= 32; tick++ {
 		if tick == 11 {
 			p.lastAnswer = p.ticks // to another call
@@ -115,26 +115,26 @@ func TestAServerIsSuspectAfterTwoTicksAndACallTimesOutAfterThirty(t *testing.T) 
 
 func TestASilentLeaderIsLeftAsSoonAsAnotherServerNamesANewOne(t *testing.T) {
 	inVirtualTime(t, func(_ *testing.T, f *fakeCluster) {
-		f.start("a").refuse = always(errSilent)
+		f.start("a").script = always(errNoAnswer)
 		b := f.start("b")
 		f.start("c")
 		b.leader = "a"
 		time.AfterFunc(450*time.Millisecond, func() { b.leader = "c" })
 		f.get(f.client("a", "b"))
-		f.expect("0s a get, 300ms b status, 400ms b status, 500ms b status, 500ms c get")
+		f.expectRequests("0s a get, 300ms b status, 400ms b status, 500ms b status, 500ms c get")
 	})
 }
 
 func TestAServerThatAnswersOtherCallsIsLeftOnlyAfterTheTimeout(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		f.start("a").refuse = inTurn(errSilent)
+		f.start("a").script = inSequence(errNoAnswer)
 		f.start("b").leader = "b"
 		c := f.client("a", "b")
 		var caller sync.WaitGroup
 		caller.Go(func() { f.get(c) })
 		time.Sleep(50 * time.Millisecond)
 		for range 16 {
-			f.known(c, "a").roundTrip(f.ctx, "", getQuestion("key"))
+			f.serverOf(c, "a").roundTrip(f.ctx, "", getQuestion("key"))
 			time.Sleep(200 * time.Millisecond)
 		}
 		caller.Wait()
@@ -147,9 +147,9 @@ func TestAServerThatAnswersOtherCallsIsLeftOnlyAfterTheTimeout(t *testing.T) {
 
 func TestAnAnswerAfterItsCallHasEndedIsIgnored(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		f.start("a").refuse = slowly(20 * time.Millisecond)
+		f.start("a").script = succeedAfter(20 * time.Millisecond)
 		c := f.client("a")
-		if _, _, err := c.Get(f.within(10*time.Millisecond), "key", Linearizable); err == nil {
+		if _, _, err := c.Get(f.withTimeout(10*time.Millisecond), "key", Linearizable); err == nil {
 			t.Error("the first call has an answer")
 		}
 		f.get(c)
@@ -180,7 +180,7 @@ func TestABrokenPipelineReportsWhyAndLeavesNoGoroutines(t *testing.T) {
 			a := f.start("a")
 			a.pipeline = c.pipeline
 			client := f.client(c.address)
-			s := f.known(client, c.address)
+			s := f.serverOf(client, c.address)
 			if _, err := s.roundTrip(f.ctx, "", getQuestion(c.key)); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
@@ -226,7 +226,7 @@ func yieldUntil(p *pipeline, condition func() bool) {
 func TestACancelledCallDoesNotReturnWhileItsValueIsEncoded(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	p, value := stoppedPipeline(detachedServer()), []byte{0}
+	p, value := manualPipeline(detachedServer()), []byte{0}
 	returned := putThenReuse(ctx, p, value)
 	p.next()
 	p.encoding.Lock()
@@ -244,7 +244,7 @@ func TestACancelledCallDoesNotReturnWhileItsValueIsEncoded(t *testing.T) {
 func TestEncodingDoesNotRaceWithACallerThatReusesItsValue(t *testing.T) {
 	for range 10 {
 		ctx, cancel := context.WithCancel(t.Context())
-		p := stoppedPipeline(detachedServer())
+		p := manualPipeline(detachedServer())
 		returned := putThenReuse(ctx, p, []byte{0})
 		sent := make(chan string, 1)
 		go func() {
@@ -268,21 +268,21 @@ type answeringStream struct {
 
 func (s *answeringStream) Recv() (*api.PipelineResponse, error) {
 	if s.answered {
-		return nil, errSilent
+		return nil, errNoAnswer
 	}
 	s.answered = true
 	return &api.PipelineResponse{Answers: []*api.Answer{{Number: 1}}}, nil
 }
 
 func TestEveryCallEndsWhileManyGoroutinesUseAPipeline(t *testing.T) {
-	p := stoppedPipeline(detachedServer())
-	cancelled := queue(p, "key")
+	p := manualPipeline(detachedServer())
+	cancelled := queueGet(p, "key")
 	var calls []*call
 	concurrently(
-		func() { calls = append(calls, queue(p, "key")) }, func() { p.cancel(cancelled) }, func() { p.next() },
+		func() { calls = append(calls, queueGet(p, "key")) }, func() { p.cancel(cancelled) }, func() { p.next() },
 		func() { p.tick() }, func() { p.redirect("b") }, func() { p.receive(&answeringStream{}) },
 	)
-	concurrently(func() { p.end(errSilent) }, func() { p.tick() })
+	concurrently(func() { p.end(errNoAnswer) }, func() { p.tick() })
 	if i := slices.IndexFunc(calls, func(c *call) bool { return c.failure == nil && c.answer == nil }); i >= 0 {
 		t.Errorf("call %d has not ended", i)
 	}
@@ -290,9 +290,9 @@ func TestEveryCallEndsWhileManyGoroutinesUseAPipeline(t *testing.T) {
 
 func TestConcurrentCallersShareOnePipeline(t *testing.T) {
 	f := newFakeCluster(t)
-	f.start("a").refuse = always(errSilent)
+	f.start("a").script = always(errNoAnswer)
 	c := f.client("a")
-	s := f.known(c, "a")
+	s := f.serverOf(c, "a")
 	var pipelines [2]*pipeline
 	enqueue := func(i int) func() { return func() { pipelines[i], _ = s.enqueue(getQuestion("key")) } }
 	concurrently(enqueue(0), enqueue(1))
@@ -322,8 +322,8 @@ func TestCallsBehindAMessageThatCannotBeSentHaveAKnownOutcome(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer connection.Close()
-		p := stoppedPipeline(&server{address: "a", connection: connection, servers: &c.servers})
-		sent, behind := queue(p, strings.Repeat("k", batchBytes)), queue(p, "key")
+		p := manualPipeline(&server{address: "a", connection: connection, servers: &c.servers})
+		sent, behind := queueGet(p, strings.Repeat("k", batchBytes)), queueGet(p, "key")
 		p.run()
 		c.tasks.Wait()
 		expectFailure(t, sent.failure, "", "it may or may not have happened: closed")

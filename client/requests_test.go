@@ -17,7 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-func printed(results ...any) string { return strings.TrimSpace(fmt.Sprintln(results...)) }
+func formatResults(results ...any) string { return strings.TrimSpace(fmt.Sprintln(results...)) }
 
 func TestEachMethodSendsItsArgumentsAndReturnsTheAnswer(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
@@ -40,11 +40,11 @@ func TestEachMethodSendsItsArgumentsAndReturnsTheAnswer(t *testing.T) {
 		const item = "{key [118 97 108 117 101] 3}"
 		const page = "{[" + item + " {next [] 0}] 8 7 true} <nil>"
 		value := []byte("v")
-		expect(printed(c.Put(f.ctx, "k", value)), "4 <nil>", `put {key: "k" value: "v" session {id: 701}}`)
-		expect(printed(c.Delete(f.ctx, "k")), "true 5 <nil>", `delete {key: "k" session {id: 701}}`)
-		expect(printed(c.CompareAndSwap(f.ctx, "k", 2, value)), "true 6 <nil>", `compare_and_swap {key: "k" expected: 2 value: "v" session {id: 701}}`)
-		expect(printed(c.Apply(f.ctx, value)), printed([]byte("response"), nil), `apply {command: "v" session {id: 701}}`)
-		expect(printed(c.Query(f.ctx, value, Stale(time.Second))), printed([]byte("answer"), nil), `query {question: "v" freshness: STALE staleness_max_ms: 1000}`)
+		expect(formatResults(c.Put(f.ctx, "k", value)), "4 <nil>", `put {key: "k" value: "v" session {id: 701}}`)
+		expect(formatResults(c.Delete(f.ctx, "k")), "true 5 <nil>", `delete {key: "k" session {id: 701}}`)
+		expect(formatResults(c.CompareAndSwap(f.ctx, "k", 2, value)), "true 6 <nil>", `compare_and_swap {key: "k" expected: 2 value: "v" session {id: 701}}`)
+		expect(formatResults(c.Apply(f.ctx, value)), formatResults([]byte("response"), nil), `apply {command: "v" session {id: 701}}`)
+		expect(formatResults(c.Query(f.ctx, value, Stale(time.Second))), formatResults([]byte("answer"), nil), `query {question: "v" freshness: STALE staleness_max_ms: 1000}`)
 		for freshness, fields := range map[Freshness]string{
 			Linearizable:            "",
 			Lease:                   "freshness: LEASE",
@@ -52,12 +52,12 @@ func TestEachMethodSendsItsArgumentsAndReturnsTheAnswer(t *testing.T) {
 			Stale(time.Millisecond): "freshness: STALE staleness_max_ms: 1",
 			Stale(math.MaxInt64):    "freshness: STALE staleness_max_ms: 2147483648",
 		} {
-			expect(printed(c.Get(f.ctx, "k", freshness)), item+" true <nil>", `get {key: "k" `+fields+`}`)
-			expect(printed(c.Range(f.ctx, Range{Freshness: freshness})), page, `range {`+fields+`}`)
+			expect(formatResults(c.Get(f.ctx, "k", freshness)), item+" true <nil>", `get {key: "k" `+fields+`}`)
+			expect(formatResults(c.Range(f.ctx, Range{Freshness: freshness})), page, `range {`+fields+`}`)
 		}
-		expect(printed(c.Range(f.ctx, Range{Prefix: "p", After: "a", Limit: 2, KeysOnly: true})), page, `range {prefix: "p" after: "a" limit: 2 keys_only: true}`)
-		expect(printed(c.Range(f.ctx, Range{Limit: -1})), page, `range {}`)
-		expect(printed(c.Range(f.ctx, Range{Limit: math.MaxInt})), page, `range {limit: 2147483647}`)
+		expect(formatResults(c.Range(f.ctx, Range{Prefix: "p", After: "a", Limit: 2, KeysOnly: true})), page, `range {prefix: "p" after: "a" limit: 2 keys_only: true}`)
+		expect(formatResults(c.Range(f.ctx, Range{Limit: -1})), page, `range {}`)
+		expect(formatResults(c.Range(f.ctx, Range{Limit: math.MaxInt})), page, `range {limit: 2147483647}`)
 	})
 }
 
@@ -69,37 +69,37 @@ func TestAStaleBoundOfAMillisecondOrNoneIsNotLinearizable(t *testing.T) {
 	}
 }
 
-// second drops the result of a request.
-func second[A any](_ A, err error) error { return err }
+// errOf drops the result of a request.
+func errOf[A any](_ A, err error) error { return err }
 
-// third drops both results of a request.
-func third[A, B any](_ A, _ B, err error) error { return err }
+// errOfPair drops both results of a request.
+func errOfPair[A, B any](_ A, _ B, err error) error { return err }
 
 func TestWhatAServerWouldRefuseIsNotSent(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		f.start("a")
 		c := f.client("a")
 		for _, key := range []string{"\xff", strings.Repeat("k", protocol.KeyBytesMax+1)} {
-			watchErr := second(collect(c.Watch(f.ctx, key, 0)))
+			watchErr := errOf(collectEvents(c.Watch(f.ctx, key, 0)))
 			for _, err := range []error{
-				second(c.Put(f.ctx, key, nil)), third(c.Delete(f.ctx, key)), third(c.CompareAndSwap(f.ctx, key, 0, nil)), third(c.Get(f.ctx, key, Lease)),
-				second(c.Range(f.ctx, Range{Prefix: key})), second(c.Range(f.ctx, Range{After: key})), watchErr,
+				errOf(c.Put(f.ctx, key, nil)), errOfPair(c.Delete(f.ctx, key)), errOfPair(c.CompareAndSwap(f.ctx, key, 0, nil)), errOfPair(c.Get(f.ctx, key, Lease)),
+				errOf(c.Range(f.ctx, Range{Prefix: key})), errOf(c.Range(f.ctx, Range{After: key})), watchErr,
 			} {
 				expectFailure(t, err, protocol.BadKey, fmt.Sprintf("keys have 1 to 1024 bytes of UTF-8, not %.40q, of %d", key, len(key)))
 			}
 		}
 		long := make([]byte, protocol.ValueBytesMax+1)
 		for err, text := range map[error]string{
-			second(c.Put(f.ctx, "key", long)):              "values have at most 1048576 bytes, not 1048577: split it over several keys",
-			third(c.CompareAndSwap(f.ctx, "key", 0, long)): "values have at most 1048576 bytes, not 1048577: split it over several keys",
-			second(c.Apply(f.ctx, long)):                   "a command has at most 1048576 bytes, not 1048577",
-			second(c.Query(f.ctx, long, Lease)):            "a question has at most 1048576 bytes, not 1048577",
+			errOf(c.Put(f.ctx, "key", long)):                   "values have at most 1048576 bytes, not 1048577: split it over several keys",
+			errOfPair(c.CompareAndSwap(f.ctx, "key", 0, long)): "values have at most 1048576 bytes, not 1048577: split it over several keys",
+			errOf(c.Apply(f.ctx, long)):                        "a command has at most 1048576 bytes, not 1048577",
+			errOf(c.Query(f.ctx, long, Lease)):                 "a question has at most 1048576 bytes, not 1048577",
 		} {
 			if expectFailure(t, err, protocol.ValueTooLong, text); status.Code(err) != codes.InvalidArgument {
 				t.Errorf("%v has code %v", err, status.Code(err))
 			}
 		}
-		f.expect("")
+		f.expectRequests("")
 		if err := errors.Join(checkItem(strings.Repeat("k", protocol.KeyBytesMax), long[1:]), checkLength("command", long[1:])); err != nil {
 			t.Errorf("at the limits: %v", err)
 		}
@@ -111,14 +111,14 @@ func TestEachMethodReturnsTheRefusalOfAServer(t *testing.T) {
 		a := f.start("a")
 		c := f.client("a")
 		f.put(c)
-		a.refuse = always(refused(protocol.WrongMachine, 0))
+		a.script = always(serverError(protocol.WrongMachine, 0))
 		for _, err := range []error{
-			second(c.Put(f.ctx, "key", nil)), third(c.Delete(f.ctx, "key")), third(c.CompareAndSwap(f.ctx, "key", 0, nil)), second(c.Apply(f.ctx, nil)),
-			third(c.Get(f.ctx, "key", Lease)), second(c.Range(f.ctx, Range{})), second(c.Query(f.ctx, nil, Stale(0))), second(collect(c.Watch(f.ctx, "", Now))),
+			errOf(c.Put(f.ctx, "key", nil)), errOfPair(c.Delete(f.ctx, "key")), errOfPair(c.CompareAndSwap(f.ctx, "key", 0, nil)), errOf(c.Apply(f.ctx, nil)),
+			errOfPair(c.Get(f.ctx, "key", Lease)), errOf(c.Range(f.ctx, Range{})), errOf(c.Query(f.ctx, nil, Stale(0))), errOf(collectEvents(c.Watch(f.ctx, "", Now))),
 		} {
 			expectFailure(t, err, protocol.WrongMachine, "wrong_machine")
 		}
-		a.refuse = always(refused(protocol.ResponseTooLong, 0))
+		a.script = always(serverError(protocol.ResponseTooLong, 0))
 		if _, err := c.Apply(f.ctx, nil); !errors.Is(err, ErrResponseTooLong) {
 			t.Errorf("a command whose response is too long: %v", err)
 		}
@@ -133,18 +133,18 @@ func TestOnlyStaleReadsAreSpreadOverAllServers(t *testing.T) {
 		for _, freshness := range []Freshness{Linearizable, Lease, Linearizable, Stale(0), Stale(0), Stale(time.Second)} {
 			c.Get(f.ctx, "key", freshness)
 		}
-		f.expect("0s a get, 0s a get, 0s a get, 0s b get, 0s a get, 0s b get")
+		f.expectRequests("0s a get, 0s a get, 0s a get, 0s b get, 0s a get, 0s b get")
 	})
 }
 
 func TestOfRequestsWithoutAnAnswerOnlyChangesHaveAnUnknownOutcome(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		f.start("a").refuse = inTurn(errSilent, errSilent, nil, errSilent)
+		f.start("a").script = inSequence(errNoAnswer, errNoAnswer, nil, errNoAnswer)
 		c := f.client("a")
 		const text = "a has not answered yet (context deadline exceeded)"
-		expectFailure(t, third(c.Get(f.within(time.Second), "key", Linearizable)), "", text)
-		expectFailure(t, second(c.Put(f.within(time.Second), "key", nil)), "", text) // it has no session yet
-		expectFailure(t, second(c.Put(f.within(time.Second), "key", nil)), "", "it may or may not have happened: "+text)
-		f.expect("0s a get, 1s a open_session, 2s a open_session, 2s a put")
+		expectFailure(t, errOfPair(c.Get(f.withTimeout(time.Second), "key", Linearizable)), "", text)
+		expectFailure(t, errOf(c.Put(f.withTimeout(time.Second), "key", nil)), "", text) // it has no session yet
+		expectFailure(t, errOf(c.Put(f.withTimeout(time.Second), "key", nil)), "", "it may or may not have happened: "+text)
+		f.expectRequests("0s a get, 1s a open_session, 2s a open_session, 2s a put")
 	})
 }

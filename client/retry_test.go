@@ -20,20 +20,20 @@ func TestARequestIsRepeatedOnlyIfThatCanHelp(t *testing.T) {
 		err      error
 		requests string
 	}{
-		"a refusal with a delay":    {refused(protocol.NoLeader, time.Millisecond), twice},
-		"a refusal without a delay": {refused(protocol.BadRequest, 0), once},
-		"an unknown outcome":        {refused(protocol.OutcomeUnknown, 0), twice},
-		"a server without cluster":  {refused(protocol.NoCluster, 0), twice},
-		"a server of another one":   {refused(protocol.WrongCluster, 0), twice},
+		"a refusal with a delay":    {serverError(protocol.NoLeader, time.Millisecond), twice},
+		"a refusal without a delay": {serverError(protocol.BadRequest, 0), once},
+		"an unknown outcome":        {serverError(protocol.OutcomeUnknown, 0), twice},
+		"a server without cluster":  {serverError(protocol.NoCluster, 0), twice},
+		"a server of another one":   {serverError(protocol.WrongCluster, 0), twice},
 		"a broken connection":       {status.Error(codes.Unavailable, ""), twice},
 		"another kind of server":    {status.Error(codes.Unimplemented, ""), once},
 	} {
 		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
-			f.start("a").refuse = inTurn(c.err)
+			f.start("a").script = inSequence(c.err)
 			err := f.clientWith(&Config{Servers: []string{"a"}, Cluster: 7}).Cluster(f.ctx, func(service api.ClusterClient) error {
-				return second(service.Transfer(f.ctx, &api.TransferRequest{}))
+				return errOf(service.Transfer(f.ctx, &api.TransferRequest{}))
 			})
-			if f.expect(c.requests); (err == nil) != (c.requests == twice) {
+			if f.expectRequests(c.requests); (err == nil) != (c.requests == twice) {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -48,7 +48,7 @@ func TestAnOverloadedLeaderIsAskedAgainAfterGrowingPauses(t *testing.T) {
 				if times = append(times, time.Now()); s.address != "a" || len(times) > refusals {
 					return nil, nil
 				}
-				return nil, refused(reason, time.Millisecond)
+				return nil, serverError(reason, time.Millisecond)
 			})
 			if err != nil || len(times) != refusals+1 {
 				t.Fatalf("%d attempts at the leader: %v", len(times), err)
@@ -86,7 +86,7 @@ func TestAChangeFailsWhenTheLogStaysFullForASecond(t *testing.T) {
 				next := left[0]
 				left = left[1:]
 				time.Sleep(next.at - time.Since(f.begun))
-				return nil, refused(next.reason, time.Millisecond)
+				return nil, serverError(next.reason, time.Millisecond)
 			})
 			if (err != nil) != c.fails || len(left) != 0 {
 				t.Errorf("got %v, with %d refusals left", err, len(left))
@@ -97,22 +97,22 @@ func TestAChangeFailsWhenTheLogStaysFullForASecond(t *testing.T) {
 
 func TestAnOutcomeStaysUnknownWhateverLaterAttemptsSay(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		unknown, noLeader := refused(protocol.OutcomeUnknown, 0), refused(protocol.NoLeader, time.Millisecond)
-		f.start("a").refuse = inTurn(nil, unknown, noLeader, refused(protocol.QuotaExceeded, 0), unknown, noLeader)
+		unknown, noLeader := serverError(protocol.OutcomeUnknown, 0), serverError(protocol.NoLeader, time.Millisecond)
+		f.start("a").script = inSequence(nil, unknown, noLeader, serverError(protocol.QuotaExceeded, 0), unknown, noLeader)
 		c := f.client("a")
-		expectFailure(t, second(c.Put(f.ctx, "key", nil)), protocol.QuotaExceeded, "it may or may not have happened: quota_exceeded")
-		err := second(c.Put(f.within(15*time.Millisecond), "key", nil))
+		expectFailure(t, errOf(c.Put(f.ctx, "key", nil)), protocol.QuotaExceeded, "it may or may not have happened: quota_exceeded")
+		err := errOf(c.Put(f.withTimeout(15*time.Millisecond), "key", nil))
 		expectFailure(t, err, protocol.NoLeader, "it may or may not have happened: no_leader (context deadline exceeded)")
 	})
 }
 
 func TestADeadlineDuringAPauseKeepsTheReasonAndSendsNothingMore(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		f.start("a").refuse = inTurn(nil, refused(protocol.Busy, time.Millisecond))
-		_, err := f.client("a").Put(f.within(time.Millisecond), "key", nil)
+		f.start("a").script = inSequence(nil, serverError(protocol.Busy, time.Millisecond))
+		_, err := f.client("a").Put(f.withTimeout(time.Millisecond), "key", nil)
 		expectFailure(t, err, protocol.Busy, "busy (context deadline exceeded)")
 		time.Sleep(time.Second)
-		f.expect("0s a open_session, 0s a put")
+		f.expectRequests("0s a open_session, 0s a put")
 	})
 }
 
@@ -121,8 +121,8 @@ func TestNoAttemptBeginsAfterOneThatOutlastedTheContext(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(f.ctx)
 		defer cancel(nil)
 		_, err := f.client("a").retryAtLeader(ctx, func(*server) (*api.Answer, error) {
-			cancel(errSilent)
-			return nil, refused(protocol.Cancelled, 0)
+			cancel(errNoAnswer)
+			return nil, serverError(protocol.Cancelled, 0)
 		})
 		expectFailure(t, err, protocol.Cancelled, "cancelled (no answer)")
 	})
@@ -130,11 +130,11 @@ func TestNoAttemptBeginsAfterOneThatOutlastedTheContext(t *testing.T) {
 
 func TestAStaleReadPausesAsLongAsTheServerAsks(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		f.start("a").refuse = always(refused(protocol.NoLeader, time.Millisecond))
-		f.start("b").refuse = always(refused(protocol.Restoring, 50*time.Millisecond))
-		_, _, err := f.client("a", "b").Get(f.within(65*time.Millisecond), "key", Stale(0))
+		f.start("a").script = always(serverError(protocol.NoLeader, time.Millisecond))
+		f.start("b").script = always(serverError(protocol.Restoring, 50*time.Millisecond))
+		_, _, err := f.client("a", "b").Get(f.withTimeout(65*time.Millisecond), "key", Stale(0))
 		expectFailure(t, err, protocol.NoLeader, "no_leader (context deadline exceeded)")
-		f.expect("0s a get, 10ms b get, 60ms a get")
+		f.expectRequests("0s a get, 10ms b get, 60ms a get")
 	})
 }
 

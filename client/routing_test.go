@@ -23,18 +23,18 @@ func TestOnlyRequestsToAnUnreachableMemberAreForwarded(t *testing.T) {
 				f.start(address)
 			}
 			client := f.clientWith(&Config{Servers: []string{"a", "b", "c"}, Cluster: 7})
-			f.known(client, "c").connect(f.ctx)
+			f.serverOf(client, "c").connect(f.ctx)
 			if c.member {
-				if connection, err := client.Member("a"); err != nil || connection != f.known(client, "a") {
+				if connection, err := client.Member("a"); err != nil || connection != f.serverOf(client, "a") {
 					t.Fatalf("got %v, %v", connection, err)
 				}
 			}
-			service := api.NewClusterClient(f.known(client, "a"))
+			service := api.NewClusterClient(f.serverOf(client, "a"))
 			service.Transfer(f.ctx, &api.TransferRequest{})
 			if stream, err := service.Backup(f.ctx, &api.BackupRequest{}); err == nil {
 				stream.Recv()
 			}
-			for _, r := range f.expect(c.want) {
+			for _, r := range f.expectRequests(c.want) {
 				if r.cluster != "0000000000000007" {
 					t.Errorf("%s names cluster %q", r.summary, r.cluster)
 				}
@@ -56,7 +56,7 @@ func TestARequestToOneServerIsNotForwardedAndNamesNoCluster(t *testing.T) {
 			}
 			api.NewClusterClient(connection).Status(f.ctx, &api.StatusRequest{})
 		}
-		if r := f.expect("0s a get, 0s a status")[1]; r.cluster != "" {
+		if r := f.expectRequests("0s a get, 0s a status")[1]; r.cluster != "" {
 			t.Errorf("it names cluster %q", r.cluster)
 		}
 	})
@@ -66,11 +66,11 @@ func TestAPipelineIsForwardedUntilItsServerCanBeReached(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		f.start("a")
 		c := f.client("a")
-		f.known(c, "a").connect(f.ctx)
+		f.serverOf(c, "a").connect(f.ctx)
 		c.Member("far")
 		ask := func() {
 			t.Helper()
-			if _, err := f.known(c, "far").roundTrip(f.ctx, "", getQuestion("key")); err != nil {
+			if _, err := f.serverOf(c, "far").roundTrip(f.ctx, "", getQuestion("key")); err != nil {
 				t.Error(err)
 			}
 		}
@@ -78,7 +78,7 @@ func TestAPipelineIsForwardedUntilItsServerCanBeReached(t *testing.T) {
 		f.start("far")
 		time.Sleep(250 * time.Millisecond)
 		ask()
-		f.expect("0s a get for far, 250ms far get")
+		f.expectRequests("0s a get for far, 250ms far get")
 	})
 }
 
@@ -86,8 +86,8 @@ func TestAForwardedPipelineEndsAfterATimeoutOrOnceItsServerConnects(t *testing.T
 	for address, within := range map[string][2]time.Duration{"idle": {0, 200 * time.Millisecond}, "down": {requestTimeout, 3100 * time.Millisecond}} {
 		runInVirtualTime(t, address, func(t *testing.T, f *fakeCluster) {
 			f.start("idle")
-			p := stoppedPipeline(f.known(f.client(address), address))
-			queue(p, "key")
+			p := manualPipeline(f.serverOf(f.client(address), address))
+			queueGet(p, "key")
 			p.monitor(f.ctx, false)
 			if got := time.Since(f.begun); got <= within[0] || got > within[1] {
 				t.Errorf("it ends after %v", got)

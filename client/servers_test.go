@@ -38,7 +38,7 @@ func TestAServerThatCannotBeReachedIsSkipped(t *testing.T) {
 		for range 4 {
 			c.Get(f.ctx, "key", Stale(0))
 		}
-		f.expect("0s a get, 10ms b get, 10ms a get, 10ms b get")
+		f.expectRequests("0s a get, 10ms b get, 10ms a get, 10ms b get")
 	})
 }
 
@@ -57,7 +57,7 @@ func TestOnlyAnotherServerOfTheSameClusterCanNameANewLeader(t *testing.T) {
 		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
 			f.start("a").leader, f.start("b").leader = c.leader, c.leader
 			client := f.clientWith(&c.config)
-			a := f.known(client, "a")
+			a := f.serverOf(client, "a")
 			if got := client.servers.askForNewLeader(f.ctx, a); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
@@ -72,7 +72,7 @@ func TestOnlyAnotherServerOfTheSameClusterCanNameANewLeader(t *testing.T) {
 func TestManyGoroutinesMayUseAndAddServers(t *testing.T) {
 	f := newFakeCluster(t)
 	c := f.clientWith(&Config{Servers: []string{"a", "b"}, Cluster: 7})
-	s, a, added := &c.servers, f.known(c, "a"), 0
+	s, a, added := &c.servers, f.serverOf(c, "a"), 0
 	add := func() {
 		added++
 		s.at(fmt.Sprint("server", added))

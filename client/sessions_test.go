@@ -66,20 +66,20 @@ func commandsIn(requests []fakeRequest) string {
 }
 
 func TestASessionIsUsedUntilTheClusterEndsIt(t *testing.T) {
-	unknown, ended := refused(protocol.OutcomeUnknown, 0), refused(protocol.SessionEnded, 0)
+	unknown, ended := serverError(protocol.OutcomeUnknown, 0), serverError(protocol.SessionEnded, 0)
 	for name, c := range map[string]struct {
 		answers      []error // to the first of two puts
 		reason, want string
 	}{
 		"success":                {nil, "", "701 next, 701 next"},
 		"a retry":                {[]error{unknown}, "", "701 next, 701 same, 701 next"},
-		"a refusal":              {[]error{refused(protocol.QuotaExceeded, 0)}, protocol.QuotaExceeded, "701 next, 701 next"},
+		"a refusal":              {[]error{serverError(protocol.QuotaExceeded, 0)}, protocol.QuotaExceeded, "701 next, 701 next"},
 		"ended":                  {[]error{ended}, "", "701 next, 702 next, 702 next"},
-		"overtaken":              {[]error{refused(protocol.SessionOvertaken, 0)}, "", "701 next, 702 next, 702 next"},
+		"overtaken":              {[]error{serverError(protocol.SessionOvertaken, 0)}, "", "701 next, 702 next, 702 next"},
 		"ended after an attempt": {[]error{unknown, ended}, protocol.SessionEnded, "701 next, 701 same, 702 next"},
 	} {
 		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
-			f.start("a").refuse = inTurn(append([]error{nil}, c.answers...)...)
+			f.start("a").script = inSequence(append([]error{nil}, c.answers...)...)
 			client := f.client("a")
 			if _, err := client.Put(f.ctx, "key", nil); errorOf(err).Reason != c.reason || (err == nil) != (c.reason == "") {
 				t.Errorf("got %v, want reason %q", err, c.reason)
@@ -94,7 +94,7 @@ func TestASessionIsUsedUntilTheClusterEndsIt(t *testing.T) {
 
 func TestConcurrentChangesHaveDifferentSessions(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		f.start("a").refuse = slowly(time.Millisecond)
+		f.start("a").script = succeedAfter(time.Millisecond)
 		c := f.client("a")
 		f.put(c)
 		var callers sync.WaitGroup
@@ -127,9 +127,9 @@ func TestAChangeBeyondTheLimitWaitsAndSaysWhyItWasNotSent(t *testing.T) {
 		for range changesMax {
 			c.sessions.admit(f.ctx)
 		}
-		_, err := c.Put(f.within(time.Second), "key", nil)
+		_, err := c.Put(f.withTimeout(time.Second), "key", nil)
 		expectFailure(t, err, "", "the change was not sent: 4096 others of this client have no answer yet (context deadline exceeded)")
-		f.expect("")
+		f.expectRequests("")
 		for len(c.sessions.inUse) > 0 {
 			<-c.sessions.inUse
 		}
@@ -140,7 +140,7 @@ func TestARevisionOfAReplacedClusterIsNoConditionInTheNewOne(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		a := f.start("a")
 		c := f.client("a")
-		swap := func(expected uint64) error { return third(c.CompareAndSwap(f.ctx, "key", expected, nil)) }
+		swap := func(expected uint64) error { return errOfPair(c.CompareAndSwap(f.ctx, "key", expected, nil)) }
 		if err := errors.Join(swap(5), swap(5)); err != nil {
 			t.Errorf("in the first cluster: %v", err)
 		}
@@ -152,6 +152,6 @@ func TestARevisionOfAReplacedClusterIsNoConditionInTheNewOne(t *testing.T) {
 		expectFailure(t, swap(5), protocol.WrongCluster, "revision 5 belongs to cluster 0000000000000008, which was replaced by another one: read again")
 		f.received()
 		f.put(c)
-		f.expect("0s a put") // in the session that was opened for the refused change
+		f.expectRequests("0s a put") // in the session that was opened for the refused change
 	})
 }

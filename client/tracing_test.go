@@ -16,7 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-func callerWith(ctx context.Context, flags trace.TraceFlags) context.Context {
+func withCallerSpan(ctx context.Context, flags trace.TraceFlags) context.Context {
 	return trace.ContextWithSpanContext(ctx, trace.NewSpanContext(trace.SpanContextConfig{TraceID: trace.TraceID{1}, SpanID: trace.SpanID{2}, TraceFlags: flags}))
 }
 
@@ -42,15 +42,15 @@ func (f *fakeCluster) tracingClient(rate float64) (*Client, *tracetest.SpanRecor
 
 func TestOneSpanCoversAllAttemptsOfATracedRequest(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		f.start("a").refuse = inTurn(refused(protocol.NoLeader, time.Millisecond), nil, nil, refused(protocol.WrongMachine, 0))
+		f.start("a").script = inSequence(serverError(protocol.NoLeader, time.Millisecond), nil, nil, serverError(protocol.WrongMachine, 0))
 		c, spans := f.tracingClient(0)
-		ctx := callerWith(f.ctx, trace.FlagsSampled)
+		ctx := withCallerSpan(f.ctx, trace.FlagsSampled)
 		c.Put(ctx, "key", nil)
 		c.Get(ctx, "key", Linearizable)
 		var got, sent []string
 		for _, s := range spans.Ended() {
 			attributes := attribute.NewSet(s.Attributes()...)
-			got = append(got, printed(s.Name(), s.SpanKind(), s.Parent().SpanID(), s.EndTime().Sub(s.StartTime()), attributes.Encoded(attribute.DefaultEncoder()), s.Status()))
+			got = append(got, formatResults(s.Name(), s.SpanKind(), s.Parent().SpanID(), s.EndTime().Sub(s.StartTime()), attributes.Encoded(attribute.DefaultEncoder()), s.Status()))
 			sent = append(sent, traceparentOf(s.SpanContext()))
 		}
 		if want := []string{
@@ -69,7 +69,7 @@ func TestRequestsWithoutATraceAreSampledAtTheConfiguredRate(t *testing.T) {
 		c, spans := f.tracingClient(1)
 		f.get(c)
 		time.Sleep(1500 * time.Millisecond)
-		c.Get(callerWith(f.ctx, 0), "key", Linearizable)
+		c.Get(withCallerSpan(f.ctx, 0), "key", Linearizable)
 		f.get(c)
 		f.get(c)
 		if len(spans.Ended()) != 1 {
@@ -82,9 +82,9 @@ func TestRequestsWithoutATraceAreSampledAtTheConfiguredRate(t *testing.T) {
 func TestAClientWithoutTracingPassesOnASampledSpanOfTheCaller(t *testing.T) {
 	inVirtualTime(t, func(_ *testing.T, f *fakeCluster) {
 		f.start("a")
-		c, sampled := f.client("a"), callerWith(f.ctx, trace.FlagsSampled)
+		c, sampled := f.client("a"), withCallerSpan(f.ctx, trace.FlagsSampled)
 		c.Get(sampled, "key", Linearizable)
-		c.Get(callerWith(f.ctx, 0), "key", Linearizable)
+		c.Get(withCallerSpan(f.ctx, 0), "key", Linearizable)
 		f.expectTraceparents(traceparentOf(trace.SpanContextFromContext(sampled)), "")
 	})
 }

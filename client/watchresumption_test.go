@@ -17,8 +17,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// collect returns the events of a watch, and the error that ends it.
-func collect(watch iter.Seq2[Event, error]) (events []Event, last error) {
+// collectEvents returns the events of a watch, and the error that ends it.
+func collectEvents(watch iter.Seq2[Event, error]) (events []Event, last error) {
 	for event, err := range watch {
 		if last = err; err == nil {
 			events = append(events, event)
@@ -38,7 +38,7 @@ func (f *fakeCluster) scriptWatches(addresses string, steps ...watchStep) {
 	for address := range strings.FieldsSeq(addresses) {
 		f.start(address).watch = func(stream api.KeyValue_WatchServer) error {
 			if len(steps) == 0 {
-				return refused(protocol.TooSlow, 0)
+				return serverError(protocol.TooSlow, 0)
 			}
 			step := steps[0]
 			if steps = steps[1:]; step.response != nil {
@@ -49,12 +49,12 @@ func (f *fakeCluster) scriptWatches(addresses string, steps ...watchStep) {
 	}
 }
 
-// startsOf returns the prefix, revision and cluster of each request.
-func startsOf(requests []fakeRequest) string {
+// watchStartsOf returns the prefix, revision and cluster of each request.
+func watchStartsOf(requests []fakeRequest) string {
 	var starts []string
 	for _, r := range requests {
 		if request, is := r.message.(*api.WatchRequest); is {
-			starts = append(starts, printed(request.GetPrefix(), request.GetAfter(), request.GetCluster()))
+			starts = append(starts, formatResults(request.GetPrefix(), request.GetAfter(), request.GetCluster()))
 		}
 	}
 	return strings.Join(starts, ", ")
@@ -69,24 +69,24 @@ func TestAWatchContinuesAtTheNextServerAfterItsLastRevision(t *testing.T) {
 			watchStep{&api.WatchResponse{Revision: 6}, lost}, // a server of 0.6.0
 		)
 		c := f.client("down", "a", "b")
-		got, err := collect(c.Watch(f.ctx, "p", 2))
+		got, err := collectEvents(c.Watch(f.ctx, "p", 2))
 		if expectFailure(t, err, protocol.TooSlow, "too_slow"); fmt.Sprint(got) != "[{{p1 [1] 3} false} {{p2 [] 4} true}]" {
 			t.Errorf("got %v", got)
 		}
-		if got, want := startsOf(f.expect("10ms a watch, 20ms b watch, 30ms a watch")), "p 2 0, p 5 7, p 6 7"; got != want {
+		if got, want := watchStartsOf(f.expectRequests("10ms a watch, 20ms b watch, 30ms a watch")), "p 2 0, p 5 7, p 6 7"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		collect(c.Watch(f.ctx, "q", 0))
-		collect(c.WatchAfter(f.ctx, "r", Page{Revision: 2, Cluster: 9}))
-		collect(c.Watch(f.ctx, "s", Now))
-		if got, want := startsOf(f.received()), "q 0 7, r 2 9, s 8 7"; got != want {
+		collectEvents(c.Watch(f.ctx, "q", 0))
+		collectEvents(c.WatchAfter(f.ctx, "r", Page{Revision: 2, Cluster: 9}))
+		collectEvents(c.Watch(f.ctx, "s", Now))
+		if got, want := watchStartsOf(f.received()), "q 0 7, r 2 9, s 8 7"; got != want {
 			t.Errorf("later watches: got %q, want %q", got, want)
 		}
 	})
 }
 
 func TestAWatchEndsOnlyWhenAllServersInARowHaveForgotten(t *testing.T) {
-	forgotten := watchStep{nil, refused(protocol.Forgotten, 0)}
+	forgotten := watchStep{nil, serverError(protocol.Forgotten, 0)}
 	reaches := func(revision uint64) watchStep {
 		return watchStep{&api.WatchResponse{Revision: revision}, status.Error(codes.Unavailable, "lost")}
 	}
@@ -100,7 +100,7 @@ func TestAWatchEndsOnlyWhenAllServersInARowHaveForgotten(t *testing.T) {
 	} {
 		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
 			f.scriptWatches("a b", forgotten, forgotten, c.third, forgotten, forgotten, forgotten)
-			_, err := collect(f.client("a", "b").Watch(f.ctx, "", 5))
+			_, err := collectEvents(f.client("a", "b").Watch(f.ctx, "", 5))
 			expectFailure(t, err, protocol.Forgotten, "forgotten")
 			if got := len(f.received()); got != c.streams {
 				t.Errorf("%d streams, want %d", got, c.streams)
@@ -129,7 +129,7 @@ func TestAWatchClosesItsStreamWhenTheCallerStops(t *testing.T) {
 		ctx, cancel := context.WithCancel(f.ctx)
 		defer cancel()
 		time.AfterFunc(time.Second, cancel)
-		if events, err := collect(c.Watch(ctx, "", Now)); len(events) != 2 || !errors.Is(err, context.Canceled) {
+		if events, err := collectEvents(c.Watch(ctx, "", Now)); len(events) != 2 || !errors.Is(err, context.Canceled) {
 			t.Errorf("until the context ends: %v, %v", events, err)
 		}
 	})

@@ -25,41 +25,41 @@ func addressesUpTo(size raft.ID) (addresses []string) {
 	return addresses
 }
 
-func asMembers(size raft.ID) func(raft.ID, *Config) {
+func withMemberList(size raft.ID) func(raft.ID, *Config) {
 	return shortLogAnd(func(config *Config) { config.Members = addressesUpTo(size) })
 }
 
-// stepsAt returns an autoJoin for a service without one, whose steps the test takes.
-func stepsAt(c *VirtualCluster, id raft.ID, members []string) *autoJoin {
-	return &autoJoin{clusterServer: operatorAt(c, id), members: members, ownAddress: memcluster.Address(id), marker: filepath.Join(c.Directory(id), votersMarker)}
+// manualAutoJoin returns an autoJoin for a service without one, whose steps the test takes.
+func manualAutoJoin(c *VirtualCluster, id raft.ID, members []string) *autoJoin {
+	return &autoJoin{clusterServer: clusterServerOf(c, id), members: members, ownAddress: memcluster.Address(id), marker: filepath.Join(c.Directory(id), votersMarker)}
 }
 
 func TestMembersFormAClusterAndRememberThatItWasComplete(t *testing.T) {
-	WithServices(t, 3, asMembers(3), func(c *VirtualCluster) {
+	WithServices(t, 3, withMemberList(3), func(c *VirtualCluster) {
 		c.Start(2, 1)
-		expectOutcome(c, c.Services[1].Ready(limitedTo(c, 110*time.Millisecond)), "", "not ready: the member at 192.0.2.3:7400 does not answer")
-		expectOutcome(c, errOf(operatorAt(c, 1).keyValue.Put(c.Ctx, &api.PutRequest{Key: "k"})), protocol.NoLeader, "waits for other members to join")
+		expectOutcome(c, c.Services[1].Ready(withTimeout(c, 110*time.Millisecond)), "", "not ready: the member at 192.0.2.3:7400 does not answer")
+		expectOutcome(c, errOf(clusterServerOf(c, 1).keyValue.Put(c.Ctx, &api.PutRequest{Key: "k"})), protocol.NoLeader, "waits for other members to join")
 		c.Start(3)
 		for id, s := range c.Services {
-			mustSucceed(c, s.Ready(limitedTo(c, 10*time.Second)))
+			mustSucceed(c, s.Ready(withTimeout(c, 10*time.Second)))
 			expectLogged(c, id, fmt.Sprintf("level=INFO msg=joined cluster=%016x id=%d", c.Status(1).Identity.Cluster, uint32(id)), 1)
 			mustSucceed(c, errOf(os.Stat(filepath.Join(c.Directory(id), "members-joined"))))
 		}
 		expectLogged(c, 1, fmt.Sprintf(`level=INFO msg="created a cluster, since all members are empty" cluster=%016x`, c.Status(1).Identity.Cluster), 1)
 		expectTransfer(c, c.Leader(), 1, 1)
 		c.Kill(3)
-		mustSucceed(c, errOf(operatorAt(c, 1).Remove(c.Ctx, &api.RemoveRequest{Id: 3})))
+		mustSucceed(c, errOf(clusterServerOf(c, 1).Remove(c.Ctx, &api.RemoveRequest{Id: 3})))
 		c.Restart(1)
-		mustSucceed(c, c.Services[1].Ready(limitedTo(c, 10*time.Second)))
+		mustSucceed(c, c.Services[1].Ready(withTimeout(c, 10*time.Second)))
 	})
 }
 
 func TestAMemberLogsEachNewReasonToWaitButAtMostOneASecond(t *testing.T) {
-	WithServices(t, 2, asMembers(2), func(c *VirtualCluster) {
+	WithServices(t, 2, withMemberList(2), func(c *VirtualCluster) {
 		other := newScriptedMember(c, 2, neverAnswering)
 		c.Start(1)
-		expectOutcome(c, c.Services[1].Ready(limitedTo(c, time.Millisecond)), "", "not ready: no leader is known")
-		other.follow(failingWith(refuse(protocol.Stopped, "first")))
+		expectOutcome(c, c.Services[1].Ready(withTimeout(c, time.Millisecond)), "", "not ready: no leader is known")
+		other.setScript(failingWith(refuse(protocol.Stopped, "first")))
 		c.Restart(1)
 		expectAfter := func(wait time.Duration, lines int) {
 			time.Sleep(wait)
@@ -67,11 +67,11 @@ func TestAMemberLogsEachNewReasonToWaitButAtMostOneASecond(t *testing.T) {
 		}
 		expectAfter(time.Second-time.Millisecond, 0)
 		expectAfter(2*time.Millisecond, 1)
-		other.follow(failingWith(refuse(protocol.Stopped, "second")))
+		other.setScript(failingWith(refuse(protocol.Stopped, "second")))
 		expectAfter(time.Second-2*time.Millisecond, 1)
 		expectAfter(2*time.Millisecond, 2)
 		expectAfter(1500*time.Millisecond, 2)
-		other.follow(neverAnswering)
+		other.setScript(neverAnswering)
 		expectAfter(statusTimeout/2, 2)
 		c.Kill(1) // which cancels the request
 		expectAfter(0, 2)
@@ -85,10 +85,10 @@ func TestAVoterThatWasReplacedGivesUp(t *testing.T) {
 	var members []string
 	WithCluster(t, 2, shortLogAnd(func(config *Config) { config.Members = members }), func(c *VirtualCluster) {
 		c.Kill(2)
-		newScriptedMember(c, 2, reporting(changedStatus(statusOfMember(2, 2, 1, 2), func(s *api.StatusResponse) { s.Members[0].Incarnation++ })))
+		newScriptedMember(c, 2, answeringStatus(changedStatus(statusOfMember(2, 2, 1, 2), func(s *api.StatusResponse) { s.Members[0].Incarnation++ })))
 		members = addressesUpTo(2)
 		c.Restart(1)
-		expectOutcome(c, c.Services[1].Ready(limitedTo(c, time.Second)), "", "service: this server was replaced by another one")
+		expectOutcome(c, c.Services[1].Ready(withTimeout(c, time.Second)), "", "service: this server was replaced by another one")
 		expectLogged(c, 1, `level=ERROR msg="this server can't join" error="this server was replaced`, 1)
 	})
 }
@@ -108,7 +108,7 @@ func TestANewClusterIsReadyWithThreeCommittedVotersOrAll(t *testing.T) {
 			{2, 1, 1, true, "only 1 of the 2 members are voters"},
 			{2, 2, 0, true, ""},
 		} {
-			a, own := stepsAt(c, 1, addressesUpTo(step.members)), ownStatusAmong(2, 3)
+			a, own := manualAutoJoin(c, 1, addressesUpTo(step.members)), localStatusWith(2, 3)
 			own.Members, own.Settled, own.Leader = own.Members[:step.voters+step.learners], step.settled, own.Identity.Self
 			own.Members[len(own.Members)-1].Voter = step.learners == 0
 			a.keyValue.awaitsVoters.Store(true)
@@ -127,7 +127,7 @@ func TestAServerNeitherCreatesNorJoinsAClusterWhileThereIsDoubt(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
 		other, empty, two := newScriptedMember(c, 2, nil), &api.StatusResponse{}, addressesUpTo(2)
-		learner, later := ownStatusAmong(2), ownStatusAmong(2)
+		learner, later := localStatusWith(2), localStatusWith(2)
 		learner.Leader, learner.Members[0].Voter, later.Term = learner.Members[1].Member, false, 101
 		foreign := changedStatus(statusOfMember(2, 2, 1, 2), func(s *api.StatusResponse) { s.Cluster = 8 })
 		for _, step := range []struct {
@@ -144,28 +144,28 @@ func TestAServerNeitherCreatesNorJoinsAClusterWhileThereIsDoubt(t *testing.T) {
 			{[]string{two[1], two[0]}, &server.Status{}, empty, "the member at 192.0.2.2:7400 has not created the cluster yet"},
 			{two, &server.Status{DialledBy: []string{"a:1"}}, empty, "the server at a:1 takes this one for a member"},
 			{two, &server.Status{JustStarted: true}, empty, "it waits whether a cluster takes it for a member"},
-			{two, ownStatusAmong(2), empty, "no leader is known"},
-			{two, ownStatusAmong(2), foreign, "belongs to cluster 0000000000000008"},
+			{two, localStatusWith(2), empty, "no leader is known"},
+			{two, localStatusWith(2), foreign, "belongs to cluster 0000000000000008"},
 			{two, learner, empty, "no leader is known"},
 			{two, later, statusOfMember(2, 2, 2), "no leader is known"},
 		} {
-			other.follow(reporting(step.other))
-			expectOutcome(c, stepsAt(c, 1, step.members).step(c.Ctx, step.own), "", step.want)
+			other.setScript(answeringStatus(step.other))
+			expectOutcome(c, manualAutoJoin(c, 1, step.members).step(c.Ctx, step.own), "", step.want)
 			if identity := c.Status(1).Identity; identity.Cluster != 0 {
 				c.Fatalf("although %q, the server has become %+v", step.want, identity)
 			}
 		}
 		stopServer(c, 1)
-		expectOutcome(c, stepsAt(c, 1, two[:1]).step(c.Ctx, &server.Status{}), protocol.Stopped, "")
+		expectOutcome(c, manualAutoJoin(c, 1, two[:1]).step(c.Ctx, &server.Status{}), protocol.Stopped, "")
 	})
 }
 
 func TestTheFirstOfThreeEmptyMembersCreatesAClusterWithoutWaiting(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
-		newScriptedMember(c, 2, reporting(&api.StatusResponse{}))
-		newScriptedMember(c, 3, reporting(&api.StatusResponse{}))
-		expectOutcome(c, stepsAt(c, 1, addressesUpTo(3)).step(c.Ctx, &server.Status{JustStarted: true}), "", "no leader is known")
+		newScriptedMember(c, 2, answeringStatus(&api.StatusResponse{}))
+		newScriptedMember(c, 3, answeringStatus(&api.StatusResponse{}))
+		expectOutcome(c, manualAutoJoin(c, 1, addressesUpTo(3)).step(c.Ctx, &server.Status{JustStarted: true}), "", "no leader is known")
 		expectMembers(c, 1, "1 voter")
 		if dials := c.Network.Dials(memcluster.Address(1)); dials != 0 {
 			c.Errorf("the server has dialled itself %d times", dials)
@@ -176,21 +176,21 @@ func TestTheFirstOfThreeEmptyMembersCreatesAClusterWithoutWaiting(t *testing.T) 
 func TestAServerThatIsNoVoterAsksTheLeaderToAddIt(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
-		leader, a := newScriptedMember(c, 2, nil), stepsAt(c, 1, addressesUpTo(2))
+		leader, a := newScriptedMember(c, 2, nil), manualAutoJoin(c, 1, addressesUpTo(2))
 		const added = "this server was added, and waits for the leader at its address for peers, 192.0.2.1:7300"
-		learner, sameTerm := ownStatusAmong(2), ownStatusAmong(2)
+		learner, sameTerm := localStatusWith(2), localStatusWith(2)
 		learner.Members[0].Voter, sameTerm.Term = false, 100
 		for _, step := range []struct {
 			own    *server.Status
 			script memberScript
 			want   string
 		}{
-			{&server.Status{}, reporting(statusOfMember(2, 2, 2), refuse(protocol.BadMembers, "no")), "the leader at 192.0.2.2:7400 has not added this server yet: no"},
-			{sameTerm, reporting(statusOfMember(2, 2, 1, 2)), added},
-			{sameTerm, reporting(statusOfMember(2, 2, 2, 8, 9)), added}, // it was removed
-			{learner, reporting(changedStatus(statusOfMember(2, 2, 1, 2), func(s *api.StatusResponse) { s.Members[0].Incarnation++ })), added},
+			{&server.Status{}, answeringStatus(statusOfMember(2, 2, 2), refuse(protocol.BadMembers, "no")), "the leader at 192.0.2.2:7400 has not added this server yet: no"},
+			{sameTerm, answeringStatus(statusOfMember(2, 2, 1, 2)), added},
+			{sameTerm, answeringStatus(statusOfMember(2, 2, 2, 8, 9)), added}, // it was removed
+			{learner, answeringStatus(changedStatus(statusOfMember(2, 2, 1, 2), func(s *api.StatusResponse) { s.Members[0].Incarnation++ })), added},
 		} {
-			leader.follow(step.script)
+			leader.setScript(step.script)
 			expectOutcome(c, a.step(c.Ctx, step.own), "", step.want)
 		}
 		if identity := c.Status(1).Identity; identity.Cluster != memcluster.ID || identity.Self.ID != 1 {

@@ -20,7 +20,7 @@ import (
 
 func TestARestoreWaitsWhileTooManyCommandsArePending(t *testing.T) {
 	t.Parallel()
-	s := single(t)
+	s := startUnelected(t)
 	values := s.cluster.keyValue
 	if _, err := serveOrForward(t.Context(), &httpGateway{keyValue: values, connections: s.connections, started: time.Now()}, &api.PutRequest{Key: "key"}, values.Put, memberClient.Put); err != nil {
 		t.Fatal(err)
@@ -60,20 +60,20 @@ func (u *scriptedUpload) SendAndClose(response *api.RestoreResponse) error {
 	return nil
 }
 
-// savedKeys returns a backup of keys with empty values.
-func savedKeys(keys ...string) []byte {
+// backupWithKeys returns a backup of keys with empty values.
+func backupWithKeys(keys ...string) []byte {
 	store := kv.New(1)
 	for _, key := range keys {
 		put, _ := kv.Put(key, nil)
 		store.Apply(1, put)
 	}
-	return save(store)
+	return snapshotOf(store)
 }
 
 // expectRestored restores a backup in two pieces. The outcome is the start of an error, or the counts of the response.
-func expectRestored(ctx context.Context, t *testing.T, s *Service, backup []byte, whole *api.BackupSummary, want string) {
+func expectRestored(ctx context.Context, t *testing.T, s *Service, backup []byte, summary *api.BackupSummary, want string) {
 	t.Helper()
-	stream := &scriptedUpload{streamInContext: streamInContext{ctx: ctx}, end: io.EOF, requests: []*api.RestoreRequest{{Piece: backup[:1], Restore: whole}, {Piece: backup[1:]}}}
+	stream := &scriptedUpload{streamInContext: streamInContext{ctx: ctx}, end: io.EOF, requests: []*api.RestoreRequest{{Piece: backup[:1], Restore: summary}, {Piece: backup[1:]}}}
 	got := reasonAndText(s.cluster.Restore(stream))
 	if r := stream.response; r != nil {
 		got += fmt.Sprintf("%d restored, %d present", r.GetRestored(), r.GetPresent())
@@ -84,20 +84,20 @@ func expectRestored(ctx context.Context, t *testing.T, s *Service, backup []byte
 }
 
 // bootstrapForBackup creates a cluster of one server that waits for a backup.
-func bootstrapForBackup(c *VirtualCluster, whole *api.BackupSummary) *Service {
+func bootstrapForBackup(c *VirtualCluster, summary *api.BackupSummary) *Service {
 	c.Helper()
 	c.Start()
-	bootstrapAt(c, 1, 1, whole)
+	bootstrapAt(c, 1, 1, summary)
 	return c.Services[c.Leader()]
 }
 
 func TestARestorePutsMissingKeysAndReportsHowFarItGot(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
 		s := c.Services[1]
-		expectRestored(c.Ctx, c.T, s, savedKeys("a", "b"), nil, "2 restored, 0 present")
-		expectRestored(c.Ctx, c.T, s, savedKeys("a", "b", "c"), nil, "1 restored, 2 present")
-		expectRestored(c.Ctx, c.T, s, savedKeys("a", "\xff"), nil, "BAD_KEY: ")
-		expectRestored(c.Ctx, c.T, s, savedKeys("d", "\xff"), nil, `OUTCOME_UNKNOWN: 1 of 2 keys were put, and perhaps some more: the key "\xff" is not UTF-8`)
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("a", "b"), nil, "2 restored, 0 present")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("a", "b", "c"), nil, "1 restored, 2 present")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("a", "\xff"), nil, "BAD_KEY: ")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("d", "\xff"), nil, `OUTCOME_UNKNOWN: 1 of 2 keys were put, and perhaps some more: the key "\xff" is not UTF-8`)
 		if items := s.cluster.keyValue.machine.view().Items(); items != 4 {
 			c.Errorf("the store has %d keys", items)
 		}
@@ -114,7 +114,7 @@ func TestARestoreIsRefusedUnlessALeaderGetsAWholeBackup(t *testing.T) {
 		expectRestored(c.Ctx, c.T, s, long, nil, "QUOTA_EXCEEDED: the backup is larger than the quota of 1 bytes")
 		s.cluster.keyValue.quota = 0
 		expectRestored(c.Ctx, c.T, s, long, nil, "BAD_BACKUP: ")
-		broken := &scriptedUpload{streamInContext: streamInContext{ctx: c.Ctx}, requests: []*api.RestoreRequest{{Piece: savedKeys("a")}}, end: io.ErrClosedPipe}
+		broken := &scriptedUpload{streamInContext: streamInContext{ctx: c.Ctx}, requests: []*api.RestoreRequest{{Piece: backupWithKeys("a")}}, end: io.ErrClosedPipe}
 		if err := s.cluster.Restore(broken); !errors.Is(err, io.ErrClosedPipe) || s.cluster.keyValue.machine.view().Items() != 0 {
 			c.Errorf("an upload that breaks off: %v", err)
 		}
@@ -125,16 +125,16 @@ func TestARestoreIsRefusedUnlessALeaderGetsAWholeBackup(t *testing.T) {
 
 func TestARepeatedRestoreDoesNotBringBackDeletedKeys(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
-		whole := &api.BackupSummary{Items: 3, Digest: []byte{1}}
-		s := bootstrapForBackup(c, whole)
-		expectRestored(c.Ctx, c.T, s, savedKeys("x"), &api.BackupSummary{Items: 3}, "BAD_BACKUP: this cluster was created for another backup")
-		expectRestored(c.Ctx, c.T, s, savedKeys("a", "b"), whole, "2 restored, 0 present")
-		expectRestored(c.Ctx, c.T, s, savedKeys("c"), whole, "1 restored, 0 present")
-		expectRestored(c.Ctx, c.T, s, savedKeys("x"), whole, "0 restored, 1 present")
+		summary := &api.BackupSummary{Items: 3, Digest: []byte{1}}
+		s := bootstrapForBackup(c, summary)
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("x"), &api.BackupSummary{Items: 3}, "BAD_BACKUP: this cluster was created for another backup")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("a", "b"), summary, "2 restored, 0 present")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("c"), summary, "1 restored, 0 present")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("x"), summary, "0 restored, 1 present")
 		if _, err := s.cluster.keyValue.Delete(c.Ctx, &api.DeleteRequest{Key: "a"}); err != nil {
 			c.Fatal(err)
 		}
-		expectRestored(c.Ctx, c.T, s, savedKeys("a", "b"), whole, "0 restored, 2 present")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("a", "b"), summary, "0 restored, 2 present")
 	})
 }
 
@@ -143,19 +143,19 @@ func TestARestoreWaitsForPendingCommandsUntilItsDeadline(t *testing.T) {
 		s := c.Services[1]
 		s.cluster.keyValue.pendingBytes.Add(pendingBytesMax)
 		time.AfterFunc(2*time.Second, func() { s.cluster.keyValue.pendingBytes.Add(-pendingBytesMax) })
-		expectRestored(limitedTo(c, time.Second), c.T, s, savedKeys("a"), nil, "BUSY: ")
-		expectRestored(c.Ctx, c.T, s, savedKeys("a"), nil, "1 restored, 0 present")
+		expectRestored(withTimeout(c, time.Second), c.T, s, backupWithKeys("a"), nil, "BUSY: ")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), nil, "1 restored, 0 present")
 	})
 }
 
-// A download collects the pieces of a backup.
-type download struct {
+// A recordedDownload collects the pieces of a backup.
+type recordedDownload struct {
 	streamInContext
 	pieces []*api.BackupResponse
 	err    error
 }
 
-func (d *download) Send(piece *api.BackupResponse) error {
+func (d *recordedDownload) Send(piece *api.BackupResponse) error {
 	d.pieces = append(d.pieces, &api.BackupResponse{Piece: bytes.Clone(piece.GetPiece()), Cluster: piece.GetCluster(), Revision: piece.GetRevision()})
 	return d.err
 }
@@ -164,9 +164,9 @@ func TestWithoutAMajorityOnlyAStaleBackupHasAKnownOutcome(t *testing.T) {
 	WithCluster(t, 2, nil, func(c *VirtualCluster) {
 		s := c.Services[c.Leader()]
 		c.Kill(c.Follower())
-		expectRestored(c.Ctx, c.T, s, savedKeys("a"), nil, "OUTCOME_UNKNOWN: 0 of 1 keys were put, and perhaps some more: ")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), nil, "OUTCOME_UNKNOWN: 0 of 1 keys were put, and perhaps some more: ")
 		for _, stale := range []bool{true, false} {
-			stream := &download{streamInContext: streamInContext{ctx: c.Ctx}}
+			stream := &recordedDownload{streamInContext: streamInContext{ctx: c.Ctx}}
 			if err := s.cluster.Backup(&api.BackupRequest{Stale: stale}, stream); (err == nil) != stale || (stream.pieces != nil) != stale {
 				c.Errorf("stale: %v: %d pieces, %v", stale, len(stream.pieces), err)
 			}
@@ -176,12 +176,12 @@ func TestWithoutAMajorityOnlyAStaleBackupHasAKnownOutcome(t *testing.T) {
 
 func TestABackupIsSentInPiecesOnceTheStoreIsComplete(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
-		whole := &api.BackupSummary{Items: 1}
-		s, stream := bootstrapForBackup(c, whole), &download{streamInContext: streamInContext{ctx: c.Ctx}}
+		summary := &api.BackupSummary{Items: 1}
+		s, stream := bootstrapForBackup(c, summary), &recordedDownload{streamInContext: streamInContext{ctx: c.Ctx}}
 		if got := reasonAndText(s.cluster.Backup(&api.BackupRequest{}, stream)); !strings.HasPrefix(got, "RESTORING: ") {
 			c.Errorf("during a restore: %q", got)
 		}
-		expectRestored(c.Ctx, c.T, s, savedKeys("a"), whole, "1 restored")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), summary, "1 restored")
 		s.cluster.keyValue.Put(c.Ctx, &api.PutRequest{Key: "long", Value: make([]byte, backupPieceBytes)})
 		err := s.cluster.Backup(&api.BackupRequest{}, stream)
 		var backup []byte
@@ -195,7 +195,7 @@ func TestABackupIsSentInPiecesOnceTheStoreIsComplete(t *testing.T) {
 		if slices.ContainsFunc(stream.pieces, func(p *api.BackupResponse) bool { return p.GetCluster() != memcluster.ID || p.GetRevision() != 2 }) {
 			c.Error("a piece names another cluster or revision")
 		}
-		broken := &download{streamInContext: streamInContext{ctx: c.Ctx}, err: io.ErrClosedPipe}
+		broken := &recordedDownload{streamInContext: streamInContext{ctx: c.Ctx}, err: io.ErrClosedPipe}
 		if err := s.cluster.Backup(&api.BackupRequest{}, broken); !errors.Is(err, io.ErrClosedPipe) || len(broken.pieces) != 1 {
 			c.Errorf("to a client that has left: %d pieces, %v", len(broken.pieces), err)
 		}

@@ -17,8 +17,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// bootstrapOf returns the request for server 1 of a cluster of a size, without addresses.
-func bootstrapOf(cluster uint64, size uint32, backup *api.BackupSummary) *api.BootstrapRequest {
+// bootstrapRequest returns the request for server 1 of a cluster of a size, without addresses.
+func bootstrapRequest(cluster uint64, size uint32, backup *api.BackupSummary) *api.BootstrapRequest {
 	r := &api.BootstrapRequest{Cluster: cluster, Id: 1, Restore: backup}
 	for id := uint32(1); id <= size; id++ {
 		r.Members = append(r.Members, &api.Member{Id: id, Incarnation: 100 + id})
@@ -29,28 +29,28 @@ func bootstrapOf(cluster uint64, size uint32, backup *api.BackupSummary) *api.Bo
 // bootstrapAt bootstraps one server of cluster 7, which has a size.
 func bootstrapAt(c *VirtualCluster, id raft.ID, size uint32, backup *api.BackupSummary) {
 	c.Helper()
-	r := bootstrapOf(memcluster.ID, size, backup)
+	r := bootstrapRequest(memcluster.ID, size, backup)
 	r.Id = uint32(id)
-	mustSucceed(c, errOf(operatorAt(c, id).Bootstrap(c.Ctx, r)))
+	mustSucceed(c, errOf(clusterServerOf(c, id).Bootstrap(c.Ctx, r)))
 }
 
 func TestABootstrapIsCheckedAndMayBeRepeated(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
-		largest := bootstrapOf(7, raft.MaxMembers, &api.BackupSummary{Digest: make([]byte, 64)})
+		largest := bootstrapRequest(7, raft.MaxMembers, &api.BackupSummary{Digest: make([]byte, 64)})
 		for _, step := range []struct {
 			request         *api.BootstrapRequest
 			reason, message string
 		}{
-			{bootstrapOf(0, 1, nil), protocol.BadRequest, "a random number that is not 0"},
-			{bootstrapOf(7, raft.MaxMembers+1, nil), protocol.BadRequest, "1 to 16 members"},
-			{bootstrapOf(7, 0, nil), protocol.BadMembers, "server 1 is not among the members"},
-			{bootstrapOf(7, 1, &api.BackupSummary{Digest: make([]byte, 65)}), protocol.BadRequest, "at most 64 bytes"},
+			{bootstrapRequest(0, 1, nil), protocol.BadRequest, "a random number that is not 0"},
+			{bootstrapRequest(7, raft.MaxMembers+1, nil), protocol.BadRequest, "1 to 16 members"},
+			{bootstrapRequest(7, 0, nil), protocol.BadMembers, "server 1 is not among the members"},
+			{bootstrapRequest(7, 1, &api.BackupSummary{Digest: make([]byte, 65)}), protocol.BadRequest, "at most 64 bytes"},
 			{largest, "", ""},
 			{largest, "", ""},
-			{bootstrapOf(8, 1, nil), protocol.OtherCluster, ""},
+			{bootstrapRequest(8, 1, nil), protocol.OtherCluster, ""},
 		} {
-			expectOutcome(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, step.request)), step.reason, step.message)
+			expectOutcome(c, errOf(clusterServerOf(c, 1).Bootstrap(c.Ctx, step.request)), step.reason, step.message)
 		}
 		if s := c.Status(1); s.Identity != (raft.Identity{Cluster: 7, Self: raft.Member{ID: 1, Incarnation: 101}}) || len(s.Members) != raft.MaxMembers {
 			c.Errorf("the status is %+v", s)
@@ -62,9 +62,9 @@ func TestABootstrapStoresTheAddressesOfOthersUntilThereIsALeader(t *testing.T) {
 	WithServices(t, 3, shortLog, func(c *VirtualCluster) {
 		c.Start(1, 2)
 		bootstrap := func(cluster uint64, port string) error {
-			r := bootstrapOf(cluster, 3, nil)
+			r := bootstrapRequest(cluster, 3, nil)
 			r.Members[0].Address, r.Members[2].Address, r.Members[2].ClientAddress = memcluster.PeerAddress(1), memcluster.Host(3)+port, memcluster.Address(3)
-			return errOf(operatorAt(c, 1).Bootstrap(c.Ctx, r))
+			return errOf(clusterServerOf(c, 1).Bootstrap(c.Ctx, r))
 		}
 		mustSucceed(c, bootstrap(7, ":1"))
 		expectOutcome(c, bootstrap(8, ":2"), protocol.OtherCluster, "")
@@ -94,7 +94,7 @@ func TestOfTwoConcurrentBootstrapsTheSuccessfulOneNamesTheBackup(t *testing.T) {
 	overtake := sync.OnceFunc(func() {
 		_, _ = s.Server().Status(t.Context()) // now the first request has found the server empty
 		sendSecond := func() {
-			second <- errOf(s.cluster.Bootstrap(t.Context(), bootstrapOf(8, 1, &api.BackupSummary{Items: 1})))
+			second <- errOf(s.cluster.Bootstrap(t.Context(), bootstrapRequest(8, 1, &api.BackupSummary{Items: 1})))
 		}
 		if !s.cluster.bootstrapping.TryLock() {
 			go sendSecond() // it waits for the first one, as it should
@@ -103,7 +103,7 @@ func TestOfTwoConcurrentBootstrapsTheSuccessfulOneNamesTheBackup(t *testing.T) {
 		s.cluster.bootstrapping.Unlock()
 		sendSecond() // nothing keeps it from overtaking
 	})
-	first := errOf(s.cluster.Bootstrap(steppedContext{t.Context(), overtake}, bootstrapOf(7, 1, &api.BackupSummary{Items: 1})))
+	first := errOf(s.cluster.Bootstrap(waitHookContext{t.Context(), overtake}, bootstrapRequest(7, 1, &api.BackupSummary{Items: 1})))
 	expectOutcome(t, <-second, protocol.OtherCluster, "")
 	if own, err := s.cluster.Status(t.Context(), nil); first != nil || !own.GetRestoring() {
 		t.Errorf("the first ended with %v, and the status is %v, %v", first, own, err)
@@ -120,21 +120,21 @@ func TestAnEmptyServerStaysEmptyIfItCantJoin(t *testing.T) {
 			script          memberScript
 			reason, message string
 		}{
-			{0, through, reporting(statusOfMember(2, 2)), protocol.BadRequest, "an ID other than 0"},
+			{0, through, answeringStatus(statusOfMember(2, 2)), protocol.BadRequest, "an ID other than 0"},
 			{1, "%zz", nil, protocol.BadRequest, "%zz"},
 			{1, through, failingWith(refuse(protocol.Stopped, "gone")), protocol.Stopped, "gone"},
-			{1, through, reporting(&api.StatusResponse{}), protocol.NoCluster, through + " belongs to no cluster yet"},
-			{1, through, reporting(&api.StatusResponse{Cluster: 7, Program: true}), protocol.WrongMachine, ""},
-			{1, through, reporting(&api.StatusResponse{Cluster: 7, Restoring: true}), protocol.Restoring, "add servers when that has ended"},
+			{1, through, answeringStatus(&api.StatusResponse{}), protocol.NoCluster, through + " belongs to no cluster yet"},
+			{1, through, answeringStatus(&api.StatusResponse{Cluster: 7, Program: true}), protocol.WrongMachine, ""},
+			{1, through, answeringStatus(&api.StatusResponse{Cluster: 7, Restoring: true}), protocol.Restoring, "add servers when that has ended"},
 		} {
-			member.follow(step.script)
-			expectOutcome(c, errOf(operatorAt(c, 1).Join(c.Ctx, &api.JoinRequest{Id: step.id, Through: step.through})), step.reason, step.message)
+			member.setScript(step.script)
+			expectOutcome(c, errOf(clusterServerOf(c, 1).Join(c.Ctx, &api.JoinRequest{Id: step.id, Through: step.through})), step.reason, step.message)
 		}
 		if requests, sent := member.received(); c.Status(1).Identity.Cluster != 0 || requests["Add"] != 0 || sent["Status"][protocol.ClusterMetadata] != nil {
 			c.Errorf("the server is %+v, and has sent %v with %v", c.Status(1).Identity, requests, sent)
 		}
 		stopServer(c, 1)
-		expectOutcome(c, errOf(operatorAt(c, 1).Join(c.Ctx, &api.JoinRequest{})), protocol.Stopped, "")
+		expectOutcome(c, errOf(clusterServerOf(c, 1).Join(c.Ctx, &api.JoinRequest{})), protocol.Stopped, "")
 	})
 }
 
@@ -143,12 +143,12 @@ func TestAJoinFollowsTheLeaderAndKeepsItsIdentityWhenRepeated(t *testing.T) {
 		c.Start()
 		through, added := memcluster.Address(2), &api.AddRequest{}
 		redirect := refuse(protocol.NotLeader, "server 3 leads", protocol.LeaderAddress, memcluster.Address(3))
-		follower := newScriptedMember(c, 2, reporting(statusOfMember(2, 3), status.Error(codes.Unavailable, "lost"), redirect))
+		follower := newScriptedMember(c, 2, answeringStatus(statusOfMember(2, 3), status.Error(codes.Unavailable, "lost"), redirect))
 		newScriptedMember(c, 3, func(_ context.Context, _ string, request proto.Message) (proto.Message, error) {
 			return &api.AddResponse{}, proto.Unmarshal(request.ProtoReflect().GetUnknown(), added)
 		})
 		join := func(id uint32, through string) (*api.JoinResponse, error) {
-			return operatorAt(c, 1).Join(limitedTo(c, 10*shortRetryDelay+shortRetryDelay/2), &api.JoinRequest{Id: id, Through: through})
+			return clusterServerOf(c, 1).Join(withTimeout(c, 10*shortRetryDelay+shortRetryDelay/2), &api.JoinRequest{Id: id, Through: through})
 		}
 		for _, id := range []uint32{5, 5, 0} {
 			joined, err := join(id, through)
@@ -160,7 +160,7 @@ func TestAJoinFollowsTheLeaderAndKeepsItsIdentityWhenRepeated(t *testing.T) {
 		expectOutcome(c, errOf(join(6, through)), protocol.OtherCluster, "already server 5 of cluster 0000000000000007")
 		expectOutcome(c, errOf(join(5, "%zz")), protocol.BadRequest, "%zz")
 		for reason, lasts := range map[string]time.Duration{protocol.BadMembers: 0, protocol.ChangePending: 10*shortRetryDelay + shortRetryDelay/2} {
-			follower.follow(failingWith(refuse(reason, "not now")))
+			follower.setScript(failingWith(refuse(reason, "not now")))
 			expectDuration(c, lasts, func() { expectOutcome(c, errOf(join(5, through)), reason, "not now") })
 		}
 	})

@@ -16,7 +16,7 @@ func TestOnlyTheStatusIsServedToAClientOfAnotherCluster(t *testing.T) {
 			ctx := metadata.AppendToOutgoingContext(c.Ctx, protocol.ClusterMetadata, cluster)
 			mustSucceed(c, errOf(operator.Status(ctx, &api.StatusRequest{})))
 			expectOutcome(c, errOf(operator.Promote(ctx, &api.PromoteRequest{Id: 1})), reason, "")
-			expectOutcome(c, firstOfBackup(ctx, operator), reason, "")
+			expectOutcome(c, firstBackupError(ctx, operator), reason, "")
 		}
 	})
 }

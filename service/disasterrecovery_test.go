@@ -181,8 +181,8 @@ func TestRecoveryFailsInADirectoryWithoutAStore(t *testing.T) {
 	}
 }
 
-// recoverable stops a server with one key in a snapshot, and returns its directory.
-func recoverable(c *service.VirtualCluster) string {
+// stopWithSnapshot stops a server with one key in a snapshot, and returns its directory.
+func stopWithSnapshot(c *service.VirtualCluster) string {
 	c.Helper()
 	_, err := api.NewKeyValueClient(c.Dial(1)).Put(c.Ctx, &api.PutRequest{Key: "key"})
 	if err == nil {
@@ -197,7 +197,7 @@ func recoverable(c *service.VirtualCluster) string {
 
 func TestRecoveryWarnsOfAStoreWhoseRestoreHasNotEnded(t *testing.T) {
 	service.WithCluster(t, 1, nil, func(c *service.VirtualCluster) {
-		directory := recoverable(c)
+		directory := stopWithSnapshot(c)
 		const incomplete = "it has only 1 of the 2 keys of the backup that its cluster was created for"
 		expect := func(record, doubt string) {
 			c.Helper()

@@ -19,12 +19,12 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-func meantFor(ctx context.Context, address string) context.Context {
+func forwardedTo(ctx context.Context, address string) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, protocol.ForMetadata, address)
 }
 
-// firstOfBackup returns the error of the first response of a stream.
-func firstOfBackup(ctx context.Context, operator api.ClusterClient) error {
+// firstBackupError returns the error of the first response of a stream.
+func firstBackupError(ctx context.Context, operator api.ClusterClient) error {
 	backup, err := operator.Backup(ctx, &api.BackupRequest{})
 	if err != nil {
 		return err
@@ -48,7 +48,7 @@ func TestARequestIsAnsweredByTheServerThatItIsFor(t *testing.T) {
 			{empty, protocol.ForLeader, 0},
 			{empty, memcluster.Address(3), 0},
 		} {
-			if got, err := ask.at.Status(meantFor(c.Ctx, ask.address), &api.StatusRequest{}); err != nil || got.GetId() != ask.want {
+			if got, err := ask.at.Status(forwardedTo(c.Ctx, ask.address), &api.StatusRequest{}); err != nil || got.GetId() != ask.want {
 				c.Errorf("for %s: %v, %v, want server %d", ask.address, got, err, ask.want)
 			}
 		}
@@ -56,8 +56,8 @@ func TestARequestIsAnsweredByTheServerThatItIsFor(t *testing.T) {
 			c.Errorf("the leader has %d connections to itself", open)
 		}
 		expectRefusal := func(address, reason, message string) {
-			expectOutcome(c, errOf(follower.Status(meantFor(c.Ctx, address), &api.StatusRequest{})), reason, message)
-			expectOutcome(c, firstOfBackup(meantFor(c.Ctx, address), follower), reason, message)
+			expectOutcome(c, errOf(follower.Status(forwardedTo(c.Ctx, address), &api.StatusRequest{})), reason, message)
+			expectOutcome(c, firstBackupError(forwardedTo(c.Ctx, address), follower), reason, message)
 		}
 		expectRefusal(memcluster.Address(3), protocol.NoLeader, `no member of the cluster serves clients at "192.0.2.3:7400"`)
 		c.Kill(1)
@@ -71,7 +71,7 @@ func TestARequestIsAnsweredByTheServerThatItIsFor(t *testing.T) {
 
 func TestAForwardedRequestNamesItsClusterAndReturnsTheMembersError(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
-		member, operator, ctx := newScriptedMember(c, 1, nil), api.NewClusterClient(c.Dial(2)), meantFor(c.Ctx, protocol.ForLeader)
+		member, operator, ctx := newScriptedMember(c, 1, nil), api.NewClusterClient(c.Dial(2)), forwardedTo(c.Ctx, protocol.ForLeader)
 		for _, step := range []struct {
 			err             error
 			reason, message string
@@ -80,10 +80,10 @@ func TestAForwardedRequestNamesItsClusterAndReturnsTheMembersError(t *testing.T)
 			{status.Error(codes.Unimplemented, "too new"), "", "too new"},
 			{refuse(protocol.Busy, "not now"), protocol.Busy, "not now"},
 		} {
-			member.follow(failingWith(step.err))
+			member.setScript(failingWith(step.err))
 			expectOutcome(c, errOf(operator.Promote(ctx, &api.PromoteRequest{})), step.reason, step.message)
 		}
-		expectOutcome(c, firstOfBackup(ctx, operator), protocol.Busy, "not now")
+		expectOutcome(c, firstBackupError(ctx, operator), protocol.Busy, "not now")
 		_, sent := member.received()
 		for _, method := range []string{"Promote", "Backup"} {
 			if md := sent[method]; !slices.Equal(md[protocol.ClusterMetadata], []string{"0000000000000007"}) || md[protocol.ForMetadata] != nil {
@@ -96,14 +96,14 @@ func TestAForwardedRequestNamesItsClusterAndReturnsTheMembersError(t *testing.T)
 func TestAStreamThatTheMemberCantTakeEndsWithTheCause(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
 		newScriptedMember(c, 1, nil, grpc.MaxHeaderListSize(1))
-		expectOutcome(c, firstOfBackup(meantFor(c.Ctx, protocol.ForLeader), api.NewClusterClient(c.Dial(2))), "", "header list size")
+		expectOutcome(c, firstBackupError(forwardedTo(c.Ctx, protocol.ForLeader), api.NewClusterClient(c.Dial(2))), "", "header list size")
 	})
 }
 
 func TestOnlyRequestsThatNeedTheLeaderEndWhenItIsReplaced(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
 		newScriptedMember(c, 1, neverAnswering)
-		operator, ctx := api.NewClusterClient(c.Dial(2)), meantFor(limitedTo(c, 4*time.Second), memcluster.Address(1))
+		operator, ctx := api.NewClusterClient(c.Dial(2)), forwardedTo(withTimeout(c, 4*time.Second), memcluster.Address(1))
 		promote := func() error { return errOf(operator.Promote(ctx, &api.PromoteRequest{})) }
 		ofLeader, snapshot := inBackground(promote), inBackground(func() error { return errOf(operator.Snapshot(ctx, &api.SnapshotRequest{})) })
 		expectTransfer(c, 1, 2, 2)
@@ -129,8 +129,8 @@ func TestNeitherALateAnswerNorTheClientsCancellationIsALostAnswer(t *testing.T) 
 		connections := newMemberConnections(nil, grpc.WithContextDialer(c.Network.Dialer(memcluster.Host(2))), grpc.WithUnaryInterceptor(late))
 		defer connections.close()
 		forward := func(timeout time.Duration) error {
-			ctx := metadata.NewIncomingContext(limitedTo(c, timeout), metadata.Pairs(protocol.ForMetadata, protocol.ForLeader))
-			forwarder := grpcForwarder{keyValue: operatorAt(c, 2).keyValue, connections: connections}
+			ctx := metadata.NewIncomingContext(withTimeout(c, timeout), metadata.Pairs(protocol.ForMetadata, protocol.ForLeader))
+			forwarder := grpcForwarder{keyValue: clusterServerOf(c, 2).keyValue, connections: connections}
 			return errOf(forwarder.unary(ctx, nil, &grpc.UnaryServerInfo{FullMethod: api.Cluster_Promote_FullMethodName}, nil))
 		}
 		expectOutcome(c, forward(time.Millisecond), "", "deadline exceeded")
@@ -142,8 +142,8 @@ func TestNeitherALateAnswerNorTheClientsCancellationIsALostAnswer(t *testing.T) 
 
 func TestAForwardedStreamEndsWithItsLastMessageOrWithTheServer(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
-		connection, ctx := c.Dial(2), meantFor(limitedTo(c, time.Second), protocol.ForLeader)
-		backup := savedKeys("key")
+		connection, ctx := c.Dial(2), forwardedTo(withTimeout(c, time.Second), protocol.ForLeader)
+		backup := backupWithKeys("key")
 		upload, err := api.NewClusterClient(connection).Restore(ctx)
 		mustSucceed(c, err)
 		mustSucceed(c, errors.Join(upload.Send(&api.RestoreRequest{Piece: backup[:5]}), upload.Send(&api.RestoreRequest{Piece: backup[5:]})))

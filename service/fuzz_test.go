@@ -23,21 +23,21 @@ func FuzzMachine(f *testing.F) {
 	m := newStoreMachine(4, 4)
 	m.Apply(1, []byte{sessionCommand, 1})
 	m.Apply(2, within)
-	f.Add(append([]byte{directCommand}, put...), within, save(m))
+	f.Add(append([]byte{directCommand}, put...), within, snapshotOf(m))
 	f.Add([]byte{}, []byte{sessionCommand}, []byte{})
 	f.Fuzz(func(t *testing.T, first, second, snapshot []byte) {
 		m := newStoreMachine(4, 4)
 		m.Load(snapshot)
 		m.Apply(1<<40, first)
 		m.Apply(1<<40+1, second)
-		saved, again := save(m), newStoreMachine(4, 4)
-		if damage := again.Load(saved); damage != statemachine.Intact || !bytes.Equal(save(again), saved) {
+		saved, again := snapshotOf(m), newStoreMachine(4, 4)
+		if damage := again.Load(saved); damage != statemachine.Intact || !bytes.Equal(snapshotOf(again), saved) {
 			t.Errorf("a saved state is %v when it is loaded: %x", damage, saved)
 		}
 	})
 }
 
-func save(m statemachine.Machine) []byte {
+func snapshotOf(m statemachine.Machine) []byte {
 	into := make([]byte, m.SnapshotBytes())
 	return into[:m.Save(into)]
 }

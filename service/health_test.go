@@ -18,7 +18,7 @@ func TestAWatcherOfHealthGetsEachChangeOnceUntilTheServerStops(t *testing.T) {
 		health := &healthServer{keyValue: c.Services[id].cluster.keyValue}
 		s := recordStream(c, func(s *healthStream) error { return health.Watch(nil, s) })
 		time.Sleep(3 * healthInterval)
-		loseLeader(c, id)
+		isolateUntilLeaderless(c, id)
 		c.Kill(id)
 		synctest.Wait()
 		var got []string

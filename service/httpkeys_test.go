@@ -75,7 +75,7 @@ func TestOnlyAStaleReadWithoutALeaderReportsUnappliedEntries(t *testing.T) {
 		go c.Services[id].cluster.keyValue.Put(c.Ctx, &api.PutRequest{Key: "b"})
 		synctest.Wait()
 		expectExchanges(c, id, []httpExchange{{"GET /v1/keys/a?stale", "", 200, "!unapplied"}})
-		loseLeader(c, id)
+		isolateUntilLeaderless(c, id)
 		expectExchanges(c, id, []httpExchange{
 			{"GET /v1/keys/a?stale", "", 200, `"unapplied":1}`},
 			{"GET /v1/keys/a?stale&raw", "", 200, "Driftless-Unapplied: 1\n"},

@@ -25,7 +25,7 @@ func recordLines(c *VirtualCluster, id raft.ID, query string) *httptest.Response
 }
 
 func TestAWatchOverHTTPHasALineForEachChangeAndOneForItsEnd(t *testing.T) {
-	WithCluster(t, 1, rememberFourEvents, func(c *VirtualCluster) {
+	WithCluster(t, 1, withFourEvents, func(c *VirtualCluster) {
 		changeKeys(c, "xxxxa", []byte("old"))
 		const (
 			old     = `{"key":"a","value":"old","revision":5}` + "\n"
@@ -58,7 +58,7 @@ func TestAWatchOverHTTPWaitsForALeaderUntilItsTimeout(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		c.Start()
 		c.Services[1].cluster.keyValue.awaitsVoters.Store(true)
-		ctx := limitedTo(c, 1010*time.Millisecond) // between two attempts
+		ctx := withTimeout(c, 1010*time.Millisecond) // between two attempts
 		refused := httptest.NewRecorder()
 		c.Services[1].Handler().ServeHTTP(refused, httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/watch", nil))
 		if !strings.Contains(refused.Body.String(), "NO_LEADER") || ctx.Err() == nil {
@@ -115,14 +115,14 @@ func TestAWatchOverHTTPHasBegunWhenItsHeadersAreSet(t *testing.T) {
 	})
 }
 
-func linesTo(w http.ResponseWriter) *jsonLines {
+func newJSONLines(w http.ResponseWriter) *jsonLines {
 	return &jsonLines{encoder: json.NewEncoder(w), controller: http.NewResponseController(w), progress: true}
 }
 
 func TestALineThatCantBeWrittenEndsTheWatch(t *testing.T) {
 	w := &interruptedResponse{ResponseRecorder: httptest.NewRecorder(), writeErr: errors.New("broken")}
 	for _, response := range []*api.WatchResponse{{}, {Events: []*api.Event{{}}}} {
-		if err := linesTo(w).send(response); !errors.Is(err, w.writeErr) {
+		if err := newJSONLines(w).send(response); !errors.Is(err, w.writeErr) {
 			t.Errorf("%v: got %v", response, err)
 		}
 	}
@@ -130,7 +130,7 @@ func TestALineThatCantBeWrittenEndsTheWatch(t *testing.T) {
 
 func TestNoLineIsWrittenAfterAWatchHasEnded(t *testing.T) {
 	w, sent := httptest.NewRecorder(), make(chan error)
-	lines := linesTo(w)
+	lines := newJSONLines(w)
 	lines.send(&api.WatchResponse{})
 	go func() { sent <- lines.send(&api.WatchResponse{}) }()
 	ended := lines.end(nil)

@@ -73,7 +73,7 @@ func TestOnlyALeaderCanTellThatARestoreHasNotEnded(t *testing.T) {
 			c.Error(err)
 		}
 		expectExchanges(c, id, []httpExchange{{"GET /v1/keys/a", "", 503, "RESTORING|has 1 of 9 keys"}})
-		loseLeader(c, id)
+		isolateUntilLeaderless(c, id)
 		expectExchanges(c, id, []httpExchange{{"PUT /v1/keys/a", "", 503, "NO_LEADER"}})
 	})
 }

@@ -13,7 +13,7 @@ import (
 
 func TestAnInvalidChangeOfMembersIsRefusedAndChangesNothing(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
-		leader, address := operatorAt(c, 1), memcluster.PeerAddress(2)
+		leader, address := clusterServerOf(c, 1), memcluster.PeerAddress(2)
 		for _, r := range []*api.AddRequest{{Incarnation: 1, Address: address}, {Id: 2, Address: address}, {Id: 2, Incarnation: 1}} {
 			expectOutcome(c, errOf(leader.Add(c.Ctx, r)), protocol.BadRequest, "a member needs an id, an incarnation and an address")
 		}
@@ -27,7 +27,7 @@ func TestAnInvalidChangeOfMembersIsRefusedAndChangesNothing(t *testing.T) {
 
 func TestAChangeThatWasMadeAlreadySucceedsAtOnce(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
-		leader := operatorAt(c, 1)
+		leader := clusterServerOf(c, 1)
 		expectDuration(c, pollInterval, func() { mustSucceed(c, errOf(leader.Add(c.Ctx, absentLearner(2)))) })
 		expectDuration(c, 0, func() {
 			added, err := leader.Add(c.Ctx, absentLearner(2))
@@ -44,7 +44,7 @@ func TestAChangeThatWasMadeAlreadySucceedsAtOnce(t *testing.T) {
 
 func TestAnAdditionExcludesAnotherOfItsIDAndEndsWithARemoval(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
-		leader, asVoter := operatorAt(c, 1), absentLearner(2)
+		leader, asVoter := clusterServerOf(c, 1), absentLearner(2)
 		asVoter.Voter = true
 		first := inBackground(func() error { return errOf(leader.Add(c.Ctx, asVoter)) })
 		time.Sleep(110 * time.Millisecond)
@@ -57,7 +57,7 @@ func TestAnAdditionExcludesAnotherOfItsIDAndEndsWithARemoval(t *testing.T) {
 
 func TestAMemberIsReplacedOnlyAfterASecondOfSilence(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
-		leader, replacement := operatorAt(c, 1), absentLearner(2)
+		leader, replacement := clusterServerOf(c, 1), absentLearner(2)
 		mustSucceed(c, errOf(leader.Add(c.Ctx, replacement)))
 		replacement.Incarnation++
 		expectDuration(c, time.Second+pollInterval, func() { mustSucceed(c, errOf(leader.Add(c.Ctx, replacement))) })
@@ -73,15 +73,15 @@ func TestAMemberIsReplacedOnlyAfterASecondOfSilence(t *testing.T) {
 func TestAClusterHasAtMostTheMaximumOfMembers(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
 		for id := raft.ID(2); id <= raft.MaxMembers; id++ {
-			mustSucceed(c, errOf(operatorAt(c, 1).Add(c.Ctx, absentLearner(id))))
+			mustSucceed(c, errOf(clusterServerOf(c, 1).Add(c.Ctx, absentLearner(id))))
 		}
-		expectOutcome(c, errOf(operatorAt(c, 1).Add(c.Ctx, absentLearner(raft.MaxMembers+1))), protocol.TooManyMembers, "16 members, which is the maximum")
+		expectOutcome(c, errOf(clusterServerOf(c, 1).Add(c.Ctx, absentLearner(raft.MaxMembers+1))), protocol.TooManyMembers, "16 members, which is the maximum")
 	})
 }
 
 func TestOnlyALeaderChangesMembers(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
-		follower := operatorAt(c, 2)
+		follower := clusterServerOf(c, 2)
 		expectRefusals := func(reason, message string) {
 			expectDuration(c, 0, func() {
 				expectOutcome(c, errOf(follower.Add(c.Ctx, absentLearner(1))), reason, message)
@@ -102,13 +102,13 @@ func TestOnlyALeaderChangesMembers(t *testing.T) {
 
 func TestALeaderIsRemovedByItsSuccessorAndANewVoterTakesItsPlace(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
-		expectOutcome(c, errOf(operatorAt(c, 1).Remove(c.Ctx, &api.RemoveRequest{Id: 1})), protocol.NotLeader, "server 2 leads")
+		expectOutcome(c, errOf(clusterServerOf(c, 1).Remove(c.Ctx, &api.RemoveRequest{Id: 1})), protocol.NotLeader, "server 2 leads")
 		expectDuration(c, 500*time.Millisecond+pollInterval, func() { // first the leader finds out which voters answer
-			mustSucceed(c, errOf(operatorAt(c, 2).Remove(c.Ctx, &api.RemoveRequest{Id: 1})))
+			mustSucceed(c, errOf(clusterServerOf(c, 2).Remove(c.Ctx, &api.RemoveRequest{Id: 1})))
 		})
 		expectMembers(c, 2, "2 voter")
 		c.Start(3)
-		mustSucceed(c, errOf(operatorAt(c, 3).Join(c.Ctx, &api.JoinRequest{Id: 3, Through: memcluster.Address(2)})))
+		mustSucceed(c, errOf(clusterServerOf(c, 3).Join(c.Ctx, &api.JoinRequest{Id: 3, Through: memcluster.Address(2)})))
 		expectMembers(c, 2, "3 voter, 2 voter")
 	})
 }
@@ -116,33 +116,33 @@ func TestALeaderIsRemovedByItsSuccessorAndANewVoterTakesItsPlace(t *testing.T) {
 func TestALearnerIsPromotedAndLeadsOnlyThen(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start(2)
-		mustSucceed(c, errOf(operatorAt(c, 2).Join(c.Ctx, &api.JoinRequest{Id: 2, Through: memcluster.Address(1), Learner: true})))
+		mustSucceed(c, errOf(clusterServerOf(c, 2).Join(c.Ctx, &api.JoinRequest{Id: 2, Through: memcluster.Address(1), Learner: true})))
 		expectMembers(c, 1, "1 voter, 2 learner")
 		for _, to := range []uint32{0, 2, 3} {
-			expectOutcome(c, errOf(operatorAt(c, 1).Transfer(c.Ctx, &api.TransferRequest{To: to})), protocol.NoSuchMember, "there is no such voter")
+			expectOutcome(c, errOf(clusterServerOf(c, 1).Transfer(c.Ctx, &api.TransferRequest{To: to})), protocol.NoSuchMember, "there is no such voter")
 		}
-		mustSucceed(c, errOf(operatorAt(c, 1).Promote(c.Ctx, &api.PromoteRequest{Id: 2})))
+		mustSucceed(c, errOf(clusterServerOf(c, 1).Promote(c.Ctx, &api.PromoteRequest{Id: 2})))
 		expectMembers(c, 1, "1 voter, 2 voter")
-		mustSucceed(c, errOf(operatorAt(c, 1).Transfer(c.Ctx, &api.TransferRequest{To: 2})))
+		mustSucceed(c, errOf(clusterServerOf(c, 1).Transfer(c.Ctx, &api.TransferRequest{To: 2})))
 	})
 }
 
 func TestAChangeThatIsNotCommittedHasAnUnknownOutcome(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
-		leader := operatorAt(c, 1)
+		leader := clusterServerOf(c, 1)
 		mustSucceed(c, errOf(leader.Add(c.Ctx, absentLearner(3))))
 		c.Cut(1, 2)
 		for _, id := range []uint32{3, 1} {
-			expectOutcome(c, errOf(leader.Remove(limitedTo(c, 110*time.Millisecond), &api.RemoveRequest{Id: id})), protocol.OutcomeUnknown, "deadline exceeded")
+			expectOutcome(c, errOf(leader.Remove(withTimeout(c, 110*time.Millisecond), &api.RemoveRequest{Id: id})), protocol.OutcomeUnknown, "deadline exceeded")
 		}
 	})
 }
 
 func TestAVoterIsNotRemovedIfTheOthersWouldHaveNoQuorum(t *testing.T) {
 	withLeader1(t, 3, func(c *VirtualCluster) {
-		mustSucceed(c, errOf(operatorAt(c, 1).Add(c.Ctx, absentLearner(4))))
+		mustSucceed(c, errOf(clusterServerOf(c, 1).Add(c.Ctx, absentLearner(4))))
 		c.Kill(3)
-		expectOutcome(c, errOf(operatorAt(c, 1).Remove(c.Ctx, &api.RemoveRequest{Id: 2})), protocol.NoQuorum, "of the 2 remaining voters, these do not answer: 3. ")
+		expectOutcome(c, errOf(clusterServerOf(c, 1).Remove(c.Ctx, &api.RemoveRequest{Id: 2})), protocol.NoQuorum, "of the 2 remaining voters, these do not answer: 3. ")
 		expectMembers(c, 1, "1 voter, 2 voter, 3 voter, 4 learner")
 	})
 }

@@ -157,7 +157,7 @@ func TestConnectionsAreKeptUpToALimitAndUntilTheyAreClosed(t *testing.T) {
 
 func TestAServiceTellsTheStatusOfAnyAddress(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
-		s, other := c.Services[1], newScriptedMember(c, 2, reporting(statusOfMember(2, 0)))
+		s, other := c.Services[1], newScriptedMember(c, 2, answeringStatus(statusOfMember(2, 0)))
 		for address, want := range map[string]uint32{"": 1, memcluster.Address(2): 2} {
 			if got, err := s.StatusAt(c.Ctx, address); got.GetId() != want {
 				c.Errorf("at %q: %v, %v", address, got, err)

@@ -18,8 +18,8 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// single starts a cluster of one service, which has yet to elect itself.
-func single(t *testing.T) *Service {
+// startUnelected starts a cluster of one service, which has yet to elect itself.
+func startUnelected(t *testing.T) *Service {
 	t.Helper()
 	leaks.Check(t)
 	s, err := New(&Config{Events: 1, Server: server.Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: 1 << 22}}})
@@ -37,7 +37,7 @@ func single(t *testing.T) *Service {
 
 func TestUnreadAnswersKeepNoValuesInMemory(t *testing.T) {
 	t.Parallel()
-	s := single(t)
+	s := startUnelected(t)
 	connection, err := grpc.NewClient("passthrough:///"+s.Address(), grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithInitialWindowSize(64<<10)) // the client reads no more than that by itself
 	if err != nil {

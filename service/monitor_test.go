@@ -14,7 +14,7 @@ func TestAStoreWarnsOnceEachTimeItReachesFourFifthsOfItsQuota(t *testing.T) {
 	for quota, each := range map[int64]int{1000: 1, -1: 0} {
 		WithCluster(t, 1, shortLogAnd(func(config *Config) { config.QuotaBytes = quota }), func(c *VirtualCluster) {
 			putKeys(c.T, c.Services[1], "k")
-			values := operatorAt(c, 1).keyValue
+			values := clusterServerOf(c, 1).keyValue
 			overhead := values.machine.storedBytes.Load()
 			for _, step := range []struct{ stored, warnings int }{{799, 0}, {800, 1}, {799, 1}, {800, 2}} {
 				mustSucceed(c, errOf(values.Put(c.Ctx, &api.PutRequest{Key: "k"})))
@@ -29,7 +29,7 @@ func TestAStoreWarnsOnceEachTimeItReachesFourFifthsOfItsQuota(t *testing.T) {
 
 func TestSavedChangesAreFreedOnceNewerOnesHaveReplacedThem(t *testing.T) {
 	WithCluster(t, 1, shortLogAnd(func(config *Config) { config.Events = 1 }), func(c *VirtualCluster) {
-		saved := &operatorAt(c, 1).keyValue.savedHistory
+		saved := &clusterServerOf(c, 1).keyValue.savedHistory
 		saved.Store(&savedWatchHistory{cluster: memcluster.ID, events: []kv.Event{{Item: kv.Item{Revision: 1}}}})
 		putKeys(c.T, c.Services[1], "a", "b", "c")
 		time.Sleep(monitorInterval)
@@ -41,17 +41,17 @@ func TestSavedChangesAreFreedOnceNewerOnesHaveReplacedThem(t *testing.T) {
 
 func TestAServerReportsItsRemovalUntilItHasALeaderAgain(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
-		leader := newScriptedMember(c, 1, reporting(statusOfMember(1, 1, 1, 2)))
+		leader := newScriptedMember(c, 1, answeringStatus(statusOfMember(1, 1, 1, 2)))
 		expectRemoved := func(want bool, warnings int) {
 			time.Sleep(2 * monitorInterval)
-			if got, err := operatorAt(c, 2).Status(c.Ctx, nil); err != nil || got.GetRemoved() != want {
+			if got, err := clusterServerOf(c, 2).Status(c.Ctx, nil); err != nil || got.GetRemoved() != want {
 				c.Errorf("%v, %v, want removed: %t", got, err, want)
 			}
 			expectLogged(c, 2, `level=WARN msg="this server was removed from its cluster, or replaced`, warnings)
 		}
 		c.Kill(1)
 		expectRemoved(false, 0)
-		leader.follow(reporting(statusOfMember(1, 1, 1)))
+		leader.setScript(answeringStatus(statusOfMember(1, 1, 1)))
 		expectRemoved(true, 1)
 		c.Start(1)
 		mustSucceed(c, c.Services[2].Ready(c.Ctx))

@@ -44,7 +44,7 @@ func TestTheStatusOfAMemberDescribesItsStoreAndItsBuild(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
 		putKeys(c.T, c.Services[1], "a", "b", "a")
 		build, _ := debug.ReadBuildInfo()
-		if s, err := operatorAt(c, 1).Status(c.Ctx, nil); s.GetRevision() != 3 || s.GetItems() != 2 || s.GetStoredBytes() == 0 || s.GetRestoring() ||
+		if s, err := clusterServerOf(c, 1).Status(c.Ctx, nil); s.GetRevision() != 3 || s.GetItems() != 2 || s.GetStoredBytes() == 0 || s.GetRestoring() ||
 			s.GetVersion() != build.Main.Version || s.GetAddress() != memcluster.PeerAddress(1) {
 			c.Errorf("%v, %v", s, err)
 		}
@@ -54,7 +54,7 @@ func TestTheStatusOfAMemberDescribesItsStoreAndItsBuild(t *testing.T) {
 func TestAnEmptyServerRefusesWhatNeedsACluster(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
-		empty := operatorAt(c, 1)
+		empty := clusterServerOf(c, 1)
 		expectOutcome(c, errOf(empty.Transfer(c.Ctx, &api.TransferRequest{})), protocol.NoCluster, "belongs to no cluster yet")
 		expectOutcome(c, errOf(empty.Remove(c.Ctx, &api.RemoveRequest{})), protocol.NoCluster, "belongs to no cluster yet")
 		expectOutcome(c, errOf(empty.Add(c.Ctx, absentLearner(2))), protocol.NoCluster, "")
@@ -73,7 +73,7 @@ func TestARequestEndsAtOnceWhenTheServerStopsHalfway(t *testing.T) {
 	} {
 		withLeader1(t, 2, func(c *VirtualCluster) {
 			for _, ctx := range []context.Context{stoppingAfter(c, 1), c.Ctx} {
-				expectDuration(c, 0, func() { expectOutcome(c, request(ctx, operatorAt(c, 1)), protocol.Stopped, "") })
+				expectDuration(c, 0, func() { expectOutcome(c, request(ctx, clusterServerOf(c, 1)), protocol.Stopped, "") })
 			}
 		})
 	}
@@ -81,7 +81,7 @@ func TestARequestEndsAtOnceWhenTheServerStopsHalfway(t *testing.T) {
 
 func expectTransfer(c *VirtualCluster, at raft.ID, to, want uint32) {
 	c.Helper()
-	if got, err := operatorAt(c, at).Transfer(c.Ctx, &api.TransferRequest{To: to}); got.GetLeader() != want || c.Leader() != raft.ID(want) {
+	if got, err := clusterServerOf(c, at).Transfer(c.Ctx, &api.TransferRequest{To: to}); got.GetLeader() != want || c.Leader() != raft.ID(want) {
 		c.Errorf("from server %d to %d: %v, %v, and server %d leads", at, to, got, err, c.Leader())
 	}
 }
@@ -90,7 +90,7 @@ func TestATransferReturnsOnceAnotherServerLeads(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
 		expectTransfer(c, 1, 1, 1)
 		expectTransfer(c, 2, 1, 1)
-		if _, details := errorinfo.Reason(errOf(operatorAt(c, 2).Transfer(c.Ctx, &api.TransferRequest{To: 2}))); details[protocol.LeaderAddress] != memcluster.Address(1) {
+		if _, details := errorinfo.Reason(errOf(clusterServerOf(c, 2).Transfer(c.Ctx, &api.TransferRequest{To: 2}))); details[protocol.LeaderAddress] != memcluster.Address(1) {
 			c.Errorf("a follower refuses with %v", details)
 		}
 		c.Cut(1, 2)
@@ -108,17 +108,19 @@ func TestATransferWaitsForAnEarlierOneAndFailsIfALaterOneWins(t *testing.T) {
 		mustSucceed(c, c.Services[1].Server().Transfer(c.Ctx, c.Status(1).Members[2].Member))
 		expectTransfer(c, 1, 2, 2)
 		time.Sleep(100 * time.Millisecond)
-		overtaken := inBackground(func() error { return errOf(operatorAt(c, 2).Transfer(c.Ctx, &api.TransferRequest{To: 3})) })
+		overtaken := inBackground(func() error { return errOf(clusterServerOf(c, 2).Transfer(c.Ctx, &api.TransferRequest{To: 3})) })
 		mustSucceed(c, c.Services[2].Server().Transfer(c.Ctx, raft.Member{}))
 		mustSucceed(c, c.Services[2].Server().Transfer(c.Ctx, c.Status(2).Members[0].Member))
 		expectDuration(c, pollInterval, func() { expectOutcome(c, <-overtaken, protocol.NotLeader, "server 1 leads") })
 	})
 }
 
-// A slowlySaved is a custom machine whose snapshots take a second.
-type slowlySaved struct{ statemachine.Machine }
+// A slowSnapshotMachine is a custom machine whose snapshots take a second.
+type slowSnapshotMachine struct{ statemachine.Machine }
 
-func (m slowlySaved) Freeze() statemachine.State { return slowState{statemachine.Freeze(m.Machine)} }
+func (m slowSnapshotMachine) Freeze() statemachine.State {
+	return slowState{statemachine.Freeze(m.Machine)}
+}
 
 type slowState struct{ statemachine.State }
 
@@ -128,12 +130,12 @@ func (s slowState) Save(into []byte) int {
 }
 
 func TestASnapshotHoldsWhatWasAppliedBeforeItsRequest(t *testing.T) {
-	WithCluster(t, 1, shortLogAnd(func(config *Config) { config.Machine = slowlySaved{kv.New(1)} }), func(c *VirtualCluster) {
+	WithCluster(t, 1, shortLogAnd(func(config *Config) { config.Machine = slowSnapshotMachine{kv.New(1)} }), func(c *VirtualCluster) {
 		mustSucceed(c, c.Services[1].Server().Compact(c.Ctx))
 		synctest.Wait()
-		mustSucceed(c, errOf(operatorAt(c, 1).keyValue.OpenSession(c.Ctx, nil)))
+		mustSucceed(c, errOf(clusterServerOf(c, 1).keyValue.OpenSession(c.Ctx, nil)))
 		for range 2 { // during an earlier snapshot, and when there is nothing new
-			got, err := operatorAt(c, 1).Snapshot(limitedTo(c, 5*time.Second), nil)
+			got, err := clusterServerOf(c, 1).Snapshot(withTimeout(c, 5*time.Second), nil)
 			if s := c.Status(1); got.GetIndex() != uint64(s.Applied) || s.Snapshot != s.Applied {
 				c.Errorf("%v, %v, with the status %+v", got, err, s)
 			}
@@ -149,7 +151,7 @@ func TestFinalizingAnUpgradeWaitsBrieflyForAMemberThatIsStarted(t *testing.T) {
 		}
 		start(1)
 		start(2)
-		leader := operatorAt(c, c.Leader())
+		leader := clusterServerOf(c, c.Leader())
 		expectDuration(c, 1500*time.Millisecond, func() {
 			expectOutcome(c, errOf(leader.FinalizeUpgrade(c.Ctx, nil)), protocol.NotUpgraded, "server 3 does not answer")
 		})
@@ -160,14 +162,14 @@ func TestFinalizingAnUpgradeWaitsBrieflyForAMemberThatIsStarted(t *testing.T) {
 	})
 }
 
-// A lateContext has ended. A caller notices that at once only the first time, and later after the server has answered.
-type lateContext struct {
+// A lateCancelledContext has ended. A caller notices that at once only the first time, and later after the server has answered.
+type lateCancelledContext struct {
 	context.Context
 	asked  bool
 	resume func() // the server
 }
 
-func (l *lateContext) Done() <-chan struct{} {
+func (l *lateCancelledContext) Done() <-chan struct{} {
 	if l.asked {
 		l.resume()
 		synctest.Wait()
@@ -184,26 +186,26 @@ func TestACancelledRequestForASnapshotIsNotAnsweredWithAnOldOne(t *testing.T) {
 		synctest.Wait()
 		ended, cancel := context.WithCancel(c.Ctx)
 		cancel()
-		if got, err := operatorAt(c, 1).Snapshot(&lateContext{Context: ended, resume: resume}, nil); err == nil {
+		if got, err := clusterServerOf(c, 1).Snapshot(&lateCancelledContext{Context: ended, resume: resume}, nil); err == nil {
 			c.Errorf("got %v", got)
 		}
 	})
 }
 
-// A steppedContext calls a function whenever a request begins to wait for something.
-type steppedContext struct {
+// A waitHookContext calls a function whenever a request begins to wait for something.
+type waitHookContext struct {
 	context.Context
-	step func()
+	onWait func()
 }
 
-func (c steppedContext) Done() <-chan struct{} {
-	c.step()
+func (c waitHookContext) Done() <-chan struct{} {
+	c.onWait()
 	return c.Context.Done()
 }
 
 // stoppingAfter returns a context with which server 1 stops once it has answered a number of calls.
 func stoppingAfter(c *VirtualCluster, calls int) context.Context {
-	return steppedContext{c.Ctx, func() {
+	return waitHookContext{c.Ctx, func() {
 		if calls--; calls == 0 {
 			synctest.Wait()
 			stopServer(c, 1)

@@ -88,7 +88,7 @@ func TestAPipelineAnswersEachKindOfRequestForTheStore(t *testing.T) {
 
 func TestWithoutALeaderAPipelineServesOnlyReadsOfAnyStaleness(t *testing.T) {
 	WithCluster(t, 2, nil, func(c *VirtualCluster) {
-		loseLeader(c, 1)
+		isolateUntilLeaderless(c, 1)
 		expectAnswers(c, 1, 0,
 			`get:{key:"a" freshness:STALE}`, `get:{}`, `range:{freshness:STALE}`, `range:{cluster:7}`,
 			`get:{key:"a" freshness:STALE staleness_max_ms:100}`, "NO_LEADER", `range:{freshness:STALE staleness_max_ms:100}`, "NO_LEADER",
@@ -140,8 +140,8 @@ func TestAPipelineEndsWithItsStreamOrItsServer(t *testing.T) {
 	})
 }
 
-// finishedReads returns a pipeline without a server, and allowed reads of keys that it counts as in progress.
-func finishedReads(t *testing.T, k *keyValueServer, keys ...string) (p *pipeline, s *pipelineStream, reads []*pipelinedRequest) {
+// pipelineWithFinishedReads returns a pipeline without a server, and allowed reads of keys that it counts as in progress.
+func pipelineWithFinishedReads(t *testing.T, k *keyValueServer, keys ...string) (p *pipeline, s *pipelineStream, reads []*pipelinedRequest) {
 	s = &pipelineStream{ctx: t.Context()}
 	p = &pipeline{keyValue: k, stream: s, inProgress: make(chan struct{}, len(keys))}
 	p.reserve(t.Context(), len(keys))
@@ -154,7 +154,7 @@ func finishedReads(t *testing.T, k *keyValueServer, keys ...string) (p *pipeline
 func TestAMessageOfAnswersEndsWithTheOneThatReaches1MiB(t *testing.T) {
 	k := unreplicatedStore(1)
 	k.storeDirectly("a", make([]byte, pageBytes-32-len("a")))
-	p, s, reads := finishedReads(t, k, "a", "b", "a", "b")
+	p, s, reads := pipelineWithFinishedReads(t, k, "a", "b", "a", "b")
 	p.finish(reads...)
 	err := p.send()
 	var got []int
@@ -167,7 +167,7 @@ func TestAMessageOfAnswersEndsWithTheOneThatReaches1MiB(t *testing.T) {
 }
 
 func TestARequestMayFinishWhileAnswersAreSent(t *testing.T) {
-	p, s, reads := finishedReads(t, unreplicatedStore(1), "a")
+	p, s, reads := pipelineWithFinishedReads(t, unreplicatedStore(1), "a")
 	finished := make(chan struct{})
 	go func() { p.finish(reads...); close(finished) }()
 	first := p.send()

@@ -120,7 +120,7 @@ func pipeIsClosed(end net.Conn) bool {
 }
 
 func TestAConnectionReachesTheServerOfItsProtocolWithAllItsBytes(t *testing.T) {
-	plain := trustingItself(t)
+	plain := selfSignedTLS(t)
 	chosen, declined := &tls.Config{}, plain.Clone()
 	chosen.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return plain, nil }
 	declined.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return nil, nil }
@@ -172,7 +172,7 @@ func TestAClientWhoseProtocolStaysUnknownIsDisconnectedAndLogged(t *testing.T) {
 	}{
 		{nil, nil, func(net.Conn) { time.Sleep(detectTimeout) }, "i/o timeout"},
 		{nil, errors.New("no deadlines"), func(net.Conn) {}, "no deadlines"},
-		{trustingItself(t), nil, func(c net.Conn) { io.WriteString(c, "GET / HTTP/1.1") }, "does not speak TLS"},
+		{selfSignedTLS(t), nil, func(c net.Conn) { io.WriteString(c, "GET / HTTP/1.1") }, "does not speak TLS"},
 		{nil, nil, func(c net.Conn) { io.WriteString(c, "P"); c.Close() }, ""}, // as a probe of the port does
 	} {
 		memcluster.VirtualTime(t, func(t *testing.T) {

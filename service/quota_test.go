@@ -15,14 +15,14 @@ import (
 func TestBeyondTheQuotaTheStoreCanShrinkButNotGrow(t *testing.T) {
 	t.Parallel()
 	directory, value := t.TempDir(), strings.Repeat("v", 1000)
-	s := startAlone(t, directory, Config{QuotaBytes: -1}, nil)
+	s := startSingleLeader(t, directory, Config{QuotaBytes: -1}, nil)
 	for i := range 5 {
 		serveHTTP(t, s, http.MethodPut, fmt.Sprint("/v1/keys/", i), value)
 	}
 	if err := s.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	s = startAlone(t, directory, Config{QuotaBytes: 4500}, nil)
+	s = startSingleLeader(t, directory, Config{QuotaBytes: 4500}, nil)
 	for _, step := range []struct {
 		method, key, value string
 		status             int

@@ -12,8 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/server"
 )
 
-// ownStatusAmong returns the status of server 1, which knows no leader, in a cluster with others.
-func ownStatusAmong(others ...raft.ID) *server.Status {
+// localStatusWith returns the status of server 1, which knows no leader, in a cluster with others.
+func localStatusWith(others ...raft.ID) *server.Status {
 	self := raft.Member{ID: 1, Incarnation: 101}
 	own := &server.Status{Identity: raft.Identity{Cluster: memcluster.ID, Self: self}, Commit: 100}
 	own.Members = []server.MemberStatus{{Member: self, ClientAddress: memcluster.Address(1), Voter: true}}
@@ -26,28 +26,28 @@ func ownStatusAmong(others ...raft.ID) *server.Status {
 func TestOnlyACurrentLeaderOfItsClusterCanTellAServerOfItsRemoval(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
 		second, third := newScriptedMember(c, 2, nil), newScriptedMember(c, 3, nil)
-		newScriptedMember(c, 4, reporting(statusOfMember(4, 4, 4)))
-		own := ownStatusAmong(9, 2, 3)
+		newScriptedMember(c, 4, answeringStatus(statusOfMember(4, 4, 4)))
+		own := localStatusWith(9, 2, 3)
 		own.Members[1].ClientAddress = ""
-		leaderless := reporting(statusOfMember(3, 0, 3, 4))
+		leaderless := answeringStatus(statusOfMember(3, 0, 3, 4))
 		without := func(change func(*api.StatusResponse)) memberScript {
-			return reporting(changedStatus(statusOfMember(2, 2, 2, 3), change))
+			return answeringStatus(changedStatus(statusOfMember(2, 2, 2, 3), change))
 		}
 		for name, step := range map[string]struct {
 			second, third memberScript
 			want          bool
 		}{
 			"the leader lacks it":        {without(func(*api.StatusResponse) {}), leaderless, true},
-			"the leader has it":          {reporting(statusOfMember(2, 2, 1, 2)), leaderless, false},
+			"the leader has it":          {answeringStatus(statusOfMember(2, 2, 1, 2)), leaderless, false},
 			"the change is in progress":  {without(func(s *api.StatusResponse) { s.Settled = false }), leaderless, false},
 			"the leader knows less":      {without(func(s *api.StatusResponse) { s.Commit-- }), leaderless, false},
 			"it is of another cluster":   {without(func(s *api.StatusResponse) { s.Cluster++ }), leaderless, false},
-			"the first does not answer":  {neverAnswering, reporting(statusOfMember(3, 3, 3)), true},
-			"the leader is a new member": {reporting(statusOfMember(2, 4, 2, 4)), leaderless, true},
-			"each names the other":       {reporting(statusOfMember(2, 3, 2, 3)), reporting(statusOfMember(3, 2, 2, 3)), false},
+			"the first does not answer":  {neverAnswering, answeringStatus(statusOfMember(3, 3, 3)), true},
+			"the leader is a new member": {answeringStatus(statusOfMember(2, 4, 2, 4)), leaderless, true},
+			"each names the other":       {answeringStatus(statusOfMember(2, 3, 2, 3)), answeringStatus(statusOfMember(3, 2, 2, 3)), false},
 		} {
-			second.follow(step.second)
-			third.follow(step.third)
+			second.setScript(step.second)
+			third.setScript(step.third)
 			before, _ := second.received()
 			got := c.Services[1].isRemoved(c.Ctx, own)
 			if after, _ := second.received(); got != step.want || after["Status"] != before["Status"]+1 {
@@ -66,7 +66,7 @@ func TestTheSearchForALeaderEndsAfterTwiceTheMaximumOfMembers(t *testing.T) {
 				return statusOfMember(id, id+1, id+1), nil
 			})
 		}
-		if removed := c.Services[1].isRemoved(c.Ctx, ownStatusAmong(2)); removed || asked != 2*raft.MaxMembers {
+		if removed := c.Services[1].isRemoved(c.Ctx, localStatusWith(2)); removed || asked != 2*raft.MaxMembers {
 			c.Errorf("removed: %t, after %d requests", removed, asked)
 		}
 	})

@@ -21,8 +21,8 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// startAlone starts a service on a directory, and waits until it leads a cluster of its own.
-func startAlone(t *testing.T, directory string, config Config, backup *api.BackupSummary) *Service {
+// startSingleLeader starts a service on a directory, and waits until it leads a cluster of its own.
+func startSingleLeader(t *testing.T, directory string, config Config, backup *api.BackupSummary) *Service {
 	t.Helper()
 	leaks.Check(t)
 	config.Server = server.Config{Directory: directory, Storage: wal.Options{SegmentBytes: 1 << 22}, Logger: config.Server.Logger}
@@ -43,12 +43,12 @@ func startAlone(t *testing.T, directory string, config Config, backup *api.Backu
 	}
 }
 
-func restoreKey(t *testing.T, s *Service, whole *api.BackupSummary, key string) *api.RestoreResponse {
+func restoreKey(t *testing.T, s *Service, summary *api.BackupSummary, key string) *api.RestoreResponse {
 	t.Helper()
 	part := kv.New(1)
 	command, _ := kv.Put(key, []byte("saved"))
 	part.Apply(1, command)
-	response, err := s.cluster.restore(streamInContext{ctx: t.Context()}, part.View(), whole)
+	response, err := s.cluster.restore(streamInContext{ctx: t.Context()}, part.View(), summary)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,16 +65,16 @@ func serveHTTP(t *testing.T, s *Service, method, path, body string) (int, string
 
 func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
 	t.Parallel()
-	directory, whole := t.TempDir(), &api.BackupSummary{Items: 2, Digest: []byte{1}}
-	s := startAlone(t, directory, Config{}, whole)
-	restoreKey(t, s, whole, "a")
+	directory, summary := t.TempDir(), &api.BackupSummary{Items: 2, Digest: []byte{1}}
+	s := startSingleLeader(t, directory, Config{}, summary)
+	restoreKey(t, s, summary, "a")
 	if err := s.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if left, err := ReadForRecovery(directory); err != nil || left.Warning == nil {
 		t.Errorf("half a restore is recovered without a warning: %v", err)
 	}
-	s = startAlone(t, directory, Config{}, nil)
+	s = startSingleLeader(t, directory, Config{}, nil)
 	for _, request := range []string{"GET /v1/keys/b", "GET /v1/keys/b?stale", "GET /v1/keys", "PUT /v1/keys/b", "DELETE /v1/keys/a", "GET /v1/watch", "POST /v1/sessions"} {
 		method, path, _ := strings.Cut(request, " ")
 		if status, body := serveHTTP(t, s, method, path, ""); status != http.StatusServiceUnavailable || !strings.Contains(body, protocol.Restoring) {
@@ -101,61 +101,61 @@ func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
 		_, is, _ := c.Get(t.Context(), "b", client.Linearizable)
 		found <- is
 	}()
-	restoreKey(t, s, whole, "b")
+	restoreKey(t, s, summary, "b")
 	if !<-found {
 		t.Error("a client that waited has not found the last key")
 	}
 	if _, _, err := c.Delete(t.Context(), "b"); err != nil {
 		t.Fatal(err)
 	}
-	if again := restoreKey(t, s, whole, "b"); again.GetRestored() != 0 {
+	if again := restoreKey(t, s, summary, "b"); again.GetRestored() != 0 {
 		t.Error("a part that was sent again has brought a deleted key back")
 	}
 }
 
 func TestARestoredClusterRefusesUnencodedSessionNumbers(t *testing.T) {
 	t.Parallel()
-	s := startAlone(t, t.TempDir(), Config{}, &api.BackupSummary{})
+	s := startSingleLeader(t, t.TempDir(), Config{}, &api.BackupSummary{})
 	opened, err := s.cluster.keyValue.OpenSession(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	index, _, _ := sessionCodecOf(1).decode(&api.Session{Id: opened.GetId(), Sequence: 1})
-	if _, why := put(t, s, "foreign", index, 1); why != protocol.SessionEnded {
+	if _, why := sendPutInSession(t, s, "foreign", index, 1); why != protocol.SessionEnded {
 		t.Errorf("a command of the original cluster is refused with %q", why)
 	}
-	if _, why := put(t, s, "own", opened.GetId(), 1); why != "" {
+	if _, why := sendPutInSession(t, s, "own", opened.GetId(), 1); why != "" {
 		t.Error(why)
 	}
 }
 
 func staleReadAt1(c *VirtualCluster) error {
-	return errOf(operatorAt(c, 1).keyValue.Get(c.Ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_STALE}))
+	return errOf(clusterServerOf(c, 1).keyValue.Get(c.Ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_STALE}))
 }
 
 func TestTheGateOpensWithTheLastItemOfTheRightBackup(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
-		whole := &api.BackupSummary{Items: 2, Digest: []byte{1}}
+		summary := &api.BackupSummary{Items: 2, Digest: []byte{1}}
 		expectSources := func(withoutSummary string) {
 			for backup, reason := range map[*api.BackupSummary]string{
-				whole: "", nil: withoutSummary, {Items: 3, Digest: []byte{1}}: protocol.BadBackup, {Items: 2, Digest: []byte{2}}: protocol.BadBackup,
+				summary: "", nil: withoutSummary, {Items: 3, Digest: []byte{1}}: protocol.BadBackup, {Items: 2, Digest: []byte{2}}: protocol.BadBackup,
 			} {
-				expectOutcome(c, operatorAt(c, 1).keyValue.checkExpectedBackup(c.Ctx, backup), reason, "")
+				expectOutcome(c, clusterServerOf(c, 1).keyValue.checkExpectedBackup(c.Ctx, backup), reason, "")
 			}
 		}
-		expectOutcome(c, operatorAt(c, 1).keyValue.checkExpectedBackup(c.Ctx, whole), protocol.NoCluster, "")
-		bootstrapAt(c, 1, 1, whole)
+		expectOutcome(c, clusterServerOf(c, 1).keyValue.checkExpectedBackup(c.Ctx, summary), protocol.NoCluster, "")
+		bootstrapAt(c, 1, 1, summary)
 		mustSucceed(c, c.Services[1].Ready(c.Ctx))
 		expectOutcome(c, staleReadAt1(c), protocol.Restoring, "has 0 of 2 keys")
-		restoreKey(c.T, c.Services[1], whole, "a")
+		restoreKey(c.T, c.Services[1], summary, "a")
 		c.Restart(1)
 		mustSucceed(c, c.Services[1].Ready(c.Ctx))
 		expectOutcome(c, staleReadAt1(c), protocol.Restoring, "has 1 of 2 keys")
-		expectOutcome(c, errOf(operatorAt(c, 1).Add(c.Ctx, absentLearner(2))), protocol.Restoring, "")
+		expectOutcome(c, errOf(clusterServerOf(c, 1).Add(c.Ctx, absentLearner(2))), protocol.Restoring, "")
 		expectSources(protocol.BadBackup)
 		expectDataFile(c, restoreFile, `{"cluster":7,"items":2,"digest":"AQ==","complete":false}`)
-		restoreKey(c.T, c.Services[1], whole, "b")
+		restoreKey(c.T, c.Services[1], summary, "b")
 		mustSucceed(c, staleReadAt1(c))
 		expectSources("")
 		expectDataFile(c, restoreFile, `{"cluster":7,"items":2,"digest":"AQ==","complete":true}`)
@@ -168,7 +168,7 @@ func TestOnlyAnIncompleteRestoreOfItsClusterKeepsAServerFromStaleReads(t *testin
 		bootstrapAt(c, 1, 2, nil)
 		bootstrapAt(c, 1, 2, &api.BackupSummary{Items: 1}) // too late
 		mustSucceed(c, staleReadAt1(c))
-		mustSucceed(c, operatorAt(c, 1).keyValue.checkExpectedBackup(c.Ctx, &api.BackupSummary{Items: 5}))
+		mustSucceed(c, clusterServerOf(c, 1).keyValue.checkExpectedBackup(c.Ctx, &api.BackupSummary{Items: 5}))
 		for record, reason := range map[string]string{
 			`{"cluster":8,"items":1}`: "", `{"cluster":7,"items":1,"complete":true}`: "",
 			`{"cluster":7,"items":1}`: protocol.NoLeader, // the restore may have ended at the others
@@ -190,7 +190,7 @@ func TestARecordOfARestoreThatCantBeReadOrWrittenIsAnError(t *testing.T) {
 		expectOutcome(c, c.TryStart(1), "", restoreFile+" can't be read: unexpected end of JSON input; delete it if")
 		mustSucceed(c, os.Remove(name))
 		c.Start()
-		expectOutcome(c, errOf(operatorAt(c, 1).Bootstrap(c.Ctx, bootstrapOf(memcluster.ID, 1, &api.BackupSummary{}))), protocol.Internal, restoreFile+" can't be written")
+		expectOutcome(c, errOf(clusterServerOf(c, 1).Bootstrap(c.Ctx, bootstrapRequest(memcluster.ID, 1, &api.BackupSummary{}))), protocol.Internal, restoreFile+" can't be written")
 		if time.Sleep(time.Second); c.Status(1).Identity.Cluster != 0 {
 			c.Errorf("the server has become %+v", c.Status(1).Identity)
 		}

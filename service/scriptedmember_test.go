@@ -55,7 +55,7 @@ func (m *scriptedMember) handle(_ any, stream grpc.ServerStream) error {
 	return stream.SendMsg(response)
 }
 
-func (m *scriptedMember) follow(script memberScript) {
+func (m *scriptedMember) setScript(script memberScript) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	m.script = script
@@ -68,8 +68,8 @@ func (m *scriptedMember) received() (map[string]int, map[string]metadata.MD) {
 	return maps.Clone(m.requests), maps.Clone(m.metadata)
 }
 
-// reporting answers with a status, and lets other requests end with the given errors, the last one repeatedly.
-func reporting(own *api.StatusResponse, others ...error) memberScript {
+// answeringStatus answers with a status, and lets other requests end with the given errors, the last one repeatedly.
+func answeringStatus(own *api.StatusResponse, others ...error) memberScript {
 	return func(_ context.Context, method string, _ proto.Message) (proto.Message, error) {
 		if method == "Status" {
 			return own, nil

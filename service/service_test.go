@@ -103,8 +103,8 @@ func TestAServiceOffersAllItsGRPCServicesAndTakesTheLongestCommand(t *testing.T)
 func TestACustomMachineIsReplicatedInPlaceOfTheStore(t *testing.T) {
 	WithServices(t, 1, shortLogAnd(func(config *Config) { config.Machine = kv.New(1) }), func(c *VirtualCluster) {
 		c.Start()
-		s := operatorAt(c, 1)
-		expectOutcome(c, errOf(s.Bootstrap(c.Ctx, bootstrapOf(7, 1, &api.BackupSummary{}))), protocol.WrongMachine, "")
+		s := clusterServerOf(c, 1)
+		expectOutcome(c, errOf(s.Bootstrap(c.Ctx, bootstrapRequest(7, 1, &api.BackupSummary{}))), protocol.WrongMachine, "")
 		c.Bootstrap(7)
 		before, _ := s.StateHash(c.Ctx)
 		command, _ := kv.Put("key", nil)
@@ -124,16 +124,16 @@ func TestACustomMachineIsReplicatedInPlaceOfTheStore(t *testing.T) {
 
 func TestTheServersSpansReachTheTracerOfTheService(t *testing.T) {
 	spans := tracetest.NewSpanRecorder()
-	WithCluster(t, 1, shortLogAnd(func(config *Config) { tracedTo(spans)(1, config) }), func(c *VirtualCluster) {
+	WithCluster(t, 1, shortLogAnd(func(config *Config) { withTracing(spans)(1, config) }), func(c *VirtualCluster) {
 		if !slices.ContainsFunc(spans.Ended(), func(s sdktrace.ReadOnlySpan) bool { return s.Name() == "election" }) {
 			c.Errorf("none of %d spans is of the election", len(spans.Ended()))
 		}
 	})
 }
 
-// trustingItself returns TLS settings for server 1, valid in virtual time, with which it can dial itself. It sends
+// selfSignedTLS returns TLS settings for server 1, valid in virtual time, with which it can dial itself. It sends
 // no session tickets, which would block on a pipe that the client does not read.
-func trustingItself(t *testing.T) *tls.Config {
+func selfSignedTLS(t *testing.T) *tls.Config {
 	public, private, _ := ed25519.GenerateKey(nil)
 	template := &x509.Certificate{IPAddresses: []net.IP{net.ParseIP(memcluster.Host(1))}, NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(strings.NewReader(strings.Repeat("serial", 10)), template, template, public, private)
@@ -145,7 +145,7 @@ func trustingItself(t *testing.T) *tls.Config {
 }
 
 func TestOtherMembersAreDialledWithForwardTLSOrElseWithTLS(t *testing.T) {
-	settings, distrusting := trustingItself(t), &tls.Config{RootCAs: x509.NewCertPool()}
+	settings, distrusting := selfSignedTLS(t), &tls.Config{RootCAs: x509.NewCertPool()}
 	for want, forward := range map[string]func() *tls.Config{"": nil, "unknown authority": func() *tls.Config { return distrusting }} {
 		WithServices(t, 1, shortLogAnd(func(config *Config) { config.TLS, config.ForwardTLS = settings, forward }), func(c *VirtualCluster) {
 			c.Start()
@@ -157,7 +157,7 @@ func TestOtherMembersAreDialledWithForwardTLSOrElseWithTLS(t *testing.T) {
 func TestAServiceIsReadyOnceItKnowsALeader(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
-		expectOutcome(c, c.Services[1].Ready(limitedTo(c, time.Second)), "", "service: the server knows no leader: context deadline exceeded")
+		expectOutcome(c, c.Services[1].Ready(withTimeout(c, time.Second)), "", "service: the server knows no leader: context deadline exceeded")
 		c.Bootstrap(7)
 		mustSucceed(c, c.Services[1].Ready(c.Ctx))
 		stopServer(c, 1)
@@ -245,7 +245,7 @@ func TestOnlyAnOrderlyCloseSavesTheChangesForWatchers(t *testing.T) {
 		expectDataFile(c, eventsFile, "")
 		failure = nil
 		restart()
-		mustSucceed(c, errOf(operatorAt(c, 1).Snapshot(c.Ctx, nil)))
+		mustSucceed(c, errOf(clusterServerOf(c, 1).Snapshot(c.Ctx, nil)))
 		time.Sleep(time.Second)
 		mustSucceed(c, c.Services[1].Close(c.Ctx))
 		restart()

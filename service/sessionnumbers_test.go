@@ -55,8 +55,8 @@ func TestSessionNumbersAreUnencodedAsLongAsAMemberMayGoBack(t *testing.T) {
 	}
 }
 
-// put stores a key within a session. It returns the revision, or the reason of a refusal.
-func put(t *testing.T, s *Service, key string, number, sequence uint64) (uint64, string) {
+// sendPutInSession stores a key within a session. It returns the revision, or the reason of a refusal.
+func sendPutInSession(t *testing.T, s *Service, key string, number, sequence uint64) (uint64, string) {
 	t.Helper()
 	answer, err := s.cluster.keyValue.Put(t.Context(), &api.PutRequest{Key: key, Session: &api.Session{Id: number, Sequence: sequence}})
 	why, _ := errorinfo.Reason(err)
@@ -65,25 +65,25 @@ func put(t *testing.T, s *Service, key string, number, sequence uint64) (uint64,
 
 func TestSessionsOfEarlierReleasesContinue(t *testing.T) {
 	t.Parallel()
-	s := startAlone(t, t.TempDir(), Config{}, nil)
+	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
 	response, err := s.cluster.keyValue.propose(t.Context(), []byte{sessionCommand, 1}) // as 0.6.0 does
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, index, _ := session.ParseResponse(response)
 	for range 2 {
-		if revision, why := put(t, s, "key", index, 1); revision != 1 || why != "" {
+		if revision, why := sendPutInSession(t, s, "key", index, 1); revision != 1 || why != "" {
 			t.Errorf("the first command: revision %d, %s", revision, why)
 		}
 	}
-	if revision, why := put(t, s, "key", index, 2); revision != 2 || why != "" {
+	if revision, why := sendPutInSession(t, s, "key", index, 2); revision != 2 || why != "" {
 		t.Errorf("the second command: revision %d, %s", revision, why)
 	}
 }
 
 func TestAnUnencodedSessionNumberReachesNoEncodedSession(t *testing.T) {
 	t.Parallel()
-	s := startAlone(t, t.TempDir(), Config{}, nil)
+	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
 	opened, err := s.cluster.keyValue.OpenSession(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -92,27 +92,27 @@ func TestAnUnencodedSessionNumberReachesNoEncodedSession(t *testing.T) {
 	index, _, _ := sessionCodecOf(1).decode(&api.Session{Id: own, Sequence: 1})
 
 	// Another cluster's client may use the session first. Its command is applied, and it gets its own answer.
-	if revision, why := put(t, s, "foreign", index, 1); revision != 1 || why != "" {
+	if revision, why := sendPutInSession(t, s, "foreign", index, 1); revision != 1 || why != "" {
 		t.Errorf("before the session's first command: revision %d, %s", revision, why)
 	}
 	for sequence := uint64(1); sequence <= 3; sequence++ {
-		if revision, why := put(t, s, "own", own, sequence); revision != 1+sequence || why != "" {
+		if revision, why := sendPutInSession(t, s, "own", own, sequence); revision != 1+sequence || why != "" {
 			t.Errorf("command %d: revision %d, %s", sequence, revision, why)
 		}
 	}
 	for sequence := uint64(1); sequence <= 5; sequence++ {
-		if _, why := put(t, s, "foreign", index, sequence); why != protocol.SessionEnded {
+		if _, why := sendPutInSession(t, s, "foreign", index, sequence); why != protocol.SessionEnded {
 			t.Errorf("another cluster's command %d is refused with %q", sequence, why)
 		}
 	}
-	if revision, why := put(t, s, "own", own, 3); revision != 4 || why != "" {
+	if revision, why := sendPutInSession(t, s, "own", own, 3); revision != 4 || why != "" {
 		t.Errorf("command 3 again: revision %d, %s", revision, why)
 	}
-	if _, why := put(t, s, "own", own, 2); why != protocol.SessionOvertaken {
+	if _, why := sendPutInSession(t, s, "own", own, 2); why != protocol.SessionOvertaken {
 		t.Errorf("command 2 after command 3 is refused with %q", why)
 	}
 	for _, sequence := range []uint64{0, encodedSequence} {
-		if _, why := put(t, s, "own", own, sequence); why != protocol.BadRequest {
+		if _, why := sendPutInSession(t, s, "own", own, sequence); why != protocol.BadRequest {
 			t.Errorf("command %d is refused with %q", sequence, why)
 		}
 	}
@@ -138,8 +138,8 @@ func TestSequenceNumbersHave63BitsAndUnencodedSessionsKeepThem(t *testing.T) {
 
 func TestASessionIsOpenedOnlyByAServerThatTakesWrites(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
-		whole := &api.BackupSummary{Items: 1}
-		s := bootstrapForBackup(c, whole)
+		summary := &api.BackupSummary{Items: 1}
+		s := bootstrapForBackup(c, summary)
 		k := s.cluster.keyValue
 		expectRefusal := func(want string) {
 			if _, err := k.OpenSession(c.Ctx, nil); !strings.HasPrefix(reasonAndText(err), want) {
@@ -147,9 +147,9 @@ func TestASessionIsOpenedOnlyByAServerThatTakesWrites(t *testing.T) {
 			}
 		}
 		expectRefusal(protocol.Restoring)
-		expectRestored(c.Ctx, c.T, s, savedKeys("a"), whole, "1 restored")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), summary, "1 restored")
 		opened, err := k.OpenSession(c.Ctx, nil)
-		if revision, why := put(c.T, s, "key", opened.GetId(), 1); err != nil || revision != 2 {
+		if revision, why := sendPutInSession(c.T, s, "key", opened.GetId(), 1); err != nil || revision != 2 {
 			c.Errorf("a put in the session: revision %d, %s, %v", revision, why, err)
 		}
 		k.pendingBytes.Add(pendingBytesMax)

@@ -99,15 +99,15 @@ func directPut(key string) []byte {
 
 func TestACommandOfAnUnknownKindIsIgnored(t *testing.T) {
 	m := newStoreMachine(1, 2)
-	before := save(m)
+	before := snapshotOf(m)
 	for _, command := range [][]byte{nil, {0, 1}, append([]byte{3}, directPut("key")[1:]...)} {
-		if response := m.Apply(1, command); response != nil || !bytes.Equal(save(m), before) {
+		if response := m.Apply(1, command); response != nil || !bytes.Equal(snapshotOf(m), before) {
 			t.Errorf("%x has the response %x, or has changed the machine", command, response)
 		}
 	}
 }
 
-func hasWoken(change <-chan struct{}) bool {
+func isClosed(change <-chan struct{}) bool {
 	select {
 	case <-change:
 		return true
@@ -122,8 +122,8 @@ func TestEachChangeWakesAllThatWaitAndUpdatesTheStoredBytes(t *testing.T) {
 	source.Apply(2, []byte{sessionCommand, 1})
 	for name, change := range map[string]func(*storeMachine){
 		"a command":  func(m *storeMachine) { m.Apply(1, directPut("key")) },
-		"a snapshot": func(m *storeMachine) { m.Load(save(source)) },
-		"a stream":   func(m *storeMachine) { m.LoadFrom(bytes.NewReader(save(source))) },
+		"a snapshot": func(m *storeMachine) { m.Load(snapshotOf(source)) },
+		"a stream":   func(m *storeMachine) { m.LoadFrom(bytes.NewReader(snapshotOf(source))) },
 	} {
 		m := newStoreMachine(1, 2)
 		first, second := m.nextChange(), m.nextChange()
@@ -132,8 +132,8 @@ func TestEachChangeWakesAllThatWaitAndUpdatesTheStoredBytes(t *testing.T) {
 			t.Fatalf("%s leaves the machine locked", name)
 		}
 		m.mutex.Unlock()
-		if later := m.nextChange(); !hasWoken(first) || !hasWoken(second) || hasWoken(later) {
-			t.Errorf("%s wakes two earlier waiters: %v, %v; a later one: %v", name, hasWoken(first), hasWoken(second), hasWoken(later))
+		if later := m.nextChange(); !isClosed(first) || !isClosed(second) || isClosed(later) {
+			t.Errorf("%s wakes two earlier waiters: %v, %v; a later one: %v", name, isClosed(first), isClosed(second), isClosed(later))
 		}
 		if got, want := m.storedBytes.Load(), int64(source.store.SnapshotBytes()); got != want || source.Sessions() != 1 {
 			t.Errorf("after %s %d bytes are stored, want %d", name, got, want)
@@ -144,15 +144,15 @@ func TestEachChangeWakesAllThatWaitAndUpdatesTheStoredBytes(t *testing.T) {
 func TestTheTableOfSessionsGrowsForASnapshotUpToALimit(t *testing.T) {
 	source := newStoreMachine(1, sessionsMax+1)
 	source.Apply(1, []byte{sessionCommand, 1})
-	saved := save(source)
+	saved := snapshotOf(source)
 	whole, streamed := newStoreMachine(1, 1), newStoreMachine(1, 1)
 	for m, damage := range map[*storeMachine]statemachine.Damage{whole: whole.Load(saved), streamed: streamed.LoadFrom(bytes.NewReader(saved))} {
-		if damage != statemachine.Intact || !bytes.Equal(save(m), saved) {
+		if damage != statemachine.Intact || !bytes.Equal(snapshotOf(m), saved) {
 			t.Errorf("got %v, and %d sessions", damage, m.Sessions())
 		}
 	}
 	small := newStoreMachine(1, 1)
-	if damage := small.Load(save(newStoreMachine(1, 2))); damage != statemachine.WrongShape {
+	if damage := small.Load(snapshotOf(newStoreMachine(1, 2))); damage != statemachine.WrongShape {
 		t.Errorf("a table that has less than the usual size: %v", damage)
 	}
 	for sessions, grows := range map[uint32]bool{sessionsMax: false, snapshotSessionsMax: true, snapshotSessionsMax + 1: false} {

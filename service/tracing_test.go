@@ -21,7 +21,7 @@ import (
 
 const sampledCaller = "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01"
 
-func tracedTo(spans *tracetest.SpanRecorder) func(raft.ID, *Config) {
+func withTracing(spans *tracetest.SpanRecorder) func(raft.ID, *Config) {
 	provider := sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(spans))
 	return func(_ raft.ID, c *Config) { c.Tracing = provider }
 }
@@ -49,8 +49,8 @@ func expectSpans(c *VirtualCluster, spans *tracetest.SpanRecorder, want ...strin
 	}
 }
 
-// stepsOfPut returns the spans of the server's steps for a Put, and others.
-func stepsOfPut(others ...string) []string {
+// spansOfPut returns the spans of the server's steps for a Put, and others.
+func spansOfPut(others ...string) []string {
 	return slices.Sorted(slices.Values(append(others, "Put > append", "Put > apply", "Put > fsync", "Put > quorum", "Put > reply")))
 }
 
@@ -58,7 +58,7 @@ const emptyKeyText = "kv: a key of 0 bytes, but keys have 1 to 1024"
 
 func TestASampledRequestHasASpanWithItsErrorOrTheServersSteps(t *testing.T) {
 	spans := tracetest.NewSpanRecorder()
-	WithCluster(t, 1, tracedTo(spans), func(c *VirtualCluster) {
+	WithCluster(t, 1, withTracing(spans), func(c *VirtualCluster) {
 		spans.Reset()
 		store := api.NewKeyValueClient(c.Dial(1))
 		sampled := metadata.AppendToOutgoingContext(c.Ctx, traceHeader, sampledCaller, traceStateHeader, "a=1", traceStateHeader, "b=2")
@@ -66,25 +66,25 @@ func TestASampledRequestHasASpanWithItsErrorOrTheServersSteps(t *testing.T) {
 		store.Put(metadata.AppendToOutgoingContext(c.Ctx, traceHeader, notSampled), &api.PutRequest{Key: "a"})
 		expectSpans(c, spans)
 		store.Put(sampled, &api.PutRequest{Key: "a"})
-		expectSpans(c, spans, stepsOfPut("caller > Put a=1,b=2")...)
+		expectSpans(c, spans, spansOfPut("caller > Put a=1,b=2")...)
 		store.Get(metadata.AppendToOutgoingContext(c.Ctx, traceHeader, sampledCaller), &api.GetRequest{})
 		expectSpans(c, spans, "caller > Get "+emptyKeyText)
 
 		traced := fmt.Sprintf("traceparent:%q ", sampledCaller)
 		sendQuestions(c, recordPipeline(c, 1), 0, traced+`put:{key:"a"}`, traced+`get:{}`, `delete:{key:"a"}`)
-		expectSpans(c, spans, stepsOfPut("caller > Put", "caller > Get "+emptyKeyText)...)
+		expectSpans(c, spans, spansOfPut("caller > Put", "caller > Get "+emptyKeyText)...)
 	})
 }
 
 func TestATraceFollowsARequestOverHTTPToTheLeader(t *testing.T) {
 	spans := tracetest.NewSpanRecorder()
-	WithCluster(t, 2, tracedTo(spans), func(c *VirtualCluster) {
+	WithCluster(t, 2, withTracing(spans), func(c *VirtualCluster) {
 		spans.Reset()
 		expectExchanges(c, c.Follower(), []httpExchange{
 			{"PUT /v1/keys/a\ntracestate: a=1\ntraceparent: " + sampledCaller, "", 200, ""},
 			{"GET /v1/keys/\ntraceparent: " + sampledCaller, "", 400, ""},
 		})
-		expectSpans(c, spans, stepsOfPut("caller > PUT a=1", "PUT > Put a=1", "caller > GET "+emptyKeyText)...)
+		expectSpans(c, spans, spansOfPut("caller > PUT a=1", "PUT > Put a=1", "caller > GET "+emptyKeyText)...)
 	})
 }
 

@@ -49,13 +49,13 @@ func shortLogAnd(adapt func(*Config)) func(raft.ID, *Config) {
 	return func(id raft.ID, c *Config) { shortLog(id, c); adapt(c) }
 }
 
-func operatorAt(c *VirtualCluster, id raft.ID) *clusterServer { return c.Services[id].cluster }
+func clusterServerOf(c *VirtualCluster, id raft.ID) *clusterServer { return c.Services[id].cluster }
 
 // withLeader1 runs a test with a cluster that server 1 leads.
 func withLeader1(t *testing.T, size int, test func(c *VirtualCluster)) {
 	t.Helper()
 	WithCluster(t, size, shortLog, func(c *VirtualCluster) {
-		mustSucceed(c, errOf(operatorAt(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{To: 1})))
+		mustSucceed(c, errOf(clusterServerOf(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{To: 1})))
 		time.Sleep(200 * time.Millisecond)
 		test(c)
 	})
@@ -68,8 +68,8 @@ func stopServer(c *VirtualCluster, id raft.ID) {
 	_ = c.Services[id].Server().Close(ended)
 }
 
-// limitedTo returns a context that ends after a time.
-func limitedTo(c *VirtualCluster, timeout time.Duration) context.Context {
+// withTimeout returns a context that ends after a time.
+func withTimeout(c *VirtualCluster, timeout time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(c.Ctx, timeout)
 	c.Cleanup(cancel)
 	return ctx
@@ -83,8 +83,8 @@ func inBackground(request func() error) <-chan error {
 	return ended
 }
 
-// loseLeader cuts a server off, and waits until it has long been without a leader.
-func loseLeader(c *VirtualCluster, id raft.ID) {
+// isolateUntilLeaderless cuts a server off, and waits until it has long been without a leader.
+func isolateUntilLeaderless(c *VirtualCluster, id raft.ID) {
 	c.Isolate(id)
 	time.Sleep(leaderSilenceMax + time.Second)
 }

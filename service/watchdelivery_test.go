@@ -51,10 +51,10 @@ func changeKeys(c *VirtualCluster, letters string, value []byte) {
 	synctest.Wait()
 }
 
-func rememberFourEvents(_ raft.ID, c *Config) { c.Events = 4 }
+func withFourEvents(_ raft.ID, c *Config) { c.Events = 4 }
 
 func TestAWatchBeginsOnlyAtARevisionOfThisStoreThatIsRemembered(t *testing.T) {
-	WithCluster(t, 1, rememberFourEvents, func(c *VirtualCluster) {
+	WithCluster(t, 1, withFourEvents, func(c *VirtualCluster) {
 		changeKeys(c, "abcdef", nil)
 		for request, want := range map[*api.WatchRequest]string{
 			{}: "@6 running",
@@ -120,7 +120,7 @@ func TestAWatcherGetsTheRevisionAfterEach1000ChangesOfOtherKeys(t *testing.T) {
 }
 
 func TestAnIdleWatchIsKeptAliveAndCanBeResumedAfterItsLastChange(t *testing.T) {
-	WithCluster(t, 1, rememberFourEvents, func(c *VirtualCluster) {
+	WithCluster(t, 1, withFourEvents, func(c *VirtualCluster) {
 		s := recordWatch(c, 1, &api.WatchRequest{Prefix: "a"}, true)
 		changeKeys(c, "a", nil)
 		expectWatch(c, s, "@0 a@1 running")
@@ -148,7 +148,7 @@ func TestAResponseEndsWithTheChangeThatExceeds1MiB(t *testing.T) {
 }
 
 func TestAWatchEndsIfItsChangesCantBeSent(t *testing.T) {
-	WithCluster(t, 1, rememberFourEvents, func(c *VirtualCluster) {
+	WithCluster(t, 1, withFourEvents, func(c *VirtualCluster) {
 		watch := func(stalled bool, sendErr error) *watchStream {
 			return recordStream(c, func(s *watchStream) error {
 				s.stalled, s.sendErr = stalled, sendErr

@@ -63,12 +63,12 @@ func restartAfterSnapshot(t *testing.T, s *Service, whileStopped func(file strin
 	}
 	directory := s.cluster.config.Server.Directory
 	whileStopped(filepath.Join(directory, eventsFile))
-	return startAlone(t, directory, Config{Events: s.cluster.config.Events}, nil)
+	return startSingleLeader(t, directory, Config{Events: s.cluster.config.Events}, nil)
 }
 
 func TestAWatchResumesAfterRestarts(t *testing.T) {
 	t.Parallel()
-	s := startAlone(t, t.TempDir(), Config{Events: 4}, nil)
+	s := startSingleLeader(t, t.TempDir(), Config{Events: 4}, nil)
 	putKeys(t, s, "a", "b", "c")
 	s = restartAfterSnapshot(t, s, func(string) {})
 	putKeys(t, s, "d", "e")
@@ -84,7 +84,7 @@ func TestAWatchResumesAfterRestarts(t *testing.T) {
 
 func TestSavedEventsThatDoNotFitAreNotServed(t *testing.T) {
 	t.Parallel()
-	s := startAlone(t, t.TempDir(), Config{}, nil)
+	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
 	putKeys(t, s, "a", "b")
 	var older []byte
 	s = restartAfterSnapshot(t, s, func(file string) { older, _ = os.ReadFile(file) })
@@ -101,11 +101,11 @@ func TestSavedEventsThatDoNotFitAreNotServed(t *testing.T) {
 
 func TestSavedEventsOfAnAbandonedHistoryAreNotServed(t *testing.T) {
 	t.Parallel()
-	s := startAlone(t, t.TempDir(), Config{}, nil)
+	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
 	putKeys(t, s, "abandoned")
 	var abandoned []byte
 	restartAfterSnapshot(t, s, func(file string) { abandoned, _ = os.ReadFile(file) })
-	s = startAlone(t, t.TempDir(), Config{}, nil) // the same cluster, after its disks were put back
+	s = startSingleLeader(t, t.TempDir(), Config{}, nil) // the same cluster, after its disks were put back
 	putKeys(t, s, "real")
 	s = restartAfterSnapshot(t, s, func(file string) { _ = os.WriteFile(file, abandoned, 0o600) })
 	if keys, reason := watchedKeys(t, s, "", 0); len(abandoned) == 0 || reason != protocol.Forgotten {
@@ -115,7 +115,7 @@ func TestSavedEventsOfAnAbandonedHistoryAreNotServed(t *testing.T) {
 
 func TestAWatcherCatchesUpWithoutWaitingForFurtherChanges(t *testing.T) {
 	t.Parallel()
-	s := startAlone(t, t.TempDir(), Config{}, nil)
+	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
 	var writers sync.WaitGroup
 	for range 2*watchBatchEvents + 1 {
 		writers.Go(func() { _, _ = s.cluster.keyValue.Put(t.Context(), &api.PutRequest{Key: "other"}) })
@@ -137,7 +137,7 @@ func closedChannel() <-chan struct{} {
 
 func TestAWatcherOfAQuietPrefixResumesAfterItsLastChange(t *testing.T) {
 	t.Parallel()
-	s := startAlone(t, t.TempDir(), Config{Events: 4}, nil)
+	s := startSingleLeader(t, t.TempDir(), Config{Events: 4}, nil)
 	putKeys(t, s, "quiet")
 	for i := range 3 {
 		putKeys(t, s, fmt.Sprint("loud", i), "loud", "loud")
