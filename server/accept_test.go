@@ -83,16 +83,16 @@ func TestTheFramesOfAPeerReachTheMainLoopInOrder(t *testing.T) {
 		h, traced := peerHandshake(firstIncarnation(2)), make([]byte, tracedFrameBytes)
 		(&tracedCommand{index: 3}).encode(traced)
 		_, err := s.serveRecorded("", h.encode(nil), infoFrame(5, 1, 6), traced, infoFrame(5, 2, 8), heartbeatFrame(2), (&indexDigest{index: 5}).encode(nil))
-		s.same("the end", err, io.EOF)
-		s.same("events", s.takeEvents(), "[handshake of 2 v2 traced 3 round 4 of 2 digest 5 of 2]")
+		s.equal("the end", err, io.EOF)
+		s.equal("events", s.takeEvents(), "[handshake of 2 v2 traced 3 round 4 of 2 digest 5 of 2]")
 
 		h.newest, s.cloneDetector.process = oldestProtocol, 11
 		s.cloneDetector.set(2, 22)
 		said, err := s.serveRecorded("", h.encode(nil), heartbeatFrame(2))
-		s.same("the end in protocol 1", err, io.EOF)
-		s.same("events in protocol 1", s.takeEvents(), "[handshake of 2  round 4 of 2]")
+		s.equal("the end in protocol 1", err, io.EOF)
+		s.equal("events in protocol 1", s.takeEvents(), "[handshake of 2  round 4 of 2]")
 		reply, err := readHandshakeReply(said, 1)
-		s.same("the reply", []any{reply, err}, []any{handshakeReply{
+		s.equal("the reply", []any{reply, err}, []any{handshakeReply{
 			1, s.config.timeouts(), oldcopy.PeerRecord{Generation: oldcopy.Generation{BootID: 5, Count: 2}, Index: 8}, 11, 22,
 		}, nil})
 	})
@@ -102,16 +102,16 @@ func TestAPeersGenerationIsStoredAtOnceAndItsIndexWhenItLeaves(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		stored := func(count uint64, index raft.Index) betweenFrames {
 			return func() {
-				s.pass(0)
+				s.sleep(0)
 				var state storedHistory
 				text, _ := new(directoryHistoryFile).read(s.config.Directory)
-				s.same("the file", json.Unmarshal(text, &state), nil)
-				s.same("stored", state.Peers, []storedPeer{{ID: 2, Incarnation: 1, BootID: 5, Count: count, Index: index}})
+				s.equal("the file", json.Unmarshal(text, &state), nil)
+				s.equal("stored", state.Peers, []storedPeer{{ID: 2, Incarnation: 1, BootID: 5, Count: count, Index: index}})
 			}
 		}
 		_, err := s.serveRecorded("", peerHandshake(firstIncarnation(2)).encode(nil),
 			infoFrame(5, 1, 6), stored(1, 6), infoFrame(5, 2, 7), stored(2, 7), infoFrame(5, 2, 8), stored(2, 7))
-		s.same("the end", err, io.EOF)
+		s.equal("the end", err, io.EOF)
 		stored(2, 8)()
 	})
 }
@@ -124,7 +124,7 @@ func TestAConnectionEndsAtTheFirstThingThatIsWrongWithIt(t *testing.T) {
 				_, _ = s.history.updatePeer(s.history.peer(firstIncarnation(2)), &peerInfo{generation: oldcopy.Generation{BootID: bootID, Count: count}})
 			}
 		}
-		superseded := "server 2: " + errRestartedSince.Error()
+		restartedSince := "server 2: " + errRestartedSince.Error()
 		for i, test := range []struct {
 			failing string
 			parts   []any
@@ -141,12 +141,12 @@ func TestAConnectionEndsAtTheFirstThingThatIsWrongWithIt(t *testing.T) {
 			{"", []any{hello, info, []byte("D\x01\x06\x00\x00\x09")}, 1, "peer info ends within a version of 9 bytes"},
 			{"", []any{hello, info, []byte("X\x01\x05\x00\x00")}, 1, "server 2 has sent an invalid message: " + new(wire.Frame).Decode([]byte("X\x01\x05\x00\x00")).String()},
 			{"", []any{hello, info, heartbeatFrame(3)}, 1, "server 2 has sent a message in the name of server 3"},
-			{"", []any{hello, info, restarted(6, 2), beat}, 1, superseded},
-			{"", []any{hello, info}, 0, superseded},
-			{"", []any{hello, infoFrame(6, 2, 0), restarted(7, 3), infoFrame(6, 2, 1)}, 1, superseded},
+			{"", []any{hello, info, restarted(6, 2), beat}, 1, restartedSince},
+			{"", []any{hello, info}, 0, restartedSince},
+			{"", []any{hello, infoFrame(6, 2, 0), restarted(7, 3), infoFrame(6, 2, 1)}, 1, restartedSince},
 		} {
 			_, err := s.serveRecorded(test.failing, test.parts...)
-			s.same(fmt.Sprint("case ", i), []any{err, len(s.takeEvents())}, []any{test.want, test.events})
+			s.equal(fmt.Sprint("case ", i), []any{err, len(s.takeEvents())}, []any{test.want, test.events})
 		}
 	})
 }
@@ -156,9 +156,9 @@ func TestARefusedPeerAndTheServerBothLearnTheReason(t *testing.T) {
 		refused := func(h *handshake, reason, end string) {
 			t.Helper()
 			said, err := s.serveRecorded("", h.encode(nil), infoFrame(5, 1, 0))
-			s.same("the end", err, strings.Replace(end, "REASON", reason, 1))
+			s.equal("the end", err, strings.Replace(end, "REASON", reason, 1))
 			_, err = readHandshakeReply(said, 1)
-			s.same("the reply, and events", []any{err, s.takeEvents()}, "[refused: "+reason+" []]")
+			s.equal("the reply, and events", []any{err, s.takeEvents()}, "[refused: "+reason+" []]")
 		}
 		foreign, newer := peerHandshake(firstIncarnation(2)), peerHandshake(firstIncarnation(2))
 		foreign.identity.Cluster, newer.oldest, newer.newest = 255, 8, 9
@@ -166,7 +166,7 @@ func TestARefusedPeerAndTheServerBothLearnTheReason(t *testing.T) {
 		refused(newer, fmt.Sprintf("this server speaks the protocols 1 to %d, not 8 to 9", newestProtocol), "server 2 was refused: REASON")
 		s.identity.Store(nil)
 		refused(foreign, "this server belongs to no cluster yet: found one or join one", "EOF")
-		s.same("dialled by", s.refusedPeers.recent(), "[client2]")
+		s.equal("dialled by", s.refusedPeers.recent(), "[client-2]")
 	})
 }
 
@@ -214,7 +214,7 @@ func (s *steppedServer) acceptPipes(failures int) func() (net.Conn, *faultyConn)
 		s.t.Cleanup(func() { _ = near.Close() })
 		accepted := newFaultyConn(far, "")
 		pipes.ends <- accepted
-		s.pass(0)
+		s.sleep(0)
 		return near, accepted
 	}
 }
@@ -223,8 +223,8 @@ func TestAListenerIsTriedAgainUntilItIsClosed(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.take("")
 		_, accepted := s.acceptPipes(2)()
-		s.pass(100 * time.Millisecond)
-		s.same("served", accepted.count("SetDeadline"), 1)
+		s.sleep(100 * time.Millisecond)
+		s.equal("served", accepted.count("SetDeadline"), 1)
 		_ = s.server.listener.Close()
 		s.expect("", `0s WARN msg="no connection can be taken" from="" error=injected`, "100ms the end of accept")
 	})
@@ -240,14 +240,14 @@ func TestConnectionsAreClosedAndOnlyTheirFaultsAreLogged(t *testing.T) {
 		_ = leaving.Close()
 		go io.Copy(io.Discard, idle)
 		_, _ = idle.Write(append(peerHandshake(firstIncarnation(2)).encode(nil), infoFrame(5, 1, 0)...))
-		s.pass(time.Minute)
-		s.expect("", `2s WARN msg="a connection was ended" from="" error="read pipe: i/o timeout"`)
-		s.same("calls of Close", []int{silent.count("Close"), left.count("Close"), kept.count("Close")}, "[1 1 0]")
+		s.sleep(time.Minute)
+		s.expect("", `4s WARN msg="a connection was ended" from="" error="read pipe: i/o timeout"`)
+		s.equal("calls of Close", []int{silent.count("Close"), left.count("Close"), kept.count("Close")}, "[1 1 0]")
 		s.server.cancel()
 		s.expect("")
 		closed := kept.count("Close") > 0
 		_ = idle.Close()
-		s.same("closed with the server", closed, true)
+		s.equal("closed with the server", closed, true)
 	})
 }
 
@@ -258,10 +258,10 @@ func TestAServerWithTLSAnswersAPeerWithACertificate(t *testing.T) {
 		near, _ := s.acceptPipes(0)()
 		defer near.Close()
 		secured := tls.Client(near, s.config.TLS)
-		s.same("TLS", secured.HandshakeContext(context.Background()), nil)
+		s.equal("TLS", secured.HandshakeContext(context.Background()), nil)
 		_, _ = secured.Write(peerHandshake(firstIncarnation(2)).encode(nil))
 		_, err := readHandshakeReply(secured, 1)
-		s.same("the reply", err, nil)
+		s.equal("the reply", err, nil)
 	})
 }
 
@@ -271,11 +271,11 @@ func TestAServerWithoutAClusterListsTheLatestRefusedPeersForAWhile(t *testing.T)
 		for i := range raft.MaxMembers + 1 {
 			d.add(fmt.Sprint(i))
 		}
-		l.pass(1)
+		l.sleep(1)
 		d.add("3")
-		l.same("dialers", d.recent(), "[1 2 4 5 6 7 8 9 10 11 12 13 14 15 16 3]")
-		l.pass(protocol.DialledByWindow - 1)
-		l.same("later", d.recent(), "[3]")
+		l.equal("dialers", d.recent(), "[1 2 4 5 6 7 8 9 10 11 12 13 14 15 16 3]")
+		l.sleep(protocol.DialledByWindow - 1)
+		l.equal("later", d.recent(), "[3]")
 	})
 }
 

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -35,30 +37,35 @@ func TestARestartedServerReadsMetadataFromUncommittedEntries(t *testing.T) {
 		s.log.WriteEndMarker()
 		s.completeWrites()
 		file, offset, _, _ := s.log.Body(4)
-		s.files.FlipBits(file, offset, 1)
+		s.stop()
+		path := filepath.Join(s.settings.Directory, file.String())
+		segment, err := os.ReadFile(path)
+		mustSucceed(s.t, err)
+		segment[offset] ^= 1
+		mustSucceed(s.t, os.WriteFile(path, segment, 0o600))
 		s.restart()
-		s.same("the damaged entry", s.log.Room().Damaged, 4)
-		s.same("addresses", s.addresses.logged, "map[2:{{b B} 2} 3:{{c C} 5}]")
-		s.same("the release", s.loggedClusterVersion, loggedClusterVersion{2, 1})
+		s.equal("the damaged entry", s.log.Room().Damaged, 4)
+		s.equal("addresses", s.addresses.logged, "map[2:{{b B} 2} 3:{{c C} 5}]")
+		s.equal("the cluster version", s.loggedClusterVersion, loggedClusterVersion{2, 1})
 	})
 }
 
 func TestAnotherIncarnationOfAMemberIsBelievedOnlyIfItLeads(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		member, stranger := s.sender(2), s.sender(4)
-		s.same("a member and another server", []addresses{s.addresses.of(2), s.addresses.of(4)}, []addresses{member.addresses, stranger.addresses})
+		s.equal("a member and another server", []addresses{s.addresses.of(2), s.addresses.of(4)}, []addresses{member.addresses, stranger.addresses})
 		for _, id := range []raft.ID{2, 3} { // one has connected before, and one has not
 			other := peerHandshake(raft.Member{ID: id, Incarnation: 2})
 			other.addresses.peer = "moved"
 			before := s.addresses.of(id)
 			s.greet(other)
-			s.same("the address", s.addresses.of(id), before)
-			s.same("the handshake is known", s.addresses.handshakeOf(other.identity.Self) != nil, false)
+			s.equal("the address", s.addresses.of(id), before)
+			s.equal("the handshake is known", s.addresses.handshakeOf(other.identity.Self) != nil, false)
 			for range 2 { // the first one makes it the leader
 				s.hear(id, raft.Message{Kind: raft.Heartbeat, Term: raft.Term(id)}, raft.Payload{})
 			}
-			s.same("the leader's address, and its link's", []string{s.addresses.of(id).peer, s.linkTo(id).currentAddress()}, "[moved moved]")
-			s.same("the leader's handshake is known", s.addresses.handshakeOf(other.identity.Self) == other, true)
+			s.equal("the leader's address, and its link's", []string{s.addresses.of(id).peer, s.linkTo(id).currentAddress()}, "[moved moved]")
+			s.equal("the leader's handshake is known", s.addresses.handshakeOf(other.identity.Self) == other, true)
 		}
 	})
 }
@@ -70,8 +77,8 @@ func TestOnlyThePeersLatestConnectionCorrectsAnAddressFromTheLog(t *testing.T) {
 		s.greet(latest)
 		s.replicate(1, encodeAddressCommand(2, addresses{"logged", ""}))
 		s.deliver(earlier, raft.Message{Kind: raft.Heartbeat}, raft.Payload{})
-		s.same("after a late message", s.addresses.of(2).peer, "logged")
+		s.equal("after a late message", s.addresses.of(2).peer, "logged")
 		s.deliver(latest, raft.Message{Kind: raft.Heartbeat}, raft.Payload{})
-		s.same("after a new message", s.addresses.of(2).peer, "moved")
+		s.equal("after a new message", s.addresses.of(2).peer, "moved")
 	})
 }

@@ -11,57 +11,57 @@ import (
 
 func TestCommandsWaitWhileNeitherDiskNorQuorumHasTheLastBatch(t *testing.T) {
 	for name, c := range map[string]struct {
-		then  func(*soloServer)
+		then  func(*scriptedServer)
 		added raft.Index
 	}{
-		"one peer has it": {func(s *soloServer) { s.acknowledge(2) }, 1},
-		"a quorum has it": {func(s *soloServer) { s.acknowledge(2, 3) }, 2},
-		"the disk has it": {func(s *soloServer) { s.disk.release() }, 2},
-		"almost a batch":  {func(s *soloServer) { s.proposeMany(raft.MaxBatch - 2) }, 1},
-		"a whole batch":   {func(s *soloServer) { s.proposeMany(raft.MaxBatch - 1) }, 1 + raft.MaxBatch},
+		"one peer has it": {func(s *scriptedServer) { s.acknowledge(2) }, 1},
+		"a quorum has it": {func(s *scriptedServer) { s.acknowledge(2, 3) }, 2},
+		"the disk has it": {func(s *scriptedServer) { s.disk.release() }, 2},
+		"almost a batch":  {func(s *scriptedServer) { s.proposeMany(raft.MaxBatch - 2) }, 1},
+		"a whole batch":   {func(s *scriptedServer) { s.proposeMany(raft.MaxBatch - 1) }, 1 + raft.MaxBatch},
 	} {
-		withSolo(t, nil, func(s *soloServer) {
+		withScriptedServer(t, nil, func(s *scriptedServer) {
 			s.lead("vvv")
-			last := s.view().Last
+			last := s.currentMetrics().Last
 			s.disk.hold()
 			s.propose("a")
 			s.propose("b")
 			c.then(s)
-			s.equal(name, s.view().Last-last, c.added)
+			s.equal(name, s.currentMetrics().Last-last, c.added)
 		})
 	}
 }
 
-func (s *soloServer) proposeMany(count int) {
+func (s *scriptedServer) proposeMany(count int) {
 	calls := make([]*Call, count)
 	for i := range calls {
 		calls[i] = &Call{Command: []byte("many")}
 	}
-	start, _ := soloCalls(s)
+	start, _ := s.newCalls()
 	start(calls...)
 }
 
 func TestACommandDoesNotWaitForOtherEntriesOrAtAFormerLeader(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
-		last := s.view().Last
+		last := s.currentMetrics().Last
 		s.disk.hold()
-		s.must(s.Change(s.t.Context(), soloConfiguration("vvvl")))
+		s.must(s.Change(s.t.Context(), membersOf("vvvl")))
 		s.propose("a")
-		s.equal("entries", s.view().Last-last, 2)
+		s.equal("entries", s.currentMetrics().Last-last, 2)
 		queued := s.propose("b").is("pending")
 		s.depose()
-		queued.is(soloRedirected)
+		queued.is(outcomeRedirected)
 	})
 }
 
 func TestACommandIsProposedBeforeALaterTransfer(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
-		var command *soloRequest
+		var command *startedCall
 		s.together(func() {
 			command = s.propose("a")
-			s.begin(func(ctx context.Context) error { return s.Transfer(ctx, soloMember(2)) })
+			s.begin(func(ctx context.Context) error { return s.Transfer(ctx, firstIncarnation(2)) })
 		})
 		s.propose("b").is("refused: leadership is being transferred")
 		s.acknowledge(2)
@@ -70,7 +70,7 @@ func TestACommandIsProposedBeforeALaterTransfer(t *testing.T) {
 }
 
 func TestNewCommandsAreWrittenWhileEarlierOnesAreApplied(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
 		s.propose("a")
 		s.machine.delay = time.Millisecond

@@ -9,8 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// soloCalls returns a function that starts calls, and the notifications so far.
-func soloCalls(s *soloServer) (start func(...*Call), notified *[][]string) {
+// newCalls returns a function that starts calls, and the notifications so far.
+func (s *scriptedServer) newCalls() (start func(...*Call), notified *[][]string) {
 	notified = new([][]string)
 	all := s.Calls(func(calls []*Call) {
 		var outcomes []string
@@ -26,9 +26,9 @@ func soloCalls(s *soloServer) (start func(...*Call), notified *[][]string) {
 }
 
 func TestCallsThatEndTogetherAreReportedTogether(t *testing.T) {
-	withSolo(t, func(c *Config) { c.CommandBytes = 3 }, func(s *soloServer) {
+	withScriptedServer(t, func(c *Config) { c.CommandBytes = 3 }, func(s *scriptedServer) {
 		s.lead("vvv")
-		start, notified := soloCalls(s)
+		start, notified := s.newCalls()
 		start(&Call{Of: 1, Command: []byte("one")}, &Call{Of: 2, Command: []byte("four")},
 			&Call{Of: 3, Command: []byte("-two"), FirstByteReserved: true}, &Call{Of: 4, Command: []byte("-four"), FirstByteReserved: true},
 			&Call{Of: 5, Command: []byte{}, FirstByteReserved: true})
@@ -41,9 +41,9 @@ func TestCallsThatEndTogetherAreReportedTogether(t *testing.T) {
 }
 
 func TestACallKeepsNothingOfItsLastUse(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
-		start, notified := soloCalls(s)
+		start, notified := s.newCalls()
 		call := &Call{Of: 1, Mode: raft.Stale + 1}
 		start(call)
 		call.Mode = raft.Stale
@@ -54,15 +54,15 @@ func TestACallKeepsNothingOfItsLastUse(t *testing.T) {
 		s.must(s.stop())
 		start(call)
 		s.equal("notifications", *notified, [][]string{
-			{`1: "" refused: ` + errReadMode.Error()}, {`1: "" <nil>`}, {`1: "did a" <nil>`}, {`1: "" ` + soloClosed},
+			{`1: "" refused: ` + errReadMode.Error()}, {`1: "" <nil>`}, {`1: "did a" <nil>`}, {`1: "" ` + outcomeClosed},
 		})
 	})
 }
 
 func TestACallWithAStalenessIsServedFromAFreshState(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		start, _ := soloCalls(s)
+		start, _ := s.newCalls()
 		looks := 0
 		start(&Call{Look: func() { looks++ }})
 		s.equal("before the leader has answered", looks, 0)
@@ -74,10 +74,10 @@ func TestACallWithAStalenessIsServedFromAFreshState(t *testing.T) {
 
 func TestTheTraceOfACallCountsOnlyWithATracer(t *testing.T) {
 	for spans, adapt := range map[int]func(*Config){5: nil, 0: func(c *Config) { c.Tracer = nil }} {
-		withSolo(t, adapt, func(s *soloServer) {
+		withScriptedServer(t, adapt, func(s *scriptedServer) {
 			s.lead("vvv")
-			start, notified := soloCalls(s)
-			start(&Call{Command: []byte("a"), Trace: soloTrace}, &Call{Mode: raft.Stale, Trace: soloTrace})
+			start, notified := s.newCalls()
+			start(&Call{Command: []byte("a"), Trace: sampledTrace}, &Call{Mode: raft.Stale, Trace: sampledTrace})
 			s.acknowledge(2)
 			s.equal("notifications and spans", []int{len(*notified), len(s.spans)}, []int{2, spans})
 		})

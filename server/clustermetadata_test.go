@@ -23,18 +23,18 @@ func (s *steppedServer) expectMetadata(when string, want ...string) {
 			got = append(got, fmt.Sprint("release ", version))
 		}
 	}
-	s.same(when, got, want)
+	s.equal(when, got, want)
 }
 
 func TestTheFirstLeaderProposesTheClusterVersionAndEachMembersAddressOnce(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.sender(3)
 		s.setAddresses(0, addresses{peer: "of no member"})
-		s.lead()
+		s.electByTransfer()
 		s.expectMetadata("before its first entry is committed")
 		s.commitAll()
-		s.expectMetadata("afterwards", fmt.Sprint("release ", newestClusterVersion), "1 at peer1", "2 at peer2", "3 at peer3")
-		s.same("the first leader", s.status().FirstLeader, true)
+		s.expectMetadata("afterwards", fmt.Sprint("release ", newestClusterVersion), "1 at peer-1", "2 at peer-2", "3 at peer-3")
+		s.equal("the first leader", s.status().FirstLeader, true)
 		s.hear(2, raft.Message{Kind: raft.AppendReply, Index: 1}, raft.Payload{})
 		s.expectMetadata("while they are not committed")
 		s.commitAll()
@@ -46,7 +46,7 @@ func TestTheFirstLeaderProposesTheClusterVersionAndEachMembersAddressOnce(t *tes
 		s.expectMetadata("while a committed entry is not applied")
 		s.apply()
 		s.greet(peerHandshake(firstIncarnation(3)))
-		s.expectMetadata("after a new handshake", "2 at moved", "3 at peer3")
+		s.expectMetadata("after a new handshake", "2 at moved", "3 at peer-3")
 	})
 }
 
@@ -55,13 +55,13 @@ func TestALaterLeaderProposesOnlyAddressesThatItKnowsBetter(t *testing.T) {
 		s.replicate(2, encodeAddressCommand(2, s.sender(2).addresses), encodeAddressCommand(3, addresses{peer: "logged"}))
 		delete(s.addresses.latest, 3) // as after a restart
 		s.expectMetadata("as a follower")
-		s.same("the term in which it has proposed", s.metadata.term, 0)
-		s.lead()
+		s.equal("the term in which it has proposed", s.metadata.term, 0)
+		s.electByTransfer()
 		s.commitAll()
 		s.driver.Transfer(firstIncarnation(2))
 		s.expectMetadata("during a transfer")
 		s.driver.Transfer(raft.Member{})
-		s.expectMetadata("after it", "1 at peer1")
-		s.same("the first leader", s.status().FirstLeader, false)
+		s.expectMetadata("after it", "1 at peer-1")
+		s.equal("the first leader", s.status().FirstLeader, false)
 	})
 }

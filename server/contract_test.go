@@ -224,7 +224,7 @@ func (c *testCluster) Close() error {
 
 func TestTheContractHoldsForServersInOneProcess(t *testing.T) {
 	t.Parallel()
-	virtualTime(t)
+	skipUnderRaceDetector(t)
 	compareResults(t, contract.Run(t, runner{t}), "server")
 }
 

@@ -12,8 +12,8 @@ import (
 
 func TestARestartedServerContinuesOnceItHasTheDigestOfTheMajority(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		b := storeWithDigests(t, 3)
-		s := holdServer(b.file(mismatchFile, b.digestFrom(2, 5, digest{}).encode(nil)))
+		b := storeWithDigests(t)
+		s := b.file(mismatchFile, b.digestFrom(2, 5, digest{}).encode(nil)).startStepped()
 		for _, applied := range []raft.Index{4, 5, 6} {
 			s.commitUpTo(applied)
 			_, err := os.Stat(filepath.Join(b.path, mismatchFile))
@@ -27,11 +27,11 @@ func TestARestartedServerContinuesOnceItHasTheDigestOfTheMajority(t *testing.T) 
 
 func TestARestartedServerStopsAgainUnlessItHasTheDigestOfTheMajority(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		differs, skips := storeWithDigests(t, 3), storeWithDigests(t, 3).snapshot(6)
+		differs, skips := storeWithDigests(t), storeWithDigests(t).snapshot(6)
 		differs.file(mismatchFile, differs.digestFrom(2, 5, digest{state: 1}).encode(nil))
 		skips.file(mismatchFile, (&indexDigest{5, skips.stateAt(6).digest}).encode(nil))
 		for _, b := range []*storeBuilder{differs.hardState(1, 10), skips} {
-			s := holdServer(b)
+			s := b.startStepped()
 			s.stop()
 			err := s.server.Wait()
 			_, missing := os.Stat(filepath.Join(b.path, mismatchFile))
@@ -44,10 +44,10 @@ func TestARestartedServerStopsAgainUnlessItHasTheDigestOfTheMajority(t *testing.
 
 func TestAMismatchThatCanNotBeStoredIsLogged(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		b := storeWithDigests(t, 3)
-		s := holdServer(b)
+		b := storeWithDigests(t)
+		s := b.startStepped()
 		mustSucceed(t, os.Mkdir(filepath.Join(b.path, mismatchFile+".part"), 0o700))
 		s.storeMismatch(indexDigest{index: 5})
-		s.expectLogged("without the file", `level=WARN msg="the result of comparing this server's data can't be stored" error=`)
+		s.expectLogged("without the file", `WARN msg="the result of comparing this server's data can't be stored" error=`)
 	})
 }

@@ -45,19 +45,19 @@ func TestACopyMustRepeatItsHandshakeIfTheOriginalHasAcknowledgedSomething(t *tes
 // A historyOnDisk is the directoryHistory of server 1 of three.
 type historyOnDisk struct {
 	directoryHistory
-	unreadLog
+	*timeline
 	path string
 }
 
 // openHistory opens a directory whose file has a text, or none.
 func openHistory(t *testing.T, text string) *historyOnDisk {
 	t.Helper()
-	directory, path := openHistoryDirectory(t)
+	directory, path := openEmptyDirectory(t)
 	if text != "" {
 		mustSucceed(t, os.WriteFile(filepath.Join(path, historyFile), []byte(text), 0o600))
 	}
-	h := &historyOnDisk{unreadLog: unreadLog{t: t}, path: path}
-	h.open(directory, &Config{Directory: path, Logger: h.unreadLog.logger()}, &raft.Identity{Cluster: 7, Self: firstIncarnation(1)}, votersUpTo(3))
+	h := &historyOnDisk{timeline: newTimeline(t), path: path}
+	h.open(directory, &Config{Directory: path, Logger: h.timeline.logger()}, &identityOfServer1, membersOf("vvv"))
 	return h
 }
 
@@ -104,7 +104,7 @@ func TestAMissingDamagedOrForeignHistoryCountsAsEmpty(t *testing.T) {
 	for text, logged := range map[string][]string{
 		"": nil,
 		`{"cluster":7,"id":1,"incarnation":2,"count":9,"refused":"why"}`: nil,
-		historyOfServer1 + `"count":9,"refused":1}`:                      {`level=WARN msg="the history of this directory can't be read" file=history.json error=`},
+		historyOfServer1 + `"count":9,"refused":1}`:                      {`WARN msg="the history of this directory can't be read" file=history.json error=`},
 	} {
 		h := openHistory(t, text)
 		h.expectLogged(text, logged...)
@@ -139,7 +139,7 @@ func TestAHistoryThatCanNotBeWrittenKeepsItsGenerationAndIsLoggedOnce(t *testing
 					t.Errorf("the generation is %+v after %+v: %v", h.generation(), before, err)
 				}
 			}
-			h.expectLogged("after two failures", `level=WARN msg="the history of this directory can't be written" file=history.json error=`)
+			h.expectLogged("after two failures", `WARN msg="the history of this directory can't be written" file=history.json error=`)
 			allow()
 		}
 	})

@@ -81,16 +81,6 @@ func TestTheNewerIntactSlotInItsOwnHalfIsRead(t *testing.T) {
 	}
 }
 
-// openHistoryDirectory returns an empty directory, and its path.
-func openHistoryDirectory(t *testing.T) (*osfile.Directory, string) {
-	t.Helper()
-	path := t.TempDir()
-	directory, err := osfile.Open(path)
-	mustSucceed(t, err)
-	t.Cleanup(func() { directory.Close() })
-	return directory, path
-}
-
 // refuseNewHistoryFile keeps the file from being replaced, as a full disk does, until the result is called.
 func refuseNewHistoryFile(t *testing.T, directory string) (allow func()) {
 	t.Helper()
@@ -101,7 +91,7 @@ func refuseNewHistoryFile(t *testing.T, directory string) (allow func()) {
 
 func TestHistoriesAreWrittenInPlaceToTheTwoSlotsInTurns(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		directory, path := openHistoryDirectory(t)
+		directory, path := openEmptyDirectory(t)
 		slots := directoryHistoryFile{directory: directory}
 		mustSucceed(t, slots.write([]byte("1")))
 		refuseNewHistoryFile(t, path)
@@ -124,7 +114,7 @@ func TestHistoriesAreWrittenInPlaceToTheTwoSlotsInTurns(t *testing.T) {
 }
 
 func TestSlotsGrowForAHistoryThatLeavesNoRoomForTheLineEnd(t *testing.T) {
-	directory, path := openHistoryDirectory(t)
+	directory, path := openEmptyDirectory(t)
 	slots := directoryHistoryFile{directory: directory}
 	mustSucceed(t, slots.write([]byte("1")))
 	var history string

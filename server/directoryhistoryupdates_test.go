@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// updateGeneration lets time pass, and has the server advance its generation if that is due.
-func (s *heldServer) updateGeneration(after time.Duration) {
+// updateHistoryAfter lets time pass, and has the server advance its generation if that is due.
+func (s *steppedServer) updateHistoryAfter(after time.Duration) {
 	s.sleep(after)
 	s.updateHistory()
 	synctest.Wait()
@@ -24,13 +24,13 @@ func (s *heldServer) updateGeneration(after time.Duration) {
 
 func TestPeersAreToldOfCommitsEachSecondAndOfGenerationsEveryTen(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		s := holdServer(buildStore(t, votersUpTo(3)).letters("abc"))
+		s := buildStore(t, membersOf("vvv")).letters("abc").startStepped()
 		link := s.idleLinkTo(3)
 		expect := func(after, pause time.Duration, want ...string) {
 			t.Helper()
-			s.updateGeneration(after)
+			s.updateHistoryAfter(after)
 			var sent []string
-			for _, frame := range takeQueuedFrames(link) {
+			for _, frame := range takeFrames(link) {
 				info, _ := decodePeerInfo(frame)
 				sent = append(sent, fmt.Sprintf("generation %d, index %d", info.generation.Count, info.index))
 			}
@@ -42,7 +42,7 @@ func TestPeersAreToldOfCommitsEachSecondAndOfGenerationsEveryTen(t *testing.T) {
 		s.commitUpTo(1)
 		expect(0, time.Hour, "generation 1, index 1")
 		s.commitUpTo(2)
-		s.appendLetter()
+		s.appendToCore()
 		expect(reportInterval-1, 1)
 		expect(1, generationInterval-reportInterval, "generation 1, index 2")
 		expect(generationInterval-reportInterval-1, 1)
@@ -57,19 +57,19 @@ func TestRemovedFilesAreNoticedWithTheNextGeneration(t *testing.T) {
 		logged []string
 	}{
 		"nothing":   {},
-		"log-*":     {logged: []string{`level=ERROR msg="the files of the log were removed" directory=`}},
+		"log-*":     {logged: []string{`ERROR msg="the files of the log were removed" directory=`}},
 		"[il][do]*": {err: ErrDirectoryRemoved}, // the identity, too
 	} {
 		runInVirtualTime(t, func(t *testing.T) {
-			b := buildStore(t, votersUpTo(3)).letters("a")
-			s := holdServer(b)
-			s.appendLetter()
+			b := buildStore(t, membersOf("vvv")).letters("a")
+			s := b.startStepped()
+			s.appendToCore()
 			files, _ := fs.Glob(os.DirFS(b.path), pattern)
 			for _, file := range files {
 				mustSucceed(t, os.Remove(filepath.Join(b.path, file)))
 			}
 			b.file("log-of-the-operator", nil)
-			s.updateGeneration(generationInterval)
+			s.updateHistoryAfter(generationInterval)
 			s.expectLogged("without "+pattern, c.logged...)
 			if err := s.failure(); !errors.Is(err, c.err) {
 				t.Errorf("without %s the server fails with %v, want %v", pattern, err, c.err)

@@ -63,10 +63,12 @@ func (b *storeBuilder) removeSegments() *storeBuilder {
 }
 
 // letterSnapshot returns the snapshot of a letterMachine.
-func letterSnapshot(text string) []byte { return snapshotOf(newReplicatedState(&letterMachine{text})) }
+func letterSnapshot(text string) []byte {
+	return snapshotOf(newReplicatedState(&letterMachine{text: text}))
+}
 
 func TestRecoveryAppliesAllEntriesAndSaysWhichAreCommitted(t *testing.T) {
-	three := func() *storeBuilder { return buildStore(t, votersUpTo(3)) }
+	three := func() *storeBuilder { return buildStore(t, membersOf("vvv")) }
 	for _, c := range []struct {
 		store *storeBuilder
 		state string
@@ -81,7 +83,7 @@ func TestRecoveryAppliesAllEntriesAndSaysWhichAreCommitted(t *testing.T) {
 		{three().letters("a").file(firstSnapshotName, letterSnapshot("left over")), "|a", RecoveredData{Term: 1, Last: 1, LastTerm: 1, Applied: 1}},
 		{three().letters("a").overwrite(damagedBatchAt+2*4096, []byte("torn")), "|a", RecoveredData{Term: 1, Last: 1, LastTerm: 1, Applied: 1, TornBytes: 4}},
 	} {
-		c.want.Identity = raft.Identity{Cluster: clusterNumber, Self: firstIncarnation(1)}
+		c.want.Identity = identityOfServer1
 		if found, state, err := c.store.readForRecovery(); err != nil || *found != c.want || state != c.state {
 			t.Errorf("%q, %+v, %v; want %q, %+v", state, found, err, c.state, c.want)
 		}
@@ -89,23 +91,22 @@ func TestRecoveryAppliesAllEntriesAndSaysWhichAreCommitted(t *testing.T) {
 }
 
 func TestRecoveryInfersCommittedEntriesFromConfigurations(t *testing.T) {
-	alone, three, joint, learner := votersUpTo(1), votersUpTo(3), votersUpTo(3), votersUpTo(2)
+	alone, three, joint, learner := membersOf("v"), membersOf("vvv"), membersOf("vvv"), membersOf("lv")
 	joint.Voters, joint.Outgoing = 0b001, 0b111
-	learner.Voters, learner.Learners = 0b10, 0b01
 	for name, c := range map[string]struct {
-		store   *storeBuilder
-		state   string
-		doubted bool
+		store  *storeBuilder
+		state  string
+		warned bool
 	}{
 		"the only voter":     {store: buildStore(t, alone).letters("a").configure(alone).letters("b"), state: "ab|"},
 		"no longer alone":    {store: buildStore(t, alone).letters("a").configure(three), state: "|a"},
 		"not always alone":   {store: buildStore(t, three).letters("a").configure(joint).letters("b").configure(alone), state: "a|b"},
 		"with outgoing ones": {store: buildStore(t, joint).letters("a"), state: "|a"},
 		"a learner":          {store: buildStore(t, learner).letters("a"), state: "|a"},
-		"not added yet":      {store: buildStore(t, new(raft.Configuration)).letters("a"), state: "|a", doubted: true},
+		"not added yet":      {store: buildStore(t, new(raft.Configuration)).letters("a"), state: "|a", warned: true},
 	} {
 		found, state, err := c.store.readForRecovery()
-		if err != nil || state != c.state || strings.Contains(fmt.Sprint(found.Warning), "its server was removed from the cluster") != c.doubted {
+		if err != nil || state != c.state || strings.Contains(fmt.Sprint(found.Warning), "its server was removed from the cluster") != c.warned {
 			t.Errorf("%s: %q, %+v, %v; want %q", name, state, found, err, c.state)
 		}
 	}
@@ -113,7 +114,7 @@ func TestRecoveryInfersCommittedEntriesFromConfigurations(t *testing.T) {
 
 func TestRecoveryNamesTheGravestReasonToDistrustADirectory(t *testing.T) {
 	const behind = `"peers":[{"index":3},{"index":1}]`
-	member := buildStore(t, votersUpTo(3)).letters("ab")
+	member := buildStore(t, membersOf("vvv")).letters("ab")
 	removed := buildStore(t, new(raft.Configuration)).letters("ab")
 	for _, c := range []struct {
 		store   *storeBuilder
@@ -136,7 +137,7 @@ func TestRecoveryNamesTheGravestReasonToDistrustADirectory(t *testing.T) {
 }
 
 func TestRecoveryOfADamagedLogKeepsWhatIsBeforeOrTheNewestSnapshot(t *testing.T) {
-	batches := func() *storeBuilder { return buildStore(t, votersUpTo(3)).letters("ab").letters("c").letters("d") }
+	batches := func() *storeBuilder { return buildStore(t, membersOf("vvv")).letters("ab").letters("c").letters("d") }
 	inBatch := fmt.Sprintf("%s at offset %d: expected a valid copy of a batch header, found none", firstSegmentName, damagedBatchAt)
 	for _, c := range []struct {
 		store         *storeBuilder
@@ -147,7 +148,7 @@ func TestRecoveryOfADamagedLogKeepsWhatIsBeforeOrTheNewestSnapshot(t *testing.T)
 		{batches().snapshot(3).damageBatch(), "abc|", inBatch, 0},
 		{batches().snapshot(3).file(firstSnapshotName, letterSnapshot("xyz")), "xyz|", firstSnapshotName + " at offset 0: expected bytes of digest", 0},
 		{
-			buildStore(t, votersUpTo(3)).letters("ab").snapshot(2).letters("c").letters("d").overwrite(damagedBatchAt+4*4096, make([]byte, 3*4096)).
+			buildStore(t, membersOf("vvv")).letters("ab").snapshot(2).letters("c").letters("d").overwrite(damagedBatchAt+4*4096, make([]byte, 3*4096)).
 				file(firstSnapshotName, letterSnapshot("xy")),
 			"xy|", firstSegmentName, 0, // the first damage is reported
 		},
@@ -165,7 +166,7 @@ func TestRecoveryOfADamagedLogKeepsWhatIsBeforeOrTheNewestSnapshot(t *testing.T)
 }
 
 func TestRecoverySaysWhyNothingCanBeSaved(t *testing.T) {
-	three := func() *storeBuilder { return buildStore(t, votersUpTo(3)) }
+	three := func() *storeBuilder { return buildStore(t, membersOf("vvv")) }
 	const tooNew = "and this program supports up to 2: use a newer one"
 	for i, c := range []struct {
 		store *storeBuilder
@@ -188,7 +189,7 @@ func TestRecoverySaysWhyNothingCanBeSaved(t *testing.T) {
 }
 
 func TestRecoveryDoesNotTakeAFileThatCanNotBeOpenedForDamage(t *testing.T) {
-	b := buildStore(t, votersUpTo(3)).letters("a").snapshot(1).removeSegments()
+	b := buildStore(t, membersOf("vvv")).letters("a").snapshot(1).removeSegments()
 	if err := os.Symlink("missing", filepath.Join(b.path, firstSegmentName)); err != nil {
 		t.Skipf("it takes a symbolic link: %v", err)
 	}
@@ -209,9 +210,9 @@ func (m *truncatingMachine) LoadFrom(from io.Reader) statemachine.Damage {
 }
 
 func TestRecoveryReportsASnapshotThatBecomesUnreadable(t *testing.T) {
-	b := buildStore(t, votersUpTo(3))
+	b := buildStore(t, membersOf("vvv"))
 	for range 2 {
-		b.add(raft.Entry{Data: letterCommand(strings.Repeat("a", chunkBytes/2))})
+		b.add(raft.Entry{Data: encodedCommand(strings.Repeat("a", chunkBytes/2))})
 	}
 	b.snapshot(2).close()
 	_, err := ReadForRecovery(b.path, &truncatingMachine{path: filepath.Join(b.path, firstSnapshotName)}, func() {})

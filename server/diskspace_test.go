@@ -263,8 +263,8 @@ func TestASnapshotIsAcceptedIfTheRestOfItFits(t *testing.T) {
 	})
 }
 
-// withoutNextSegment is for holdServer: no further segment can be reserved.
-func withoutNextSegment(_ *Config, d *instantDisk) { d.full = true }
+// withoutNextSegment is for startStepped: no further segment can be reserved.
+func withoutNextSegment(s *steppedServer) { s.device.full = true }
 
 func TestFreeSpaceIsComparedWithWhatTheNextSnapshotAndTheLogNeed(t *testing.T) {
 	const needed, segments = spaceMargin + 4 + 2*2, 2 * builtSegmentBytes // four letters are applied, and two are not
@@ -282,9 +282,9 @@ func TestFreeSpaceIsComparedWithWhatTheNextSnapshotAndTheLogNeed(t *testing.T) {
 		{oneSegment: true, full: true, free: needed, dropOld: true},
 	} {
 		runInVirtualTime(t, func(t *testing.T) {
-			b := buildStore(t, votersUpTo(3)).letters("abcde").hardState(1, 4)
-			s := holdServer(b, func(config *Config, d *instantDisk) { config.JournalBytes, d.full = 1<<20, c.oneSegment })
-			s.appendLetter()
+			b := buildStore(t, membersOf("vvv")).letters("abcde").hardState(1, 4)
+			s := b.startStepped(func(s *steppedServer) { s.settings.JournalBytes, s.device.full = 1<<20, c.oneSegment })
+			s.appendToCore()
 			done := osfile.Completion{Free: c.free}
 			if c.full {
 				done.Err = wal.ErrNoSpace
@@ -299,7 +299,7 @@ func TestFreeSpaceIsComparedWithWhatTheNextSnapshotAndTheLogNeed(t *testing.T) {
 			}
 			s.expectLogged(fmt.Sprintf("%+v", c), logged...)
 			s.log.WriteEndMarker() // it tries to reserve a segment again
-			if s.persist(); c.oneSegment && s.device.spare != needed {
+			if s.completeWrites(); c.oneSegment && s.device.spare != needed {
 				t.Errorf("the next segment is to leave %d bytes free, want %d", s.device.spare, needed)
 			}
 		})
@@ -308,21 +308,21 @@ func TestFreeSpaceIsComparedWithWhatTheNextSnapshotAndTheLogNeed(t *testing.T) {
 
 func TestOnlyEntriesInTheLogCountAsUnapplied(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		s := holdServer(buildStore(t, votersUpTo(3)).letters("abcdefghij").snapshot(4))
+		s := buildStore(t, membersOf("vvv")).letters("abcdefghij").snapshot(4).startStepped()
 		for applied, want := range map[raft.Index]uint64{0: 12, 4: 12, 7: 6, 10: 0} {
 			if s.state.applied = applied; s.unappliedBytes() != want {
 				t.Errorf("at %d: %d bytes, want %d", applied, s.unappliedBytes(), want)
 			}
 		}
-		if empty := holdServer(buildStore(t, votersUpTo(3))); empty.unappliedBytes() != 0 {
+		if empty := buildStore(t, membersOf("vvv")).startStepped(); empty.unappliedBytes() != 0 {
 			t.Errorf("an empty log has %d bytes", empty.unappliedBytes())
 		}
 	})
 }
 
-func TestATightDiskCausesOneSnapshotOnceTheOlderSegmentsAreApplied(t *testing.T) {
+func TestADiskThatFillsUpCausesOneSnapshotOnceTheOlderSegmentsAreApplied(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		s := holdServer(buildStore(t, votersUpTo(3)).letters("abcde"))
+		s := buildStore(t, membersOf("vvv")).letters("abcde").startStepped()
 		expect := func(when string, want bool) {
 			if s.shouldCompactForSpace() != want {
 				t.Errorf("%s: a snapshot is due: %t", when, !want)
@@ -360,7 +360,7 @@ func TestOnlyASnapshotChunkWhoseRestIsKnownNotToFitIsDropped(t *testing.T) {
 			logged: []string{"66135 bytes are free, and the rest of the leader's snapshot needs 66136"},
 		},
 	} {
-		log, in := unreadLog{t: t}, new(inboundMessage)
+		log, in := newTimeline(t), new(inboundMessage)
 		m := &mainLoop{config: &Config{Logger: log.logger()}, disk: &instantDisk{free: c.free, freeKnown: !c.unknown}}
 		in.frame.Message, in.frame.Payload.Snapshot = raft.Message{Kind: c.kind, Offset: c.offset}, c.snapshot
 		if fits := m.hasSpaceFor(in); fits != (c.logged == nil) {
@@ -372,17 +372,17 @@ func TestOnlyASnapshotChunkWhoseRestIsKnownNotToFitIsDropped(t *testing.T) {
 
 func TestTheReserveOfAFullLogIsUsedOnlyToGetALeader(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		s := holdServer(buildStore(t, votersUpTo(3)).letters("a"), withoutNextSegment)
+		s := buildStore(t, membersOf("vvv")).letters("a").startStepped(withoutNextSegment)
 		for i, step := range []struct {
 			leader  raft.ID
 			since   time.Duration
 			commit  raft.Index
 			allowed bool
 		}{
-			{0, 3*heldTimeout - 1, 0, false}, // servers with space get the first chance
-			{0, 3 * heldTimeout, 0, true},
+			{0, 3*steppedTimeout - 1, 0, false}, // servers with space get the first chance
+			{0, 3 * steppedTimeout, 0, true},
 			{0, 0, 0, true}, // the election has begun
-			{2, 3 * heldTimeout, 1, false},
+			{2, 3 * steppedTimeout, 1, false},
 		} {
 			s.commitUpTo(step.commit)
 			s.lastRole.leader, s.lastRoleAt = step.leader, s.now.Add(-step.since)
@@ -390,7 +390,7 @@ func TestTheReserveOfAFullLogIsUsedOnlyToGetALeader(t *testing.T) {
 				t.Errorf("step %d: room for %d entries", i, s.log.Room().Entries)
 			}
 		}
-		s.deliver(2, raft.Message{Kind: raft.Heartbeat, Term: 2})
+		s.deliverToCore(2, raft.Message{Kind: raft.Heartbeat, Term: 2})
 		if s.allowReserve(); s.log.Room().Entries != reservedEntries {
 			t.Errorf("before the leader has committed in its term: room for %d entries", s.log.Room().Entries)
 		}

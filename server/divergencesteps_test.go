@@ -19,9 +19,9 @@ import (
 )
 
 // storeWithDigests has ten entries, and digests from the second on.
-func storeWithDigests(t *testing.T, voters raft.ID) *storeBuilder {
+func storeWithDigests(t *testing.T) *storeBuilder {
 	t.Helper()
-	return buildStore(t, votersUpTo(voters)).letters("a").clusterVersion(digestClusterVersion).letters("cdefghij")
+	return buildStore(t, membersOf("vvv")).letters("a").clusterVersion(digestClusterVersion).letters("cdefghij")
 }
 
 // digestFrom returns a peer's digest of an entry. It differs from the right one by an offset.
@@ -32,7 +32,7 @@ func (b *storeBuilder) digestFrom(from raft.ID, index raft.Index, offset digest)
 }
 
 // expectComparison expects what the status says about the data of server 2.
-func (s *heldServer) expectComparison(when string, equal, differs raft.Index) {
+func (s *steppedServer) expectComparison(when string, equal, differs raft.Index) {
 	s.t.Helper()
 	if peer := s.status().Members[1]; peer.Equal != equal || peer.Differs != differs {
 		s.t.Errorf("%s: equal at %d and different at %d, want %d and %d", when, peer.Equal, peer.Differs, equal, differs)
@@ -43,7 +43,7 @@ func (s *heldServer) expectComparison(when string, equal, differs raft.Index) {
 func (b *storeBuilder) expectDigestSent(when string, link *peerLink, index raft.Index) {
 	b.t.Helper()
 	var sent indexDigest
-	for _, frame := range takeQueuedFrames(link) {
+	for _, frame := range takeFrames(link) {
 		if d := decodeIndexDigest(frame); d != nil {
 			sent = *d
 		}
@@ -55,12 +55,12 @@ func (b *storeBuilder) expectDigestSent(when string, link *peerLink, index raft.
 
 func TestAPeersDigestIsComparedOnceItsEntryIsApplied(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		b := storeWithDigests(t, 3)
-		s := holdServer(b)
+		b := storeWithDigests(t)
+		s := b.startStepped()
 		s.commitUpTo(5)
 		s.receiveDigest(b.digestFrom(2, 1, digest{commands: 1}))
 		s.receiveDigest(b.digestFrom(9, 5, digest{commands: 1}))
-		s.expectLogged("from before the release, and from a server that is no member")
+		s.expectLogged("from before the cluster version, and from a server that is no member")
 		for _, index := range []raft.Index{5, 3, 7, 9} {
 			s.receiveDigest(b.digestFrom(2, index, digest{}))
 			s.expectComparison(fmt.Sprint("after the digest of ", index), 5, 0)
@@ -80,8 +80,8 @@ func TestAPeersDigestIsComparedOnceItsEntryIsApplied(t *testing.T) {
 
 func TestTheBeginningAndTheEndOfADifferenceAreLoggedOnce(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		b := storeWithDigests(t, 3)
-		s := holdServer(b)
+		b := storeWithDigests(t)
+		s := b.startStepped()
 		s.commitUpTo(10)
 		link := s.idleLinkTo(3)
 		s.receiveDigest(b.digestFrom(2, 3, digest{}))
@@ -90,7 +90,7 @@ func TestTheBeginningAndTheEndOfADifferenceAreLoggedOnce(t *testing.T) {
 			s.expectComparison("after a different digest", 3, index)
 			b.expectDigestSent("after a different digest", link, index)
 		}
-		s.expectLogged("after different digests", `level=ERROR msg="the data of a peer differs" peer=2 index=4 equal=3`)
+		s.expectLogged("after different digests", `ERROR msg="the data of a peer differs" peer=2 index=4 equal=3`)
 		for range 2 * maxConflicting {
 			s.receiveDigest(b.digestFrom(2, 4, digest{state: 1}))
 			if len(s.divergence.conflicting) < maxConflicting {
@@ -103,14 +103,14 @@ func TestTheBeginningAndTheEndOfADifferenceAreLoggedOnce(t *testing.T) {
 		s.receiveDigest(b.digestFrom(2, 6, digest{}))
 		s.receiveDigest(b.digestFrom(2, 7, digest{}))
 		s.expectComparison("after equal digests", 7, 0)
-		s.expectLogged("after equal digests", `level=INFO msg="the data of a peer is the same again" peer=2 index=6`)
+		s.expectLogged("after equal digests", `INFO msg="the data of a peer is the same again" peer=2 index=6`)
 	})
 }
 
 func TestAServerStopsOnlyIfAMajorityAgreesOnAnIncompatibleDigest(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		b := storeWithDigests(t, 3)
-		s := holdServer(b)
+		b := storeWithDigests(t)
+		s := b.startStepped()
 		s.commitUpTo(10)
 		commands, responses, state := digest{commands: 1}, digest{responses: 1}, digest{state: 1}
 		stale := b.digestFrom(3, 6, commands)
@@ -159,8 +159,8 @@ func TestEqualDigestsAreCompatibleIfResponsesAreStable(t *testing.T) {
 
 func TestANewDigestIsSentAtMostOnceASecond(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		b := storeWithDigests(t, 3)
-		s := holdServer(b)
+		b := storeWithDigests(t)
+		s := b.startStepped()
 		link := s.idleLinkTo(3)
 		for i, step := range []struct {
 			sleep         time.Duration
@@ -207,15 +207,15 @@ func TestALinkSendsItsLatestDigestOnceToPeersThatKnowDigests(t *testing.T) {
 	link.startProtocol(peerInfoProtocol - 1)
 	var tasks sync.WaitGroup
 	tasks.Go(func() { link.sendDigest(indexDigest{index: 1}) })
-	frames := takeQueuedFrames(link)
+	frames := takeFrames(link)
 	tasks.Wait()
 	latest := indexDigest{index: 2}
 	link.sendDigest(latest)
-	if frames = append(frames, takeQueuedFrames(link)...); len(frames) != 0 || len(link.wake) != 1 {
+	if frames = append(frames, takeFrames(link)...); len(frames) != 0 || len(link.wake) != 1 {
 		t.Errorf("an older program is sent %x; the link is woken %d times", frames, len(link.wake))
 	}
 	link.startProtocol(peerInfoProtocol)
-	frames = append(takeQueuedFrames(link), takeQueuedFrames(link)...)
+	frames = append(takeFrames(link), takeFrames(link)...)
 	if len(frames) != 1 || !bytes.Equal(frames[0], latest.encode(nil)) {
 		t.Errorf("sent %x", frames)
 	}

@@ -9,65 +9,65 @@ import (
 )
 
 func TestAnElectionIsLoggedCountedAndTraced(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.sleep(time.Second)
 		s.heartbeat(0)
 		start := time.Now()
-		s.sleep(soloTimeout + 100*time.Millisecond)
+		s.sleep(scriptedTimeout + 100*time.Millisecond)
 		s.term++
 		s.send(2, raft.Message{Kind: raft.PreVoteReply})
 		s.sleep(200 * time.Millisecond)
-		s.equal("without a leader so far", s.view().Leaderless, 300*time.Millisecond)
+		s.equal("without a leader so far", s.currentMetrics().Leaderless, 300*time.Millisecond)
 		s.send(2, raft.Message{Kind: raft.VoteReply})
 		won := time.Now()
 		s.sleep(time.Second)
 
-		s.equal("spans", soloTimeline(s.spans, start), []string{"election 2s-2.3s", "prevote 2s-2.1s", "vote 2.1s-2.3s"})
-		f := s.view()
+		s.equal("spans", describeSpans(s.spans, start), []string{"election 2s-2.3s", "prevote 2s-2.1s", "vote 2.1s-2.3s"})
+		f := s.currentMetrics()
 		s.equal("won, and without a leader", []any{f.Won, f.Leaderless}, []any{1, 300 * time.Millisecond})
 		s.equal("leaderships", f.Leaderships, []Leadership{
 			{Leader: 2, Term: 1, Since: start.Add(-time.Second)}, {Leader: 1, Term: 2, Since: won, Leaderless: 300 * time.Millisecond},
 		})
-		s.logged(1, `INFO msg="there is a leader" leader=2 term=1 role=follower`)
-		s.logged(1, `DEBUG msg="there is no leader" term=1 role=pre-candidate`)
-		s.logged(1, `DEBUG msg="there is no leader" term=2 role=candidate`)
-		s.logged(1, `INFO msg="there is a leader" leader=1 term=2 role=leader`)
+		s.expectCount(1, `INFO msg="there is a leader" leader=2 term=1 role=follower`)
+		s.expectCount(1, `DEBUG msg="there is no leader" term=1 role=pre-candidate`)
+		s.expectCount(1, `DEBUG msg="there is no leader" term=2 role=candidate`)
+		s.expectCount(1, `INFO msg="there is a leader" leader=1 term=2 role=leader`)
 	})
 }
 
 func TestAnElectionByTransferHasNoPreVote(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.sleep(soloTimeout) // a pre-vote, which the same leader ends
+		s.sleep(scriptedTimeout) // a pre-vote, which the same leader ends
 		s.heartbeat(0)
-		s.equal("leaderships", len(s.view().Leaderships), 1)
+		s.equal("leaderships", len(s.currentMetrics().Leaderships), 1)
 		start := time.Now()
 		s.send(2, raft.Message{Kind: raft.TimeoutNow})
 		s.sleep(time.Second)
 		s.send(2, raft.Message{Kind: raft.VoteReply, Term: 2})
-		s.equal("spans", soloTimeline(s.spans, start), []string{"election 0s-1s", "vote 0s-1s"})
-		s.equal("the leadership", s.view().Leaderships[1], Leadership{Leader: 1, Term: 2, Since: time.Now(), Leaderless: time.Second, Asked: true})
+		s.equal("spans", describeSpans(s.spans, start), []string{"election 0s-1s", "vote 0s-1s"})
+		s.equal("the leadership", s.currentMetrics().Leaderships[1], Leadership{Leader: 1, Term: 2, Since: time.Now(), Leaderless: time.Second, Asked: true})
 	})
 }
 
 func TestALeaderIsNotTakenAsAskedByATransferInAnotherTerm(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.send(3, raft.Message{Kind: raft.Vote, Force: true, Term: 9, To: raft.Member{ID: 1, Incarnation: 2}})
 		s.sleep(time.Second)
 		s.depose()
-		s.equal("the leadership", s.view().Leaderships[1], Leadership{Leader: 2, Term: 2, Since: time.Now()})
+		s.equal("the leadership", s.currentMetrics().Leaderships[1], Leadership{Leader: 2, Term: 2, Since: time.Now()})
 	})
 }
 
 func TestOnlyTheLatestLeadershipsAreRemembered(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		for range maxLeaderships {
 			s.depose()
 		}
-		all := s.view().Leaderships
+		all := s.currentMetrics().Leaderships
 		s.equal("their number, and the first and last term", []any{len(all), all[0].Term, all[len(all)-1].Term}, []any{16, 2, 17})
 	})
 }
@@ -76,7 +76,7 @@ func TestAVoteThatTheLoopHasNotSeenTakesNoTime(t *testing.T) {
 	start := time.Now()
 	e := election{lost: start, prevoted: start}
 	span := e.span(&mainLoop{now: start.Add(time.Second)}, role{raft.Leader, 1, 1})
-	if got := soloTimeline(span.Parts, start); !slices.Equal(got, []string{"prevote 0s-1s", "vote 1s-1s"}) {
+	if got := describeSpans(span.Parts, start); !slices.Equal(got, []string{"prevote 0s-1s", "vote 1s-1s"}) {
 		t.Error(got)
 	}
 }

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/memnet"
 	"github.com/driftless-raft/driftless/internal/platform"
+	"github.com/driftless-raft/driftless/raft"
 )
 
 func TestOnlyLeasesOnAMachineThatMayBeVirtualDoubtTheClock(t *testing.T) {
@@ -49,4 +51,22 @@ func TestOnlyAServerThatListensInMemoryDialsThereInVirtualTime(t *testing.T) {
 	if _, err := inMemory.environment.dial(t.Context(), "127.0.0.1:0"); err == nil || pipes.Dials("127.0.0.1:0") != 1 {
 		t.Errorf("the network was dialled %d times (%v)", pipes.Dials("127.0.0.1:0"), err)
 	}
+}
+
+func TestAServerOnANetworkInMemoryDialsThereAndHasTheTestsTime(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		n := memnet.New()
+		config := Config{Directory: "unused", Listener: n.Listen("127.0.0.1:0"), LeaseReads: true}
+		if err := config.setDefaultsAndCheck(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := config.environment.dial(t.Context(), "127.0.0.1:0"); err != nil { // no real socket has that port
+			t.Error(err)
+		}
+		clock := config.environment.clock
+		before := clock.Now()
+		if time.Sleep(time.Hour); clock.Now()-before != raft.Instant(time.Hour) || !clock.CountsSuspendedTime() {
+			t.Errorf("in an hour the clock has advanced by %d ns; it is fit for leases: %t", clock.Now()-before, clock.CountsSuspendedTime())
+		}
+	})
 }

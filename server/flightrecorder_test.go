@@ -75,8 +75,7 @@ func TestTheJournalsOfAllServersMergeInOrder(t *testing.T) {
 }
 
 func TestTheFlightRecorderStaysWithinItsSize(t *testing.T) {
-	virtualTime(t)
-	synctest.Test(t, func(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
 		const most = 8 * 64 << 10
 		directory := t.TempDir()
 		s := startSingleServer(t, directory, &Config{JournalBytes: most, ElectionTimeout: time.Second})
@@ -106,8 +105,7 @@ func TestTheFlightRecorderStaysWithinItsSize(t *testing.T) {
 }
 
 func TestANewJournalFileIsNotARestart(t *testing.T) {
-	virtualTime(t)
-	synctest.Test(t, func(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
 		directory := t.TempDir()
 		s := startSingleServer(t, directory, &Config{JournalBytes: 8 * 64 << 10, ElectionTimeout: time.Second})
 		for range 10_000 {
@@ -135,8 +133,7 @@ func TestANewJournalFileIsNotARestart(t *testing.T) {
 }
 
 func TestTheFlightRecorderKeepsTheJournalsOfEarlierRuns(t *testing.T) {
-	virtualTime(t)
-	synctest.Test(t, func(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
 		directory := t.TempDir()
 		for range 20 {
 			s := startSingleServer(t, directory, &Config{ElectionTimeout: time.Second})
@@ -153,22 +150,22 @@ func TestTheFlightRecorderKeepsTheJournalsOfEarlierRuns(t *testing.T) {
 	})
 }
 
-// holdRecordingServer is holdServer with a flight recorder.
-func holdRecordingServer(b *storeBuilder, journalBytes int64) *heldServer {
+// startRecording is startStepped with a flight recorder.
+func startRecording(b *storeBuilder, journalBytes int64) *steppedServer {
 	b.t.Helper()
-	return holdServer(b, func(c *Config, _ *instantDisk) { c.JournalBytes = journalBytes })
+	return b.startStepped(func(s *steppedServer) { s.settings.JournalBytes = journalBytes })
 }
 
 // recordInput gives the core one input after a time, and waits for what the recorder writes then.
-func (s *heldServer) recordInput(after time.Duration) {
+func (s *steppedServer) recordInput(after time.Duration) {
 	s.sleep(after)
-	s.deliver(2, raft.Message{Kind: raft.Heartbeat})
+	s.deliverToCore(2, raft.Message{Kind: raft.Heartbeat})
 	s.recorder.flush()
 	synctest.Wait()
 }
 
 // replayedJournals returns what each journal holds, as far as it can be read.
-func (s *heldServer) replayedJournals() (all []*trace.Replayed) {
+func (s *steppedServer) replayedJournals() (all []*trace.Replayed) {
 	for _, path := range Journals(s.config.Directory) {
 		text, _ := os.ReadFile(path)
 		replayed, _ := trace.ReplayJournal(bytes.NewReader(text), nil)
@@ -177,7 +174,7 @@ func (s *heldServer) replayedJournals() (all []*trace.Replayed) {
 	return all
 }
 
-func (s *heldServer) expectJournals(when string, want ...uint64) {
+func (s *steppedServer) expectJournals(when string, want ...uint64) {
 	s.t.Helper()
 	if got := s.recorder.files(); !slices.Equal(got, want) {
 		s.t.Errorf("%s: the journals are %v, want %v", when, got, want)
@@ -186,7 +183,7 @@ func (s *heldServer) expectJournals(when string, want ...uint64) {
 
 func TestAJournalIsWrittenOnceASecondAndCompletedAtTheEnd(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		s := holdRecordingServer(buildStore(t, votersUpTo(3)), 1<<20)
+		s := startRecording(buildStore(t, membersOf("vvv")), 1<<20)
 		for i, step := range []struct {
 			after  time.Duration
 			inputs uint64
@@ -205,8 +202,8 @@ func TestAJournalIsWrittenOnceASecondAndCompletedAtTheEnd(t *testing.T) {
 
 func TestAFullJournalIsContinuedInTheFileWithTheNextNumber(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		b := buildStore(t, votersUpTo(3)).file("journal-0000000000000010", nil).file("journal-2", nil).file("journal-notes", nil).file("ff", nil)
-		s := holdRecordingServer(b, 1<<20)
+		b := buildStore(t, membersOf("vvv")).file("journal-0000000000000010", nil).file("journal-2", nil).file("journal-notes", nil).file("ff", nil)
+		s := startRecording(b, 1<<20)
 		s.recordInput(0)
 		s.recorder.output.maxBytes = s.recorder.output.written
 		s.recordInput(0)
@@ -225,7 +222,7 @@ func TestAFullJournalIsContinuedInTheFileWithTheNextNumber(t *testing.T) {
 
 func TestTheRecorderPausesForASecondAfterTheDiskWasTooSlow(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		s := holdRecordingServer(buildStore(t, votersUpTo(3)), 1<<20)
+		s := startRecording(buildStore(t, membersOf("vvv")), 1<<20)
 		s.recordInput(0)
 		s.recorder.output.failed.Store(true)
 		s.recordInput(journalFlush)
@@ -240,9 +237,9 @@ func TestTheRecorderPausesForASecondAfterTheDiskWasTooSlow(t *testing.T) {
 }
 
 // recorderWithFiles returns a recorder that keeps 700 bytes of earlier files, and has files of some sizes, from number 1 on.
-func recorderWithFiles(t *testing.T, sizes ...int) (*flightRecorder, *unreadLog) {
+func recorderWithFiles(t *testing.T, sizes ...int) (*flightRecorder, *timeline) {
 	t.Helper()
-	log := &unreadLog{t: t}
+	log := newTimeline(t)
 	r := &flightRecorder{directory: t.TempDir(), maxBytes: 800, logger: log.logger()}
 	for _, size := range sizes {
 		r.number++
@@ -279,7 +276,7 @@ func TestAnOldJournalThatCanNotBeRemovedIsLogged(t *testing.T) {
 	mustSucceed(t, os.Remove(r.name(1)), os.MkdirAll(filepath.Join(r.name(1), "content"), 0o700))
 	mustSucceed(t, os.Rename(r.name(2), filepath.Join(r.directory, "journal-2"))) // it is listed, and then not found
 	r.trim(4)
-	log.expectLogged("after two failed removals", `level=WARN msg="an old journal remains" error=`)
+	log.expectLogged("after two failed removals", `WARN msg="an old journal remains" error=`)
 }
 
 func TestEarlierJournalsAreRemovedWhenSpaceBecomesLow(t *testing.T) {

@@ -46,7 +46,7 @@ func TestABlockedJournalFileDoesNotBlockTheServer(t *testing.T) {
 }
 
 func TestTheFlightRecorderResumesOnceThereIsSpace(t *testing.T) {
-	virtualTime(t)
+	skipUnderRaceDetector(t)
 	const full = "/dev/full"
 	if _, err := os.Stat(full); err != nil {
 		t.Skipf("only a system with %s has a disk that is always full", full)
@@ -101,7 +101,7 @@ func TestJournalsThatCanNotBeWrittenAreRemovedAndLoggedOnce(t *testing.T) {
 			continue
 		}
 		runInVirtualTime(t, func(t *testing.T) {
-			s := holdRecordingServer(buildStore(t, votersUpTo(3)), 1<<20)
+			s := startRecording(buildStore(t, membersOf("vvv")), 1<<20)
 			r := s.recorder
 			for _, first := range []uint64{2, 5} {
 				s.recordInput(journalFlush)
@@ -111,10 +111,10 @@ func TestJournalsThatCanNotBeWrittenAreRemovedAndLoggedOnce(t *testing.T) {
 					s.recordInput(journalRetry)
 				}
 				s.recordInput(journalFlush)
-				if !strings.Contains(s.text.String(), cause) {
-					t.Errorf("logged %q, want the cause %s", &s.text, cause)
+				if !strings.Contains(s.text(), cause) {
+					t.Errorf("logged %q, want the cause %s", s.text(), cause)
 				}
-				s.expectLogged(target, `level=WARN msg="nothing is recorded for now" error=`)
+				s.expectLogged(target, `WARN msg="nothing is recorded for now" error=`)
 			}
 			s.stop()
 			s.expectJournals(target, 1, 4, 7)

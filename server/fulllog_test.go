@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	fullLogWarning  = `level=WARN msg="nothing can be written here: the log is full, and no space becomes free"`
+	fullLogWarning  = `WARN msg="nothing can be written here: the log is full, and no space becomes free"`
 	transferWarning = `is to lead, who can write"`
 )
 
@@ -30,10 +30,10 @@ func TestTheTimeWithSpaceIsSubtractedFromTheTimeThatALogWasFull(t *testing.T) {
 
 func TestAFollowerWhoseLogStaysFullOnlyLogsThat(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		s := holdServer(buildStore(t, votersUpTo(3)).letters("abc"), func(c *Config, _ *instantDisk) { c.Storage.Entries = 3 })
+		s := buildStore(t, membersOf("vvv")).letters("abc").startStepped(func(s *steppedServer) { s.settings.Storage.Entries = 3 })
 		for range 4 {
 			s.transferIfFull()
-			s.sleep(heldTimeout / 2)
+			s.sleep(steppedTimeout / 2)
 			s.lastContact[2] = s.now
 			s.transferIfFull()
 		}
@@ -44,17 +44,17 @@ func TestAFollowerWhoseLogStaysFullOnlyLogsThat(t *testing.T) {
 func TestALeaderWhoseLogStaysFullRarelyTransfersToAPeerWithSpace(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		const logBytes = 100
-		s := holdServer(buildStore(t, votersUpTo(3)), func(c *Config, _ *instantDisk) { c.Storage.Bytes = logBytes })
-		s.elect()
+		s := buildStore(t, membersOf("vvv")).startStepped(func(s *steppedServer) { s.settings.Storage.Bytes = logBytes })
+		s.electByTimeout()
 		propose := func() raft.Refusal {
 			_, _, refusal := s.driver.Propose([]raft.Entry{{Data: make([]byte, logBytes)}})
-			s.persist()
+			s.completeWrites()
 			return refusal
 		}
 		after := func(duration time.Duration, logged ...string) {
 			t.Helper()
 			s.sleep(duration)
-			s.deliver(2, raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()})
+			s.deliverToCore(2, raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()})
 			s.lastContact[2], s.lastContact[3] = s.now, s.now
 			s.transferIfFull()
 			s.expectLogged(fmt.Sprint("after ", duration), logged...)
@@ -62,16 +62,16 @@ func TestALeaderWhoseLogStaysFullRarelyTransfersToAPeerWithSpace(t *testing.T) {
 		s.fullPeers = fullPeers{firstIncarnation(2): {log: true}}
 		propose()
 		after(0)
-		after(heldTimeout - 1)
+		after(steppedTimeout - 1)
 		after(1, fullLogWarning)
 		after(0, transferWarning)
 		if refusal := propose(); refusal.Code != raft.Transferring || refusal.Node != 3 {
 			t.Errorf("a command gets %+v, want a transfer to server 3", refusal)
 		}
-		after(10 * heldTimeout)
+		after(10 * steppedTimeout)
 		after(1, transferWarning)
 		s.fullPeers[firstIncarnation(3)] = fullPeer{log: true}
-		after(11 * heldTimeout)
+		after(11 * steppedTimeout)
 
 		s.apply()
 		s.cutLog()
@@ -79,6 +79,6 @@ func TestALeaderWhoseLogStaysFullRarelyTransfersToAPeerWithSpace(t *testing.T) {
 		after(time.Minute)
 		propose()
 		after(0)
-		after(heldTimeout, fullLogWarning)
+		after(steppedTimeout, fullLogWarning)
 	})
 }

@@ -9,19 +9,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 // initialMembersIn returns a new directory's path, and a function that reads the directory and says what was logged.
 func initialMembersIn(t *testing.T) (string, func() (*initialMembers, string)) {
 	t.Helper()
-	path := t.TempDir()
-	directory, err := osfile.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = directory.Close() })
+	directory, path := openEmptyDirectory(t)
 	return path, func() (*initialMembers, string) {
 		f, logged := new(initialMembers), new(bytes.Buffer)
 		f.open(directory, &Config{Directory: path, Logger: slog.New(slog.NewTextHandler(logged, nil))})

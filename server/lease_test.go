@@ -46,12 +46,12 @@ func TestOnlyAVoterWithAShorterTimeoutPreventsLeaseReads(t *testing.T) {
 		outcome  string
 		warnings int
 	}{{"vvv", false, "refused: no lease is held", 1}, {"vvl", false, "ok", 0}, {"vvv", true, "ok", 0}} {
-		withSolo(t, nil, func(s *soloServer) {
-			s.timeouts[3], s.down[3] = leaseTimeouts{soloTimeout - 1, soloHeartbeat}, c.down
+		withScriptedServer(t, nil, func(s *scriptedServer) {
+			s.timeouts[3], s.down[3] = leaseTimeouts{scriptedTimeout - 1, scriptedHeartbeat}, c.down
 			s.lead(c.roles)
-			s.leadFor(soloHeartbeat, 2)
+			s.leadFor(scriptedHeartbeat, 2)
 			s.read(raft.Lease).is(c.outcome)
-			s.logged(c.warnings, `msg="no read is served by lease" from="server 3" error="its election timeout is 1.999999999s`)
+			s.expectCount(c.warnings, `msg="no read is served by lease" from="server 3" error="its election timeout is 1.999999999s`)
 			s.read(raft.Stale).is("ok")
 			s.depose()
 			s.read(raft.Lease).is("refused: not the leader; server 2 leads")
@@ -60,13 +60,13 @@ func TestOnlyAVoterWithAShorterTimeoutPreventsLeaseReads(t *testing.T) {
 }
 
 func TestALeaseReadNeedsARoundIfTheClockMayStop(t *testing.T) {
-	withSolo(t, func(c *Config) { c.environment.clockMayStop = true }, func(s *soloServer) {
-		s.logged(1, `msg="no read is served by lease" from="this machine"`)
+	withScriptedServer(t, func(c *Config) { c.environment.clockMayStop = true }, func(s *scriptedServer) {
+		s.expectCount(1, `msg="no read is served by lease" from="this machine"`)
 		s.lead("vvv")
-		s.leadFor(soloHeartbeat, 2)
+		s.leadFor(scriptedHeartbeat, 2)
 		s.read(raft.Stale).is("ok")
 		read := s.read(raft.Lease).is("pending")
-		s.echo(false, 2)
+		s.answerHeartbeats(false, 2)
 		read.is("ok")
 	})
 }

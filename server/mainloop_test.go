@@ -30,7 +30,7 @@ func TestAServerWhoseDiskFailsStopsAndSaysWhy(t *testing.T) {
 }
 
 func TestAnIdleServerWithoutADeadlineSleeps(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lvv")
 		s.sleep(time.Minute)
 		reads := s.clock.reads.Load()
@@ -40,10 +40,10 @@ func TestAnIdleServerWithoutADeadlineSleeps(t *testing.T) {
 }
 
 func TestADeadlineThatPassesWhileEntriesAreAppliedIsMetAtOnce(t *testing.T) {
-	for _, delay := range []time.Duration{soloTimeout, soloTimeout + 1} {
-		withSolo(t, nil, func(s *soloServer) {
+	for _, delay := range []time.Duration{scriptedTimeout, scriptedTimeout + 1} {
+		withScriptedServer(t, nil, func(s *scriptedServer) {
 			s.follow("vvv")
-			s.appendEntries(soloCommand("a"))
+			s.appendEntries(commandEntry("a"))
 			s.sleep(time.Second)
 			s.machine.delay = delay
 			s.heartbeat(1)
@@ -54,11 +54,11 @@ func TestADeadlineThatPassesWhileEntriesAreAppliedIsMetAtOnce(t *testing.T) {
 }
 
 func TestALogThatIsIdleFor100MillisecondsGetsAnEndMarker(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lvv")
 		for range 2 {
 			s.sleep(endMarkerAfter / 2)
-			s.appendEntries(soloCommand("a"))
+			s.appendEntries(commandEntry("a"))
 			syncs := s.disk.syncs()
 			s.sleep(endMarkerAfter - 1)
 			s.heartbeat(0)
@@ -70,19 +70,19 @@ func TestALogThatIsIdleFor100MillisecondsGetsAnEndMarker(t *testing.T) {
 }
 
 func TestAFullLogIsReportedWithoutAnyEvent(t *testing.T) {
-	withSolo(t, func(c *Config) { c.Storage.Entries = 1 }, func(s *soloServer) {
+	withScriptedServer(t, func(c *Config) { c.Storage.Entries = 1 }, func(s *scriptedServer) {
 		s.follow("lvv")
 		s.appendEntries(raft.Entry{Kind: raft.NoOp})
-		s.sleep(soloTimeout)
-		s.logged(1, "nothing can be written here")
+		s.sleep(scriptedTimeout)
+		s.expectCount(1, "nothing can be written here")
 	})
 }
 
 func TestAnIdleServerReportsItsDurableIndexAfterASecond(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lvv")
-		s.commitEntries(soloCommand("a"))
-		s.commitEntries(soloCommand("b"))
+		s.commitEntries(commandEntry("a"))
+		s.commitEntries(commandEntry("b"))
 		s.equal("at first", s.reported, 1)
 		s.sleep(reportInterval)
 		s.equal("then", s.reported, 2)
@@ -90,11 +90,11 @@ func TestAnIdleServerReportsItsDurableIndexAfterASecond(t *testing.T) {
 }
 
 func TestAnIdleServerSendsItsDigestAfterASecond(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lv")
 		s.disk.hold() // so that there is nothing else to report
 		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)})
-		s.commitEntries(soloCommand("a"))
+		s.commitEntries(commandEntry("a"))
 		s.equal("at first", len(s.digests), 1)
 		s.sleep(sendDigestInterval)
 		s.equal("then", len(s.digests), 2)
@@ -102,7 +102,7 @@ func TestAnIdleServerSendsItsDigestAfterASecond(t *testing.T) {
 }
 
 func TestTheJournalIsWrittenWhileTheServerRuns(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lvv")
 		s.sleep(journalFlush)
 		s.heartbeat(0)
@@ -111,56 +111,56 @@ func TestTheJournalIsWrittenWhileTheServerRuns(t *testing.T) {
 }
 
 func TestEntriesThatALeaderAddsItselfAreWrittenAtOnce(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.bootstrap("vvv")
 		s.elect()
 		s.acknowledge(2)
-		f := s.view()
+		f := s.currentMetrics()
 		s.equal("last and durable", []raft.Index{f.Last, f.Durable}, []raft.Index{5, 5})
 	})
 }
 
 func TestDiskOperationsThatEndTogetherAreAllTakenIn(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.disk.hold()
-		s.appendEntries(soloCommand("a"))
+		s.appendEntries(commandEntry("a"))
 		s.together(s.disk.release)
-		s.equal("durable", s.view().Durable, 1)
+		s.equal("durable", s.currentMetrics().Durable, 1)
 	})
 }
 
 func TestTheLeadersSnapshotIsLoadedReportedAndCompared(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.must(os.MkdirAll(filepath.Join(s.settings.Directory, mismatchFile, "can't be written"), 0o700))
-		same := s.sendSnapshot(5, raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)}, soloCommand("a"))
+		same := s.sendSnapshot(5, raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)}, commandEntry("a"))
 		s.write(2, same.encode(nil))
-		f := s.view()
+		f := s.currentMetrics()
 		s.equal("applied, installed, equal", []any{f.Applied, f.SnapshotsInstalled, f.Members[1].Equal}, []any{5, 1, 5})
 		s.equal("the state", s.machine.commands, []string{"a"})
-		s.logged(1, `INFO msg="loaded a snapshot" index=5 bytes=`)
-		s.logged(0, "WARN") // there is no mismatch to clear
+		s.expectCount(1, `INFO msg="loaded a snapshot" index=5 bytes=`)
+		s.expectCount(0, "WARN") // there is no mismatch to clear
 	})
 }
 
 func TestAFullDiskIsReportedAndLeavesRoomForALeadersFirstEntry(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.commitEntries(raft.Entry{Kind: raft.NoOp})
 		s.disk.volume = newVolume(0)
 		for range 40 { // more than the two segments that there are
-			s.appendEntries(soloCommand(strings.Repeat("a", 16<<10)))
-			s.last.Index = s.view().Last
+			s.appendEntries(commandEntry(strings.Repeat("a", 16<<10)))
+			s.last.Index = s.currentMetrics().Last
 		}
 		for range 20 { // and what is left of them
-			s.appendEntries(soloCommand("a"))
-			s.last.Index = s.view().Last
+			s.appendEntries(commandEntry("a"))
+			s.last.Index = s.currentMetrics().Last
 		}
-		s.logged(1, `msg="there is no space for a snapshot" error="0 bytes are free, and it needs`)
+		s.expectCount(1, `msg="there is no space for a snapshot" error="0 bytes are free, and it needs`)
 		s.equal("full", s.lastTo(2, raft.AppendReply).Full, true)
 		s.depose()
 		s.appendEntries(raft.Entry{Kind: raft.NoOp})
-		s.equal("the last entry", s.view().Last, s.last.Index)
+		s.equal("the last entry", s.currentMetrics().Last, s.last.Index)
 	})
 }

@@ -76,68 +76,68 @@ func TestASecondBootstrapIsRefused(t *testing.T) {
 	})
 }
 
-// soloCallsOf returns the calls that need a cluster.
-func soloCallsOf(s *soloServer) []func(context.Context) error {
+// clusterCalls returns the calls that need a cluster.
+func (s *scriptedServer) clusterCalls() []func(context.Context) error {
 	return []func(context.Context) error{
 		s.Compact,
-		func(ctx context.Context) error { return s.Change(ctx, soloConfiguration("vv")) },
-		func(ctx context.Context) error { return s.Transfer(ctx, soloMember(2)) },
+		func(ctx context.Context) error { return s.Change(ctx, membersOf("vv")) },
+		func(ctx context.Context) error { return s.Transfer(ctx, firstIncarnation(2)) },
 		func(ctx context.Context) error { return s.Introduce(ctx, 2, "peer-2", "") },
 		func(ctx context.Context) error { return s.Read(ctx, raft.Stale, func() {}) },
 	}
 }
 
 func TestCallsAreRefusedBeforeAServerHasAClusterAndAfterItsEnd(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
-		for _, call := range soloCallsOf(s) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
+		for _, call := range s.clusterCalls() {
 			s.begin(call).is("refused: the store is empty: bootstrap it or join a cluster")
 		}
 		s.must(s.stop())
-		for _, call := range append(soloCallsOf(s),
-			func(ctx context.Context) error { return s.Join(ctx, &soloIdentity) },
+		for _, call := range append(s.clusterCalls(),
+			func(ctx context.Context) error { return s.Join(ctx, &identityOfServer1) },
 			func(ctx context.Context) error { _, err := s.Metrics(ctx); return err },
 		) {
-			s.begin(call).is(soloClosed)
+			s.begin(call).is(outcomeClosed)
 		}
 	})
 }
 
 func TestAServerTakesOneValidIdentity(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
-		s.begin(func(ctx context.Context) error { return s.Bootstrap(ctx, &soloIdentity, soloConfiguration("-v")) }).
+	withScriptedServer(t, nil, func(s *scriptedServer) {
+		s.begin(func(ctx context.Context) error { return s.Bootstrap(ctx, &identityOfServer1, membersOf("-v")) }).
 			is("refused: the configuration is malformed")
 		s.disk.hold()
-		join := s.begin(func(ctx context.Context) error { return s.Join(ctx, &soloIdentity) })
+		join := s.begin(func(ctx context.Context) error { return s.Join(ctx, &identityOfServer1) })
 		s.sleep(time.Minute)
 		join.is("pending")
 		s.disk.release()
 		join.is("ok")
 		s.sleep(time.Second)
-		s.equal("without a leader since it has joined", s.view().Leaderless, time.Second)
-		s.begin(func(ctx context.Context) error { return s.Bootstrap(ctx, &soloIdentity, soloConfiguration("-v")) }).
+		s.equal("without a leader since it has joined", s.currentMetrics().Leaderless, time.Second)
+		s.begin(func(ctx context.Context) error { return s.Bootstrap(ctx, &identityOfServer1, membersOf("-v")) }).
 			is("refused: the store is not empty")
 	})
 }
 
 func TestTheCoresRefusalsReachTheCaller(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		for i, want := range []string{"refused: " + ErrNothingToCompact.Error(), soloRedirected, soloRedirected, soloRedirected, "ok"} {
-			s.begin(soloCallsOf(s)[i]).is(want)
+		for i, want := range []string{"refused: " + ErrNothingToCompact.Error(), outcomeRedirected, outcomeRedirected, outcomeRedirected, "ok"} {
+			s.begin(s.clusterCalls()[i]).is(want)
 		}
 	})
 }
 
 func TestALocatedAddressOverridesTheSettingsIfItCanBeStored(t *testing.T) {
-	withSolo(t, func(c *Config) { c.Peers = map[raft.ID]string{2: "configured"} }, func(s *soloServer) {
-		s.must(s.Bootstrap(s.t.Context(), &soloIdentity, soloConfiguration("vv")))
+	withScriptedServer(t, func(c *Config) { c.Peers = map[raft.ID]string{2: "configured"} }, func(s *scriptedServer) {
+		s.must(s.Bootstrap(s.t.Context(), &identityOfServer1, membersOf("vv")))
 		s.equal("dialled without a message to send", s.dialled, []string{"configured"})
 		s.must(s.Locate(s.t.Context(), 2, "located", ""))
-		s.equal("the address", s.view().Members[1].Address, "located")
+		s.equal("the address", s.currentMetrics().Members[1].Address, "located")
 		s.settings.Peers = nil
 		s.restart()
 		file := filepath.Join(s.settings.Directory, initialMembersFile)
-		s.equal("after a restart", s.view().Members[1].Address, "located")
+		s.equal("after a restart", s.currentMetrics().Members[1].Address, "located")
 		s.must(errors.Join(os.Remove(file), os.MkdirAll(filepath.Join(file, "in its place"), 0o700)))
 		err := s.Locate(s.t.Context(), 2, "lost", "")
 		s.equal(fmt.Sprint(err), strings.HasPrefix(fmt.Sprint(err), "refused: the address of server 2 can't be stored"), true)
@@ -145,10 +145,10 @@ func TestALocatedAddressOverridesTheSettingsIfItCanBeStored(t *testing.T) {
 }
 
 func TestAnIntroducedAddressHasAtMost1024Bytes(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
 		longest := strings.Repeat("a", 1024)
-		introduce := func(peer, client string) *soloRequest {
+		introduce := func(peer, client string) *startedCall {
 			return s.begin(func(ctx context.Context) error { return s.Introduce(ctx, 4, peer, client) })
 		}
 		const tooLong = "refused: the proposal is too large: an address has more than 1,024 bytes"
@@ -157,14 +157,14 @@ func TestAnIntroducedAddressHasAtMost1024Bytes(t *testing.T) {
 		introduced := introduce("peer-4", longest)
 		s.acknowledge(2)
 		introduced.is("ok")
-		s.must(s.Change(s.t.Context(), soloConfiguration("vvvl")))
-		added := s.view().Members[3]
+		s.must(s.Change(s.t.Context(), membersOf("vvvl")))
+		added := s.currentMetrics().Members[3]
 		s.equal("its addresses", []string{added.Address, added.ClientAddress}, []string{"peer-4", longest})
 	})
 }
 
 func TestAPeerThatIsNoMemberHereIsDialledBack(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.connect(9)
 		s.equal(fmt.Sprint(s.dialled), slices.Contains(s.dialled, "peer-9"), true)
@@ -172,13 +172,13 @@ func TestAPeerThatIsNoMemberHereIsDialledBack(t *testing.T) {
 }
 
 func TestTheAddressOfAnotherIncarnationCountsOnceItLeads(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.bootstrap("vvv")
 		_, err := s.connectAs(raft.Member{ID: 2, Incarnation: 2}, "moved")
 		s.must(err)
-		s.equal("at first", s.view().Members[1].Address, "peer-2")
+		s.equal("at first", s.currentMetrics().Members[1].Address, "peer-2")
 		s.heartbeat(0)
 		s.heartbeat(0)
-		s.equal("as the leader", s.view().Members[1].Address, "moved")
+		s.equal("as the leader", s.currentMetrics().Members[1].Address, "moved")
 	})
 }

@@ -15,14 +15,14 @@ import (
 
 func TestARestartedServerAppliesItsLogAndDialsWhileItWaitsForPeers(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		s := holdServer(buildStore(t, votersUpTo(3)).letters("abc").hardState(1, 2), func(c *Config, _ *instantDisk) {
-			c.Peers = map[raft.ID]string{2: "two"}
+		s := buildStore(t, membersOf("vvv")).letters("abc").hardState(1, 2).startStepped(func(s *steppedServer) {
+			s.settings.Peers = map[raft.ID]string{2: "two"}
 		})
-		if s.state.applied != 2 || s.transport.byPeer[2] == nil || s.sleepTime() != heldTimeout {
+		if s.state.applied != 2 || s.transport.byPeer[2] == nil || s.sleepTime() != steppedTimeout {
 			t.Errorf("it has applied %d entries, has the links %v, and waits for %v", s.state.applied, s.transport.byPeer, s.sleepTime())
 		}
-		s.appendLetter()
-		s.sleep(heldTimeout - 1)
+		s.appendToCore()
+		s.sleep(steppedTimeout - 1)
 		if s.awaitOldCopyCheck(); !s.oldCopyCheck.pending() || len(s.device.done) == 0 {
 			t.Errorf("before the timeout it waits: %t; %d operations were started for a write", s.oldCopyCheck.pending(), len(s.device.done))
 		}
@@ -35,9 +35,9 @@ func TestARestartedServerAppliesItsLogAndDialsWhileItWaitsForPeers(t *testing.T)
 
 func TestARestartedServerTakesPartOnceAllPeersHaveConfirmedIt(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		s := holdServer(buildStore(t, votersUpTo(3)).letters("abc").hardState(1, 2))
+		s := buildStore(t, membersOf("vvv")).letters("abc").hardState(1, 2).startStepped()
 		generation, process := s.history.generation(), s.cloneDetector.process
-		s.release()
+		s.resume()
 		for i, step := range []struct {
 			peer    raft.ID
 			linked  uint64
@@ -64,9 +64,9 @@ func TestAnOldCopyEndsWithWhatThePeerRemembersAndNeverStartsAgain(t *testing.T) 
 		"a later state of it":                                  {Term: 1, Index: 3, Generation: oldcopy.Generation{BootID: 2, Count: 9}},
 	} {
 		runInVirtualTime(t, func(t *testing.T) {
-			b := buildStore(t, votersUpTo(2)).letters("abc")
-			s := holdServer(b)
-			s.release()
+			b := buildStore(t, membersOf("vv")).letters("abc")
+			s := b.startStepped()
+			s.resume()
 			_, refused := s.server.checkPeerRecord(t.Context(), 2, &handshakeReply{remembered: remembered})
 			s.stop()
 			s.checkNotOldCopy(3, remembered) // the first reason stays
@@ -119,12 +119,12 @@ func TestAPeerThatIsNoMemberInTheLogIsAskedWhatItRemembers(t *testing.T) {
 	} {
 		runInVirtualTime(t, func(t *testing.T) {
 			sentMore := make(chan bool, 9)
-			s := holdServer(buildStore(t, votersUpTo(3)), func(config *Config, _ *instantDisk) {
-				config.Peers = map[raft.ID]string{9: c.address}
-				config.environment.dial = answerWithRecord(c.peer.ID, oldcopy.PeerRecord{Index: c.index}, sentMore)
+			s := buildStore(t, membersOf("vvv")).startStepped(func(s *steppedServer) {
+				s.settings.Peers = map[raft.ID]string{9: c.address}
+				s.settings.environment.dial = answerWithRecord(c.peer.ID, oldcopy.PeerRecord{Index: c.index}, sentMore)
 			})
 			s.dialBack(&handshake{identity: raft.Identity{Self: c.peer}, addresses: addresses{peer: c.address}})
-			s.release()
+			s.resume()
 			synctest.Wait()
 			var got []bool
 			for len(sentMore) > 0 {
@@ -139,14 +139,13 @@ func TestAPeerThatIsNoMemberInTheLogIsAskedWhatItRemembers(t *testing.T) {
 
 func TestALeaderRemembersTheCommittedEntriesThatPeersHaveAcknowledged(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		members := votersUpTo(4)
-		members.Voters, members.Learners = 0b0111, 0b1000 // the learner has not connected
-		s := holdServer(buildStore(t, members).letters("abcde").hardState(1, 3))
-		s.elect()
+		members := membersOf("vvvl") // the learner has not connected
+		s := buildStore(t, members).letters("abcde").hardState(1, 3).startStepped()
+		s.electByTimeout()
 		for id, c := range map[raft.ID]struct{ match, want raft.Index }{2: {5, 3}, 3: {2, 2}} {
 			directory := new(peerDirectory)
 			s.addresses.handshakes[id] = &handshake{identity: raft.Identity{Self: firstIncarnation(id)}, directory: directory}
-			s.deliver(id, raft.Message{Kind: raft.AppendReply, Index: c.match})
+			s.deliverToCore(id, raft.Message{Kind: raft.AppendReply, Index: c.match})
 			s.recordAcknowledged()
 			if index := s.history.recordOf(directory).Index; index != c.want {
 				t.Errorf("server %d is remembered with entry %d, want %d", id, index, c.want)
@@ -157,22 +156,20 @@ func TestALeaderRemembersTheCommittedEntriesThatPeersHaveAcknowledged(t *testing
 
 func TestALeaderRemembersNothingThatARemovedLearnerAcknowledges(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.lead()
+		s.electByTransfer()
 		s.commitAll()
 		change := func(to *raft.Configuration) {
 			_, refusal := s.driver.Change(to)
-			s.same("the change", refusal.Code, raft.OK)
+			s.equal("the change", refusal.Code, raft.OK)
 			s.completeWrites()
 		}
-		withLearner := votersOf(1, 2, 3, 4)
-		withLearner.Voters, withLearner.Learners = 0b0111, 0b1000
-		change(withLearner)
+		change(membersOf("vvvl"))
 		learner := s.sender(4)
 		s.commitAll()
-		change(votersOf(1, 2, 3))
+		change(membersOf("vvv"))
 		s.hear(4, raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()}, raft.Payload{})
 		s.commitAll()
 		s.recordAcknowledged()
-		s.same("the learner's entry", s.history.recordOf(learner.directory).Index, raft.Index(0))
+		s.equal("the learner's entry", s.history.recordOf(learner.directory).Index, raft.Index(0))
 	})
 }

@@ -12,7 +12,7 @@ func TestAPeerIsFullUntilBothKindsOfRepliesSayOtherwise(t *testing.T) {
 	peer, now := firstIncarnation(2), time.Unix(0, 0)
 	for i, step := range []struct {
 		reply   raft.Message
-		seconds time.Duration // for which it has been full; -1: it is not
+		seconds int // for which it has been full; -1: it is not
 	}{
 		{raft.Message{Kind: raft.AppendReply}, -1},
 		{raft.Message{Kind: raft.AppendReply, Full: true}, 0},
@@ -26,7 +26,7 @@ func TestAPeerIsFullUntilBothKindsOfRepliesSayOtherwise(t *testing.T) {
 	} {
 		now, step.reply.From = now.Add(time.Second), peer
 		peers.update(&step.reply, now)
-		duration := step.seconds * time.Second
+		duration := time.Duration(step.seconds) * time.Second
 		if peers.fullFor(peer, now, duration) != (duration >= 0) || peers.fullFor(peer, now, duration+1) {
 			t.Errorf("step %d, at %v: %+v", i, now, peers)
 		}
@@ -37,7 +37,7 @@ func TestAPeerIsFullUntilBothKindsOfRepliesSayOtherwise(t *testing.T) {
 type peerSpace struct{ full, silent time.Duration }
 
 // expectBlocked expects whether servers 2 and 3 block a server that has had its role for a time.
-func (s *heldServer) expectBlocked(want bool, since time.Duration, peers ...peerSpace) {
+func (s *steppedServer) expectBlocked(want bool, since time.Duration, peers ...peerSpace) {
 	s.t.Helper()
 	s.lastRoleAt, s.fullPeers = s.now.Add(-since), fullPeers{}
 	for i, peer := range peers {
@@ -53,25 +53,25 @@ func (s *heldServer) expectBlocked(want bool, since time.Duration, peers ...peer
 
 func TestALeaderIsBlockedIfItHearsAQuorumAndNoQuorumHasSpace(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		const long = 5 * heldTimeout
-		healthy, full := peerSpace{}, peerSpace{full: heldTimeout}
-		s := holdServer(buildStore(t, votersUpTo(3)).letters("abcd").hardState(1, 4))
+		const long = 5 * steppedTimeout
+		healthy, full := peerSpace{}, peerSpace{full: steppedTimeout}
+		s := buildStore(t, membersOf("vvv")).letters("abcd").hardState(1, 4).startStepped()
 		if s.expectBlocked(false, long, full, full); len(s.fullPeers) != 0 {
 			t.Errorf("a follower remembers %+v", s.fullPeers)
 		}
-		s.elect()
+		s.electByTimeout()
 		s.cutLog() // both peers need the snapshot
-		s.expectBlocked(true, heldTimeout, full, healthy)
-		s.expectBlocked(false, heldTimeout-1, full, healthy)
+		s.expectBlocked(true, steppedTimeout, full, healthy)
+		s.expectBlocked(false, steppedTimeout-1, full, healthy)
 		s.expectBlocked(false, long, healthy, healthy)
 
-		s.deliver(2, raft.Message{Kind: raft.AppendReply, Index: 4})
-		s.deliver(3, raft.Message{Kind: raft.AppendReply, Index: 4})
+		s.deliverToCore(2, raft.Message{Kind: raft.AppendReply, Index: 4})
+		s.deliverToCore(3, raft.Message{Kind: raft.AppendReply, Index: 4})
 		s.expectBlocked(false, long, full, healthy)
 		s.expectBlocked(true, long, full, full)
-		s.expectBlocked(false, long, full, peerSpace{full: heldTimeout - 1})
-		s.expectBlocked(true, long, full, peerSpace{silent: 2 * heldTimeout})
-		s.expectBlocked(false, long, full, peerSpace{silent: 2*heldTimeout - 1})
+		s.expectBlocked(false, long, full, peerSpace{full: steppedTimeout - 1})
+		s.expectBlocked(true, long, full, peerSpace{silent: 2 * steppedTimeout})
+		s.expectBlocked(false, long, full, peerSpace{silent: 2*steppedTimeout - 1})
 		s.expectBlocked(false, long, peerSpace{long, long}, peerSpace{silent: long})
 	})
 }

@@ -14,8 +14,7 @@ import (
 )
 
 func TestCloseDoesNotWaitForAHandshake(t *testing.T) {
-	virtualTime(t)
-	synctest.Test(t, func(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
 		config := &Config{
 			Directory: t.TempDir(), Listener: &pipeListener{closed: make(chan struct{})}, Peers: map[raft.ID]string{2: "2"}, ElectionTimeout: time.Minute,
 		}
@@ -44,8 +43,7 @@ func TestCloseDoesNotWaitForAHandshake(t *testing.T) {
 }
 
 func TestAPeerThatClosesEachConnectionIsDialledLessOften(t *testing.T) {
-	virtualTime(t)
-	synctest.Test(t, func(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
 		config, calls := &Config{Directory: "none"}, 0
 		config.environment.dial = func(context.Context, string) (net.Conn, error) {
 			calls++

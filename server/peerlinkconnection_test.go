@@ -77,15 +77,15 @@ func (c *faultyConn) SetWriteDeadline(at time.Time) error {
 	return c.call("SetWriteDeadline", func() error { return c.Conn.SetWriteDeadline(at) })
 }
 
-// A dependedContext counts the contexts that depend on it.
-type dependedContext struct {
+// A countingContext counts the contexts that depend on it.
+type countingContext struct {
 	context.Context
 	dependents atomic.Int32
 }
 
-func (*dependedContext) Value(any) any { return nil } // so that package context calls AfterFunc
+func (*countingContext) Value(any) any { return nil } // so that package context calls AfterFunc
 
-func (c *dependedContext) AfterFunc(do func()) func() bool {
+func (c *countingContext) AfterFunc(do func()) func() bool {
 	c.dependents.Add(1)
 	stop := context.AfterFunc(c.Context, do)
 	return func() bool {
@@ -94,8 +94,8 @@ func (c *dependedContext) AfterFunc(do func()) func() bool {
 	}
 }
 
-// A playedLink is a running link to server 2 at address a, whose other end the test plays. Its election timeout is 640 ms.
-type playedLink struct {
+// A scriptedLink is a running link to server 2 at address a, whose other end the test plays. Its election timeout is 640 ms.
+type scriptedLink struct {
 	*timeline
 	*peerLink
 	peers   map[string]func(net.Conn) // by address; others refuse connections
@@ -104,15 +104,15 @@ type playedLink struct {
 	far     net.Conn
 	dialled context.Context // of the last dial
 	process atomic.Uint64   // that was reported last
-	context *dependedContext
+	context *countingContext
 	cancel  context.CancelFunc
 }
 
-func withPlayedLink(t *testing.T, do func(*playedLink)) {
+func withScriptedLink(t *testing.T, do func(*scriptedLink)) {
 	t.Helper()
 	withTimeline(t, func(l *timeline) {
 		ctx, cancel := context.WithCancel(context.Background())
-		p := &playedLink{timeline: l, peers: map[string]func(net.Conn){}, context: &dependedContext{Context: ctx}, cancel: cancel}
+		p := &scriptedLink{timeline: l, peers: map[string]func(net.Conn){}, context: &countingContext{Context: ctx}, cancel: cancel}
 		config := &Config{ElectionTimeout: 640 * time.Millisecond, SnapshotRate: 1 << 20, Logger: l.logger()}
 		config.environment.dial = func(attempt context.Context, address string) (net.Conn, error) {
 			l.note("dial %s", address)
@@ -131,7 +131,7 @@ func withPlayedLink(t *testing.T, do func(*playedLink)) {
 		p.reportProcess = func(_ raft.ID, process uint64) { p.process.Store(process) }
 		defer cancel()
 		go p.run(p.context)
-		l.pass(0)
+		l.sleep(0)
 		do(p)
 	})
 }
@@ -144,7 +144,7 @@ func answerHandshake(far net.Conn, protocol uint16) {
 }
 
 // receiver returns a peer that notes the frames that it gets.
-func (p *playedLink) receiver(protocol uint16) func(net.Conn) {
+func (p *scriptedLink) receiver(protocol uint16) func(net.Conn) {
 	return func(far net.Conn) {
 		answerHandshake(far, protocol)
 		var frame inboundMessage
@@ -163,48 +163,48 @@ func noLinkAt(at, address, reason string) string {
 }
 
 func TestAMemberThatIsDownIsDialledLessOftenAndReportedOnce(t *testing.T) {
-	withPlayedLink(t, func(p *playedLink) {
+	withScriptedLink(t, func(p *scriptedLink) {
 		p.setMember(false)
 		p.expect("")
 		p.setMember(true)
-		p.pass(time.Second)
+		p.sleep(time.Second)
 		p.setMember(true)
-		p.pass(19 * time.Second)
+		p.sleep(19 * time.Second)
 		p.expect("", "0s dial a", "110ms dial a", "330ms dial a", "770ms dial a", "1.65s dial a", noLinkAt("1.65s", "a", `"connection refused"`),
 			"3.41s dial a", "6.93s dial a", "12.57s dial a", "18.21s dial a")
-		p.same("contexts that are left", p.context.dependents.Load(), 0)
+		p.equal("contexts that are left", p.context.dependents.Load(), 0)
 		p.setMember(false)
-		p.pass(time.Minute)
+		p.sleep(time.Minute)
 		p.expect("", "23.85s dial a") // its timer was running
 	})
 }
 
 func TestALinkIsDialledAgainSoonOnlyIfItsConnectionHasLasted(t *testing.T) {
-	withPlayedLink(t, func(p *playedLink) {
+	withScriptedLink(t, func(p *scriptedLink) {
 		p.peers["a"] = p.receiver(oldestProtocol)
 		p.setMember(true)
-		for _, step := range [][2]time.Duration{{0, 110}, {639, 220}, {640, 110}} {
-			p.pass(step[0] * time.Millisecond)
-			p.same("the process", p.process.Load(), 9)
+		for _, step := range []struct{ lastedMs, waitMs int }{{0, 110}, {639, 220}, {640, 110}} {
+			p.sleep(time.Duration(step.lastedMs) * time.Millisecond)
+			p.equal("the process", p.process.Load(), 9)
 			_ = p.far.Close()
-			p.pass(0)
-			p.same("the process, and calls of Close", []any{p.process.Load(), p.near.count("Close") > 0}, "[0 true]")
-			p.pass(step[1] * time.Millisecond)
+			p.sleep(0)
+			p.equal("the process, and calls of Close", []any{p.process.Load(), p.near.count("Close") > 0}, "[0 true]")
+			p.sleep(time.Duration(step.waitMs) * time.Millisecond)
 		}
 		p.cancel()
 		p.expect("", "0s dial a", linkedAt("0s", "a"), noLinkAt("0s", "a", "EOF"), "110ms dial a", linkedAt("110ms", "a"), noLinkAt("749ms", "a", "EOF"),
 			"969ms dial a", linkedAt("969ms", "a"), noLinkAt("1.609s", "a", "EOF"), "1.719s dial a", linkedAt("1.719s", "a"))
-		p.same("closed at the end", p.near.count("Close") > 0, true)
+		p.equal("closed at the end", p.near.count("Close") > 0, true)
 	})
 }
 
 func TestALinkTriesItsOtherAddressUntilThePeerNamesOne(t *testing.T) {
-	withPlayedLink(t, func(p *playedLink) {
+	withScriptedLink(t, func(p *scriptedLink) {
 		dials := func(fallback string, want ...string) {
 			t.Helper()
 			p.fallbackAddress, p.timeline.begun = fallback, time.Now()
 			p.signal()
-			p.pass(time.Second)
+			p.sleep(time.Second)
 			p.expect("dial", want...)
 		}
 		dials("", "0s dial a")
@@ -213,13 +213,13 @@ func TestALinkTriesItsOtherAddressUntilThePeerNamesOne(t *testing.T) {
 		p.peers["b"] = p.receiver(oldestProtocol)
 		dials(p.fallbackAddress, "0s dial a", "0s dial b")
 		_ = p.far.Close()
-		p.pass(time.Second)
+		p.sleep(time.Second)
 		dials(p.fallbackAddress, "0s dial b")
 		p.setAddress("b")
-		p.pass(time.Second)
-		p.same("calls of Close", p.near.count("Close"), 0)
+		p.sleep(time.Second)
+		p.equal("calls of Close", p.near.count("Close"), 0)
 		p.setAddress("c")
-		p.pass(0)
+		p.sleep(0)
 		dials(p.fallbackAddress, "0s dial c")
 	})
 }
@@ -229,52 +229,52 @@ func TestAConnectionBeginsWithWhatThePeersProtocolHas(t *testing.T) {
 		oldestProtocol:   {"0s got heartbeat 1"},
 		peerInfoProtocol: {"0s got info 7", "0s got heartbeat 1", "1m0s got info 8", "1m0s got digest 5", "1m1s got info 7", "1m1s got digest 5"},
 	} {
-		withPlayedLink(t, func(p *playedLink) {
+		withScriptedLink(t, func(p *scriptedLink) {
 			p.peers["a"] = p.receiver(protocol)
 			queueHeartbeat(p.peerLink, 1)
-			p.pass(time.Minute)
-			p.same("the peer's timeouts", p.timeouts.Load(), &leaseTimeouts{3, 1})
-			p.same("the context of the dial", p.dialled.Err(), context.Canceled)
+			p.sleep(time.Minute)
+			p.equal("the peer's timeouts", p.timeouts.Load(), &leaseTimeouts{3, 1})
+			p.equal("the context of the dial", p.dialled.Err(), context.Canceled)
 			p.sendPeerInfo(&peerInfo{index: 8})
-			p.pass(0)
-			p.same("frames that wait", len(p.frames), 0)
+			p.sleep(0)
+			p.equal("frames that wait", len(p.frames), 0)
 			p.sendDigest(indexDigest{index: 5})
-			p.pass(0)
+			p.sleep(0)
 			_ = p.far.Close()
-			p.pass(time.Second)
+			p.sleep(time.Second)
 			p.signal()
 			p.expect("got", want...)
-			p.same("bytes that wait, and lost messages", fmt.Sprint(p.queueMetrics()), "0 0")
+			p.equal("bytes that wait, and lost messages", fmt.Sprint(p.queueMetrics()), "0 0")
 		})
 	}
 }
 
 func TestChunksKeepToTheirRateAndDelayNoOtherFrame(t *testing.T) {
-	withPlayedLink(t, func(p *playedLink) {
+	withScriptedLink(t, func(p *scriptedLink) {
 		measured := idleLink()
 		queueChunk(measured, 1, 1000)
 		p.config.SnapshotRate, _ = measured.queueMetrics() // a chunk a second
 		p.peers["a"] = p.receiver(oldestProtocol)
 		queueChunk(p.peerLink, 1, 1000)
-		p.pass(100 * time.Millisecond)
+		p.sleep(100 * time.Millisecond)
 		queueChunk(p.peerLink, 2, 1000)
 		queueHeartbeat(p.peerLink, 3)
-		p.pass(time.Minute)
+		p.sleep(time.Minute)
 		p.expect("got", "0s got chunk 1", "100ms got heartbeat 3", "1s got chunk 2")
 		_, pause := measured.dequeue(nil, 2*p.config.SnapshotRate)
-		p.same("the pause at twice the rate", pause, "500ms")
+		p.equal("the pause at twice the rate", pause, "500ms")
 	})
 }
 
 func TestWhatIsQueuedDuringAWriteFollowsIt(t *testing.T) {
-	withPlayedLink(t, func(p *playedLink) {
+	withScriptedLink(t, func(p *scriptedLink) {
 		p.peers["a"] = func(far net.Conn) { answerHandshake(far, oldestProtocol) }
 		queueHeartbeat(p.peerLink, 1)
-		p.pass(0)
+		p.sleep(0)
 		p.sendTraced(&tracedCommand{index: 2})
 		go io.Copy(io.Discard, p.far)
-		p.pass(0)
-		p.same("bytes that wait, and lost messages", fmt.Sprint(p.queueMetrics()), "0 0")
+		p.sleep(0)
+		p.equal("bytes that wait, and lost messages", fmt.Sprint(p.queueMetrics()), "0 0")
 	})
 }
 
@@ -294,17 +294,17 @@ func TestALinkEndsWithTheReasonWhenItsConnectionFails(t *testing.T) {
 		{stopped, false, "SetReadDeadline 1", "0s", "injected"},
 		{talking, false, "", "0s", errNotAPeer.Error()},
 	} {
-		withPlayedLink(t, func(p *playedLink) {
+		withScriptedLink(t, func(p *scriptedLink) {
 			if p.peers["a"], p.failing = test.peer, test.failing; test.send {
 				queueHeartbeat(p.peerLink, 1)
 			} else {
 				p.signal()
 			}
-			p.pass(time.Minute)
+			p.sleep(time.Minute)
 			if got := p.take("no link"); len(got) != 1 || !strings.HasPrefix(got[0], test.at) || !strings.Contains(got[0], test.reason) {
 				p.t.Errorf("got %q, want %s after %s", got, test.reason, test.at)
 			}
-			p.same("closed", p.near.count("Close") > 0, true)
+			p.equal("closed", p.near.count("Close") > 0, true)
 		})
 	}
 }
@@ -317,33 +317,33 @@ func TestAFailedHandshakeClosesItsConnection(t *testing.T) {
 		_, _ = far.Write([]byte("no TLS"))
 		silent(far)
 	}
-	for want, prepare := range map[string]func(*playedLink){
-		"0s SetDeadline 1 injected": func(p *playedLink) { p.failing = "SetDeadline 1" },
-		"0s Write 1 injected":       func(p *playedLink) { p.failing = "Write 1" },
-		"0s Write 2 injected":       func(p *playedLink) { p.failing = "Write 2" },
-		"0s  " + errAlreadyRunning.Error(): func(p *playedLink) {
+	for want, prepare := range map[string]func(*scriptedLink){
+		"0s SetDeadline 1 injected": func(p *scriptedLink) { p.failing = "SetDeadline 1" },
+		"0s Write 1 injected":       func(p *scriptedLink) { p.failing = "Write 1" },
+		"0s Write 2 injected":       func(p *scriptedLink) { p.failing = "Write 2" },
+		"0s  " + errAlreadyRunning.Error(): func(p *scriptedLink) {
 			p.checkPeerRecord = func(context.Context, raft.ID, *handshakeReply) (peerInfo, error) {
 				return peerInfo{}, errAlreadyRunning
 			}
 		},
-		"2.56s  the peer has not answered the handshake: read pipe: i/o timeout": func(p *playedLink) { p.peers["a"] = silent },
-		"1s  the peer has not answered the handshake: io: read/write on closed pipe": func(p *playedLink) {
+		"2.56s  the peer has not answered the handshake: read pipe: i/o timeout": func(p *scriptedLink) { p.peers["a"] = silent },
+		"1s  the peer has not answered the handshake: io: read/write on closed pipe": func(p *scriptedLink) {
 			p.peers["a"] = silent
 			time.AfterFunc(time.Second, p.cancel)
 		},
-		"1s  context deadline exceeded": func(p *playedLink) {
+		"1s  context deadline exceeded": func(p *scriptedLink) {
 			p.peers["a"], p.config.TLS, p.config.ElectionTimeout = silent, &tls.Config{ServerName: "a"}, time.Millisecond
 		},
-		"0s  tls: first record does not look like a TLS handshake": func(p *playedLink) {
+		"0s  tls: first record does not look like a TLS handshake": func(p *scriptedLink) {
 			p.peers["a"], p.config.TLS = noTLS, &tls.Config{ServerName: "a"}
 		},
 	} {
-		withPlayedLink(t, func(p *playedLink) {
+		withScriptedLink(t, func(p *scriptedLink) {
 			p.peers["a"] = answering
 			prepare(p)
 			_, err := p.connect(p.context)
-			p.same("the result", fmt.Sprint(time.Since(p.begun), " ", p.failing, " ", err), want)
-			p.same("closed", p.near.count("Close") > 0, true)
+			p.equal("the result", fmt.Sprint(time.Since(p.begun), " ", p.failing, " ", err), want)
+			p.equal("closed", p.near.count("Close") > 0, true)
 		})
 	}
 }
@@ -371,18 +371,18 @@ func selfSignedTLS(t *testing.T) *tls.Config {
 
 func TestASecuredLinkVerifiesTheHostAndJoinsFramesInOneRecord(t *testing.T) {
 	for address, serverName := range map[string]string{"peer:7300": "", "other:7300": "peer"} {
-		withPlayedLink(t, func(p *playedLink) {
+		withScriptedLink(t, func(p *scriptedLink) {
 			settings := selfSignedTLS(p.t)
 			p.config.TLS, settings.ServerName, p.address = settings, serverName, address
 			p.peers[address] = func(far net.Conn) { p.receiver(oldestProtocol)(tls.Server(far, settings)) }
 			p.signal()
-			p.pass(0)
+			p.sleep(0)
 			p.expect("link", linkedAt("0s", address))
 			before := p.near.count("Write")
 			p.sendTraced(&tracedCommand{index: 1})
 			queueHeartbeat(p.peerLink, 2)
 			p.expect("", "0s got traced 1", "0s got heartbeat 2")
-			p.same("writes", p.near.count("Write")-before, 1)
+			p.equal("writes", p.near.count("Write")-before, 1)
 		})
 	}
 }

@@ -23,7 +23,7 @@ func queueHeartbeat(l *peerLink, round uint64) {
 }
 
 func queueChunk(l *peerLink, round uint64, bytes int) {
-	payload := raft.Payload{Snapshot: &raft.Snapshot{Configuration: *votersOf(1)}, Chunk: make([]byte, bytes)}
+	payload := raft.Payload{Snapshot: &raft.Snapshot{Configuration: *membersOf("v")}, Chunk: make([]byte, bytes)}
 	l.send(&raft.Message{Kind: raft.SnapshotChunk, Round: round, Bytes: uint32(bytes)}, &payload)
 }
 

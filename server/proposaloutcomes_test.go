@@ -8,13 +8,13 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-const soloInDoubt = "it may or may not have happened: the leader has changed"
+const outcomeUnknown = "it may or may not have happened: the leader has changed"
 
 // leadUntilDeposed has the server lead, propose commands, and lose leadership to a server that has its earlier entries.
-func (s *soloServer) leadUntilDeposed(commands ...string) (proposed []*soloRequest) {
+func (s *scriptedServer) leadUntilDeposed(commands ...string) (proposed []*startedCall) {
 	s.t.Helper()
 	s.lead("vvv")
-	s.last = raft.Entry{Index: s.view().Last, Term: s.term}
+	s.last = raft.Entry{Index: s.currentMetrics().Last, Term: s.term}
 	for _, command := range commands {
 		proposed = append(proposed, s.propose(command))
 	}
@@ -23,14 +23,14 @@ func (s *soloServer) leadUntilDeposed(commands ...string) (proposed []*soloReque
 }
 
 func TestTheNextLeadersEntriesDecideTheOutcomeOfCommands(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		commands := s.leadUntilDeposed("kept", "replaced", "later")
 		s.last.Index++
-		s.commitEntries(soloCommand("another"))
+		s.commitEntries(commandEntry("another"))
 		commands[0].is("ok")
 		commands[1].is("refused: another entry was committed in its place")
 		commands[2].is("pending")
-		f := s.view()
+		f := s.currentMetrics()
 		s.equal("committed, superseded, refused, waiting", []any{f.Committed, f.Superseded, f.Refused, f.WaitingCommands}, []any{1, 1, 0, 1})
 	})
 }
@@ -47,23 +47,23 @@ func TestOnlyItsOwnEntryCommitsACommand(t *testing.T) {
 }
 
 func TestACommandIsInDoubtAnElectionTimeoutAfterItsLeaderWasDeposed(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		command := s.leadUntilDeposed("a")[0]
-		s.sleep(soloTimeout / 4)
+		s.sleep(scriptedTimeout / 4)
 		s.heartbeat(0)
-		command.becomes(soloInDoubt, soloTimeout*3/4)
-		f := s.view()
+		command.becomes(outcomeUnknown, scriptedTimeout*3/4)
+		f := s.currentMetrics()
 		s.equal("unknown, refused, waiting", []any{f.Unknown, f.Refused, f.WaitingCommands}, []any{1, 0, 0})
 	})
 }
 
 func TestACommandOfAnotherTermExpiresAtALeader(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
 		command := s.propose("a")
 		s.together(func() { s.loop.proposals.waiting[0].term++ }) // as if it were elected again within one pass of the loop
-		s.leadFor(soloTimeout, 2)
-		command.is(soloInDoubt)
+		s.leadFor(scriptedTimeout, 2)
+		command.is(outcomeUnknown)
 	})
 }
 
@@ -79,39 +79,39 @@ func TestACommandOfAnEarlierTermDoesNotDelayLaterAnswers(t *testing.T) {
 }
 
 func TestASnapshotLeavesTheCommandsThatItCoversInDoubt(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		commands := s.leadUntilDeposed("covered", "later")
 		s.sendSnapshot(s.last.Index + 1)
 		commands[0].is("it may or may not have happened: a snapshot has taken the entry's place")
 		commands[1].is("pending")
-		s.equal("waiting", s.view().WaitingCommands, 1)
+		s.equal("waiting", s.currentMetrics().WaitingCommands, 1)
 	})
 }
 
 func TestCommandsAreAnsweredWhileAMajorityHasNoSpace(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
 		command := s.propose("a")
-		for range 1 + soloTimeout/soloHeartbeat {
+		for range 1 + scriptedTimeout/scriptedHeartbeat {
 			command.is("pending")
-			s.sleep(soloHeartbeat)
-			s.echo(true, 2, 3)
+			s.sleep(scriptedHeartbeat)
+			s.answerHeartbeats(true, 2, 3)
 		}
 		command.is("it may or may not have happened: the log is full: a majority of the servers has no space for it")
 		s.disk.hold()
 		s.must(s.Compact(s.t.Context())) // it frees no space there
 		s.propose("b").is("refused: the log is full")
-		s.equal("waiting", s.view().WaitingCommands, 0)
+		s.equal("waiting", s.currentMetrics().WaitingCommands, 0)
 	})
 }
 
 func TestAFullLogIsReportedAsBusyWhileASnapshotIsTaken(t *testing.T) {
-	withSolo(t, func(c *Config) { c.Storage.Entries = reservedEntries + 5 }, func(s *soloServer) {
+	withScriptedServer(t, func(c *Config) { c.Storage.Entries = reservedEntries + 5 }, func(s *scriptedServer) {
 		s.lead("vvv") // with five entries
 		s.disk.hold()
 		s.propose("a").is("refused: the log is full")
 		s.propose("b").is("refused: too much is uncommitted: the log is full until the snapshot that is being taken is durable")
 		s.depose()
-		s.propose("c").is(soloRedirected)
+		s.propose("c").is(outcomeRedirected)
 	})
 }

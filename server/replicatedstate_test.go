@@ -23,7 +23,7 @@ func TestOnlyWellFormedAddressCommandsAreDecoded(t *testing.T) {
 	}
 	command := encodeAddressCommand(3, addresses{"peer", ""})
 	for _, bad := range [][]byte{
-		nil, command[:6], command[:len(command)-1], letterCommand(string(command[1:])), encodeAddressCommand(3, addresses{longest, longest + "x"}),
+		nil, command[:6], command[:len(command)-1], encodedCommand(string(command[1:])), encodeAddressCommand(3, addresses{longest, longest + "x"}),
 	} {
 		if _, a, valid := decodeAddressCommand(bad); valid {
 			t.Errorf("%.20x is decoded as %.20q", bad, a)
@@ -36,14 +36,14 @@ func TestMalformedCommandsAndOtherEntriesChangeNoState(t *testing.T) {
 	r := newReplicatedState(new(letterMachine))
 	before := snapshotOf(r)
 	for i, e := range []raft.Entry{
-		{}, {Data: []byte{99}}, {Data: []byte{addressCommand}}, {Data: version[:4]}, {Data: append(version, 0)}, {Kind: raft.NoOp, Data: letterCommand("a")},
+		{}, {Data: []byte{99}}, {Data: []byte{addressCommand}}, {Data: version[:4]}, {Data: append(version, 0)}, {Kind: raft.NoOp, Data: encodedCommand("a")},
 	} {
 		e.Index = raft.Index(i + 1)
 		if response := r.apply(&e); response != nil || r.applied != e.Index || !bytes.Equal(snapshotOf(r), before) {
 			t.Errorf("%+v has the response %q, and leaves %+v", e, response, r)
 		}
 	}
-	if decoded, valid := decodeClusterVersionCommand(letterCommand("four")); valid {
+	if decoded, valid := decodeClusterVersionCommand(encodedCommand("four")); valid {
 		t.Errorf("a program's command is taken for release %d", decoded)
 	}
 }
@@ -60,12 +60,12 @@ func TestTheClusterVersionOnlyRisesAndDigestsBeginWhenItReachesTheirs(t *testing
 		{1, []uint32{3, 2}, 3, true},
 		{2, []uint32{3}, 3, false},
 	} {
-		r := newReplicatedState(&letterMachine{"a"})
+		r := newReplicatedState(&letterMachine{text: "a"})
 		r.clusterVersion = c.from
 		for _, version := range c.commands {
 			r.apply(&raft.Entry{Data: encodeClusterVersionCommand(version)})
 		}
-		response := r.apply(&raft.Entry{Data: letterCommand("b")})
+		response := r.apply(&raft.Entry{Data: encodedCommand("b")})
 		if r.clusterVersion != c.want || (r.digest.commands != 0) != c.hasDigest || (r.digest.state == 2) != c.hasDigest || string(response) != "ab" {
 			t.Errorf("%+v: release %d, digest %+v, response %q", c, r.clusterVersion, r.digest, response)
 		}
@@ -76,7 +76,7 @@ func TestTheClusterVersionOnlyRisesAndDigestsBeginWhenItReachesTheirs(t *testing
 func stateWithAddresses(version uint32) *replicatedState {
 	r := newReplicatedState(new(letterMachine))
 	for _, command := range [][]byte{
-		encodeClusterVersionCommand(version), encodeAddressCommand(2, addresses{"p2", "c2"}), encodeAddressCommand(3, addresses{"p3", "c3"}), letterCommand("a"),
+		encodeClusterVersionCommand(version), encodeAddressCommand(2, addresses{"p2", "c2"}), encodeAddressCommand(3, addresses{"p3", "c3"}), encodedCommand("a"),
 	} {
 		r.apply(&raft.Entry{Data: command})
 	}

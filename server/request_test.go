@@ -162,12 +162,12 @@ func TestCancellingACommandDoesNotRaceWithItsAnswer(t *testing.T) {
 }
 
 const (
-	soloCancelled = "refused: context canceled"
-	soloClosed    = "refused: the server has stopped"
+	outcomeCancelled = "refused: context canceled"
+	outcomeClosed    = "refused: the server has stopped"
 )
 
 func TestACommandMayBeAsLongAsConfigured(t *testing.T) {
-	withSolo(t, func(c *Config) { c.CommandBytes = 3 }, func(s *soloServer) {
+	withScriptedServer(t, func(c *Config) { c.CommandBytes = 3 }, func(s *scriptedServer) {
 		s.lead("vvv")
 		s.propose("four").is("refused: the proposal is too large: the command is too long")
 		command := s.propose("two").is("pending")
@@ -177,20 +177,20 @@ func TestACommandMayBeAsLongAsConfigured(t *testing.T) {
 }
 
 func TestARequestThatIsCancelledInTimeHasNoEffect(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
-		last := s.view().Last
+		last := s.currentMetrics().Last
 		s.together(func() {
-			for _, r := range []*soloRequest{
+			for _, r := range []*startedCall{
 				s.propose("a"),
-				s.begin(func(ctx context.Context) error { return s.Transfer(ctx, soloMember(2)) }),
+				s.begin(func(ctx context.Context) error { return s.Transfer(ctx, firstIncarnation(2)) }),
 				s.begin(func(ctx context.Context) error { return s.Read(ctx, raft.Stale, func() { s.t.Error("it was served") }) }),
 			} {
 				r.cancel()
-				r.is(soloCancelled)
+				r.is(outcomeCancelled)
 			}
 		})
-		f := s.view()
+		f := s.currentMetrics()
 		s.equal("last, abandoned, waiting", []any{f.Last, f.Abandoned, f.WaitingCommands}, []any{last, 1, 0})
 		s.equal("transfers", len(s.sentTo(2, raft.TimeoutNow)), 0)
 		s.must(s.stop())
@@ -199,7 +199,7 @@ func TestARequestThatIsCancelledInTimeHasNoEffect(t *testing.T) {
 }
 
 func TestACommandThatIsCancelledInTheLogHasAnUnknownOutcome(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
 		command := s.propose("a")
 		command.cancel()
@@ -208,7 +208,7 @@ func TestACommandThatIsCancelledInTheLogHasAnUnknownOutcome(t *testing.T) {
 }
 
 func TestACancelledReadWaitsForItsRunningFunction(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		read := s.begin(func(ctx context.Context) error { return s.Read(ctx, raft.Stale, func() { time.Sleep(time.Second) }) })
 		read.cancel()
@@ -217,7 +217,7 @@ func TestACancelledReadWaitsForItsRunningFunction(t *testing.T) {
 }
 
 func TestWhenAServerEndsOnlyCommandsInItsLogAreInDoubt(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
 		s.disk.hold()
 		inLog, queued, read := s.propose("a"), s.propose("b"), s.read(raft.Linearizable)
@@ -225,38 +225,38 @@ func TestWhenAServerEndsOnlyCommandsInItsLogAreInDoubt(t *testing.T) {
 		synctest.Wait()
 		s.must(s.stop())
 		inLog.is("it may or may not have happened: the server has stopped")
-		queued.is(soloClosed)
-		read.is(soloClosed)
+		queued.is(outcomeClosed)
+		read.is(outcomeClosed)
 	})
 }
 
 func TestARequestIsRefusedWhileTooManyWait(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.together(func() {
 			s.events.drain(nil, maxWaitingRequests) // as if so many had no answer
 			s.propose("a").is("refused: too many requests are waiting")
 		})
-		s.equal("refused", s.view().RefusedRequests, 1)
+		s.equal("refused", s.currentMetrics().RefusedRequests, 1)
 	})
 }
 
 func TestACommandThatTakesLongerThanAnElectionTimeoutIsLogged(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
 		for slow := range 2 {
 			s.propose("a")
 			s.propose("b")
-			s.leadFor(soloTimeout+time.Duration(slow), 2)
+			s.leadFor(scriptedTimeout+time.Duration(slow), 2)
 			s.acknowledge(2)
-			s.logged(slow, `WARN msg="a command was slow"`) // one a second
+			s.expectCount(slow, `WARN msg="a command was slow"`) // one a second
 		}
-		s.logged(1, `took=2.000000001s bytes=2`)
+		s.expectCount(1, `took=2.000000001s bytes=2`)
 	})
 }
 
 func TestTheSpansOfACommandFollowEachOther(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
 		s.propose("other")
 		s.acknowledge(2)
@@ -269,30 +269,30 @@ func TestTheSpansOfACommandFollowEachOther(t *testing.T) {
 		s.sleep(2 * time.Millisecond)
 		s.acknowledge(2)
 		command.becomes("ok", s.machine.delay)
-		s.equal("spans", soloTimeline(s.spans, start), []string{"append 0s-0s", "fsync 0s-1ms", "quorum 0s-3ms", "apply 3ms-7ms", "reply 7ms-7ms"})
-		f := s.view()
-		s.equal("the exemplar", f.Followed, Exemplar{soloTrace, 3 * time.Millisecond, start.Add(3 * time.Millisecond)})
-		s.equal("committed, and the times", []any{f.Committed, soloCount(&f.CommitTimes), f.CommitTimes.Sum, f.ApplyTimes.Sum},
+		s.equal("spans", describeSpans(s.spans, start), []string{"append 0s-0s", "fsync 0s-1ms", "quorum 0s-3ms", "apply 3ms-7ms", "reply 7ms-7ms"})
+		f := s.currentMetrics()
+		s.equal("the exemplar", f.Followed, Exemplar{sampledTrace, 3 * time.Millisecond, start.Add(3 * time.Millisecond)})
+		s.equal("committed, and the times", []any{f.Committed, countOf(&f.CommitTimes), f.CommitTimes.Sum, f.ApplyTimes.Sum},
 			[]any{2, 2, 3 * time.Millisecond, 4 * time.Millisecond})
 	})
 }
 
 func TestARefusedCommandHasNoSpans(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.propose("traced").is(soloRedirected)
-		s.commitEntries(soloCommand("at its index"))
-		s.equal("spans and refusals", []any{len(s.spans), s.view().Refused}, []any{0, 1})
+		s.propose("traced").is(outcomeRedirected)
+		s.commitEntries(commandEntry("at its index"))
+		s.equal("spans and refusals", []any{len(s.spans), s.currentMetrics().Refused}, []any{0, 1})
 	})
 }
 
 func TestAFollowerTracesTheCommandsThatItsLeaderNames(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		frame := make([]byte, tracedFrameBytes)
-		(&tracedCommand{trace: soloTrace, index: 1, term: 1}).encode(frame)
+		(&tracedCommand{trace: sampledTrace, index: 1, term: 1}).encode(frame)
 		s.write(2, frame)
-		s.commitEntries(soloCommand("a"))
-		s.equal("spans", soloTimeline(s.spans, time.Now()), []string{"append 0s-0s", "fsync 0s-0s", "apply 0s-0s"})
+		s.commitEntries(commandEntry("a"))
+		s.equal("spans", describeSpans(s.spans, time.Now()), []string{"append 0s-0s", "fsync 0s-0s", "apply 0s-0s"})
 	})
 }

@@ -14,30 +14,30 @@ import (
 )
 
 func TestCloseRepeatsATransferUntilAnotherServerLeads(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
 		closed := s.begin(s.Close)
-		s.leadFor(soloTimeout+soloHeartbeat-1, 2)
+		s.leadFor(scriptedTimeout+scriptedHeartbeat-1, 2)
 		sent := len(s.sentTo(2, raft.TimeoutNow))
 		s.sleep(1)
 		s.equal("messages for the second transfer", len(s.sentTo(2, raft.TimeoutNow))-sent, 1)
 		s.depose()
-		closed.becomes("ok", soloHeartbeat/8)
+		closed.becomes("ok", scriptedHeartbeat/8)
 		s.equal("transfers", s.recorded(raft.Transfer), 2)
 	})
 }
 
 func TestALeaderWithoutAnotherVoterClosesAtOnce(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.bootstrap("vl")
-		s.sleep(soloTimeout)
-		s.equal("the role", s.view().Role, raft.Leader)
+		s.sleep(scriptedTimeout)
+		s.equal("the role", s.currentMetrics().Role, raft.Leader)
 		s.begin(s.Close).is("ok")
 	})
 }
 
 func TestTheContextOfASecondCloseEndsTheServer(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
 		s.closing.Do(func() {}) // as by a first Close; a wait for its mutex would stop virtual time
 		second := s.begin(s.Close).is("pending")
@@ -47,7 +47,7 @@ func TestTheContextOfASecondCloseEndsTheServer(t *testing.T) {
 }
 
 func TestCloseWaitsForBackgroundWork(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.tasks.Go(func() { time.Sleep(time.Second) })
 		s.begin(s.Close).becomes("ok", time.Second)
@@ -58,28 +58,28 @@ func TestCloseWaitsForBackgroundWork(t *testing.T) {
 }
 
 func TestCloseWaitsTenElectionTimeoutsForTheDisk(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.disk.hold()
-		s.appendEntries(soloCommand("a"))
-		s.appendEntries(soloCommand("b"))
+		s.appendEntries(commandEntry("a"))
+		s.appendEntries(commandEntry("b"))
 		closed := s.begin(s.Close).is("pending")
 		s.disk.release()
 		closed.is("ok")
 
 		s.settings.Peers = map[raft.ID]string{2: "peer-2", 3: "peer-3"}
 		s.restart()
-		s.equal("entries", s.view().Last, 2)
+		s.equal("entries", s.currentMetrics().Last, 2)
 		s.connect(2)
 		s.disk.hold()
-		s.appendEntries(soloCommand("c"))
-		s.begin(s.Close).becomes("ok", 10*soloTimeout)
+		s.appendEntries(commandEntry("c"))
+		s.begin(s.Close).becomes("ok", 10*scriptedTimeout)
 		s.disk.queue = nil // the disk has ended
 	})
 }
 
 func TestWhatPeersHaveAcknowledgedIsStoredAtTheEnd(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
 		s.propose("a")
 		s.together(func() {
@@ -87,57 +87,57 @@ func TestWhatPeersHaveAcknowledgedIsStoredAtTheEnd(t *testing.T) {
 			s.disconnect(2)
 			s.disconnect(3)
 		})
-		last := s.view().Last
+		last := s.currentMetrics().Last
 		s.restart()
 		s.equal("remembered", s.connect(2).remembered.Index, last)
 	})
 }
 
 func TestAServerWhoseDataDiffersServesNothingAndTellsItsPeers(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)}, soloCommand("a"))
-		var read *soloRequest
+		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)}, commandEntry("a"))
+		var read *startedCall
 		s.together(func() {
 			s.write(2, (&indexDigest{index: 2}).encode(nil))
 			s.write(3, (&indexDigest{index: 2}).encode(nil))
 			read = s.read(raft.Stale)
 		})
-		read.becomes(soloClosed, soloHeartbeat) // the time for its links
+		read.becomes(outcomeClosed, scriptedHeartbeat) // the time for its links
 		s.equal("it has ended for that", errors.Is(s.Wait(), ErrDiverged), true)
-		s.logged(1, `ERROR msg="this server refuses to go on" error="server: the data of this server differs`)
+		s.expectCount(1, `ERROR msg="this server refuses to go on" error="server: the data of this server differs`)
 	})
 }
 
 func TestAServerThatCannotContinueSaysWhy(t *testing.T) {
 	for _, c := range []struct {
-		cause       func(*soloServer)
+		cause       func(*scriptedServer)
 		event, text string
 	}{
 		{
-			func(s *soloServer) { s.disk.fail(); s.appendEntries(soloCommand("a")) },
+			func(s *scriptedServer) { s.disk.fail(); s.appendEntries(commandEntry("a")) },
 			"the disk has failed: this server stops, and must be started again", errPower.Error(),
 		},
-		{func(s *soloServer) { s.heartbeat(1) }, "this server refuses to go on", "refused: input that no correct peer can have sent"},
-		{func(s *soloServer) {
+		{func(s *scriptedServer) { s.heartbeat(1) }, "this server refuses to go on", "refused: input that no correct peer can have sent"},
+		{func(s *scriptedServer) {
 			s.must(os.Remove(filepath.Join(s.settings.Directory, wal.File{Kind: wal.IdentityFile}.String())))
 			s.sleep(generationInterval)
 		}, "this server can store nothing any more, and stops", ErrDirectoryRemoved.Error()},
 	} {
-		withSolo(t, nil, func(s *soloServer) {
+		withScriptedServer(t, nil, func(s *scriptedServer) {
 			s.follow("lvv")
 			c.cause(s)
 			ended := s.ending().outcome
 			s.equal(ended, strings.Contains(ended, c.text), true)
-			s.logged(1, fmt.Sprintf("ERROR msg=%q error=%q", c.event, ended))
+			s.expectCount(1, fmt.Sprintf("ERROR msg=%q error=%q", c.event, ended))
 		})
 	}
 }
 
 func TestNothingIsAppliedAfterAClusterVersionThatIsTooNew(t *testing.T) {
-	withSolo(t, func(c *Config) { c.environment.newestClusterVersion = 2 }, func(s *soloServer) {
+	withScriptedServer(t, func(c *Config) { c.environment.newestClusterVersion = 2 }, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(2)}, soloCommand("before"), raft.Entry{Data: encodeClusterVersionCommand(3)}, soloCommand("after"))
+		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(2)}, commandEntry("before"), raft.Entry{Data: encodeClusterVersionCommand(3)}, commandEntry("after"))
 		s.ending().is("server: the cluster requires release 3, and this program supports releases up to 2: install a newer one")
 		s.equal("applied", s.machine.commands, []string{"before"})
 	})

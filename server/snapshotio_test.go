@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	simdisk "github.com/driftless-raft/driftless/sim/disk"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
@@ -46,13 +47,13 @@ func TestAStateReachesTheLogInChunksAsFastAsPausesAndTheDiskAllow(t *testing.T) 
 		})
 		step := func(when string, after time.Duration, want ...any) {
 			t.Helper()
-			s.pass(after)
+			s.sleep(after)
 			woken := len(s.server.events.wake) > 0
 			if woken {
 				<-s.server.events.wake
 			}
 			ended, complete := stream.writeTo(s.log, result, time.Second)
-			s.same(when+": woken, bytes left, ended, complete", []any{woken, stream.bytesLeft, ended, complete}, want)
+			s.equal(when+": woken, bytes left, ended, complete", []any{woken, stream.bytesLeft, ended, complete}, want)
 		}
 		step("with a busy disk", 0, true, last+streamChunkBytes, false, false)
 		s.completeWrites()
@@ -62,7 +63,7 @@ func TestAStateReachesTheLogInChunksAsFastAsPausesAndTheDiskAllow(t *testing.T) 
 		step("when the writer has ended", time.Second, true, 0, true, true)
 		hash := fnv.New64a()
 		hash.Write(state)
-		s.same("the digest, and pieces left", []any{result.Digest, len(stream.chunks)}, []any{hash.Sum64(), 0})
+		s.equal("the digest, and chunks left", []any{result.Digest, len(stream.chunks)}, []any{hash.Sum64(), 0})
 	})
 }
 
@@ -80,41 +81,69 @@ func (w *chunkWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// snapshotInTwoChunks takes a snapshot, and returns its bytes and a function that opens it.
-func (s *steppedServer) snapshotInTwoChunks() ([]byte, func() *snapshotReader) {
-	s.machine.state = twoChunks()
-	s.replicate(1, commandsOf(1, 1)...)
-	s.compactNow()
-	want := snapshotOf(s.state)
-	return want, func() *snapshotReader { return &snapshotReader{log: s.log, bytesLeft: uint64(len(want))} }
+// A slowDisk is a simulated disk whose reads take time.
+type slowDisk struct {
+	*simdisk.Disk
+	readTime time.Duration
+}
+
+func (*slowDisk) Draw(uint64) uint64 { return 0 }
+
+func (d *slowDisk) ReadAt(file wal.File, into []byte, offset uint64) (int, error) {
+	time.Sleep(d.readTime)
+	return d.Disk.ReadAt(file, into, offset)
+}
+
+// storeTwoChunks returns a disk whose log has twoChunks as its snapshot, and a function that opens the snapshot.
+func storeTwoChunks(t *testing.T) (*slowDisk, func() *snapshotReader) {
+	t.Helper()
+	d := new(slowDisk)
+	d.Disk = simdisk.New(simdisk.Options{}, d)
+	log, _, err := wal.Open(wal.Options{SegmentBytes: builtSegmentBytes}, d, d)
+	mustSucceed(t, err)
+	write := func(w raft.Write) {
+		log.Write(&w)
+		for log.Flush(); len(d.Waiting()) > 0; log.Flush() {
+			log.Complete(d.Perform(d.Waiting()[0].Number))
+		}
+	}
+	taken := &raft.Snapshot{Configuration: *membersOf("v")}
+	write(raft.Write{Number: 1, Kind: raft.WriteIdentity, Identity: identityOfServer1, Snapshot: taken})
+	write(raft.Write{Number: 2, Kind: raft.WriteEntries, Entries: []raft.Entry{{Index: 1, Term: 1, Kind: raft.NoOp}}})
+	log.TakeSnapshot(1, twoChunks(), taken)
+	taken.Term, taken.Configuration = 1, *membersOf("v")
+	write(raft.Write{Number: 3, Kind: raft.WriteSnapshot, Snapshot: taken})
+	mustSucceed(t, log.Cause())
+	return d, func() *snapshotReader { return &snapshotReader{log: log, bytesLeft: taken.Size} }
 }
 
 func TestASnapshotIsReadInChunksUntilItOrItsWriterEnds(t *testing.T) {
-	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		want, open := s.snapshotInTwoChunks()
+	withTimeline(t, func(l *timeline) {
+		want := twoChunks()
+		_, open := storeTwoChunks(l.t)
 		to := &chunkWriter{writes: 2}
 		written, err := open().WriteTo(to)
-		s.same("written", []any{written, err, bytes.Equal(to.taken, want)}, []any{len(want), nil, true})
-		s.same("to a writer that fails", fmt.Sprint(open().WriteTo(&chunkWriter{writes: 1})), fmt.Sprint(chunkBytes, errInjected))
+		l.equal("written", []any{written, err, bytes.Equal(to.taken, want)}, []any{len(want), nil, true})
+		l.equal("to a writer that fails", fmt.Sprint(open().WriteTo(&chunkWriter{writes: 1})), fmt.Sprint(chunkBytes, errInjected))
 
 		from, got := open(), make([]byte, len(want))
 		_, err = io.ReadFull(iotest.HalfReader(from), got)
-		s.same("read", []any{err, bytes.Equal(got, want)}, "[<nil> true]")
-		s.same("at the end", fmt.Sprint(from.Read(got)), "0 EOF")
+		l.equal("read", []any{err, bytes.Equal(got, want)}, "[<nil> true]")
+		l.equal("at the end", fmt.Sprint(from.Read(got)), "0 EOF")
 	})
 }
 
 func TestLoadingASnapshotEndsWithItsReaderAndReportsDamage(t *testing.T) {
-	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		_, open := s.snapshotInTwoChunks()
-		s.files.readDelay = time.Second
+	withTimeline(t, func(l *timeline) {
+		device, open := storeTwoChunks(l.t)
+		device.readTime = time.Second
 		damage := open().load(func(io.Reader) statemachine.Damage { return statemachine.WrongFormat })
-		s.same("a refused one, after the read that was under way", []any{damage, time.Since(s.begun)}, []any{statemachine.WrongFormat, time.Second})
+		l.equal("a refused one, after the read that was under way", []any{damage, time.Since(l.begun)}, []any{statemachine.WrongFormat, time.Second})
 
-		files, _ := s.files.List()
+		files, _ := device.List()
 		for _, file := range files {
 			if file.Kind == wal.SnapshotFile {
-				s.files.FlipBits(file, chunkBytes+1, 1)
+				device.FlipBits(file, chunkBytes+1, 1)
 			}
 		}
 		var err error
@@ -123,6 +152,6 @@ func TestLoadingASnapshotEndsWithItsReaderAndReportsDamage(t *testing.T) {
 			_, err = io.CopyN(io.Discard, from, 2*chunkBytes)
 			return statemachine.Truncated
 		})
-		s.same("a damaged one", []any{err, from.failed}, []any{io.ErrUnexpectedEOF, true})
+		l.equal("a damaged one", []any{err, from.failed}, []any{io.ErrUnexpectedEOF, true})
 	})
 }

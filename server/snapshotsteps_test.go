@@ -23,7 +23,7 @@ func (s *steppedServer) cuts() [2]raft.Index {
 // compactNow takes a snapshot of everything that is applied.
 func (s *steppedServer) compactNow() {
 	s.t.Helper()
-	s.same("compact", s.compact(), nil)
+	s.equal("compact", s.compact(), nil)
 	s.finishSnapshot()
 }
 
@@ -68,26 +68,26 @@ func TestASnapshotStartsWhenItFreesEnoughAndCutsWhatPeersCanSpare(t *testing.T) 
 			test.prepare(s)
 			s.advanceSnapshot()
 			s.finishSnapshot()
-			s.same(name, s.cuts(), test.want)
+			s.equal(name, s.cuts(), test.want)
 		})
 	}
 }
 
 func TestASnapshotCutsTheLogOnlyOnceItIsDurable(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.same("nothing is applied", s.compact(), &Error{Err: ErrNothingToCompact})
+		s.equal("nothing is applied", s.compact(), &Error{Err: ErrNothingToCompact})
 		s.replicate(10, commandsOf(10, 1)...)
-		s.same("compact", s.compact(), nil)
-		s.same("a second one", s.compact(), &Error{Code: raft.SnapshotPending})
+		s.equal("compact", s.compact(), nil)
+		s.equal("a second one", s.compact(), &Error{Code: raft.SnapshotPending})
 		for range 3 {
 			s.advanceSnapshot()
-			s.pass(10 * time.Millisecond)
+			s.sleep(10 * time.Millisecond)
 		}
-		s.same("before it is durable", []any{s.cuts(), s.snapshot.willFreeSpace()}, "[[0 0] true]")
+		s.equal("before it is durable", []any{s.cuts(), s.snapshot.willFreeSpace()}, "[[0 0] true]")
 		s.finishSnapshot()
-		s.same("afterwards", []any{s.cuts(), s.snapshot.willFreeSpace(), s.counters.SnapshotsTaken}, "[[10 10] false 1]")
+		s.equal("afterwards", []any{s.cuts(), s.snapshot.willFreeSpace(), s.counters.SnapshotsTaken}, "[[10 10] false 1]")
 		s.expect("snapshot", fmt.Sprintf(`30ms INFO msg="took a snapshot" index=10 bytes=%d took=30ms`, len(snapshotOf(s.state))))
-		s.same("nothing more is applied", s.compact(), &Error{Err: ErrNothingToCompact})
+		s.equal("nothing more is applied", s.compact(), &Error{Err: ErrNothingToCompact})
 	})
 }
 
@@ -100,18 +100,18 @@ func TestSnapshotsStartAtLeastAnElectionTimeoutApart(t *testing.T) {
 		s.replicate(20, commandsOf(10, 1)...)
 		s.overflowLog() // the core first cuts what the last snapshot covers
 		s.overflowLog()
-		s.pass(s.config.ElectionTimeout - 1)
+		s.sleep(s.config.ElectionTimeout - 1)
 		for _, want := range []bool{false, true} {
 			s.advanceSnapshot()
-			s.same("the next one has started", s.snapshot.active, want)
-			s.pass(1)
+			s.equal("the next one has started", s.snapshot.active, want)
+			s.sleep(1)
 		}
 	})
 }
 
 func TestASnapshotPausesOnlyWhileNothingNeedsIt(t *testing.T) {
 	install := func(s *steppedServer) {
-		send, length := s.leadersSnapshot(200)
+		send, length := s.snapshotSender(200)
 		send(0, length)
 	}
 	for name, test := range map[string]struct {
@@ -129,9 +129,9 @@ func TestASnapshotPausesOnlyWhileNothingNeedsIt(t *testing.T) {
 		withSteppedServer(t, Config{}, func(s *steppedServer) {
 			_ = s.compact() // refused: it must not hurry the next one
 			s.replicate(128, commandsOf(128, 1)...)
-			s.same("the start", s.startSnapshot(0), nil)
+			s.equal("the start", s.startSnapshot(0), nil)
 			test.meanwhile(s)
-			s.same(name, s.snapshotPause(), test.want)
+			s.equal(name, s.snapshotPause(), test.want)
 		})
 	}
 }
@@ -142,12 +142,12 @@ func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
 		s.replicate(10, commandsOf(10, 1)...)
 		save := func(write func(io.Writer) error, want ...string) {
 			t.Helper()
-			s.same("compact", s.compact(), nil)
+			s.equal("compact", s.compact(), nil)
 			s.snapshot.state.stop()
 			s.snapshot.state = s.background.streamState(s.snapshot.state.length, write)
 			s.finishSnapshot()
 			s.expect("save", want...)
-			s.same("the log, and a snapshot under way", []any{s.cuts(), s.snapshot.active}, "[[0 0] false]")
+			s.equal("the log, and a snapshot under way", []any{s.cuts(), s.snapshot.active}, "[[0 0] false]")
 		}
 		save(func(io.Writer) error { return errInjected }, event+"injected")
 		save(func(io.Writer) error { return nil }, event+`"it wrote another length"`)
@@ -156,7 +156,7 @@ func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
 			_, ended = to.Write(make([]byte, streamChunkBytes+1))
 			return ended
 		}, event+`"it wrote another length"`)
-		s.same("the writer of too much", ended, "context canceled")
+		s.equal("the writer of too much", ended, "context canceled")
 		s.server.cancel()
 		save(func(io.Writer) error { return errInjected })
 	})
@@ -172,12 +172,12 @@ func TestWithoutSpaceASnapshotIsReportedOnceAndTriedAgainLater(t *testing.T) {
 			}
 		}
 		s.replicate(10, commandsOf(10, 1)...)
-		s.files.Limit(s.files.Used())
+		s.device.full = true
 		for range 2 {
 			s.compactNow()
-			s.pass(10*s.config.ElectionTimeout - 1)
+			s.sleep(10*s.config.ElectionTimeout - 1)
 			refused("within ten election timeouts")
-			s.pass(1)
+			s.sleep(1)
 		}
 		if got := s.take("snapshot"); len(got) != 1 || !strings.HasPrefix(got[0], `0s WARN msg="there is no space for a snapshot" error=`) {
 			s.t.Errorf("the log is %q", got)
@@ -185,11 +185,11 @@ func TestWithoutSpaceASnapshotIsReportedOnceAndTriedAgainLater(t *testing.T) {
 		s.diskSpace.noSnapshotSpace = true
 		refused("while too little is free")
 		s.diskSpace.noSnapshotSpace = false
-		s.files.Limit(0)
-		s.same("compact", s.compact(), nil)
-		s.same("it will free space", s.snapshot.willFreeSpace(), false)
+		s.device.full = false
+		s.equal("compact", s.compact(), nil)
+		s.equal("it will free space", s.snapshot.willFreeSpace(), false)
 		s.finishSnapshot()
-		s.same("with space", []any{s.cuts(), s.compact()}, []any{"[10 10]", &Error{Err: ErrNothingToCompact}})
+		s.equal("with space", []any{s.cuts(), s.compact()}, []any{"[10 10]", &Error{Err: ErrNothingToCompact}})
 	})
 }
 
@@ -198,10 +198,10 @@ func TestASnapshotWaitsWhileAPeerReceivesTheEarlierOne(t *testing.T) {
 		s.replicate(10, commandsOf(10, 1)...)
 		s.compactNow()
 		s.sender(3)
-		s.lead()
+		s.electByTransfer()
 		s.commitAll()
 		answer := func(reply raft.Message) {
-			frames, last := s.takeFrames(3), new(wire.Frame)
+			frames, last := takeFrames(s.linkTo(3)), new(wire.Frame)
 			last.Decode(frames[len(frames)-1])
 			reply.Kind, reply.Round = raft.AppendReply, last.Message.Round
 			s.hear(3, reply, raft.Payload{})
@@ -209,11 +209,11 @@ func TestASnapshotWaitsWhileAPeerReceivesTheEarlierOne(t *testing.T) {
 		answer(raft.Message{Reject: true, Index: 10})
 		s.compactNow()
 		answer(raft.Message{Index: 10})
-		s.pass(s.config.Heartbeat - 1)
+		s.sleep(s.config.Heartbeat - 1)
 		for _, want := range []raft.Index{10, 11} {
 			s.finishSnapshot()
-			s.same("the snapshot", s.cuts()[0], want)
-			s.pass(1)
+			s.equal("the snapshot", s.cuts()[0], want)
+			s.sleep(1)
 		}
 	})
 }
@@ -222,21 +222,21 @@ func TestTheLeadersSnapshotIsCountedAndTracedAndReplacesTheOwnOne(t *testing.T) 
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.config.Tracer = timelineTracer{s.timeline}
 		s.replicate(10, commandsOf(10, 1)...)
-		s.same("compact", s.compact(), nil)
+		s.equal("compact", s.compact(), nil)
 		s.snapshot.noSpace = wal.ErrNoSpace
-		send, length := s.leadersSnapshot(20)
-		s.pass(time.Millisecond)
+		send, length := s.snapshotSender(20)
+		s.sleep(time.Millisecond)
 		send(0, 10)
-		s.pass(time.Millisecond)
-		s.files.readDelay = time.Millisecond
+		s.sleep(time.Millisecond)
+		s.machine.loadTime = time.Millisecond
 		send(10, length)
 		const rest = ", trace 0, server 1, term 1, index 20"
 		s.expect("span", "3ms span install snapshot from 1ms to 3ms"+rest, "3ms span receive from 1ms to 2ms"+rest, "3ms span load from 2ms to 3ms"+rest)
-		s.same("the state", []any{string(s.machine.state), s.snapshot.noSpace, s.snapshot.arrivingSince.IsZero()}, "[the leader's <nil> true]")
+		s.equal("the state", []any{s.machine.text, s.snapshot.noSpace, s.snapshot.arrivingSince.IsZero()}, "[the leader's <nil> true]")
 		s.finishSnapshot()
 		s.expect("snapshot", fmt.Sprintf(`3ms DEBUG msg="a snapshot was refused" index=10 reason=%q`, raft.SnapshotOutOfRange))
-		s.same("installed and taken", []uint64{s.counters.SnapshotsInstalled, s.counters.SnapshotsTaken}, "[1 0]")
+		s.equal("installed and taken", []uint64{s.counters.SnapshotsInstalled, s.counters.SnapshotsTaken}, "[1 0]")
 		s.restart()
-		s.same("applied and installed after a restart", []any{s.state.applied, s.counters.SnapshotsInstalled}, "[20 0]")
+		s.equal("applied and installed after a restart", []any{s.state.applied, s.counters.SnapshotsInstalled}, "[20 0]")
 	})
 }

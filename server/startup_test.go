@@ -16,22 +16,18 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-func soloAddress(id raft.ID, address string) raft.Entry {
-	return raft.Entry{Data: encodeAddressCommand(id, addresses{peer: address})}
-}
-
-func (s *soloServer) memberAddresses() (all []string) {
+func (s *scriptedServer) memberAddresses() (all []string) {
 	s.t.Helper()
-	for _, m := range s.view().Members {
+	for _, m := range s.currentMetrics().Members {
 		all = append(all, m.Address)
 	}
 	return all
 }
 
 func TestAServerThatDoesNotStartSaysWhyAndReleasesWhatItHolds(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		valid := s.settings
-		if err := s.launch(new(soloMachine)); err == nil {
+		if err := s.launch(new(listMachine)); err == nil {
 			s.t.Fatal("a second server runs in the directory")
 		}
 		s.must(s.stop())
@@ -46,29 +42,29 @@ func TestAServerThatDoesNotStartSaysWhyAndReleasesWhatItHolds(t *testing.T) {
 			s.settings = valid
 			s.settings.Listener = listener
 			adapt(&s.settings)
-			if err := s.launch(new(soloMachine)); err == nil || !strings.Contains(err.Error(), want) {
+			if err := s.launch(new(listMachine)); err == nil || !strings.Contains(err.Error(), want) {
 				s.t.Fatalf("got %v, want %s", err, want)
 			}
 			s.begin(func(context.Context) error { _, err := listener.Accept(); return err }).is(net.ErrClosed.Error())
 		}
 		s.settings = valid
-		s.must(s.launch(new(soloMachine)))
+		s.must(s.launch(new(listMachine)))
 	})
 }
 
 func TestAServerListensAtItsAddressAndAdvertisesIt(t *testing.T) {
-	s, err := New(&Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: 64 << 10}}, new(soloMachine))
+	s, err := New(&Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: 64 << 10}}, new(listMachine))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close(t.Context())
-	if err := s.Bootstrap(t.Context(), &soloIdentity, soloConfiguration("v")); err != nil {
+	if err := s.Bootstrap(t.Context(), &identityOfServer1, membersOf("v")); err != nil {
 		t.Fatal(err)
 	}
 	if status, err := s.Status(t.Context()); err != nil || status.Members[0].Address != s.Address() {
 		t.Errorf("it listens at %s, and says %+v, %v", s.Address(), status.Members, err)
 	}
-	_, err = New(&Config{Directory: t.TempDir(), Address: s.Address()}, new(soloMachine))
+	_, err = New(&Config{Directory: t.TempDir(), Address: s.Address()}, new(listMachine))
 	if err == nil || !strings.HasPrefix(err.Error(), "server: can't listen for peers: ") {
 		t.Errorf("at the same address: %v", err)
 	}
@@ -77,7 +73,7 @@ func TestAServerListensAtItsAddressAndAdvertisesIt(t *testing.T) {
 func TestTheLogsOfTwoServersHaveDifferentSalts(t *testing.T) {
 	var segments [2][]byte
 	for i := range segments {
-		withSolo(t, nil, func(s *soloServer) {
+		withScriptedServer(t, nil, func(s *scriptedServer) {
 			s.bootstrap("v")
 			var err error
 			segments[i], err = os.ReadFile(filepath.Join(s.settings.Directory, wal.File{Kind: wal.SegmentFile, Number: 1}.String()))
@@ -90,15 +86,15 @@ func TestTheLogsOfTwoServersHaveDifferentSalts(t *testing.T) {
 }
 
 func TestARestartedServerWaitsAnElectionTimeoutForSilentPeers(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lvv")
-		s.appendEntries(soloAddress(2, "peer-2"), soloAddress(3, "peer-3"))
-		s.logged(0, "opened the log")
+		s.appendEntries(addressEntry(2, "peer-2"), addressEntry(3, "peer-3"))
+		s.expectCount(0, "opened the log")
 		s.down[3] = true
 		s.restart()
-		s.logged(1, `INFO msg="opened the log" entries=2 last=2 snapshot=0 torn=0 damaged=0`)
-		s.read(raft.Stale).becomes("ok", soloTimeout)
-		s.equal("without a leader", s.view().Leaderless, soloTimeout)
+		s.expectCount(1, `INFO msg="opened the log" entries=2 last=2 snapshot=0 torn=0 damaged=0`)
+		s.read(raft.Stale).becomes("ok", scriptedTimeout)
+		s.equal("without a leader", s.currentMetrics().Leaderless, scriptedTimeout)
 
 		s.down[3] = false
 		s.restart()
@@ -107,38 +103,38 @@ func TestARestartedServerWaitsAnElectionTimeoutForSilentPeers(t *testing.T) {
 }
 
 func TestOnlyEntriesAfterAStartOverrideConfiguredAddresses(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvvv")
-		s.commitEntries(soloAddress(2, "peer-2"), soloAddress(3, "in the snapshot"))
+		s.commitEntries(addressEntry(2, "peer-2"), addressEntry(3, "in the snapshot"))
 		s.must(s.Compact(s.t.Context()))
-		s.appendEntries(soloAddress(4, "in the log"))
+		s.appendEntries(addressEntry(4, "in the log"))
 		s.settings.Peers = map[raft.ID]string{3: "peer-3", 4: "peer-4"}
 		s.restart()
 		s.connect(2)
 		s.heartbeat(3)
 		s.equal("addresses", s.memberAddresses(), []string{"peer-1", "peer-2", "peer-3", "peer-4"})
-		s.commitEntries(soloAddress(1, "not its own"), soloAddress(3, "moved"))
+		s.commitEntries(addressEntry(1, "not its own"), addressEntry(3, "moved"))
 		s.equal("addresses", s.memberAddresses(), []string{"peer-1", "peer-2", "moved", "peer-4"})
 	})
 }
 
 func TestAnOlderCopyStopsAndDoesNotStartAgain(t *testing.T) {
-	withSolo(t, func(c *Config) { c.Peers = map[raft.ID]string{2: "peer-2"} }, func(s *soloServer) {
+	withScriptedServer(t, func(c *Config) { c.Peers = map[raft.ID]string{2: "peer-2"} }, func(s *scriptedServer) {
 		s.follow("vv")
 		s.remembered.Index = 1
 		s.restart()
 		s.equal("it has ended as an older copy", errors.Is(s.ending().err, ErrOldCopy), true)
-		s.logged(1, `ERROR msg="the data directory is an older copy"`)
-		s.equal("it is refused as one", errors.Is(s.launch(new(soloMachine)), ErrOldCopy), true)
+		s.expectCount(1, `ERROR msg="the data directory is an older copy"`)
+		s.equal("it is refused as one", errors.Is(s.launch(new(listMachine)), ErrOldCopy), true)
 	})
 }
 
 func TestASnapshotThatCannotBeLoadedEndsTheServer(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.sendSnapshot(5, soloCommand("a"))
+		s.sendSnapshot(5, commandEntry("a"))
 		s.must(s.stop())
-		s.must(s.launch(&soloMachine{damage: statemachine.WrongShape}))
+		s.must(s.launch(&listMachine{damage: statemachine.WrongShape}))
 		ended := s.ending().outcome
 		s.equal(ended, strings.HasPrefix(ended, "server: the snapshot at index 5, ") && strings.HasSuffix(ended, statemachine.WrongShape.String()), true)
 
@@ -147,14 +143,14 @@ func TestASnapshotThatCannotBeLoadedEndsTheServer(t *testing.T) {
 		s.must(err)
 		image[len(image)-1]++
 		s.must(os.WriteFile(names[0], image, 0o600))
-		s.must(s.launch(new(soloMachine))) // it is read once, when it is loaded
+		s.must(s.launch(new(listMachine))) // it is read once, when it is loaded
 		_, damaged := errors.AsType[*wal.DamageError](s.ending().err)
 		s.equal(s.ending().outcome, damaged, true)
 	})
 }
 
 // restartUnverified restarts a follower that has stopped because a majority had this digest.
-func (s *soloServer) restartUnverified(majority indexDigest) {
+func (s *scriptedServer) restartUnverified(majority indexDigest) {
 	s.t.Helper()
 	s.settings.Peers = map[raft.ID]string{2: "peer-2", 3: "peer-3"}
 	s.must(os.WriteFile(filepath.Join(s.settings.Directory, mismatchFile), majority.encode(nil), 0o600))
@@ -164,17 +160,17 @@ func (s *soloServer) restartUnverified(majority indexDigest) {
 }
 
 func TestAServerWhoseDataStillDiffersAppliesNothingFurther(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.restartUnverified(indexDigest{1, digest{commands: 1}})
-		s.commitEntries(soloCommand("differs"), soloCommand("later"))
+		s.commitEntries(commandEntry("differs"), commandEntry("later"))
 		s.equal("it has ended for that", errors.Is(s.Wait(), ErrDiverged), true)
 		s.equal("applied", s.machine.commands, []string{"differs"})
 	})
 }
 
 func TestOnlyTheLeadersSnapshotReplacesDataThatDiffered(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.sendSnapshot(5)
 		s.restartUnverified(indexDigest{7, digest{commands: 1}})

@@ -10,21 +10,21 @@ import (
 )
 
 func TestAServerWithoutAClusterSaysWhoHasDialledIt(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
-		s.connectAs(soloMember(2), "peer-2")
+	withScriptedServer(t, nil, func(s *scriptedServer) {
+		s.connectAs(firstIncarnation(2), "peer-2")
 		want := Status{Release: 1, NewestRelease: newestClusterVersion, DialledBy: []string{"client-2"}, JustStarted: true}
-		s.sleep(2*soloTimeout - 1)
-		s.equal("the status", s.view().Status, want)
+		s.sleep(2*scriptedTimeout - 1)
+		s.equal("the status", s.currentMetrics().Status, want)
 		s.sleep(1)
 		want.JustStarted = false
-		f := s.view()
+		f := s.currentMetrics()
 		s.equal("the status", f.Status, want)
 		s.equal("without a leader", f.Leaderless, time.Duration(0))
 	})
 }
 
 func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvl") // a no-op, the cluster version, and three addresses
 		s.must(s.Compact(s.t.Context()))
 		s.propose("a")
@@ -37,12 +37,12 @@ func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 		status, err := s.Status(s.t.Context())
 		s.must(err)
 		member := func(id raft.ID, m MemberStatus) MemberStatus {
-			m.Member, m.Heard, m.NewestRelease = soloMember(id), true, newestClusterVersion
+			m.Member, m.Heard, m.NewestRelease = firstIncarnation(id), true, newestClusterVersion
 			m.Address, m.ClientAddress, m.Version = fmt.Sprint("peer-", id), fmt.Sprint("client-", id), fmt.Sprint("version-", id)
 			return m
 		}
 		s.equal("the status", status, Status{
-			Identity: soloIdentity, Role: raft.Leader, Term: 1, Leader: soloMember(1), FirstLeader: true, Settled: true,
+			Identity: identityOfServer1, Role: raft.Leader, Term: 1, Leader: firstIncarnation(1), FirstLeader: true, Settled: true,
 			First: 6, Last: 8, Durable: 7, Commit: 6, Applied: 6, Snapshot: 5, Release: newestClusterVersion, NewestRelease: newestClusterVersion,
 			Members: []MemberStatus{
 				member(1, MemberStatus{Voter: true, Match: 7}), member(2, MemberStatus{Voter: true, Match: 6, Differs: 5}),
@@ -53,34 +53,34 @@ func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 }
 
 func TestAConfigurationIsSettledWhenItIsCommittedAndNotJoint(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		joint := soloConfiguration("vvl")
+		joint := membersOf("vvl")
 		joint.Outgoing = 0b111
 		s.commitEntries(raft.Entry{Kind: raft.ConfigurationChange, Configuration: joint})
-		s.equal("joint", s.view().Settled, false)
-		s.appendEntries(raft.Entry{Kind: raft.ConfigurationChange, Configuration: soloConfiguration("vvl")})
-		s.equal("uncommitted", s.view().Settled, false)
+		s.equal("joint", s.currentMetrics().Settled, false)
+		s.appendEntries(raft.Entry{Kind: raft.ConfigurationChange, Configuration: membersOf("vvl")})
+		s.equal("uncommitted", s.currentMetrics().Settled, false)
 		s.heartbeat(2)
-		s.equal("committed", s.view().Settled, true)
+		s.equal("committed", s.currentMetrics().Settled, true)
 	})
 }
 
 func TestAServerIsTheFirstLeaderOnlyWhileItLeadsInThatTerm(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
-		s.sleep(soloTimeout)
-		f := s.view()
+		s.sleep(scriptedTimeout)
+		f := s.currentMetrics()
 		s.equal("after it has stepped down", []any{f.Role, f.Term, f.FirstLeader}, []any{raft.Follower, 1, false})
 		s.elect()
-		s.equal("elected again", s.view().FirstLeader, false)
+		s.equal("elected again", s.currentMetrics().FirstLeader, false)
 		s.acknowledge(2)
-		s.equal("with an entry committed", s.view().FirstLeader, false)
+		s.equal("with an entry committed", s.currentMetrics().FirstLeader, false)
 	})
 }
 
 func TestTheTransferTargetIsTheFirstOtherVoterWithTheLongestLog(t *testing.T) {
-	status := Status{Identity: soloIdentity}
+	status := Status{Identity: identityOfServer1}
 	for i, c := range []struct {
 		added MemberStatus
 		want  raft.ID
@@ -92,7 +92,7 @@ func TestTheTransferTargetIsTheFirstOtherVoterWithTheLongestLog(t *testing.T) {
 		{MemberStatus{Voter: true, Heard: true, Match: 2}, 5},
 		{MemberStatus{Voter: true, Heard: true, Match: 2}, 5},
 	} {
-		c.added.Member = soloMember(raft.ID(i + 1))
+		c.added.Member = firstIncarnation(raft.ID(i + 1))
 		status.Members = append(status.Members, c.added)
 		if got := status.TransferTarget().ID; got != c.want {
 			t.Errorf("among %d members it is server %d, not %d", i+1, got, c.want)
@@ -101,82 +101,82 @@ func TestTheTransferTargetIsTheFirstOtherVoterWithTheLongestLog(t *testing.T) {
 }
 
 func TestAPeerCountsAsFailedAfterTwoSilentElectionTimeouts(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
 		s.propose("a")
 		s.acknowledge(2)
-		s.leadFor(2*soloTimeout-1, 2)
-		f := s.view()
-		s.equal("peers", f.Peers, []PeerMetrics{{ID: 2}, {ID: 3, Lag: 1, Silence: 2*soloTimeout - 1}})
+		s.leadFor(2*scriptedTimeout-1, 2)
+		f := s.currentMetrics()
+		s.equal("peers", f.Peers, []PeerMetrics{{ID: 2}, {ID: 3, Lag: 1, Silence: 2*scriptedTimeout - 1}})
 		s.equal("heard, and spare voters", []any{f.Members[2].Heard, f.SpareVoters}, []any{true, 1})
 		s.sleep(1)
-		f = s.view()
+		f = s.currentMetrics()
 		s.equal("heard, and spare voters", []any{f.Members[0].Heard, f.Members[2].Heard, f.SpareVoters}, []any{true, false, 0})
-		s.equal("the leader", f.Leader, soloMember(1))
+		s.equal("the leader", f.Leader, firstIncarnation(1))
 	})
 }
 
 func TestSpareVotersAreThoseOfTheWeakerHalfOfAJointConfiguration(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvl")
-		s.must(s.Change(s.t.Context(), soloConfiguration("vvv")))
-		s.equal("spare voters", s.view().SpareVoters, 0)
+		s.must(s.Change(s.t.Context(), membersOf("vvv")))
+		s.equal("spare voters", s.currentMetrics().SpareVoters, 0)
 	})
 }
 
 func TestMessagesToAPeerThatIsDownAreCountedAsLost(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.down[3] = true
 		s.lead("vvv")
-		s.leadFor(soloTimeout, 2)
-		peers := s.view().Peers
+		s.leadFor(scriptedTimeout, 2)
+		peers := s.currentMetrics().Peers
 		s.equal("whether some were lost", []bool{peers[0].Lost > 0, peers[1].Lost > 0}, []bool{false, true})
 	})
 }
 
 func TestMetricsShowTheSizeOfTheLogAndEachSync(t *testing.T) {
-	withSolo(t, func(c *Config) { c.Storage.Bytes = 1000 }, func(s *soloServer) {
+	withScriptedServer(t, func(c *Config) { c.Storage.Bytes = 1000 }, func(s *scriptedServer) {
 		s.follow("vvv")
-		before, syncs := s.view().FsyncTimes, s.disk.syncs()
-		s.appendEntries(soloCommand("four"))
-		f := s.view()
+		before, syncs := s.currentMetrics().FsyncTimes, s.disk.syncs()
+		s.appendEntries(commandEntry("four"))
+		f := s.currentMetrics()
 		s.equal("bytes", []uint64{f.LogBytes, f.LogBytesMost}, []uint64{5, 1000})
 		s.equal("segments", []any{f.Segments > 0, f.SegmentBytes >= 256<<10}, []any{true, true})
-		s.equal("syncs", []any{s.disk.syncs() - syncs, soloCount(&f.FsyncTimes) - soloCount(&before), f.FsyncTimes.Sum - before.Sum}, []any{1, 1, soloFsync})
+		s.equal("syncs", []any{s.disk.syncs() - syncs, countOf(&f.FsyncTimes) - countOf(&before), f.FsyncTimes.Sum - before.Sum}, []any{1, 1, reportedSyncTime})
 	})
 }
 
 func TestMetricsShowWhetherTheFlightRecorderWrites(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.equal("by default", s.view().Recording, true)
+		s.equal("by default", s.currentMetrics().Recording, true)
 		s.together(func() {
 			s.loop.recorder.end() // as after a failure
 			s.loop.recorder.retryAt = time.Now().Add(time.Second)
 		})
-		s.equal("after a failure", s.view().Recording, false)
+		s.equal("after a failure", s.currentMetrics().Recording, false)
 		s.settings.JournalBytes = -1
 		s.restart()
-		s.equal("when it is off", s.view().Recording, false)
+		s.equal("when it is off", s.currentMetrics().Recording, false)
 	})
 }
 
 func TestTheClockDriftIsKnownOnlyForThePresentLeader(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lvv")
-		s.equal("at first", s.view().ClockDriftKnown, false)
+		s.equal("at first", s.currentMetrics().ClockDriftKnown, false)
 		for range 2 {
 			s.sleep(driftWindow)
 			s.heartbeat(0)
 		}
-		s.equal("after two minutes", s.view().ClockDriftKnown, true)
-		s.sleep(2 * soloTimeout)
-		s.equal("without the leader", s.view().ClockDriftKnown, false)
+		s.equal("after two minutes", s.currentMetrics().ClockDriftKnown, true)
+		s.sleep(2 * scriptedTimeout)
+		s.equal("without the leader", s.currentMetrics().ClockDriftKnown, false)
 	})
 }
 
 func TestTheStatusIncludesMessagesThatArrivedJustBefore(t *testing.T) {
-	withSolo(t, nil, func(s *soloServer) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		var status Status
 		s.together(func() {

@@ -1,152 +1,131 @@
 package server
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"hash/fnv"
 	"net"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
-	simdisk "github.com/driftless-raft/driftless/sim/disk"
-	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// A steppedServer is server 1 of three voters, in virtual time. The test does the steps of its main loop, and plays its
-// peers. Its log is in memory, and its links never get a connection, so they keep what they are sent.
+// steppedTimeout is the election timeout of a steppedServer, without jitter.
+const steppedTimeout = time.Second
+
+// A steppedServer is server 1 in virtual time, with a main loop that stands still. The test does the loop's steps, and
+// plays the peers. The server's links never get a connection, so they keep what they are sent.
 type steppedServer struct {
 	*timeline
 	*mainLoop
 	server   *Server
-	settings Config
-	files    *steppedDisk
-	machine  *bytesMachine
+	settings Config // for the next start
+	device   instantDisk
+	machine  *letterMachine
 	senders  map[raft.ID]*handshake // the latest of each peer
+	resume   func()                 // lets the main loop continue
 	stop     func()
 }
 
-// A steppedDisk is a simulated disk whose operations wait for the test.
-type steppedDisk struct {
-	*simdisk.Disk
-	free      uint64 // 0: not known
-	readDelay time.Duration
-}
-
-func (*steppedDisk) Done() <-chan osfile.Completion { return nil }
-func (*steppedDisk) Stop()                          {}
-func (*steppedDisk) Draw(uint64) uint64             { return 0 }
-func (d *steppedDisk) Free() (uint64, bool)         { return d.free, d.free > 0 }
-
-func (d *steppedDisk) ReadAt(file wal.File, into []byte, offset uint64) (int, error) {
-	time.Sleep(d.readDelay)
-	return d.Disk.ReadAt(file, into, offset)
-}
-
-// A bytesMachine has bytes as its state, which no command changes.
-type bytesMachine struct{ state []byte }
-
-func (*bytesMachine) Apply(raft.Index, []byte) []byte { return nil }
-func (*bytesMachine) Query([]byte) []byte             { return nil }
-func (b *bytesMachine) SnapshotBytes() int            { return len(b.state) }
-func (b *bytesMachine) Save(into []byte) int          { return copy(into, b.state) }
-
-func (b *bytesMachine) Load(from []byte) statemachine.Damage {
-	b.state = slices.Clone(from)
-	return statemachine.Intact
-}
-
-func firstIncarnation(id raft.ID) raft.Member { return raft.Member{ID: id, Incarnation: 1} }
-
-// votersOf returns a configuration of first incarnations.
-func votersOf(ids ...raft.ID) *raft.Configuration {
-	c := &raft.Configuration{Voters: 1<<len(ids) - 1}
-	for slot, id := range ids {
-		c.Members[slot] = firstIncarnation(id)
-	}
-	return c
-}
-
-// withSteppedServer runs a test with a new follower. Unless the settings differ, its log has room for 256 entries and 64 KiB.
+// withSteppedServer runs a test with a new follower of three voters. Unless the settings differ, its log has room for 256
+// entries and 64 KiB.
 func withSteppedServer(t *testing.T, settings Config, do func(*steppedServer)) {
 	t.Helper()
-	withTimeline(t, func(l *timeline) {
-		s := &steppedServer{timeline: l, settings: settings, files: new(steppedDisk), stop: func() {}}
-		s.files.Disk = simdisk.New(simdisk.Options{}, s.files)
-		s.settings.Directory, s.settings.Logger, s.settings.JournalBytes = l.t.TempDir(), l.logger(), -1
-		s.settings.Advertise, s.settings.ClientAddress, s.settings.Version = "peer1", "client1", "v1"
+	runInVirtualTime(t, func(t *testing.T) {
+		settings.Directory, settings.Advertise, settings.ClientAddress, settings.Version = t.TempDir(), "peer-1", "client-1", "v1"
 		if settings.Storage == (wal.Options{}) {
-			s.settings.Storage = wal.Options{Entries: 256, Bytes: 64 << 10, SegmentBytes: 256 << 10, BlockBytes: 512}
+			settings.Storage = wal.Options{Entries: 256, Bytes: 64 << 10, SegmentBytes: builtSegmentBytes, BlockBytes: 512}
 		}
-		s.settings.environment.clock = bubbleClock{time.Now()}
-		defer func() { s.stop() }()
-		s.reopen()
-		s.driver.Bootstrap(s.log, &raft.Identity{Cluster: clusterNumber, Self: firstIncarnation(1)}, votersOf(1, 2, 3))
-		s.completeWrites()
-		s.same("the start", s.start(true), nil)
+		s := newSteppedServer(t, settings)
+		s.launch()
+		mustSucceed(t, s.server.Bootstrap(t.Context(), &identityOfServer1, membersOf("vvv")))
+		s.holdLoop()
 		do(s)
 	})
 }
 
-// reopen replaces the server by one that has opened the log.
-func (s *steppedServer) reopen() {
-	s.stop()
-	ctx, cancel := context.WithCancel(context.Background())
-	server := &Server{config: s.settings, events: newEventQueue(), cancel: cancel}
-	server.config.environment.dial = func(_ context.Context, address string) (net.Conn, error) {
-		s.note("dial %s", address)
-		<-ctx.Done()
-		return nil, ctx.Err()
+// startStepped starts a steppedServer on the directory, within runInVirtualTime. As after any restart, it waits for its
+// peers. Functions may change its settings and its disk before.
+func (b *storeBuilder) startStepped(changes ...func(*steppedServer)) *steppedServer {
+	b.t.Helper()
+	b.close()
+	s := newSteppedServer(b.t, Config{Directory: b.path, Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
+	for _, change := range changes {
+		change(s)
 	}
-	s.same("the settings", server.config.setDefaultsAndCheck(), nil)
-	directory, err := osfile.Open(s.settings.Directory)
-	s.same("opening the directory", err, nil)
-	s.stop = func() {
-		cancel()
-		server.tasks.Wait()
-		_ = directory.Close()
-	}
-	s.machine, s.senders = &bytesMachine{[]byte("state")}, map[raft.ID]*handshake{}
-	m := &mainLoop{
-		config: &server.config, directory: directory, disk: s.files, state: newReplicatedState(s.machine), warnings: &server.warnings,
-		sent: lastSentMessages{snapshots: map[raft.Member]raft.Index{}}, lastContact: map[raft.ID]time.Time{},
-		background: backgroundTasks{ctx, &server.tasks, server.events},
-	}
-	m.proposals.counters = &m.counters
-	m.initialMembers.open(directory, m.config)
-	m.addresses = newAddressBook(m.config, m.state, &m.initialMembers)
-	m.transport = transport{byPeer: map[raft.ID]*peerLink{}, checkPeerRecord: server.checkPeerRecord, reportProcess: m.cloneDetector.set}
-	m.log, _, err = wal.Open(s.settings.Storage, s.files, s.files)
-	s.same("opening the log", err, nil)
-	s.server, s.mainLoop, server.loop = server, m, m
+	s.restart()
+	s.take("")
+	return s
 }
 
-// restart starts the server again. It then waits for its peers.
-func (s *steppedServer) restart() {
-	s.reopen()
-	s.same("the restart", s.start(false), nil)
+func newSteppedServer(t *testing.T, settings Config) *steppedServer {
+	s := &steppedServer{timeline: newTimeline(t), settings: settings, resume: func() {}, stop: func() {}}
+	s.settings.ElectionTimeout, s.settings.JournalBytes, s.settings.Logger = steppedTimeout, -1, s.logger()
+	s.settings.environment = environment{clock: newExactClock(), disk: s.device.attach}
+	t.Cleanup(func() { s.stop() })
+	return s
 }
 
-// completeWrites has the disk do all that it was asked for.
-func (s *steppedServer) completeWrites() {
-	for s.log.Flush(); len(s.files.Waiting()) > 0; s.log.Flush() {
-		s.log.Complete(s.files.Perform(s.files.Waiting()[0].Number))
-		if s.running {
-			s.driver.Wake()
+// launch starts the server on its directory. Its main loop runs.
+func (s *steppedServer) launch() {
+	s.t.Helper()
+	config, stopping := s.settings, make(chan struct{})
+	listener := &pipeListener{closed: make(chan struct{})}
+	config.Listener = listener
+	if config.environment.dial == nil {
+		config.environment.dial = func(_ context.Context, address string) (net.Conn, error) {
+			s.note("dial %s", address)
+			<-stopping
+			return nil, net.ErrClosed
 		}
 	}
+	s.machine, s.senders = new(letterMachine), map[raft.ID]*handshake{}
+	server, err := New(&config, s.machine)
+	mustSucceed(s.t, err)
+	s.server, s.mainLoop = server, server.loop
+	s.stop = sync.OnceFunc(func() {
+		server.cancel()
+		close(stopping)
+		_ = listener.Close() // a test may have given the server another one
+		s.resume()
+		<-server.ended
+	})
 }
 
-// peerHandshake returns the handshake of a member whose addresses are peerN and clientN.
-func peerHandshake(member raft.Member) *handshake {
-	return &handshake{
-		oldest: oldestProtocol, newest: newestProtocol, identity: raft.Identity{Cluster: clusterNumber, Self: member}, newestClusterVersion: newestClusterVersion,
-		addresses: addresses{fmt.Sprint("peer", member.ID), fmt.Sprint("client", member.ID)},
+// holdLoop has the main loop stand still, once it has nothing left to do.
+func (s *steppedServer) holdLoop() {
+	synctest.Wait()
+	resumed := make(chan struct{})
+	s.resume = sync.OnceFunc(func() { close(resumed) })
+	go s.server.inLoop(context.Background(), func(*mainLoop) { <-resumed })
+	synctest.Wait()
+}
+
+// restart stops the server, if it runs, and starts it. It then waits for its peers.
+func (s *steppedServer) restart() {
+	s.t.Helper()
+	s.stop()
+	s.launch()
+	s.holdLoop()
+}
+
+// sleep lets time pass. The core notices that with its next input.
+func (s *steppedServer) sleep(duration time.Duration) {
+	s.timeline.sleep(duration)
+	s.now = time.Now()
+}
+
+// completeWrites makes the log durable, and has the core notice that.
+func (s *steppedServer) completeWrites() {
+	for again := true; again; again = len(s.device.done) > 0 {
+		s.device.drain(s.log)
+		s.driver.Wake()
+		s.log.Flush()
 	}
 }
 
@@ -169,12 +148,23 @@ func (s *steppedServer) sender(id raft.ID) *handshake {
 
 // deliver gives the server a message, by default of its own term, but neither writes nor applies anything.
 func (s *steppedServer) deliver(from *handshake, m raft.Message, payload raft.Payload) {
-	m.Cluster, m.From, m.To = clusterNumber, from.identity.Self, firstIncarnation(1)
-	if m.Term == 0 {
-		m.Term = max(1, s.driver.Node().Term())
-	}
 	s.now = time.Now()
-	s.receive(&inboundMessage{frame: wire.Frame{Message: m, Payload: payload}, sender: from})
+	s.receive(&inboundMessage{frame: wire.Frame{Message: s.addressed(from.identity.Self, m), Payload: payload}, sender: from})
+}
+
+// deliverToCore is deliver without the server's own checks and records, so it also works while the server waits for its
+// peers.
+func (s *steppedServer) deliverToCore(from raft.ID, m raft.Message, entries ...raft.Entry) {
+	s.t.Helper()
+	m = s.addressed(firstIncarnation(from), m)
+	if refusal := s.driver.Receive(&m, &raft.Payload{Entries: entries}); refusal.Code != raft.OK {
+		s.t.Fatalf("%+v is refused: %v", m, refusal.Code)
+	}
+}
+
+func (s *steppedServer) addressed(from raft.Member, m raft.Message) raft.Message {
+	m.Cluster, m.From, m.To, m.Term = clusterNumber, from, firstIncarnation(1), cmp.Or(m.Term, s.driver.Node().Term(), 1)
+	return m
 }
 
 // hear delivers a message of a peer, and writes and applies what follows.
@@ -209,27 +199,42 @@ func (s *steppedServer) replicate(commit raft.Index, commands ...[]byte) {
 	}
 }
 
-// commandsOf returns commands of a length.
-func commandsOf(count, bytes int) [][]byte {
-	return slices.Repeat([][]byte{slices.Repeat([]byte{programCommand}, bytes)}, count)
+// appendToCore has server 2, as the leader of term 1, add an entry of two bytes. It is not durable yet.
+func (s *steppedServer) appendToCore() {
+	s.t.Helper()
+	m, payload := s.appendOf(1, 0, commandEntry("+"))
+	s.deliverToCore(2, m, payload.Entries...)
 }
 
-// lead has server 2 transfer leadership to the server, whose first entry is not committed yet.
-func (s *steppedServer) lead() {
+// commitUpTo has server 2, as the leader, commit entries, and applies them.
+func (s *steppedServer) commitUpTo(index raft.Index) {
+	s.t.Helper()
+	s.deliverToCore(2, raft.Message{Kind: raft.Heartbeat, Commit: index})
+	s.apply()
+}
+
+// electByTimeout makes the server the leader of the next term, with the vote of server 2. It takes two election timeouts.
+func (s *steppedServer) electByTimeout() {
+	s.t.Helper()
+	s.sleep(2 * steppedTimeout)
+	s.completeWrites()
+	s.deliverToCore(2, raft.Message{Kind: raft.PreVoteReply, Term: s.driver.Node().Term() + 1})
+	s.completeWrites()
+	s.deliverToCore(2, raft.Message{Kind: raft.VoteReply})
+	s.completeWrites()
+	s.equal("the role", s.driver.Node().Role(), raft.Leader)
+}
+
+// electByTransfer has server 2 transfer leadership to the server, whose first entry is not committed yet.
+func (s *steppedServer) electByTransfer() {
 	s.hear(2, raft.Message{Kind: raft.TimeoutNow}, raft.Payload{})
 	s.hear(2, raft.Message{Kind: raft.VoteReply}, raft.Payload{})
-	s.same("the role", s.driver.Node().Role(), raft.Leader)
+	s.equal("the role", s.driver.Node().Role(), raft.Leader)
 }
 
 // commitAll has server 2 acknowledge the leader's whole log.
 func (s *steppedServer) commitAll() {
 	s.hear(2, raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()}, raft.Payload{})
-}
-
-// takeFrames returns what the server has sent a peer since the last call.
-func (s *steppedServer) takeFrames(id raft.ID) net.Buffers {
-	frames, _ := s.transport.byPeer[id].dequeue(nil, 1<<62)
-	return frames
 }
 
 // finishSnapshot does all steps of the snapshot that is being taken, as far as they need no time.
@@ -241,14 +246,34 @@ func (s *steppedServer) finishSnapshot() {
 	}
 }
 
-// leadersSnapshot returns a function by which server 2 sends a part of its snapshot, and the snapshot's length.
-func (s *steppedServer) leadersSnapshot(index raft.Index) (send func(from, to int), length int) {
-	state := snapshotOf(newReplicatedState(&bytesMachine{[]byte("the leader's")}))
-	hash := fnv.New64a()
-	hash.Write(state)
-	whole := &raft.Snapshot{Index: index, Term: 1, Digest: hash.Sum64(), Size: uint64(len(state)), Configuration: *votersOf(1, 2, 3)}
+// cutLog has the core take a snapshot of the applied entries, and remove them from the log.
+func (s *steppedServer) cutLog() {
+	s.t.Helper()
+	var taken raft.Snapshot
+	s.log.TakeSnapshot(s.state.applied, snapshotOf(s.state), &taken)
+	s.equal("the snapshot", s.driver.Compact(&taken, taken.Index).Code, raft.OK)
+	s.completeWrites()
+}
+
+// snapshotSender returns a function by which server 2 sends a part of its snapshot, and the snapshot's length.
+func (s *steppedServer) snapshotSender(index raft.Index) (send func(from, to int), length int) {
+	image, whole := leadersSnapshot(newReplicatedState(&letterMachine{text: "the leader's"}), index, 1)
 	return func(from, to int) {
 		m := raft.Message{Kind: raft.SnapshotChunk, Index: index, LogTerm: 1, Offset: uint64(from), Bytes: uint32(to - from)}
-		s.hear(2, m, raft.Payload{Snapshot: whole, Chunk: state[from:to]})
-	}, len(state)
+		s.hear(2, m, raft.Payload{Snapshot: whole, Chunk: image[from:to]})
+	}, len(image)
+}
+
+// idleLinkTo adds a connected link whose goroutine does not run.
+func (s *steppedServer) idleLinkTo(id raft.ID) *peerLink {
+	link := newLink(id, s.config, s.transport.handshake, "")
+	link.startProtocol(newestProtocol)
+	s.transport.byPeer[id] = link
+	return link
+}
+
+// takeFrames returns what a link was given since the last call.
+func takeFrames(link *peerLink) net.Buffers {
+	frames, _ := link.dequeue(nil, 1<<62)
+	return frames
 }

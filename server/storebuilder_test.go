@@ -2,10 +2,10 @@ package server
 
 import (
 	"bytes"
-	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -13,20 +13,12 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// mustSucceed ends a test if a step of its set-up has failed.
-func mustSucceed(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // An instantDisk has carried out an operation when Submit returns. It leaves out syncs.
 type instantDisk struct {
 	*osfile.Worker
 	done chan osfile.Completion
 
-	full      bool   // no segment can be reserved
+	full      bool   // no segment can be reserved, and no snapshot written
 	spare     uint64 // what the last reservation was to leave free
 	free      uint64
 	freeKnown bool
@@ -44,7 +36,7 @@ func (d *instantDisk) Submit(o wal.Operation) {
 	}
 	switch {
 	case o.Kind == wal.Sync || o.Kind == wal.SyncDirectory:
-	case o.Kind == wal.Allocate && d.full:
+	case d.full && (o.Kind == wal.Allocate || o.Kind == wal.Write && o.File.Kind == wal.TemporaryFile):
 		done.Err = wal.ErrNoSpace
 	default:
 		d.Worker.Submit(o)
@@ -71,7 +63,10 @@ func (d *instantDisk) drain(log *wal.Log) {
 }
 
 // A letterMachine concatenates its commands. It refuses a snapshot with a question mark.
-type letterMachine struct{ text string }
+type letterMachine struct {
+	text     string
+	loadTime time.Duration
+}
 
 func (m *letterMachine) Apply(_ raft.Index, command []byte) []byte {
 	m.text += string(command)
@@ -84,23 +79,12 @@ func (m *letterMachine) Save(into []byte) int { return copy(into, m.text) }
 func (m *letterMachine) Digest() uint64       { return uint64(len(m.text)) }
 
 func (m *letterMachine) Load(from []byte) statemachine.Damage {
+	time.Sleep(m.loadTime)
 	if bytes.ContainsRune(from, '?') {
 		return statemachine.WrongFormat
 	}
 	m.text = string(from)
 	return statemachine.Intact
-}
-
-// letterCommand returns a command for a letterMachine as the log holds it.
-func letterCommand(text string) []byte { return append([]byte{programCommand}, text...) }
-
-// votersUpTo returns a configuration of the servers from 1 to a number.
-func votersUpTo(last raft.ID) *raft.Configuration {
-	c := &raft.Configuration{Voters: 1<<last - 1}
-	for slot := range last {
-		c.Members[slot] = firstIncarnation(slot + 1)
-	}
-	return c
 }
 
 const builtSegmentBytes = 256 << 10
@@ -127,8 +111,7 @@ func buildStore(t *testing.T, initial *raft.Configuration) *storeBuilder {
 	b.log, _, err = wal.Open(wal.Options{SegmentBytes: builtSegmentBytes}, b.directory, b.disk.attach(b.directory))
 	mustSucceed(t, err)
 	t.Cleanup(b.close)
-	identity := raft.Identity{Cluster: clusterNumber, Self: firstIncarnation(1)}
-	return b.write(raft.Write{Kind: raft.WriteIdentity, Identity: identity, Snapshot: &raft.Snapshot{Configuration: *initial}}).hardState(1, 0)
+	return b.write(raft.Write{Kind: raft.WriteIdentity, Identity: identityOfServer1, Snapshot: &raft.Snapshot{Configuration: *initial}}).hardState(1, 0)
 }
 
 func (b *storeBuilder) write(w raft.Write) *storeBuilder {
@@ -156,7 +139,7 @@ func (b *storeBuilder) add(entries ...raft.Entry) *storeBuilder {
 func (b *storeBuilder) letters(text string) *storeBuilder {
 	var entries []raft.Entry
 	for _, letter := range text {
-		entries = append(entries, raft.Entry{Data: letterCommand(string(letter))})
+		entries = append(entries, commandEntry(string(letter)))
 	}
 	return b.add(entries...)
 }

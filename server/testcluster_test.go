@@ -135,7 +135,7 @@ func withCluster(t *testing.T, servers int, do func(ctx context.Context, c *test
 // withSetup is withCluster for other clusters.
 func withSetup(t *testing.T, setup contract.Setup, do func(ctx context.Context, c *testCluster) error) {
 	t.Helper()
-	virtualTime(t)
+	skipUnderRaceDetector(t)
 	cluster, err := runner{t}.Start(setup)
 	if err != nil {
 		t.Fatal(err)

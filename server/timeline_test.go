@@ -3,6 +3,8 @@ package server
 import (
 	"fmt"
 	"log/slog"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -20,11 +22,12 @@ type timeline struct {
 	lines []string
 }
 
+func newTimeline(t *testing.T) *timeline { return &timeline{t: t, begun: time.Now()} }
+
 // withTimeline runs a test in virtual time.
 func withTimeline(t *testing.T, do func(*timeline)) {
 	t.Helper()
-	virtualTime(t)
-	synctest.Test(t, func(t *testing.T) { do(&timeline{t: t, begun: time.Now()}) })
+	runInVirtualTime(t, func(t *testing.T) { do(newTimeline(t)) })
 }
 
 func (l *timeline) note(format string, values ...any) {
@@ -48,8 +51,8 @@ func (l *timeline) logger() *slog.Logger {
 	}}))
 }
 
-// pass lets time pass, and returns when all goroutines wait.
-func (*timeline) pass(duration time.Duration) {
+// sleep lets time pass, and returns when all goroutines wait.
+func (*timeline) sleep(duration time.Duration) {
 	synctest.Wait()
 	time.Sleep(duration)
 	synctest.Wait()
@@ -65,7 +68,7 @@ func (l *timeline) take(about string) []string {
 	return lines
 }
 
-// expect compares the result of take.
+// expect compares the result of take, times included.
 func (l *timeline) expect(about string, want ...string) {
 	l.t.Helper()
 	if got := l.take(about); !slices.Equal(got, want) {
@@ -73,10 +76,39 @@ func (l *timeline) expect(about string, want ...string) {
 	}
 }
 
-// same compares a value, as it is printed.
-func (l *timeline) same(what string, got, want any) {
+// text returns all lines that were not taken.
+func (l *timeline) text() string {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	return strings.Join(l.lines, "\n")
+}
+
+// expectCount expects a text so many times in the lines that were not taken.
+func (l *timeline) expectCount(times int, text string) {
 	l.t.Helper()
-	if fmt.Sprint(got) != fmt.Sprint(want) {
-		l.t.Fatalf("%s: got %+v, want %+v", what, got, want)
+	if all := l.text(); strings.Count(all, text) != times {
+		l.t.Fatalf("%q is not logged %d times:\n%s", text, times, all)
+	}
+}
+
+var infoOrAbove = regexp.MustCompile(`^\S+ (INFO|WARN|ERROR) `)
+
+// expectLogged takes all lines, and expects one event of the level Info or above for each text, and no other. It does not
+// wait for other goroutines, so it also works in real time.
+func (l *timeline) expectLogged(when string, texts ...string) {
+	l.t.Helper()
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	events := slices.DeleteFunc(l.lines, func(line string) bool { return !infoOrAbove.MatchString(line) })
+	if l.lines = nil; !slices.EqualFunc(events, texts, strings.Contains) {
+		l.t.Errorf("%s: logged %q, want %q", when, events, texts)
+	}
+}
+
+// equal compares two values, which may be of different types if they are printed alike.
+func (l *timeline) equal(what string, got, want any) {
+	l.t.Helper()
+	if !reflect.DeepEqual(got, want) && fmt.Sprint(got) != fmt.Sprint(want) {
+		l.t.Fatalf("%s:\n got %+v\nwant %+v", what, got, want)
 	}
 }

@@ -24,11 +24,9 @@ func (l timelineTracer) Ended(s *Span) {
 	}
 }
 
-var sampledTrace = Trace{ID: [16]byte{9}}
-
 // updateTraces lets a millisecond pass, does something, and reports the spans that have ended.
 func (s *steppedServer) updateTraces(after func()) {
-	s.pass(time.Millisecond)
+	s.sleep(time.Millisecond)
 	after()
 	for range 2 { // the second time has nothing to report
 		s.traced.update(s.driver.Node(), s.log, s.state.applied)
@@ -38,9 +36,9 @@ func (s *steppedServer) updateTraces(after func()) {
 func TestALeaderReportsEachStepOfASampledCommandWhenItEnds(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.traced.tracer = timelineTracer{s.timeline}
-		s.lead()
+		s.electByTransfer()
 		s.commitAll()
-		s.takeFrames(2)
+		takeFrames(s.linkTo(2))
 		plain, sampled := newRequest(), newRequest()
 		plain.command, sampled.command, sampled.trace, sampled.since = []byte{programCommand}, []byte{programCommand}, sampledTrace, time.Now()
 		s.proposals.queue = []*request{plain, sampled}
@@ -51,12 +49,12 @@ func TestALeaderReportsEachStepOfASampledCommandWhenItEnds(t *testing.T) {
 		const rest = ", trace 9, server 1, term 2, index 3"
 		s.expect("span", "1ms span append from 0s to 1ms"+rest, "2ms span fsync from 1ms to 2ms"+rest,
 			"3ms span quorum from 1ms to 3ms"+rest, "4ms span apply from 3ms to 4ms"+rest)
-		s.same("commands in flight", len(s.traced.current), 0)
+		s.equal("commands in flight", len(s.traced.current), 0)
 
-		s.takeFrames(2)
+		takeFrames(s.linkTo(2))
 		s.Send(&raft.Message{Kind: raft.Append, To: firstIncarnation(2), Index: 2, Last: 3, EntryTerm: 2}, &raft.Payload{})
-		frames := s.takeFrames(2)
-		s.same("a peer that lags gets", []any{len(frames), describeFrame(frames[0])}, "[2 traced 3]")
+		frames := takeFrames(s.linkTo(2))
+		s.equal("a peer that lags gets", []any{len(frames), describeFrame(frames[0])}, "[2 traced 3]")
 	})
 }
 
@@ -76,10 +74,10 @@ func TestAFollowerReportsTheStepsOfEntriesThatTheLeaderHasNamed(t *testing.T) {
 		s.updateTraces(s.completeWrites)
 		const rest = ", trace 9, server 1, term 2, index 1"
 		s.expect("span", "2ms span append from 0s to 2ms"+rest, "2ms span apply from 2ms to 2ms"+rest, "3ms span fsync from 2ms to 3ms"+rest)
-		s.pass(traceExpiry - 5*time.Millisecond)
+		s.sleep(traceExpiry - 5*time.Millisecond)
 		for _, want := range []int{3, 0} {
 			s.updateTraces(func() {})
-			s.same("commands that never arrived", len(s.traced.current), want)
+			s.equal("commands that never arrived", len(s.traced.current), want)
 		}
 	})
 }
@@ -100,7 +98,7 @@ func TestALeaderNamesTheLast64SampledCommandsToAPeerThatLags(t *testing.T) {
 		} {
 			link := idleLink()
 			s.traced.announce(&raft.Message{Index: test.after, Last: test.last, EntryTerm: test.term}, link)
-			s.same(fmt.Sprintf("%+v", test), describeFrames(link.frames), test.want)
+			s.equal(fmt.Sprintf("%+v", test), describeFrames(link.frames), test.want)
 		}
 	})
 }

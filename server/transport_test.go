@@ -12,41 +12,41 @@ import (
 func TestAServerPresentsItselfWithItsSettings(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		want := peerHandshake(firstIncarnation(1))
-		s.same("the handshake", s.transport.handshake.encode(nil), want.encode(nil))
-		s.same("the identity", s.identity.Load(), &want.identity)
+		s.equal("the handshake", s.transport.handshake.encode(nil), want.encode(nil))
+		s.equal("the identity", s.identity.Load(), &want.identity)
 		own := s.status().Members[0]
-		s.same("the status", []any{own.Address, own.ClientAddress, own.Version, own.NewestRelease}, []any{"peer1", "client1", "v1", newestClusterVersion})
+		s.equal("the status", []any{own.Address, own.ClientAddress, own.Version, own.NewestRelease}, []any{"peer-1", "client-1", "v1", newestClusterVersion})
 
 		s.replicate(2, commandsOf(3, 1)...)
-		s.takeFrames(2)
+		takeFrames(s.linkTo(2))
 		s.linkTo(2).startProtocol(newestProtocol)
 		s.sendPeerInfo()
-		s.same("the peer info", s.takeFrames(2), [][]byte{(&peerInfo{"v1", s.history.generation(), 2}).encode()})
+		s.equal("the peer info", takeFrames(s.linkTo(2)), [][]byte{(&peerInfo{"v1", s.history.generation(), 2}).encode()})
 	})
 }
 
 func TestExactlyTheOtherMembersWithAddressesAreKeptConnected(t *testing.T) {
-	withSteppedServer(t, Config{Peers: map[raft.ID]string{0: "of no server", 2: "peer2", 4: "peer4"}}, func(s *steppedServer) {
-		s.expect("dial", "0s dial peer2")
+	withSteppedServer(t, Config{Peers: map[raft.ID]string{0: "of no server", 2: "peer-2", 4: "peer-4"}}, func(s *steppedServer) {
+		s.expect("dial", "0s dial peer-2")
 		s.Send(&raft.Message{Kind: raft.Heartbeat, To: firstIncarnation(3)}, &raft.Payload{})
 		s.sender(2)
-		s.setAddresses(3, addresses{peer: "peer3"})
+		s.setAddresses(3, addresses{peer: "peer-3"})
 		s.connectMembers()
-		s.expect("dial", "0s dial peer3")
+		s.expect("dial", "0s dial peer-3")
 
-		m, payload := s.appendOf(1, 0, raft.Entry{Kind: raft.ConfigurationChange, Configuration: votersOf(1, 2, 4)})
+		m, payload := s.appendOf(1, 0, raft.Entry{Kind: raft.ConfigurationChange, Configuration: membersOf("vv-v")})
 		s.hear(2, m, payload)
 		s.connectMembers()
-		s.expect("dial", "0s dial peer4")
+		s.expect("dial", "0s dial peer-4")
 		var reconnected []raft.ID
 		for id, link := range s.transport.byPeer {
 			if link.reconnectTimer(0) != nil {
 				reconnected = append(reconnected, id)
 			}
-			s.same("the link checks and reports handshakes", link.checkPeerRecord != nil && link.reportProcess != nil, true)
+			s.equal("the link checks and reports handshakes", link.checkPeerRecord != nil && link.reportProcess != nil, true)
 		}
 		slices.Sort(reconnected)
-		s.same("reconnected", reconnected, "[2 4]")
+		s.equal("reconnected", reconnected, "[2 4]")
 	})
 }
 
@@ -54,11 +54,11 @@ func TestALinkFallsBackToTheStoredAddressOfAPeerThatWasNotHeard(t *testing.T) {
 	withSteppedServer(t, Config{Peers: map[raft.ID]string{4: "configured", 5: "configured"}}, func(s *steppedServer) {
 		s.state.addresses[4], s.state.addresses[5] = addresses{peer: "stored"}, addresses{peer: "stored"}
 		s.sender(5)
-		for id, want := range map[raft.ID]string{4: "[configured stored]", 5: "[peer5 peer5]"} {
+		for id, want := range map[raft.ID]string{4: "[configured stored]", 5: "[peer-5 peer-5]"} {
 			link := s.linkTo(id)
 			first := link.currentAddress()
 			link.switchAddress()
-			s.same("addresses", []string{first, link.currentAddress()}, want)
+			s.equal("addresses", []string{first, link.currentAddress()}, want)
 		}
 	})
 }
@@ -69,48 +69,48 @@ func TestARestartedServerIsSilentUntilALeaderHasConfirmedItsDirectory(t *testing
 		beat := raft.Message{Kind: raft.Heartbeat, Term: 5, To: firstIncarnation(2)}
 		s.hear(2, beat, raft.Payload{})
 		s.Send(&beat, &raft.Payload{})
-		s.same("the term, and frames", []any{s.driver.Node().Term(), len(s.takeFrames(2))}, "[0 0]")
-		s.oldCopyCheck.Answered(votersOf(1, 2, 3).Find(firstIncarnation(2)))
+		s.equal("the term, and frames", []any{s.driver.Node().Term(), len(takeFrames(s.linkTo(2)))}, "[0 0]")
+		s.oldCopyCheck.Answered(membersOf("vvv").Find(firstIncarnation(2)))
 		s.hear(2, beat, raft.Payload{})
-		s.same("the term, and frames afterwards", []any{s.driver.Node().Term(), len(s.takeFrames(2))}, "[5 1]")
+		s.equal("the term, and frames afterwards", []any{s.driver.Node().Term(), len(takeFrames(s.linkTo(2)))}, "[5 1]")
 	})
 }
 
 func TestTheCoreGetsNoMessageThatItMustNotRelyOn(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		replaced, outdated := *s.sender(2), *s.sender(2)
-		replaced.info.generation.BootID, outdated.newestClusterVersion, s.files.free = 5, 0, 1
+		replaced.info.generation.BootID, outdated.newestClusterVersion, s.device.freeKnown = 5, 0, true // and nothing is free
 		s.deliver(&replaced, raft.Message{Kind: raft.Heartbeat, Term: 1}, raft.Payload{})
 		s.deliver(&outdated, raft.Message{Kind: raft.Vote, Term: 2, Force: true}, raft.Payload{})
-		send, length := s.leadersSnapshot(10)
+		send, length := s.snapshotSender(10)
 		send(0, length)
-		s.same("the term, and contacts", []any{s.driver.Node().Term(), s.lastContact}, "[0 map[]]")
+		s.equal("the term, and contacts", []any{s.driver.Node().Term(), s.lastContact}, "[0 map[]]")
 	})
 }
 
 func TestAServerNotesWhatMessagesSayAboutTheirSender(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.pass(100 * time.Millisecond)
+		s.sleep(100 * time.Millisecond)
 		s.hear(2, raft.Message{Kind: raft.Vote, Term: 1, Force: true}, raft.Payload{})
 		s.hear(2, raft.Message{Kind: raft.Vote, Term: 2}, raft.Payload{})
 		s.hear(2, raft.Message{Kind: raft.HeartbeatReply, Term: 3, Force: true, Full: true}, raft.Payload{})
-		s.same("the term of the last transfer", s.transferTerm, 1)
-		s.same("the sender is full", s.fullPeers.fullFor(firstIncarnation(2), s.now, 0), true)
-		s.same("the sender's term", s.history.recordOf(s.sender(2).directory).Term, 3)
-		s.same("a snapshot is arriving", !s.snapshot.arrivingSince.IsZero(), false)
-		s.pass(50 * time.Millisecond)
-		s.same("silences", []time.Duration{s.silence(2), s.silence(3)}, "[50ms 150ms]")
+		s.equal("the term of the last transfer", s.transferTerm, 1)
+		s.equal("the sender is full", s.fullPeers.fullFor(firstIncarnation(2), s.now, 0), true)
+		s.equal("the sender's term", s.history.recordOf(s.sender(2).directory).Term, 3)
+		s.equal("a snapshot is arriving", !s.snapshot.arrivingSince.IsZero(), false)
+		s.sleep(50 * time.Millisecond)
+		s.equal("silences", []time.Duration{s.silence(2), s.silence(3)}, "[50ms 150ms]")
 		for minute := range raft.Instant(3) {
 			s.hear(2, raft.Message{Kind: raft.Heartbeat, Stamp: minute * raft.Instant(59_940*time.Millisecond)}, raft.Payload{})
-			s.pass(time.Minute)
+			s.sleep(time.Minute)
 		}
 		f := s.metrics()
-		s.same("the drift", []any{s.clockDrift.known, f.ClockDrift}, "[true 0.001]")
+		s.equal("the drift", []any{s.clockDrift.known, f.ClockDrift}, "[true 0.001]")
 	})
 }
 
 func TestCampaignsAndSnapshotsAreCountedOnceHoweverOftenTheyAreSent(t *testing.T) {
-	withSteppedServer(t, Config{Peers: map[raft.ID]string{2: "peer2", 3: "peer3"}}, func(s *steppedServer) {
+	withSteppedServer(t, Config{Peers: map[raft.ID]string{2: "peer-2", 3: "peer-3"}}, func(s *steppedServer) {
 		chunk := func(to raft.ID, index raft.Index, offset uint64) raft.Message {
 			return raft.Message{Kind: raft.SnapshotChunk, To: firstIncarnation(to), Index: index, Offset: offset, Bytes: 1}
 		}
@@ -131,7 +131,7 @@ func TestCampaignsAndSnapshotsAreCountedOnceHoweverOftenTheyAreSent(t *testing.T
 			for range 2 {
 				s.Send(&step.message, &raft.Payload{Snapshot: &raft.Snapshot{Size: 2}, Chunk: []byte{1}})
 			}
-			s.same(fmt.Sprint("step ", i), []any{s.counters.CampaignsByTimeout, s.counters.CampaignsByTransfer, s.transferTerm, s.counters.SnapshotsSent}, step.want)
+			s.equal(fmt.Sprint("step ", i), []any{s.counters.CampaignsByTimeout, s.counters.CampaignsByTransfer, s.transferTerm, s.counters.SnapshotsSent}, step.want)
 		}
 	})
 }

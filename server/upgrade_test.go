@@ -309,23 +309,21 @@ func TestTheFinalClusterVersionIsTheNewestOneIfAllMembersSupportIt(t *testing.T)
 }
 
 func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
-	withLearner := votersUpTo(2)
-	withLearner.Voters, withLearner.Learners = 0b01, 0b10
 	for name, c := range map[string]struct {
 		members *raft.Configuration
 		room    uint32 // in entries
 		want    string // a part of the error
 	}{
-		"a leader":         {members: votersUpTo(1)},
-		"a follower":       {members: votersUpTo(3), want: raft.NotLeader.String()},
-		"a silent learner": {members: withLearner, want: "refused: " + ErrNotUpgraded.Error()},
-		"a full log":       {members: votersUpTo(1), room: reservedEntries, want: "the log is full"},
+		"a leader":         {members: membersOf("v")},
+		"a follower":       {members: membersOf("vvv"), want: raft.NotLeader.String()},
+		"a silent learner": {members: membersOf("vl"), want: "refused: " + ErrNotUpgraded.Error()},
+		"a full log":       {members: membersOf("v"), room: reservedEntries, want: "the log is full"},
 	} {
 		runInVirtualTime(t, func(t *testing.T) {
 			b := buildStore(t, c.members).add(raft.Entry{Data: encodeAddressCommand(1, addresses{})}) // the cluster is not new
-			s := holdServer(b, func(config *Config, _ *instantDisk) { config.Storage.Entries = c.room })
-			s.release()
-			time.Sleep(3 * heldTimeout)
+			s := b.startStepped(func(s *steppedServer) { s.settings.Storage.Entries = c.room })
+			s.resume()
+			time.Sleep(3 * steppedTimeout)
 			before, _ := s.server.Status(t.Context())
 			for range 2 {
 				version, err := s.server.FinalizeUpgrade(t.Context())
@@ -335,7 +333,7 @@ func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
 			}
 			after, _ := s.server.Status(t.Context())
 			s.stop()
-			logged := strings.Count(s.text.String(), `level=INFO msg="the upgrade is final" release=2`)
+			logged := strings.Count(s.text(), `INFO msg="the upgrade is final" release=2`)
 			if written := int(after.Last - before.Last); written != logged || after.Release != 1+uint32(written) || (written == 1) != (c.want == "") {
 				t.Errorf("%s: %d entries were written and %d logged; release %d is in force", name, written, logged, after.Release)
 			}
@@ -345,8 +343,8 @@ func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
 
 func TestTheFirstLeaderProposesTheNewestClusterVersionOfAllInitialMembers(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		s := holdServer(buildStore(t, votersUpTo(3)), func(c *Config, _ *instantDisk) { c.environment.newestClusterVersion = 4 })
-		s.elect()
+		s := buildStore(t, membersOf("vvv")).startStepped(func(s *steppedServer) { s.settings.environment.newestClusterVersion = 4 })
+		s.electByTimeout()
 		for _, c := range []struct {
 			supported    []uint32 // by servers 2 and 3, as far as they have connected
 			transferring bool

@@ -1,0 +1,102 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
+)
+
+// mustSucceed ends a test if a step of its set-up has failed.
+func mustSucceed(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func firstIncarnation(id raft.ID) raft.Member { return raft.Member{ID: id, Incarnation: 1} }
+
+var sampledTrace = Trace{ID: [16]byte{9}, Parent: [8]byte{2}}
+
+var identityOfServer1 = raft.Identity{Cluster: clusterNumber, Self: firstIncarnation(1)}
+
+// membersOf has a letter for each server from 1 on: v for a voter, l for a learner, - for no member.
+func membersOf(roles string) *raft.Configuration {
+	c := new(raft.Configuration)
+	for slot, role := range roles {
+		switch role {
+		case 'v':
+			c.Voters |= 1 << slot
+		case 'l':
+			c.Learners |= 1 << slot
+		default:
+			continue
+		}
+		c.Members[slot] = firstIncarnation(raft.ID(slot + 1))
+	}
+	return c
+}
+
+// peerHandshake returns the handshake of a member whose addresses are peer-N and client-N.
+func peerHandshake(member raft.Member) *handshake {
+	return &handshake{
+		oldest: oldestProtocol, newest: newestProtocol, identity: raft.Identity{Cluster: clusterNumber, Self: member}, newestClusterVersion: newestClusterVersion,
+		addresses: addresses{fmt.Sprint("peer-", member.ID), fmt.Sprint("client-", member.ID)},
+	}
+}
+
+// encodedCommand returns a program's command as the log holds it.
+func encodedCommand(text string) []byte { return append([]byte{programCommand}, text...) }
+
+func commandEntry(text string) raft.Entry { return raft.Entry{Data: encodedCommand(text)} }
+
+// commandsOf returns commands of a length.
+func commandsOf(count, bytes int) [][]byte {
+	return slices.Repeat([][]byte{slices.Repeat([]byte{programCommand}, bytes)}, count)
+}
+
+func addressEntry(id raft.ID, address string) raft.Entry {
+	return raft.Entry{Data: encodeAddressCommand(id, addresses{peer: address})}
+}
+
+// leadersSnapshot returns the bytes of a state, and their description as a snapshot of three voters.
+func leadersSnapshot(state *replicatedState, index raft.Index, term raft.Term) ([]byte, *raft.Snapshot) {
+	image, hash := snapshotOf(state), fnv.New64a()
+	hash.Write(image)
+	return image, &raft.Snapshot{Index: index, Term: term, Digest: hash.Sum64(), Size: uint64(len(image)), Configuration: *membersOf("vvv")}
+}
+
+// An exactClock shows virtual time, has no jitter, and counts how often it is read. A server that never sleeps
+// would stop virtual time.
+type exactClock struct {
+	bubbleClock
+	reads atomic.Int64
+}
+
+func newExactClock() *exactClock { return &exactClock{bubbleClock: bubbleClock{time.Now()}} }
+
+func (*exactClock) Jitter(raft.Duration) raft.Duration { return 0 }
+
+func (c *exactClock) Now() raft.Instant {
+	if c.reads.Add(1) > 100_000 {
+		panic("the server does not sleep")
+	}
+	return c.bubbleClock.Now()
+}
+
+// openEmptyDirectory returns an empty directory, and its path.
+func openEmptyDirectory(t *testing.T) (*osfile.Directory, string) {
+	t.Helper()
+	path := t.TempDir()
+	directory, err := osfile.Open(path)
+	mustSucceed(t, err)
+	t.Cleanup(func() { directory.Close() })
+	return directory, path
+}
