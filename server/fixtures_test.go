@@ -91,6 +91,9 @@ func (c *exactClock) Now() raft.Instant {
 	return c.bubbleClock.Now()
 }
 
+// localFileSystem keeps what is logged independent of where temporary files are.
+func localFileSystem(string) string { return "" }
+
 // openEmptyDirectory returns an empty directory, and its path.
 func openEmptyDirectory(t *testing.T) (*osfile.Directory, string) {
 	t.Helper()

@@ -66,7 +66,7 @@ func (b *storeBuilder) startStepped(changes ...func(*steppedServer)) *steppedSer
 func newSteppedServer(t *testing.T, settings Config) *steppedServer {
 	s := &steppedServer{timeline: newTimeline(t), settings: settings, resume: func() {}, stop: func() {}}
 	s.settings.ElectionTimeout, s.settings.JournalBytes, s.settings.Logger = steppedTimeout, -1, s.logger()
-	s.settings.environment = environment{clock: newExactClock(), disk: s.device.attach}
+	s.settings.environment = environment{clock: newExactClock(), disk: s.device.attach, sharedFileSystem: localFileSystem}
 	t.Cleanup(func() { s.stop() })
 	return s
 }

@@ -48,8 +48,8 @@ func (s *testServer) directory() string {
 	return filepath.Join(s.cluster.directory, fmt.Sprintf("%d-%d", s.number, s.wipes))
 }
 
-// start starts the server on its disk. If that is empty, the server becomes an initial member or, without initial members, a
-// new one.
+// start starts the server on its disk. If that is empty, the server becomes one of the initial members or, if
+// there are none, a new one.
 func (s *testServer) start(initial []contract.Member) error {
 	if err := s.open(); err != nil {
 		return err
