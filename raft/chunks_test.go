@@ -280,7 +280,7 @@ func TestATransferBeginsAgainInANewTerm(t *testing.T) {
 	s, p := tc.server(3), validPackets()[raft.SnapshotChunk]
 	tc.deliverTo(s, p)
 	s.reply(raft.SnapshotReply)
-	p.Term, p.Offset = 3, 2
+	p.Term, p.Offset = 3, 1
 	tc.deliverTo(s, p)
 	tc.check(s.reply(raft.SnapshotReply).Offset == 0, "it continues")
 }
@@ -291,7 +291,7 @@ func TestADamagedEntryIsNotDiscardedBeforeItsSnapshotIsDurable(t *testing.T) {
 	s.receiveAppend(1, 1, 0, 0, 2, commands(1, 1, "a", "b")...)
 	s.slow = true
 	s.snapshotAt(2)
-	s.damaged = 2
+	s.damaged, s.full = 2, true
 	s.receive(raft.Message{Kind: raft.Heartbeat, From: memberOf(1), Term: 1})
 	_, _, _, kept := s.Header(2)
 	tc.check(kept, "the entry is gone")
@@ -331,4 +331,24 @@ func TestALeaderThatStartedFromASnapshotKnowsTheSizeOfItsFirstEntry(t *testing.T
 	b.receive(raft.Message{Kind: raft.VoteReply, From: memberOf(2), Term: 3})
 	sent := b.sent(raft.Append)
 	tc.check(len(sent) == 2 && !sent[0].Unmeasured, "it sends %+v", sent)
+}
+
+func TestASnapshotWithAWrongDigestIsRequestedAgainAtOnce(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	p := wholeSnapshot()
+	p.snapshot.Digest++
+	tc.deliverPacket(p)
+	tc.check(tc.server(3).reply(raft.SnapshotReply).Offset == 0, "not from its start")
+}
+
+func TestARejectedAppendDoesNotRestartATransfer(t *testing.T) {
+	_, leader := withLaggingFollower(t)
+	from(leader, raft.Message{Kind: raft.AppendReply, Term: 1, Round: leader.reply(raft.SnapshotChunk).Round, Index: 5, Reject: true})
+	leader.expectNone(raft.SnapshotChunk)
+}
+
+func TestARefusedSnapshotIsNamedByItsIndex(t *testing.T) {
+	s := inRole(t, raft.Follower)
+	refusal := s.driver.Compact(&raft.Snapshot{Index: 7}, 0)
+	s.tc.check(refusal.Code == raft.SnapshotOutOfRange && refusal.Index == 7, "got %+v", refusal)
 }

@@ -213,3 +213,75 @@ func TestACommitIndexThatAHeartbeatCarriesIsNotSentAgain(t *testing.T) {
 		tc.check(p.Commit < last || p.Kind == raft.Heartbeat, "it sends %s", p)
 	}
 }
+
+func TestAFullFollowerIsTriedAgainOnlyAfterItHasStoredMore(t *testing.T) {
+	for _, stored := range []raft.Index{1, 2} {
+		tc := newTestCluster(t, 3)
+		leader := tc.elect(1)
+		leader.propose("a")
+		leader.propose("b")
+		from(leader, raft.Message{Kind: raft.AppendReply, Term: 1, Round: 1, Index: 1, Full: true})
+		from(leader, raft.Message{Kind: raft.AppendReply, Term: 1, Round: 1, Index: stored})
+		round := leader.read(raft.Linearizable).Round
+		tc.inFlight = nil
+		from(leader, raft.Message{Kind: raft.HeartbeatReply, Term: 1, Round: round, Full: true})
+		tc.check((tc.deliver(kind(raft.Append, 3)) == 1) == (stored == 2), "with %d entries stored", stored)
+	}
+}
+
+func TestLostEntriesAreSentAgainFromTheEndOfALogOfAnEarlierTerm(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	tc.server(1).receiveAppend(2, 1, 0, 0, 0, commands(1, 1, "a", "b")...)
+	leader := tc.lead()
+	from(leader, raft.Message{Kind: raft.AppendReply, Term: 2, Index: 1})
+	round := leader.read(raft.Linearizable).Round
+	tc.inFlight = nil
+	from(leader, raft.Message{Kind: raft.HeartbeatReply, Term: 2, Round: round, Last: 1, LogTerm: 1})
+	again := leader.reply(raft.Append)
+	tc.check(again.Index == 1, "it sends %s", again)
+}
+
+func TestAReplyToAHeartbeatFromBeforeAnAppendDoesNotRepeatIt(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	tc.advance(heartbeat)
+	tc.deliver(kind(raft.Heartbeat, 3))
+	leader.propose("a")
+	tc.deliver(kind(raft.HeartbeatReply))
+	tc.check(tc.deliver(kind(raft.Append, 3)) == 1, "the entry is sent twice")
+}
+
+func TestEachAcknowledgementMakesRoomForOneMoreAppendInAFullWindow(t *testing.T) {
+	if raft.MaxMembers < 16 {
+		t.Skip("a board has a smaller window")
+	}
+	tc := newTestCluster(t, 3)
+	leader, large := tc.elect(1), strings.Repeat("x", 1000)
+	for range 16 {
+		leader.propose("")
+	}
+	for range 3 {
+		leader.propose(large)
+	}
+	window := tc.take(kind(raft.Append, 3))
+	tc.deliverPacket(window[0])
+	tc.deliver(kind(raft.AppendReply))
+	_, entries := tally(tc.inFlight, raft.Append, 3)
+	tc.check(len(window) == 16 && entries == 1, "%d Appends were in flight, and %d entries follow", len(window), entries)
+}
+
+func TestALeaderWithTooManyInheritedBatchesTakesProposalsOnlyIfTheyWereTruncated(t *testing.T) {
+	for truncated, want := range map[bool]raft.Code{false: raft.TooMuchUncommitted, true: raft.OK} {
+		tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries, tc.settings.MaxUncommittedBytes = 1000, 1024 })
+		for index := raft.Index(1); index <= 300; index++ {
+			tc.server(1).receiveAppend(2, 1, index-1, min(raft.Term(index-1), 1), 0, commands(index, 1, "x")...)
+		}
+		proposal := ""
+		if truncated {
+			tc.server(1).receiveAppend(2, 2, 0, 0, 0, commands(1, 2, "")...)
+			proposal = strings.Repeat("x", 1024)
+		}
+		_, _, refusal := tc.lead().tryPropose(proposal)
+		tc.check(refusal.Code == want, "got %v, want %v", refusal, want)
+	}
+}

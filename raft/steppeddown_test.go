@@ -234,3 +234,38 @@ func TestAPreVoteIsCountedThoughTheCurrentTermIsNotYetDurable(t *testing.T) {
 	b.receive(raft.Message{Kind: raft.PreVoteReply, From: memberOf(2), Term: 7})
 	b.tc.check(b.Role() == raft.Candidate, "it is %s", b.Role())
 }
+
+func TestAnOrdinaryElectionIsNotForcedAndLeavesNoVotesBehind(t *testing.T) {
+	const votes = 66
+	s := inRole(t, raft.Leader)
+	requests := s.replies(raft.Vote)
+	s.tc.check(len(requests) == 2 && !requests[0].Force && field(s.node(), votes) == 0, "it has sent %v", requests)
+}
+
+func TestALearnerWhoseAdditionIsNotCommittedHasNoElectionTimer(t *testing.T) {
+	s, c := newTestCluster(t, 3).join(4), membersOf([]raft.ID{1, 2, 3}, 4)
+	s.receiveAppend(1, 1, 0, 0, 0, raft.Entry{Index: 1, Term: 1, Kind: raft.ConfigurationChange, Configuration: &c})
+	s.tc.check(s.driver.Deadline() == 1<<64-1, "its deadline is %d", s.driver.Deadline())
+}
+
+func TestASoleVoterCommitsThoughItsTableOfTermsIsDownToTheReserve(t *testing.T) {
+	tc := newTestCluster(t, 1, func(tc *testCluster) { tc.entries = 1000 })
+	tc.server(1).receiveTerms(raft.MaxTermRuns-2, 0)
+	tc.check(tc.lead().node().Commit() == raft.MaxTermRuns-1, "its no-op is not committed")
+}
+
+func TestAVoterThatHasOnlyAcknowledgedEntriesCountsAsResponsive(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader := tc.lead()
+	tc.deliverAll()
+	leader.change(membersOf([]raft.ID{1, 3}))
+}
+
+func TestARemovedLeaderOwesNoEntriesToTheVoterWhoseReplyLetsItLeave(t *testing.T) {
+	const entriesOwed = 68
+	tc := newTestCluster(t, 4)
+	s := tc.elect(1)
+	s.change(membersOf([]raft.ID{2, 3, 4}))
+	tc.deliverWhere(func(p *packet) bool { return !kind(raft.Append, 4)(p) && !kind(raft.Heartbeat, 3)(p) })
+	tc.check(s.node().Role() == raft.Follower && field(s.node(), entriesOwed) == 0, "it owes %b", field(s.node(), entriesOwed))
+}

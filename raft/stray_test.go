@@ -160,7 +160,10 @@ func TestAReportOfEntriesSentIsIgnoredUnlessTheyCanBeInFlight(t *testing.T) {
 	for name, c := range map[string]struct {
 		s     *server
 		index raft.Index
-	}{"beyond the log": {elected(), 2}, "beyond the window": {blocked, 7}, "to a follower": {deposed, 2}, "of a probe": {inRole(t, raft.Leader), 1}} {
+	}{
+		"beyond the log": {elected(), 2}, "of what is acknowledged": {elected(), 1}, "beyond the window": {blocked, 7},
+		"to a follower": {deposed, 2}, "of a probe": {inRole(t, raft.Leader), 1},
+	} {
 		b := c.s.bare()
 		b.step(raft.Input{Kind: raft.EntriesSent, Peer: memberOf(2), Index: c.index})
 		b.tc.check(slices.Equal(fieldsOf(&b.Node).values, fieldsOf(c.s.node()).values), "a report %s changes the node", name)
@@ -221,4 +224,32 @@ func TestARejectionOfAnIndexThatIsKnownToMatchIsIgnored(t *testing.T) {
 	leader := newTestCluster(t, 3).elect(1)
 	from(leader, raft.Message{Kind: raft.AppendReply, Term: 1, Round: 1, Index: 1, Reject: true})
 	leader.expectNone(raft.Append)
+}
+
+func TestAConfigurationWithOneMemberInTwoSlotsStopsTheNode(t *testing.T) {
+	s, twice := inRole(t, raft.Follower), membersOf([]raft.ID{1, 1})
+	twice.Voters, twice.Outgoing = 1, 2
+	refusal := s.receiveAppend(2, 5, 0, 0, 0, raft.Entry{Index: 1, Term: 5, Kind: raft.ConfigurationChange, Configuration: &twice})
+	s.tc.check(refusal.Code == raft.Diverged, "got %v", refusal)
+}
+
+func TestAnEntryThatIsDamagedHereTooIsNotSent(t *testing.T) {
+	s := newTestCluster(t, 3).elect(1)
+	s.damaged = 1
+	from(s, raft.Message{Kind: raft.FetchEntry, Term: 1, Index: 1, LogTerm: 1})
+	s.expectNone(raft.FetchEntryReply)
+}
+
+func TestAFollowerOfALiveLeaderDoesNotCampaignForACompactedEntry(t *testing.T) {
+	b := inRole(t, raft.Follower).bare()
+	compacted := raft.Message{Kind: raft.FetchEntryReply, Cluster: clusterID, From: memberOf(3), To: b.Self(), Term: 5, Index: 1, Reject: true}
+	b.Step(b.tc.now, &raft.Input{Kind: raft.Receive, Message: compacted, Room: raft.Room{Entries: 9, Damaged: 1}}, &b.out)
+	b.tc.check(b.Role() == raft.Follower, "it is %s", b.Role())
+}
+
+func TestOnlyTheLeaderAnswersAFollowersRead(t *testing.T) {
+	s := inRole(t, raft.Follower)
+	point := s.read(raft.Linearizable)
+	from(s, raft.Message{Kind: raft.ReadIndexReply, Term: 5, Round: point.Round})
+	s.tc.check(s.driver.Resolve(&point) == raft.ReadPending, "the read does not wait")
 }

@@ -90,6 +90,9 @@ func (s *server) persist() {
 }
 
 func (s *server) Send(m *raft.Message, payload *raft.Payload) {
+	if m.Unmeasured {
+		s.tc.t.Fatalf("an Append leaves unmeasured: %+v", *m)
+	}
 	p := &packet{Message: *m, chunk: slices.Clone(payload.Chunk)}
 	for _, e := range payload.Entries {
 		e.Data = slices.Clone(e.Data)

@@ -224,3 +224,11 @@ func TestAnAppendWithoutEntriesArrivesWithTheZeroPayload(t *testing.T) {
 		t.Errorf("got %#v, %v", f.Payload, damage)
 	}
 }
+
+func TestAZeroThatIsSentThoughItCouldBeOmittedIsRefused(t *testing.T) {
+	frame := encoded(&raft.Message{Kind: raft.Heartbeat, Term: 1}, &raft.Payload{})
+	frame[32] = 0
+	if got := new(wire.Frame).Decode(sealed(frame)); got != wire.Malformed {
+		t.Errorf("got %v", got)
+	}
+}

@@ -76,3 +76,10 @@ func TestATableIsNotSavedWithoutItsWrappedMachine(t *testing.T) {
 		t.Errorf("%d bytes are saved", n)
 	}
 }
+
+func TestAStreamThatEndsInAResponseIsTruncatedWhateverItsTableSays(t *testing.T) {
+	cut := resealed(twoSessions(t), func(body []byte) []byte { body[0] = 0; return body[:12+2*28+1] })
+	if got := newSubject(t).LoadStream(bytes.NewReader(cut)); got != statemachine.Truncated {
+		t.Errorf("got %v", got)
+	}
+}

@@ -155,3 +155,19 @@ func TestTheSmallerOfTwoBuffersBoundsEverySnapshot(t *testing.T) {
 		}
 	}
 }
+
+func TestAFirstChunkThatDoesNotFitStillDiscardsTheTransferBefore(t *testing.T) {
+	var b memory.Blocks
+	var s raft.Snapshot
+	b.Format(&memory.Memory{
+		Blocks: 1, Entries: make([]memory.EntrySlot, 1), Bytes: make([]byte, 1),
+		Configurations: make([]memory.ConfigurationSlot, 2), Snapshots: [2][]byte{{0}, {0}},
+	})
+	b.TakeSnapshot(1, []byte("a"), &s)
+	for i, chunk := range []string{"a", "ab"} {
+		b.Write(&raft.Write{Number: uint64(i + 1), Kind: raft.WriteChunk, Snapshot: &s, Chunk: []byte(chunk)})
+		if b.Intact(&s) != (i == 0) {
+			t.Errorf("after %q, intact is %v", chunk, b.Intact(&s))
+		}
+	}
+}

@@ -269,3 +269,25 @@ func TestASectorThatNamesNoPredecessorIsThePlaceOfTheRefusal(t *testing.T) {
 	r := filled(t).forged(t, sector, func(header, _ []byte) { header[7] = 0 }).forged(t, sector, func(header, _ []byte) { header[12] = 0 })
 	equal(t, "the refusal", r.tryOpen(), nor.Refusal{Reason: nor.SectorLost, At: 2 * uint32(r.shape.SectorBytes)})
 }
+
+func TestARefusalNamesTheSectorOrTheRecordAtWhichItArose(t *testing.T) {
+	sound := filled(t)
+	size := uint32(sound.shape.SectorBytes)
+	at, _ := sound.Body(2)
+	r := sound.copied()
+	equal(t, "an unreadable entry", r.tryOpenOn(scripted{Device: r.device, read: failingAt(at-32, 2)}), nor.Refusal{Reason: nor.Unreadable, At: at - 32})
+	r.device.Fill(int64(3*size-96), sealedFor(make([]byte, 32), 3*size-96))
+	equal(t, "a header in the last place", r.tryOpen().Reason, nor.RecordLost)
+	sound.open()
+	sound.device.EraseBlocks(1, 1)
+	equal(t, "without the oldest of three", sound.tryOpen(), nor.Refusal{Reason: nor.SectorLost, At: 2 * size})
+}
+
+func TestAHeaderThatComesWithAnErrorIsNotBelieved(t *testing.T) {
+	r := filled(t)
+	var err error
+	r.openOn(scripted{Device: r.device, read: func([]byte, int64) error { return err }})
+	err = errChip
+	_, _, _, found := r.Header(1)
+	equal(t, "the entry is found", found, false)
+}

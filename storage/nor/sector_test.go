@@ -182,3 +182,42 @@ func TestASectorThatCannotBeErasedIsNeitherProgrammedNorCountedAsUsed(t *testing
 	equal(t, "the sector", strings.Trim(contentsOf(t, r.device)[4*1024:5*1024], "\xff"), "")
 	equal(t, "nearly full with four sectors of six", r.NeedsCompaction(), false)
 }
+
+func TestAChunkIsReadThoughThePieceBeforeItIsCorrupt(t *testing.T) {
+	s := small
+	s.buffer, s.snapshot = 5, 10
+	r := newTestLog(t, s, always(0))
+	r.do(r.entries(1, "a"))
+	r.do(r.taken(1, "firstlater"))
+	r.corrupt(r.addressOf(t, "first"))
+	equal(t, "the chunk", string(r.Chunk(5, 5)), "later")
+}
+
+func TestTidyingErasesTheNextSectorOnlyOnce(t *testing.T) {
+	r := filled(t)
+	r.Tidy()
+	steps := r.device.Steps()
+	r.Tidy()
+	equal(t, "steps of the flash", r.device.Steps(), steps)
+}
+
+func TestASnapshotThatWasReplacedIsNotRelocated(t *testing.T) {
+	r := filled(t)
+	r.do(r.taken(3, "a later one"))
+	for term, begun := raft.Term(3), r.Sequence(); r.Sequence() < begun+6; term++ {
+		r.do(hardState(term, 1, 2))
+	}
+	equal(t, "it is on the flash", strings.Contains(contentsOf(t, r.device), "the state"), false)
+}
+
+func TestARecordWhoseHeaderIsProgrammedWithAWrongBitIsWrittenAgain(t *testing.T) {
+	r := filled(t)
+	r.openOn(scripted{Device: r.device, write: func(_ []byte, at int64) error {
+		if at == int64(r.addressOf(t, "weak"))-32 {
+			r.device.Rot(at, 1)
+		}
+		return nil
+	}})
+	r.do(r.entries(2, "weak"))
+	equal(t, "copies", strings.Count(contentsOf(t, r.device), "weak"), 2)
+}

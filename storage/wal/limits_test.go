@@ -179,3 +179,18 @@ func TestEachConfigurationOfOneWriteIsRecovered(t *testing.T) {
 	r.reopen()
 	equal(t, "the log", r.describe(), want)
 }
+
+func TestSixteenSegmentsAfterAFullDiskRoomCountsOnFurtherOnesAgain(t *testing.T) {
+	r, large := roomy(t), strings.Repeat("x", 33<<10)
+	r.disk.Limit(100 << 10)
+	r.do(r.entries(1, large))
+	r.disk.Limit(0)
+	r.idle()
+	before := r.Room().Bytes
+	for segments := range 17 {
+		r.give(r.entries(1, large))
+		equal(t, fmt.Sprintf("room is reduced after %d segments", segments), r.Room().Bytes < before, segments < 16)
+		r.Flush()
+		r.drain()
+	}
+}

@@ -244,3 +244,30 @@ func TestNoEndMarkerIsNeededWhileABatchIsOnItsWay(t *testing.T) {
 	r.Flush()
 	equal(t, "it needs one", r.NeedsEndMarker(), false)
 }
+
+func TestASnapshotThatIsGivenUpGetsNoName(t *testing.T) {
+	r, renames := written(t, true), 0
+	r.taken(3, "given up")
+	for r.taken(3, "state"); len(r.disk.Waiting()) > 0; r.step() {
+		if r.disk.Waiting()[0].Kind == wal.Rename {
+			renames++
+		}
+	}
+	equal(t, "renames", renames, 1)
+}
+
+func TestASnapshotIsReadWhileItsRenameIsNotYetReported(t *testing.T) {
+	r := written(t, true)
+	r.give(r.taken(3, "state"))
+	for r.disk.Waiting()[0].Kind != wal.Rename {
+		r.step()
+	}
+	r.disk.Perform(r.disk.Waiting()[0].Number)
+	equal(t, "the snapshot", string(r.Chunk(0, 5)), "state")
+}
+
+func TestAnIdentityNeedsNoSpaceForASecondSegment(t *testing.T) {
+	r := newRig(t, disk.New(disk.Options{CapacityBytes: 100 << 10}, always(0)))
+	r.do(aTerm)
+	r.do(founded())
+}

@@ -89,6 +89,8 @@ func TestALogWithAGapBeforeItsLastBatchIsRefusedWithThePlace(t *testing.T) {
 		{unreadable(firstSegment, segmentBytes-1), 1, "a block that can't be read"},
 		{unreadable(secondSegment, 0), 2, "a block that can't be read"},
 		{one.holding(secondSegment, "DWAL"), 2, "the end of the file"},
+		{written(t, true).holding(firstSegment, "\x00"), 1, "the end of the file"},
+		{two.forgedIn(secondSegment, 2, func(header []byte) { header[40]++ }), 2, "another one"},
 		{numbered(0), 2, "this name"},
 		{numbered(1 << 31), 1 << 31, "a corrupt batch, and no earlier segment"},
 	} {
@@ -129,14 +131,17 @@ func TestWhatACrashCanLeaveAfterTheLastBatchIsIgnored(t *testing.T) {
 		return r.forged(func(header []byte) { header[33], header[37], header[at] = 12, 8, value })
 	}
 	for name, other := range map[string]*rig{
-		"a batch of another store":   tooLong(16, 99),
-		"a batch of another segment": tooLong(24, 99),
-		"a batch of another offset":  tooLong(29, 0),
-		"a misdirected header":       misdirected,
-		"a header of larger blocks":  r.forged(func(header []byte) { header[10], header[33] = 10, 8 }),
+		"a batch of another store":            tooLong(16, 99),
+		"a batch of another segment":          tooLong(24, 99),
+		"a batch of another offset":           tooLong(29, 0),
+		"a later header whose sizes disagree": withTerms(t, termsInASegment).forged(func(header []byte) { header[37] = 2 }).zeroed(firstSegment, begin, 1024),
+		"a misdirected header":                misdirected,
+		"a header of larger blocks":           r.forged(func(header []byte) { header[10], header[33] = 10, 8 }),
 	} {
 		other.open()
 		equal(t, "writes before "+name, other.stored().Written, termsInASegment-2)
+		other.drain()
+		equal(t, "an end marker is needed after "+name, other.NeedsEndMarker(), true)
 	}
 	written(t, true).holding(secondSegment, string(make([]byte, 4096))).open() // a part of its space was reserved
 }
@@ -228,6 +233,7 @@ func TestASegmentKeepsItsSizeWhenTheFirstBatchOfALargerOneIsTorn(t *testing.T) {
 	r.do(r.entries(1, "torn"))
 	r.rot(2)
 	r.reopen()
+	equal(t, "an end marker is needed", r.NeedsEndMarker(), true)
 	r.do(aTerm)
 	size, _ := r.disk.Size(firstSegment)
 	equal(t, "the size", size, termsInASegment*1024)

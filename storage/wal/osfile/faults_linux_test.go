@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unsafe"
 
@@ -315,6 +316,33 @@ func TestAReclaimerThatIsStoppedMakesNoMorePauses(t *testing.T) {
 		r.files <- f.handle
 		if r.stop(); time.Since(begun) > 0 {
 			f.Errorf("it has taken %v", time.Since(begun))
+		}
+	})
+}
+
+func TestAWorkerSaysHowLongASyncTook(t *testing.T) {
+	w := NewWorker(withSegments(t))
+	w.Submit(wal.Operation{Kind: wal.Sync, File: openSegment})
+	w.Stop()
+	for done := range w.Done() {
+		if done.Synced <= 0 {
+			t.Errorf("got %+v", done)
+		}
+	}
+}
+
+func TestASyncIsReportedBeforeTheNextOperationBegins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &Worker{withSegments(t), make(chan wal.Operation, 2), make(chan Completion)}
+		w.Submit(wal.Operation{Kind: wal.Sync, File: openSegment})
+		w.Submit(wal.Operation{Kind: wal.Remove, File: closedSegment})
+		w.Stop()
+		go w.work()
+		synctest.Wait()
+		if files, err := w.directory.List(); len(files) != 2 {
+			t.Errorf("the files are %v, %v", files, err)
+		}
+		for range w.Done() {
 		}
 	})
 }
