@@ -15,8 +15,8 @@ import (
 // A State is a pointer to the replicated data, with its two methods. Their results must depend on the state and the
 // argument alone: not on a clock, on randomness, or on the order of a map. They are never called concurrently.
 //
-// A snapshot restores values: two pointers to one value become two copies, an empty slice that is omitempty becomes nil,
-// and strings must be UTF-8.
+// A snapshot restores what package encoding/json restores: two pointers to one value become two copies, an embedded
+// pointer whose fields are all left out becomes nil, and strings must be UTF-8.
 type State[Command, Response, Question, Answer any] interface {
 	// Apply carries out a command. An error reaches the client as a [RejectionError], and undoes nothing.
 	Apply(command Command) (Response, error)
@@ -33,7 +33,8 @@ type Machine struct {
 // New returns a machine that starts with the given state, which must be the same on all servers.
 //
 // It panics if the state is no pointer, or if one of the five types has a part that JSON would not restore, such as an
-// unexported field or an interface. Otherwise that part would be lost, perhaps only with the first snapshot.
+// unexported field or an interface. Otherwise that part would be lost, perhaps only with the first snapshot. It finds
+// the common mistakes only.
 func New[Command, Response, Question, Answer any](state State[Command, Response, Question, Answer]) *Machine {
 	if value := reflect.ValueOf(state); value.Kind() != reflect.Pointer || value.IsNil() {
 		panic(fmt.Sprintf("typed: the state is %#v, and must be a pointer to a value", state))

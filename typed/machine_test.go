@@ -134,6 +134,18 @@ type stamped struct {
 	Jobs []string
 }
 
+type booking struct {
+	time.Time
+	Room int
+}
+
+type Money struct {
+	Cents    int
+	Currency string
+}
+
+func (m Money) IsZero() bool { return m.Cents == 0 }
+
 type sparse struct {
 	Counts map[string]int `json:"counts,omitempty"`
 }
@@ -163,7 +175,9 @@ func TestTypesThatJSONWouldNotRestoreAreRefused(t *testing.T) {
 		Hosts  map[netip.Addr]map[uint8][]byte
 		Sums   map[string]*big.Int
 		Shared map[string][]Account
-		Cached func() `json:"-"`
+		Cached func()    `json:"-"`
+		Due    time.Time `json:",omitzero"`
+		Limit  *Money    `json:",omitempty"`
 	}
 	if refusal := refusalOf[accepted](); refusal != "" {
 		t.Error(refusal)
@@ -177,8 +191,18 @@ func TestTypesThatJSONWouldNotRestoreAreRefused(t *testing.T) {
 		refusalOf[map[string]*[]string]():  "put the slice into a struct",
 		refusalOf[*map[string]int]():       "put the map into a struct",
 		refusalOf[**int]():                 "a pointer to nil as nil",
-		refusalOf[level]():                 "none to decode it",
-		refusalOf[sparse]():                ".Value.Counts is omitempty",
+		refusalOf[struct {
+			Users []string `json:",omitempty"`
+		}](): "an empty slice as nil",
+		refusalOf[struct {
+			Limit *Money `json:",omitzero"`
+		}](): ".Limit is omitzero",
+		refusalOf[struct {
+			Balance Money `json:",omitzero"`
+		}](): ".Balance is omitzero",
+		refusalOf[map[booking]int](): "a key of",
+		refusalOf[level]():           "none to decode it",
+		refusalOf[sparse]():          ".Value.Counts is omitempty",
 		refusalOf[struct {
 			Users
 			Orders

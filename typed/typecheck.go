@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A part is a type within another one. JSON calls methods of its pointer only if it is addressable, which a map's value is not.
@@ -37,6 +38,11 @@ func (c typeCheck) check(t part, path string) error {
 	case reflect.Map:
 		if key := reflect.Zero(t.Key()); key.Kind() != reflect.String && !key.CanInt() && !key.CanUint() && !implements[encoding.TextUnmarshaler](t.Key()) {
 			return fmt.Errorf("the keys of %s are of type %s, but JSON needs strings or integers", path, t.Key())
+		}
+		if t.Key().Kind() == reflect.Struct {
+			if err := checkOwnEncoding(t.Key(), "a key of "+path); err != nil {
+				return err
+			}
 		}
 		return c.check(part{t.Elem(), false}, path)
 	case reflect.Pointer:
@@ -75,15 +81,25 @@ func (c typeCheck) checkFields(t part, path string, paths map[string]string, out
 			err = c.checkFields(inner, here, paths, append(outer, t.Type))
 		case paths[key] != "":
 			err = fmt.Errorf("%s and %s are both %q in JSON, which would lose them: rename one", paths[key], here, key)
-		case field.Type.Kind() == reflect.Map && strings.Contains(tag, ",omitempty"):
-			err = fmt.Errorf("%s is omitempty, so JSON would restore an empty map as nil", here)
 		default:
 			paths[key] = here
-			err = c.check(part{field.Type, t.addressable}, here)
+			err = cmp.Or(checkOmission(field.Type, tag, here), c.check(part{field.Type, t.addressable}, here))
 		}
 		if err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// checkOmission returns an error if a field's tag has JSON leave out values other than the zero value.
+func checkOmission(t reflect.Type, tag, path string) error {
+	type zeroer interface{ IsZero() bool }
+	switch {
+	case strings.Contains(tag, ",omitempty") && (t.Kind() == reflect.Map || t.Kind() == reflect.Slice):
+		return fmt.Errorf("%s is omitempty, so JSON would restore an empty %s as nil: use omitzero", path, t.Kind())
+	case strings.Contains(tag, ",omitzero") && t != reflect.TypeFor[time.Time]() && (t.Implements(reflect.TypeFor[zeroer]()) || implements[zeroer](t)):
+		return fmt.Errorf("%s is omitzero, so JSON would lose the values that %s.IsZero accepts: use a pointer that is omitempty", path, t)
 	}
 	return nil
 }
