@@ -276,13 +276,18 @@ func TestARestartedServerAsksForASnapshotOnceItHasLoadedItsOwn(t *testing.T) {
 }
 
 func TestATransferBeginsAgainInANewTerm(t *testing.T) {
-	tc := newTestCluster(t, 3)
-	s, p := tc.server(3), validPackets()[raft.SnapshotChunk]
-	tc.deliverTo(s, p)
-	s.reply(raft.SnapshotReply)
-	p.Term, p.Offset = 3, 1
-	tc.deliverTo(s, p)
-	tc.check(s.reply(raft.SnapshotReply).Offset == 0, "it continues")
+	for _, campaigns := range []bool{false, true} {
+		tc := newTestCluster(t, 3)
+		s, p := tc.server(3), validPackets()[raft.SnapshotChunk]
+		tc.deliverTo(s, p)
+		s.reply(raft.SnapshotReply)
+		if campaigns {
+			s.receive(raft.Message{Kind: raft.TimeoutNow, From: p.From, Term: p.Term})
+		}
+		p.Term, p.Offset = 3, 1
+		tc.deliverTo(s, p)
+		tc.check(s.reply(raft.SnapshotReply).Offset == 0, "it continues")
+	}
 }
 
 func TestADamagedEntryIsNotDiscardedBeforeItsSnapshotIsDurable(t *testing.T) {
@@ -351,4 +356,41 @@ func TestARefusedSnapshotIsNamedByItsIndex(t *testing.T) {
 	s := inRole(t, raft.Follower)
 	refusal := s.driver.Compact(&raft.Snapshot{Index: 7}, 0)
 	s.tc.check(refusal.Code == raft.SnapshotOutOfRange && refusal.Index == 7, "got %+v", refusal)
+}
+
+func TestAPartOfASnapshotIsNotInstalledWhateverACheckSays(t *testing.T) {
+	b, p := newTestCluster(t, 3).server(3).bare(), validPackets()[raft.SnapshotChunk]
+	b.receive(p.Message, *p.snapshot)
+	b.step(raft.Input{Kind: raft.SnapshotChecked, Snapshot: *p.snapshot, Intact: true})
+	b.tc.check(b.out.SaveSnapshot == 0, "the write is of kind %d", b.out.SaveSnapshot)
+}
+
+func TestAJoinerThatIsAVoterInItsSnapshotMayCampaign(t *testing.T) {
+	tc := newTestCluster(t, 2)
+	s := tc.join(3)
+	tc.deliverTo(s, wholeSnapshot())
+	tc.check(s.driver.Deadline() <= tc.now+2*timeout, "it has no election timer")
+}
+
+func TestAPeerThatOnlyAsksForChunksIsInContact(t *testing.T) {
+	tc, leader := withLaggingFollower(t)
+	tc.now += timeout / 2
+	tc.deliver(kind(raft.SnapshotChunk))
+	tc.deliver(kind(raft.SnapshotReply))
+	tc.now += timeout / 2
+	leader.driver.Wake()
+	tc.check(leader.node().Role() == raft.Leader, "it steps down")
+}
+
+func TestARestartDoesNotReadConfigurationsThatItsSnapshotCovers(t *testing.T) {
+	const previousConfiguration = 25 // a field
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	last := leader.change(configurationOf(2)) + 1
+	tc.deliverAll()
+	var taken raft.Snapshot
+	leader.TakeSnapshot(last, nil, &taken)
+	leader.driver.Compact(&taken, 1)
+	leader.restart()
+	tc.check(field(leader.node(), previousConfiguration) == uint64(last), "it knows a configuration before entry %d", last)
 }

@@ -231,9 +231,12 @@ func TestAFullFollowerIsTriedAgainOnlyAfterItHasStoredMore(t *testing.T) {
 
 func TestLostEntriesAreSentAgainFromTheEndOfALogOfAnEarlierTerm(t *testing.T) {
 	tc := newTestCluster(t, 3)
-	tc.server(1).receiveAppend(2, 1, 0, 0, 0, commands(1, 1, "a", "b")...)
+	tc.server(1).receiveAppend(2, 1, 0, 0, 0, commands(1, 1, "a")...)
+	tc.server(1).receiveAppend(2, 1, 1, 1, 0, commands(2, 1, "b")...)
 	leader := tc.lead()
+	tc.inFlight = nil
 	from(leader, raft.Message{Kind: raft.AppendReply, Term: 2, Index: 1})
+	tc.check(len(leader.replies(raft.Append)) == 2, "the no-op does not follow the earlier entry at once")
 	round := leader.read(raft.Linearizable).Round
 	tc.inFlight = nil
 	from(leader, raft.Message{Kind: raft.HeartbeatReply, Term: 2, Round: round, Last: 1, LogTerm: 1})

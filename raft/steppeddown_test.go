@@ -266,6 +266,17 @@ func TestARemovedLeaderOwesNoEntriesToTheVoterWhoseReplyLetsItLeave(t *testing.T
 	tc := newTestCluster(t, 4)
 	s := tc.elect(1)
 	s.change(membersOf([]raft.ID{2, 3, 4}))
-	tc.deliverWhere(func(p *packet) bool { return !kind(raft.Append, 4)(p) && !kind(raft.Heartbeat, 3)(p) })
+	tc.deliverWhere(func(p *packet) bool { return !kind(raft.Append, 4)(p) && p.Kind != raft.Heartbeat })
+	tc.runWhere(heartbeat, cutOff(3))
 	tc.check(s.node().Role() == raft.Follower && field(s.node(), entriesOwed) == 0, "it owes %b", field(s.node(), entriesOwed))
+}
+
+func TestAPreCandidateThatVotesOrFollowsDropsItsVotesAndWaitsAWholeTimeout(t *testing.T) {
+	const votes = 66
+	for _, k := range []raft.MessageKind{raft.Vote, raft.Heartbeat} {
+		s := inRole(t, raft.PreCandidate)
+		s.tc.now += timeout / 2
+		from(s, raft.Message{Kind: k, Term: 5})
+		s.tc.check(field(s.node(), votes) == 0 && s.driver.Deadline() == s.tc.now+timeout, "after a %s", kindNames[k])
+	}
 }

@@ -253,3 +253,18 @@ func TestOnlyTheLeaderAnswersAFollowersRead(t *testing.T) {
 	from(s, raft.Message{Kind: raft.ReadIndexReply, Term: 5, Round: point.Round})
 	s.tc.check(s.driver.Resolve(&point) == raft.ReadPending, "the read does not wait")
 }
+
+func TestAnAppendBeyondTheLogIsRejectedThoughItNamesTermZero(t *testing.T) {
+	s := inRole(t, raft.Follower)
+	s.receiveAppend(2, 5, 3, 0, 0)
+	s.tc.check(s.reply(raft.AppendReply).Reject, "it is acknowledged")
+}
+
+func TestAReadThatTheLeaderHasRejectedStaysLost(t *testing.T) {
+	s := inRole(t, raft.Follower)
+	point := s.read(raft.Linearizable)
+	for _, reject := range []bool{true, false} {
+		s.receive(raft.Message{Kind: raft.ReadIndexReply, From: memberOf(2), Term: 5, Round: point.Round, Reject: reject})
+		s.tc.check(s.driver.Resolve(&point) == raft.ReadLost, "the read is not lost")
+	}
+}

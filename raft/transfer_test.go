@@ -78,3 +78,12 @@ func TestALeaderWhoseDiskHangsChoosesTheFirstBestVoterInContactAndThenStepsDown(
 	tc.winAmong(2, cutOff())
 	tc.check(leader.idleTicks == 0, "a timer of the old transfer fires in the next term")
 }
+
+func TestAVoterThatIsNotTheTargetGetsNoTimeoutNow(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	leader.propose("a")
+	leader.driver.Transfer(memberOf(3))
+	tc.deliverWhere(cutOff(3))
+	tc.check(tc.server(2).node().Term() == 1, "server 2 campaigns")
+}

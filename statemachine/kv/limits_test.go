@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/driftless-raft/driftless/statemachine"
 )
 
 func mustApply(t *testing.T, s *Store, command []byte, err error) {
@@ -78,6 +80,24 @@ func TestEventsAreRememberedUpToTheirLimitInBytesAndNoneFollowsTheLastRevision(t
 
 func TestACompareAndSwapWithAnEmptyKeyIsTooLargeLikeAPut(t *testing.T) {
 	if got, _ := ParseResponse(New(1).Apply(0, append([]byte{compareAndSwap}, make([]byte, 10)...))); got != TooLarge {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestTheLargestRecordThatIsPackedCanBeOverwrittenAnyNumberOfTimes(t *testing.T) {
+	s := New(1)
+	for revision := range uint64(2 * largeSlot / smallBytesMax) {
+		command, err := Put("k", make([]byte, smallBytesMax-itemBytes-len("k")))
+		mustApply(t, s, command, err)
+		if item, _ := s.View().Get("k"); item.Revision != revision+1 {
+			t.Fatalf("change %d has left the revision %d", revision+1, item.Revision)
+		}
+	}
+}
+
+func TestASnapshotWithoutACountOfItemsIsTruncated(t *testing.T) {
+	frame := make([]byte, statemachine.FrameBytes+8)
+	if got := New(1).Load(frame[:format.Seal(frame, 8)]); got != statemachine.Truncated {
 		t.Errorf("got %v", got)
 	}
 }

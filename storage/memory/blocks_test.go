@@ -156,7 +156,7 @@ func TestTheSmallerOfTwoBuffersBoundsEverySnapshot(t *testing.T) {
 	}
 }
 
-func TestAFirstChunkThatDoesNotFitStillDiscardsTheTransferBefore(t *testing.T) {
+func TestAWipeOrAFirstChunkThatDoesNotFitDiscardsTheTransferBefore(t *testing.T) {
 	var b memory.Blocks
 	var s raft.Snapshot
 	b.Format(&memory.Memory{
@@ -164,6 +164,9 @@ func TestAFirstChunkThatDoesNotFitStillDiscardsTheTransferBefore(t *testing.T) {
 		Configurations: make([]memory.ConfigurationSlot, 2), Snapshots: [2][]byte{{0}, {0}},
 	})
 	b.TakeSnapshot(1, []byte("a"), &s)
+	if b.Wipe(); b.Intact(&s) {
+		t.Error("it is intact after a wipe")
+	}
 	for i, chunk := range []string{"a", "ab"} {
 		b.Write(&raft.Write{Number: uint64(i + 1), Kind: raft.WriteChunk, Snapshot: &s, Chunk: []byte(chunk)})
 		if b.Intact(&s) != (i == 0) {

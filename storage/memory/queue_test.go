@@ -249,3 +249,16 @@ func TestTheBytesOfAnEarlierTransferFillNoGap(t *testing.T) {
 		}
 	}
 }
+
+func TestACrashDiscardsASnapshotThatWasTaken(t *testing.T) {
+	var s raft.Snapshot
+	q := memory.NewQueue(1, 1)
+	q.TakeSnapshot(1, []byte("state"), &s)
+	q.Crash()
+	defer func() {
+		if recover() == nil {
+			t.Error("it can still become the store's")
+		}
+	}()
+	q.Write(&raft.Write{Number: 1, Kind: raft.WriteSnapshot, Snapshot: &s})
+}

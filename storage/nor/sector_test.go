@@ -221,3 +221,10 @@ func TestARecordWhoseHeaderIsProgrammedWithAWrongBitIsWrittenAgain(t *testing.T)
 	r.do(r.entries(2, "weak"))
 	equal(t, "copies", strings.Count(contentsOf(t, r.device), "weak"), 2)
 }
+
+func TestASnapshotWithAnotherDigestIsNotLoaded(t *testing.T) {
+	r, s := newTestLog(t, small, always(0)), leaderSnapshot(9, 2, "state")
+	r.do(raft.Write{Kind: raft.WriteChunk, Snapshot: s, Chunk: []byte("other")})
+	r.do(raft.Write{Kind: raft.WriteInstall, Snapshot: s})
+	equal(t, "bytes loaded", r.LoadSnapshot(make([]byte, 5)), 0)
+}

@@ -194,3 +194,16 @@ func TestSixteenSegmentsAfterAFullDiskRoomCountsOnFurtherOnesAgain(t *testing.T)
 		r.drain()
 	}
 }
+
+func TestAFullLogLendsOnlyTheEntriesAllowedAndNoneOnceItsBacklogOverflows(t *testing.T) {
+	r := onASmallDisk(t, 300<<10)
+	r.AllowReserve(32)
+	equal(t, "entries", r.Room().Entries, 32)
+	r.options.BatchBytes = 1
+	r.reopen()
+	r.drain()
+	for range 5 {
+		r.give(r.entries(1, strings.Repeat("x", 60<<10)))
+	}
+	equal(t, "room", r.Room(), raft.Room{})
+}

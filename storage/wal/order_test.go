@@ -271,3 +271,34 @@ func TestAnIdentityNeedsNoSpaceForASecondSegment(t *testing.T) {
 	r.do(aTerm)
 	r.do(founded())
 }
+
+func TestAWriteDoesNotJoinAnEndMarkerThatWaitsForTheRepairOfAHeader(t *testing.T) {
+	r, magic := written(t, false), make([]byte, 4)
+	begin, _ := r.lastBatch()
+	r.put(wal.Operation{Kind: wal.Write, File: firstSegment, Offset: begin, Bytes: []byte("d")})
+	r.open()
+	r.WriteEndMarker()
+	r.do(aTerm)
+	equal(t, "it needs another", r.NeedsEndMarker(), true)
+	r.disk.ReadAt(firstSegment, magic, begin)
+	equal(t, "the magic number", string(magic), "DWAL")
+}
+
+func TestASnapshotThatIsGivenUpBeforeItsFileIsCreatedIsRemoved(t *testing.T) {
+	r := written(t, true)
+	r.BeginSnapshot(3, 5)
+	r.BeginSnapshot(3, 5)
+	r.drain()
+	equal(t, "temporary files", len(r.filesOf(wal.TemporaryFile)), 1)
+}
+
+func TestFilesThatWereObsoleteBeforeARestartAreRemovedAfterOneBatch(t *testing.T) {
+	r, left := fresh(t), wal.File{Kind: wal.SnapshotFile, Number: 9}
+	r.do(aTerm)
+	r.nextSegment()
+	r.put(wal.Operation{Kind: wal.Create, File: left})
+	r.reopen()
+	equal(t, "the snapshot is reported", slices.Contains(r.report.Removed, left), true)
+	r.idle()
+	equal(t, "the oldest segment", r.filesOf(wal.SegmentFile)[0], secondSegment)
+}

@@ -102,9 +102,10 @@ func TestALogWithAGapBeforeItsLastBatchIsRefusedWithThePlace(t *testing.T) {
 
 func TestASegmentThatBeginsWithALaterVersionIsRefusedByName(t *testing.T) {
 	three := withTerms(t, 2*termsInASegment+1).forgedIn(thirdSegment, 1, laterVersion)
-	for _, r := range []*rig{three.copied(), three.holding(secondSegment, "\x00")} {
+	all := three.forgedIn(secondSegment, termsInASegment, laterVersion).forgedIn(firstSegment, termsInASegment, laterVersion)
+	for r, want := range map[*rig]wal.File{three: thirdSegment, three.holding(secondSegment, "\x00"): thirdSegment, all: firstSegment} {
 		err := r.tryOpen()
-		if e, is := errors.AsType[*wal.VersionError](err); !is || e.File != thirdSegment {
+		if e, is := errors.AsType[*wal.VersionError](err); !is || e.File != want {
 			t.Errorf("got %v", err)
 		}
 	}

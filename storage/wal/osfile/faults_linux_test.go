@@ -314,8 +314,8 @@ func TestAReclaimerThatIsStoppedMakesNoMorePauses(t *testing.T) {
 	withObsoleteFile(t, func(f *obsoleteFile) {
 		begun, r := time.Now(), startReclaimer(f.directory.reclaimer.free)
 		r.files <- f.handle
-		if r.stop(); time.Since(begun) > 0 {
-			f.Errorf("it has taken %v", time.Since(begun))
+		if r.stop(); time.Since(begun) > 0 || f.handle.Close() == nil {
+			f.Errorf("it has taken %v, or has left its file open", time.Since(begun))
 		}
 	})
 }
@@ -345,4 +345,13 @@ func TestASyncIsReportedBeforeTheNextOperationBegins(t *testing.T) {
 		for range w.Done() {
 		}
 	})
+}
+
+func TestAReaderKeepsNoFileOpen(t *testing.T) {
+	r := &Reader{path: withSegments(t).path}
+	before, _ := os.ReadDir("/proc/self/fd")
+	_, err := r.ReadAt(openSegment, make([]byte, 1), 0)
+	if after, _ := os.ReadDir("/proc/self/fd"); err != nil || len(after) > len(before) {
+		t.Errorf("%d files are open instead of %d, %v", len(after), len(before), err)
+	}
 }
