@@ -394,3 +394,14 @@ func TestARestartDoesNotReadConfigurationsThatItsSnapshotCovers(t *testing.T) {
 	leader.restart()
 	tc.check(field(leader.node(), previousConfiguration) == uint64(last), "it knows a configuration before entry %d", last)
 }
+
+func TestALeaderDoesNotSendASnapshotThatItsLogNoLongerContinues(t *testing.T) {
+	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries = 1000 })
+	const terms = raft.MaxTermRuns + 2
+	s := tc.server(1)
+	s.receiveTerms(1, 1)
+	s.snapshotAt(1)
+	s.receiveTerms(terms, terms)
+	from(tc.lead(), raft.Message{Kind: raft.AppendReply, Term: terms + 1, Index: terms, Reject: true})
+	s.expectNone(raft.SnapshotChunk)
+}

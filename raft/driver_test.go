@@ -190,7 +190,9 @@ func TestASnapshotIsCheckedThoughAMessageArrivesWhileAHeldOneIsSent(t *testing.T
 	s.completeAll()
 	tc.sent = func(*packet) {
 		tc.sent = nil
-		s.receive(beat)
+		stale := validPackets()[raft.SnapshotChunk]
+		stale.Term, stale.LogTerm, stale.snapshot.Term = 1, 1, 1
+		tc.deliverTo(s, stale)
 	}
 	tc.deliverTo(s, wholeSnapshot())
 	tc.check(s.applied == 9, "the snapshot is not installed")

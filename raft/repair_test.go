@@ -342,3 +342,14 @@ func TestAServerThatHasAppliedAnEntryTakesASnapshotForItsLostBody(t *testing.T) 
 	tc.check(leader.node().Fate(index, term) == raft.Committed, "server 2 should acknowledge again")
 	tc.check(two.damaged == 0 && sent == 0, "%d chunks were sent, damaged is %d", sent, two.damaged)
 }
+
+func TestAServerVouchesForTheEntriesBeforeADamagedOneAndDoesNotCampaign(t *testing.T) {
+	s := inRole(t, raft.Follower)
+	s.receiveAppend(2, 5, 0, 0, 0, commands(1, 5, "a", "b", "c")...)
+	s.tc.inFlight, s.damaged = nil, 3
+	for _, k := range []raft.MessageKind{raft.Heartbeat, raft.TimeoutNow} {
+		s.receive(raft.Message{Kind: k, From: memberOf(2), Term: 5})
+	}
+	reply := s.reply(raft.HeartbeatReply)
+	s.tc.check(reply.Index == 2 && s.node().Role() == raft.Follower, "it vouches for %d entries", reply.Index)
+}

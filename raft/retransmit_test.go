@@ -154,6 +154,9 @@ func TestAFullTableOfTermRunsTakesMoreEntriesOfItsLastTerm(t *testing.T) {
 	s.receiveTerms(terms, 0)
 	s.receiveAppend(2, terms, terms, terms, 0, commands(terms+1, terms, "a")...)
 	tc.check(s.node().Last() == terms+1, "the entry is refused")
+	b := s.bare()
+	b.receive(raft.Message{Kind: raft.Append, From: memberOf(2), Term: terms, Index: terms + 1, LogTerm: terms, Last: terms + 2, EntryTerm: terms})
+	tc.check(b.out.SaveHardState, "the commit index is not saved with the next one")
 }
 
 // With so many uncommitted batches the node counts the last two as one, but only the
@@ -287,4 +290,22 @@ func TestALeaderWithTooManyInheritedBatchesTakesProposalsOnlyIfTheyWereTruncated
 		_, _, refusal := tc.lead().tryPropose(proposal)
 		tc.check(refusal.Code == want, "got %v, want %v", refusal, want)
 	}
+}
+
+func TestALateHeartbeatReplyOfAPeerThatHasEverythingBeginsNoProbe(t *testing.T) {
+	leader := newTestCluster(t, 3).elect(1)
+	from(leader, raft.Message{Kind: raft.HeartbeatReply, Term: 1, Round: 1})
+	leader.expectNone(raft.Append)
+}
+
+func TestALostChunkIsSentAgainToAPeerThatLacksNoLaterEntry(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	leader.snapshotAt(1)
+	from(leader, raft.Message{Kind: raft.FetchEntry, Term: 1, Index: 1, LogTerm: 1})
+	leader.reply(raft.SnapshotChunk)
+	tc.advance(heartbeat)
+	tc.deliver(kind(raft.Heartbeat))
+	tc.deliver(kind(raft.HeartbeatReply))
+	leader.reply(raft.SnapshotChunk)
 }

@@ -280,3 +280,12 @@ func TestAPreCandidateThatVotesOrFollowsDropsItsVotesAndWaitsAWholeTimeout(t *te
 		s.tc.check(field(s.node(), votes) == 0 && s.driver.Deadline() == s.tc.now+timeout, "after a %s", kindNames[k])
 	}
 }
+
+func TestAServerNumbersItsReadRequestsAnewAtEachStart(t *testing.T) {
+	s := inRole(t, raft.Follower)
+	before := s.read(raft.Linearizable)
+	s.tc.now += millisecond
+	s.restart()
+	from(s, raft.Message{Kind: raft.Heartbeat, Term: 5})
+	s.tc.check(s.read(raft.Linearizable).Round != before.Round, "request %d is made twice", before.Round)
+}

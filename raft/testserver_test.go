@@ -90,8 +90,8 @@ func (s *server) persist() {
 }
 
 func (s *server) Send(m *raft.Message, payload *raft.Payload) {
-	if m.Unmeasured {
-		s.tc.t.Fatalf("an Append leaves unmeasured: %+v", *m)
+	if m.Unmeasured || len(payload.Entries) > 0 && m.Kind != raft.Append && m.Kind != raft.FetchEntryReply {
+		s.tc.t.Fatalf("%+v leaves with %d entries", *m, len(payload.Entries))
 	}
 	p := &packet{Message: *m, chunk: slices.Clone(payload.Chunk)}
 	for _, e := range payload.Entries {

@@ -87,3 +87,13 @@ func TestAVoterThatIsNotTheTargetGetsNoTimeoutNow(t *testing.T) {
 	tc.deliverWhere(cutOff(3))
 	tc.check(tc.server(2).node().Term() == 1, "server 2 campaigns")
 }
+
+func TestALeaderWhoseDiskHangsPrefersTheVoterWithMoreEntries(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	leader.slow = true
+	leader.propose("a")
+	tc.runWhere(timeout+heartbeat, func(p *packet) bool { return !kind(raft.Append, 2)(p) && p.Kind != raft.TimeoutNow })
+	_, _, refusal := leader.tryPropose("b")
+	tc.check(refusal.Code == raft.Transferring && refusal.Node == 3, "got %v", refusal)
+}

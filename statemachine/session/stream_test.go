@@ -77,9 +77,20 @@ func TestATableIsNotSavedWithoutItsWrappedMachine(t *testing.T) {
 	}
 }
 
-func TestAStreamThatEndsInAResponseIsTruncatedWhateverItsTableSays(t *testing.T) {
-	cut := resealed(twoSessions(t), func(body []byte) []byte { body[0] = 0; return body[:12+2*28+1] })
-	if got := newSubject(t).LoadStream(bytes.NewReader(cut)); got != statemachine.Truncated {
+func TestAStreamThatEndsInItsTableIsTruncatedWhateverThatSays(t *testing.T) {
+	for _, length := range []int{12 + 8, 12 + 2*28 + 1} { // in a session, and in a response
+		cut := resealed(twoSessions(t), func(body []byte) []byte { body[0] = 0; return body[:length] })
+		if got := newSubject(t).LoadStream(bytes.NewReader(cut)); got != statemachine.Truncated {
+			t.Errorf("%d bytes: got %v", length, got)
+		}
+	}
+}
+
+func TestAStreamWhoseLastSessionHasNoCommandIsLoaded(t *testing.T) {
+	s := newSubject(t)
+	s.open(t)
+	saved := make([]byte, s.SnapshotBytes())
+	if got := newSubject(t).LoadStream(bytes.NewReader(saved[:s.Save(saved)])); got != statemachine.Intact {
 		t.Errorf("got %v", got)
 	}
 }

@@ -228,3 +228,13 @@ func TestASnapshotWithAnotherDigestIsNotLoaded(t *testing.T) {
 	r.do(raft.Write{Kind: raft.WriteInstall, Snapshot: s})
 	equal(t, "bytes loaded", r.LoadSnapshot(make([]byte, 5)), 0)
 }
+
+func TestTidyingEndsOnceEveryFreeSectorHasFailed(t *testing.T) {
+	r := filled(t)
+	d := &unerasable{r.device, 4}
+	r.openOn(d)
+	for _, d.sector = range []int64{4, 0} {
+		r.Tidy()
+	}
+	equal(t, "there is more to do", r.Tidy(), false)
+}

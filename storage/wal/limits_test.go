@@ -207,3 +207,24 @@ func TestAFullLogLendsOnlyTheEntriesAllowedAndNoneOnceItsBacklogOverflows(t *tes
 	}
 	equal(t, "room", r.Room(), raft.Room{})
 }
+
+func TestEightPiecesOfASnapshotMayWaitForTheDisk(t *testing.T) {
+	r := fresh(t)
+	r.BeginSnapshot(0, 100)
+	for piece := 1; piece <= 9; piece++ {
+		equal(t, fmt.Sprint("bytes left of piece ", piece), len(r.AddSnapshot([]byte{1}, new(raft.Snapshot))), piece/9)
+	}
+}
+
+func TestACompactedEntryHasNoPlace(t *testing.T) {
+	_, _, _, placed := written(t, true).Body(1)
+	equal(t, "placed", placed, false)
+}
+
+func TestATransferThatHadAGapIsNotContinued(t *testing.T) {
+	r, s := fresh(t), foreign(9, 3, "ab")
+	for _, offset := range []uint64{0, 2, 1} {
+		r.give(raft.Write{Kind: raft.WriteChunk, Snapshot: s, Offset: offset, Chunk: []byte("abc")[offset:][:1]})
+	}
+	equal(t, "intact", r.Intact(s), false)
+}

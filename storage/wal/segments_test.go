@@ -136,6 +136,7 @@ func TestWhatACrashCanLeaveAfterTheLastBatchIsIgnored(t *testing.T) {
 		"a batch of another segment":          tooLong(24, 99),
 		"a batch of another offset":           tooLong(29, 0),
 		"a later header whose sizes disagree": withTerms(t, termsInASegment).forged(func(header []byte) { header[37] = 2 }).zeroed(firstSegment, begin, 1024),
+		"a header between two blocks":         r.forged(func(header []byte) { header[28] = 1 }),
 		"a misdirected header":                misdirected,
 		"a header of larger blocks":           r.forged(func(header []byte) { header[10], header[33] = 10, 8 }),
 	} {

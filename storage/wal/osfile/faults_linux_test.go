@@ -355,3 +355,10 @@ func TestAReaderKeepsNoFileOpen(t *testing.T) {
 		t.Errorf("%d files are open instead of %d, %v", len(after), len(before), err)
 	}
 }
+
+func TestAClosedDirectoryReportsNoOperationThatWaited(t *testing.T) {
+	d := withSegments(t)
+	d.Submit(wal.Operation{Kind: wal.SyncDirectory})
+	d.Close()
+	d.Perform(nil) // a report would panic
+}
