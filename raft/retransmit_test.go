@@ -276,7 +276,7 @@ func TestEachAcknowledgementMakesRoomForOneMoreAppendInAFullWindow(t *testing.T)
 	tc.check(len(window) == 16 && entries == 1, "%d Appends were in flight, and %d entries follow", len(window), entries)
 }
 
-func TestALeaderWithTooManyInheritedBatchesTakesProposalsOnlyIfTheyWereTruncated(t *testing.T) {
+func TestTooManyInheritedBatchesStopProposalsUnlessTheyWereTruncated(t *testing.T) {
 	for truncated, want := range map[bool]raft.Code{false: raft.TooMuchUncommitted, true: raft.OK} {
 		tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries, tc.settings.MaxUncommittedBytes = 1000, 1024 })
 		for index := raft.Index(1); index <= 300; index++ {
