@@ -48,6 +48,9 @@ func (r *keyRestore) run(s streams, backup kv.View, emit func(*restoreResult) er
 		done := &restoreResult{Present: uint64(len(r.present))}
 		if err := r.put(ctx, c, backup, done); err != nil {
 			refused, is := errors.AsType[*client.Error](err)
+			if errors.Is(err, errClusterReplaced) {
+				return partialError{err}
+			}
 			if is && refused.Reason == protocol.BadBackup {
 				return fmt.Errorf("nothing was restored: %s", refused.Message)
 			}
@@ -61,7 +64,7 @@ func (r *keyRestore) run(s streams, backup kv.View, emit func(*restoreResult) er
 		if err != nil {
 			return partialError{fmt.Errorf("all keys are there, but then no server answered: %w", err)}
 		}
-		done.Cluster = now.Cluster
+		done.Cluster = cmp.Or(done.Cluster, now.Cluster)
 		if err := emit(done); err != nil || !isOpen {
 			return err
 		}
@@ -71,6 +74,8 @@ func (r *keyRestore) run(s streams, backup kv.View, emit func(*restoreResult) er
 		return r.checkSkipped(ctx, c, backup)
 	})
 }
+
+var errClusterReplaced = errors.New("another cluster has replaced the one that got the first keys, and has only some later ones: find out why, and begin again")
 
 const (
 	beginAgain  = "to be sure of all values, stop the clients, back up what they have written, empty the servers' directories, and begin again"
@@ -270,12 +275,20 @@ func (r *keyRestore) put(ctx context.Context, c *client.Client, backup kv.View, 
 	for part := range splitBackup(backup, r.present) {
 		r.resetTimer()
 		var answer *api.RestoreResponse
+		var status *api.StatusResponse
 		err := c.Cluster(ctx, func(leader api.ClusterClient) (err error) {
-			answer, err = upload(ctx, leader, part, r.awaited)
+			if status, err = leader.Status(ctx, &api.StatusRequest{}); err == nil {
+				answer, err = upload(ctx, leader, part, r.awaited)
+			}
 			return err
 		})
 		if err != nil {
 			return err
+		}
+		// A client follows a cluster that replaces its own, and that one lacks the earlier parts.
+		name := clusterName(status.GetCluster())
+		if done.Cluster = cmp.Or(done.Cluster, name); done.Cluster != name {
+			return errClusterReplaced
 		}
 		done.Restored += answer.GetRestored()
 		done.Present += answer.GetPresent()
