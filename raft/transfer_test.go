@@ -97,3 +97,14 @@ func TestALeaderWhoseDiskHangsPrefersTheVoterWithMoreEntries(t *testing.T) {
 	_, _, refusal := leader.tryPropose("b")
 	tc.check(refusal.Code == raft.Transferring && refusal.Node == 3, "got %v", refusal)
 }
+
+func TestAfterTimeoutNowALeaderWithNoNewCommitIndexHasNothingDue(t *testing.T) {
+	tc := newTestCluster(t, 5)
+	leader := tc.elect(1)
+	index, term := leader.propose("x")
+	node := leader.bare()
+	node.step(raft.Input{Kind: raft.Transfer, Peer: memberOf(2)})
+	node.receive(raft.Message{Kind: raft.AppendReply, From: memberOf(2), Term: term, Index: index})
+	tc.check(len(node.sent(raft.TimeoutNow)) == 1, "sent %v", node.out.Messages[:node.out.Count])
+	tc.check(node.Deadline() > tc.now, "the deadline is %d at %d", node.Deadline(), tc.now)
+}

@@ -291,3 +291,36 @@ func TestAHeaderThatComesWithAnErrorIsNotBelieved(t *testing.T) {
 	_, _, _, found := r.Header(1)
 	equal(t, "the entry is found", found, false)
 }
+
+func TestBytesThatComeWithAnErrorDoNotTellTheBlockSize(t *testing.T) {
+	const afterState = 32 + 126 + 8*raft.MaxMembers
+	r := newTestLog(t, small, always(0))
+	r.do(hardState(2, 1, 0))
+	refusalWith := func(change func([]byte)) nor.Refusal {
+		other := &testLog{tb: t, shape: small}
+		other.shape.BlockBytes = 32
+		device := flash.New(other.shape.Options, always(0))
+		device.Fill(0, []byte(contentsOf(t, r.device)))
+		return other.tryOpenOn(scripted{Device: device, read: func(p []byte, at int64) error {
+			if at%small.SectorBytes != afterState {
+				return nil
+			}
+			change(p)
+			return errChip
+		}})
+	}
+	want := refusalWith(func(p []byte) { clear(p) })
+	equal(t, "the reason", want.Reason, nor.Unreadable)
+	equal(t, "the refusal", refusalWith(func([]byte) {}), want)
+}
+
+func TestAConfigurationOfAnotherIndexIsNotReturned(t *testing.T) {
+	r := filled(t)
+	var c raft.Configuration
+	equal(t, "the intact configuration is found", r.Configuration(4, &c), true)
+	at, _ := r.Body(4)
+	header := []byte(contentsOf(t, r.device)[at-32 : at])
+	header[12]++ // the index
+	r.device.Fill(int64(at-32), sealedFor(header, at-32))
+	equal(t, "the configuration is found", r.Configuration(4, &c), false)
+}
