@@ -7,6 +7,7 @@ import (
 	"debug/elf"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -51,7 +52,13 @@ func breakpoint(program string) (uint32, error) {
 	if err != nil {
 		return 0, err
 	}
-	for at := 0; at+1 < len(code); at += 2 {
+	// The same two bytes may be the second half of a longer instruction, so the search begins at the function.
+	symbols, _ := file.Symbols() // without any, the function is not found
+	i := slices.IndexFunc(symbols, func(s elf.Symbol) bool { return s.Name == "end" && elf.ST_TYPE(s.Info) == elf.STT_FUNC })
+	if i < 0 {
+		return 0, fmt.Errorf("the program %s has no function end", program)
+	}
+	for at := symbols[i].Value&^1 - text.Addr; at+1 < uint64(len(code)); at += 2 {
 		if bytes.Equal(code[at:at+2], []byte{0xab, 0xbe}) {
 			return uint32(text.Addr) + uint32(at), nil
 		}
