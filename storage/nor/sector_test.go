@@ -179,7 +179,7 @@ func TestASectorThatCannotBeErasedIsNeitherProgrammedNorCountedAsUsed(t *testing
 	r.open()
 	r.open()
 	r.openOn(&unerasable{r.device, 4})
-	equal(t, "the sector", strings.Trim(contentsOf(t, r.device)[4*1024:5*1024], "\xff"), "")
+	equal(t, "the sector", contentsOf(t, r.device)[4*1024:5*1024], strings.Repeat("\xff", 1024))
 	equal(t, "nearly full with four sectors of six", r.NeedsCompaction(), false)
 }
 
@@ -214,7 +214,7 @@ func TestARecordWhoseHeaderIsProgrammedWithAWrongBitIsWrittenAgain(t *testing.T)
 	r := filled(t)
 	r.openOn(scripted{Device: r.device, write: func(_ []byte, at int64) error {
 		if at == int64(r.addressOf(t, "weak"))-32 {
-			r.device.Rot(at, 1)
+			r.device.FlipBits(at, 1)
 		}
 		return nil
 	}})
