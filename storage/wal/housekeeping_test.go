@@ -215,3 +215,11 @@ func TestTheNameOfEachFileIsParsedAndNoOther(t *testing.T) {
 		equal(t, name, is, false)
 	}
 }
+
+func TestAWriteThatWaitsForItsFlushTakesThePlaceOfAnEndMarker(t *testing.T) {
+	r := onASmallDisk(t, 4<<20)
+	r.do(r.entries(1, "a"))
+	equal(t, "needs one after a durable write", r.NeedsEndMarker(), true)
+	r.give(r.entries(1, "b"))
+	equal(t, "needs one while a write waits", r.NeedsEndMarker(), false)
+}
