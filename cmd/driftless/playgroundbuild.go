@@ -128,8 +128,8 @@ func build(interrupted context.Context, s streams, root, name string, arguments 
 		return nil, err
 	}
 	var compressed bytes.Buffer
-	to := gzip.NewWriter(&compressed)
-	_, _ = to.Write(program) // into memory
+	to, _ := gzip.NewWriterLevel(&compressed, gzip.BestCompression) // as a release does; the level is valid
+	_, _ = to.Write(program)                                        // into memory
 	err = to.Close()
 	return compressed.Bytes(), err
 }
