@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/raft"
@@ -143,24 +142,5 @@ func TestCurlWaitsForTheNextLeaderWhenTheOldOneHasStopped(t *testing.T) {
 	}
 	if status, answer := curl(t, "PUT", at, "Grace"); status != 200 {
 		t.Errorf("%d %s", status, answer)
-	}
-}
-
-func TestCurlGetsAnErrorSoonWhenAMajorityIsDown(t *testing.T) {
-	t.Parallel()
-	c := servicetest.StartCluster(t, nil, nil)
-	leader, follower := c.Leader(), c.Follower()
-	at := "http://" + c.Services[follower].Address() + "/v1/keys/name"
-	for id := range c.Services {
-		if id != follower {
-			c.Kill(id)
-		}
-	}
-	for _, method := range []string{"PUT", "GET", "PUT"} { // the first still waits for another leader
-		begun := time.Now()
-		status, answer := curl(t, method, at, "Ada")
-		if took := time.Since(begun); status != 503 || !strings.Contains(answer, "NO_LEADER") || took > 8*time.Second {
-			t.Errorf("%s, without server %d: %d %s after %v", method, leader, status, answer, took)
-		}
 	}
 }

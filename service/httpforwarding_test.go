@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -89,5 +90,20 @@ func TestTheGatewayRetriesOnlyWhileThatMayHelp(t *testing.T) {
 		})
 		c.Bootstrap(memcluster.ID)
 		expectRetries(c, []retryCase{{refuse(protocol.NoLeader, ""), nil, "NO_LEADER", timeout}}) // the majority has not failed
+	})
+}
+
+func TestARequestOverHTTPFailsSoonWhenAMajorityIsDown(t *testing.T) {
+	withLeader1(t, 3, func(c *VirtualCluster) {
+		c.Kill(1)
+		c.Kill(2)
+		synctest.Wait()
+		for _, method := range []string{"PUT", "GET", "PUT"} { // the first still waits for another leader
+			begun := time.Now()
+			expectExchanges(c, 3, []httpExchange{{method + " /v1/keys/name", "Ada", 503, "NO_LEADER"}})
+			if took := time.Since(begun); took > 8*time.Second {
+				c.Errorf("%s takes %v of virtual time", method, took)
+			}
+		}
 	})
 }
