@@ -52,7 +52,8 @@ func pointerTo(value any) any {
 	return pointer.Interface()
 }
 
-// hasReplacedBytes reports whether [json.Marshal] has replaced bytes of a string. It escapes U+FFFD only then.
+// hasReplacedBytes reports whether [json.Marshal] has replaced bytes of a string. It escapes U+FFFD only then. JSON that
+// a value supplies itself, as a [json.RawMessage] does, is refused too if it has that escape.
 func hasReplacedBytes(encoded []byte) bool {
 	return bytes.Contains(bytes.ReplaceAll(encoded, []byte(`\\`), nil), []byte(`\ufffd`))
 }

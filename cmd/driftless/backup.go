@@ -16,6 +16,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 )
 
 type snapshotCommand struct {
@@ -137,9 +138,7 @@ func (b *backupCommand) Run(s streams) error {
 
 // checkBackupSource returns a partialError if a server is known not to have applied all acknowledged changes.
 func checkBackupSource(source *api.StatusResponse) error {
-	isSelf := func(m *api.Member) bool {
-		return m.GetId() == source.GetId() && m.GetIncarnation() == source.GetIncarnation()
-	}
+	isSelf := func(m *api.Member) bool { return apistatus.IsFrom(source, m) }
 	switch left := unapplied([]*api.StatusResponse{source}); {
 	case source.GetRemoved():
 		return partialError{errors.New("the server was removed from its cluster, so the backup lacks all later changes")}

@@ -41,7 +41,7 @@ func (r *keyRestore) run(s streams, backup kv.View, emit func(*restoreResult) er
 		}
 		isOpen := len(r.servers) > 0 && r.awaited == nil && r.equal < backup.Items()
 		if isOpen {
-			if err := r.warnIfServingClients(ctx, s, c); err != nil {
+			if err := r.warnOrRefuseOpenCluster(ctx, s, c); err != nil {
 				return err
 			}
 		}
@@ -82,9 +82,9 @@ const (
 	inUseAdvice = "clients may have written to that cluster, so back it up before you empty its directories"
 )
 
-// warnIfServingClients warns that the named servers serve clients while keys are missing. 0.6.0 has restored backups that way, and
+// warnOrRefuseOpenCluster warns that the named servers serve clients while keys are missing. 0.6.0 has restored backups that way, and
 // scripts may rely on it; a recovery is refused, unless the servers are too old to refuse clients.
-func (r *keyRestore) warnIfServingClients(ctx context.Context, s streams, c *client.Client) error {
+func (r *keyRestore) warnOrRefuseOpenCluster(ctx context.Context, s streams, c *client.Client) error {
 	canRefuse := true
 	for _, one := range r.servers {
 		now, err := awaitStatus(ctx, c, one.address)
