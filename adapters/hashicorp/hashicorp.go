@@ -10,8 +10,6 @@ package hashicorp
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"log/slog"
 
 	hraft "github.com/hashicorp/raft"
@@ -28,12 +26,14 @@ type Config struct {
 	FSM hraft.FSM
 	// Encode turns what Apply returned into the client's response, the same on every server. By
 	// default nil is empty, bytes and strings stay as they are, an error is its text, and any other
-	// value is JSON.
+	// value is JSON. If that would omit an error in a field, or change a string that is not UTF-8, the
+	// response is a sentence that says so.
 	Encode func(response any) []byte
 	// Query answers a client's question from the FSM. By default every answer is empty.
 	Query func(question []byte) []byte
 	// IndexOffset is added to each Log.Index, so that indexes continue after those of an earlier
-	// cluster. It must be the same on all servers, and never change.
+	// cluster. It must be the same on all servers, and never change: with a lower one, an FSM that skips
+	// old indexes drops acknowledged commands.
 	IndexOffset uint64
 	// Logger receives the errors of Snapshot, Persist and Restore. By default it is [slog.Default].
 	Logger *slog.Logger
@@ -73,22 +73,4 @@ func (m *machine) Query(question []byte) []byte {
 		return nil
 	}
 	return m.config.Query(question)
-}
-
-func encode(response any) []byte {
-	switch r := response.(type) {
-	case nil:
-		return nil
-	case []byte:
-		return r
-	case string:
-		return []byte(r)
-	case error:
-		return []byte(r.Error())
-	}
-	encoded, err := json.Marshal(response)
-	if err != nil {
-		return fmt.Appendf(nil, "the command was applied, but its response needs hashicorp.Config.Encode: %v", err)
-	}
-	return encoded
 }

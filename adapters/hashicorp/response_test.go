@@ -1,0 +1,54 @@
+package hashicorp_test
+
+import (
+	"encoding/json"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/adapters/hashicorp"
+)
+
+type outcome struct{ err error }
+
+type embeddedOutcome struct {
+	*outcome
+	Name string
+}
+
+type taggedOutcome struct {
+	Err error `json:"-"`
+}
+
+func responseTo(response any) string {
+	return string(hashicorp.New(hashicorp.Config{FSM: echo{response: response}}).Apply(1, nil))
+}
+
+func TestAResponseThatJSONWouldFalsifyIsReplacedByTheReason(t *testing.T) {
+	for _, c := range []struct {
+		response any
+		want     string
+	}{
+		{outcome{io.EOF}, "an error in the field err"},
+		{&outcome{io.EOF}, "an error in the field err"},
+		{embeddedOutcome{outcome: &outcome{io.EOF}}, "an error in the field err"},
+		{taggedOutcome{io.EOF}, "an error in the field Err"},
+		{[]string{"M\xfcller"}, "not UTF-8"},
+		{[]string{"\\\xfc"}, "not UTF-8"},
+	} {
+		if got := responseTo(c.response); !strings.Contains(got, c.want) {
+			t.Errorf("%#v became %s, want %q", c.response, got, c.want)
+		}
+	}
+}
+
+func TestAResponseThatJSONKeepsStaysJSON(t *testing.T) {
+	for _, response := range []any{
+		&outcome{}, (*outcome)(nil), embeddedOutcome{}, taggedOutcome{}, struct{ Err error }{io.EOF},
+		[]string{"\ufffd", `\ufffd`}, json.RawMessage(`"\ufffd"`),
+	} {
+		if want, err := json.Marshal(response); err != nil || responseTo(response) != string(want) {
+			t.Errorf("%#v became %s, want %s (%v)", response, responseTo(response), want, err)
+		}
+	}
+}
