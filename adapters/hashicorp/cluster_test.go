@@ -53,7 +53,7 @@ func startCluster(t *testing.T) *cluster {
 	return c
 }
 
-// start starts a server as docs/hashicorp.md says: with the earlier cluster's state.
+// start starts a server with the earlier cluster's state.
 func (c *cluster) start(m *member) {
 	m.fsm = newTally()
 	c.must(m.fsm.Restore(io.NopCloser(strings.NewReader(oldSnapshot))))
