@@ -17,8 +17,8 @@
 //		return refusal
 //	}
 //	first, term, refusal := driver.Propose(entries)
-//	…
-//	if driver.Node().Fate(first, term) == raft.Committed { … }
+//	… // unless it was refused, each entry i has its own fate:
+//	if refusal.Code == raft.OK && driver.Node().Fate(first+raft.Index(i), term) == raft.Committed { … }
 //
 // An empty store may belong to a new server or to one that lost its disk. The example
 // shows how to start in either case.

@@ -45,10 +45,10 @@ type Driver struct {
 }
 
 // Bootstrap initializes an empty store as an initial member of a new cluster. It is the
-// only way to create a cluster. Call it before Start, exactly once for every member of
-// the configuration, with the same random cluster number. It takes effect when the write
-// is durable; a node started earlier sends nothing until then. It refuses with NotEmpty
-// or BadConfiguration.
+// only way to create a cluster. Call it before Start, exactly once for every member, with the
+// same configuration and random cluster number: after a lost disk, call Join. It takes effect
+// when the write is durable; a node started earlier sends nothing until then. It refuses with
+// NotEmpty or BadConfiguration.
 func (d *Driver) Bootstrap(storage Storage, identity *Identity, configuration *Configuration) Refusal {
 	if !configuration.wellFormed() || configuration.Outgoing != 0 || configuration.Find(identity.Self) == 0 {
 		return Refusal{Code: BadConfiguration, Node: identity.Self.ID}
@@ -79,8 +79,8 @@ func (d *Driver) writeIdentity(storage Storage, identity *Identity) Refusal {
 	return Refusal{}
 }
 
-// Start rebuilds the node from its storage (§3.8). If the storage is inconsistent, or was
-// never bootstrapped or joined, the refusal's code names the problem.
+// Start rebuilds the node from its storage (§3.8). Next then begins anew, so the state machine must be in its
+// initial state. If the storage is inconsistent, or was never bootstrapped or joined, the refusal's code says so.
 func (d *Driver) Start(settings *Settings, clock Clock, storage Storage, transport Transport) Refusal {
 	if code := settings.check(); code != OK {
 		return Refusal{Code: code}
@@ -225,10 +225,10 @@ func (d *Driver) acceptEntries(entries []Entry) bool {
 	return bytes == m.Bytes
 }
 
-// Propose appends commands to the leader's log. It returns the index of the first and
-// their term; the others follow consecutively. [Node.Fate] reports their outcome. Propose
-// fills in Index, Term and Kind of the entries. It refuses with NotLeader, Transferring,
-// TooLarge, TooMuchUncommitted or NoRoom.
+// Propose appends commands to the leader's log. It returns the index of the first and their term;
+// the others follow consecutively. Ask [Node.Fate] about each: the first may commit and the rest
+// not. Propose fills in Index, Term and Kind of the entries. It refuses with NotLeader, Transferring,
+// TooLarge, TooMuchUncommitted or NoRoom; then index and term mean nothing.
 func (d *Driver) Propose(entries []Entry) (Index, Term, Refusal) {
 	bytes := uint64(0)
 	for i := range entries {
@@ -281,9 +281,9 @@ func (d *Driver) Resolve(point *ReadPoint) ReadOutcome {
 }
 
 // Compact reports a snapshot that the application has taken and given to its storage.
-// Only its Index, Digest and Size are used. Once the snapshot is durable, the log is
-// discarded up to through. It refuses with SnapshotOutOfRange, SnapshotPinned or
-// SnapshotPending.
+// Only its Index, Digest and Size are used. Index must be that of the last entry applied to the saved
+// state, which the driver can't check. Once the snapshot is durable, the log is discarded up to
+// through. It refuses with SnapshotOutOfRange, SnapshotPinned or SnapshotPending.
 func (d *Driver) Compact(s *Snapshot, through Index) Refusal {
 	d.input.Kind = Compact
 	d.input.Snapshot = *s
@@ -302,9 +302,9 @@ func (d *Driver) WantsSnapshot() bool {
 	return d.wantsSnapshot && d.applied >= d.node.previousConfig.index
 }
 
-// Next fills in the next committed entries for the state machine and returns how many. If
-// they were compacted, it returns the snapshot that the state machine must load instead.
-// Either way, call Applied before calling Next again.
+// Next fills in the next committed entries for the state machine and returns how many. If they were compacted, it
+// returns the snapshot that the state machine must load instead. Either way, call Applied before calling Next again.
+// Don't change the entries' data, and apply or copy it first: any other call of the driver or storage may overwrite it.
 func (d *Driver) Next(into []Entry) (int, *Snapshot) {
 	if d.applied >= d.node.commit {
 		return 0, nil

@@ -10,7 +10,7 @@ import (
 
 // A cluster of one is founded, elects itself, and commits a command for its state machine.
 func Example() {
-	var store memory.Blocks // whatever is written to it is durable at once
+	var store memory.Blocks // for tests: it calls each write durable, and loses all with the process
 	store.Format(&memory.Memory{
 		Blocks: 4, Entries: make([]memory.EntrySlot, 128), Bytes: make([]byte, 8192),
 		Configurations: make([]memory.ConfigurationSlot, 4),
@@ -25,7 +25,7 @@ func Example() {
 	index, term, refusal := driver.Propose([]raft.Entry{{Data: []byte("hello")}})
 	fmt.Println("propose:", refusal.Code, driver.Node().Fate(index, term) == raft.Committed)
 	var entries [8]raft.Entry
-	for count, _ := driver.Next(entries[:]); count > 0; count, _ = driver.Next(entries[:]) {
+	for count, _ := driver.Next(entries[:]); count > 0; count, _ = driver.Next(entries[:]) { // with snapshots, load the second result
 		for _, e := range entries[:count] {
 			if e.Kind == raft.Command { // the first entry of a new leader is a no-op
 				fmt.Printf("apply: %s\n", e.Data)

@@ -16,7 +16,7 @@ type Clock interface {
 }
 
 // Transport carries messages to peers. It may lose, duplicate, reorder and
-// delay them.
+// delay them, but not change them: the driver has no checksum, as package wire has.
 type Transport interface {
 	// Send sends a message to the member in To. It must not keep either pointer, or the
 	// payload's bytes, after it returns. The only Driver method it may call is Receive,

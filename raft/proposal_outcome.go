@@ -19,7 +19,7 @@ const (
 	Unknown
 )
 
-// Fate returns the outcome of the entry that was proposed at an index in a term.
+// Fate returns the outcome of the one entry that an accepted proposal has put at an index in a term.
 func (n *Node) Fate(index Index, term Term) Fate {
 	if index > n.commit {
 		return Pending

@@ -64,7 +64,8 @@ type Frame struct {
 	snapshot      raft.Snapshot
 }
 
-// Decode parses a frame. The payload refers to the given bytes, without a copy. Trailing bytes, such as Ethernet's
+// Decode parses a frame. The payload refers to the given bytes and to f, without a copy: reuse neither until
+// [raft.Driver.Receive] has returned, or other bytes are stored as the commands. Trailing bytes, such as Ethernet's
 // padding, are ignored. After invalid input the Frame's contents are undefined.
 func (f *Frame) Decode(from []byte) Damage {
 	body, damage := unwrap(from)
