@@ -37,7 +37,8 @@ services:
     ports: ["127.0.0.1:7403:7400"]
     volumes: ["data3:/data", "./settings:/etc/driftless:ro"]
 
-  # Founds the cluster when it is started for the first time, and does nothing later on.
+  # Founds an empty cluster whenever all volumes are new: at the first start, after 'down --volumes', and under
+  # another project name, which by default is this folder's. Otherwise the data stays.
   bootstrap:
     image: driftless:${VERSION:-latest}
     command: [cluster, bootstrap, --once=compose, --timeout=1m, "1=server1:7400", "2=server2:7400", "3=server3:7400"]

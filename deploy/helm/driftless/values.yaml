@@ -60,7 +60,8 @@ backup:
   credentialsSecret: ""   # a Secret whose keys become variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION
   claim: ""               # a ReadWriteMany claim, mounted at /backups
   # For any other storage, a CronJob writes /backup/driftless, and a container of yours copies it. These
-  # backups are not verified, and no alert watches them.
+  # backups are not verified, and no alert watches them. Give each copy a new name, or the backup of an
+  # emptied cluster replaces the last good one.
   schedule: ""            # such as "17 * * * *"; "": no backups
   carrier: {}             # that container's image, command and env
   size: 10Gi              # room for the file

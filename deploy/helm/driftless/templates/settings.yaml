@@ -2,6 +2,9 @@
 {{- if and $to (not (hasPrefix "s3://" $to)) (not (and .Values.backup.claim (regexMatch "^/backups(/|$)" (clean $to)))) }}
 {{- fail "settings.backup-to: name a bucket as s3://BUCKET/PREFIX, or set backup.claim and name /backups, where it is mounted" }}
 {{- end }}
+{{- if and (not $to) (or .Values.backup.claim .Values.backup.credentialsSecret (pick .Values.settings "backup-every" "backup-keep" "backup-keep-for")) }}
+{{- fail "settings.backup-to is not set, so the servers would take no backups: set it, or remove backup.claim, backup.credentialsSecret and the other settings.backup-*" }}
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
