@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -13,7 +14,7 @@ type Call struct {
 	// by [Server.Read], or by [Server.ReadWithin] if there is a Staleness.
 	Command []byte
 	// FirstByteReserved says that the first byte of Command is not part of it, but free for the server, which need not
-	// copy the command then.
+	// copy the command then. Such a Command must not change until the call is answered; any other is copied by Start.
 	FirstByteReserved bool
 	Mode              raft.ReadMode
 	Staleness         time.Duration
@@ -80,6 +81,9 @@ func (c *Calls) Start(calls []*Call) {
 
 // encodeCall returns a call's command as the log holds it.
 func (s *Server) encodeCall(c *Call) ([]byte, error) {
+	if s.loop.state.framed && !protocol.IsFramed(c.Of) {
+		return nil, &Error{Err: errNotFramed}
+	}
 	if !c.FirstByteReserved || len(c.Command) == 0 {
 		return s.encodeCommand(c.Command)
 	}

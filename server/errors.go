@@ -40,6 +40,7 @@ var (
 	errSnapshotRunning  = errors.New("the log is full until the snapshot that is being taken is durable")
 	errMajorityFull     = errors.New("a majority of the servers has no space for it")
 	errReadMode         = errors.New("unknown read mode: there are Linearizable, Lease and Stale")
+	errNotFramed        = errors.New("this server belongs to a service, which takes commands only from clients: use package client, or Service.Handler")
 )
 
 // Error says what was refused, whether that is certain, and which server to ask instead.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -27,6 +28,7 @@ type addresses struct{ peer, client string }
 // which are the addresses of members and the cluster version.
 type replicatedState struct {
 	program        statemachine.Machine
+	framed         bool // program is package service's: see [protocol.Framed]
 	applied        raft.Index
 	addresses      map[raft.ID]addresses
 	clusterVersion uint32
@@ -36,7 +38,7 @@ type replicatedState struct {
 }
 
 func newReplicatedState(program statemachine.Machine) *replicatedState {
-	return &replicatedState{program: program, addresses: map[raft.ID]addresses{}, clusterVersion: 1}
+	return &replicatedState{program: program, framed: protocol.IsFramed(program), addresses: map[raft.ID]addresses{}, clusterVersion: 1}
 }
 
 // encodeAddressCommand returns the command that sets a member's addresses.

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -128,8 +129,13 @@ func (s *Server) inLoop(ctx context.Context, do func(*mainLoop)) error {
 
 // Propose has a command replicated and returns the state machine's response, once this
 // server has applied it. Only the leader can: others refuse and say who leads. An [*Error]
-// says whether the command may have taken effect all the same.
+// says whether the command may have taken effect all the same. The command is copied, and so is the response.
+//
+// The server of a service refuses all commands but the service's own.
 func (s *Server) Propose(ctx context.Context, command []byte) ([]byte, error) {
+	if s.loop.state.framed && !protocol.IsFramed(ctx) {
+		return nil, &Error{Err: errNotFramed}
+	}
 	encoded, err := s.encodeCommand(command)
 	if err != nil {
 		return nil, err

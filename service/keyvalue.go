@@ -107,8 +107,14 @@ func (k *keyValueServer) propose(ctx context.Context, command []byte) ([]byte, e
 		return nil, err
 	}
 	defer k.release()
-	response, err := k.server.Propose(ctx, command)
+	response, err := k.server.Propose(framedContext{Context: ctx}, command)
 	return response, clientError(err)
+}
+
+// A framedContext tells the server that a command is the service's own.
+type framedContext struct {
+	protocol.Framed
+	context.Context
 }
 
 // addPending counts a command as pending, or returns false if that would exceed the limit.

@@ -43,6 +43,7 @@ type pipeline struct {
 // and not when the read was allowed: otherwise the answers of a client that stops reading would keep overwritten
 // values in memory. The later state is as good, because the client has not had an answer yet.
 type pipelinedRequest struct {
+	protocol.Framed
 	number    uint64
 	operation operation
 	call      server.Call

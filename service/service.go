@@ -254,9 +254,9 @@ func (s *Service) Ready(ctx context.Context) error {
 // The handler neither authenticates clients nor checks their Host header.
 func (s *Service) Handler() http.Handler { return s.gateway }
 
-// Server returns the cluster member that the service runs, for its status, metrics and reads. Do not give it commands:
-// the service's commands have a header, so the machine would ignore or misread others. A program writes through package
-// client, at [Service.Address], or through [Service.Handler].
+// Server returns the cluster member that the service runs, for its status, metrics and reads. It refuses commands, which
+// would bypass the service's checks. A program writes through package client, at [Service.Address], or through
+// [Service.Handler].
 func (s *Service) Server() *server.Server { return s.server }
 
 // Cluster returns the service for operators, for use within the program.

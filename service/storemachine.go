@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -33,6 +34,7 @@ const (
 // A storeMachine is the store with a table of sessions. Commands reach the store directly or in a session. A snapshot holds
 // both.
 type storeMachine struct {
+	protocol.Framed
 	session.Machine
 	store       *kv.Store
 	storedBytes atomic.Int64 // the size of a snapshot of the store
