@@ -215,7 +215,7 @@ func (m *mainLoop) enqueue(r *request) {
 //  1. submit proposes all queued commands together, so that one write and one message to each peer carry many. Then the
 //     disk is busy while the next phase uses the processor.
 //  2. apply comes before answer, since answers depend on what is applied.
-//  3. answer is skipped if this server's data is known to be wrong.
+//  3. answer is skipped if this server's data is known to be wrong, or a snapshot was loaded only in part.
 //  4. maintain does what no caller waits for.
 //  5. finish notifies callers last: it is the only phase that runs code of theirs.
 func (m *mainLoop) processPending() {
@@ -227,7 +227,7 @@ func (m *mainLoop) processPending() {
 	m.submit()
 	if m.running {
 		m.apply()
-		if m.compareDigests(); m.divergence.mismatch != nil {
+		if m.compareDigests(); m.divergence.mismatch != nil || m.snapshot.unreadable != nil {
 			return
 		}
 		m.answer()

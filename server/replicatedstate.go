@@ -102,6 +102,9 @@ func (r *replicatedState) execute(index raft.Index, command []byte) []byte {
 	}
 	switch command[0] {
 	case programCommand:
+		if !r.framed { // package service copies them itself, except for the store
+			command = slices.Clone(command) // the log reuses these bytes, and may yet send them to a follower
+		}
 		return r.program.Apply(index, command[1:])
 	case addressCommand:
 		if id, a, valid := decodeAddressCommand(command); valid {
@@ -159,13 +162,14 @@ func (r *replicatedState) freeze() (uint64, func(io.Writer) error) {
 		head = append(append(head, p.peer...), p.client...)
 	}
 	program := statemachine.Freeze(r.program)
-	body := uint64(len(head) + program.SnapshotBytes())
+	programBytes := program.SnapshotBytes()
+	body := uint64(len(head) + programBytes)
 	return statemachine.FrameBytes + body, func(to io.Writer) error {
 		_, err := format.Write(to, body, func(to io.Writer) error {
 			if _, err := to.Write(head); err != nil {
 				return err
 			}
-			return statemachine.WriteState(program, to)
+			return writeExactly(program, programBytes, to)
 		})
 		return err
 	}
