@@ -5,8 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -28,4 +30,29 @@ func TestTheServerOfAServiceRefusesCommandsThatLackTheServicesHeader(t *testing.
 			mustSucceed(c, <-answered)
 		})
 	}
+}
+
+// An indexMachine notes the indexes of the commands that it applies.
+type indexMachine struct {
+	statemachine.Machine
+	applied []raft.Index
+}
+
+func (m *indexMachine) Apply(index raft.Index, command []byte) []byte {
+	m.applied = append(m.applied, index)
+	return m.Machine.Apply(index, command)
+}
+
+func TestTheNextProgramRepeatsNoCommandThatAClosedServiceHasAnswered(t *testing.T) {
+	var machine *indexMachine
+	WithCluster(t, 1, shortLogAnd(func(c *Config) { machine = &indexMachine{Machine: kv.New(1)}; c.Machine = machine }), func(c *VirtualCluster) {
+		mustSucceed(c, errOf(clusterServerOf(c, 1).keyValue.Apply(c.Ctx, &api.ApplyRequest{Command: []byte("rejected")})))
+		mustSucceed(c, c.Services[1].Close(c.Ctx))
+		c.Start(1)
+		mustSucceed(c, c.Services[c.Leader()].Server().Read(c.Ctx, raft.Linearizable, func() {
+			if len(machine.applied) > 0 {
+				c.Errorf("the commands %v were applied again", machine.applied)
+			}
+		}))
+	})
 }

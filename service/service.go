@@ -275,9 +275,13 @@ const closeTimeout = time.Second
 // Close transfers leadership if the server leads, stops the server, answers open requests with reason
 // STOPPED, and closes the connections. If the context of any call to Close ends first, the rest is stopped
 // at once.
+//
+// With [Config.Machine] it first takes a snapshot, for up to 10 seconds. The next version of the program then does not
+// repeat the commands before it, and so can't apply one that this version has rejected.
 func (s *Service) Close(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { _ = s.server.Close(ctx) })() // the first call returns the error
 	s.closing.Do(func() {
+		s.saveCustomMachine(ctx)
 		s.closeErr = s.server.Close(ctx)
 		s.cancel()
 		if c := s.cluster.config; ctx.Err() == nil && s.closeErr == nil {
@@ -298,4 +302,17 @@ func (s *Service) Close(ctx context.Context) error {
 		s.tasks.Wait()
 	})
 	return s.closeErr
+}
+
+// lastSnapshotTimeout keeps a machine that can't be saved from holding up Close.
+const lastSnapshotTimeout = 10 * time.Second
+
+// saveCustomMachine takes a snapshot of a custom machine. If that fails, the log still has all commands.
+func (s *Service) saveCustomMachine(ctx context.Context) {
+	if s.cluster.keyValue.custom == nil || ctx.Err() != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, lastSnapshotTimeout)
+	defer cancel()
+	_, _ = s.cluster.Snapshot(ctx, &api.SnapshotRequest{}) // the server logs a faulty machine and a full disk
 }
