@@ -45,7 +45,7 @@ var ErrNoStore = errors.New("the directory has no log of a cluster member")
 // servers is lost for good. The function is called when the machine has applied what is certainly committed, and nothing
 // else yet.
 //
-// It is not for a directory of package service, which wraps the commands of its machine: see service.ReadForRecovery.
+// It refuses a directory of package service, which wraps the commands of its machine: see service.ReadForRecovery.
 func ReadForRecovery(directory string, machine statemachine.Machine, committed func()) (*RecoveredData, error) {
 	files, err := osfile.Read(directory)
 	if err != nil {
@@ -55,6 +55,9 @@ func ReadForRecovery(directory string, machine statemachine.Machine, committed f
 	committed = sync.OnceFunc(committed)
 	history, _ := new(directoryHistoryFile).load(directory) // without it there is less to warn of
 	s, to := &RecoveredData{Warning: recordedWarning(directory, &history)}, newReplicatedState(machine)
+	if err := to.checkOwner(directory); err != nil {
+		return nil, err
+	}
 	log, err := s.open(files)
 	switch _, damaged := errors.AsType[*wal.DamageError](err); {
 	case damaged:

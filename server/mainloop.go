@@ -93,11 +93,12 @@ func (m *mainLoop) open() error {
 	}
 	m.log = log
 	m.log.Stored(&m.stored)
-	if m.stored.Identity != (raft.Identity{}) {
-		m.config.Logger.Info("opened the log", "entries", uint64(m.stored.Last-m.stored.Base), "last", uint64(m.stored.Last),
-			"snapshot", uint64(m.stored.Snapshot.Index), "torn", report.TornBytes, "damaged", len(report.Damaged))
+	if m.stored.Identity == (raft.Identity{}) {
+		return nil
 	}
-	return nil
+	m.config.Logger.Info("opened the log", "entries", uint64(m.stored.Last-m.stored.Base), "last", uint64(m.stored.Last),
+		"snapshot", uint64(m.stored.Snapshot.Index), "torn", report.TornBytes, "damaged", len(report.Damaged))
+	return m.state.checkOwner(m.config.Directory)
 }
 
 // start starts the core, if the log has an identity. isNew: it was written just now.
@@ -127,6 +128,9 @@ func (m *mainLoop) start(isNew bool) error {
 		m.driver.Observe(m.recorder)
 	}
 	m.processPending()
+	if !isNew {
+		m.warnOfUnknownAddresses()
+	}
 	last, self := m.stored.Last, m.stored.Identity.Self.ID
 	m.state.onAddress = func(index raft.Index, id raft.ID, to addresses) {
 		if index > last && id != self { // earlier entries may be older than the settings

@@ -35,6 +35,9 @@ func (s *Server) setIdentity(ctx context.Context, begin func(*mainLoop) raft.Ref
 			refusal = &Error{Code: raft.NotEmpty}
 			return
 		}
+		if refusal = m.directory.WriteFile(ownerFile, []byte(m.state.owner())); refusal != nil {
+			return
+		}
 		if r := begin(m); r.Code != raft.OK {
 			refusal = &Error{Code: r.Code}
 			return

@@ -83,6 +83,17 @@ func (m *mainLoop) connectMembers() {
 	}
 }
 
+// warnOfUnknownAddresses logs the voters that a restarted server can't dial. If no member knows another's address, none
+// is elected. That is so if servers of 0.6.0 were stopped before their first leader had stored the addresses.
+func (m *mainLoop) warnOfUnknownAddresses() {
+	members, _ := m.driver.Node().Configuration()
+	for slot, member := range members.Members {
+		if members.Voters>>slot&1 == 1 && member.ID != m.driver.Node().Self().ID && m.addresses.of(member.ID).peer == "" {
+			m.config.Logger.Warn("no link", "peer", member.ID, "address", "", "reason", "its address is not known: if no leader is elected, name it in the setting peers")
+		}
+	}
+}
+
 // lastSentMessages are the last messages of their kinds, so that repeated ones are counted once.
 type lastSentMessages struct {
 	campaignTerm raft.Term                  // of this server's last campaign
