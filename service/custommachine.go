@@ -22,7 +22,8 @@ const customSessionsMax = 1 << 13
 type customMachine struct {
 	protocol.Framed
 	session.Machine
-	inner statemachine.Machine
+	inner  statemachine.Machine
+	reused reusedNumbers
 }
 
 func newCustomMachine(inner statemachine.Machine) *customMachine {
@@ -37,7 +38,9 @@ func newCustomMachine(inner statemachine.Machine) *customMachine {
 // Apply implements [statemachine.Machine].
 func (m *customMachine) Apply(index raft.Index, command []byte) []byte {
 	// The bytes are the log's, and may yet be sent to a follower: a machine that changes them must not change that.
-	return dispatch(index, slices.Clone(command), m.inner, &m.Machine)
+	response := dispatch(index, slices.Clone(command), m.inner, &m.Machine)
+	m.reused.observe(command, response)
+	return response
 }
 
 // Freeze implements [statemachine.Freezer].

@@ -56,7 +56,7 @@ var errorReasons = []errorReason{
 	{protocol.WrongMachine, codes.Unimplemented, http.StatusNotImplemented, 0, "The request is for the store, and the server runs a program's own machine; or the reverse."},
 	{protocol.BadRequest, codes.InvalidArgument, http.StatusBadRequest, 0, "The message says what is invalid."},
 	{protocol.SessionEnded, codes.FailedPrecondition, http.StatusConflict, 0, "This cluster has no such session. Open another. An earlier attempt of the command may have been applied."},
-	{protocol.SessionOvertaken, codes.FailedPrecondition, http.StatusConflict, 0, "The session has a later command. An earlier attempt of this one may have been applied."},
+	{protocol.SessionOvertaken, codes.FailedPrecondition, http.StatusConflict, 0, "The session has a later command, or another with this number. An earlier attempt of this one may have been applied."},
 	{protocol.Forgotten, codes.OutOfRange, http.StatusGone, 0, "This server lacks the changes after that revision, or it is not this cluster's. Read again, and watch from there. The metadata `oldest` is a revision still available."},
 	{protocol.TooSlow, codes.OutOfRange, http.StatusGone, 0, "The watcher fell behind the changes that are kept. Read again."},
 	{protocol.ChangePending, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "A membership change or leadership transfer is in progress."},

@@ -91,6 +91,9 @@ func (k *keyValueServer) write(ctx context.Context, w write) (*api.Answer, error
 		return nil, err
 	}
 	response, err := k.propose(ctx, command[1:]) // Propose adds the server's header itself
+	if err == nil {
+		err = k.checkNotDropped(w.GetSession(), command[1:])
+	}
 	if err != nil {
 		return nil, err
 	}

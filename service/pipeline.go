@@ -209,6 +209,9 @@ func (p *pipeline) callsDone(calls []*server.Call) {
 	for i, call := range calls {
 		finished[i], _ = call.Of.(*pipelinedRequest)
 		p.keyValue.removePending(call.Command)
+		if w, is := finished[i].operation.(write); is && call.Err == nil {
+			call.Err = p.keyValue.checkNotDropped(w.GetSession(), call.Command[1:])
+		}
 	}
 	p.finish(finished...)
 }

@@ -38,6 +38,7 @@ type storeMachine struct {
 	session.Machine
 	store       *kv.Store
 	storedBytes atomic.Int64 // the size of a snapshot of the store
+	reused      reusedNumbers
 
 	mutex  sync.Mutex    // locked while the store changes, and while a view of it is taken
 	change chan struct{} // closed by the next change; nil: no goroutine waits for it
@@ -63,7 +64,9 @@ func withSessions(store *kv.Store, sessions int) session.Machine {
 func (m *storeMachine) Apply(index raft.Index, command []byte) []byte {
 	m.mutex.Lock()
 	defer m.notifyAndUnlock()
-	return dispatch(index, command, m.store, &m.Machine)
+	response := dispatch(index, command, m.store, &m.Machine)
+	m.reused.observe(command, response)
+	return response
 }
 
 // dispatch applies a command to a machine, directly or through the table of sessions around it.

@@ -24,7 +24,8 @@
 // would allow several at once, but needs memory for as many responses as a client
 // likes. A client that wants k commands in flight opens k sessions.) A client that
 // gives up waiting for number n may continue with n+1: from the moment n+1 is applied,
-// n can no longer take effect.
+// n can no longer take effect. Commands are not compared: another command with the last number is
+// dropped, and gets the last response.
 //
 // # Expiry
 //

@@ -1,0 +1,94 @@
+package service
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/digest"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/statemachine/session"
+)
+
+// reusedNumbers finds the commands that the table of sessions drops because another command had their sequence number.
+// The table answers them with that command's response, and must go on doing so: members compare their responses, also
+// with 0.6.0. So this is no part of the replicated state, and lacks the commands in a snapshot that the server has loaded.
+type reusedNumbers struct {
+	last recent[numberedCommand] // by session; only for the goroutine that applies commands
+
+	mutex   sync.Mutex
+	dropped recent[struct{}] // by the command's digest, which covers session and sequence number
+}
+
+type numberedCommand struct{ sequence, digest uint64 }
+
+// observe takes in a command that was applied, and its response.
+func (r *reusedNumbers) observe(command, response []byte) {
+	if len(command) == 0 || command[0] != sessionCommand {
+		return
+	}
+	id, sequence, _, ok := session.ParseCommand(command[1:])
+	if status, _, _ := session.ParseResponse(response); !ok || status != session.Done && status != session.TooLong {
+		return
+	}
+	this := numberedCommand{sequence, digest.Of(command)}
+	if last, _ := r.last.get(id); last.sequence == sequence && last != this {
+		r.mutex.Lock()
+		r.dropped.put(this.digest, struct{}{})
+		r.mutex.Unlock()
+		this = last
+	}
+	r.last.put(id, this)
+}
+
+// isDropped reports whether a command got the response of another one.
+func (r *reusedNumbers) isDropped(command []byte) bool {
+	r.mutex.Lock()
+	dropped := len(r.dropped.newer) > 0
+	r.mutex.Unlock()
+	if !dropped { // as nearly always: the digest is not needed
+		return false
+	}
+	sum := digest.Of(command)
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	_, dropped = r.dropped.get(sum)
+	return dropped
+}
+
+// checkNotDropped returns an error if a command of a session, which has a response, was dropped.
+func (k *keyValueServer) checkNotDropped(s *api.Session, command []byte) error {
+	if s == nil {
+		return nil
+	}
+	reused := &k.machine.reused
+	if k.custom != nil {
+		reused = &k.custom.reused
+	}
+	if !reused.isDropped(command) {
+		return nil
+	}
+	reason := protocol.SessionOvertaken
+	if !isEncoded(s.GetId()) { // it may be another cluster's, as in answerOf
+		reason = protocol.SessionEnded
+	}
+	return refuse(reason, fmt.Sprintf("session %d has another command with the number %d: give each command a higher number, and each process its own session", s.GetId(), s.GetSequence()))
+}
+
+// recent is a map that keeps at least the last [sessionsMax] keys that were put, and at most twice as many.
+type recent[V any] struct{ newer, older map[uint64]V }
+
+func (r *recent[V]) put(key uint64, value V) {
+	if r.newer == nil || len(r.newer) == sessionsMax {
+		r.newer, r.older = map[uint64]V{}, r.newer
+	}
+	r.newer[key] = value
+}
+
+func (r *recent[V]) get(key uint64) (V, bool) {
+	value, found := r.newer[key]
+	if !found {
+		value, found = r.older[key]
+	}
+	return value, found
+}
