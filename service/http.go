@@ -55,14 +55,15 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = cmp.Or(g.origins.checkPost(r), checkParameters(r))
 	}
+	if err == nil && cluster != 0 && r.URL.Path != "/v1/watch" { // a watch is refused with FORGOTTEN
+		_, err = g.keyValue.clusterFor(ctx, cluster)
+	}
 	key, one := strings.CutPrefix(r.URL.Path, "/v1/keys/")
 	switch {
 	case err != nil:
 	case r.URL.Path == "/v1/watch" && r.Method == http.MethodGet:
 		g.watch(ctx, w, r, cluster)
 		return
-	case cluster != 0 && cluster != g.keyValue.clusterID.Load():
-		_, err = g.keyValue.clusterFor(ctx, cluster)
 	case one && r.Method == http.MethodGet:
 		answer, err = g.get(ctx, w, r, key)
 	case one && r.Method == http.MethodPut:

@@ -25,6 +25,11 @@ func checkParameters(r *http.Request) error {
 	if err != nil {
 		return refuse(protocol.BadRequest, fmt.Sprintf("the query %q can't be parsed: %v", r.URL.RawQuery, err))
 	}
+	for _, name := range []string{"after", "cluster", "prefix", "sequence", "session"} { // conditionOf checks revisions
+		if len(slices.Compact(query[name])) > 1 {
+			return refuse(protocol.BadRequest, fmt.Sprintf("%s has several values, and only the first would count: give one", name))
+		}
+	}
 	if r.Method == http.MethodGet {
 		return nil
 	}

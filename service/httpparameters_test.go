@@ -17,6 +17,8 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 			"PUT /v1/keys/a?revision=0;cluster=1":        "can't be parsed",
 			"PUT /v1/keys/a?revision=0%":                 "can't be parsed",
 			"GET /v1/keys?after=a;":                      "can't be parsed",
+			"GET /v1/watch?prefix=a&prefix=b":            "prefix has several values",
+			"PUT /v1/keys/a?sequence=1&sequence=2":       "sequence has several values",
 			"PUT /v1/keys/a?Revision=0":                  "unknown parameter",
 			"PUT /v1/keys/a?revision=0&lease=30":         "keys don't expire",
 			"DELETE /v1/keys/a?prefix":                   "concerns one key",
@@ -45,6 +47,7 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 		expectExchanges(c, 1, append(exchanges, []httpExchange{
 			{"PUT /v1/keys/a", strings.Repeat("x", protocol.ValueBytesMax+1), 413, "VALUE_TOO_LONG|the body is longer than 1048576 bytes"},
 			{"GET /v1/keys?unknown", "", 200, `{"items":[],"revision":0,"more":false}`},
+			{"GET /v1/keys?prefix=a&prefix=a", "", 200, `"items"`},
 			{"GET /v1/keys?stale=1ms", "", 200, `"items"`},
 			{"GET /v1/keys?stale=24h", "", 200, `"items"`},
 		}...))
