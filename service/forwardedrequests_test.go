@@ -77,6 +77,8 @@ func TestAForwardedRequestNamesItsClusterAndReturnsTheMembersError(t *testing.T)
 			reason, message string
 		}{
 			{status.Error(codes.Unavailable, "reset"), protocol.OutcomeUnknown, "the answer was lost: reset"},
+			{status.Error(codes.Canceled, "closing"), protocol.OutcomeUnknown, "the answer was lost: closing"},
+			{status.Error(codes.Internal, "RST_STREAM"), protocol.OutcomeUnknown, "the answer was lost: RST_STREAM"},
 			{status.Error(codes.Unimplemented, "too new"), "", "too new"},
 			{refuse(protocol.Busy, "not now"), protocol.Busy, "not now"},
 		} {

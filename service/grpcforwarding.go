@@ -76,7 +76,9 @@ func (p *grpcForwarder) unary(ctx context.Context, request any, call *grpc.Unary
 	}
 	answer := new(emptypb.Empty) // it keeps all fields as unknown ones
 	err = connection.Invoke(withTrace(forwarded), call.FullMethod, request, answer)
-	if err != nil && (status.Code(err) == codes.Unavailable || forwarded.Err() != nil && ctx.Err() == nil) {
+	// gRPC reports a connection that this server closes as Canceled, and a stream that was reset as Internal.
+	code := status.Code(err)
+	if code == codes.Unavailable || err != nil && ctx.Err() == nil && (code == codes.Canceled || code == codes.Internal || forwarded.Err() != nil) {
 		err = forwardingError(forwarded, err)
 	}
 	return answer, err
