@@ -38,7 +38,8 @@ func TestEachMethodSendsItsArgumentsAndReturnsTheAnswer(t *testing.T) {
 			}
 		}
 		const item = "{key [118 97 108 117 101] 3}"
-		const page = "{[" + item + " {next [] 0}] 8 7 true} <nil>"
+		const page = "{[" + item + " {next [] 0}] 8 7 true false} <nil>"
+		const laterPage = "{[" + item + " {next [] 0}] 8 7 true true} <nil>"
 		value := []byte("v")
 		expect(formatResults(c.Put(f.ctx, "k", value)), "4 <nil>", `put {key: "k" value: "v" session {id: 701}}`)
 		expect(formatResults(c.Delete(f.ctx, "k")), "true 5 <nil>", `delete {key: "k" session {id: 701}}`)
@@ -55,7 +56,7 @@ func TestEachMethodSendsItsArgumentsAndReturnsTheAnswer(t *testing.T) {
 			expect(formatResults(c.Get(f.ctx, "k", freshness)), item+" true <nil>", `get {key: "k" `+fields+`}`)
 			expect(formatResults(c.Range(f.ctx, Range{Freshness: freshness})), page, `range {`+fields+`}`)
 		}
-		expect(formatResults(c.Range(f.ctx, Range{Prefix: "p", After: "a", Limit: 2, KeysOnly: true})), page, `range {prefix: "p" after: "a" limit: 2 keys_only: true}`)
+		expect(formatResults(c.Range(f.ctx, Range{Prefix: "p", After: "a", Limit: 2, KeysOnly: true})), laterPage, `range {prefix: "p" after: "a" limit: 2 keys_only: true}`)
 		expect(formatResults(c.Range(f.ctx, Range{Limit: -1})), page, `range {}`)
 		expect(formatResults(c.Range(f.ctx, Range{Limit: math.MaxInt})), page, `range {limit: 2147483647}`)
 	})

@@ -3,7 +3,10 @@ package client
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
+
+	"google.golang.org/grpc/codes"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -30,9 +33,12 @@ func (c *Client) Watch(ctx context.Context, prefix string, after uint64) iter.Se
 
 // WatchAfter is Watch after the revision of a page. It ends with FORGOTTEN if the page is of a cluster that was replaced
 // since, for example by a restore. To continue after an event, put its revision into the page.
+//
+// A page that was read with [Range.After] is refused with BAD_REQUEST: the watch would miss changes of the earlier pages'
+// keys. After stale reads, put the lowest revision of all pages into the first.
 func (c *Client) WatchAfter(ctx context.Context, prefix string, page Page) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
-		first, err := page, checkItem(prefix, nil)
+		first, err := page, cmp.Or(checkItem(prefix, nil), c.checkWatchedPage(page))
 		if err == nil && page.Revision == Now {
 			// The server that is watched may hang, or belong to another cluster. A read notices both.
 			first, err = c.Range(ctx, Range{Prefix: prefix, Limit: 1, KeysOnly: true})
@@ -47,6 +53,19 @@ func (c *Client) WatchAfter(ctx context.Context, prefix string, page Page) iter.
 			yield(Event{}, err)
 		}
 	}
+}
+
+// checkWatchedPage returns an error if a watch after a page could miss changes, or follow a cluster that is not the client's.
+func (c *Client) checkWatchedPage(page Page) error {
+	switch own := c.servers.cluster.Load(); {
+	case page.later:
+		return &Error{Reason: protocol.BadRequest, code: codes.InvalidArgument, Message: fmt.Sprintf(
+			"revision %d is of a later page, and keys of earlier ones may have changed before it: watch after the first page", page.Revision)}
+	case c.servers.clusterFixed && page.Cluster != 0 && page.Cluster != own:
+		return &Error{Reason: protocol.Forgotten, code: codes.OutOfRange, Message: fmt.Sprintf(
+			"revision %d belongs to cluster %016x, and Config.Cluster is %016x: read again, and watch from there", page.Revision, page.Cluster, own)}
+	}
+	return nil
 }
 
 // A watch continues at another server when one fails.

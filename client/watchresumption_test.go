@@ -85,6 +85,32 @@ func TestAWatchContinuesAtTheNextServerAfterItsLastRevision(t *testing.T) {
 	})
 }
 
+func TestAWatchAfterALaterPageIsRefused(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.scriptWatches("a")
+		c := f.client("a")
+		first, _ := c.Range(f.ctx, Range{})
+		_, err := collectEvents(c.WatchAfter(f.ctx, "", first))
+		expectFailure(t, err, protocol.TooSlow, "too_slow")
+		second, _ := c.Range(f.ctx, Range{After: "next"})
+		_, err = collectEvents(c.WatchAfter(f.ctx, "", second))
+		expectFailure(t, err, protocol.BadRequest, "revision 8 is of a later page, and keys of earlier ones may have changed before it: watch after the first page")
+	})
+}
+
+func TestAWatchAfterAPageOfAnotherClusterThanTheConfiguredOneIsRefused(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.scriptWatches("a")
+		c := f.clientWith(&Config{Servers: []string{"a"}, Cluster: 9})
+		for _, cluster := range []uint64{0, 9} {
+			_, err := collectEvents(c.WatchAfter(f.ctx, "", Page{Cluster: cluster}))
+			expectFailure(t, err, protocol.TooSlow, "too_slow")
+		}
+		_, err := collectEvents(c.WatchAfter(f.ctx, "", Page{Revision: 2, Cluster: 7}))
+		expectFailure(t, err, protocol.Forgotten, "revision 2 belongs to cluster 0000000000000007, and Config.Cluster is 0000000000000009: read again, and watch from there")
+	})
+}
+
 func TestAWatchEndsOnlyWhenAllServersInARowHaveForgotten(t *testing.T) {
 	forgotten := watchStep{nil, serverError(protocol.Forgotten, 0)}
 	reaches := func(revision uint64) watchStep {
