@@ -2,18 +2,22 @@ package statemachine
 
 import (
 	"encoding/binary"
+	"fmt"
 	"io"
 )
 
 // WriteState writes a saved state to a stream. A state that is an [io.WriterTo] does so piece by piece, so that
-// there is never a whole copy of it in memory.
+// there is never a whole copy of it in memory. It is an error if Save writes another length than SnapshotBytes says.
 func WriteState(s State, to io.Writer) error {
 	if streams, can := s.(io.WriterTo); can {
 		_, err := streams.WriteTo(to)
 		return err
 	}
 	saved := make([]byte, s.SnapshotBytes())
-	_, err := to.Write(saved[:s.Save(saved)])
+	if count := s.Save(saved); count != len(saved) {
+		return fmt.Errorf("statemachine: SnapshotBytes says %d, and Save wrote %d", len(saved), count)
+	}
+	_, err := to.Write(saved)
 	return err
 }
 
@@ -39,6 +43,7 @@ func LoadState(m Machine, from io.Reader) Damage {
 }
 
 // Write writes a frame around a body of the given length, which write writes. It returns how many bytes were written.
+// A body of another length is an error.
 func (f *Format) Write(to io.Writer, body uint64, write func(io.Writer) error) (int64, error) {
 	out := &checksumStream{Writer: to}
 	var head [headerBytes]byte
@@ -48,6 +53,9 @@ func (f *Format) Write(to io.Writer, body uint64, write func(io.Writer) error) (
 	}
 	if err := write(out); err != nil {
 		return out.written, err
+	}
+	if written := uint64(out.written - headerBytes); written != body {
+		return out.written, fmt.Errorf("statemachine: the body of a snapshot was to have %d bytes, and has %d", body, written)
 	}
 	n, err := to.Write(binary.LittleEndian.AppendUint32(nil, out.checksum))
 	return out.written + int64(n), err

@@ -187,3 +187,18 @@ func TestAStateThatNamesAnEmbeddedMachineIsNotTakenForTheWhole(t *testing.T) {
 		t.Errorf("the state has %d bytes of %d", got, m.SnapshotBytes())
 	}
 }
+
+// unsaved is a state whose Save fails.
+type unsaved struct{}
+
+func (unsaved) SnapshotBytes() int { return 5 }
+func (unsaved) Save([]byte) int    { return 0 }
+
+func TestASnapshotOfAnotherLengthThanAnnouncedIsAnError(t *testing.T) {
+	if statemachine.WriteState(unsaved{}, io.Discard) == nil {
+		t.Error("WriteState succeeds")
+	}
+	if _, err := new(statemachine.Format).Write(io.Discard, 5, func(io.Writer) error { return nil }); err == nil {
+		t.Error("Format.Write succeeds")
+	}
+}
