@@ -3,6 +3,7 @@ package simtest
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -150,11 +151,23 @@ func (v *subjectRun) saveOnce(where string, m statemachine.Machine) []byte {
 	switch {
 	case v.failed:
 	case size != written:
-		v.fail(snapshotRule, fmt.Sprintf("%s: SnapshotBytes says %d, and Save wrote %d", where, size, written))
+		v.fail(snapshotRule, fmt.Sprintf("%s: SnapshotBytes says %d, and Save wrote %d%s", where, size, written, v.whyNotSaved(where, m)))
 	case size > v.subject.SnapshotBytes:
 		v.fail(sizeRule, fmt.Sprintf("%s: a state of %d bytes, but Subject.SnapshotBytes is %d: raise it", where, size, v.subject.SnapshotBytes))
 	}
 	return state
+}
+
+// whyNotSaved returns the reason that a machine's frozen state gives, since Save can't return one.
+func (v *subjectRun) whyNotSaved(where string, m statemachine.Machine) (reason string) {
+	v.catchPanic(where+": Freeze", func() {
+		if frozen, streams := statemachine.Freeze(m).(io.WriterTo); streams {
+			if _, err := frozen.WriteTo(io.Discard); err != nil {
+				reason = ": " + err.Error()
+			}
+		}
+	})
+	return reason
 }
 
 // load creates a new machine from a saved state.

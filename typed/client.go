@@ -18,6 +18,7 @@ type RejectionError string
 func (r RejectionError) Error() string { return string(r) }
 
 // Apply is [client.Client.Apply] for a [Machine]: it applies a command exactly once, and returns the response.
+// A command that JSON would change is not sent.
 func Apply[Response any](ctx context.Context, c *client.Client, command any) (Response, error) {
 	return call[Response](command, func(encoded []byte) ([]byte, error) { return c.Apply(ctx, encoded) })
 }
@@ -28,10 +29,7 @@ func Query[Answer any](ctx context.Context, c *client.Client, question any, fres
 }
 
 func call[Out any](in any, send func([]byte) ([]byte, error)) (none Out, err error) {
-	request, err := json.Marshal(pointerTo(in))
-	if err == nil && hasReplacedBytes(request) {
-		err = errors.New("a string is not UTF-8, and JSON would change it: use []byte")
-	}
+	request, err := encode(pointerTo(in))
 	if err != nil {
 		return none, fmt.Errorf("typed: nothing was sent: %w", err)
 	}
@@ -47,25 +45,24 @@ func pointerTo(value any) any {
 	if value == nil {
 		return nil
 	}
-	pointer := reflect.New(reflect.TypeOf(value))
-	pointer.Elem().Set(reflect.ValueOf(value))
-	return pointer.Interface()
-}
-
-// hasReplacedBytes reports whether [json.Marshal] has replaced bytes of a string. It escapes U+FFFD only then. JSON that
-// a value supplies itself, as a [json.RawMessage] does, is refused too if it has that escape.
-func hasReplacedBytes(encoded []byte) bool {
-	return bytes.Contains(bytes.ReplaceAll(encoded, []byte(`\\`), nil), []byte(`\ufffd`))
+	return addressable(reflect.ValueOf(value)).Addr().Interface()
 }
 
 // Decode returns the result or the [RejectionError] that a [Machine] has answered with, for tests that see its bytes.
+// In an interface, a number is a [json.Number].
 func Decode[Result any](reply []byte) (none Result, err error) {
 	var decoded struct {
 		Result Result          `json:"result"`
 		Error  *RejectionError `json:"error"`
+		Done   bool            `json:"done"`
 	}
-	if err := json.Unmarshal(reply, &decoded); err != nil {
+	decoder := json.NewDecoder(bytes.NewReader(reply))
+	decoder.UseNumber() // a float64 would round large integers
+	if err := decodeAll(decoder, &decoded); err != nil {
 		return none, fmt.Errorf("typed: the request was carried out, but its result is no %T: %w", none, err)
+	}
+	if decoded.Error != nil && decoded.Done {
+		return none, errors.New("typed: " + string(*decoded.Error))
 	}
 	if decoded.Error != nil {
 		return none, *decoded.Error

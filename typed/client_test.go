@@ -1,6 +1,7 @@
 package typed
 
 import (
+	"encoding/json"
 	"math/big"
 	"strings"
 	"testing"
@@ -25,6 +26,27 @@ func TestACommandIsEncodedByTheMethodsOfItsPointer(t *testing.T) {
 		_, err := call[int](command, func(encoded []byte) ([]byte, error) { sent = string(encoded); return []byte("{}"), nil })
 		if err != nil || sent != want {
 			t.Errorf("sent %s, want %s; error %v", sent, want, err)
+		}
+	}
+}
+
+func TestACommandIsSentOnlyIfItWouldBeDecodedAsItself(t *testing.T) {
+	type hidden struct{ cents int }
+	for _, test := range []struct {
+		command any
+		sent    bool
+	}{
+		{hidden{700}, false},
+		{map[string]any{"Price": hidden{700}}, false},
+		{map[string]any{"Price": *big.NewInt(700)}, false},
+		{map[string]any{"Name": "M\xfc"}, false},
+		{map[string]any{"ID": int64(1<<53 + 1), "Price": big.NewInt(700), "Tags": []any{nil, "a"}}, true},
+		{json.RawMessage(`"\ufffd"`), true},
+	} {
+		sent := false
+		_, err := call[int](test.command, func([]byte) ([]byte, error) { sent = true; return []byte("{}"), nil })
+		if sent != test.sent || (err == nil) != sent {
+			t.Errorf("%v: sent %v, error %v", test.command, sent, err)
 		}
 	}
 }

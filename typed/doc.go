@@ -9,7 +9,7 @@
 //	machine := typed.New(&Counter{})           // for service.Config.Machine or simtest.Subject
 //	value, err := typed.Apply[int](ctx, c, 5) // by a client
 //
-// A server stands still while the state is encoded for a snapshot, so this suits states of up to some tens of
+// A server stands still while the state is encoded and checked for a snapshot, so this suits states of up to a few
 // megabytes. For more, or for another encoding, implement [statemachine.Machine]. docs/first-program.md builds a whole
 // program.
 //

@@ -2,11 +2,14 @@ package typed
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"reflect"
+	"strconv"
+	"unicode/utf8"
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -15,8 +18,13 @@ import (
 // A State is a pointer to the replicated data, with its two methods. Their results must depend on the state and the
 // argument alone: not on a clock, on randomness, or on the order of a map. They are never called concurrently.
 //
-// A snapshot restores what package encoding/json restores: two pointers to one value become two copies, an embedded
-// pointer whose fields are all left out becomes nil, and strings must be UTF-8.
+// Each command, result and snapshot is decoded again, and refused if it differs from the original, as with a string that
+// is not UTF-8, a NaN or a time in a named zone. A snapshot is also refused if a pointer or map is shared between two
+// parts of the state. A server that can't take snapshots logs why, and refuses commands once its log is full.
+//
+// A type that encodes itself is compared by its method Equal or Cmp, or else field by field. These changes are not
+// refused: fields tagged `json:"-"` become zero, slices that share an array become copies, a local time may keep only its
+// offset, and a [json.RawMessage] keeps its meaning, not its bytes.
 type State[Command, Response, Question, Answer any] interface {
 	// Apply carries out a command. An error reaches the client as a [RejectionError], and undoes nothing.
 	Apply(command Command) (Response, error)
@@ -33,8 +41,7 @@ type Machine struct {
 // New returns a machine that starts with the given state, which must be the same on all servers.
 //
 // It panics if the state is no pointer, or if one of the five types has a part that JSON would not restore, such as an
-// unexported field or an interface. Otherwise that part would be lost, perhaps only with the first snapshot. It finds
-// the common mistakes only.
+// unexported field or an interface. Mistakes that depend on the value are found later: see [State].
 func New[Command, Response, Question, Answer any](state State[Command, Response, Question, Answer]) *Machine {
 	if value := reflect.ValueOf(state); value.Kind() != reflect.Pointer || value.IsNil() {
 		panic(fmt.Sprintf("typed: the state is %#v, and must be a pointer to a value", state))
@@ -49,34 +56,55 @@ func New[Command, Response, Question, Answer any](state State[Command, Response,
 	return &Machine{state, handler(state.Apply), handler(state.Query)}
 }
 
-// handler returns a function that calls a method of the state with JSON. It answers {"result":…} or {"error":"…"}.
+// handler returns a function that calls a method of the state with JSON. It answers {"result":…} or {"error":"…"},
+// the latter with "done":true if the method has succeeded.
 func handler[In, Out any](method func(In) (Out, error)) func([]byte) []byte {
 	return func(request []byte) []byte {
 		var in In
-		if err := decodeStrictly(request, &in); err != nil {
+		if err := decodeRequest(request, &in); err != nil {
 			return failure(fmt.Errorf("not the JSON of a %T: %w", in, err))
 		}
 		out, err := method(in)
 		if err != nil {
 			return failure(err)
 		}
-		encoded, err := json.Marshal(map[string]*Out{"result": &out}) // a pointer, for methods that need one
+		encoded, err := encode(&out)
 		if err != nil {
-			return failure(fmt.Errorf("it was carried out, but its result can't be encoded: %w", err))
+			return fmt.Appendf(nil, `{"error":%s,"done":true}`, quote(fmt.Errorf("it was carried out, but its result can't be encoded: %w", err)))
 		}
-		return encoded
+		return fmt.Appendf(nil, `{"result":%s}`, encoded)
 	}
 }
 
-func failure(err error) []byte {
-	encoded, _ := json.Marshal(map[string]string{"error": err.Error()}) // text can always be encoded
+func failure(err error) []byte { return fmt.Appendf(nil, `{"error":%s}`, quote(err)) }
+
+// quote returns the text of an error as JSON. One that is not UTF-8 is first quoted as in Go, which keeps its bytes.
+func quote(err error) []byte {
+	text := err.Error()
+	if !utf8.ValidString(text) {
+		text = strconv.Quote(text)
+	}
+	encoded, _ := json.Marshal(text) // text can always be encoded
 	return encoded
+}
+
+// decodeRequest decodes a text that any program may have written, unless a part of it would be changed or dropped.
+func decodeRequest(text []byte, into any) error {
+	if err := cmp.Or(checkUnicode(text), decodeStrictly(text, into)); err != nil {
+		return err
+	}
+	_, err := encode(into) // in the state, such a value would stop all snapshots
+	return cmp.Or(checkText(text, reflect.TypeOf(into).Elem()), err)
 }
 
 // decodeStrictly refuses fields that the type lacks: to drop them would change a command, or lose a part of a snapshot.
 func decodeStrictly(text []byte, into any) error {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
+	return decodeAll(decoder, into)
+}
+
+func decodeAll(decoder *json.Decoder, into any) error {
 	if err := decoder.Decode(into); err != nil {
 		return err
 	}
@@ -101,6 +129,7 @@ var format = statemachine.Format{Name: [4]byte{'j', 's', 'o', 'n'}, Version: 1}
 type snapshot struct {
 	machine *Machine
 	encoded []byte
+	loaded  any // a pointer to what encoded is decoded as
 	err     error
 }
 
@@ -118,20 +147,20 @@ func (s *snapshot) Save(into []byte) int {
 	return format.Seal(into, copy(format.Frame(into, len(s.encoded)), s.encoded))
 }
 
-// check decodes the snapshot, since a server cuts its log once it is saved. JSON writes more than it reads, such as values
-// nested deeper than 10,000 levels.
+// check returns an error unless the snapshot restores the state, since a server cuts its log once it is saved.
 func (s *snapshot) check() error {
 	if s.err != nil {
-		return fmt.Errorf("typed: the state can't be encoded: %w", s.err)
+		return fmt.Errorf("typed: the state can't be saved: %w", s.err)
 	}
-	loaded, err := s.machine.decode(s.encoded)
-	if err != nil {
-		return fmt.Errorf("typed: the state could not be loaded again: %w", err)
-	}
-	if again, err := json.Marshal(loaded.Addr().Interface()); err != nil || !bytes.Equal(again, s.encoded) {
-		return errors.New("typed: the state would be loaded as another one: is one of its strings not UTF-8?")
+	if !isEncodedAs(s.loaded, s.encoded) {
+		return errors.New("typed: the state would be saved as other bytes once it is loaded: check its methods for JSON")
 	}
 	return nil
+}
+
+func isEncodedAs(pointer any, text []byte) bool {
+	encoded, err := json.Marshal(pointer)
+	return err == nil && bytes.Equal(encoded, text)
 }
 
 // WriteTo implements [io.WriterTo].
@@ -147,33 +176,39 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 
 // Freeze implements [statemachine.Freezer], so that a server encodes the state once for a snapshot.
 func (m *Machine) Freeze() statemachine.State {
-	encoded, err := json.Marshal(m.state)
-	return &snapshot{m, encoded, err}
-}
-
-// decode returns a new state. It does not touch the machine's.
-func (m *Machine) decode(encoded []byte) (reflect.Value, error) {
-	state := reflect.New(reflect.TypeOf(m.state).Elem())
-	return state.Elem(), decodeStrictly(encoded, state.Interface())
+	s := &snapshot{machine: m}
+	if s.encoded, s.err = json.Marshal(m.state); s.err == nil { // compared now, before the next command changes the state
+		s.loaded, s.err = (&comparison{isState: true}).roundTrip(reflect.ValueOf(m.state).Elem(), s.encoded)
+	}
+	return s
 }
 
 // SnapshotBytes implements [statemachine.Machine].
-func (m *Machine) SnapshotBytes() int { return m.Freeze().SnapshotBytes() }
+func (m *Machine) SnapshotBytes() int {
+	encoded, _ := json.Marshal(m.state) // Save fails too
+	return statemachine.FrameBytes + len(encoded)
+}
 
 // Save implements [statemachine.Machine].
 func (m *Machine) Save(into []byte) int { return m.Freeze().Save(into) }
 
 // Load implements [statemachine.Machine]. A field that the snapshot lacks gets its zero value. A snapshot with a field
-// that the state lacks is refused as [statemachine.WrongFormat].
+// or an element that the state has no place for is refused as [statemachine.WrongFormat].
 func (m *Machine) Load(from []byte) statemachine.Damage {
 	body, damage := format.Open(from)
 	if damage != statemachine.Intact {
 		return damage
 	}
-	loaded, err := m.decode(body)
-	if err != nil {
+	state := reflect.ValueOf(m.state).Elem()
+	loaded := reflect.New(state.Type()).Interface()
+	// Only another version of the program has written other bytes.
+	if decodeStrictly(body, loaded) != nil || !isEncodedAs(loaded, body) && checkText(body, state.Type()) != nil {
 		return statemachine.WrongFormat
 	}
-	reflect.ValueOf(m.state).Elem().Set(loaded)
+	// A copy would leave behind what points into the state, as the elements of a container/list do.
+	state.SetZero()
+	if decodeStrictly(body, m.state) != nil {
+		return statemachine.WrongFormat
+	}
 	return statemachine.Intact
 }

@@ -1,0 +1,279 @@
+package typed
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+	"unicode/utf8"
+)
+
+// encode returns the JSON of what a pointer points to, unless that would be decoded as another value.
+func encode(pointer any) ([]byte, error) {
+	encoded, err := json.Marshal(pointer)
+	if err != nil || pointer == nil {
+		return encoded, err
+	}
+	_, err = new(comparison).roundTrip(reflect.ValueOf(pointer).Elem(), encoded)
+	return encoded, err
+}
+
+// A comparison compares a value with what its JSON is decoded as. It knows no rule of JSON, and so misses none.
+type comparison struct {
+	private bool               // within a type that encodes itself, where only its author knows what matters
+	entered map[reference]bool // by private pointers and maps, which may form cycles
+	isState bool
+	regions []region // of a state
+}
+
+// A reference is a pointer or map of the original, and its counterpart.
+type reference struct {
+	original, decoded uintptr
+	of                reflect.Type
+}
+
+// A region is the memory that a pointer, map or slice refers to.
+type region struct {
+	start, bytes uintptr
+	of           reflect.Type
+}
+
+// A changeError says which part of a value JSON would change.
+type changeError struct{ path, why string }
+
+// Error implements error.
+func (e *changeError) Error() string { return e.path + " " + e.why }
+
+// within puts a step in front of the path. Paths are built only on failure, since a state has many parts.
+func (e *changeError) within(step string) *changeError {
+	if e != nil {
+		e.path = step + e.path
+	}
+	return e
+}
+
+// changedIf does not show the values: they may be secret, and the error goes into logs.
+func changedIf(differs bool) *changeError {
+	if differs {
+		return &changeError{why: "would be decoded as another value: check its tag, and its methods for JSON"}
+	}
+	return nil
+}
+
+// roundTrip decodes the JSON of an addressable value, and returns a pointer to the result if it is equal.
+func (c *comparison) roundTrip(original reflect.Value, encoded []byte) (any, error) {
+	decoded := reflect.New(original.Type())
+	if err := decodeStrictly(encoded, decoded.Interface()); err != nil {
+		return nil, fmt.Errorf("the JSON of a %s can't be decoded again: %w", original.Type(), err)
+	}
+	c.note(original.Addr(), original.Type().Size())
+	if change := c.compare(original, decoded.Elem()); change != nil {
+		return nil, change.within(original.Type().String())
+	}
+	return decoded.Interface(), c.checkSharing()
+}
+
+// compare takes addressable values of one type.
+func (c *comparison) compare(a, b reflect.Value) *changeError {
+	t := a.Type()
+	switch {
+	case t == reflect.TypeFor[json.RawMessage]():
+		return nil // JSON changes its spacing only
+	case t.Kind() == reflect.Struct && t.ConvertibleTo(reflect.TypeFor[time.Time]()):
+		return compareTimes(a, b)
+	case t.PkgPath() == "" || !encodesItself(reflect.PointerTo(t)):
+		return c.compareParts(a, b)
+	}
+	if equal, tells := askIfEqual(a, b); tells {
+		return changedIf(!equal)
+	}
+	outer := c.private
+	c.private = true
+	change := c.compareParts(a, b)
+	c.private = outer
+	if change != nil && !outer {
+		change.why += fmt.Sprintf("; if that is no loss, give %s a method Equal", t)
+	}
+	return change
+}
+
+func (c *comparison) compareParts(a, b reflect.Value) *changeError {
+	switch a.Kind() {
+	case reflect.Struct:
+		return c.compareFields(a, b)
+	case reflect.Slice, reflect.Array:
+		return c.compareElements(a, b)
+	case reflect.Map:
+		return c.compareMaps(a, b)
+	case reflect.Interface:
+		return c.compareInterfaces(a, b)
+	case reflect.Pointer:
+		if a.IsNil() || b.IsNil() || c.wasEntered(a, b) {
+			return changedIf(a.IsNil() != b.IsNil())
+		}
+		c.note(a, a.Type().Elem().Size())
+		return c.compare(a.Elem(), b.Elem())
+	case reflect.Func, reflect.Chan, reflect.UnsafePointer:
+		return changedIf(a.IsNil() != b.IsNil())
+	case reflect.String:
+		if a.String() != b.String() && !utf8.ValidString(a.String()) {
+			return &changeError{why: "is not UTF-8, and JSON would change it: use []byte"}
+		}
+		return changedIf(a.String() != b.String())
+	case reflect.Float32, reflect.Float64:
+		return changedIf(cmp.Compare(a.Float(), b.Float()) != 0) // a type's own encoding may keep NaN
+	default:
+		return changedIf(!a.Equal(b))
+	}
+}
+
+func (c *comparison) compareFields(a, b reflect.Value) *changeError {
+	for i := range a.NumField() {
+		if field := a.Type().Field(i); field.Tag.Get("json") != "-" {
+			if change := c.compare(readable(a.Field(i)), readable(b.Field(i))); change != nil {
+				return change.within("." + field.Name)
+			}
+		}
+	}
+	return nil
+}
+
+func (c *comparison) compareElements(a, b reflect.Value) *changeError {
+	if a.Len() != b.Len() || a.Kind() == reflect.Slice && !c.private && a.IsNil() != b.IsNil() {
+		return changedIf(true)
+	}
+	if a.Kind() == reflect.Slice {
+		c.note(a, uintptr(a.Len())*a.Type().Elem().Size())
+	}
+	if a.Type().Elem() == reflect.TypeFor[byte]() {
+		return changedIf(!slices.Equal(a.Bytes(), b.Bytes()))
+	}
+	for i := range a.Len() {
+		if change := c.compare(a.Index(i), b.Index(i)); change != nil {
+			return change.within(fmt.Sprintf("[%d]", i))
+		}
+	}
+	return nil
+}
+
+// compareMaps reports the same change whatever the order of the map, since all servers must respond alike.
+func (c *comparison) compareMaps(a, b reflect.Value) (first *changeError) {
+	if !c.private && a.IsNil() != b.IsNil() || a.Len() < b.Len() {
+		return changedIf(true)
+	}
+	if a.IsNil() || c.wasEntered(a, b) {
+		return nil
+	}
+	c.note(a, 1)
+	for key, value := range a.Seq2() {
+		var change *changeError
+		if other := b.MapIndex(key); other.IsValid() {
+			change = c.compare(addressable(value), addressable(other)).within("[…]")
+		} else {
+			change = &changeError{why: "has a key that would be decoded as another one: strings must be UTF-8, and times in UTC"}
+		}
+		if change != nil && (first == nil || change.Error() < first.Error()) {
+			first = change
+		}
+	}
+	return first
+}
+
+func (c *comparison) compareInterfaces(a, b reflect.Value) *changeError {
+	switch {
+	case a.IsNil():
+		return changedIf(!b.IsNil())
+	case !c.private: // only a client sends one, as in a map[string]any, and the server has a type for it
+		encoded, err := json.Marshal(a.Interface())
+		if err == nil {
+			_, err = c.roundTrip(addressable(a.Elem()), encoded)
+		}
+		if err != nil {
+			return &changeError{why: "holds a value that JSON would change: " + err.Error()}
+		}
+		return nil
+	case b.IsNil() || a.Elem().Type() != b.Elem().Type():
+		return changedIf(true)
+	default:
+		return c.compare(addressable(a.Elem()), addressable(b.Elem()))
+	}
+}
+
+// compareTimes accepts the local zone, as that of [time.Now]: JSON itself decodes times into it.
+func compareTimes(a, b reflect.Value) *changeError {
+	original, _ := reflect.TypeAssert[time.Time](a.Convert(reflect.TypeFor[time.Time]()))
+	decoded, _ := reflect.TypeAssert[time.Time](b.Convert(reflect.TypeFor[time.Time]()))
+	if start, end := original.ZoneBounds(); original.Location() != time.Local && (!start.IsZero() || !end.IsZero()) {
+		return &changeError{why: fmt.Sprintf("is in the zone %s, of which JSON keeps one offset only: use UTC", original.Location())}
+	}
+	return changedIf(!original.Equal(decoded))
+}
+
+// askIfEqual calls a type's method Equal or Cmp. Such a type, as big.Int, may have several forms of one value.
+func askIfEqual(a, b reflect.Value) (equal, tells bool) {
+	for _, method := range []reflect.Value{a.Addr().MethodByName("Equal"), a.Addr().MethodByName("Cmp")} {
+		if !method.IsValid() || method.Type().NumIn() != 1 || method.Type().NumOut() != 1 {
+			continue
+		}
+		for _, argument := range []reflect.Value{b, b.Addr()} {
+			if method.Type().In(0) == argument.Type() {
+				result := method.Call([]reflect.Value{argument})[0]
+				return result.Kind() == reflect.Bool && result.Bool() || result.CanInt() && result.Int() == 0, true
+			}
+		}
+	}
+	return false, false
+}
+
+func (c *comparison) wasEntered(a, b reflect.Value) bool {
+	if !c.private {
+		return false // JSON has refused cycles
+	}
+	if c.entered == nil {
+		c.entered = map[reference]bool{}
+	}
+	r := reference{a.Pointer(), b.Pointer(), a.Type()}
+	was := c.entered[r]
+	c.entered[r] = true
+	return was
+}
+
+// note records the memory that a pointer, map or slice of a state refers to.
+func (c *comparison) note(v reflect.Value, bytes uintptr) {
+	if c.isState && !c.private && bytes > 0 {
+		c.regions = append(c.regions, region{v.Pointer(), bytes, v.Type()})
+	}
+}
+
+// checkSharing returns an error if a pointer or map refers to memory that the state reaches in another way too. Slices
+// may overlap: each copy of a struct shares them, mostly without harm.
+func (c *comparison) checkSharing() error {
+	slices.SortFunc(c.regions, func(a, b region) int { return cmp.Compare(a.start, b.start) })
+	var last region // the one that ends last
+	for _, r := range c.regions {
+		if r.start < last.start+last.bytes && (r.of.Kind() != reflect.Slice || last.of.Kind() != reflect.Slice) {
+			return fmt.Errorf("a %s and a %s refer to one value, which would be loaded as two: store an ID or a copy", last.of, r.of)
+		}
+		if r.start+r.bytes > last.start+last.bytes {
+			last = r
+		}
+	}
+	return nil
+}
+
+// readable returns an addressable field as if it were exported.
+func readable(field reflect.Value) reflect.Value {
+	if field.CanInterface() {
+		return field
+	}
+	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
+}
+
+// addressable returns a copy of a value.
+func addressable(v reflect.Value) reflect.Value {
+	copied := reflect.New(v.Type()).Elem()
+	copied.Set(v)
+	return copied
+}

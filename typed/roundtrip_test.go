@@ -1,0 +1,181 @@
+package typed_test
+
+import (
+	"container/list"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"math/big"
+	"net"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+	_ "time/tzdata"
+
+	"github.com/driftless-raft/driftless/simtest"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/typed"
+)
+
+// rounded loses digits in its own encoding.
+type rounded struct{ value float64 }
+
+func (r rounded) MarshalJSON() ([]byte, error)  { return fmt.Appendf(nil, "%.2f", r.value), nil }
+func (r *rounded) UnmarshalJSON(b []byte) error { return json.Unmarshal(b, &r.value) }
+
+// A line has private pointers, which form a cycle and point into the line itself.
+type line struct{ names list.List }
+
+func (l *line) MarshalText() (text []byte, _ error) {
+	for e := l.names.Front(); e != nil; e = e.Next() {
+		text = fmt.Appendln(text, e.Value)
+	}
+	return text, nil
+}
+
+func (l *line) UnmarshalText(text []byte) error {
+	for name := range strings.FieldsSeq(string(text)) {
+		l.names.PushBack(name)
+	}
+	return nil
+}
+
+type Options struct {
+	Locked bool `json:",omitempty"`
+}
+
+// whyNotSaved returns the error of a snapshot of a value.
+func whyNotSaved[T any](value T) string {
+	return fmt.Sprint(statemachine.WriteState(typed.New(&Box[T]{value}).Freeze(), io.Discard))
+}
+
+func TestAStateThatWouldBeLoadedAsAnotherIsNotSaved(t *testing.T) {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	type cursor struct {
+		Users   []Users
+		Current *Users
+	}
+	users, counts := make([]Users, 2), map[int]int{}
+	for _, test := range [][2]string{
+		{whyNotSaved([]rounded{{1}, {0.125}}), ".Value[1].value would be decoded as another value"},
+		{whyNotSaved(struct{ *Options }{&Options{}}), ".Value.Options would be"},
+		{whyNotSaved(map[int]string{1: "M\xfc"}), ".Value[…] is not UTF-8"},
+		{whyNotSaved(time.Unix(1e9, 0).In(berlin)), "Europe/Berlin"},
+		{whyNotSaved(time.Unix(1e9, 0).In(time.FixedZone("", 3601))), ".Value would be"},
+		{whyNotSaved(map[time.Time]int{time.Now(): 1}), "has a key"},
+		{whyNotSaved(new(big.Float).SetPrec(200).Quo(big.NewFloat(1), big.NewFloat(3))), ".Value would be"},
+		{whyNotSaved([]*Users{&users[0], &users[0]}), "refer to one value"},
+		{whyNotSaved(cursor{users, &users[1]}), "refer to one value"},
+		{whyNotSaved([]map[int]int{counts, counts}), "refer to one value"},
+	} {
+		if !strings.Contains(test[0], test[1]) {
+			t.Errorf("the error is %q, want %q in it", test[0], test[1])
+		}
+	}
+}
+
+func TestAStateThatJSONKeepsIsSaved(t *testing.T) {
+	type cached struct {
+		Sum int `json:"-"`
+	}
+	tags, users := []string{"a"}, make([]Users, 2)
+	for i, got := range []string{
+		whyNotSaved([]time.Time{{}, time.Now(), time.Now().UTC(), time.Now().In(time.FixedZone("", 3600))}),
+		whyNotSaved([]*big.Int{nil, new(big.Int).Sub(big.NewInt(1), big.NewInt(1))}),
+		whyNotSaved([]net.IP{nil, {10, 0, 0, 1}}),
+		whyNotSaved(map[netip.Addr]netip.Addr{netip.MustParseAddr("fe80::1%a"): netip.MustParseAddr("fe80::2%a")}),
+		whyNotSaved([]json.RawMessage{nil, []byte(`{"a": "\ufffd<"}`)}),
+		whyNotSaved([][]string{nil, {}, tags, tags}),
+		whyNotSaved([]*Users{&users[0], &users[1]}),
+		whyNotSaved([]*struct{}{{}, {}}),
+		whyNotSaved([]map[int]int{nil, nil, {}, {}}),
+		whyNotSaved(rounded{0.25}),
+		whyNotSaved(cached{1}),
+	} {
+		if got != "<nil>" {
+			t.Errorf("state %d: %s", i, got)
+		}
+	}
+}
+
+func TestAStateThatPointsIntoItselfIsLoadedInPlace(t *testing.T) {
+	var original, loaded Box[line]
+	original.Value.names.PushBack("Ada")
+	if damage := typed.New(&loaded).Load(save(typed.New(&original))); damage != statemachine.Intact {
+		t.Fatal(damage)
+	}
+	if names := &loaded.Value.names; names.Remove(names.Front()) != "Ada" || names.Len() != 0 {
+		t.Errorf("%d names are left", names.Len())
+	}
+}
+
+func TestASnapshotIsNotLoadedIntoAShorterArray(t *testing.T) {
+	saved := save(typed.New(&Box[[2]int]{[2]int{1, 2}}))
+	shorter, longer := typed.New(&Box[[1]int]{}).Load(saved), typed.New(&Box[[3]int]{}).Load(saved)
+	if shorter != statemachine.WrongFormat || longer != statemachine.Intact {
+		t.Errorf("shorter: %v; longer: %v", shorter, longer)
+	}
+}
+
+func TestAResultThatJSONWouldChangeIsAnErrorButNoRejection(t *testing.T) {
+	for _, m := range []*typed.Machine{typed.New(&Box[string]{"M\xfc"}), typed.New(&Box[float64]{math.NaN()}), typed.New(&Box[rounded]{rounded{0.125}})} {
+		got, err := typed.Decode[any](m.Query([]byte("{}")))
+		if _, rejected := errors.AsType[typed.RejectionError](err); rejected || !strings.Contains(fmt.Sprint(err), "was carried out") {
+			t.Errorf("%v, and the error %#v", got, err)
+		}
+	}
+}
+
+func TestALargeIntegerKeepsItsDigitsInAnInterface(t *testing.T) {
+	got, err := typed.Decode[any](typed.New(&Box[int64]{1<<53 + 1}).Query([]byte("{}")))
+	if fmt.Sprint(got) != "9007199254740993" {
+		t.Errorf("%v, %v", got, err)
+	}
+}
+
+func TestACommandOfWhichAPartWouldBeDroppedIsRejected(t *testing.T) {
+	type command struct {
+		Users
+		Text   string `json:"text"`
+		Pair   [2]int
+		Counts map[int]int
+		Names  map[string]*int
+		Raw    json.RawMessage
+		Price  rounded
+	}
+	for fields, want := range map[string]string{
+		"\"text\":\"M\xfc\"":          "not UTF-8",
+		`"text":"\ud83d"`:             "surrogate",
+		`"text":"\ude00\ud83d\ude00"`: "surrogate",
+		`"text":"a","TEXT":"b"`:       "twice",
+		`"LastID":1,"lastid":2`:       "twice",
+		`"Counts":{"1":1,"01":2}`:     "twice",
+		`"Names":{"a":1,"a":2}`:       "twice",
+		`"Price":0.125`:               "another value",
+		`"Pair":[1,2,3]`:              "too long",
+		`"LastID":null`:               "null is no int",
+
+		`"Text":"\uD83D\ude00\\ud83d\ufffd","Pair":[1,2],"Counts":null,"Names":{"a":null,"A":1},"Raw":[{}]`: "<nil>",
+	} {
+		_, err := typed.Decode[command](typed.New(&Box[command]{}).Apply(1, []byte(`{"Value":{`+fields+`}}`)))
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: the error is %v, want %q in it", fields, err, want)
+		}
+	}
+}
+
+func TestSimtestSaysWhyAStateIsNotSaved(t *testing.T) {
+	err := simtest.Check(simtest.Subject{
+		New:  func() statemachine.Machine { return typed.New(&Box[string]{"M\xfc"}) },
+		Next: func(*simtest.Client) simtest.Operation { return simtest.Operation{Command: []byte("x")} },
+	}, 1, 1)
+	if !strings.Contains(fmt.Sprint(err), "UTF-8") {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,138 @@
+package typed
+
+import (
+	"bytes"
+	"cmp"
+	"encoding"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+)
+
+// escapes matches each escape of JSON. Its group is half a surrogate pair.
+var escapes = regexp.MustCompile(`(?i)\\(?:ud[89ab]..\\ud[c-f]..|(ud[89a-f]..)|.)`)
+
+// checkUnicode returns an error if package json would put U+FFFD in place of a part of a text.
+func checkUnicode(text []byte) error {
+	if !utf8.Valid(text) {
+		return errors.New("it is not UTF-8")
+	}
+	for _, match := range escapes.FindAllSubmatch(text, -1) {
+		if match[1] != nil {
+			return fmt.Errorf("%s is half a surrogate pair", match[0])
+		}
+	}
+	return nil
+}
+
+// checkText returns an error if package json, which has decoded a text as a type without an error, has dropped a part of it.
+func checkText(text []byte, t reflect.Type) error {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	return checkValue(decoder, t)
+}
+
+func checkValue(d *json.Decoder, declared reflect.Type) error {
+	t := declared
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if implements[json.Unmarshaler](t) || implements[encoding.TextUnmarshaler](t) || t.Kind() == reflect.Interface {
+		return d.Decode(new(json.RawMessage))
+	}
+	token, err := d.Token()
+	switch kind := declared.Kind(); {
+	case err != nil:
+		return err
+	case token == json.Delim('['):
+		err = checkList(d, t)
+	case token == json.Delim('{'):
+		err = checkObject(d, t)
+	case token == nil && (kind <= reflect.Float64 || kind == reflect.String): // JavaScript writes NaN so
+		return fmt.Errorf("null is no %s", t)
+	default:
+		return nil
+	}
+	if err == nil {
+		_, err = d.Token() // the closing bracket
+	}
+	return err
+}
+
+func checkList(d *json.Decoder, t reflect.Type) error {
+	for count := 0; d.More(); count++ {
+		if t.Kind() == reflect.Array && count == t.Len() {
+			return fmt.Errorf("a list is too long for a %s", t)
+		}
+		if err := checkValue(d, t.Elem()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkObject(d *json.Decoder, t reflect.Type) error {
+	seen := map[any]bool{}
+	for d.More() {
+		token, err := d.Token()
+		if err != nil {
+			return err
+		}
+		name, _ := token.(string)
+		key, of := memberOf(t, name)
+		if seen[key] {
+			return fmt.Errorf("%q is given twice", name)
+		}
+		seen[key] = true
+		if err := checkValue(d, of); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// memberOf returns which key of a map or field of a struct a name stands for, and the type of its value. Several names
+// may stand for one, as "1" and "01", or "ID" and "id".
+func memberOf(t reflect.Type, name string) (key any, of reflect.Type) {
+	if t.Kind() == reflect.Map {
+		if t.Key() != reflect.TypeFor[string]() {
+			text, _ := json.Marshal(map[string]bool{name: true}) // text can always be encoded
+			one := reflect.New(reflect.MapOf(t.Key(), reflect.TypeFor[bool]()))
+			if json.Unmarshal(text, one.Interface()) == nil {
+				return one.Elem().MapKeys()[0].Interface(), t.Elem()
+			}
+		}
+		return name, t.Elem()
+	}
+	for _, matches := range []func(a, b string) bool{func(a, b string) bool { return a == b }, strings.EqualFold} {
+		if exact, of := findField(t, name, matches); of != nil {
+			return exact, of
+		}
+	}
+	return name, reflect.TypeFor[json.RawMessage]()
+}
+
+// findField returns the name in JSON and the type of the first field that matches a name, or nil.
+func findField(t reflect.Type, name string, matches func(a, b string) bool) (string, reflect.Type) {
+	for field := range t.Fields() {
+		tag, inner := field.Tag.Get("json"), field.Type
+		tagged, _, _ := strings.Cut(tag, ",")
+		if inner.Kind() == reflect.Pointer {
+			inner = inner.Elem()
+		}
+		switch exact := cmp.Or(tagged, field.Name); {
+		case tag == "-":
+		case field.Anonymous && tagged == "" && inner.Kind() == reflect.Struct:
+			if exact, of := findField(inner, name, matches); of != nil {
+				return exact, of
+			}
+		case matches(exact, name):
+			return exact, field.Type
+		}
+	}
+	return "", nil
+}
