@@ -84,7 +84,8 @@ func (s *Server) askCore(ctx context.Context, do func(*mainLoop) raft.Code) erro
 }
 
 // Compact takes a snapshot of everything that is applied and cuts the log there. It returns when the snapshot has begun.
-// It is refused with [raft.NoRoom] if there was no space for a snapshot lately.
+// It is refused with [raft.NoRoom] if there was no space for a snapshot lately, and with the machine's reason if that
+// has just failed to save one.
 func (s *Server) Compact(ctx context.Context) error {
 	var refusal error
 	err := s.inLoop(ctx, func(m *mainLoop) {

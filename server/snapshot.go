@@ -25,6 +25,7 @@ type snapshotTask struct {
 	retryAt        time.Time // no other snapshot before
 	retryCompactAt time.Time // no other try to have the core accept this one before
 	noSpace        error     // why there was no space for the last one, or nil
+	unsaved        error     // why the state machine has not saved the last one, or nil
 
 	unreadable    error     // the snapshot that had to be loaded is damaged
 	arrivingSince time.Time // zero: the leader sends none
@@ -84,7 +85,7 @@ func (m *mainLoop) startSnapshot(cutAt raft.Index) error {
 	length, write := m.state.freeze()
 	m.log.BeginSnapshot(m.state.applied, length)
 	s.active, s.index, s.cutAt, s.since = true, m.state.applied, cutAt, time.Now()
-	s.requested = false
+	s.requested, s.unsaved = false, nil
 	s.state = m.background.streamState(length, write)
 	s.retryAt = s.since.Add(m.config.ElectionTimeout)
 	return nil
@@ -107,6 +108,8 @@ func (m *mainLoop) storeState() {
 		s.active = false
 		if m.background.context.Err() == nil { // else the stream has ended with the server
 			m.config.Logger.Error("the state machine has not saved as many bytes as it said", "index", uint64(s.index), "reason", reason)
+			s.unsaved = fmt.Errorf("the state machine has not saved its state: %s", reason)
+			s.retryAt = time.Now().Add(m.config.ElectionTimeout) // the server may stand still for each try
 		}
 	}
 }
@@ -165,6 +168,9 @@ func (m *mainLoop) reportNoSpace(cause error) {
 func (m *mainLoop) compact() error {
 	if s := &m.snapshot; s.noSpace != nil && (m.diskSpace.noSnapshotSpace || time.Now().Before(s.retryAt)) {
 		return &Error{Code: raft.NoRoom, Err: fmt.Errorf("there is no space for a snapshot: %w", s.noSpace)}
+	}
+	if s := &m.snapshot; s.unsaved != nil && time.Now().Before(s.retryAt) {
+		return &Error{Err: s.unsaved}
 	}
 	err := m.startSnapshot(m.state.applied)
 	m.snapshot.requested = true // also one that was under way

@@ -142,6 +142,7 @@ func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
 		s.replicate(10, commandsOf(10, 1)...)
 		save := func(write func(io.Writer) error, want ...string) {
 			t.Helper()
+			s.snapshot.retryAt = time.Time{}
 			s.equal("compact", s.compact(), nil)
 			s.snapshot.state.stop()
 			s.snapshot.state = s.background.streamState(s.snapshot.state.length, write)
@@ -159,6 +160,20 @@ func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
 		s.equal("the writer of too much", ended, "context canceled")
 		s.server.cancel()
 		save(func(io.Writer) error { return errInjected })
+	})
+}
+
+func TestCompactSaysWhyTheStateWasNotSavedAndTriesAgainLater(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.replicate(10, commandsOf(10, 1)...)
+		s.equal("compact", s.compact(), nil)
+		s.snapshot.state.stop()
+		s.snapshot.state = s.background.streamState(s.snapshot.state.length, func(io.Writer) error { return errInjected })
+		s.finishSnapshot()
+		s.equal("after the failure", s.compact(), "refused: the state machine has not saved its state: injected")
+		s.sleep(s.config.ElectionTimeout)
+		s.compactNow()
+		s.equal("snapshots", s.counters.SnapshotsTaken, 1)
 	})
 }
 
