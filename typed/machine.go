@@ -3,6 +3,7 @@ package typed
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -36,6 +37,7 @@ type State[Command, Response, Question, Answer any] interface {
 type Machine struct {
 	state        any
 	apply, query func([]byte) []byte
+	accepted     uint64 // how many commands the state has carried out without an error
 }
 
 // New returns a machine that starts with the given state, which must be the same on all servers.
@@ -53,7 +55,15 @@ func New[Command, Response, Question, Answer any](state State[Command, Response,
 			panic("typed: " + err.Error())
 		}
 	}
-	return &Machine{state, handler(state.Apply), handler(state.Query)}
+	m := &Machine{state: state, query: handler(state.Query)}
+	m.apply = handler(func(command Command) (Response, error) {
+		response, err := state.Apply(command)
+		if err == nil {
+			m.accepted++
+		}
+		return response, err
+	})
+	return m
 }
 
 // handler returns a function that calls a method of the state with JSON. It answers {"result":…} or {"error":"…"},
@@ -123,28 +133,38 @@ func (m *Machine) Apply(_ raft.Index, command []byte) []byte { return m.apply(co
 // Query implements [statemachine.Machine].
 func (m *Machine) Query(question []byte) []byte { return m.query(question) }
 
+// Digest implements [statemachine.Digester]. It counts the commands that were not rejected, so that servers notice if one
+// version of a program rejects a command that another applies. It does not cover the state.
+func (m *Machine) Digest() uint64 { return m.accepted }
+
+// The body of a snapshot is the JSON of the state, and then the count of accepted commands, little endian.
+const countBytes = 8
+
 var format = statemachine.Format{Name: [4]byte{'j', 's', 'o', 'n'}, Version: 1}
 
 // A snapshot is the JSON of a state, or why there is none, as with a NaN. Then it can't be saved, and a server keeps its log.
 type snapshot struct {
-	machine *Machine
-	encoded []byte
-	loaded  any // a pointer to what encoded is decoded as
-	err     error
+	machine  *Machine
+	accepted uint64
+	encoded  []byte
+	loaded   any // a pointer to what encoded is decoded as
+	err      error
 }
 
 // Source returns the machine, for [statemachine.Freeze].
 func (s *snapshot) Source() statemachine.Machine { return s.machine }
 
 // SnapshotBytes implements [statemachine.State].
-func (s *snapshot) SnapshotBytes() int { return statemachine.FrameBytes + len(s.encoded) }
+func (s *snapshot) SnapshotBytes() int { return statemachine.FrameBytes + len(s.encoded) + countBytes }
 
 // Save implements [statemachine.State].
 func (s *snapshot) Save(into []byte) int {
 	if len(into) < s.SnapshotBytes() || s.check() != nil {
 		return 0
 	}
-	return format.Seal(into, copy(format.Frame(into, len(s.encoded)), s.encoded))
+	body := format.Frame(into, len(s.encoded)+countBytes)
+	binary.LittleEndian.PutUint64(body[copy(body, s.encoded):], s.accepted)
+	return format.Seal(into, len(body))
 }
 
 // check returns an error unless the snapshot restores the state, since a server cuts its log once it is saved.
@@ -168,15 +188,17 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 	if err := s.check(); err != nil {
 		return 0, err
 	}
-	return format.Write(to, uint64(len(s.encoded)), func(to io.Writer) error {
-		_, err := to.Write(s.encoded)
-		return err
+	return format.Write(to, uint64(len(s.encoded)+countBytes), func(to io.Writer) error {
+		if _, err := to.Write(s.encoded); err != nil {
+			return err
+		}
+		return binary.Write(to, binary.LittleEndian, s.accepted)
 	})
 }
 
 // Freeze implements [statemachine.Freezer], so that a server encodes the state once for a snapshot.
 func (m *Machine) Freeze() statemachine.State {
-	s := &snapshot{machine: m}
+	s := &snapshot{machine: m, accepted: m.accepted}
 	if s.encoded, s.err = json.Marshal(m.state); s.err == nil { // compared now, before the next command changes the state
 		s.loaded, s.err = (&comparison{isState: true}).roundTrip(reflect.ValueOf(m.state).Elem(), s.encoded)
 	}
@@ -186,7 +208,7 @@ func (m *Machine) Freeze() statemachine.State {
 // SnapshotBytes implements [statemachine.Machine].
 func (m *Machine) SnapshotBytes() int {
 	encoded, _ := json.Marshal(m.state) // Save fails too
-	return statemachine.FrameBytes + len(encoded)
+	return statemachine.FrameBytes + len(encoded) + countBytes
 }
 
 // Save implements [statemachine.Machine].
@@ -199,6 +221,10 @@ func (m *Machine) Load(from []byte) statemachine.Damage {
 	if damage != statemachine.Intact {
 		return damage
 	}
+	if len(body) < countBytes {
+		return statemachine.Truncated
+	}
+	body, count := body[:len(body)-countBytes], body[len(body)-countBytes:]
 	state := reflect.ValueOf(m.state).Elem()
 	loaded := reflect.New(state.Type()).Interface()
 	// Only another version of the program has written other bytes.
@@ -210,5 +236,6 @@ func (m *Machine) Load(from []byte) statemachine.Damage {
 	if decodeStrictly(body, m.state) != nil {
 		return statemachine.WrongFormat
 	}
+	m.accepted = binary.LittleEndian.Uint64(count)
 	return statemachine.Intact
 }

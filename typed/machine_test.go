@@ -60,6 +60,19 @@ func TestInvalidCommandsAreRejectedAndChangeNothing(t *testing.T) {
 	}
 }
 
+func TestVersionsThatDisagreeOnACommandHaveDifferentDigests(t *testing.T) {
+	older, newer, restarted := typed.New(&Box[Users]{}), typed.New(&Box[Money]{}), typed.New(&Box[Money]{})
+	for i, text := range [][]byte{[]byte(`{"Value":{}}`), []byte(`{"Value":{"Cents":1}}`)} {
+		differ := i == 1
+		older.Apply(1, text)
+		newer.Apply(1, text)
+		restarted.Load(save(newer))
+		if (older.Digest() != newer.Digest()) != differ || restarted.Digest() != newer.Digest() {
+			t.Errorf("%s: older %d, newer %d, restarted %d", text, older.Digest(), newer.Digest(), restarted.Digest())
+		}
+	}
+}
+
 func TestLoadReplacesTheWholeState(t *testing.T) {
 	state := &Box[map[string]int]{map[string]int{"old": 1}}
 	damage := typed.New(state).Load(save(typed.New(&Box[map[string]int]{map[string]int{"new": 2}})))
