@@ -10,20 +10,10 @@ const voteBytes = 8
 // Log is a durable store of one node, in NOR flash. It implements [raft.Storage]; every
 // write is durable at once. Open it before anything else, and do not copy it.
 type Log struct {
-	contents
-	device      Device
-	memory      Memory
-	lastWritten raft.Index // the last entry that was written, perhaps of a write that is not complete
-	used        uint32     // the data of entries, in bytes
-	changes     uint32     // how many of them are configuration changes
-	damaged     raft.Index // the first entry whose body is lost, or 0
-	userDataAt  Address    // where the user data is, or 0
-	durable     uint64
-	failure     raft.Code
-
-	images [2]snapshotImage
-	side   uint8 // index of the current snapshot's image
-	staged stagedSnapshot
+	// The fields that are used most come first, because small offsets need shorter instructions.
+	failure raft.Code
+	ready   bool  // the next vacant sector is erased
+	side    uint8 // index of the current snapshot's image
 
 	sectorBytes uint32
 	blockBytes  uint32
@@ -35,7 +25,19 @@ type Log struct {
 	at         uint32 // where the next one is tried
 	ordinal    uint32 // and its number
 	complete   uint32 // while the log is opened, the number after the last complete write
-	ready      bool   // the next vacant sector is erased
+
+	device      Device
+	memory      Memory
+	used        uint32     // the data of entries, in bytes
+	changes     uint32     // how many of them are configuration changes
+	userDataAt  Address    // where the user data is, or 0
+	lastWritten raft.Index // the last entry that was written, perhaps of a write that is not complete
+	damaged     raft.Index // the first entry whose body is lost, or 0
+	durable     uint64
+
+	images [2]snapshotImage
+	staged stagedSnapshot
+	contents
 
 	raw           [headerBytes]byte
 	stage         [stageBytes]byte
@@ -291,8 +293,8 @@ func (l *Log) append(h *header, body []byte) uint32 {
 const maxProgramFailures = 4
 
 // retryGapBytes are left free after a record that failed to program. Otherwise the
-// next attempt at a sector's first record could be where detectBlockSize looks for
-// that of larger blocks, and the records after it would be misread.
+// next attempt at a sector's first record could be where 0.6.0 looks for that of
+// larger blocks, and it would misread the records after it.
 const retryGapBytes = headerBytes
 
 // holds reports whether there is an entry at an index.

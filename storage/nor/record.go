@@ -28,6 +28,7 @@ const (
 const (
 	headerBytes = 32
 	checksumAt  = headerBytes - 4 // offset of the header's own checksum
+	sizeMask    = 1<<24 - 1       // the size shares a word with the kind
 	stageBytes  = 64
 )
 
@@ -54,13 +55,21 @@ func (l *Log) recordBytes(size uint32) uint32 {
 
 // encodeHeader encodes a header into l.raw.
 func (l *Log) encodeHeader(h *header, at uint32) {
-	raw := l.raw[:]
-	binary.LittleEndian.PutUint32(raw, h.ordinal)
-	binary.LittleEndian.PutUint32(raw[4:], h.size|uint32(h.kind)<<24)
-	binary.LittleEndian.PutUint32(raw[8:], h.sum)
-	binary.LittleEndian.PutUint64(raw[12:], h.index)
-	binary.LittleEndian.PutUint64(raw[20:], h.term)
-	binary.LittleEndian.PutUint32(raw[checksumAt:], l.headerChecksum(at))
+	c := codec{bytes: l.raw[:]}
+	c.header(h)
+	sum := l.headerChecksum(at)
+	c.u32(&sum)
+}
+
+// header is all of a header but its checksum.
+func (c *codec) header(h *header) {
+	word := h.size | uint32(h.kind)<<24
+	c.u32(&h.ordinal)
+	c.u32(&word)
+	c.u32(&h.sum)
+	c.u64(&h.index)
+	c.u64(&h.term)
+	h.size, h.kind = word&sizeMask, uint8(word>>24)
 }
 
 // headerChecksum covers l.raw and its flash address, so that a copy of a
@@ -79,9 +88,11 @@ func (l *Log) readHeader(at uint32, correct bool, h *header) bool {
 	raw := l.raw[:]
 	want := binary.LittleEndian.Uint32(raw[checksumAt:])
 	if got := l.headerChecksum(at); got != want {
-		bit, found := checksum.FindFlippedBit(headerBytes, got, want)
-		switch {
-		case !correct || !found:
+		if !correct {
+			return false
+		}
+		switch bit, found := checksum.FindFlippedBit(headerBytes, got, want); {
+		case !found:
 			return false
 		case bit < 8*checksumAt:
 			raw[bit/8] ^= 1 << (bit % 8)
@@ -89,12 +100,8 @@ func (l *Log) readHeader(at uint32, correct bool, h *header) bool {
 			return false // the address is not stored, so it cannot be the flipped bit
 		}
 	}
-	size := binary.LittleEndian.Uint32(raw[4:])
-	h.ordinal = binary.LittleEndian.Uint32(raw)
-	h.size, h.kind = size&(1<<24-1), uint8(size>>24)
-	h.sum = binary.LittleEndian.Uint32(raw[8:])
-	h.index = binary.LittleEndian.Uint64(raw[12:])
-	h.term = binary.LittleEndian.Uint64(raw[20:])
+	c := codec{bytes: raw, reading: true}
+	c.header(h)
 	return true
 }
 

@@ -97,13 +97,14 @@ func (l *Log) hasOtherFormat() bool {
 }
 
 // findMisalignedLog searches a flash that looks empty for a log that would
-// otherwise be erased. It finds a log with an identity and another sector
-// size, or one that is shifted by some sectors because the program before it
-// changed in size.
+// otherwise be erased. It finds a log with another sector size, or one that is
+// shifted by some sectors because the program before it changed in size. The
+// first sector of a log has no identity in its state, only in its first record.
 func (l *Log) findMisalignedLog() Reason {
 	for l.at = 0; l.at < uint32(len(l.memory.Sectors))*l.sectorBytes; l.at += minSectorBytes {
 		var h header
-		if l.readHeader(l.at, true, &h) && h.kind == sectorRecord && l.readBody(l.at, &h, 0, l.state[:12]) && binary.LittleEndian.Uint64(l.state[4:]) != 0 {
+		if l.readHeader(l.at, true, &h) && h.kind == sectorRecord && (!l.isHeaderBlank(l.at+latestFirstRecord) ||
+			l.readBody(l.at, &h, 0, l.state[:12]) && binary.LittleEndian.Uint64(l.state[4:]) != 0) {
 			return OtherFormat
 		}
 		if !l.load(l.raw[:], l.at) || l.raw[7] != sectorRecord {
@@ -122,6 +123,9 @@ func (l *Log) findMisalignedLog() Reason {
 const (
 	minSectorBytes  = 1024 // the smallest sector size to search for
 	maxShiftSectors = 64   // the largest shift to search for: 256 KiB with sectors of 4 KiB
+
+	// latestFirstRecord is where a sector's first record is with the largest blocks. An identity's covers it with any.
+	latestFirstRecord = 2*headerBytes + (stateBytes+headerBytes-1)&^(headerBytes-1)
 )
 
 // sectorHeader reads either copy of a sector's header.
@@ -204,39 +208,61 @@ func (l *Log) replaySector(sequence uint32, first bool) Reason {
 	if reason := l.restore(l.at, &h); reason != Opened {
 		return reason
 	}
-	l.ordinal = h.ordinal + 1
 	own := l.blockBytes
-	l.detectBlockSize(l.at)
-	l.at += l.recordBytes(stateBytes)
-	l.end, l.complete = l.at, l.ordinal
-	reason := l.replay(s)
+	l.detectBlockSize(s, h.ordinal+1)
+	reason := l.replay(s, h.ordinal+1, true)
+	// Without a record the block size is unknown, and with it the place of the next header.
+	if reason == Opened && s == l.current && l.ordinal != h.ordinal+1 && l.endsInDamage() {
+		reason = RecordLost
+	}
 	l.blockBytes = own
 	return reason
 }
 
-// detectBlockSize infers a sector's write block size from the offset of the
-// first record after its state. The device may report a different size now.
-func (l *Log) detectBlockSize(start uint32) {
-	own, contents := l.blockBytes, start+headerBytes+stateBytes
-	for l.blockBytes = headerBytes; l.blockBytes > 0; l.blockBytes /= 2 {
-		first := start + l.recordBytes(stateBytes)
-		if between := l.stage[:first-contents]; l.load(between, contents) && erased(between) && l.readHeader(first, true, &l.scratch) && l.scratch.ordinal == l.ordinal {
+// detectBlockSize finds the write block size of a sector, which is not stored, and which
+// the device may report differently now. It is the one that yields the most records.
+// Among equals it is the one that has a record in the first place, or else the device's.
+func (l *Log) detectBlockSize(s, first uint32) {
+	own, best, most, start := l.blockBytes, l.blockBytes, uint32(0), s*l.sectorBytes
+	for {
+		l.replay(s, first, false)
+		score := 2 * (l.ordinal - first)
+		if score > 0 && l.at == start+l.memory.Sectors[s].end {
+			return // no size can yield more
+		}
+		if l.readHeader(start+l.recordBytes(stateBytes), true, &l.scratch) && l.scratch.ordinal == first {
+			score++
+		}
+		if score > most {
+			best, most = l.blockBytes, score
+		}
+		if l.blockBytes *= 2; l.blockBytes > headerBytes {
+			l.blockBytes = 1
+		}
+		if l.blockBytes == own {
+			l.blockBytes = best
 			return
 		}
 	}
-	l.blockBytes = own
 }
 
-// replay applies a sector's records, starting at l.at. It leaves l.at after
-// the last record, or at one that is missing, corrupt or exceeds the memory.
-func (l *Log) replay(s uint32) Reason {
+// replay reads a sector's records, which are numbered from first, and applies them if asked to. It leaves
+// l.at after the last record, or at one that is missing, corrupt or exceeds the memory.
+func (l *Log) replay(s, first uint32, apply bool) Reason {
 	end := s*l.sectorBytes + l.memory.Sectors[s].end
+	l.at, l.ordinal = s*l.sectorBytes+l.recordBytes(stateBytes), first
+	l.end, l.complete = l.at, first
 	for at := l.at; at+headerBytes <= end; {
 		var h header
 		if !l.readHeader(at, at == l.at, &h) {
 			// A failed program operation, or the remains of a power failure.
 			at += l.bytesToSkip()
 			continue
+		}
+		// A duplicate of the previous record is harmless. A later record, even
+		// an incomplete one, shows that the missing ones were complete.
+		if h.ordinal != l.ordinal && h.ordinal+1 != l.ordinal {
+			return RecordLost
 		}
 		next := at + l.recordBytes(h.size)
 		if h.complete() && s == l.current && !l.hasCommitMark(next-l.blockBytes) {
@@ -247,19 +273,29 @@ func (l *Log) replay(s uint32) Reason {
 			if next > end {
 				return RecordLost
 			}
-			if reason := l.apply(&h, at); reason != Opened {
-				return reason
+			if apply {
+				if reason := l.apply(&h, at); reason != Opened {
+					return reason
+				}
 			}
 			l.ordinal++
 			if h.complete() || h.kind&relocated != 0 {
 				l.end, l.complete = next, l.ordinal
 			}
-		} else if h.ordinal+1 != l.ordinal { // a duplicate of the previous record is harmless
-			return RecordLost
 		}
 		at, l.at = next, next
 	}
 	return Opened
+}
+
+// endsInDamage reports whether an invalid header follows the newest record, and has a commit mark where
+// its size puts it. No power failure leaves that: a mark is programmed only after its header has read back.
+func (l *Log) endsInDamage() bool {
+	if l.readHeader(l.at, true, &l.scratch) {
+		return false
+	}
+	next := l.at + l.recordBytes(binary.LittleEndian.Uint32(l.raw[4:])&sizeMask)
+	return next <= (l.current+1)*l.sectorBytes-tailBytes && l.hasCommitMark(next-l.blockBytes)
 }
 
 // bytesToSkip returns how far to skip after an invalid header. Erased bytes allow a

@@ -275,7 +275,8 @@ func TestARefusalNamesTheSectorOrTheRecordAtWhichItArose(t *testing.T) {
 	size := uint32(sound.shape.SectorBytes)
 	at, _ := sound.Body(2)
 	r := sound.copied()
-	equal(t, "an unreadable entry", r.tryOpenOn(scripted{Device: r.device, read: failingAt(at-32, 2)}), nor.Refusal{Reason: nor.Unreadable, At: at - 32})
+	const afterTheReplay = 3
+	equal(t, "an unreadable entry", r.tryOpenOn(scripted{Device: r.device, read: failingAt(at-32, afterTheReplay)}), nor.Refusal{Reason: nor.Unreadable, At: at - 32})
 	r.device.Fill(int64(3*size-96), sealedFor(make([]byte, 32), 3*size-96))
 	equal(t, "a header in the last place", r.tryOpen().Reason, nor.RecordLost)
 	sound.open()
@@ -290,28 +291,6 @@ func TestAHeaderThatComesWithAnErrorIsNotBelieved(t *testing.T) {
 	err = errChip
 	_, _, _, found := r.Header(1)
 	equal(t, "the entry is found", found, false)
-}
-
-func TestBytesThatComeWithAnErrorDoNotTellTheBlockSize(t *testing.T) {
-	const afterState = 32 + 126 + 8*raft.MaxMembers
-	r := newTestLog(t, small, always(0))
-	r.do(hardState(2, 1, 0))
-	refusalWith := func(change func([]byte)) nor.Refusal {
-		other := &testLog{tb: t, shape: small}
-		other.shape.BlockBytes = 32
-		device := flash.New(other.shape.Options, always(0))
-		device.Fill(0, []byte(contentsOf(t, r.device)))
-		return other.tryOpenOn(scripted{Device: device, read: func(p []byte, at int64) error {
-			if at%small.SectorBytes != afterState {
-				return nil
-			}
-			change(p)
-			return errChip
-		}})
-	}
-	want := refusalWith(func(p []byte) { clear(p) })
-	equal(t, "the reason", want.Reason, nor.Unreadable)
-	equal(t, "the refusal", refusalWith(func([]byte) {}), want)
 }
 
 func TestAConfigurationOfAnotherIndexIsNotReturned(t *testing.T) {

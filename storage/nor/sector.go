@@ -150,8 +150,7 @@ func (l *Log) startSector(s uint32) bool {
 	l.memory.Sectors[s] = Sector{l.newest, end - start}
 	l.release(oldest)
 	l.current, l.ready = s, false
-	l.ordinal, l.at = h.ordinal+1, start+l.recordBytes(stateBytes)
-	whole := l.replay(s) == Opened
+	whole := l.replay(s, h.ordinal+1, true) == Opened
 	l.end, l.at = end, end
 	return whole
 }

@@ -133,7 +133,7 @@ func TestAChunkOutOfOrderIsIgnored(t *testing.T) {
 	equal(t, "intact", r.Intact(s), true)
 }
 
-// A restart tells the block size from where a sector's first record is. With some sizes, the place right after a
+// A restart infers the block size from where a sector's records are. With some sizes, the place right after a
 // failed attempt is that of the first record with larger blocks.
 func TestASectorWhoseFirstRecordIsProgrammedAtTheSecondAttemptLosesNothing(t *testing.T) {
 	for _, c := range []struct {
