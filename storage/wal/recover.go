@@ -224,7 +224,7 @@ const snapshotStep = 1 << 20
 // finish makes the log ready to be written to.
 func (r *recovery) finish() {
 	l := r.log
-	l.durable = l.written
+	l.durable, l.keepFirst = l.written, r.hasIdentityFile
 	for index := l.base + 1; index <= l.last; index++ {
 		if l.locations.at(index).lost {
 			r.report.Damaged = append(r.report.Damaged, index)

@@ -52,7 +52,7 @@ func (r *recovery) readSegments() error {
 			return err
 		}
 		if !follows {
-			if err := cmp.Or(r.checkNotTruncated(&s, r.log.end, i == 1), r.checkNotTruncated(&next, 0, false)); err != nil {
+			if err := cmp.Or(r.checkNotTruncated(&s, r.log.end, i == 1), r.checkNotTruncated(&next, 0, false), r.checkNotRenamed(&next)); err != nil {
 				return err
 			}
 			if err := r.checkEmptySegments(run[min(i+1, len(run)):], next.file); err != nil {
@@ -98,8 +98,22 @@ func (r *recovery) checkNotTruncated(s *loadedFile, end uint64, first bool) erro
 	} else if len(rest) >= 4 && binary.LittleEndian.Uint32(rest) == magic { // a part of a header
 		hadFullSize = true
 	}
-	if endsInBatch || hadFullSize && size%segmentUnit != 0 {
+	if endsInBatch || hadFullSize && (size == 0 || size%segmentUnit != 0) {
 		return &DamageError{s.file, size, "the rest of the segment", "the end of the file"}
+	}
+	return nil
+}
+
+// checkNotRenamed returns an error if a file after the end of the log begins like another segment, which the log
+// lacks. No crash does that.
+func (r *recovery) checkNotRenamed(s *loadedFile) error {
+	l := r.log
+	var h header
+	if status, _ := h.parse(s.content); status != goodHeader || h.offset != 0 || uint64(h.segment) == s.file.Number || r.saltKnown && h.salt != l.salt {
+		return nil
+	}
+	if h.segment > l.segment || h.segment == l.segment && l.end == 0 {
+		return &DamageError{s.file, 0, "its own batches or none", fmt.Sprintf("those of %v", File{SegmentFile, uint64(h.segment)})}
 	}
 	return nil
 }
@@ -114,7 +128,7 @@ func (r *recovery) checkEmptySegments(segments []uint64, after File) error {
 			return err
 		}
 		_, written, err := r.previousSegmentEnd(&s)
-		if err != nil {
+		if err = cmp.Or(err, r.checkNotRenamed(&s)); err != nil {
 			return err
 		}
 		if written || r.findBatchAfter(&s, 0) != 0 {

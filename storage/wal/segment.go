@@ -19,6 +19,7 @@ type segments struct {
 	next           operationSequence // reserves the one after it
 	full           bool              // there was no space for it, and has not been since
 	reservedBefore bool              // its space was reserved before the restart
+	keepFirst      bool              // the identity file is there, so recovery would refuse a first segment that Create has emptied
 	retryReserve   bool              // there may be space now
 	cautious       uint32            // for so many more segments, because the disk was full, Room counts only on reserved space
 	allowedReserve uint32            // entries that may be written all the same
@@ -43,11 +44,16 @@ func (l *Log) reserve() {
 	}
 	l.retryReserve, l.reservedBefore = false, false
 	file := File{SegmentFile, uint64(l.segment) + 1}
-	l.begin(&l.next,
-		Operation{Kind: Create, File: file},
-		Operation{Kind: Allocate, File: file, Size: uint64(l.options.SegmentBytes), Spare: spare},
-		Operation{Kind: Sync, File: file},
-		Operation{Kind: SyncDirectory})
+	steps := []Operation{
+		{Kind: Create, File: file},
+		{Kind: Allocate, File: file, Size: uint64(l.options.SegmentBytes), Spare: spare},
+		{Kind: Sync, File: file},
+		{Kind: SyncDirectory},
+	}
+	if l.segment == 0 && l.keepFirst {
+		steps = steps[1:]
+	}
+	l.begin(&l.next, steps...)
 }
 
 // handleReserved handles the result of a step of reserve. Lack of space is no failure while the present segment

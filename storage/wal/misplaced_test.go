@@ -1,0 +1,50 @@
+package wal_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/storage/wal"
+)
+
+func TestSegmentsThatWereSwappedAreRefused(t *testing.T) {
+	sound := fresh(t)
+	sound.options.Bytes = 1 << 20
+	sound.reopen()
+	sound.do(founded())
+	for written := uint64(1); written <= 3; written++ {
+		sound.do(sound.entries(1, strings.Repeat("x", 40_000))) // each in a segment of its own
+		for a := uint64(1); a <= written; a++ {
+			for b := a + 1; b <= written+1; b++ {
+				t.Run(fmt.Sprintf("%d and %d of %d", a, b, written), func(t *testing.T) {
+					r, aside := sound.copied(), wal.File{Kind: wal.TemporaryFile, Number: 99}
+					one, other := wal.File{Kind: wal.SegmentFile, Number: a}, wal.File{Kind: wal.SegmentFile, Number: b}
+					r.put(wal.Operation{Kind: wal.Rename, File: one, Target: aside})
+					r.put(wal.Operation{Kind: wal.Rename, File: other, Target: one})
+					r.put(wal.Operation{Kind: wal.Rename, File: aside, Target: other})
+					damage(t, r.tryOpen())
+				})
+			}
+		}
+	}
+}
+
+func TestAnOnlySegmentThatWasEmptiedIsRefused(t *testing.T) {
+	r := written(t, true)
+	r.put(wal.Operation{Kind: wal.Create, File: firstSegment})
+	equal(t, "the file", damage(t, r.tryOpen()).File, firstSegment)
+}
+
+func TestAStoreWhoseCreationIsInterruptedTwiceOpens(t *testing.T) {
+	for steps := range 12 {
+		r := fresh(t)
+		r.do(founded())
+		r.put(wal.Operation{Kind: wal.Write, File: firstSegment, Bytes: make([]byte, 64<<10)}) // the first batch was not durable
+		r.open()
+		for i := 0; i < steps && len(r.disk.Waiting()) > 0; i++ {
+			r.step()
+		}
+		r.copied().open()
+	}
+}
