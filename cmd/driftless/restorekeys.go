@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -39,19 +40,25 @@ func (r *keyRestore) run(s streams, backup kv.View, emit func(*restoreResult) er
 		if err := r.ensureCluster(ctx, c, backup, summary); err != nil {
 			return err
 		}
+		// The first client would follow a cluster that replaces the checked one. Such a cluster refuses this client.
+		c, err := r.client(known)
+		if err != nil {
+			return partialError{err}
+		}
+		defer c.Close() //nolint:errcheck // no request is in flight
 		isOpen := len(r.servers) > 0 && r.awaited == nil && r.equal < backup.Items()
 		if isOpen {
 			if err := r.warnOrRefuseOpenCluster(ctx, s, c); err != nil {
 				return err
 			}
 		}
-		done := &restoreResult{Present: uint64(len(r.present))}
+		done := &restoreResult{Cluster: clusterName(r.cluster), Present: uint64(len(r.present))}
 		if err := r.put(ctx, c, backup, done); err != nil {
 			refused, is := errors.AsType[*client.Error](err)
-			if errors.Is(err, errClusterReplaced) {
-				return partialError{err}
+			if errors.Is(err, errClusterReplaced) || is && refused.Reason == protocol.WrongCluster {
+				return partialError{errClusterReplaced}
 			}
-			if is && refused.Reason == protocol.BadBackup {
+			if is && refused.Reason == protocol.BadBackup && done.Restored == 0 && !refused.Unknown {
 				return fmt.Errorf("nothing was restored: %s", refused.Message)
 			}
 			if there := done.Restored + done.Present; there > 0 || len(r.servers) > 0 || is && refused.Unknown {
@@ -60,11 +67,6 @@ func (r *keyRestore) run(s streams, backup kv.View, emit func(*restoreResult) er
 			}
 			return fmt.Errorf("nothing was restored: %s", r.explainError(ctx, err))
 		}
-		now, err := statusOf(ctx, c, known.Servers)
-		if err != nil {
-			return partialError{fmt.Errorf("all keys are there, but then no server answered: %w", err)}
-		}
-		done.Cluster = cmp.Or(done.Cluster, now.Cluster)
 		if err := emit(done); err != nil || !isOpen {
 			return err
 		}
@@ -75,7 +77,7 @@ func (r *keyRestore) run(s streams, backup kv.View, emit func(*restoreResult) er
 	})
 }
 
-var errClusterReplaced = errors.New("another cluster has replaced the one that got the first keys, and has only some later ones: find out why, and begin again")
+var errClusterReplaced = errors.New("another cluster has replaced the one that was being restored, and has got no key: find out why, and begin again")
 
 const (
 	beginAgain  = "to be sure of all values, stop the clients, back up what they have written, empty the servers' directories, and begin again"
@@ -128,11 +130,11 @@ func (r *keyRestore) checkSkipped(ctx context.Context, c *client.Client, backup 
 }
 
 // ensureCluster creates a cluster of the servers, if any are named, unless an interrupted restore already has. Such a cluster
-// has seen only new keys, so continuing there brings no deleted key back.
+// has seen only new keys, so continuing there brings no deleted key back. It notes the cluster's number.
 func (r *keyRestore) ensureCluster(ctx context.Context, c *client.Client, backup kv.View, summary *api.BackupSummary) error {
 	if len(r.servers) == 0 || r.hasOnlyNewKeys(ctx, c) {
 		// A status may be stale: servers that have just started have applied nothing. After a read, one has applied everything.
-		restoring, err := isRestoring(ctx, c)
+		restoring, err := r.isRestoring(ctx, c)
 		switch {
 		case err != nil && len(r.servers) == 0:
 			return fmt.Errorf("nothing was restored: %s\nIf the servers are empty, name them: driftless cluster restore FILE 1=HOST:PORT 2=HOST:PORT 3=HOST:PORT",
@@ -159,7 +161,7 @@ func (r *keyRestore) ensureCluster(ctx context.Context, c *client.Client, backup
 	}
 	plan, err := createCluster(ctx, c, r.servers, summary)
 	if err == nil {
-		r.awaited = plan.restore
+		r.cluster, r.awaited = plan.Cluster, plan.restore
 	} else if errors.Is(err, errHasCluster) {
 		err = fmt.Errorf("%w: %s; %s", err, r.existingClusterAdvice(), inUseAdvice)
 	}
@@ -189,11 +191,16 @@ func (r *keyRestore) existingClusterAdvice() string {
 }
 
 // isRestoring makes a linearizable read, and reports whether the cluster refuses it because its restore has not ended. It
-// reads by a backup: the client would repeat any other read until the restore has ended.
-func isRestoring(ctx context.Context, c *client.Client) (restoring bool, err error) {
+// reads by a backup: the client would repeat any other read until the restore has ended. It notes the cluster's number.
+func (r *keyRestore) isRestoring(ctx context.Context, c *client.Client) (restoring bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	err = c.Cluster(ctx, func(server api.ClusterClient) error {
+		status, err := server.Status(ctx, &api.StatusRequest{})
+		if err != nil {
+			return err
+		}
+		r.cluster = status.GetCluster()
 		stream, err := server.Backup(ctx, &api.BackupRequest{})
 		if err != nil {
 			return err
@@ -274,27 +281,42 @@ const partBytes = 1 << 20
 func (r *keyRestore) put(ctx context.Context, c *client.Client, backup kv.View, done *restoreResult) error {
 	for part := range splitBackup(backup, r.present) {
 		r.resetTimer()
-		var answer *api.RestoreResponse
-		var status *api.StatusResponse
-		err := c.Cluster(ctx, func(leader api.ClusterClient) (err error) {
-			if status, err = leader.Status(ctx, &api.StatusRequest{}); err == nil {
-				answer, err = upload(ctx, leader, part, r.awaited)
-			}
-			return err
-		})
+		answer, err := r.putPart(ctx, c, part)
 		if err != nil {
 			return err
-		}
-		// A client follows a cluster that replaces its own, and that one lacks the earlier parts.
-		name := clusterName(status.GetCluster())
-		if done.Cluster = cmp.Or(done.Cluster, name); done.Cluster != name {
-			return errClusterReplaced
 		}
 		done.Restored += answer.GetRestored()
 		done.Present += answer.GetPresent()
 		r.stored.Store(done.Restored + done.Present)
 	}
 	return nil
+}
+
+// putPart sends one part to the leader. Servers of 0.6.0 accept requests for other clusters, and may answer "no effect" after
+// keys were put: as leaders, and if they stop while they forward the part.
+func (r *keyRestore) putPart(ctx context.Context, c *client.Client, part []byte) (answer *api.RestoreResponse, err error) {
+	replaced, unknown := false, false
+	err = c.Cluster(ctx, func(leader api.ClusterClient) error {
+		status, err := leader.Status(ctx, &api.StatusRequest{})
+		if err != nil {
+			return err
+		}
+		isOld := status.GetNewestRelease() == 0
+		if replaced = isOld && status.GetCluster() != 0 && status.GetCluster() != r.cluster; replaced {
+			return nil
+		}
+		answer, err = upload(ctx, leader, part, r.awaited)
+		reason, _ := errorinfo.Reason(err)
+		unknown = unknown || reason == protocol.Stopped || isOld && reason != protocol.BadBackup
+		return err
+	})
+	if failed, is := errors.AsType[*client.Error](err); is && unknown {
+		failed.Unknown = true
+	}
+	if replaced {
+		return nil, errClusterReplaced
+	}
+	return answer, err
 }
 
 // encodeBackup returns a store as a backup.

@@ -2,55 +2,122 @@ package main
 
 import (
 	"context"
-	"errors"
 	"net"
+	"os"
+	"path/filepath"
 	"strconv"
 	"sync/atomic"
 	"testing"
 
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A replacedLeader belongs to another cluster after each part of a restore.
-type replacedLeader struct {
+// A scriptedLeader is the only server of cluster 7, until cluster 8 replaces it.
+type scriptedLeader struct {
 	api.UnimplementedClusterServer
-	parts atomic.Uint64
+	release       uint32  // 0: that of 0.6.0
+	replacedAfter uint64  // this many backups and parts; 0: never
+	failures      []error // of the first parts
+
+	requests, foreignParts atomic.Uint64
 }
 
-func (l *replacedLeader) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
-	return &api.StatusResponse{Cluster: 7 + l.parts.Load()}, nil
+func (l *scriptedLeader) cluster() uint64 {
+	if l.replacedAfter != 0 && l.requests.Load() >= l.replacedAfter {
+		return 8
+	}
+	return 7
 }
 
-func (l *replacedLeader) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest, api.RestoreResponse]) error {
-	l.parts.Add(1)
+func (l *scriptedLeader) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
+	return &api.StatusResponse{Cluster: l.cluster(), NewestRelease: l.release}, nil
+}
+
+func (l *scriptedLeader) Backup(_ *api.BackupRequest, stream grpc.ServerStreamingServer[api.BackupResponse]) error {
+	l.requests.Add(1)
+	return stream.Send(&api.BackupResponse{})
+}
+
+func (l *scriptedLeader) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest, api.RestoreResponse]) error {
+	own := clusterName(l.cluster())
+	if wanted := metadata.ValueFromIncomingContext(stream.Context(), protocol.ClusterMetadata); l.release > 0 && len(wanted) > 0 && wanted[0] != own {
+		return refusalOf(protocol.WrongCluster, own)
+	}
+	if l.cluster() != 7 {
+		l.foreignParts.Add(1)
+	}
+	if part := l.requests.Add(1) - 2; part < uint64(len(l.failures)) {
+		return l.failures[part]
+	}
 	return stream.SendAndClose(&api.RestoreResponse{Restored: 1})
 }
 
-func TestARestoreEndsWhenAnotherClusterTakesAPart(t *testing.T) {
-	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+// refusalOf returns the error of a server of a cluster. Only STOPPED asks for another attempt.
+func refusalOf(reason, cluster string) error {
+	refused, _ := status.New(codes.FailedPrecondition, reason).WithDetails(
+		&errdetails.ErrorInfo{Domain: protocol.ErrorDomain, Reason: reason, Metadata: map[string]string{protocol.ServerCluster: cluster}})
+	if reason == protocol.Stopped {
+		refused, _ = refused.WithDetails(&errdetails.RetryInfo{RetryDelay: durationpb.New(1)})
 	}
-	server, leader := grpc.NewServer(), new(replacedLeader)
+	return refused.Err()
+}
+
+// restoreTo makes a leader the current context, and returns a command that restores three parts there.
+func (u *user) restoreTo(leader *scriptedLeader) string {
+	u.Helper()
+	listener, err := new(net.ListenConfig).Listen(u.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		u.Fatal(err)
+	}
+	server := grpc.NewServer()
 	api.RegisterClusterServer(server, leader)
 	go func() { _ = server.Serve(listener) }()
-	defer server.Stop()
-	c, err := client.New(&client.Config{Servers: []string{listener.Addr().String()}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	backup := kv.New(1)
-	for i := range 5 {
-		command, _ := kv.Put(strconv.Itoa(i), make([]byte, kv.ValueBytesMax))
+	u.Cleanup(server.Stop)
+	backup, file := kv.New(1), filepath.Join(u.home, "backup")
+	for i := range 3 {
+		command, _ := kv.Put(strconv.Itoa(i), make([]byte, partBytes))
 		backup.Apply(1, command)
 	}
-	restore := &keyRestore{targetCluster: &targetCluster{}}
-	if err := restore.put(t.Context(), c, backup.View(), &restoreResult{}); !errors.Is(err, errClusterReplaced) || leader.parts.Load() != 2 {
-		t.Errorf("after %d parts the restore ends with %v", leader.parts.Load(), err)
+	if err := os.WriteFile(file, encodeBackup(backup), 0o600); err != nil {
+		u.Fatal(err)
+	}
+	u.mustRun("context add scripted " + listener.Addr().String())
+	return "cluster restore --timeout 1m " + file
+}
+
+func TestARestorePutsNothingIntoAClusterThatReplacesTheOneThatItChecked(t *testing.T) {
+	t.Parallel()
+	for _, leader := range []*scriptedLeader{{replacedAfter: 1}, {replacedAfter: 2}, {release: 2, replacedAfter: 1}, {release: 2, replacedAfter: 2}} {
+		u := newUser(t)
+		if code, _, said := u.run(u.restoreTo(leader)); code != exitUnknown || leader.foreignParts.Load() != 0 {
+			t.Errorf("release %d, replaced after %d requests: %d parts got there; exit code %d, %s", leader.release, leader.replacedAfter, leader.foreignParts.Load(), code, said)
+		}
+	}
+}
+
+func TestARestoreReportsNoEffectOnlyIfNoKeyCanHaveBeenPut(t *testing.T) {
+	t.Parallel()
+	full, stopped := refusalOf(protocol.QuotaExceeded, ""), refusalOf(protocol.Stopped, "")
+	for name, c := range map[string]struct {
+		leader *scriptedLeader
+		want   int
+	}{
+		"refused":                     {&scriptedLeader{release: 2, failures: []error{full}}, exitRefused},
+		"a forwarding server stopped": {&scriptedLeader{release: 2, failures: []error{stopped, full}}, exitUnknown},
+		"refused by 0.6.0":            {&scriptedLeader{failures: []error{full}}, exitUnknown},
+	} {
+		u := newUser(t)
+		if code, _, said := u.run(u.restoreTo(c.leader)); code != c.want {
+			t.Errorf("%s: exit code %d, want %d: %s", name, code, c.want, said)
+		}
 	}
 }
