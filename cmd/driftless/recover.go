@@ -63,6 +63,8 @@ type recoverResult struct {
 	Created   string `json:"created,omitempty"`    // the number of the new cluster, in hexadecimal
 	Restored  uint64 `json:"restored,omitempty"`   // keys that were put there
 	Present   uint64 `json:"present,omitempty"`    // keys that an interrupted attempt or a client had already stored
+
+	committedRevision uint64
 }
 
 func (r *recoverResult) writeText(out io.Writer) {
@@ -76,6 +78,10 @@ func (r *recoverResult) writeText(out io.Writer) {
 			r.Committed, r.Committed+1, r.Last, plural(r.Uncertain, "key"))
 	case r.Last > 0:
 		fmt.Fprintf(out, "All %d entries are certainly committed.\n", r.Last)
+	}
+	if r.committedRevision < r.Revision {
+		fmt.Fprintf(out, "Only revision %d is certain, so a backup with a lower revision than %d can be newer: prefer one from after this server lost contact.\n",
+			r.committedRevision, r.Revision)
 	}
 	if r.TornBytes > 0 {
 		fmt.Fprintf(out, "After the last entry, %s can't be read. Unless the server crashed while it wrote them, they are damage, and later entries are missing.\n",
@@ -131,6 +137,7 @@ func (r *recoverCommand) report(left *service.RecoveredData) *recoverResult {
 		Directory: r.Directory, Cluster: clusterName(left.Identity.Cluster), Server: uint32(left.Identity.Self.ID), Term: uint64(left.Term),
 		Committed: uint64(left.Committed), Last: uint64(left.Last), LastTerm: uint64(left.LastTerm), Read: uint64(left.Applied),
 		Keys: uint64(left.LatestView.Items()), Revision: left.LatestView.Revision(), Uncertain: differences(left.CommittedView, left.LatestView), TornBytes: left.TornBytes,
+		committedRevision: left.CommittedView.Revision(),
 	}
 	switch {
 	case left.Damage != nil && left.Identity.Cluster == 0:

@@ -5,6 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
@@ -69,6 +72,22 @@ func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
 	}
 	if keys := u.mustRun("kv list --keys"); keys != "a\nb\nc" {
 		t.Errorf("the new cluster has %q", keys)
+	}
+}
+
+func TestARecoverySaysThatALowerRevisionThanItsUncommittedOneCanBeNewer(t *testing.T) {
+	store, left := kv.New(1), &service.RecoveredData{}
+	put, _ := kv.Put("key", nil)
+	store.Apply(1, put)
+	left.CommittedView = store.View()
+	for _, want := range []bool{false, true} {
+		left.LatestView = store.View()
+		var out strings.Builder
+		new(recoverCommand).report(left).writeText(&out)
+		if strings.Contains(out.String(), "Only revision 1 is certain") != want {
+			t.Errorf("at revision %d: %s", left.LatestView.Revision(), &out)
+		}
+		store.Apply(1, put)
 	}
 }
 
