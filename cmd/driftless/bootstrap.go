@@ -173,5 +173,5 @@ func partialBootstrapAdvice(bootstrapped, all int, failed serverAddress, err err
 		return "empty their directories and begin again"
 	}
 	return fmt.Sprintf("if 'driftless cluster status' shows a leader, the cluster is in use: delete nothing of it, and have the missing servers "+
-		"join with empty directories, this one by 'driftless cluster replace %d=%s'; else empty all directories and begin again", failed.id, failed.address)
+		"join with empty directories, this one by 'driftless cluster replace %d=%s'; else move all directories away, keep them, and begin again", failed.id, failed.address)
 }
