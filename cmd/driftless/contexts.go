@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/contexts"
 )
@@ -68,9 +69,26 @@ func (c *clusterContext) pinCluster(ctx context.Context, from *client.Client) {
 	ctx, end := context.WithTimeout(ctx, time.Second)
 	defer end()
 	page, err := from.Range(ctx, client.Range{Limit: 1, KeysOnly: true, Freshness: client.Stale(0)})
-	if path, unnamed := contexts.Path(c.Name); err == nil && unnamed == nil && page.Cluster != 0 {
-		_ = replaceFile(contexts.ClusterNumberPath(path), []byte(clusterName(page.Cluster)+"\n"))
+	path, unnamed := contexts.Path(c.Name)
+	if err != nil || unnamed != nil || page.Cluster == 0 {
+		return
 	}
+	lines := clusterName(page.Cluster) + "\n"
+	_, own := findMember(ctx, from, page.Cluster, c.Servers)
+	for _, m := range own.GetMembers() {
+		lines += m.GetClientAddress() + "\n"
+	}
+	_ = replaceFile(contexts.ClusterNumberPath(path), []byte(lines))
+}
+
+// findMember returns an address at which a member of a cluster answers, and its status; or nil.
+func findMember(ctx context.Context, from *client.Client, cluster uint64, addresses []string) (string, *api.StatusResponse) {
+	isOwn := func(answer *api.StatusResponse) bool { return answer.GetCluster() == cluster && !answer.GetRemoved() }
+	answers := statusOfEach(ctx, from, addresses, isOwn)
+	if at := slices.IndexFunc(answers, isOwn); at >= 0 {
+		return addresses[at], answers[at]
+	}
+	return "", nil
 }
 
 // unpinCluster lets a context accept any cluster again.
@@ -112,6 +130,10 @@ func (c *clusterContext) switchToSuccessor(ctx context.Context, s streams, from 
 		return nil
 	}
 	message := fmt.Sprintf("the servers of %[2]s now belong to cluster %[1]s instead of cluster %[3]s", clusterName(successor), c.Name, clusterName(c.Cluster))
+	// The context may list only some members, whose machines were reused.
+	if address, own := findMember(ctx, from, c.Cluster, c.Members); own != nil {
+		return fmt.Errorf("%s, which still answers at %s: nothing was done; name the servers that you mean with 'driftless context add'", message, address)
+	}
 	if err := c.unpinCluster(); err != nil {
 		return err
 	}

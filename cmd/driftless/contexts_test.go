@@ -1,7 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -100,6 +103,76 @@ func TestAContextSwitchesToTheClusterThatReplacedItsOwn(t *testing.T) {
 		t.Errorf("the key is %q", value)
 	}
 	u.mustRun("kv cas a 1 3") // as was read there
+}
+
+func TestAContextDoesNotSwitchWhileItsClusterAnswersAtAnotherMember(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, ends := u.servers(1, 2)
+	u.mustRun("context add prod " + address(places[0]))
+	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
+	u.awaitVoters(2)
+	u.mustRun("context add prod " + address(places[0])) // the next command finds the addresses of all members
+	u.mustRun("kv put a 1")
+	ends[0]()
+	if err := os.RemoveAll(u.disk(1)); err != nil {
+		t.Fatal(err)
+	}
+	u.serve("--directory", u.disk(1), "--address", address(places[0]), "--peer-address", localAddress(u.port+3), "--segment-bytes", fmt.Sprint(segmentBytes))
+	other := user{T: t, home: t.TempDir()}
+	other.mustRun("context add test " + address(places[0]))
+	other.mustRun("cluster bootstrap " + places[0])
+	u.expect("kv put order paid", exitRefused, "still answers at "+address(places[1]))
+}
+
+func TestAContextKnowsTheClusterOfEachRevisionThatWasPrinted(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	u.mustRun("kv put a 1")
+	for _, line := range []string{"kv cas a 0 2 --timeout 1m", "kv watch --after 0"} {
+		u.mustRun("context add one " + localAddress(u.port+101))
+		printing := u.command(strings.Fields(line)...)
+		out, err := printing.StdoutPipe()
+		if err := cmp.Or(err, printing.Start()); err != nil {
+			t.Fatal(err)
+		}
+		_, unread := out.Read(make([]byte, 1))
+		_, unpinned := os.Stat(filepath.Join(u.home, "driftless", "contexts", "one.cluster"))
+		_, _ = printing.Process.Kill(), printing.Wait()
+		if unread != nil || unpinned != nil {
+			t.Errorf("%s: %v, %v", line, unread, unpinned)
+		}
+	}
+}
+
+func TestAListDoesNotContinueInAnotherCluster(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, ends := u.servers(1, 1)
+	keys := make([]string, 1001) // two pages, of which the first fills a pipe
+	for i := range keys {
+		keys[i] = fmt.Sprintf("%0200d", i)
+	}
+	u.mustRun("context add prod " + address(places[0]))
+	u.mustRun("cluster restore " + u.backupOf(keys...) + " " + places[0])
+	listing := u.command("kv", "list", "--timeout", "1m")
+	out, err := listing.StdoutPipe()
+	if err := cmp.Or(err, listing.Start()); err != nil {
+		t.Fatal(err)
+	}
+	_, _ = out.Read(make([]byte, 1))
+	ends[0]()
+	if err := os.RemoveAll(u.disk(1)); err != nil {
+		t.Fatal(err)
+	}
+	u.servers(1, 1)
+	u.mustRun("cluster bootstrap " + places[0])
+	_, _ = io.Copy(io.Discard, out)
+	_ = listing.Wait() // its exit code tells
+	if code := listing.ProcessState.ExitCode(); code != exitUnknown {
+		t.Errorf("exit code %d", code)
+	}
 }
 
 func TestChoosingAContextSaysIfTheEnvironmentOverridesIt(t *testing.T) {

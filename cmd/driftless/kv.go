@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -229,10 +230,13 @@ func (p *casCommand) Run(s streams) error {
 		return s.fail(exitUsage, err)
 	}
 	p.hasRevision = p.Expected != 0
-	return p.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
+	return p.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
 		swapped, revision, err := c.CompareAndSwap(ctx, p.Key, p.Expected, value)
 		if err != nil {
 			return err
+		}
+		if !swapped { // the command fails, and yet names a revision of this cluster
+			known.pinCluster(ctx, c)
 		}
 		message := fmt.Sprintf("stored at revision %d", revision)
 		switch {
@@ -257,10 +261,13 @@ func (l *listCommand) Run(s streams) error {
 	l.paged = true
 	return l.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
 		question := client.Range{Prefix: l.Prefix, KeysOnly: l.Keys, Freshness: l.mode()}
-		for {
+		for cluster := uint64(0); ; {
 			page, err := c.Range(ctx, question)
 			if err != nil {
 				return err
+			}
+			if cluster = cmp.Or(cluster, page.Cluster); page.Cluster != 0 && page.Cluster != cluster { // 0.6.0 names none
+				return partialError{errors.New("the list is incomplete, because another cluster has replaced the one that it began with")}
 			}
 			out := bufio.NewWriter(s.out)
 			for i := range page.Items {

@@ -34,7 +34,7 @@ type addCommand struct {
 // Run adds a member.
 func (a *addCommand) Run(s streams) error {
 	return a.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
-		through, err := leaderToJoin(ctx, c, known.Servers, a.Server, false)
+		through, err := leaderToJoin(ctx, c, known, a.Server, false)
 		if err != nil {
 			return err
 		}
@@ -50,7 +50,7 @@ type replaceCommand struct {
 // Run replaces a member by a new incarnation with the same ID.
 func (r *replaceCommand) Run(s streams) error {
 	return r.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
-		through, err := leaderToJoin(ctx, c, known.Servers, r.Server, true)
+		through, err := leaderToJoin(ctx, c, known, r.Server, true)
 		if err != nil {
 			return err
 		}
@@ -89,10 +89,21 @@ func joinError(address string, err error) error {
 	return fmt.Errorf("the server at %s has not become a member: %s; %s", address, messageOf(err), again)
 }
 
+// ownStatus returns the status of the context's cluster. Servers of any cluster answer a request for their status, and a change
+// of members must not rest on theirs.
+func (c *clusterContext) ownStatus(ctx context.Context, from *client.Client) (*clusterStatus, error) {
+	now, err := statusOf(ctx, from, c.Servers)
+	if err == nil && c.Cluster != 0 && now.Cluster != clusterName(c.Cluster) {
+		return nil, fmt.Errorf("nothing was done: %s is for cluster %s, and not all of its addresses answer as that: see 'driftless cluster status', and correct them with 'driftless context add'",
+			c.Name, clusterName(c.Cluster))
+	}
+	return now, err
+}
+
 // leaderToJoin returns the address of the leader through which a new server can join. Its ID must be free or, for a
 // replacement, that of a member that does not answer any more.
-func leaderToJoin(ctx context.Context, c *client.Client, servers []string, newMember serverAddress, replace bool) (string, error) {
-	now, err := statusOf(ctx, c, servers)
+func leaderToJoin(ctx context.Context, c *client.Client, known *clusterContext, newMember serverAddress, replace bool) (string, error) {
+	now, err := known.ownStatus(ctx, c)
 	if err != nil {
 		return "", err
 	}
@@ -156,7 +167,7 @@ func (r *removeCommand) Validate() error {
 // Run removes members.
 func (r *removeCommand) Run(s streams) error {
 	return r.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
-		now, err := statusOf(ctx, c, known.Servers)
+		now, err := known.ownStatus(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -177,7 +188,7 @@ func (r *removeCommand) Run(s streams) error {
 			if err != nil {
 				return err
 			}
-			if now, err := statusOf(ctx, c, known.Servers); err == nil { // another command may have removed one, too
+			if now, err := known.ownStatus(ctx, c); err == nil { // another command may have removed one, too
 				remaining = now.Servers
 			}
 			remaining = slices.DeleteFunc(remaining, func(s serverStatus) bool { return s.ID == id })

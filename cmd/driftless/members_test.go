@@ -2,14 +2,29 @@ package main
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
+
+func TestNoServerJoinsAnotherClusterThanThatOfTheContext(t *testing.T) {
+	known := &clusterContext{contexts.Context{Name: "prod", Cluster: 9, Servers: []string{newUser(t).serveScripted(&scriptedLeader{})}}}
+	c, err := client.New(&client.Config{Servers: known.Servers})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := leaderToJoin(t.Context(), c, known, serverAddress{id: 4}, false); err == nil || !strings.Contains(err.Error(), "prod is for cluster "+clusterName(9)) {
+		t.Errorf("got %v", err)
+	}
+}
 
 func TestAJoinThatLeavesALearnerIsPartlyDone(t *testing.T) {
 	for reason, want := range map[string]bool{protocol.NotCaughtUp: true, protocol.TooManyMembers: false} {

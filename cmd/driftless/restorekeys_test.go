@@ -71,8 +71,8 @@ func refusalOf(reason, cluster string) error {
 	return refused.Err()
 }
 
-// restoreTo makes a leader the current context, and returns a command that restores three parts there.
-func (u *user) restoreTo(leader *scriptedLeader) string {
+// serveScripted serves a leader, and returns its address.
+func (u *user) serveScripted(leader *scriptedLeader) string {
 	u.Helper()
 	listener, err := new(net.ListenConfig).Listen(u.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -82,6 +82,12 @@ func (u *user) restoreTo(leader *scriptedLeader) string {
 	api.RegisterClusterServer(server, leader)
 	go func() { _ = server.Serve(listener) }()
 	u.Cleanup(server.Stop)
+	return listener.Addr().String()
+}
+
+// restoreTo makes a leader the current context, and returns a command that restores three parts there.
+func (u *user) restoreTo(leader *scriptedLeader) string {
+	u.Helper()
 	backup, file := kv.New(1), filepath.Join(u.home, "backup")
 	for i := range 3 {
 		command, _ := kv.Put(strconv.Itoa(i), make([]byte, partBytes))
@@ -90,7 +96,7 @@ func (u *user) restoreTo(leader *scriptedLeader) string {
 	if err := os.WriteFile(file, encodeBackup(backup), 0o600); err != nil {
 		u.Fatal(err)
 	}
-	u.mustRun("context add scripted " + listener.Addr().String())
+	u.mustRun("context add scripted " + u.serveScripted(leader))
 	return "cluster restore --timeout 1m " + file
 }
 

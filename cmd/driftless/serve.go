@@ -16,6 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/clientconn"
+	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/gctuning"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
@@ -211,5 +212,5 @@ func (c *serveCommand) checkJoin(ctx context.Context, security func() *tls.Confi
 	if _, err := awaitStatus(ctx, asking, c.Join); err != nil {
 		return "", fmt.Errorf("the server at %s does not answer: %s", c.Join, messageOf(err))
 	}
-	return leaderToJoin(ctx, asking, []string{c.Join}, serverAddress{c.ID, c.clientAddress()}, c.Replace)
+	return leaderToJoin(ctx, asking, &clusterContext{contexts.Context{Servers: []string{c.Join}}}, serverAddress{c.ID, c.clientAddress()}, c.Replace)
 }

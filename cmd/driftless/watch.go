@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
@@ -33,15 +34,18 @@ func (w *watchCommand) Run(s streams) error {
 			return s.fail(exitUsage, fmt.Errorf("--cluster is %q, and must be a number in hexadecimal, as 'driftless cluster status' prints it", w.Cluster))
 		}
 	}
-	return which.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
+	return which.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
 		ctx, end := context.WithCancel(ctx)
 		reported := make(chan struct{})
 		go func() { defer close(reported); reportSilence(ctx, s.err, c) }()
 		defer func() { end(); <-reported }()
+		// A watch never ends with success, and a later one may continue from its revisions.
+		pin := sync.OnceFunc(func() { known.pinCluster(ctx, c) })
 		for event, err := range c.Watch(ctx, w.Prefix, after) {
 			if err != nil {
 				return err
 			}
+			pin()
 			out := bufio.NewWriter(s.out)
 			shown := itemOf(&event.Item, !event.Deleted)
 			shown.Deleted = event.Deleted
