@@ -12,6 +12,9 @@ import (
 
 func TestInvalidBackupSettingsAreRefusedWithAReason(t *testing.T) {
 	for settings, why := range map[string]string{
+		"--backup-every 1h":                         "require backup-to",
+		"--backup-keep 24":                          "require backup-to",
+		"--backup-keep-for 168h":                    "require backup-to",
 		"--backup-to gs://backups":                  "folder or s3://",
 		"--backup-to s3://":                         "bucket's name",
 		"--backup-to data/backups":                  "in the data directory",
@@ -21,6 +24,16 @@ func TestInvalidBackupSettingsAreRefusedWithAReason(t *testing.T) {
 		"--backup-to backups --backup-keep-for=-1h": "negative",
 	} {
 		checkUsageError(t, "config check "+os.DevNull+" --directory data "+settings, why)
+	}
+}
+
+func TestASettingsFileSetsTheScheduleOfBackups(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "driftless.yaml")
+	for settings, why := range map[string]string{"backup-every: 1500ms": "backup-every is 1.5s", "backup-keep: 0": "backup-keep is 0"} {
+		if err := os.WriteFile(file, []byte("directory: data\nbackup-to: backups\n"+settings), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		checkUsageError(t, "config check "+file, why)
 	}
 }
 
