@@ -146,6 +146,8 @@ func refuseEmptyFlags(parsed *kong.Context, s streams) error {
 		return errors.New("--dir is empty: name a directory, or leave the flag out for the default cluster")
 	case givenFlag(parsed, "backup") == "":
 		return errors.New("--backup is empty: name a new file")
+	case givenFlag(parsed, "cluster") == "":
+		return errors.New("--cluster is empty: name the cluster that the revision belongs to, as 'driftless cluster status' prints it")
 	}
 	return nil
 }

@@ -32,6 +32,8 @@ func TestTheWordsOfOtherToolsAndValuesWithADashAreUnderstood(t *testing.T) {
 	u.expect("kv put n -- -h", exitOK, "revision 4")
 	u.expect("kv put help -", exitOK, "revision 5")
 	u.expect("ls", exitOK, "-1\t-----BEGIN\nfirst\t1\nhelp\t-\nn\t-h\n")
+	u.expect("kv put -- n --", exitOK, "revision 6")
+	u.expect("kv list -- n", exitOK, "n\t--\n")
 	u.expect("kv rm n", exitOK, "removed")
 	u.expect("kv delete -1", exitOK, "removed")
 	u.expect("status", exitOK, "server 1 leads")
@@ -47,6 +49,7 @@ func TestAnEmptyFlagNeverSilentlyChoosesWhatIsErased(t *testing.T) {
 	u.expect("kv put a 1 --context=", exitOK, "--context is empty")
 	u.expect("kv get a --context=", exitOK, "1")
 	u.expect("cluster recover "+u.disk(2)+" --backup=", exitUsage, "--backup is empty")
+	u.expect("kv watch --after 1 --context=missing --cluster=", exitUsage, "--cluster is empty")
 	u.expect("cluster restore -", exitUsage, "not a backup")
 
 	writeText(t, filepath.Join(u.home, "driftless", "local", "pid", "a"), "") // so that no cluster starts if the flag is accepted
