@@ -10,6 +10,7 @@ import (
 	"io"
 	"reflect"
 	"strconv"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -147,8 +148,7 @@ type snapshot struct {
 	machine  *Machine
 	accepted uint64
 	encoded  []byte
-	loaded   any // a pointer to what encoded is decoded as
-	err      error
+	compare  func() (loaded any, err error) // with the state; loaded points to what encoded is decoded as
 }
 
 // Source returns the machine, for [statemachine.Freeze].
@@ -169,10 +169,11 @@ func (s *snapshot) Save(into []byte) int {
 
 // check returns an error unless the snapshot restores the state, since a server cuts its log once it is saved.
 func (s *snapshot) check() error {
-	if s.err != nil {
-		return fmt.Errorf("typed: the state can't be saved: %w", s.err)
+	loaded, err := s.compare()
+	if err != nil {
+		return fmt.Errorf("typed: the state can't be saved: %w", err)
 	}
-	if !isEncodedAs(s.loaded, s.encoded) {
+	if !isEncodedAs(loaded, s.encoded) {
 		return errors.New("typed: the state would be saved as other bytes once it is loaded: check its methods for JSON")
 	}
 	return nil
@@ -198,11 +199,23 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 
 // Freeze implements [statemachine.Freezer], so that a server encodes the state once for a snapshot.
 func (m *Machine) Freeze() statemachine.State {
-	s := &snapshot{machine: m, accepted: m.accepted}
-	if s.encoded, s.err = json.Marshal(m.state); s.err == nil { // compared now, before the next command changes the state
-		s.loaded, s.err = (&comparison{isState: true}).roundTrip(reflect.ValueOf(m.state).Elem(), s.encoded)
+	encoded, err := json.Marshal(m.state)
+	s := &snapshot{m, m.accepted, encoded, func() (any, error) { return nil, err }}
+	if err == nil {
+		s.compare = prepareComparison(reflect.ValueOf(m.state).Elem(), encoded)
 	}
 	return s
+}
+
+// prepareComparison returns a function that compares a state as it is now with its JSON, whatever is applied meanwhile.
+func prepareComparison(state reflect.Value, encoded []byte) func() (loaded any, err error) {
+	c, copied := copier{layouts: map[reflect.Type]*layout{}}, reflect.New(state.Type()).Elem()
+	c.regions.add(state.Addr(), state.Type().Size())
+	if c.copy(copied, state) {
+		return sync.OnceValues(func() (any, error) { return (&comparison{regions: c.regions}).roundTrip(copied, encoded) })
+	}
+	loaded, err := (&comparison{isState: true}).roundTrip(state, encoded)
+	return func() (any, error) { return loaded, err }
 }
 
 // SnapshotBytes implements [statemachine.Machine].

@@ -25,7 +25,7 @@ type comparison struct {
 	private bool               // within a type that encodes itself, where only its author knows what matters
 	entered map[reference]bool // by private pointers and maps, which may form cycles
 	isState bool
-	regions []region // of a state
+	regions regions // of a state
 }
 
 // A reference is a pointer or map of the original, and its counterpart.
@@ -38,6 +38,14 @@ type reference struct {
 type region struct {
 	start, bytes uintptr
 	of           reflect.Type
+}
+
+type regions []region
+
+func (r *regions) add(v reflect.Value, bytes uintptr) {
+	if bytes > 0 {
+		*r = append(*r, region{v.Pointer(), bytes, v.Type()})
+	}
 }
 
 // A changeError says which part of a value JSON would change.
@@ -81,7 +89,7 @@ func (c *comparison) compare(a, b reflect.Value) *changeError {
 	switch {
 	case t == reflect.TypeFor[json.RawMessage]():
 		return nil // JSON changes its spacing only
-	case t.Kind() == reflect.Struct && t.ConvertibleTo(reflect.TypeFor[time.Time]()):
+	case isTime(t):
 		return compareTimes(a, b)
 	case t.PkgPath() == "" || !encodesItself(reflect.PointerTo(t)):
 		return c.compareParts(a, b)
@@ -201,6 +209,10 @@ func (c *comparison) compareInterfaces(a, b reflect.Value) *changeError {
 	}
 }
 
+func isTime(t reflect.Type) bool {
+	return t.Kind() == reflect.Struct && t.ConvertibleTo(reflect.TypeFor[time.Time]())
+}
+
 // compareTimes accepts the local zone, as that of [time.Now]: JSON itself decodes times into it.
 func compareTimes(a, b reflect.Value) *changeError {
 	original, _ := reflect.TypeAssert[time.Time](a.Convert(reflect.TypeFor[time.Time]()))
@@ -242,8 +254,8 @@ func (c *comparison) wasEntered(a, b reflect.Value) bool {
 
 // note records the memory that a pointer, map or slice of a state refers to.
 func (c *comparison) note(v reflect.Value, bytes uintptr) {
-	if c.isState && !c.private && bytes > 0 {
-		c.regions = append(c.regions, region{v.Pointer(), bytes, v.Type()})
+	if c.isState && !c.private {
+		c.regions.add(v, bytes)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"math/big"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -73,6 +74,7 @@ func TestAStateThatWouldBeLoadedAsAnotherIsNotSaved(t *testing.T) {
 		{whyNotSaved([]*Users{&users[0], &users[0]}), "refer to one value"},
 		{whyNotSaved(cursor{users, &users[1]}), "refer to one value"},
 		{whyNotSaved([]map[int]int{counts, counts}), "refer to one value"},
+		{whyNotSaved(slices.Repeat([]*big.Int{big.NewInt(1)}, 2)), "refer to one value"},
 	} {
 		if !strings.Contains(test[0], test[1]) {
 			t.Errorf("the error is %q, want %q in it", test[0], test[1])
