@@ -11,7 +11,8 @@ import (
 	"github.com/driftless-raft/driftless/client"
 )
 
-// A RejectionError is the text of an error that the state's Apply or Query has returned.
+// A RejectionError is the text of an error that the state's Apply or Query has returned. A text whose JSON has
+// more than 8,000 bytes is cut to 1,000 characters.
 type RejectionError string
 
 // Error implements error.

@@ -89,6 +89,10 @@ func handler[In, Out any](method func(In) (Out, error)) func([]byte) []byte {
 
 func failure(err error) []byte { return fmt.Appendf(nil, `{"error":%s}`, quote(err)) }
 
+// errorBytesMax is the longest JSON of an error's text. A client gets no response of over 8 KiB, and is told instead that
+// its command was applied.
+const errorBytesMax = 8000
+
 // quote returns the text of an error as JSON. One that is not UTF-8 is first quoted as in Go, which keeps its bytes.
 func quote(err error) []byte {
 	text := err.Error()
@@ -96,6 +100,9 @@ func quote(err error) []byte {
 		text = strconv.Quote(text)
 	}
 	encoded, _ := json.Marshal(text) // text can always be encoded
+	if len(encoded) > errorBytesMax {
+		encoded, _ = json.Marshal(fmt.Sprintf("%.1000s…", text)) // a character takes up to 6 bytes
+	}
 	return encoded
 }
 

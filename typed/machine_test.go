@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/simtest"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/typed"
@@ -253,4 +254,14 @@ func FuzzMachine(f *testing.F) {
 			t.Errorf("%v: %q was loaded as %q", damage, save(m), save(twin))
 		}
 	})
+}
+
+func TestALongRejectionFitsIntoAResponse(t *testing.T) {
+	for _, name := range []string{"x", "<", "ü"} {
+		reply := typed.New(&Box[int]{}).Apply(1, []byte(`{"`+strings.Repeat(name, 10_000)+`":1}`))
+		_, err := typed.Decode[int](reply)
+		if _, is := errors.AsType[typed.RejectionError](err); !is || len(reply) > protocol.ResponseBytesMax {
+			t.Errorf("%d bytes, with the error %.80v", len(reply), err)
+		}
+	}
 }
