@@ -89,8 +89,8 @@ func handler[In, Out any](method func(In) (Out, error)) func([]byte) []byte {
 
 func failure(err error) []byte { return fmt.Appendf(nil, `{"error":%s}`, quote(err)) }
 
-// errorBytesMax is the longest JSON of an error's text. A client gets no response of over 8 KiB, and is told instead that
-// its command was applied.
+// errorBytesMax is the longest JSON of an error's text. A client gets no response of over 8 KiB, but an error that says
+// that its command was applied.
 const errorBytesMax = 8000
 
 // quote returns the text of an error as JSON. One that is not UTF-8 is first quoted as in Go, which keeps its bytes.
@@ -107,11 +107,12 @@ func quote(err error) []byte {
 }
 
 // decodeRequest decodes a text that any program may have written, unless a part of it would be changed or dropped.
-func decodeRequest(text []byte, into any) error {
+func decodeRequest(text []byte, into any) (err error) {
+	defer recoverAs(&err)
 	if err := cmp.Or(checkUnicode(text), decodeStrictly(text, into)); err != nil {
 		return err
 	}
-	_, err := encode(into) // in the state, such a value would stop all snapshots
+	_, err = encode(into) // in the state, such a value would stop all snapshots
 	return cmp.Or(checkText(text, reflect.TypeOf(into).Elem()), err)
 }
 

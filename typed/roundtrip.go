@@ -11,13 +11,22 @@ import (
 )
 
 // encode returns the JSON of what a pointer points to, unless that would be decoded as another value.
-func encode(pointer any) ([]byte, error) {
+func encode(pointer any) (_ []byte, err error) {
+	defer recoverAs(&err)
 	encoded, err := json.Marshal(pointer)
 	if err != nil || pointer == nil {
 		return encoded, err
 	}
 	_, err = new(comparison).roundTrip(reflect.ValueOf(pointer).Elem(), encoded)
 	return encoded, err
+}
+
+// recoverAs turns a panic into an error. The checks call a type's methods with values that the program itself may never
+// use, such as the zero value of a field that a command omits. A panic would stop every server, at every start.
+func recoverAs(err *error) {
+	if cause := recover(); cause != nil {
+		*err = fmt.Errorf("a method that encodes, decodes or compares a value has panicked: %v", cause)
+	}
 }
 
 // A comparison compares a value with what its JSON is decoded as. It knows no rule of JSON, and so misses none.
@@ -71,7 +80,8 @@ func changedIf(differs bool) *changeError {
 }
 
 // roundTrip decodes the JSON of an addressable value, and returns a pointer to the result if it is equal.
-func (c *comparison) roundTrip(original reflect.Value, encoded []byte) (any, error) {
+func (c *comparison) roundTrip(original reflect.Value, encoded []byte) (_ any, err error) {
+	defer recoverAs(&err)
 	decoded := reflect.New(original.Type())
 	if err := decodeStrictly(encoded, decoded.Interface()); err != nil {
 		return nil, fmt.Errorf("the JSON of a %s can't be decoded again: %w", original.Type(), err)

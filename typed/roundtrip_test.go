@@ -181,3 +181,34 @@ func TestSimtestSaysWhyAStateIsNotSaved(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A size is "S" or "L". Its methods panic at anything else.
+type size int
+
+func (s size) MarshalText() ([]byte, error) { return []byte{"SL"[s-1]}, nil }
+func (s *size) UnmarshalText(text []byte) error {
+	*s = size(strings.IndexByte("SL", text[0]) + 1)
+	return nil
+}
+
+// An amount can't be compared while it is zero.
+type amount struct{ cents *big.Int }
+
+func (a amount) MarshalJSON() ([]byte, error)     { return json.Marshal(a.cents) }
+func (a *amount) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, &a.cents) }
+func (a amount) Equal(b amount) bool              { return a.cents.Int64() == b.cents.Int64() }
+
+func TestAPanicInACheckStopsNoServer(t *testing.T) {
+	for _, command := range []string{`{}`, `{"Value":""}`} {
+		_, err := typed.Decode[size](typed.New(&Box[size]{1}).Apply(1, []byte(command)))
+		if _, rejected := errors.AsType[typed.RejectionError](err); !rejected {
+			t.Errorf("%s: the error is %v, want a rejection", command, err)
+		}
+	}
+	if got, err := typed.Decode[any](typed.New(&Box[size]{}).Query([]byte("{}"))); !strings.Contains(fmt.Sprint(err), "panicked") {
+		t.Errorf("%v, and the error %v", got, err)
+	}
+	if why := whyNotSaved(amount{}); !strings.Contains(why, "panicked") {
+		t.Errorf("the snapshot's error is %s", why)
+	}
+}
