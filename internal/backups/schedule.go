@@ -1,7 +1,7 @@
 // Package backups takes a cluster's backups on a schedule, verifies them, and deletes old ones.
 //
 // Each server runs a [Schedule]. Time is divided into intervals, and the leader takes a backup if the destination has none
-// of the current interval. The servers keep no other state, so restarts and elections change nothing.
+// of the current interval. The servers store no other state, so restarts and elections change nothing.
 package backups
 
 import (
@@ -54,6 +54,7 @@ type Schedule struct {
 
 	listed time.Time // when known was read; zero: it must be read again
 	known  []file
+	seen   progress
 }
 
 // New returns a schedule that is yet to be run.
@@ -93,7 +94,7 @@ func (s *Schedule) step(ctx context.Context) error {
 	if cluster == 0 || s.hasRecentListing() && !leads {
 		return nil
 	}
-	files, err := s.config.files(ctx, cluster)
+	files, err := s.config.files(ctx, cluster, s.seen)
 	if err != nil {
 		s.listed = time.Time{}
 		return err
@@ -114,9 +115,10 @@ func (s *Schedule) hasRecentListing() bool {
 }
 
 // role returns the server's cluster, 0 if it has none or has stopped, and whether the server is to take backups: it leads, and
-// no restore is under way.
+// no restore is under way. It also notes the server's revision.
 func (s *Schedule) role(ctx context.Context) (cluster uint64, leads bool) {
 	status, _ := s.config.Source.Status(ctx, &api.StatusRequest{})
+	s.seen.observe(time.Now(), status.GetRevision(), s.config.Every)
 	return status.GetCluster(), status.GetRole() == raft.Leader.String() && !status.GetRestoring()
 }
 
@@ -139,7 +141,7 @@ func (s *Schedule) take(ctx context.Context, cluster uint64) error {
 	// Leftovers go first, since they may fill the destination. A failure to delete must not prevent backups.
 	s.remove(ctx, slices.DeleteFunc(slices.Clone(s.known), func(f file) bool { return f.verified }))
 	start := time.Now()
-	a := attempt{Config: &s.config, file: file{cluster: cluster, taken: start.Truncate(time.Second)}}
+	a := attempt{Config: &s.config, seen: s.seen, file: file{cluster: cluster, taken: start.Truncate(time.Second)}}
 	if err := a.run(ctx); err != nil {
 		return err
 	}
@@ -164,8 +166,8 @@ func (s *Schedule) remove(ctx context.Context, files []file) {
 	}
 }
 
-// files returns a cluster's scheduled backups at the destination.
-func (c *Config) files(ctx context.Context, cluster uint64) ([]file, error) {
+// files returns a cluster's scheduled backups at the destination, except for those that are older than their names say.
+func (c *Config) files(ctx context.Context, cluster uint64, seen progress) ([]file, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	names, err := c.To.list(ctx, namePrefix(cluster))
@@ -174,7 +176,7 @@ func (c *Config) files(ctx context.Context, cluster uint64) ([]file, error) {
 	}
 	var files []file
 	for _, name := range names {
-		if f, is := parseName(name); is && f.cluster == cluster {
+		if f, is := parseName(name); is && f.cluster == cluster && !seen.contradicts(f) {
 			files = append(files, f)
 		}
 	}

@@ -35,7 +35,7 @@ func (s *source) Status(context.Context, *api.StatusRequest) (*api.StatusRespons
 	if s.leads.Load() {
 		role = "leader"
 	}
-	return &api.StatusResponse{Cluster: testCluster, Role: role, Restoring: s.restoring.Load()}, nil
+	return &api.StatusResponse{Cluster: testCluster, Role: role, Revision: s.view.Revision(), Restoring: s.restoring.Load()}, nil
 }
 
 func (s *source) Backup(r *api.BackupRequest, to grpc.ServerStreamingServer[api.BackupResponse]) error {

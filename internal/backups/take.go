@@ -24,6 +24,7 @@ var errSuperseded = errors.New("another server has taken this backup")
 type attempt struct {
 	*Config
 	file
+	seen   progress
 	bytes  int64
 	sha256 []byte // of what the source has sent
 }
@@ -43,7 +44,7 @@ func (a *attempt) run(ctx context.Context) (err error) {
 	if err := a.readBack(ctx, func(stored io.Reader) error { return a.restore(ctx, stored) }); err != nil {
 		return err
 	}
-	switch now, err := a.files(ctx, a.cluster); {
+	switch now, err := a.files(ctx, a.cluster, a.seen); {
 	case err != nil:
 		return err
 	case a.hasBackupFor(now, a.taken):

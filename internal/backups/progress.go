@@ -1,0 +1,28 @@
+package backups
+
+import (
+	"slices"
+	"time"
+)
+
+// progress holds this server's first revision in each of the last two intervals. A backup from a later time with a lower
+// revision is stale: a clock ran ahead, or a copy of the cluster uses the same destination. If it counted, the leader would take
+// none, and report success.
+type progress [2]observation
+
+type observation struct {
+	at       time.Time
+	revision uint64
+}
+
+// observe notes a revision if it is the first of its interval. A server that has just started has applied nothing yet.
+func (p *progress) observe(now time.Time, revision uint64, every time.Duration) {
+	if revision > 0 && !now.Truncate(every).Equal(p[1].at.Truncate(every)) {
+		p[0], p[1] = p[1], observation{now, revision}
+	}
+}
+
+// contradicts reports whether a verified backup lacks changes that this server had before the backup's time.
+func (p *progress) contradicts(f file) bool {
+	return f.verified && slices.ContainsFunc(p[:], func(o observation) bool { return f.revision < o.revision && f.taken.Sub(o.at) > maxClockSkew })
+}

@@ -1,0 +1,34 @@
+package backups
+
+import (
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
+
+func TestAStaleBackupWithTheTimeOfAnIntervalNeitherStandsForItNorCountsAsASuccess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := kv.New(1) // empty, at revision 2
+		put, _ := kv.Put("key", nil)
+		remove, _ := kv.Delete("key")
+		store.Apply(0, put)
+		store.Apply(0, remove)
+		to, midnight := folder(t.TempDir()), time.Now()
+		for after, revision := range map[time.Duration]uint64{70 * time.Minute: 1, 130 * time.Minute: 1, 190 * time.Minute: 2} {
+			if err := os.WriteFile(to.path(file{testCluster, midnight.Add(after), revision, true}.name()), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		config, _ := leaderConfig(t, to, store.View())
+		s, _ := start(t, config)
+		pass(150 * time.Minute)
+		if got := time.Unix(s.lastSuccess.Load(), 0); got.Sub(midnight) != 2*time.Hour {
+			t.Errorf("the last success is at %v", got.UTC())
+		}
+		pass(time.Hour)
+		expectTimes(t, to, "00:00", "01:00", "01:10", "02:00", "02:10", "03:10")
+	})
+}
