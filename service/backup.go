@@ -103,6 +103,9 @@ func (c *clusterServer) Restore(stream grpc.ClientStreamingServer[api.RestoreReq
 	if err := c.keyValue.checkExpectedBackup(stream.Context(), summary); err != nil {
 		return err
 	}
+	if summary != nil && store.View().Items() > 0 && c.keyValue.restoreRecord() == nil { // it could not tell which keys may still be put
+		return refuse(protocol.BadBackup, "the leader does not know that its cluster was created for this backup: the restore has ended before it joined, or the cluster was created otherwise")
+	}
 	response, err := c.restore(stream, store.View(), summary)
 	if err != nil {
 		return err
@@ -117,16 +120,10 @@ func (c *clusterServer) restore(stream grpc.ServerStream, view kv.View, summary 
 	var restored, present atomic.Uint64
 	var unknown atomic.Bool // a put has failed, and may still take effect
 	var tasks sync.WaitGroup
-	// Clients may have deleted keys since the restore ended.
-	ended := func() bool { return summary != nil && c.keyValue.machine.view().Revision() >= summary.GetItems() }
 	for range restoreWorkers {
 		tasks.Go(func() {
 			for item := range items {
-				if ended() {
-					present.Add(1)
-					continue
-				}
-				r, err := c.restoreItem(stream.Context(), &item)
+				r, err := c.restoreItem(stream.Context(), &item, summary)
 				switch {
 				case err != nil:
 					if reason, _ := errorinfo.Reason(err); reason == protocol.OutcomeUnknown {
@@ -161,8 +158,12 @@ func (c *clusterServer) restore(stream grpc.ServerStream, view kv.View, summary 
 
 // restoreItem puts an item unless the store has its key. It retries while too many commands are pending, because
 // concurrent puts of long values can exceed the limit by themselves.
-func (c *clusterServer) restoreItem(ctx context.Context, item *kv.Item) (*api.CompareAndSwapResponse, error) {
+func (c *clusterServer) restoreItem(ctx context.Context, item *kv.Item, summary *api.BackupSummary) (*api.CompareAndSwapResponse, error) {
 	for {
+		// Once the gate is open, clients may delete the key. The revision does not tell: a new leader may still be applying its log.
+		if summary != nil && c.keyValue.checkRestored() == nil {
+			return &api.CompareAndSwapResponse{}, nil
+		}
 		answer, err := c.keyValue.write(ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}})
 		if reason, _ := errorinfo.Reason(err); reason != protocol.Busy || pause(ctx, errorReasonFor(protocol.Busy).retryDelay) != nil {
 			return answer.GetCompareAndSwap(), err

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
@@ -135,6 +136,41 @@ func TestARepeatedRestoreDoesNotBringBackDeletedKeys(t *testing.T) {
 			c.Fatal(err)
 		}
 		expectRestored(c.Ctx, c.T, s, backupWithKeys("a", "b"), summary, "0 restored, 2 present")
+	})
+}
+
+func TestALeaderThatHasNotAppliedTheEndOfARestoreAgainPutsNoMoreKeys(t *testing.T) {
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		summary := &api.BackupSummary{Items: 1}
+		s := bootstrapForBackup(c, summary)
+		s.cluster.keyValue.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 1, Complete: true}) // as after a restart
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), summary, "0 restored, 1 present")
+	})
+}
+
+func TestARestoreThatWaitsBringsBackNoKeyThatWasDeletedAfterAnotherOneEnded(t *testing.T) {
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		summary, ended := &api.BackupSummary{Items: 1}, make(chan struct{})
+		s := bootstrapForBackup(c, summary)
+		s.cluster.keyValue.pendingBytes.Add(pendingBytesMax)
+		go func() {
+			defer close(ended)
+			expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), summary, "0 restored, 1 present")
+		}()
+		synctest.Wait()
+		s.cluster.keyValue.pendingBytes.Add(-pendingBytesMax)
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), summary, "1 restored, 0 present")
+		mustSucceed(c, errOf(s.cluster.keyValue.Delete(c.Ctx, &api.DeleteRequest{Key: "a"})))
+		<-ended
+	})
+}
+
+func TestAClusterThatWasNotCreatedForABackupDoesNotReportItsMissingKeysAsPresent(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		s, summary := c.Services[1], &api.BackupSummary{Items: 1}
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("other"), nil, "1 restored")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), summary, "BAD_BACKUP: the leader does not know")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys(), summary, "0 restored, 0 present")
 	})
 }
 
