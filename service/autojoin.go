@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -108,6 +109,12 @@ func (a *autoJoin) wait(ctx context.Context) error {
 
 // step returns nil if the server is ready. Otherwise it does what it can about that, and returns what is missing.
 func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
+	if own.Identity.Cluster == 0 { // a directory that was not emptied wholly may have the marker of an earlier cluster
+		a.keyValue.awaitsVoters.Store(true)
+		if err := os.Remove(a.marker); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
 	voters := 0
 	for i := range own.Members {
 		if own.Members[i].Voter {
@@ -150,7 +157,7 @@ func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 }
 
 // findLeader returns the status of the leader of the server's cluster, or of the members' if the server is empty. If it
-// finds none, it returns an error unless all other members answer and are empty.
+// finds none, it returns an error unless all other members answer, are empty, and are in no cluster's use.
 func (a *autoJoin) findLeader(ctx context.Context, cluster uint64) (leader *api.StatusResponse, failure error) {
 	for _, address := range a.members {
 		if address == a.ownAddress {
@@ -161,6 +168,9 @@ func (a *autoJoin) findLeader(ctx context.Context, cluster uint64) (leader *api.
 			failure = cmp.Or(failure, fmt.Errorf("the member at %s does not answer: %s", address, status.Convert(err).Message()))
 		case other.GetProgram() != (a.keyValue.custom != nil):
 			failure = fmt.Errorf("the server at %s runs another kind of state machine", address)
+		case other.GetCluster() == 0 && cluster == 0 && len(other.GetDialledBy()) > 0:
+			failure = cmp.Or(failure, fmt.Errorf("the server at %s takes the one at %s for a member of its cluster: list that cluster's servers in Config.Members",
+				other.GetDialledBy()[0], address))
 		case other.GetCluster() == 0:
 		case cluster != 0 && other.GetCluster() != cluster, cluster == 0 && !a.matchesMemberList(other):
 			failure = fmt.Errorf("the server at %s belongs to cluster %016x, which is not that of these members", address, other.GetCluster())

@@ -123,6 +123,21 @@ func TestANewClusterIsReadyWithThreeCommittedVotersOrAll(t *testing.T) {
 	})
 }
 
+func TestTheMarkerOfAnEarlierClusterDoesNotLetASingleVoterTakeWrites(t *testing.T) {
+	WithServices(t, 3, withMemberList(3), func(c *VirtualCluster) {
+		mustSucceed(c, os.MkdirAll(c.Directory(1), 0o750))
+		mustSucceed(c, os.WriteFile(filepath.Join(c.Directory(1), votersMarker), nil, 0o600))
+		newScriptedMember(c, 2, answeringStatus(&api.StatusResponse{}))
+		newScriptedMember(c, 3, answeringStatus(&api.StatusResponse{}))
+		c.Start(1)
+		for range 2 {
+			expectOutcome(c, c.Services[1].Ready(withTimeout(c, 5*time.Second)), "", "only 1 of the 3 members are voters")
+			expectOutcome(c, errOf(clusterServerOf(c, 1).keyValue.Put(c.Ctx, &api.PutRequest{Key: "k"})), protocol.NoLeader, "waits for other members to join")
+			c.Restart(1)
+		}
+	})
+}
+
 func TestAServerNeitherCreatesNorJoinsAClusterWhileThereIsDoubt(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
@@ -143,6 +158,7 @@ func TestAServerNeitherCreatesNorJoinsAClusterWhileThereIsDoubt(t *testing.T) {
 			{two, &server.Status{}, statusOfMember(2, 2), "no leader is known"},
 			{[]string{two[1], two[0]}, &server.Status{}, empty, "the member at 192.0.2.2:7400 has not created the cluster yet"},
 			{two, &server.Status{DialledBy: []string{"a:1"}}, empty, "the server at a:1 takes this one for a member"},
+			{two, &server.Status{}, &api.StatusResponse{DialledBy: []string{"a:1"}}, "the server at a:1 takes the one at 192.0.2.2:7400 for a member"},
 			{two, &server.Status{JustStarted: true}, empty, "it waits whether a cluster takes it for a member"},
 			{two, localStatusWith(2), empty, "no leader is known"},
 			{two, localStatusWith(2), foreign, "belongs to cluster 0000000000000008"},
