@@ -147,7 +147,9 @@ func (s *Schedule) take(ctx context.Context, cluster uint64) error {
 	}
 	s.remember(append(s.known, a.file))
 	s.config.Logger.Info("took a backup", "file", a.name(), "revision", a.revision, "bytes", a.bytes, "took", time.Since(start))
-	s.remove(ctx, expired(s.known, a.file, s.config.Keep, s.config.KeepFor))
+	// KeepFor also counts in intervals, or one backup by a clock that runs ahead would make all others old.
+	keep := max(s.config.Keep, int(s.config.KeepFor/s.config.Every))
+	s.remove(ctx, expired(s.known, a.file, keep, s.config.KeepFor))
 	return nil
 }
 

@@ -184,6 +184,19 @@ func TestBackupsAreKeptByCountOrAge(t *testing.T) {
 	}
 }
 
+func TestAClockThatJumpsAheadDoesNotExpireTheBackupsOfKeepFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config, _ := leaderConfig(t, folder(t.TempDir()), storeOf())
+		config.Keep, config.KeepFor = 1, 3*time.Hour
+		_, stop := start(t, config)
+		pass(2*time.Hour + time.Minute)
+		stop()
+		pass(365*24*time.Hour + time.Hour)
+		start(t, config)
+		expectTimes(t, config.To, "01:00", "02:00", "03:01")
+	})
+}
+
 func TestOnlyWhatANewBackupReplacesIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to, old := folder(t.TempDir()), time.Now().Add(-48*time.Hour)
