@@ -42,6 +42,16 @@ func TestAChangeThatWasMadeAlreadySucceedsAtOnce(t *testing.T) {
 	})
 }
 
+func TestALeaderWithoutAMajorityDoesNotSayThatAChangeWasMadeAlready(t *testing.T) {
+	WithCluster(t, 2, shortLog, func(c *VirtualCluster) {
+		leader := clusterServerOf(c, c.Leader())
+		c.Kill(c.Follower())
+		if _, err := leader.Remove(c.Ctx, &api.RemoveRequest{Id: 3}); err == nil {
+			c.Error("server 3 is said to be no member, though a later leader may have added it")
+		}
+	})
+}
+
 func TestAnAdditionExcludesAnotherOfItsIDAndEndsWithARemoval(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
 		leader, asVoter := clusterServerOf(c, 1), absentLearner(2)

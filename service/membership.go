@@ -65,8 +65,8 @@ func (c *clusterServer) Remove(ctx context.Context, r *api.RemoveRequest) (*api.
 // changeMembers takes one step after the other until the wanted members are committed.
 func (c *clusterServer) changeMembers(ctx context.Context, wanted memberChange) (server.Status, error) {
 	var refused refusedChange
-	started := time.Now()
-	return c.pollStatus(ctx, func(status *server.Status) (bool, error) {
+	started, isDoneAlready := time.Now(), true
+	status, err := c.pollStatus(ctx, func(status *server.Status) (bool, error) {
 		if status.Role != raft.Leader {
 			return false, notLeaderError(status)
 		}
@@ -77,8 +77,26 @@ func (c *clusterServer) changeMembers(ctx context.Context, wanted memberChange) 
 		if err != nil || slices.Equal(members, status.Members) {
 			return true, err
 		}
+		isDoneAlready = false
 		return false, refused.check(c.startChange(ctx, status.Members, members, started), status, members)
 	})
+	if err == nil && isDoneAlready {
+		err = c.confirmLeadership(ctx, status.Term)
+	}
+	return status, err
+}
+
+// confirmLeadership returns an error unless a majority still follows this server in a term. A leader that is cut off does not
+// know of its successor's changes.
+func (c *clusterServer) confirmLeadership(ctx context.Context, term raft.Term) error {
+	if err := c.server.Read(ctx, raft.Linearizable, func() {}); err != nil {
+		return clientError(err)
+	}
+	status, err := c.server.Status(ctx)
+	if err == nil && (status.Role != raft.Leader || status.Term != term) {
+		return notLeaderError(&status)
+	}
+	return clientError(err)
 }
 
 // startChange starts a change to other members.
