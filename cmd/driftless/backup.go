@@ -36,9 +36,12 @@ func (t *snapshotResult) writeText(out io.Writer) {
 // Run takes a snapshot on each server that answers, one after the other.
 func (t *snapshotCommand) Run(s streams) error {
 	return t.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
-		now, err := statusOf(ctx, c, known.Servers)
+		now, err := known.ownStatus(ctx, c)
 		if err != nil {
 			return err
+		}
+		if len(now.Servers) == 0 {
+			return errors.New("no snapshot was taken: no server that answers is a member of a cluster; see 'driftless cluster status'")
 		}
 		var failed []error
 		for i := range now.Servers {

@@ -1,8 +1,8 @@
 package main
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -67,13 +67,16 @@ func (b *benchCommand) Run(s streams) error {
 	return b.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
 		measured, err := b.measure(ctx, c)
 		left := b.clean(ctx, c)
-		if left != nil {
-			left = s.fail(exitUnknown, fmt.Errorf("keys that begin with %s may be left: %s", benchPrefix, messageOf(left)))
-		}
 		if err == nil {
 			err = s.print(b.JSON, measured)
 		}
-		return cmp.Or(err, left)
+		if left == nil {
+			return err
+		}
+		if err != nil && !errors.Is(ctx.Err(), context.Canceled) { // Ctrl-C needs no message
+			fmt.Fprintln(s.err, "driftless: "+messageOf(err))
+		}
+		return partialError{fmt.Errorf("keys that begin with %s may be left: %s", benchPrefix, messageOf(left))}
 	})
 }
 

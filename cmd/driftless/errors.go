@@ -20,10 +20,10 @@ func messageOf(err error) string {
 	return status.Convert(err).Message()
 }
 
-// isOutcomeUnknown reports whether a failed request may still have taken effect.
+// isOutcomeUnknown reports whether a failed request may still have taken effect. gRPC reports a stream that was reset as Internal.
 func isOutcomeUnknown(err error) bool {
 	failed, is := status.FromError(err)
-	return is && slices.Contains([]codes.Code{codes.DeadlineExceeded, codes.Canceled, codes.Unavailable, codes.Unknown}, failed.Code())
+	return is && slices.Contains([]codes.Code{codes.DeadlineExceeded, codes.Canceled, codes.Unavailable, codes.Unknown, codes.Internal}, failed.Code())
 }
 
 // A partialError means that a command was done in part. Its message says what is left to do.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -100,6 +101,27 @@ func (c *clusterContext) ownStatus(ctx context.Context, from *client.Client) (*c
 	return now, err
 }
 
+// settledPollInterval is the time between two looks at a cluster whose members are not settled.
+const settledPollInterval = 200 * time.Millisecond
+
+// awaitSettled returns a status, or a later one, whose members are certain. Without a leader, servers may not know all members,
+// and a removal that is under way may still be undone.
+func (c *clusterContext) awaitSettled(ctx context.Context, from *client.Client, now *clusterStatus) (*clusterStatus, error) {
+	mayBeMember := func(answer *api.StatusResponse) bool { return answer == nil || answer.GetCluster() != 0 }
+	if now.Cluster == clusterName(0) && !slices.ContainsFunc(statusOfEach(ctx, from, c.Servers, nil), mayBeMember) {
+		return now, nil // all servers are empty
+	}
+	for now.Leader == 0 || !now.Settled {
+		if !sleep(ctx, settledPollInterval) {
+			return nil, errors.New("no member was removed: the cluster has no leader, or its members are being changed")
+		}
+		if later, err := c.ownStatus(ctx, from); err == nil {
+			now = later
+		}
+	}
+	return now, nil
+}
+
 // leaderToJoin returns the address of the leader through which a new server can join. Its ID must be free or, for a
 // replacement, that of a member that does not answer any more.
 func leaderToJoin(ctx context.Context, c *client.Client, known *clusterContext, newMember serverAddress, replace bool) (string, error) {
@@ -168,6 +190,9 @@ func (r *removeCommand) Validate() error {
 func (r *removeCommand) Run(s streams) error {
 	return r.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
 		now, err := known.ownStatus(ctx, c)
+		if err == nil && r.Above != 0 {
+			now, err = known.awaitSettled(ctx, c, now)
+		}
 		if err != nil {
 			return err
 		}

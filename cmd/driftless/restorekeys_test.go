@@ -72,7 +72,7 @@ func refusalOf(reason, cluster string) error {
 }
 
 // serveScripted serves a leader, and returns its address.
-func (u *user) serveScripted(leader *scriptedLeader) string {
+func (u *user) serveScripted(leader api.ClusterServer) string {
 	u.Helper()
 	listener, err := new(net.ListenConfig).Listen(u.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {

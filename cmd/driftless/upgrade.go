@@ -67,6 +67,9 @@ func finalizeAtLeader(ctx context.Context, c *client.Client, servers []string, f
 	if status.Code(err) == codes.Unimplemented {
 		return fmt.Errorf("server %d leads, and its program can't finalize upgrades: upgrade it first", now.Leader)
 	}
+	if isOutcomeUnknown(err) {
+		return partialError{fmt.Errorf("the upgrade may or may not be final: %s; run the same command again", messageOf(err))}
+	}
 	return err
 }
 
