@@ -122,7 +122,9 @@ func (v *clusterHealth) checkMembership(s *clusterPoll) {
 	case s.own.GetCluster() == 0:
 		v.add(problem{
 			Level: failing, Text: "This server belongs to no cluster yet.",
-			Advice: "Create a cluster with 'driftless cluster bootstrap', or add this server to one:", Command: "driftless cluster add ID=HOST:PORT",
+			Advice: "If it has lost its disk, check that the volume is mounted; otherwise use 'driftless cluster replace' or, if most disks are lost, 'driftless cluster restore'. " +
+				"Only a new, empty cluster begins with 'driftless cluster bootstrap'. To add this server to a cluster:",
+			Command: "driftless cluster add ID=HOST:PORT",
 		})
 	case s.own.GetRemoved() || !listed:
 		v.add(problem{
@@ -141,7 +143,7 @@ func (v *clusterHealth) checkLeader(s *clusterPoll) {
 		v.add(problem{
 			Level: failing, Text: fmt.Sprintf("No majority: no writes. Only %d of %d voters %s.", counting, all, plural(counting, "answers", "answer")),
 			Advice: "Start the silent servers with their data: nothing acknowledged is lost then. If they run, look at their consoles: this server may be cut off. " +
-				"If their disks are lost for good, restore a backup, or stop this server and see what it can recover:",
+				"If their disks are lost for good, keep this server's directory, which usually is newer than any backup. Stop this server and see what it can recover:",
 			Command: "driftless cluster recover DIRECTORY",
 		})
 	default:
@@ -165,7 +167,9 @@ func (v *clusterHealth) checkData(s *clusterPoll) {
 	if slices.Sort(different); len(different) > 0 {
 		v.add(problem{
 			Level: failing, Text: formatServers(slices.Compact(different)) + " do not all hold the same data.",
-			Advice: "Replace the server that differs from the majority. This command names it:", Command: "driftless cluster status",
+			Advice: "If no majority agrees, stop the writers, and save each server's data with 'driftless cluster backup FILE --from HOST:PORT' before you replace any. " +
+				"Otherwise replace the server that differs from the majority. This command names it:",
+			Command: "driftless cluster status",
 		})
 	}
 	if s.newest.GetRestoring() {

@@ -194,3 +194,19 @@ func TestASilenceIsDatedFromTheFirstMissingAnswer(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceProtectsWhatMayBeTheLastCopyOfTheData(t *testing.T) {
+	for want, change := range map[string]func(answers){
+		"keep this server's directory": func(a answers) { a.kill(1, 3); a.each(loseLeader) },
+		"before you replace any":       func(a answers) { a[2].Members[2].Differs = 9 },
+		"If it has lost its disk":      func(a answers) { a[2] = &api.StatusResponse{} },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			all := inOrder(3)
+			change(all)
+			if advice := verdictOf(t, all[2], all.statusAt).Findings[0].Advice; !strings.Contains(advice, want) {
+				t.Errorf("%q lacks %q", advice, want)
+			}
+		})
+	}
+}

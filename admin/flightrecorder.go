@@ -27,7 +27,7 @@ func (a *Admin) flightRecorder(w http.ResponseWriter, _ *http.Request) {
 	for _, path := range files {
 		if err := addToArchive(archive, path); err != nil {
 			a.config.Logger.Warn("a part of the flight recorder could not be saved", "error", err)
-			return // the missing trailer marks the archive as incomplete
+			panic(http.ErrAbortHandler) // the download must fail: tar accepts an archive that ends after any file
 		}
 	}
 	_ = archive.Close() // it fails only if the client is gone
