@@ -25,7 +25,7 @@ func checkParameters(r *http.Request) error {
 	if err != nil {
 		return refuse(protocol.BadRequest, fmt.Sprintf("the query %q can't be parsed: %v", r.URL.RawQuery, err))
 	}
-	for _, name := range []string{"after", "cluster", "prefix", "sequence", "session"} { // conditionOf checks revisions
+	for _, name := range []string{"after", "cluster", "prefix", "sequence", "session", "stale"} { // conditionOf checks revisions
 		if len(slices.Compact(query[name])) > 1 {
 			return refuse(protocol.BadRequest, fmt.Sprintf("%s has several values, and only the first would count: give one", name))
 		}

@@ -18,6 +18,7 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 			"PUT /v1/keys/a?revision=0%":                 "can't be parsed",
 			"GET /v1/keys?after=a;":                      "can't be parsed",
 			"GET /v1/watch?prefix=a&prefix=b":            "prefix has several values",
+			"GET /v1/keys/a?stale&stale=1s":              "stale has several values",
 			"PUT /v1/keys/a?sequence=1&sequence=2":       "sequence has several values",
 			"PUT /v1/keys/a?Revision=0":                  "unknown parameter",
 			"PUT /v1/keys/a?revision=0&lease=30":         "keys don't expire",
