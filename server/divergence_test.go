@@ -178,7 +178,7 @@ func tamper(folder string, change func(*mainLoop) error) error {
 	if err != nil {
 		return err
 	}
-	m := mainLoop{config: &Config{Directory: folder}, directory: directory, disk: osfile.NewWorker(directory)}
+	m := mainLoop{config: &Config{Directory: folder}, directory: directory, disk: osfile.NewWorker(directory), state: newReplicatedState(nil)}
 	err = errors.Join(m.config.setDefaultsAndCheck(), m.open())
 	if err == nil {
 		err = change(&m)
