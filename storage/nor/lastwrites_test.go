@@ -2,6 +2,7 @@ package nor_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -76,5 +77,33 @@ func TestDamageToTheLastRecordsIsRefusedWhereNoPowerFailureLeavesIt(t *testing.T
 		r := sound.copied()
 		spoil(r)
 		equal(t, name, r.tryOpen().Reason, nor.RecordLost)
+	}
+}
+
+// Smaller blocks have their marks in the same places here, so an unstable mark can make them yield one record more.
+func TestAnUnstableLastCommitMarkIsNoDamage(t *testing.T) {
+	for _, block := range []int64{4, 32} {
+		s := small
+		s.BlockBytes = block
+		sound := newTestLog(t, s, always(0))
+		for range 2 {
+			sound.do(sound.entries(1, strings.Repeat("x", 32)))
+		}
+		body, size := sound.Body(2)
+		for reads := range 1 << 7 { // a bit for each read of the mark
+			r, left := sound.copied(), reads
+			refusal := r.tryOpenOn(scripted{Device: r.device, read: func(p []byte, at int64) error {
+				if len(p) == 1 && at == int64(body+size) {
+					p[0], left = byte(-(left & 1)), left>>1
+				}
+				return nil
+			}})
+			if refusal.Reason != nor.Opened || r.stored().Last == 0 {
+				t.Fatalf("blocks of %d, reads %07b: %v, %d entries", block, reads, refusal.Reason, r.stored().Last)
+			}
+			last := r.stored().Last
+			r.open()
+			equal(t, "the last entry at the next start", r.stored().Last, last)
+		}
 	}
 }

@@ -209,29 +209,34 @@ func (l *Log) replaySector(sequence uint32, first bool) Reason {
 		return reason
 	}
 	own := l.blockBytes
-	l.detectBlockSize(s, h.ordinal+1)
+	certain := l.detectBlockSize(s, h.ordinal+1)
 	reason := l.replay(s, h.ordinal+1, true)
-	// Without a record the block size is unknown, and with it the place of the next header.
-	if reason == Opened && s == l.current && l.ordinal != h.ordinal+1 && l.endsInDamage() {
+	// The place of the next header depends on the block size.
+	if reason == Opened && s == l.current && certain && l.endsInDamage() {
 		reason = RecordLost
 	}
 	l.blockBytes = own
 	return reason
 }
 
-// detectBlockSize finds the write block size of a sector, which is not stored, and which
-// the device may report differently now. It is the one that yields the most records.
-// Among equals it is the one that has a record in the first place, or else the device's.
-func (l *Log) detectBlockSize(s, first uint32) {
+// detectBlockSize finds the write block size of a sector, which is not stored, and which the device may
+// report differently now. A record in the first place of a size shows it, and makes the result certain.
+// Otherwise it is the size that yields the most records, and among equals the device's. An unstable
+// mark can then favour a smaller size, which finds the same records.
+func (l *Log) detectBlockSize(s, first uint32) (certain bool) {
 	own, best, most, start := l.blockBytes, l.blockBytes, uint32(0), s*l.sectorBytes
 	for {
-		l.replay(s, first, false)
-		score := 2 * (l.ordinal - first)
-		if score > 0 && l.at == start+l.memory.Sectors[s].end {
-			return // no size can yield more
-		}
+		score := uint32(0)
 		if l.readHeader(start+l.recordBytes(stateBytes), true, &l.scratch) && l.scratch.ordinal == first {
-			score++
+			if l.blockBytes < headerBytes {
+				return true
+			}
+			score++ // only among equals: with smaller blocks, 0.6.0 can have made a second attempt there
+		}
+		l.replay(s, first, false)
+		score += 2 * (l.ordinal - first)
+		if score > 1 && l.at == start+l.memory.Sectors[s].end {
+			return score&1 != 0 // no size can yield more
 		}
 		if score > most {
 			best, most = l.blockBytes, score
@@ -241,7 +246,7 @@ func (l *Log) detectBlockSize(s, first uint32) {
 		}
 		if l.blockBytes == own {
 			l.blockBytes = best
-			return
+			return most&1 != 0
 		}
 	}
 }

@@ -275,8 +275,7 @@ func TestARefusalNamesTheSectorOrTheRecordAtWhichItArose(t *testing.T) {
 	size := uint32(sound.shape.SectorBytes)
 	at, _ := sound.Body(2)
 	r := sound.copied()
-	const afterTheReplay = 3
-	equal(t, "an unreadable entry", r.tryOpenOn(scripted{Device: r.device, read: failingAt(at-32, afterTheReplay)}), nor.Refusal{Reason: nor.Unreadable, At: at - 32})
+	equal(t, "an unreadable entry", r.tryOpenOn(scripted{Device: r.device, read: failingAt(at-32, 2)}), nor.Refusal{Reason: nor.Unreadable, At: at - 32})
 	r.device.Fill(int64(3*size-96), sealedFor(make([]byte, 32), 3*size-96))
 	equal(t, "a header in the last place", r.tryOpen().Reason, nor.RecordLost)
 	sound.open()
