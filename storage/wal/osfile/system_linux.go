@@ -10,11 +10,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// allocate reserves space and makes the file that long, or leaves it empty: ext4 keeps what it had
+// allocate reserves space and makes the file that long, or leaves its size as it was: ext4 keeps what it had
 // reserved when the space ran out, which would be all there was. A file system that can't
 // reserve gets a file with holes: then only writing finds out that there is no space.
 func allocate(file *os.File, size int64) error {
-	err := control(file, func(fd uintptr) error {
+	before, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	err = control(file, func(fd uintptr) error {
 		overwriteInPlace(int(fd))
 		return syscall.Fallocate(int(fd), 0, 0, size)
 	})
@@ -22,7 +26,7 @@ func allocate(file *os.File, size int64) error {
 		return file.Truncate(size)
 	}
 	if err != nil {
-		return errors.Join(err, file.Truncate(0))
+		return errors.Join(err, file.Truncate(before.Size()))
 	}
 	return nil
 }
