@@ -48,3 +48,33 @@ func TestAStoreWhoseCreationIsInterruptedTwiceOpens(t *testing.T) {
 		r.copied().open()
 	}
 }
+
+func TestASnapshotWithoutAnyOtherFileIsRefusedAndKept(t *testing.T) {
+	r := fresh(t)
+	r.do(founded())
+	r.do(r.entries(1, "a"))
+	r.do(r.taken(1, "the only copy"))
+	files, _ := r.disk.List()
+	for _, file := range files {
+		if file.Kind != wal.SnapshotFile {
+			r.put(wal.Operation{Kind: wal.Remove, File: file})
+		}
+	}
+	equal(t, "the file", damage(t, r.tryOpen()).File, firstSegment)
+	equal(t, "operations", len(r.disk.Waiting()), 0)
+}
+
+func TestASnapshotGetsItsNameOnlyAfterTheFirstSegment(t *testing.T) {
+	r := fresh(t)
+	r.give(founded())
+	r.give(r.entries(1, "a"))
+	r.give(r.taken(1, "state"))
+	r.Flush()
+	for len(r.disk.Waiting()) > 1 { // all but the creation of the segment
+		r.Complete(r.disk.Perform(r.disk.Waiting()[1].Number))
+	}
+	r.copied().open()
+	r.drain()
+	durable, _ := r.Durable()
+	equal(t, "durable", durable, 3)
+}

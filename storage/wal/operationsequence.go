@@ -100,6 +100,7 @@ func (l *Log) advance() {
 	}
 	l.reserve()
 	l.ensureIdentityFile()
+	l.storeSnapshots()
 	l.startBatch()
 	l.remove()
 }

@@ -27,6 +27,9 @@ func (r *recovery) readSegments() error {
 		if r.hasIdentityFile {
 			return &DamageError{File{SegmentFile, 1}, 0, "the log of the store that the identity file names", "no segment at all"}
 		}
+		if len(r.snapshots) > 0 {
+			return &DamageError{File{SegmentFile, 1}, 0, fmt.Sprintf("the log that %v belongs to", File{SnapshotFile, r.snapshots[0]}), "no segment at all"}
+		}
 		return nil
 	}
 	run := r.contiguousSegments()

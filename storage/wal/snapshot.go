@@ -80,10 +80,25 @@ func (l *Log) add(m *snapshotFile, bytes []byte) {
 
 // complete makes a snapshot durable.
 func (l *Log) complete(m *snapshotFile) {
-	l.begin(&m.storing,
-		Operation{Kind: Sync, File: m.file()},
-		Operation{Kind: Rename, File: m.file(), Target: File{SnapshotFile, m.number}},
-		Operation{Kind: SyncDirectory})
+	m.storing = operationSequence{steps: []Operation{
+		{Kind: Sync, File: m.file()},
+		{Kind: Rename, File: m.file(), Target: File{SnapshotFile, m.number}},
+		{Kind: SyncDirectory},
+	}}
+	l.storeSnapshots()
+}
+
+// storeSnapshots starts what complete has prepared, once the first segment is durable. So no crash leaves
+// a snapshot without a segment, which recovery refuses.
+func (l *Log) storeSnapshots() {
+	if l.segment == 0 && !l.next.finished() {
+		return
+	}
+	for _, m := range l.all {
+		if m.storing.next == 0 {
+			l.submitNext(&m.storing)
+		}
+	}
 }
 
 // TakeSnapshot puts aside the state after the entry at index and describes it for
