@@ -107,7 +107,9 @@ func (s *server) enqueue(question *api.Question) (*pipeline, *call) {
 		p := &pipeline{server: s, wake: make(chan struct{}, 1), waiting: map[uint64]*call{}}
 		p.add(c)
 		s.pipeline = p
-		s.servers.tasks.Go(p.run)
+		if !s.servers.start(p.run) {
+			p.end(ErrClosed)
+		}
 	}
 	return s.pipeline, c
 }

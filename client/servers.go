@@ -164,6 +164,18 @@ func (s *servers) count() int {
 	return len(s.known)
 }
 
+// start runs a task, or returns false if the client is closed. A WaitGroup may panic if it gets a task while
+// [Client.Close] waits for it. Close takes the mutex before it waits.
+func (s *servers) start(task func()) bool {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.context.Err() != nil {
+		return false
+	}
+	s.tasks.Go(task)
+	return true
+}
+
 // close ends all connections.
 func (s *servers) close() error {
 	s.mutex.Lock()
