@@ -47,6 +47,9 @@ func (c *Client) Delete(ctx context.Context, key string) (found bool, revision u
 // CompareAndSwap stores a value if the key's item has the expected revision; 0 expects that there
 // is no item. It returns whether the value was stored, and the revision of the key's item after
 // that.
+//
+// A revision that was read before the client followed a restored cluster may match another value there: set
+// [Config.Cluster] to rule that out.
 func (c *Client) CompareAndSwap(ctx context.Context, key string, expected uint64, value []byte) (swapped bool, revision uint64, err error) {
 	if err := checkItem(key, value); err != nil {
 		return false, 0, err
