@@ -1,6 +1,7 @@
 package hashicorp_test
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -121,5 +122,23 @@ func TestAFailedPersistIsLoggedAndSavesNothing(t *testing.T) {
 	}
 	if !strings.Contains(log.String(), "FSMSnapshot.Persist: not now") {
 		t.Errorf("the log is %q", &log)
+	}
+}
+
+// A lateFlush closes the sink before its deferred Flush, whose error is dropped.
+type lateFlush struct{ *tally }
+
+func (f lateFlush) Snapshot() (hraft.FSMSnapshot, error) { return f, nil }
+
+func (f lateFlush) Persist(sink hraft.SnapshotSink) error {
+	buffered := bufio.NewWriter(sink)
+	defer buffered.Flush()
+	return errors.Join(json.NewEncoder(buffered).Encode(f.tally), sink.Close())
+}
+
+func TestASnapshotThatIsWrittenAfterItsSinkWasClosedIsNotSaved(t *testing.T) {
+	m := hashicorp.New(hashicorp.Config{FSM: lateFlush{newTally()}, Logger: slog.New(slog.DiscardHandler)})
+	if err := statemachine.WriteState(statemachine.Freeze(m), io.Discard); err == nil {
+		t.Error("a snapshot without the state was saved")
 	}
 }

@@ -33,18 +33,22 @@ func Persist(snapshot raft.FSMSnapshot) ([]byte, error) {
 	if s.cancelled {
 		return nil, errors.New("it cancelled the sink, and returned no error")
 	}
+	if s.writtenLate { // as by a deferred Flush, whose error is dropped
+		return nil, errors.New("it wrote after closing the sink, and returned no error: flush before Close")
+	}
 	return s.data.Bytes(), nil
 }
 
 // A sink keeps a snapshot in memory. As with a file, the first of Close and Cancel counts.
 type sink struct {
-	data              bytes.Buffer
-	closed, cancelled bool
+	data                           bytes.Buffer
+	closed, cancelled, writtenLate bool
 }
 
 // Write implements [raft.SnapshotSink].
 func (s *sink) Write(b []byte) (int, error) {
 	if s.closed {
+		s.writtenLate = s.writtenLate || len(b) > 0
 		return 0, errors.New("the sink is closed")
 	}
 	return s.data.Write(b)
