@@ -59,6 +59,8 @@ func (c *copier) copy(to, from reflect.Value) bool {
 			}
 		}
 		return true
+	case kind == reflect.Array && !l.opaque: // IsZero would take -0 for 0
+		return c.copyElements(to, from)
 	case from.IsZero():
 		return true
 	case l.opaque:
@@ -70,13 +72,13 @@ func (c *copier) copy(to, from reflect.Value) bool {
 	case kind == reflect.Map:
 		return c.copyMap(to, from)
 	default:
-		return (kind == reflect.Slice || kind == reflect.Array) && c.copyElements(to, from)
+		return kind == reflect.Slice && c.copyElements(to, from)
 	}
 }
 
 func (c *copier) copyElements(to, from reflect.Value) bool {
 	if from.Kind() == reflect.Slice {
-		c.regions.add(from, uintptr(from.Len())*from.Type().Elem().Size())
+		c.regions.add(from, uintptr(from.Cap())*from.Type().Elem().Size())
 		to.Set(reflect.MakeSlice(from.Type(), from.Len(), from.Len()))
 	}
 	if c.layoutOf(from.Type().Elem()).flat {

@@ -25,8 +25,12 @@ import (
 // parts of the state. A server that can't take snapshots logs why, and refuses commands once its log is full.
 //
 // A type that encodes itself is compared by its method Equal or Cmp, or else field by field. These changes are not
-// refused: fields tagged `json:"-"` become zero, slices that share an array become copies, a local time may keep only its
-// offset, and a [json.RawMessage] keeps its meaning, not its bytes.
+// refused: fields tagged `json:"-"` become zero, slices that share an array become copies, a slice gets another capacity, a
+// local time may keep only its offset, and a [json.RawMessage] keeps its meaning, not its bytes: nil becomes null. Within a
+// type that encodes itself, sharing goes unnoticed, and nil counts as empty. Its methods may run concurrently, on copies.
+//
+// JSON decodes a time into the server's own zone if the offset fits. So call UTC before you compute with dates, or servers
+// in different zones get different results.
 type State[Command, Response, Question, Answer any] interface {
 	// Apply carries out a command. An error reaches the client as a [RejectionError], and undoes nothing.
 	Apply(command Command) (Response, error)
@@ -188,7 +192,7 @@ func (s *snapshot) check() error {
 }
 
 func isEncodedAs(pointer any, text []byte) bool {
-	encoded, err := json.Marshal(pointer)
+	encoded, err := marshal(pointer)
 	return err == nil && bytes.Equal(encoded, text)
 }
 
@@ -207,7 +211,7 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 
 // Freeze implements [statemachine.Freezer], so that a server encodes the state once for a snapshot.
 func (m *Machine) Freeze() statemachine.State {
-	encoded, err := json.Marshal(m.state)
+	encoded, err := marshal(m.state)
 	s := &snapshot{m, m.accepted, encoded, func() (any, error) { return nil, err }}
 	if err == nil {
 		s.compare = prepareComparison(reflect.ValueOf(m.state).Elem(), encoded)
@@ -228,7 +232,7 @@ func prepareComparison(state reflect.Value, encoded []byte) func() (loaded any, 
 
 // SnapshotBytes implements [statemachine.Machine].
 func (m *Machine) SnapshotBytes() int {
-	encoded, _ := json.Marshal(m.state) // Save fails too
+	encoded, _ := marshal(m.state) // Save fails too
 	return statemachine.FrameBytes + len(encoded) + countBytes
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"time"
@@ -11,14 +12,19 @@ import (
 )
 
 // encode returns the JSON of what a pointer points to, unless that would be decoded as another value.
-func encode(pointer any) (_ []byte, err error) {
-	defer recoverAs(&err)
-	encoded, err := json.Marshal(pointer)
+func encode(pointer any) ([]byte, error) {
+	encoded, err := marshal(pointer)
 	if err != nil || pointer == nil {
 		return encoded, err
 	}
 	_, err = new(comparison).roundTrip(reflect.ValueOf(pointer).Elem(), encoded)
 	return encoded, err
+}
+
+// marshal is [json.Marshal] without its panics.
+func marshal(pointer any) (_ []byte, err error) {
+	defer recoverAs(&err)
+	return json.Marshal(pointer)
 }
 
 // recoverAs turns a panic into an error. The checks call a type's methods with values that the program itself may never
@@ -43,7 +49,7 @@ type reference struct {
 	of                reflect.Type
 }
 
-// A region is the memory that a pointer, map or slice refers to.
+// A region is the memory that a pointer, map or slice refers to. That of a slice includes its capacity, where append writes.
 type region struct {
 	start, bytes uintptr
 	of           reflect.Type
@@ -141,6 +147,9 @@ func (c *comparison) compareParts(a, b reflect.Value) *changeError {
 		}
 		return changedIf(a.String() != b.String())
 	case reflect.Float32, reflect.Float64:
+		if !c.private && a.Float() == b.Float() && math.Signbit(a.Float()) != math.Signbit(b.Float()) {
+			return &changeError{why: "is -0, and would be decoded as 0: remove omitempty and omitzero from its tag"}
+		}
 		return changedIf(cmp.Compare(a.Float(), b.Float()) != 0) // a type's own encoding may keep NaN
 	default:
 		return changedIf(!a.Equal(b))
@@ -163,7 +172,7 @@ func (c *comparison) compareElements(a, b reflect.Value) *changeError {
 		return changedIf(true)
 	}
 	if a.Kind() == reflect.Slice {
-		c.note(a, uintptr(a.Len())*a.Type().Elem().Size())
+		c.note(a, uintptr(a.Cap())*a.Type().Elem().Size())
 	}
 	if a.Type().Elem() == reflect.TypeFor[byte]() {
 		return changedIf(!slices.Equal(a.Bytes(), b.Bytes()))
@@ -227,7 +236,9 @@ func isTime(t reflect.Type) bool {
 func compareTimes(a, b reflect.Value) *changeError {
 	original, _ := reflect.TypeAssert[time.Time](a.Convert(reflect.TypeFor[time.Time]()))
 	decoded, _ := reflect.TypeAssert[time.Time](b.Convert(reflect.TypeFor[time.Time]()))
-	if start, end := original.ZoneBounds(); original.Location() != time.Local && (!start.IsZero() || !end.IsZero()) {
+	name, _ := original.Zone()
+	start, end := original.ZoneBounds()
+	if original.Location() != time.Local && (name != "" && name != "UTC" || !start.IsZero() || !end.IsZero()) {
 		return &changeError{why: fmt.Sprintf("is in the zone %s, of which JSON keeps one offset only: use UTC", original.Location())}
 	}
 	return changedIf(!original.Equal(decoded))

@@ -212,3 +212,49 @@ func TestAPanicInACheckStopsNoServer(t *testing.T) {
 		t.Errorf("the snapshot's error is %s", why)
 	}
 }
+
+func TestAPointerToWhatTheNextAppendOverwritesIsNotSaved(t *testing.T) {
+	type stack struct {
+		Users  []Users
+		Popped *Users
+		Total  big.Int
+	}
+	users := make([]Users, 2)
+	for _, total := range []int64{0, 7} { // the second is compared without a copy
+		if why := whyNotSaved(stack{users[:1], &users[1], *big.NewInt(total)}); !strings.Contains(why, "refer to one value") {
+			t.Errorf("total %d: the error is %s", total, why)
+		}
+	}
+}
+
+func TestAZeroThatWouldLoseItsSignIsNotSaved(t *testing.T) {
+	type omitted struct {
+		X float64 `json:",omitzero"`
+	}
+	type kept struct {
+		X    float64
+		Next *int
+	}
+	zero := math.Copysign(0, -1)
+	if why := whyNotSaved(omitted{zero}); !strings.Contains(why, ".Value.X is -0") {
+		t.Errorf("omitted: the error is %s", why)
+	}
+	if why := whyNotSaved([1]kept{{X: zero}}); why != "<nil>" {
+		t.Errorf("kept: the error is %s", why)
+	}
+}
+
+func TestATimeThatWouldLoseTheNameOfItsZoneIsNotSaved(t *testing.T) {
+	if why := whyNotSaved(time.Unix(1e9, 0).In(time.FixedZone("EST", -5*3600))); !strings.Contains(why, "zone EST") {
+		t.Errorf("the error is %s", why)
+	}
+}
+
+func TestAPanicWhileTheStateIsEncodedStopsNoServer(t *testing.T) {
+	if why := whyNotSaved(size(0)); !strings.Contains(why, "panicked") {
+		t.Errorf("the error is %s", why)
+	}
+	if saved := save(typed.New(&Box[size]{})); len(saved) != 0 {
+		t.Errorf("saved %q", saved)
+	}
+}
