@@ -25,9 +25,10 @@ import (
 // parts of the state. A server that can't take snapshots logs why, and refuses commands once its log is full.
 //
 // A type that encodes itself is compared by its method Equal or Cmp, or else field by field. These changes are not
-// refused: fields tagged `json:"-"` become zero, slices that share an array become copies, a slice gets another capacity, a
-// local time may keep only its offset, and a [json.RawMessage] keeps its meaning, not its bytes: nil becomes null. Within a
-// type that encodes itself, sharing goes unnoticed, and nil counts as empty. Its methods may run concurrently, on copies.
+// refused: fields tagged `json:"-"` become zero, an omitted -0 becomes 0, slices that share an array become copies, a slice
+// gets another capacity, a local time may keep only its offset, and a [json.RawMessage] keeps its meaning, not its bytes:
+// nil becomes null. Within a type that encodes itself, sharing goes unnoticed, and nil counts as empty. Its methods may
+// run concurrently, on copies.
 //
 // JSON decodes a time into the server's own zone if the offset fits. So call UTC before you compute with dates, or servers
 // in different zones get different results.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"math"
 	"reflect"
 	"slices"
 	"time"
@@ -147,9 +146,6 @@ func (c *comparison) compareParts(a, b reflect.Value) *changeError {
 		}
 		return changedIf(a.String() != b.String())
 	case reflect.Float32, reflect.Float64:
-		if !c.private && a.Float() == b.Float() && math.Signbit(a.Float()) != math.Signbit(b.Float()) {
-			return &changeError{why: "is -0, and would be decoded as 0: remove omitempty and omitzero from its tag"}
-		}
 		return changedIf(cmp.Compare(a.Float(), b.Float()) != 0) // a type's own encoding may keep NaN
 	default:
 		return changedIf(!a.Equal(b))

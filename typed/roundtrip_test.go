@@ -227,7 +227,7 @@ func TestAPointerToWhatTheNextAppendOverwritesIsNotSaved(t *testing.T) {
 	}
 }
 
-func TestAZeroThatWouldLoseItsSignIsNotSaved(t *testing.T) {
+func TestANegativeZeroDoesNotStopSnapshots(t *testing.T) {
 	type omitted struct {
 		X float64 `json:",omitzero"`
 	}
@@ -236,7 +236,7 @@ func TestAZeroThatWouldLoseItsSignIsNotSaved(t *testing.T) {
 		Next *int
 	}
 	zero := math.Copysign(0, -1)
-	if why := whyNotSaved(omitted{zero}); !strings.Contains(why, ".Value.X is -0") {
+	if why := whyNotSaved(omitted{zero}); why != "<nil>" {
 		t.Errorf("omitted: the error is %s", why)
 	}
 	if why := whyNotSaved([1]kept{{X: zero}}); why != "<nil>" {
