@@ -161,10 +161,13 @@ func (c *clusterServer) restore(stream grpc.ServerStream, view kv.View, summary 
 func (c *clusterServer) restoreItem(ctx context.Context, item *kv.Item, summary *api.BackupSummary) (*api.CompareAndSwapResponse, error) {
 	for {
 		// Once the gate is open, clients may delete the key. The revision does not tell: a new leader may still be applying its log.
-		if summary != nil && c.keyValue.checkRestored() == nil {
+		if summary != nil && !c.keyValue.admitPut() {
 			return &api.CompareAndSwapResponse{}, nil
 		}
 		answer, err := c.keyValue.write(ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}})
+		if summary != nil {
+			c.keyValue.gate.puts.Add(-1)
+		}
 		if reason, _ := errorinfo.Reason(err); reason != protocol.Busy || pause(ctx, errorReasonFor(protocol.Busy).retryDelay) != nil {
 			return answer.GetCompareAndSwap(), err
 		}

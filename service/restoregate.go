@@ -33,6 +33,7 @@ type restoreRecord struct {
 type restoreGate struct {
 	directory string
 	record    atomic.Pointer[restoreRecord] // nil: the server was not bootstrapped for a backup
+	puts      atomic.Int64                  // of a restore, that were admitted and have not ended
 }
 
 // load reads the file, if there is one.
@@ -81,9 +82,31 @@ func (k *keyValueServer) restoreRecord() *restoreRecord {
 	return nil
 }
 
-// checkRestored returns an error unless this server has applied all of the restore. The caller has called
-// [keyValueServer.cluster].
+// checkRestored returns an error unless this server has applied all of the restore, and has no put of it in progress: one
+// that repeats another could follow a client's deletion. The caller has called [keyValueServer.cluster].
 func (k *keyValueServer) checkRestored() error {
+	err := k.checkAllApplied()
+	if err == nil && k.gate.puts.Load() > 0 {
+		return refuse(protocol.Restoring, "this cluster is being restored, and has all keys: its last puts are ending")
+	}
+	return err
+}
+
+// admitPut reports whether the restore may still put an item. If so, the caller subtracts 1 from gate.puts afterwards.
+func (k *keyValueServer) admitPut() bool {
+	if k.checkAllApplied() == nil { // it is not counted, so that an open gate stays open
+		return false
+	}
+	k.gate.puts.Add(1)
+	if k.checkAllApplied() == nil { // a client may have passed before it was counted
+		k.gate.puts.Add(-1)
+		return false
+	}
+	return true
+}
+
+// checkAllApplied returns an error unless this server has applied all of the restore.
+func (k *keyValueServer) checkAllApplied() error {
 	record := k.restoreRecord()
 	if record == nil || record.Complete {
 		return nil

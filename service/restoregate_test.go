@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -194,5 +195,35 @@ func TestARecordOfARestoreThatCantBeReadOrWrittenIsAnError(t *testing.T) {
 		if time.Sleep(time.Second); c.Status(1).Identity.Cluster != 0 {
 			c.Errorf("the server has become %+v", c.Status(1).Identity)
 		}
+	})
+}
+
+// A delayingContext calls a function whenever a request is about to wait.
+type delayingContext struct {
+	context.Context
+	delay func()
+}
+
+func (d delayingContext) Done() <-chan struct{} {
+	d.delay()
+	return d.Context.Done()
+}
+
+func TestNoClientDeletesAKeyThatADelayedPutOfARestoreWouldBringBack(t *testing.T) {
+	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
+		c.Start()
+		summary, at := &api.BackupSummary{Items: 1}, clusterServerOf(c, 1)
+		bootstrapAt(c, 1, 1, summary)
+		mustSucceed(c, c.Services[1].Ready(c.Ctx))
+		expectOutcome(c, staleReadAt1(c), protocol.Restoring, "has 0 of 1 keys")
+		remove := func() error { return errOf(at.keyValue.Delete(c.Ctx, &api.DeleteRequest{Key: "a"})) }
+		delayed := delayingContext{c.Ctx, sync.OnceFunc(func() {
+			restoreKey(c.T, c.Services[1], summary, "a")
+			expectOutcome(c, remove(), protocol.Restoring, "has all keys")
+		})}
+		if put, err := at.restoreItem(delayed, &kv.Item{Key: "a"}, summary); err != nil || put.GetSwapped() {
+			c.Errorf("the delayed put: %v, %v", put, err)
+		}
+		mustSucceed(c, remove())
 	})
 }
