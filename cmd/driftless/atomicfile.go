@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/driftless-raft/driftless/internal/backups"
 )
 
 // createTemporary creates a file beside a name, for [publish]. Its errors name the directory, which the user has chosen.
@@ -30,9 +32,8 @@ func publish(file *os.File, name string, failed error) error {
 	if err != nil {
 		return errors.Join(err, os.Remove(file.Name()))
 	}
-	if directory, err := os.Open(filepath.Dir(name)); err == nil {
-		_ = directory.Sync() // not every file system can, nor Windows
-		_ = directory.Close()
+	if err := backups.SyncFolder(filepath.Dir(name)); err != nil {
+		return fmt.Errorf("%s was written, but a power failure may undo that: %w", name, err)
 	}
 	return nil
 }

@@ -7,7 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
+	"syscall"
 )
 
 // A folder is a destination in the file system. The first backup creates it.
@@ -49,14 +51,31 @@ func (f folder) read(_ context.Context, name string) (io.ReadCloser, error) {
 }
 
 func (f folder) rename(_ context.Context, from, to string) error {
-	if err := os.Rename(f.path(from), f.path(to)); err != nil {
+	return renameDurably(f.path(from), f.path(to), SyncFolder)
+}
+
+// renameDurably takes the new name back if a power failure could: the schedule would count it as a backup.
+func renameDurably(from, to string, syncFolder func(string) error) error {
+	if err := os.Rename(from, to); err != nil {
 		return err
 	}
-	if directory, err := os.Open(string(f)); err == nil {
-		_ = directory.Sync() // not every file system can, nor Windows
-		_ = directory.Close()
+	if err := syncFolder(filepath.Dir(to)); err != nil {
+		return errors.Join(err, os.Rename(to, from))
 	}
 	return nil
+}
+
+// SyncFolder makes the names in a folder durable. It is no error if the system does not offer or permit that.
+func SyncFolder(path string) error {
+	directory, err := os.Open(path)
+	if err == nil {
+		err = directory.Sync()
+		_ = directory.Close() // nothing was written
+	}
+	if runtime.GOOS == "windows" || errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, fs.ErrPermission) {
+		return nil
+	}
+	return err
 }
 
 func (f folder) remove(_ context.Context, name string) error {
