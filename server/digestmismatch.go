@@ -23,6 +23,13 @@ func (m *mainLoop) loadMismatch() {
 	}
 }
 
+// clearLeftoverMismatch removes the file from a directory without a log. It is about data that is gone.
+func (m *mainLoop) clearLeftoverMismatch() {
+	if m.loadMismatch(); m.divergence.unverified.index != 0 {
+		m.clearMismatch()
+	}
+}
+
 // storeMismatch writes the file.
 func (m *mainLoop) storeMismatch(majority indexDigest) {
 	m.warnOfMismatchFile(m.directory.WriteFile(mismatchFile, majority.encode(nil)))

@@ -51,3 +51,13 @@ func TestAMismatchThatCanNotBeStoredIsLogged(t *testing.T) {
 		s.expectLogged("without the file", `WARN msg="the result of comparing this server's data can't be stored" error=`)
 	})
 }
+
+func TestTheMismatchOfADeletedLogDoesNotStopANewMember(t *testing.T) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
+		s.must(os.WriteFile(filepath.Join(s.settings.Directory, mismatchFile), (&indexDigest{1, digest{commands: 1}}).encode(nil), 0o600))
+		s.restart()
+		s.follow("vvv")
+		s.commitEntries(commandEntry("first"), commandEntry("later"))
+		s.equal("applied", s.machine.commands, []string{"first", "later"})
+	})
+}

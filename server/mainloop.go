@@ -106,6 +106,7 @@ func (m *mainLoop) start(isNew bool) error {
 	settings := m.config.settings()
 	refusal := m.driver.Start(&settings, m.config.environment.clock, m.log, m)
 	if refusal.Code == raft.EmptyStore {
+		m.clearLeftoverMismatch()
 		return nil
 	}
 	if refusal.Code != raft.OK {
