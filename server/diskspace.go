@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -13,6 +14,8 @@ type diskSpace struct {
 	logUsesHalf     bool       // the log uses at least half of the space that there is for it
 	lastIndex       raft.Index // the end of the log at that time
 	noSnapshotSpace bool       // for the next snapshot
+	stateBytes      uint64     // the program's state when it was last measured
+	slowToMeasure   bool       // that took longer than slowMeasurement
 }
 
 // spaceMargin is for the parts of a snapshot besides the program's state, and for the file system.
@@ -23,7 +26,7 @@ func (m *mainLoop) updateDiskSpace(done *osfile.Completion) {
 	s, full := &m.diskSpace, done.Err != nil
 	segments, bytes := m.log.Segments()
 	m.log.Stored(&m.stored)
-	needed := uint64(m.state.program.SnapshotBytes()) + spaceMargin + m.unappliedBytes() // for the next snapshot
+	needed := m.estimateStateBytes(done, bytes) + spaceMargin + m.unappliedBytes() // for the next snapshot
 	m.log.KeepFree(needed)
 	s.logUsesHalf = segments > 1 && done.Free < needed+bytes // of a single segment nothing can be cut
 	s.lastIndex = m.stored.Last
@@ -33,6 +36,22 @@ func (m *mainLoop) updateDiskSpace(done *osfile.Completion) {
 	if m.recorder != nil {
 		m.recorder.setLowSpace(full && (s.noSnapshotSpace || segments <= 1))
 	}
+}
+
+// slowMeasurement is exceeded by a machine that encodes a large state to tell its size, as those of package typed do.
+const slowMeasurement = 10 * time.Millisecond
+
+// estimateStateBytes returns the size of the program's state. If measuring it delays the main loop, and the disk has
+// ample space, it assumes instead that the state has grown by all of the log.
+func (m *mainLoop) estimateStateBytes(done *osfile.Completion, logBytes uint64) uint64 {
+	s := &m.diskSpace
+	if assumed := max(s.stateBytes, m.stored.Snapshot.Size) + logBytes; s.slowToMeasure && done.Err == nil && done.Free/4 > assumed {
+		return assumed
+	}
+	begun := time.Now()
+	s.stateBytes = uint64(m.state.program.SnapshotBytes())
+	s.slowToMeasure = time.Since(begun) > slowMeasurement
+	return s.stateBytes
 }
 
 // unappliedBytes estimates how much data the unapplied entries have. After a start that may be all of the log.
