@@ -36,16 +36,23 @@ func TestTheAdviceAfterAPartialBootstrapNeverEmptiesAMajority(t *testing.T) {
 
 func TestANamedBootstrapIsCompletedAndAnotherOneOfEmptyServersIsNew(t *testing.T) {
 	ids, empty := []uint32{1, 2, 3}, &api.StatusResponse{}
-	begun, other := namedPlan("once", ids, []*api.StatusResponse{empty, empty, empty})
-	again, _ := namedPlan("once", ids, []*api.StatusResponse{empty, empty, empty})
+	begun, other, _ := namedPlan("once", ids, []*api.StatusResponse{empty, empty, empty})
+	again, _, _ := namedPlan("once", ids, []*api.StatusResponse{empty, empty, empty})
 	if other != 0 || again.Cluster == begun.Cluster {
 		t.Errorf("the same servers, emptied, are cluster %x as before", again.Cluster)
 	}
 	first := &api.StatusResponse{Cluster: begun.Cluster, Id: 1, Incarnation: begun.Members[0].Incarnation}
-	if completed, _ := namedPlan("once", ids, []*api.StatusResponse{first, empty, empty}); !reflect.DeepEqual(completed, begun) {
+	if completed, _, _ := namedPlan("once", ids, []*api.StatusResponse{first, empty, empty}); !reflect.DeepEqual(completed, begun) {
 		t.Errorf("what was begun as %+v is completed as %+v", begun, completed)
 	}
-	if f, other := namedPlan("another", ids, []*api.StatusResponse{first, empty, empty}); other != begun.Cluster {
+	if f, other, _ := namedPlan("another", ids, []*api.StatusResponse{first, empty, empty}); other != begun.Cluster {
 		t.Errorf("another founding would complete it: %+v", f)
+	}
+}
+
+func TestANamedBootstrapFailsIfItsServersBelongToTwoClusters(t *testing.T) {
+	_, _, err := namedPlan("once", []uint32{1, 2, 3}, []*api.StatusResponse{{Cluster: 7}, {}, {Cluster: 8}})
+	if err == nil || !strings.Contains(err.Error(), "server 3 belongs to cluster 0000000000000008, and another to 0000000000000007") {
+		t.Error(err)
 	}
 }

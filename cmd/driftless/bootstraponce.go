@@ -24,7 +24,10 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 				return fmt.Errorf("no cluster was created: server %d does not answer at %s: %s", one.id, one.address, messageOf(err))
 			}
 		}
-		f, other := namedPlan(b.Once, ids, now)
+		f, other, err := namedPlan(b.Once, ids, now)
+		if err != nil {
+			return err
+		}
 		if other != 0 {
 			return s.print(b.JSON, &membershipResult{Cluster: clusterName(other), message: fmt.Sprintf("no cluster was created: cluster %s is there already", clusterName(other))})
 		}
@@ -55,11 +58,12 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 // namedPlan returns the plan of a command with this name: a new one if all servers are empty, else the one that an
 // earlier run has begun. If the servers belong to a cluster that was created otherwise, it returns that cluster. The
 // incarnations are drawn from the name and the cluster's number, so that a later run recognizes the plan.
-func namedPlan(name string, ids []uint32, now []*api.StatusResponse) (f *clusterPlan, other uint64) {
+func namedPlan(name string, ids []uint32, now []*api.StatusResponse) (f *clusterPlan, other uint64, err error) {
 	cluster, own := uint64(0), false
-	for _, one := range now {
+	for i, one := range now {
 		if here := one.GetCluster(); here != 0 && cluster != 0 && here != cluster {
-			return nil, here
+			return nil, 0, fmt.Errorf("no cluster was created: server %d %w %s, and another to %s: clients may have written to both, so back up each before you empty one",
+				ids[i], errHasCluster, clusterName(here), clusterName(cluster))
 		}
 		cluster = cmp.Or(cluster, one.GetCluster())
 	}
@@ -73,9 +77,9 @@ func namedPlan(name string, ids []uint32, now []*api.StatusResponse) (f *cluster
 		own = own || slices.ContainsFunc(f.Members, func(m initialMember) bool { return m.ID == one.GetId() && m.Incarnation == one.GetIncarnation() })
 	}
 	if created && !own {
-		return nil, cluster
+		return nil, cluster, nil
 	}
-	return f, 0
+	return f, 0, nil
 }
 
 // bootstrapOrJoin makes an empty server a member of a cluster that was just created. The server may have been an initial member
