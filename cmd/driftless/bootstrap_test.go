@@ -13,7 +13,7 @@ import (
 
 func TestTheAdviceAfterAPartialBootstrapNeverEmptiesAMajority(t *testing.T) {
 	t.Parallel()
-	refused, silent := status.Error(codes.Internal, "its disk is full"), status.Error(codes.DeadlineExceeded, "no answer")
+	refused, silent := status.Error(codes.FailedPrecondition, "its disk is full"), status.Error(codes.DeadlineExceeded, "no answer")
 	for _, c := range []struct {
 		told, all int
 		err       error
