@@ -59,10 +59,6 @@ type explainResult struct {
 
 // Run writes the report.
 func (c *explainCommand) Run(s streams) error {
-	if err := checkOverwrite("--output", c.Output, isWebPage); err != nil {
-		fmt.Fprintf(s.err, "driftless explain: %v\n", err)
-		return exitError(exitUsage)
-	}
 	e := explanation{command: c, report: explain.Report{Tool: toolVersion(), Shrink: c.ShrinkTime}}
 	r := &e.report
 	if len(c.Files) == 0 {

@@ -86,9 +86,6 @@ type replayedServer struct {
 
 // Run replays a file.
 func (c *replayCommand) Run(s streams) error {
-	if err := checkOverwrite("--trace", c.Trace, isTrace); err != nil {
-		return c.refuse(s, err)
-	}
 	unpacked, err := os.MkdirTemp("", "driftless")
 	if err != nil {
 		return err
