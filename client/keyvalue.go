@@ -143,9 +143,8 @@ type Page struct {
 	Revision uint64
 	// Cluster is the number of the cluster that the revision belongs to; 0 if the server is of 0.6.0.
 	Cluster uint64
-	More    bool // there is another page after the last key
-
-	later bool // it was read with [Range.After]
+	More    bool   // there is another page after the last key
+	After   string // the [Range.After] with which it was read
 }
 
 // Range reads a page of items.
@@ -162,7 +161,7 @@ func (c *Client) Range(ctx context.Context, r Range) (Page, error) {
 	if err != nil {
 		return Page{}, err
 	}
-	page := Page{Revision: answer.GetRange().GetRevision(), Cluster: answer.GetRange().GetCluster(), More: answer.GetRange().GetMore(), later: r.After != ""}
+	page := Page{Revision: answer.GetRange().GetRevision(), Cluster: answer.GetRange().GetCluster(), More: answer.GetRange().GetMore(), After: r.After}
 	for _, item := range answer.GetRange().GetItems() {
 		page.Items = append(page.Items, itemOf(item))
 	}

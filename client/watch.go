@@ -34,7 +34,7 @@ func (c *Client) Watch(ctx context.Context, prefix string, after uint64) iter.Se
 // WatchAfter is Watch after the revision of a page. It ends with FORGOTTEN if the page is of a cluster that was replaced
 // since, for example by a restore. To continue after an event, put its revision into the page.
 //
-// A page that was read with [Range.After] is refused with BAD_REQUEST: the watch would miss changes of the earlier pages'
+// A page with [Page.After] is refused with BAD_REQUEST: the watch would miss changes of the earlier pages'
 // keys. After stale reads, put the lowest revision of all pages into the first.
 func (c *Client) WatchAfter(ctx context.Context, prefix string, page Page) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
@@ -58,7 +58,7 @@ func (c *Client) WatchAfter(ctx context.Context, prefix string, page Page) iter.
 // checkWatchedPage returns an error if a watch after a page could miss changes, or follow a cluster that is not the client's.
 func (c *Client) checkWatchedPage(page Page) error {
 	switch own := c.servers.cluster.Load(); {
-	case page.later:
+	case page.After != "":
 		return &Error{Reason: protocol.BadRequest, code: codes.InvalidArgument, Message: fmt.Sprintf(
 			"revision %d is of a later page, and keys of earlier ones may have changed before it: watch after the first page", page.Revision)}
 	case c.servers.clusterFixed && page.Cluster != 0 && page.Cluster != own:

@@ -81,7 +81,7 @@ func (c *Calls) Start(calls []*Call) {
 
 // encodeCall returns a call's command as the log holds it.
 func (s *Server) encodeCall(c *Call) ([]byte, error) {
-	if s.loop.state.framed && !protocol.IsFramed(c.Of) {
+	if s.loop.state.framed && len(c.Command) > 0 && !protocol.IsFramed(c.Of) {
 		return nil, &Error{Err: errNotFramed}
 	}
 	if !c.FirstByteReserved || len(c.Command) == 0 {

@@ -131,9 +131,9 @@ func (s *Server) inLoop(ctx context.Context, do func(*mainLoop)) error {
 // server has applied it. Only the leader can: others refuse and say who leads. An [*Error]
 // says whether the command may have taken effect all the same. The command is copied, and so is the response.
 //
-// The server of a service refuses all commands but the service's own.
+// The server of a service refuses all commands but the service's own. It accepts an empty one as a barrier, which reaches no machine.
 func (s *Server) Propose(ctx context.Context, command []byte) ([]byte, error) {
-	if s.loop.state.framed && !protocol.IsFramed(ctx) {
+	if s.loop.state.framed && len(command) > 0 && !protocol.IsFramed(ctx) {
 		return nil, &Error{Err: errNotFramed}
 	}
 	encoded, err := s.encodeCommand(command)

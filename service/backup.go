@@ -166,7 +166,7 @@ func (c *clusterServer) restoreItem(ctx context.Context, item *kv.Item, summary 
 		}
 		answer, err := c.keyValue.write(ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}})
 		if summary != nil {
-			c.keyValue.gate.puts.Add(-1)
+			c.keyValue.endPut()
 		}
 		if reason, _ := errorinfo.Reason(err); reason != protocol.Busy || pause(ctx, errorReasonFor(protocol.Busy).retryDelay) != nil {
 			return answer.GetCompareAndSwap(), err

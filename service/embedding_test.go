@@ -28,6 +28,8 @@ func TestTheServerOfAServiceRefusesCommandsThatLackTheServicesHeader(t *testing.
 			}
 			calls.Start([]*server.Call{{Look: func() {}}})
 			mustSucceed(c, <-answered)
+			_, barrier := s.Propose(c.Ctx, nil)
+			mustSucceed(c, barrier)
 		})
 	}
 }

@@ -92,18 +92,20 @@ func (k *keyValueServer) checkRestored() error {
 	return err
 }
 
-// admitPut reports whether the restore may still put an item. If so, the caller subtracts 1 from gate.puts afterwards.
+// admitPut reports whether the restore may still put an item. If so, the caller calls endPut afterwards.
 func (k *keyValueServer) admitPut() bool {
 	if k.checkAllApplied() == nil { // it is not counted, so that an open gate stays open
 		return false
 	}
 	k.gate.puts.Add(1)
 	if k.checkAllApplied() == nil { // a client may have passed before it was counted
-		k.gate.puts.Add(-1)
+		k.endPut()
 		return false
 	}
 	return true
 }
+
+func (k *keyValueServer) endPut() { k.gate.puts.Add(-1) }
 
 // checkAllApplied returns an error unless this server has applied all of the restore.
 func (k *keyValueServer) checkAllApplied() error {

@@ -276,8 +276,8 @@ const closeTimeout = time.Second
 // STOPPED, and closes the connections. If the context of any call to Close ends first, the rest is stopped
 // at once.
 //
-// With [Config.Machine] it first takes a snapshot, for up to 10 seconds. The next version of the program then does not
-// repeat the commands before it, and so can't apply one that this version has rejected.
+// With [Config.Machine] it first takes a snapshot, for up to 5 seconds or half of the context's time. The next version of
+// the program then repeats only later commands, and so can't apply an earlier one that this version has rejected.
 func (s *Service) Close(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { _ = s.server.Close(ctx) })() // the first call returns the error
 	s.closing.Do(func() {
@@ -304,15 +304,19 @@ func (s *Service) Close(ctx context.Context) error {
 	return s.closeErr
 }
 
-// lastSnapshotTimeout keeps a machine that can't be saved from holding up Close.
-const lastSnapshotTimeout = 10 * time.Second
+// lastSnapshotTimeout leaves time for the transfer of leadership before Docker kills the process, after 10 seconds.
+const lastSnapshotTimeout = 5 * time.Second
 
 // saveCustomMachine takes a snapshot of a custom machine. If that fails, the log still has all commands.
 func (s *Service) saveCustomMachine(ctx context.Context) {
 	if s.cluster.keyValue.custom == nil || ctx.Err() != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, lastSnapshotTimeout)
+	timeout := lastSnapshotTimeout
+	if deadline, has := ctx.Deadline(); has {
+		timeout = min(timeout, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	_, _ = s.cluster.Snapshot(ctx, &api.SnapshotRequest{}) // the server logs a faulty machine and a full disk
 }

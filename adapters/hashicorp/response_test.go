@@ -44,8 +44,12 @@ func TestAResponseThatJSONWouldFalsifyIsReplacedByTheReason(t *testing.T) {
 
 func TestAResponseThatJSONKeepsStaysJSON(t *testing.T) {
 	for _, response := range []any{
-		&outcome{}, (*outcome)(nil), embeddedOutcome{}, taggedOutcome{}, struct{ Err error }{io.EOF},
-		[]string{"\ufffd", `\ufffd`}, json.RawMessage(`"\ufffd"`),
+		&outcome{}, (*outcome)(nil),
+		embeddedOutcome{},
+		taggedOutcome{},
+		struct{ Err error }{io.EOF},
+		[]string{"\ufffd", `\ufffd`},
+		json.RawMessage(`"\ufffd"`),
 	} {
 		if want, err := json.Marshal(response); err != nil || responseTo(response) != string(want) {
 			t.Errorf("%#v became %s, want %s (%v)", response, responseTo(response), want, err)

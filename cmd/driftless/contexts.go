@@ -73,12 +73,12 @@ func (c *clusterContext) pinCluster(ctx context.Context, from *client.Client) {
 	if err != nil || unnamed != nil || page.Cluster == 0 {
 		return
 	}
-	lines := clusterName(page.Cluster) + "\n"
+	lines := []byte(clusterName(page.Cluster) + "\n")
 	_, own := findMember(ctx, from, page.Cluster, c.Servers)
 	for _, m := range own.GetMembers() {
-		lines += m.GetClientAddress() + "\n"
+		lines = fmt.Appendln(lines, m.GetClientAddress())
 	}
-	_ = replaceFile(contexts.ClusterNumberPath(path), []byte(lines))
+	_ = replaceFile(contexts.ClusterNumberPath(path), lines)
 }
 
 // findMember returns an address at which a member of a cluster answers, and its status; or nil.

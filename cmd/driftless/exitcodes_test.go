@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -40,23 +41,20 @@ func (u *user) serveFixed(leader uint32) ([]string, *client.Client) {
 	return servers, c
 }
 
-func TestRemovingTheMembersAboveAnIDSucceedsOnlyIfTheMembersAreCertain(t *testing.T) {
+func TestRemovingTheMembersAboveAnIDWaitsForAChangeAndWarnsWithoutALeader(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
 	leaderless, c := u.serveFixed(0)
 	u.mustRun("context add prod " + leaderless[0])
-	u.expect("cluster remove --above 3 --timeout 300ms", exitRefused, "")
+	if code, _, said := u.run("cluster remove --above 3"); code != exitOK || !strings.Contains(said, "may not know all") {
+		t.Errorf("without a leader: exit code %d, %s", code, said)
+	}
 
 	ended, end := context.WithCancel(t.Context())
 	end()
 	known := &clusterContext{contexts.Context{Servers: leaderless}}
-	for name, now := range map[string]*clusterStatus{
-		"a change is under way":        {Cluster: clusterName(7), Leader: 1},
-		"only an empty server answers": {Cluster: clusterName(0)},
-	} {
-		if _, err := known.awaitSettled(ended, c, now); err == nil {
-			t.Errorf("%s, and the members count as certain", name)
-		}
+	if _, err := known.awaitSettled(ended, c, &clusterStatus{Cluster: clusterName(7), Leader: 1}); err == nil {
+		t.Error("a change is under way, and the members count as certain")
 	}
 
 	settled, _ := u.serveFixed(1)

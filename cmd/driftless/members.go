@@ -104,16 +104,15 @@ func (c *clusterContext) ownStatus(ctx context.Context, from *client.Client) (*c
 // settledPollInterval is the time between two looks at a cluster whose members are not settled.
 const settledPollInterval = 200 * time.Millisecond
 
-// awaitSettled returns a status, or a later one, whose members are certain. Without a leader, servers may not know all members,
-// and a removal that is under way may still be undone.
+// awaitSettled returns a status, or a later one, in which no change of members is under way: a removal may still be undone.
+// A cluster without a leader is not waited for, since the chart's job must let an upgrade or rollback repair it.
 func (c *clusterContext) awaitSettled(ctx context.Context, from *client.Client, now *clusterStatus) (*clusterStatus, error) {
-	mayBeMember := func(answer *api.StatusResponse) bool { return answer == nil || answer.GetCluster() != 0 }
-	if now.Cluster == clusterName(0) && !slices.ContainsFunc(statusOfEach(ctx, from, c.Servers, nil), mayBeMember) {
-		return now, nil // all servers are empty
+	if now.Leader == 0 {
+		return now, nil
 	}
 	for now.Leader == 0 || !now.Settled {
 		if !sleep(ctx, settledPollInterval) {
-			return nil, errors.New("no member was removed: the cluster has no leader, or its members are being changed")
+			return nil, errors.New("no member was removed: the cluster's members are being changed")
 		}
 		if later, err := c.ownStatus(ctx, from); err == nil {
 			now = later
@@ -200,6 +199,9 @@ func (r *removeCommand) Run(s streams) error {
 		leaving := slices.DeleteFunc(now.Servers, func(s serverStatus) bool { return s.ID != r.ID && (r.Above == 0 || s.ID <= r.Above) })
 		if len(leaving) == 0 && r.Above == 0 {
 			return fmt.Errorf("the cluster has no server %d", r.ID)
+		}
+		if len(leaving) == 0 && now.Leader == 0 {
+			fmt.Fprintf(s.err, "driftless: no member was removed: the servers that answer know none above %d, but they have no leader, and may not know all\n", r.Above)
 		}
 		for i := range leaving {
 			id := leaving[i].ID
