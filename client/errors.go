@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -104,6 +105,16 @@ func (e *Error) permanent() bool {
 		return e.final
 	}
 	return e.retryDelay == 0 && !e.Unknown
+}
+
+// causeOf returns why a context has ended. In an errgroup that is another request's error, which becomes mere text: a
+// caller that matches it would take that request's outcome for its own.
+func causeOf(ctx context.Context) error {
+	cause := context.Cause(ctx)
+	if _, is := errors.AsType[*Error](cause); is || errors.Is(cause, ErrResponseTooLong) {
+		return fmt.Errorf("%w: %s", ctx.Err(), cause.Error())
+	}
+	return cause
 }
 
 // gaveUp returns the error of a request whose attempts were ended by a cause, such as the context. The last attempt

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,5 +39,18 @@ func TestAnErrorNamesTheLastFailureAndWhatEndedTheAttempts(t *testing.T) {
 	expectFailure(t, err, protocol.Busy, "it may or may not have happened: too many (context deadline exceeded)")
 	if !errors.Is(err, context.DeadlineExceeded) || status.Code(err) != codes.DeadlineExceeded {
 		t.Errorf("got %#v", err)
+	}
+}
+
+func TestTheErrorThatHasEndedAContextIsNotTheOutcomeOfTheRequest(t *testing.T) {
+	for _, others := range []error{ErrResponseTooLong, &Error{Reason: protocol.Busy, Message: "too many"}} {
+		inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+			ctx, cancel := context.WithCancelCause(f.ctx)
+			cancel(others)
+			_, err := f.client("a").Put(ctx, "k", nil)
+			if errors.Is(err, others) || !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), others.Error()) {
+				t.Errorf("after %v: got %#v", others, err)
+			}
+		})
 	}
 }

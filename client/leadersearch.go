@@ -47,7 +47,7 @@ func (s *servers) leader(ctx context.Context) (leader *server, searching bool, e
 		case <-found:
 		case <-s.context.Done():
 		case <-ctx.Done():
-			return nil, false, context.Cause(ctx)
+			return nil, false, causeOf(ctx)
 		}
 	}
 }

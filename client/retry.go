@@ -36,7 +36,7 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 		switch {
 		case ctx.Err() != nil:
 			c.servers.endSearch(searching)
-			return nil, gaveUp(context.Cause(ctx), last, unknown)
+			return nil, gaveUp(causeOf(ctx), last, unknown)
 		case last.permanent(), !fullSince.IsZero() && time.Since(fullSince) >= logFullTimeout:
 			c.servers.endSearch(searching)
 			last.Unknown = unknown
@@ -49,7 +49,7 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 			c.servers.attemptFailed(ctx, s, searching, last)
 		}
 		if ctx.Err() != nil { // during the pause: another attempt could take effect, and would hide the reason of this one
-			return nil, gaveUp(context.Cause(ctx), last, unknown)
+			return nil, gaveUp(causeOf(ctx), last, unknown)
 		}
 	}
 }
@@ -72,7 +72,7 @@ func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*a
 			return nil, last
 		}
 		if pause(ctx, max(last.retryDelay, retryPause)) != nil {
-			return nil, gaveUp(context.Cause(ctx), last, false)
+			return nil, gaveUp(causeOf(ctx), last, false)
 		}
 	}
 }

@@ -50,7 +50,7 @@ func (s *sessionPool) admit(ctx context.Context) *Error {
 	case s.inUse <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		err := gaveUp(context.Cause(ctx), nil, false)
+		err := gaveUp(causeOf(ctx), nil, false)
 		if len(s.inUse) == changesMax {
 			err.Message = fmt.Sprintf("the change was not sent: %d others of this client have no answer yet", changesMax)
 		}

@@ -94,9 +94,9 @@ func (s *Server) wait(ctx context.Context, e event, c *waitingCaller, isCommand 
 	case <-ctx.Done():
 		switch {
 		case c.cancel():
-			return &Error{Err: context.Cause(ctx)}
+			return &Error{Err: causeOf(ctx)}
 		case isCommand:
-			return &Error{Unknown: true, Err: context.Cause(ctx)}
+			return &Error{Unknown: true, Err: causeOf(ctx)}
 		}
 		<-c.done // the function is running
 	case <-s.ended:

@@ -198,6 +198,16 @@ func TestARequestThatIsCancelledInTimeHasNoEffect(t *testing.T) {
 	})
 }
 
+func TestTheErrorThatHasEndedAContextIsNotTheOutcomeOfTheCommand(t *testing.T) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
+		s.lead("vvv")
+		ctx, cancel := context.WithCancelCause(context.Background())
+		time.AfterFunc(time.Millisecond, func() { cancel(&Error{Err: ErrSuperseded}) })
+		_, err := s.Propose(ctx, []byte("a"))
+		s.equal("superseded, cancelled", []bool{errors.Is(err, ErrSuperseded), errors.Is(err, context.Canceled)}, []bool{false, true})
+	})
+}
+
 func TestACommandThatIsCancelledInTheLogHasAnUnknownOutcome(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")

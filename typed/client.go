@@ -35,6 +35,12 @@ func call[Out any](in any, send func([]byte) ([]byte, error)) (none Out, err err
 		return none, fmt.Errorf("typed: nothing was sent: %w", err)
 	}
 	reply, err := send(request)
+	if failed, is := errors.AsType[*client.Error](err); is {
+		// In an errgroup, another command's rejection ends the context. This command may have been applied.
+		if _, isOthers := errors.AsType[RejectionError](failed.Err); isOthers {
+			failed.Err = fmt.Errorf("%w: %s", context.Canceled, failed.Err.Error())
+		}
+	}
 	if err != nil {
 		return none, err
 	}

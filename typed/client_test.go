@@ -1,10 +1,16 @@
 package typed
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"math/big"
+	"net"
 	"strings"
 	"testing"
+
+	"github.com/driftless-raft/driftless/client"
 )
 
 func TestACommandThatJSONWouldChangeIsNotSent(t *testing.T) {
@@ -48,5 +54,24 @@ func TestACommandIsSentOnlyIfItWouldBeDecodedAsItself(t *testing.T) {
 		if sent != test.sent || (err == nil) != sent {
 			t.Errorf("%v: sent %v, error %v", test.command, sent, err)
 		}
+	}
+}
+
+func TestTheRejectionThatHasEndedAContextIsNotThatOfTheCommand(t *testing.T) {
+	silent, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	c, err := client.New(&client.Config{Servers: []string{silent.Addr().String()}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	ctx, cancel := context.WithCancelCause(t.Context())
+	cancel(fmt.Errorf("order 7: %w", RejectionError("sold out")))
+	_, err = Apply[int](ctx, c, 1)
+	if _, is := errors.AsType[RejectionError](err); is || !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "order 7: sold out") {
+		t.Errorf("got %#v", err)
 	}
 }
