@@ -71,7 +71,7 @@ func checkDistinctIDs(initial []serverAddress) error {
 }
 
 // bootstrap bootstraps one initial member. It may be repeated.
-func (f *clusterPlan) bootstrap(ctx context.Context, c *client.Client, server serverAddress) error {
+func (f *clusterPlan) bootstrap(ctx context.Context, c *client.Client, server serverAddress, options ...grpc.CallOption) error {
 	connection, err := c.At(server.address)
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func (f *clusterPlan) bootstrap(ctx context.Context, c *client.Client, server se
 	for _, m := range f.Members {
 		request.Members = append(request.Members, &api.Member{Id: m.ID, Incarnation: m.Incarnation, Address: m.address})
 	}
-	_, err = api.NewClusterClient(connection).Bootstrap(ctx, request, grpc.WaitForReady(true))
+	_, err = api.NewClusterClient(connection).Bootstrap(ctx, request, options...)
 	return err
 }
 
@@ -142,7 +142,7 @@ func createCluster(ctx context.Context, c *client.Client, servers []serverAddres
 		return nil, err
 	}
 	for i, one := range servers {
-		err := f.bootstrap(ctx, c, one)
+		err := f.bootstrap(ctx, c, one, grpc.WaitForReady(true))
 		switch {
 		case err == nil:
 		case i == 0 && !isOutcomeUnknown(err):

@@ -16,13 +16,13 @@ import (
 func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 	b.waitForServers, b.Servers = true, sortedByID(b.Servers)
 	return b.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
-		ids, now := make([]uint32, len(b.Servers)), make([]*api.StatusResponse, len(b.Servers))
+		ids := make([]uint32, len(b.Servers))
 		for i, one := range b.Servers {
-			var err error
 			ids[i] = one.id
-			if now[i], err = awaitStatus(ctx, c, one.address); err != nil {
-				return fmt.Errorf("no cluster was created: server %d does not answer at %s: %s", one.id, one.address, messageOf(err))
-			}
+		}
+		now, err := currentStatuses(ctx, c, b.Servers)
+		if err != nil {
+			return err
 		}
 		f, other, err := namedPlan(b.Once, ids, now)
 		if err != nil {
@@ -31,8 +31,10 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 		if other != 0 {
 			return s.print(b.JSON, &membershipResult{Cluster: clusterName(other), message: fmt.Sprintf("no cluster was created: cluster %s is there already", clusterName(other))})
 		}
-		if err := b.checkNotMembers(ctx, c); err != nil {
-			return err
+		if !slices.ContainsFunc(now, func(one *api.StatusResponse) bool { return one.GetCluster() != 0 }) {
+			if err := b.checkNotMembers(ctx, c); err != nil { // it may wait, which is harmless only for a new plan
+				return err
+			}
 		}
 		if err := f.setAddresses(now); err != nil {
 			return err
@@ -53,6 +55,26 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 		}
 		return s.print(b.JSON, &membershipResult{Cluster: clusterName(f.Cluster), message: fmt.Sprintf("cluster %s has %d servers", clusterName(f.Cluster), len(ids))})
 	})
+}
+
+// currentStatuses waits for all servers, and returns their statuses. All were read just now, and after each empty server was
+// first seen empty. So if that server has voted before it lost its disk, another one shows the term.
+func currentStatuses(ctx context.Context, c *client.Client, servers []serverAddress) ([]*api.StatusResponse, error) {
+	addresses := make([]string, len(servers))
+	for {
+		earlier := make([]*api.StatusResponse, len(servers))
+		for i, one := range servers {
+			var err error
+			addresses[i] = one.address
+			if earlier[i], err = awaitStatus(ctx, c, one.address); err != nil {
+				return nil, fmt.Errorf("no cluster was created: server %d does not answer at %s: %s", one.id, one.address, messageOf(err))
+			}
+		}
+		now := askBriefly(ctx, c, addresses)
+		if slices.EqualFunc(earlier, now, func(a, b *api.StatusResponse) bool { return b != nil && a.GetCluster() == b.GetCluster() }) {
+			return now, nil
+		}
+	}
 }
 
 // namedPlan returns the plan of a command with this name: a new one if all servers are empty, else the one that an
@@ -87,7 +109,7 @@ func namedPlan(name string, ids []uint32, now []*api.StatusResponse) (f *cluster
 // vote as the same member, and joins through a server that has seen the election.
 func (f *clusterPlan) bootstrapOrJoin(ctx context.Context, c *client.Client, server serverAddress, elected string) error {
 	if elected == "" {
-		return f.bootstrap(ctx, c, server)
+		return f.bootstrap(ctx, c, server) // without waiting: a server that comes back may have voted meanwhile
 	}
 	connection, err := c.At(server.address)
 	if err != nil {

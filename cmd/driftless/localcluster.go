@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v4"
+	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
@@ -332,7 +333,7 @@ func (c *localCluster) bootstrapOrJoin(ctx context.Context, asking *client.Clien
 	case err != nil:
 		return err
 	case !c.isBootstrapped(n.id) && empty:
-		if err := c.Plan.bootstrap(ctx, asking, serverAddress{n.id, n.clients}); err != nil {
+		if err := c.Plan.bootstrap(ctx, asking, serverAddress{n.id, n.clients}, grpc.WaitForReady(true)); err != nil {
 			return err
 		}
 		return c.markBootstrapped(n.id)
