@@ -162,6 +162,10 @@ func TestAServerThatWasAwayGetsAnotherServersSnapshot(t *testing.T) {
 	c.count()
 	c.compact(&c.members[0])
 	c.compact(&c.members[1])
+	for i := range 2 { // or the entry may still be queued for the server that is away
+		c.must(c.members[i].Close(c.ctx))
+		c.start(&c.members[i])
+	}
 	c.start(away)
 	c.expectEverywhere(c.count())
 	if fsm, _ := c.look(away); fsm.restores < 2 {
