@@ -128,6 +128,10 @@ func (m *mainLoop) start(isNew bool) error {
 		m.recorder.start(m.driver.Node())
 		m.driver.Observe(m.recorder)
 	}
+	// The log may not be cut yet. Replaying it could give another state than an earlier version of the program had.
+	if stored := m.stored.Snapshot; stored.Index > 0 && m.stored.Base == 0 {
+		m.snapshot.unreadable = m.loadSnapshot(&stored)
+	}
 	m.processPending()
 	if !isNew {
 		m.warnOfUnknownAddresses()

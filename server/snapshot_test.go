@@ -236,3 +236,18 @@ func TestASnapshotUnderLoadRestoresTheStateAtItsIndex(t *testing.T) {
 		return nil
 	})
 }
+
+func TestAStartLoadsTheSnapshotThoughTheLogWasNotCutYet(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		b := buildStore(t, membersOf("vvv")).letters("ab").hardState(1, 2)
+		rejected := b.stateAt(2)
+		rejected.program.(*letterMachine).text = "a" // the earlier program has rejected b
+		var taken raft.Snapshot
+		b.log.TakeSnapshot(2, snapshotOf(rejected), &taken)
+		taken.Term, taken.Configuration = 1, *b.initial
+		s := b.write(raft.Write{Kind: raft.WriteSnapshot, Snapshot: &taken}).startStepped()
+		if got := s.state.program.(*letterMachine).text; got != "a" || s.state.applied != 2 {
+			t.Errorf("the state is %q at index %d", got, s.state.applied)
+		}
+	})
+}
