@@ -234,6 +234,17 @@ func voter(status *server.Status, id raft.ID) raft.Member {
 
 // Snapshot implements [api.ClusterServer].
 func (c *clusterServer) Snapshot(ctx context.Context, _ *api.SnapshotRequest) (*api.SnapshotResponse, error) {
+	// The next version of a custom machine may apply commands differently, so all that are acknowledged must be covered.
+	if c.keyValue.custom != nil {
+		if err := c.server.Read(ctx, raft.Linearizable, func() {}); err != nil {
+			return nil, clientError(err)
+		}
+	}
+	return c.snapshotApplied(ctx)
+}
+
+// snapshotApplied waits for a snapshot of all that this server has applied.
+func (c *clusterServer) snapshotApplied(ctx context.Context) (*api.SnapshotResponse, error) {
 	before, err := c.server.Status(ctx)
 	if err != nil {
 		return nil, clientError(err)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/raft"
@@ -56,5 +57,20 @@ func TestTheNextProgramRepeatsNoCommandThatAClosedServiceHasAnswered(t *testing.
 				c.Errorf("the commands %v were applied again", machine.applied)
 			}
 		}))
+	})
+}
+
+func TestASnapshotOfACustomMachineCoversAllThatWasAcknowledgedOrIsRefused(t *testing.T) {
+	WithCluster(t, 3, shortLogAnd(func(c *Config) { c.Machine = kv.New(1) }), func(c *VirtualCluster) {
+		leader, follower := c.Leader(), c.Follower()
+		c.Isolate(follower)
+		mustSucceed(c, errOf(clusterServerOf(c, leader).keyValue.Apply(c.Ctx, &api.ApplyRequest{Command: []byte("a")})))
+		if taken, err := clusterServerOf(c, follower).Snapshot(withTimeout(c, time.Minute), nil); err == nil {
+			c.Errorf("a server that lacks a command has a snapshot at %d", taken.GetIndex())
+		}
+		acknowledged := c.Status(leader).Applied
+		if taken, err := clusterServerOf(c, leader).Snapshot(c.Ctx, nil); err != nil || taken.GetIndex() < uint64(acknowledged) {
+			c.Errorf("got %v, %v; want index %d", taken, err, acknowledged)
+		}
 	})
 }

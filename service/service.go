@@ -22,6 +22,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/internal/memnet"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -318,5 +319,8 @@ func (s *Service) saveCustomMachine(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	_, _ = s.cluster.Snapshot(ctx, &api.SnapshotRequest{}) // the server logs a faulty machine and a full disk
+	reading, end := context.WithTimeout(ctx, timeout/4)
+	defer end()
+	_ = s.server.Read(reading, raft.Linearizable, func() {}) // without a leader, the snapshot has what was applied
+	_, _ = s.cluster.snapshotApplied(ctx)                    // the server logs a faulty machine and a full disk
 }
