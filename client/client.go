@@ -110,19 +110,19 @@ func (c *Client) Member(address string) (grpc.ClientConnInterface, error) {
 func (c *Client) Cluster(ctx context.Context, do func(api.ClusterClient) error) error {
 	_, err := c.retryAtLeader(ctx, func(s *server) (*api.Answer, error) {
 		// A request that was sent may take effect although its answer is lost.
-		sent := s.connect(ctx) || s.allowForwarding.Load() && s.servers.connected() != nil
-		service := api.NewClusterClient(s)
+		observed := &observedConnection{ClientConnInterface: s}
+		observed.sent.Store(s.connect(ctx) || s.allowForwarding.Load() && s.servers.connected() != nil)
 		if s.servers.cluster.Load() == 0 { // learn the cluster first: a redirect may lead to a server of another one
-			if status, err := service.Status(ctx, &api.StatusRequest{}); err == nil {
+			if status, err := api.NewClusterClient(s).Status(ctx, &api.StatusRequest{}); err == nil {
 				s.servers.confirmCluster(status.GetCluster())
 			}
 		}
-		err := do(service)
+		err := do(api.NewClusterClient(observed))
 		if err == nil {
 			return nil, nil
 		}
 		failure := errorOf(err)
-		failure.Unknown = failure.Unknown || sent && failure.withoutReason() && !failure.permanent()
+		failure.Unknown = failure.Unknown || observed.sent.Load() && failure.withoutReason() && !failure.permanent()
 		return nil, failure
 	})
 	if err != nil {
