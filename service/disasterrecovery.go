@@ -1,7 +1,10 @@
 package service
 
 import (
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -27,6 +30,9 @@ func ReadForRecovery(directory string) (*RecoveredData, error) {
 		return nil, err
 	}
 	s.RecoveredData, s.LatestView = *found, m.store.View()
+	if marked, _ := os.ReadFile(filepath.Join(directory, removedFile)); s.Warning == nil && string(marked) == fmt.Sprint(s.Identity) {
+		s.Warning = errors.New("its server was removed from the cluster, or replaced")
+	}
 	var gate restoreGate
 	if err := gate.load(directory); err != nil {
 		return nil, err

@@ -2,6 +2,9 @@ package service
 
 import (
 	"context"
+	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -10,10 +13,14 @@ import (
 // monitorInterval is how often a service looks for conditions that an operator should know of.
 const monitorInterval = 2 * time.Second
 
+// removedFile holds the identity of a server that others have told of its removal. Its own log may not show that.
+const removedFile = "removed"
+
 // monitor logs when the store nears its quota, and when the server was removed from its cluster. It also frees saved
 // events that are no longer needed.
 func (s *Service) monitor(ctx context.Context) {
 	keyValue, warned := s.cluster.keyValue, false
+	marker, mayBeMarked := filepath.Join(s.cluster.config.Server.Directory, removedFile), true
 	for pause(ctx, monitorInterval) == nil {
 		keyValue.dropSavedEvents(s.cluster.config.Events)
 		stored := keyValue.machine.storedBytes.Load()
@@ -29,8 +36,12 @@ func (s *Service) monitor(ctx context.Context) {
 		}
 		if status.Leader.ID != 0 {
 			s.cluster.removed.Store(false)
+			if mayBeMarked {
+				mayBeMarked, _ = false, os.Remove(marker)
+			}
 		} else if !s.cluster.removed.Load() && s.isRemoved(ctx, &status) {
 			s.cluster.removed.Store(true)
+			mayBeMarked, _ = true, os.WriteFile(marker, fmt.Append(nil, status.Identity), 0o600) // without it, a recovery lacks one warning
 			s.logger.WarnContext(ctx, "this server was removed from its cluster, or replaced: stop it, and empty its directory before it joins again")
 		}
 	}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,6 +47,11 @@ func TestAServerReportsItsRemovalUntilItHasALeaderAgain(t *testing.T) {
 			time.Sleep(2 * monitorInterval)
 			if got, err := clusterServerOf(c, 2).Status(c.Ctx, nil); err != nil || got.GetRemoved() != want {
 				c.Errorf("%v, %v, want removed: %t", got, err, want)
+			}
+			copied := t.TempDir()
+			mustSucceed(c, os.CopyFS(copied, os.DirFS(c.Directory(2))))
+			if left, err := ReadForRecovery(copied); err != nil || (left.Warning != nil) != want {
+				c.Errorf("its directory: %v, %v", left, err)
 			}
 			expectLogged(c, 2, `level=WARN msg="this server was removed from its cluster, or replaced`, warnings)
 		}
