@@ -32,7 +32,8 @@ func (c *Client) Watch(ctx context.Context, prefix string, after uint64) iter.Se
 }
 
 // WatchAfter is Watch after the revision of a page. It ends with FORGOTTEN if the page is of a cluster that was replaced
-// since, for example by a restore. To continue after an event, put its revision into the page.
+// since, for example by a restore; a page from servers of 0.6.0 does not tell. To continue after an event, put its
+// revision into the page.
 //
 // A page with [Page.After] is refused with BAD_REQUEST: the watch would miss changes of the earlier pages'
 // keys. After stale reads, put the lowest revision of all pages into the first.

@@ -27,6 +27,8 @@ type keyRestore struct {
 	present map[string]bool    // keys that are not sent: a client may delete them at any moment
 	equal   int                // how many of them have the backup's value
 
+	unanswered bool // an upload has got no answer from a server, and so may still be on its way
+
 	stored atomic.Uint64 // keys that are known to be there, for notices
 }
 
@@ -66,6 +68,9 @@ func (r *keyRestore) run(s streams, backup kv.View, emit func(*restoreResult) er
 					there, keys, r.explainError(ctx, err)))
 			}
 			return fmt.Errorf("nothing was restored: %s", r.explainError(ctx, err))
+		}
+		if r.unanswered && r.awaited == nil { // a cluster that was created for the backup ignores late uploads
+			fmt.Fprintln(s.err, "driftless: an upload was repeated after its connection broke; if a proxy still delivers the first, it brings back keys that are deleted meanwhile")
 		}
 		if err := emit(done); err != nil || !isOpen {
 			return err
@@ -307,6 +312,7 @@ func (r *keyRestore) putPart(ctx context.Context, c *client.Client, part []byte)
 		}
 		answer, err = upload(ctx, leader, part, r.awaited)
 		reason, _ := errorinfo.Reason(err)
+		r.unanswered = r.unanswered || err != nil && reason == ""
 		unknown = unknown || reason == protocol.Stopped || isOld && reason != protocol.BadBackup
 		return err
 	})

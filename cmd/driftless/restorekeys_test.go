@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -124,6 +125,17 @@ func TestARestoreReportsNoEffectOnlyIfNoKeyCanHaveBeenPut(t *testing.T) {
 		u := newUser(t)
 		if code, _, said := u.run(u.restoreTo(c.leader)); code != c.want {
 			t.Errorf("%s: exit code %d, want %d: %s", name, code, c.want, said)
+		}
+	}
+}
+
+func TestARestoreWarnsIfAnUploadMayStillArrive(t *testing.T) {
+	t.Parallel()
+	for failure, warns := range map[error]bool{status.Error(codes.Unavailable, "reset"): true, refusalOf(protocol.Stopped, ""): false} {
+		u := newUser(t)
+		code, _, said := u.run(u.restoreTo(&scriptedLeader{release: 2, failures: []error{failure}}))
+		if code != exitOK || strings.Contains(said, "still delivers") != warns {
+			t.Errorf("after %v: exit code %d, %s", failure, code, said)
 		}
 	}
 }
