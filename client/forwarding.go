@@ -5,24 +5,14 @@ import (
 	"fmt"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // connect waits for a connection to the server, and returns false if the attempt fails.
-func (s *server) connect(ctx context.Context) bool {
-	s.connection.Connect()
-	for {
-		switch state := s.connection.GetState(); {
-		case state == connectivity.Ready:
-			return true
-		case state == connectivity.TransientFailure, state == connectivity.Shutdown, !s.connection.WaitForStateChange(ctx, state):
-			return false
-		}
-	}
-}
+func (s *server) connect(ctx context.Context) bool { return clientconn.Connect(ctx, s.connection) }
 
 // route returns the connection for requests to the server, and the context that they need. It is the server's own
 // connection or, if that fails and other members may forward the requests, the connection to one of them.

@@ -11,7 +11,6 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
-	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health/grpc_health_v1"
@@ -91,18 +90,13 @@ func (c *memberConnections) connect(ctx context.Context, address string) (*grpc.
 	if err != nil {
 		return nil, err
 	}
-	connection.Connect()
-	for {
-		switch state := connection.GetState(); {
-		case state == connectivity.Ready:
-			return connection, nil
-		case state == connectivity.TransientFailure, state == connectivity.Shutdown, !connection.WaitForStateChange(ctx, state):
-			_, err := grpc_health_v1.NewHealthClient(connection).Check(ctx, &grpc_health_v1.HealthCheckRequest{}) // only a call returns the cause
-			if err != nil {
-				return nil, refuse(protocol.NoLeader, fmt.Sprintf("no server can be reached at %s: %s", address, status.Convert(err).Message()))
-			}
+	for !clientconn.Connect(ctx, connection) {
+		_, err := grpc_health_v1.NewHealthClient(connection).Check(ctx, &grpc_health_v1.HealthCheckRequest{}) // only a call returns the cause
+		if err != nil {
+			return nil, refuse(protocol.NoLeader, fmt.Sprintf("no server can be reached at %s: %s", address, status.Convert(err).Message()))
 		}
 	}
+	return connection, nil
 }
 
 // closeAll closes all connections. The caller holds the mutex.

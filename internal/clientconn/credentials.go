@@ -1,5 +1,5 @@
-// Package clientconn holds how a client connects to a server: its TLS credentials and its proxy. It stands apart from
-// package protocol, so that state machines and package server compile without gRPC and HTTP.
+// Package clientconn holds how a client connects to a server: its TLS credentials, its proxy and the wait. It stands apart
+// from package protocol, so that state machines and package server compile without gRPC and HTTP.
 package clientconn
 
 import (
