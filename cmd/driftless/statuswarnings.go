@@ -28,7 +28,7 @@ func (c *clusterStatus) noteWarnings(replies clusterPoll) {
 		listed := slices.ContainsFunc(best.GetMembers(), func(m *api.Member) bool { return apistatus.IsFrom(r.answer, m) })
 		if r.answer.GetRemoved() || !listed && best.GetRole() == "leader" { // it may have been away when the leader told it
 			c.Removed = append(c.Removed, r.address)
-			warn("Server %d at %s was removed or replaced: stop it, and name the members with 'driftless context add'.", r.answer.GetId(), r.address)
+			warn("Server %d at %s is no member. Unless it is joining, it was removed or replaced: stop it, and name the members with 'driftless context add'.", r.answer.GetId(), r.address)
 		}
 	}
 	slices.Sort(c.Removed)
