@@ -26,7 +26,8 @@ func (c *clusterStatus) noteWarnings(replies clusterPoll) {
 			continue
 		}
 		listed := slices.ContainsFunc(best.GetMembers(), func(m *api.Member) bool { return apistatus.IsFrom(r.answer, m) })
-		if r.answer.GetRemoved() || !listed && best.GetRole() == "leader" { // it may have been away when the leader told it
+		// A leader knows better than the server, which may have been away when it was removed, or added again since.
+		if leads := best.GetRole() == "leader"; leads && !listed || !leads && r.answer.GetRemoved() {
 			c.Removed = append(c.Removed, r.address)
 			warn("Server %d at %s is no member. Unless it is joining, it was removed or replaced: stop it, and name the members with 'driftless context add'.", r.answer.GetId(), r.address)
 		}
