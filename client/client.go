@@ -19,8 +19,8 @@ type Config struct {
 	// enough: it names the leader.
 	Servers []string
 	// Cluster is the number of the cluster to use, such as [Page.Cluster]: other clusters are
-	// refused with reason WRONG_CLUSTER. 0 accepts the first cluster that answers and, if another
-	// cluster replaces it at most of these addresses, that one.
+	// refused with reason WRONG_CLUSTER, unless they run 0.6.0, which ignores the number. 0 accepts the
+	// first cluster that answers and, if another cluster replaces it at most of these addresses, that one.
 	Cluster uint64
 	// TLS secures the connections. Nil: plaintext.
 	TLS *tls.Config
