@@ -279,6 +279,7 @@ const closeTimeout = time.Second
 //
 // With [Config.Machine] it first takes a snapshot, for up to 5 seconds or half of the context's time. The next version of
 // the program then repeats only later commands, and so can't apply an earlier one that this version has rejected.
+// Commands are accepted meanwhile, so stop the clients before a change of version.
 func (s *Service) Close(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { _ = s.server.Close(ctx) })() // the first call returns the error
 	s.closing.Do(func() {
