@@ -29,7 +29,7 @@ func (c *clusterStatus) noteWarnings(replies clusterPoll) {
 		// A leader knows better than the server, which may have been away when it was removed, or added again since.
 		if leads := best.GetRole() == "leader"; leads && !listed || !leads && r.answer.GetRemoved() {
 			c.Removed = append(c.Removed, r.address)
-			warn("Server %d at %s is no member. Unless it is joining, it was removed or replaced: stop it, and name the members with 'driftless context add'.", r.answer.GetId(), r.address)
+			warn("Server %d at %s was removed or replaced: unless it is just joining, stop it, and name the members with 'driftless context add'.", r.answer.GetId(), r.address)
 		}
 	}
 	slices.Sort(c.Removed)

@@ -145,6 +145,7 @@ test('a leader that locks up releases its relay before another drives it, and re
 	chip.lockedUp = true;
 	cluster.until(() => cluster.events.some(({ what }) => what === 'watchdog'), 'the watchdog');
 	cluster.until(() => cluster.boards.some((other) => other.id !== id && other.drives), 'the next relay');
+	cluster.until(() => board.chip !== chip, 'the reset'); // until then it counts as the leader
 	request(cluster, 'set limit 72');
 	cluster.pass(2 * second);
 	assert.match(board.ask('status') ?? 'off', new RegExp(` role=follower .* applied=${cluster.leader().figure('status', 'applied')} `));
