@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -156,9 +157,12 @@ func TestTheLastServerThatIsLeftGivesWhatItKnowsToANewCluster(t *testing.T) {
 	if keys := knows(); keys < 10 {
 		t.Errorf("started alone, a server has forgotten its snapshot: it has %d keys", keys)
 	}
-	if code, out, said := u.run("kv get 0 --stale 0s --context left"); code != exitUnknown || out != "value" || !strings.Contains(said, "not applied") {
-		t.Errorf("a value that may be outdated: exit code %d, %s, %s", code, out, said)
-	}
+	u.mustRun("context use left")
+	u.until("a read warns exactly if entries are not applied", func() bool { // the server may have stored that all are committed
+		code, out, said := u.run("kv get 0 --stale 0s")
+		lags := slices.ContainsFunc(u.status().Servers, func(s serverStatus) bool { return s.Applied < s.Last })
+		return out == "value" && (code == exitUnknown) == lags && strings.Contains(said, "not applied") == lags
+	})
 	other, _ := u.servers(5, 1)
 	u.mustRun("context add other " + address(other[0]))
 	if got := u.mustRun("cluster restore " + backup + " " + other[0]); !strings.HasPrefix(got, "put 11 keys") {
