@@ -32,3 +32,18 @@ func TestAStaleBackupWithTheTimeOfAnIntervalNeitherStandsForItNorCountsAsASucces
 		expectTimes(t, to, "00:00", "01:00", "01:10", "02:00", "02:10", "03:10")
 	})
 }
+
+func TestTheBackupOfACopyThatIsAheadDoesNotStandForTheClustersOwn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		to := folder(t.TempDir())
+		if err := os.WriteFile(to.path(file{testCluster, time.Now(), 9, true}.name()), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		pass(time.Minute)
+		config, _ := leaderConfig(t, to, storeOf())
+		config.Keep = 1
+		start(t, config)
+		pass(30 * time.Minute)
+		expectTimes(t, to, "00:00", "00:01")
+	})
+}

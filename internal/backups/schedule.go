@@ -168,7 +168,8 @@ func (s *Schedule) remove(ctx context.Context, files []file) {
 	}
 }
 
-// files returns a cluster's scheduled backups at the destination, except for those that are older than their names say.
+// files returns a cluster's scheduled backups at the destination, except for those that are older than their names say, or that
+// have changes which the cluster lacks.
 func (c *Config) files(ctx context.Context, cluster uint64, seen progress) ([]file, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
@@ -182,7 +183,24 @@ func (c *Config) files(ctx context.Context, cluster uint64, seen progress) ([]fi
 			files = append(files, f)
 		}
 	}
-	return files, nil
+	return c.withoutForeign(ctx, files), nil
+}
+
+// withoutForeign drops, at a leader, the verified backups whose revision the cluster has not reached. They come from a copy of
+// the cluster, or from before a rollback. If they counted, the leader would take none, and report success.
+func (c *Config) withoutForeign(ctx context.Context, listed []file) []file {
+	status, _ := c.Source.Status(ctx, &api.StatusRequest{})
+	revision := status.GetRevision()
+	isAhead := func(f file) bool { return f.verified && f.revision > revision }
+	if status.GetRole() != raft.Leader.String() || !slices.ContainsFunc(listed, isAhead) {
+		return listed
+	}
+	// A new leader may not have applied all changes yet. The first piece of a backup has the current revision.
+	enough := errors.New("the revision is known")
+	if err := export(ctx, c.Source, func(piece *api.BackupResponse) error { revision = piece.GetRevision(); return enough }); !errors.Is(err, enough) {
+		return listed
+	}
+	return slices.DeleteFunc(listed, isAhead)
 }
 
 // hasBackupFor reports whether the interval of a moment has a verified backup. Backups of later intervals don't count, so a clock
