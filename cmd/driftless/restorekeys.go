@@ -27,7 +27,7 @@ type keyRestore struct {
 	present map[string]bool    // keys that are not sent: a client may delete them at any moment
 	equal   int                // how many of them have the backup's value
 
-	unanswered bool // an upload has got no answer from a server, and so may still be on its way
+	unanswered bool // an upload may not have been answered by the leader, and so may still be on its way
 
 	stored atomic.Uint64 // keys that are known to be there, for notices
 }
@@ -55,34 +55,40 @@ func (r *keyRestore) run(s streams, backup kv.View, emit func(*restoreResult) er
 			}
 		}
 		done := &restoreResult{Cluster: clusterName(r.cluster), Present: uint64(len(r.present))}
-		if err := r.put(ctx, c, backup, done); err != nil {
-			refused, is := errors.AsType[*client.Error](err)
-			if errors.Is(err, errClusterReplaced) || is && refused.Reason == protocol.WrongCluster {
-				return partialError{errClusterReplaced}
-			}
-			if is && refused.Reason == protocol.BadBackup && done.Restored == 0 && !refused.Unknown {
-				return fmt.Errorf("nothing was restored: %s", refused.Message)
-			}
-			if there := done.Restored + done.Present; there > 0 || len(r.servers) > 0 || is && refused.Unknown {
-				return s.fail(exitUnknown, fmt.Errorf("%d of %s are there, and perhaps some more: %s; run the same command again to continue",
-					there, keys, r.explainError(ctx, err)))
-			}
-			return fmt.Errorf("nothing was restored: %s", r.explainError(ctx, err))
+		if err = r.put(ctx, c, backup, done); err != nil {
+			err = r.explainFailure(ctx, err, done, keys)
+		} else if err = emit(done); err == nil && isOpen {
+			err = r.checkSkipped(ctx, c, backup)
 		}
-		if r.unanswered && r.awaited == nil { // a cluster that was created for the backup ignores late uploads
-			fmt.Fprintln(s.err, "driftless: an upload was repeated after its connection broke; if a proxy still delivers the first, it brings back keys that are deleted meanwhile")
+		// A cluster that was created for the backup ignores late uploads, and one without keys does no harm.
+		if r.unanswered && r.awaited == nil && len(r.present) < backup.Items() {
+			return cmp.Or(err, s.fail(exitUnknown, errUnanswered))
 		}
-		if err := emit(done); err != nil || !isOpen {
-			return err
-		}
-		if !r.hasOnlyNewKeys(ctx, c) {
-			return partialError{errors.New("a server is silent, or clients have deleted or overwritten keys meanwhile, which the restore may have undone: " + beginAgain)}
-		}
-		return r.checkSkipped(ctx, c, backup)
+		return err
 	})
 }
 
-var errClusterReplaced = errors.New("another cluster has replaced the one that was being restored, and has got no key: find out why, and begin again")
+// explainFailure returns the error of a restore whose upload has failed.
+func (r *keyRestore) explainFailure(ctx context.Context, err error, done *restoreResult, keys string) error {
+	refused, is := errors.AsType[*client.Error](err)
+	if errors.Is(err, errClusterReplaced) || is && refused.Reason == protocol.WrongCluster {
+		return partialError{errClusterReplaced}
+	}
+	if is && refused.Reason == protocol.BadBackup && done.Restored == 0 && !refused.Unknown {
+		return fmt.Errorf("nothing was restored: %s", refused.Message)
+	}
+	if there := done.Restored + done.Present; there > 0 || len(r.servers) > 0 || is && refused.Unknown {
+		return partialError{fmt.Errorf("%d of %s are there, and perhaps some more: %s; run the same command again to continue",
+			there, keys, r.explainError(ctx, err))}
+	}
+	return fmt.Errorf("nothing was restored: %s", r.explainError(ctx, err))
+}
+
+var (
+	errClusterReplaced = errors.New("another cluster has replaced the one that was being restored, and has got no key: find out why, and begin again")
+	errUnanswered      = errors.New("an upload got no answer, and brings back deleted keys if a proxy still delivers it: " +
+		"before clients return, restart any proxy or tunnel in front of the servers or between them")
+)
 
 const (
 	beginAgain  = "to be sure of all values, stop the clients, back up what they have written, empty the servers' directories, and begin again"
@@ -116,6 +122,9 @@ func summaryOf(backup kv.View) *api.BackupSummary {
 // checkSkipped returns an error if a cluster that served clients during the restore has other values than the backup: a
 // key that one of them has created is not restored.
 func (r *keyRestore) checkSkipped(ctx context.Context, c *client.Client, backup kv.View) error {
+	if !r.hasOnlyNewKeys(ctx, c) {
+		return partialError{errors.New("a server is silent, or clients have deleted or overwritten keys meanwhile, which the restore may have undone: " + beginAgain)}
+	}
 	count, example := uint64(0), ""
 	for page, err := range r.readAllPages(ctx, c) {
 		if err != nil {
@@ -300,7 +309,7 @@ func (r *keyRestore) put(ctx context.Context, c *client.Client, backup kv.View, 
 // putPart sends one part to the leader. Servers of 0.6.0 accept requests for other clusters, and may answer "no effect" after
 // keys were put: as leaders, and if they stop while they forward the part.
 func (r *keyRestore) putPart(ctx context.Context, c *client.Client, part []byte) (answer *api.RestoreResponse, err error) {
-	replaced, unknown := false, false
+	replaced, unknown, lost := false, false, false
 	err = c.Cluster(ctx, func(leader api.ClusterClient) error {
 		status, err := leader.Status(ctx, &api.StatusRequest{})
 		if err != nil {
@@ -312,13 +321,16 @@ func (r *keyRestore) putPart(ctx context.Context, c *client.Client, part []byte)
 		}
 		answer, err = upload(ctx, leader, part, r.awaited)
 		reason, _ := errorinfo.Reason(err)
-		r.unanswered = r.unanswered || err != nil && reason == ""
+		// A server that stops while it forwards the part gives one of these reasons.
+		lost = lost || err != nil && (reason == "" || reason == protocol.Stopped || reason == protocol.OutcomeUnknown)
 		unknown = unknown || reason == protocol.Stopped || isOld && reason != protocol.BadBackup
 		return err
 	})
-	if failed, is := errors.AsType[*client.Error](err); is && unknown {
-		failed.Unknown = true
+	if failed, is := errors.AsType[*client.Error](err); is {
+		failed.Unknown = failed.Unknown || unknown
+		lost = lost && failed.Unknown // otherwise it was refused, as for a missing certificate
 	}
+	r.unanswered = r.unanswered || lost
 	if replaced {
 		return nil, errClusterReplaced
 	}

@@ -129,13 +129,14 @@ func TestARestoreReportsNoEffectOnlyIfNoKeyCanHaveBeenPut(t *testing.T) {
 	}
 }
 
-func TestARestoreWarnsIfAnUploadMayStillArrive(t *testing.T) {
+func TestARestoreHasAnUnknownOutcomeIfAnUploadMayStillArrive(t *testing.T) {
 	t.Parallel()
-	for failure, warns := range map[error]bool{status.Error(codes.Unavailable, "reset"): true, refusalOf(protocol.Stopped, ""): false} {
+	reset := status.Error(codes.Unavailable, "reset")
+	for _, failures := range [][]error{nil, {reset}, {refusalOf(protocol.Stopped, "")}, {reset, refusalOf(protocol.QuotaExceeded, "")}} {
 		u := newUser(t)
-		code, _, said := u.run(u.restoreTo(&scriptedLeader{release: 2, failures: []error{failure}}))
-		if code != exitOK || strings.Contains(said, "still delivers") != warns {
-			t.Errorf("after %v: exit code %d, %s", failure, code, said)
+		code, _, said := u.run(u.restoreTo(&scriptedLeader{release: 2, failures: failures}))
+		if lost := failures != nil; (code == exitUnknown) != lost || strings.Contains(said, "still delivers") != lost {
+			t.Errorf("after %v: exit code %d, %s", failures, code, said)
 		}
 	}
 }
