@@ -64,3 +64,13 @@ func TestAServerReportsItsRemovalUntilItHasALeaderAgain(t *testing.T) {
 		expectRemoved(false, 1)
 	})
 }
+
+func TestAServerWithALeaderDoesNotReportItsEarlierRemoval(t *testing.T) {
+	withLeader1(t, 2, func(c *VirtualCluster) {
+		mustSucceed(c, c.Services[2].Ready(c.Ctx))
+		clusterServerOf(c, 2).removed.Store(true)
+		if got, err := clusterServerOf(c, 2).Status(c.Ctx, nil); err != nil || got.GetRemoved() {
+			c.Errorf("%v, %v", got, err)
+		}
+	})
+}
