@@ -91,6 +91,9 @@ func TestAContextAcceptsAnotherClusterOnlyIfItCreatedItOrIsAddedAgain(t *testing
 		u.mustRun("kv put a 1")
 		replace()
 	}
+	if _, out, _ := u.run("cluster status"); !strings.Contains(out, "These were the addresses of cluster") {
+		t.Errorf("the status of a server that has lost its disk: %s", out)
+	}
 	other := user{T: t, home: t.TempDir()} // on another machine
 	other.mustRun("context add other " + at)
 	other.mustRun("cluster bootstrap --once other " + places[0])

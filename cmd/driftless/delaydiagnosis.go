@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -58,7 +59,8 @@ func (d *delayDiagnosis) run(ctx context.Context, t *targetCluster, known *clust
 	defer c.Close() //nolint:errcheck // no request is in flight
 	for {
 		asking, end := context.WithTimeout(ctx, step)
-		cause := causeOfDelay(statusOf(asking, c, known.Servers))
+		now, err := statusOf(asking, c, known.Servers)
+		cause := causeOfDelay(now, err, t.newVoter)
 		if end(); ctx.Err() != nil {
 			return
 		}
@@ -71,8 +73,8 @@ func (d *delayDiagnosis) run(ctx context.Context, t *targetCluster, known *clust
 	}
 }
 
-// causeOfDelay returns what in a cluster's status keeps requests waiting, or "".
-func causeOfDelay(now *clusterStatus, err error) string {
+// causeOfDelay returns what in a cluster's status keeps requests waiting, or "". They may wait for a new voter, unless that is 0.
+func causeOfDelay(now *clusterStatus, err error, newVoter uint32) string {
 	if err != nil {
 		return "no server answers"
 	}
@@ -85,6 +87,11 @@ func causeOfDelay(now *clusterStatus, err error) string {
 		return "the cluster has no majority, with no answer from " + formatServers(silent)
 	case now.Leader == 0:
 		return "the cluster has no leader; see 'driftless cluster status'"
+	}
+	for i := range now.Servers {
+		if s := &now.Servers[i]; s.ID == newVoter && s.Part == "learner" && s.Role != "" {
+			return fmt.Sprintf("server %d is a learner until it has caught up, and %s", s.ID, cmp.Or(s.lag, fmt.Sprintf("has entries up to %d", s.Last)))
+		}
 	}
 	return ""
 }

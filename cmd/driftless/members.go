@@ -34,6 +34,7 @@ type addCommand struct {
 
 // Run adds a member.
 func (a *addCommand) Run(s streams) error {
+	a.newVoter = a.Server.id
 	return a.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
 		through, err := leaderToJoin(ctx, c, known, a.Server, false)
 		if err != nil {
@@ -50,6 +51,7 @@ type replaceCommand struct {
 
 // Run replaces a member by a new incarnation with the same ID.
 func (r *replaceCommand) Run(s streams) error {
+	r.newVoter = r.Server.id
 	return r.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
 		through, err := leaderToJoin(ctx, c, known, r.Server, true)
 		if err != nil {
@@ -159,6 +161,7 @@ type promoteCommand struct {
 
 // Run gives a learner a vote.
 func (p *promoteCommand) Run(s streams) error {
+	p.newVoter = p.ID
 	return p.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
 		err := c.Cluster(ctx, func(leader api.ClusterClient) error {
 			_, err := leader.Promote(ctx, &api.PromoteRequest{Id: p.ID})

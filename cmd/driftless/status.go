@@ -34,6 +34,7 @@ type serverStatus struct {
 
 	members  []*api.Member // as this server knows them
 	warnings []string      // of the server itself
+	lag      string        // why it may not catch up with the leader
 }
 
 // A clusterStatus is the output of `cluster status`.
@@ -59,17 +60,16 @@ type clusterStatus struct {
 	Warnings    []string `json:"warnings,omitempty"`     // what needs attention
 }
 
-const noClusterAdvice = `There is no cluster yet. Name the empty servers as ID=HOST:PORT in one of these commands:
+const noClusterAdvice = `The servers that answer have no cluster yet. Name the empty servers as ID=HOST:PORT in one of these commands:
   driftless cluster bootstrap      creates an empty cluster
   driftless cluster restore FILE   creates one from a backup; do not bootstrap first
   driftless cluster add            adds a server to an existing cluster
   driftless cluster replace        brings a member back that has lost its disk
-The last two need the context of the existing cluster.
-`
+The last two need the context of the existing cluster.`
 
 func (c *clusterStatus) writeText(out io.Writer) {
 	if c.Cluster == clusterName(0) {
-		fmt.Fprint(out, noClusterAdvice)
+		fmt.Fprintln(out, strings.Join(append(c.Warnings, noClusterAdvice), "\n"))
 		return
 	}
 	leads := "no leader"
@@ -140,6 +140,9 @@ func (c *statusCommand) Run(s streams, parsed *kong.Context) error {
 		if err != nil {
 			return err
 		}
+		if known.Cluster != 0 && status.Cluster == clusterName(0) {
+			status.Warnings = append(status.Warnings, fmt.Sprintf("These were the addresses of cluster %s: check that the servers have their disks before you create another.", clusterName(known.Cluster)))
+		}
 		for _, warning := range known.certificateWarnings() {
 			status.Warnings = append(status.Warnings, "This client: "+warning+".")
 		}
@@ -196,7 +199,7 @@ func (s clusterPoll) member(m *api.Member) serverStatus {
 		one.ClientAddress = cmp.Or(one.ClientAddress, own.address)
 		one.Role, one.Term, one.Applied, one.Last = answer.GetRole(), answer.GetTerm(), answer.GetApplied(), answer.GetLast()
 		one.Version, one.Core, one.NewestRelease = answer.GetVersion(), answer.GetCore(), newestReleaseOf(answer)
-		one.members, one.warnings = answer.GetMembers(), answer.GetWarnings()
+		one.members, one.warnings, one.lag = answer.GetMembers(), answer.GetWarnings(), snapshotLag(answer, s.best())
 	case there == nil:
 		one.Problem = "its address is not known yet"
 	case there.err != nil:

@@ -18,6 +18,9 @@ func (c *clusterStatus) noteWarnings(replies clusterPoll) {
 	}
 	best := replies.best()
 	for _, r := range replies {
+		if r.answer == nil && best.GetCluster() == 0 {
+			warn("The server at %s does not answer, and may belong to a cluster: start it before you create one.", r.address)
+		}
 		if !r.given || r.answer.GetCluster() == 0 {
 			continue
 		}
@@ -52,7 +55,19 @@ func (c *clusterStatus) noteWarnings(replies clusterPoll) {
 		for _, warning := range c.Servers[i].warnings {
 			warn("Server %d: %s.", c.Servers[i].ID, warning)
 		}
+		if lag := c.Servers[i].lag; lag != "" {
+			warn("Server %d %s.", c.Servers[i].ID, lag)
+		}
 	}
+}
+
+// snapshotLag says so if a member needs entries that the leader's log no longer has. Otherwise it returns "".
+func snapshotLag(member, best *api.StatusResponse) string {
+	if best.GetRole() != "leader" || member.GetLast()+1 >= best.GetFirst() {
+		return ""
+	}
+	return fmt.Sprintf("needs a snapshot, since it has entries up to %d and the leader's log begins at %d. If the first number rises and this message stays, "+
+		"the log is cut faster than a snapshot is sent: raise snapshot-rate, or write less for a while", member.GetLast(), best.GetFirst())
 }
 
 // silentVoters returns the voters that don't answer, and whether those that do are a majority.
@@ -116,7 +131,8 @@ func (c *clusterStatus) differences() string {
 	}
 	if len(lines) > 0 {
 		lines = append(lines, "Replace the server whose data is wrong: one that differs from a majority stops by itself. "+
-			"Move its directory away, start it with an empty one, and run 'driftless cluster replace ID=HOST:PORT'.")
+			"If no majority agrees, first stop the writers, and save each server's data with 'driftless cluster backup FILE --from HOST:PORT'. "+
+			"Move the wrong one's directory away, start it with an empty one, and run 'driftless cluster replace ID=HOST:PORT'.")
 	}
 	return strings.Join(lines, "\n")
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
@@ -16,5 +18,34 @@ func TestAServerThatTheLeaderListsIsNotReportedAsRemoved(t *testing.T) {
 		if (len(status.Removed) == 0) != listed {
 			t.Errorf("listed: %t; removed: %q", listed, status.Removed)
 		}
+	}
+}
+
+func TestAnAdditionSaysThatTheLogIsCutBeforeTheNewServerCatchesUp(t *testing.T) {
+	members := []*api.Member{{Id: 1, Part: api.Member_VOTER}, {Id: 2, Part: api.Member_LEARNER}}
+	for last, stuck := range map[uint64]bool{98: true, 99: false} {
+		now, err := clusterPoll{
+			{address: "a", given: true, answer: &api.StatusResponse{Cluster: 7, Id: 1, Term: 2, Role: "leader", Leader: 1, First: 100, Last: 120, Members: members}},
+			{address: "b", answer: &api.StatusResponse{Cluster: 7, Id: 2, Term: 2, Role: "follower", Leader: 1, Last: last}},
+		}.status()
+		for _, said := range []string{causeOfDelay(now, err, 2), strings.Join(now.Warnings, " ")} {
+			if strings.Contains(said, "snapshot-rate") != stuck {
+				t.Errorf("with entries up to %d: %q", last, said)
+			}
+		}
+		if cause := causeOfDelay(now, err, 0); cause != "" {
+			t.Errorf("other commands are told: %s", cause)
+		}
+	}
+}
+
+func TestTheAdviceForEmptyServersSaysThatASilentOneMayHaveACluster(t *testing.T) {
+	now, err := clusterPoll{{address: "a", given: true, answer: &api.StatusResponse{}}, {address: "b", given: true, err: errors.New("refused")}}.status()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var said strings.Builder
+	if now.writeText(&said); !strings.HasPrefix(said.String(), "The server at b does not answer, and may belong to a cluster") {
+		t.Error(said.String())
 	}
 }

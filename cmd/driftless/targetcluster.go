@@ -32,6 +32,7 @@ type targetCluster struct {
 	timer          *time.Timer     // cancels the command when a step times out
 	servers        []serverAddress // if set, these replace the context's servers
 	cluster        uint64          // other clusters are refused; 0: any
+	newVoter       uint32          // the ID of a server that has to catch up before the command ends; 0: none
 }
 
 // withTimeout applies --timeout to a context.
