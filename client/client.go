@@ -19,8 +19,8 @@ type Config struct {
 	// enough: it names the leader.
 	Servers []string
 	// Cluster is the number of the cluster to use, such as [Page.Cluster]: other clusters are
-	// refused with reason WRONG_CLUSTER, unless they run 0.6.0, which ignores the number. 0 accepts the
-	// first cluster that answers and, if another cluster replaces it at most of these addresses, that one.
+	// refused with reason WRONG_CLUSTER. 0 accepts the first cluster that answers and, if another
+	// cluster replaces it at most of these addresses, that one.
 	Cluster uint64
 	// TLS secures the connections. Nil: plaintext.
 	TLS *tls.Config
@@ -85,7 +85,7 @@ func (c *Client) Close() error {
 }
 
 // At returns the connection to one server, for requests to that server alone, such as its status.
-// The client closes it.
+// The client closes it. [Config.Cluster] does not apply to them.
 func (c *Client) At(address string) (grpc.ClientConnInterface, error) {
 	s, err := c.servers.at(address)
 	if err != nil {
@@ -95,7 +95,7 @@ func (c *Client) At(address string) (grpc.ClientConnInterface, error) {
 }
 
 // Member is At for the address of a member of the cluster: if the client can't reach it, another
-// member forwards the requests.
+// member forwards the requests. A member of another cluster refuses them, unless it runs 0.6.0.
 func (c *Client) Member(address string) (grpc.ClientConnInterface, error) {
 	s, err := c.servers.at(address)
 	if err != nil {
@@ -109,14 +109,11 @@ func (c *Client) Member(address string) (grpc.ClientConnInterface, error) {
 // next leader if need be, until the function succeeds or can't succeed, or the context ends.
 func (c *Client) Cluster(ctx context.Context, do func(api.ClusterClient) error) error {
 	_, err := c.retryAtLeader(ctx, func(s *server) (*api.Answer, error) {
+		if err := s.checkCluster(ctx); err != nil {
+			return nil, err
+		}
 		// A request that was sent may take effect although its answer is lost.
 		observed := &observedConnection{ClientConnInterface: s}
-		observed.sent.Store(s.connect(ctx) || s.allowForwarding.Load() && s.servers.connected() != nil)
-		if s.servers.cluster.Load() == 0 { // learn the cluster first: a redirect may lead to a server of another one
-			if status, err := api.NewClusterClient(s).Status(ctx, &api.StatusRequest{}); err == nil {
-				s.servers.confirmCluster(status.GetCluster())
-			}
-		}
 		err := do(api.NewClusterClient(observed))
 		if err == nil {
 			return nil, nil
@@ -127,6 +124,25 @@ func (c *Client) Cluster(ctx context.Context, do func(api.ClusterClient) error) 
 	})
 	if err != nil {
 		return err
+	}
+	return nil
+}
+
+// checkCluster learns the cluster, since a redirect may lead to a server of another one, and refuses for a server of 0.6.0.
+func (s *server) checkCluster(ctx context.Context) error {
+	ctx, end := context.WithTimeout(ctx, requestTimeout)
+	defer end()
+	answer, err := statusOf(ctx, s)
+	if err != nil {
+		failure := errorOf(err)
+		failure.Unknown = false // the request itself was not sent
+		return failure
+	}
+	if s.servers.cluster.Load() == 0 {
+		s.servers.confirmCluster(answer.GetCluster())
+	}
+	if own := s.servers.cluster.Load(); own != 0 {
+		return oldServerOf(answer).check(own)
 	}
 	return nil
 }

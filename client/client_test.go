@@ -102,8 +102,8 @@ func TestAnOperatorsRequestNamesTheClusterOfTheFirstServer(t *testing.T) {
 		}); err != nil {
 			t.Error(err)
 		}
-		for i, r := range f.expectRequests("0s a status, 0s a transfer, 0s b transfer") {
-			if want := []string{"", "0000000000000007", "0000000000000007"}[i]; r.cluster != want {
+		for i, r := range f.expectRequests("0s a status, 0s a transfer, 0s b status, 0s b transfer") {
+			if want := []string{"", "0000000000000007"}[min(i, 1)]; r.cluster != want {
 				t.Errorf("%s names cluster %q, want %q", r.summary, r.cluster, want)
 			}
 		}
@@ -114,27 +114,30 @@ func TestAnOperatorsRequestHasAnUnknownOutcomeOnlyIfItMayHaveArrived(t *testing.
 	lost := status.Error(codes.Unavailable, "lost")
 	for name, c := range map[string]struct {
 		running string // the request is for a
-		member  bool
+		sends   bool
 		err     error
 		unknown bool
 	}{
-		"the answer is lost":             {"a", false, lost, true},
-		"the server does not know":       {"a", false, serverError(protocol.OutcomeUnknown, 0), true},
-		"the server refuses":             {"a", false, serverError(protocol.Busy, time.Second), false},
-		"the server has no such method":  {"a", false, status.Error(codes.Unimplemented, ""), false},
-		"the server can't be reached":    {"b", false, lost, false},
-		"another member has forwarded":   {"b", true, lost, true},
-		"no other member can be reached": {"c", true, lost, false},
+		"the answer is lost":            {"a", true, lost, true},
+		"the function sends nothing":    {"a", false, lost, false},
+		"the server does not know":      {"a", true, serverError(protocol.OutcomeUnknown, 0), true},
+		"the server refuses":            {"a", true, serverError(protocol.Busy, time.Second), false},
+		"the server has no such method": {"a", true, status.Error(codes.Unimplemented, ""), false},
+		"another member has forwarded":  {"b", true, lost, true},
+		"no server can be reached":      {"c", true, lost, false},
 	} {
 		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
 			f.start(c.running)
 			client := f.client("a", "b")
 			f.serverOf(client, "b").connect(f.ctx)
-			f.serverOf(client, "a").allowForwarding.Store(c.member)
-			ctx, cancel := context.WithCancel(f.ctx)
+			f.serverOf(client, "a").allowForwarding.Store(true)
+			ctx, cancel := context.WithTimeout(f.ctx, time.Second)
 			defer cancel()
-			err := client.Cluster(ctx, func(api.ClusterClient) error {
-				cancel()
+			err := client.Cluster(ctx, func(service api.ClusterClient) error {
+				defer cancel()
+				if c.sends {
+					service.Transfer(ctx, &api.TransferRequest{})
+				}
 				return c.err
 			})
 			if failure, is := errors.AsType[*Error](err); !is || failure.Unknown != c.unknown {

@@ -17,7 +17,7 @@ import (
 // FORGOTTEN, and changes that depend on a revision of the old cluster are refused. While the client's own servers
 // are unreachable only for a moment, an address that has long belonged to another cluster does not make it change.
 
-// confirmCluster notes the cluster of a server that has answered. Servers of 0.6.0 don't name it.
+// confirmCluster notes the cluster of a server that has answered. 0: it has not named one.
 func (s *servers) confirmCluster(cluster uint64) {
 	if cluster == 0 || s.cluster.Load() == cluster && !s.clusterRefused.Load() {
 		return

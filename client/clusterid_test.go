@@ -105,3 +105,17 @@ func TestReadsFollowAReplacedClusterUnlessItIsConfigured(t *testing.T) {
 		})
 	}
 }
+
+// If it were sent, a new leader could leave its outcome unknown, and the change could not be repeated in another session.
+func TestASessionOfAReplacedClusterIsNotSentToTheNewOne(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		a := f.start("a")
+		c := f.client("a")
+		f.put(c)
+		a.cluster = 8
+		f.get(c)
+		f.received()
+		f.put(c)
+		f.expectRequests("0s a open_session, 0s a put")
+	})
+}

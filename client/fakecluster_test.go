@@ -51,8 +51,10 @@ type fakeServer struct {
 	fake     *fakeCluster
 	address  string
 	listener *bufconn.Listener
+	stop     func()
 
 	cluster  uint64
+	old      bool                      // as in 0.6.0, only its status tells the cluster, and it refuses no other
 	leader   string                    // in its status
 	script   func(*api.Question) error // may wait; nil as the result: the question succeeds
 	pipeline func(api.KeyValue_PipelineServer) error
@@ -97,7 +99,8 @@ func (f *fakeCluster) start(address string) *fakeServer {
 	api.RegisterKeyValueServer(server, s)
 	api.RegisterClusterServer(server, s)
 	go server.Serve(s.listener)
-	f.t.Cleanup(server.Stop)
+	s.stop = server.Stop
+	f.t.Cleanup(s.stop)
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	f.servers[address] = s
@@ -203,8 +206,14 @@ func (s *fakeServer) record(ctx context.Context, kind, cluster string, message p
 }
 
 func (s *fakeServer) Status(ctx context.Context, r *api.StatusRequest) (*api.StatusResponse, error) {
-	s.record(ctx, "status", "", r)
-	return &api.StatusResponse{Cluster: s.cluster, Leader: 2, Members: []*api.Member{
+	if _, limited := ctx.Deadline(); limited { // not the one with which each pipeline begins
+		s.record(ctx, "status", "", r)
+	}
+	release := uint32(2)
+	if s.old {
+		release = 0
+	}
+	return &api.StatusResponse{Core: "core", NewestRelease: release, Cluster: s.cluster, Leader: 2, Members: []*api.Member{
 		{Id: 1, ClientAddress: "follower"}, {Id: 2, ClientAddress: s.leader},
 	}}, nil
 }
@@ -244,11 +253,19 @@ func (s *fakeServer) Pipeline(stream api.KeyValue_PipelineServer) error {
 					answer.Number = q.GetNumber()
 					sending.Lock()
 					defer sending.Unlock()
-					stream.Send(&api.PipelineResponse{Answers: []*api.Answer{answer}, Cluster: s.cluster})
+					stream.Send(&api.PipelineResponse{Answers: []*api.Answer{answer}, Cluster: s.named()})
 				}
 			})
 		}
 	}
+}
+
+// named returns the cluster that the server's answers name.
+func (s *fakeServer) named() uint64 {
+	if s.old {
+		return 0
+	}
+	return s.cluster
 }
 
 // answer refuses requests and sessions of other clusters. The number of a session is 100 times its cluster, plus a count.
@@ -258,6 +275,7 @@ func (s *fakeServer) answer(cluster uint64, q *api.Question) *api.Answer {
 	switch {
 	case errors.Is(err, errNoAnswer):
 		return nil
+	case s.old:
 	case cluster != 0 && cluster != s.cluster:
 		err = serverError(protocol.WrongCluster, 0, protocol.ServerCluster, fmt.Sprintf("%016x", s.cluster))
 	case session != 0 && session/100 != s.cluster:
@@ -285,7 +303,7 @@ func (s *fakeServer) success(q *api.Question) *api.Answer {
 	case *api.Question_CompareAndSwap:
 		return &api.Answer{Response: &api.Answer_CompareAndSwap{CompareAndSwap: &api.CompareAndSwapResponse{Swapped: true, Revision: 6}}}
 	case *api.Question_Range:
-		return &api.Answer{Response: &api.Answer_Range{Range: &api.RangeResponse{Items: []*api.Item{item, {Key: "next"}}, Revision: 8, More: true, Cluster: s.cluster}}}
+		return &api.Answer{Response: &api.Answer_Range{Range: &api.RangeResponse{Items: []*api.Item{item, {Key: "next"}}, Revision: 8, More: true, Cluster: s.named()}}}
 	case *api.Question_Apply:
 		return &api.Answer{Response: &api.Answer_Apply{Apply: &api.ApplyResponse{Response: []byte("response")}}}
 	case *api.Question_Query:

@@ -141,7 +141,7 @@ type Page struct {
 	// Revision is the store's revision at the time of the read. Each page has its own: to miss no change, watch after
 	// the lowest, which is the first page's unless the reads are stale.
 	Revision uint64
-	// Cluster is the number of the cluster that the revision belongs to; 0 if the server is of 0.6.0.
+	// Cluster is the number of the cluster that the revision belongs to.
 	Cluster uint64
 	More    bool   // there is another page after the last key
 	After   string // the [Range.After] with which it was read

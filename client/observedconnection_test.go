@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -24,8 +25,11 @@ func TestAnOperatorsRequestOverALateConnectionHasAnUnknownOutcome(t *testing.T) 
 		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
 			ctx, cancel := context.WithCancel(f.ctx)
 			defer cancel()
+			a := f.start("a")
 			err := f.client("a").Cluster(ctx, func(service api.ClusterClient) error {
 				defer cancel()
+				a.stop()
+				synctest.Wait()
 				f.start("a")
 				if err := send(ctx, service); err != nil {
 					t.Error(err)

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"runtime"
 	"sync"
@@ -16,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // A pipeline carries the requests of all callers to one server over one stream, and the answers back. It lasts
@@ -23,6 +25,7 @@ import (
 type pipeline struct {
 	server *server
 	wake   chan struct{}
+	old    *oldServer // set before anything is sent
 
 	mutex      sync.Mutex
 	number     uint64 // of the last call
@@ -39,6 +42,7 @@ type pipeline struct {
 // A call is a request in a pipeline.
 type call struct {
 	question *api.Question // nil: cancelled before it was sent
+	cluster  uint64        // of its session; 0: it has none
 	queuedAt int           // the tick at which it was queued
 	sent     bool
 	done     chan struct{} // closed when there is an answer or a failure
@@ -63,8 +67,13 @@ const (
 // roundTrip sends a request and waits for the answer. The traceparent comes from [Client.trace]. If an error is Unknown,
 // the request was sent.
 func (s *server) roundTrip(ctx context.Context, traceparent string, question *api.Question) (*api.Answer, error) {
+	return s.roundTripIn(ctx, 0, traceparent, question)
+}
+
+// roundTripIn is roundTrip for a request in a session of a cluster.
+func (s *server) roundTripIn(ctx context.Context, cluster uint64, traceparent string, question *api.Question) (*api.Answer, error) {
 	question.Traceparent = traceparent
-	p, c := s.enqueue(question)
+	p, c := s.enqueue(question, cluster)
 	select {
 	case <-c.done:
 		if c.failure == nil {
@@ -99,10 +108,10 @@ func errorIn(answer *api.Answer) error {
 }
 
 // enqueue puts a request into the server's pipeline, and opens one if there is none.
-func (s *server) enqueue(question *api.Question) (*pipeline, *call) {
+func (s *server) enqueue(question *api.Question, cluster uint64) (*pipeline, *call) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	c := &call{question: question, done: make(chan struct{})}
+	c := &call{question: question, cluster: cluster, done: make(chan struct{})}
 	if s.pipeline == nil || !s.pipeline.add(c) {
 		p := &pipeline{server: s, wake: make(chan struct{}, 1), waiting: map[uint64]*call{}}
 		p.add(c)
@@ -224,6 +233,9 @@ func (p *pipeline) run() {
 		p.monitor(ctx, connection == p.server.connection)
 	})
 	stream, err := api.NewKeyValueClient(connection).Pipeline(routed, grpc.ForceCodecV2(codec{}))
+	if err == nil {
+		p.old, err = identify(routed, connection)
+	}
 	if err != nil {
 		p.end(err)
 		return
@@ -253,22 +265,31 @@ func (p *pipeline) run() {
 
 // next encodes the next message, or returns nil if the queue is empty.
 func (p *pipeline) next() (encoded, error) {
+	cluster := p.server.servers.cluster.Load()
+	if err := p.old.check(cluster); err != nil {
+		return nil, err
+	}
 	p.mutex.Lock()
-	questions := p.takeQuestions()
+	questions := p.takeQuestions(cluster)
 	p.encoding.Lock() // before another goroutine can see that they are sent
 	defer p.encoding.Unlock()
 	p.mutex.Unlock()
 	if len(questions) == 0 {
 		return nil, nil
 	}
-	return encode(&api.PipelineRequest{Questions: questions, Cluster: p.server.servers.cluster.Load()})
+	return encode(&api.PipelineRequest{Questions: questions, Cluster: cluster})
 }
 
-// takeQuestions takes the requests of the next message from the queue.
-func (p *pipeline) takeQuestions() []*api.Question {
+// takeQuestions takes the requests of the next message from the queue. It refuses sessions of another cluster than the
+// message names: the server may have one with the same number, and a lost refusal would make the outcome unknown.
+func (p *pipeline) takeQuestions(cluster uint64) []*api.Question {
 	var questions []*api.Question
 	bytes, count := 0, 0
 	for _, c := range p.queue {
+		if c.question != nil && c.cluster != 0 && c.cluster != cluster {
+			p.fail(c.question.GetNumber(), c, &Error{Reason: protocol.SessionEnded, code: codes.FailedPrecondition, Message: fmt.Sprintf(
+				"the session belongs to cluster %016x, which was replaced by another one", c.cluster)})
+		}
 		if c.question != nil {
 			size := proto.Size(c.question)
 			if bytes += size; bytes > batchBytes && len(questions) > 0 {
@@ -295,6 +316,7 @@ func (p *pipeline) receive(stream grpc.BidiStreamingClient[api.PipelineRequest, 
 		if err != nil {
 			return err
 		}
+		p.old.nameCluster(response)
 		p.server.servers.confirmCluster(response.GetCluster())
 		p.mutex.Lock()
 		p.lastAnswer = p.ticks

@@ -294,7 +294,7 @@ func TestConcurrentCallersShareOnePipeline(t *testing.T) {
 	c := f.client("a")
 	s := f.serverOf(c, "a")
 	var pipelines [2]*pipeline
-	enqueue := func(i int) func() { return func() { pipelines[i], _ = s.enqueue(getQuestion("key")) } }
+	enqueue := func(i int) func() { return func() { pipelines[i], _ = s.enqueue(getQuestion("key"), 0) } }
 	concurrently(enqueue(0), enqueue(1))
 	if c.Close(); pipelines[0] != pipelines[1] {
 		t.Error("each caller has its own")
@@ -313,6 +313,7 @@ func (closedStream) RecvMsg(any) error {
 
 func TestCallsBehindAMessageThatCannotBeSentHaveAKnownOutcome(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.start("a")
 		c := f.client("a")
 		connection, err := grpc.NewClient("passthrough:///a", grpc.WithContextDialer(f.dial), grpc.WithTransportCredentials(c.servers.security),
 			grpc.WithStreamInterceptor(func(context.Context, *grpc.StreamDesc, *grpc.ClientConn, string, grpc.Streamer, ...grpc.CallOption) (grpc.ClientStream, error) {

@@ -323,7 +323,7 @@ func TestAClientIgnoresAnAddressThatNowBelongsToAnotherCluster(t *testing.T) {
 
 func TestAClientChangesToTheNewClusterWithOneServerDown(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 0)
+	c := startSteadyCluster(t)
 	old := c.newClient()
 	if _, err := old.Put(t.Context(), "key", nil); err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 )
 
 func TestARequestIsRepeatedOnlyIfThatCanHelp(t *testing.T) {
-	const once, twice = "0s a transfer", "0s a transfer, 10ms a transfer"
+	const once, twice = "0s a status, 0s a transfer", "0s a status, 0s a transfer, 10ms a status, 10ms a transfer"
 	for name, c := range map[string]struct {
 		err      error
 		requests string

@@ -19,7 +19,7 @@ import (
 //
 // The first number is random. If all servers are rolled back to an earlier state, their cluster assigns the same
 // sessions again. With equal numbers, a client could then get the answer to another client's command.
-type session struct{ id, sequence uint64 }
+type session struct{ id, sequence, cluster uint64 }
 
 // next numbers the next command. The step is random, because a virtual machine that is cloned or rolled back with its
 // memory has two clients with the same session: with equal numbers, one would get the answer to the other's command.
@@ -89,7 +89,7 @@ func (c *Client) session(ctx context.Context, traceparent string) (*session, *Er
 		err.Unknown = false // the change itself was not sent
 		return nil, err
 	}
-	return &session{id: answer.GetOpenSession().GetId(), sequence: mathrand.Uint64N(1 << 62)}, nil
+	return &session{id: answer.GetOpenSession().GetId(), sequence: mathrand.Uint64N(1 << 62), cluster: c.servers.cluster.Load()}, nil
 }
 
 // change sends a change to the leader, which applies it exactly once.
@@ -118,7 +118,7 @@ func (c *Client) changeIf(ctx context.Context, name string, revision uint64, que
 		}
 		sequence := session.next()
 		answer, err := c.retryAtLeader(ctx, func(s *server) (*api.Answer, error) {
-			return s.roundTrip(ctx, traceparent, question(&api.Session{Id: session.id, Sequence: sequence}))
+			return s.roundTripIn(ctx, session.cluster, traceparent, question(&api.Session{Id: session.id, Sequence: sequence}))
 		})
 		switch {
 		case err == nil:

@@ -32,8 +32,7 @@ func (c *Client) Watch(ctx context.Context, prefix string, after uint64) iter.Se
 }
 
 // WatchAfter is Watch after the revision of a page. It ends with FORGOTTEN if the page is of a cluster that was replaced
-// since, for example by a restore; a page from servers of 0.6.0 does not tell. To continue after an event, put its
-// revision into the page.
+// since, for example by a restore. To continue after an event, put its revision into the page.
 //
 // A page with [Page.After] is refused with BAD_REQUEST: the watch would miss changes of the earlier pages'
 // keys. After stale reads, put the lowest revision of all pages into the first.
@@ -85,8 +84,11 @@ func (w *watch) run(ctx context.Context, s *server) error {
 	if err != nil {
 		return err
 	}
-	for {
+	for first := true; ; first = false {
 		response, err := stream.Recv()
+		if err == nil && first && response.GetCluster() == 0 {
+			response.Cluster, err = w.clusterOf(ctx, s)
+		}
 		if err != nil {
 			return w.errorOf(err)
 		}
@@ -103,6 +105,15 @@ func (w *watch) run(ctx context.Context, s *server) error {
 		w.request.After = &revision
 		w.request.Cluster = cmp.Or(response.GetCluster(), w.request.GetCluster())
 	}
+}
+
+// clusterOf returns the cluster of a server that has not named it, or an error if the watch belongs to another.
+func (w *watch) clusterOf(ctx context.Context, s *server) (uint64, error) {
+	old, err := identify(ctx, s.connection)
+	if old == nil {
+		return 0, err
+	}
+	return old.cluster, old.checkWatch(w.request)
 }
 
 // errorOf converts the error of a server. FORGOTTEN is final only if all servers answer with it: after a restart a

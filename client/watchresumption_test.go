@@ -73,7 +73,7 @@ func TestAWatchContinuesAtTheNextServerAfterItsLastRevision(t *testing.T) {
 		if expectFailure(t, err, protocol.TooSlow, "too_slow"); fmt.Sprint(got) != "[{{p1 [1] 3} false} {{p2 [] 4} true}]" {
 			t.Errorf("got %v", got)
 		}
-		if got, want := watchStartsOf(f.expectRequests("10ms a watch, 20ms b watch, 30ms a watch")), "p 2 0, p 5 7, p 6 7"; got != want {
+		if got, want := watchStartsOf(f.expectRequests("10ms a watch, 20ms b watch, 20ms b status, 30ms a watch")), "p 2 0, p 5 7, p 6 7"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 		collectEvents(c.Watch(f.ctx, "q", 0))
@@ -114,7 +114,7 @@ func TestAWatchAfterAPageOfAnotherClusterThanTheConfiguredOneIsRefused(t *testin
 func TestAWatchEndsOnlyWhenAllServersInARowHaveForgotten(t *testing.T) {
 	forgotten := watchStep{nil, serverError(protocol.Forgotten, 0)}
 	reaches := func(revision uint64) watchStep {
-		return watchStep{&api.WatchResponse{Revision: revision}, status.Error(codes.Unavailable, "lost")}
+		return watchStep{&api.WatchResponse{Revision: revision, Cluster: 7}, status.Error(codes.Unavailable, "lost")}
 	}
 	for name, c := range map[string]struct {
 		third   watchStep

@@ -1,0 +1,77 @@
+package client
+
+import (
+	"context"
+	"fmt"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// Servers of 0.6.0 ignore the cluster that a request names, and name their own only in their status. So the client
+// asks for that once for each stream, and refuses in their place.
+
+// An oldServer is a server of 0.6.0. Nil stands for a later one, which checks requests itself.
+type oldServer struct{ cluster uint64 }
+
+// identify returns the server behind a connection if it is of 0.6.0. A stream that was opened before, and works
+// afterwards, leads to the same server.
+func identify(ctx context.Context, connection grpc.ClientConnInterface) (*oldServer, error) {
+	answer, err := statusOf(ctx, connection)
+	return oldServerOf(answer), err
+}
+
+// statusOf returns a server's status, or nil if it offers only the store, as a proxy or a program's test may.
+func statusOf(ctx context.Context, connection grpc.ClientConnInterface) (*api.StatusResponse, error) {
+	answer, err := api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{})
+	if code := status.Code(err); code == codes.Unimplemented || code == codes.PermissionDenied {
+		err = nil
+	}
+	return answer, err
+}
+
+func oldServerOf(answer *api.StatusResponse) *oldServer {
+	if answer.GetNewestRelease() != 0 || answer.GetCore() == "" {
+		return nil
+	}
+	return &oldServer{cluster: answer.GetCluster()}
+}
+
+// check returns the error with which a later server would refuse a request for a cluster. 0 stands for any.
+func (o *oldServer) check(requested uint64) error {
+	switch {
+	case o == nil:
+	case o.cluster == 0: // it may get any cluster while the stream is open
+		return &Error{Reason: protocol.NoCluster, code: codes.FailedPrecondition, Message: "this server belongs to no cluster yet: bootstrap one, or add the server to one"}
+	case requested != 0 && requested != o.cluster:
+		return &Error{Reason: protocol.WrongCluster, code: codes.FailedPrecondition, cluster: o.cluster, Message: fmt.Sprintf(
+			"this server belongs to cluster %016x, and the request is for cluster %016x", o.cluster, requested)}
+	}
+	return nil
+}
+
+// checkWatch is check for a watch.
+func (o *oldServer) checkWatch(r *api.WatchRequest) error {
+	if o == nil || o.cluster == 0 || r.GetCluster() == 0 || r.GetCluster() == o.cluster {
+		return o.check(0)
+	}
+	return &Error{Reason: protocol.Forgotten, code: codes.OutOfRange, cluster: o.cluster, Message: fmt.Sprintf(
+		"revision %d belongs to cluster %016x, and this is cluster %016x: read again, and watch from there", r.GetAfter(), r.GetCluster(), o.cluster)}
+}
+
+// nameCluster adds the server's cluster to a response, as a later server does.
+func (o *oldServer) nameCluster(response *api.PipelineResponse) {
+	if o == nil {
+		return
+	}
+	response.Cluster = o.cluster
+	for _, answer := range response.GetAnswers() {
+		if page := answer.GetRange(); page != nil {
+			page.Cluster = o.cluster
+		}
+	}
+}

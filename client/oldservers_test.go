@@ -1,0 +1,92 @@
+package client
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// startOld starts a server of 0.6.0, in place of any other at the address. Its watches send one event.
+func (f *fakeCluster) startOld(address string, cluster uint64) {
+	if before := f.servers[address]; before != nil {
+		before.stop()
+		synctest.Wait()
+	}
+	s := f.start(address)
+	s.old, s.cluster = true, cluster
+	s.watch = func(stream api.KeyValue_WatchServer) error {
+		stream.Send(&api.WatchResponse{Events: []*api.Event{{}}, Revision: 9})
+		return serverError(protocol.TooSlow, 0)
+	}
+}
+
+func expectRefusal(t *testing.T, err error, reason string) {
+	t.Helper()
+	if failure, is := errors.AsType[*Error](err); !is || failure.Reason != reason || failure.Unknown {
+		t.Errorf("got %v, want %s", err, reason)
+	}
+}
+
+// expectNone checks that no server has received certain kinds of requests.
+func (f *fakeCluster) expectNone(kinds ...string) {
+	f.t.Helper()
+	for _, r := range f.received() {
+		for _, kind := range kinds {
+			if strings.HasSuffix(r.summary, kind) {
+				f.t.Errorf("the servers received %q", r.summary)
+			}
+		}
+	}
+}
+
+func TestAnOldServerOfAnotherClusterGetsNoRequest(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.startOld("a", 9)
+		c := f.clientWith(&Config{Servers: []string{"a"}, Cluster: 7})
+		expectRefusal(t, errOf(c.Put(f.ctx, "key", nil)), protocol.WrongCluster)
+		expectRefusal(t, errOf(c.Range(f.ctx, Range{Freshness: Stale(0)})), protocol.WrongCluster)
+		expectRefusal(t, c.Cluster(f.ctx, func(s api.ClusterClient) error {
+			return errOf(s.Transfer(f.ctx, &api.TransferRequest{}))
+		}), protocol.WrongCluster)
+		f.startOld("b", 7)
+		f.put(f.clientWith(&Config{Servers: []string{"a", "b"}, Cluster: 7}))
+		f.expectNone("a open_session", "a put", "a range", "a transfer")
+	})
+}
+
+func TestAnOldServerWithoutAClusterIsAskedForItAgain(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.startOld("a", 0)
+		c := f.client("a")
+		expectRefusal(t, errOf(c.Range(f.ctx, Range{})), protocol.NoCluster)
+		f.servers["a"].cluster = 9
+		if page, err := c.Range(f.ctx, Range{}); err != nil || page.Cluster != 9 {
+			t.Errorf("got %+v, %v", page, err)
+		}
+	})
+}
+
+func TestRevisionsAreNotUsedAtOldServersOfTheNextCluster(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.startOld("a", 7)
+		c := f.client("a")
+		f.put(c)
+		page, _ := c.Range(f.ctx, Range{})
+		if events, _ := collectEvents(c.WatchAfter(f.ctx, "", page)); len(events) != 1 || page.Cluster != 7 {
+			t.Errorf("in cluster %d, the watch yields %v", page.Cluster, events)
+		}
+		f.startOld("a", 9)
+		_, _, err := c.CompareAndSwap(f.ctx, "key", page.Revision, nil)
+		expectRefusal(t, err, protocol.WrongCluster)
+		f.expectNone("compare_and_swap")
+		events, err := collectEvents(c.WatchAfter(f.ctx, "", page))
+		if expectRefusal(t, err, protocol.Forgotten); len(events) != 0 {
+			t.Errorf("the watch yields %v", events)
+		}
+		f.put(c)
+	})
+}
