@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -107,14 +107,9 @@ func (e *Error) permanent() bool {
 	return e.retryDelay == 0 && !e.Unknown
 }
 
-// causeOf returns why a context has ended. In an errgroup that is another request's error, which becomes mere text: a
-// caller that matches it would take that request's outcome for its own.
-func causeOf(ctx context.Context) error {
-	cause := context.Cause(ctx)
-	if _, is := errors.AsType[*Error](cause); is || errors.Is(cause, ErrResponseTooLong) {
-		return fmt.Errorf("%w: %s", ctx.Err(), cause.Error())
-	}
-	return cause
+func init() {
+	outcome.DeclareType[*Error]()
+	outcome.Declare(ErrResponseTooLong)
 }
 
 // gaveUp returns the error of a request whose attempts were ended by a cause, such as the context. The last attempt

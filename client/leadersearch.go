@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"google.golang.org/grpc/connectivity"
+
+	"github.com/driftless-raft/driftless/internal/outcome"
 )
 
 // A leaderSearch keeps the leader, or finds it. One caller at a time searches: it sends its own request to one
@@ -47,7 +49,7 @@ func (s *servers) leader(ctx context.Context) (leader *server, searching bool, e
 		case <-found:
 		case <-s.context.Done():
 		case <-ctx.Done():
-			return nil, false, causeOf(ctx)
+			return nil, false, outcome.Cause(ctx)
 		}
 	}
 }

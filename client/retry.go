@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -36,7 +37,7 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 		switch {
 		case ctx.Err() != nil:
 			c.servers.endSearch(searching)
-			return nil, gaveUp(causeOf(ctx), last, unknown)
+			return nil, gaveUp(outcome.Cause(ctx), last, unknown)
 		case last.permanent(), !fullSince.IsZero() && time.Since(fullSince) >= logFullTimeout:
 			c.servers.endSearch(searching)
 			last.Unknown = unknown
@@ -49,7 +50,7 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 			c.servers.attemptFailed(ctx, s, searching, last)
 		}
 		if ctx.Err() != nil { // during the pause: another attempt could take effect, and would hide the reason of this one
-			return nil, gaveUp(causeOf(ctx), last, unknown)
+			return nil, gaveUp(outcome.Cause(ctx), last, unknown)
 		}
 	}
 }
@@ -72,7 +73,7 @@ func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*a
 			return nil, last
 		}
 		if pause(ctx, max(last.retryDelay, retryPause)) != nil {
-			return nil, gaveUp(causeOf(ctx), last, false)
+			return nil, gaveUp(outcome.Cause(ctx), last, false)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -50,7 +51,7 @@ func (s *sessionPool) admit(ctx context.Context) *Error {
 	case s.inUse <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		err := gaveUp(causeOf(ctx), nil, false)
+		err := gaveUp(outcome.Cause(ctx), nil, false)
 		if len(s.inUse) == changesMax {
 			err.Message = fmt.Sprintf("the change was not sent: %d others of this client have no answer yet", changesMax)
 		}
@@ -98,9 +99,9 @@ func (c *Client) change(ctx context.Context, name string, question func(*api.Ses
 }
 
 // changeIf is change on the condition of a revision, which belongs to the client's cluster at the time of the call.
-func (c *Client) changeIf(ctx context.Context, name string, revision uint64, question func(*api.Session) *api.Question) (_ *api.Answer, outcome error) {
+func (c *Client) changeIf(ctx context.Context, name string, revision uint64, question func(*api.Session) *api.Question) (_ *api.Answer, failure error) {
 	traceparent, end := c.trace(ctx, name)
-	defer func() { end(outcome) }()
+	defer func() { end(failure) }()
 	cluster := c.servers.cluster.Load()
 	if err := c.sessions.admit(ctx); err != nil {
 		return nil, err

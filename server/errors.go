@@ -1,10 +1,10 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"fmt"
 
+	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -65,12 +65,4 @@ func (e *Error) Error() string {
 // Unwrap is Err.
 func (e *Error) Unwrap() error { return e.Err }
 
-// causeOf returns why a context has ended. In an errgroup that is another request's error, which becomes mere text: a
-// caller that matches it, as with [ErrSuperseded], would take that request's outcome for its own.
-func causeOf(ctx context.Context) error {
-	cause := context.Cause(ctx)
-	if _, is := errors.AsType[*Error](cause); is {
-		return fmt.Errorf("%w: %s", ctx.Err(), cause.Error())
-	}
-	return cause
-}
+func init() { outcome.DeclareType[*Error]() }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -94,9 +95,9 @@ func (s *Server) wait(ctx context.Context, e event, c *waitingCaller, isCommand 
 	case <-ctx.Done():
 		switch {
 		case c.cancel():
-			return &Error{Err: causeOf(ctx)}
+			return &Error{Err: outcome.Cause(ctx)}
 		case isCommand:
-			return &Error{Unknown: true, Err: causeOf(ctx)}
+			return &Error{Unknown: true, Err: outcome.Cause(ctx)}
 		}
 		<-c.done // the function is running
 	case <-s.ended:

@@ -9,6 +9,7 @@ import (
 	"reflect"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/outcome"
 )
 
 // A RejectionError is the text of an error that the state's Apply or Query has returned. A text whose JSON has
@@ -17,6 +18,8 @@ type RejectionError string
 
 // Error implements error.
 func (r RejectionError) Error() string { return string(r) }
+
+func init() { outcome.DeclareType[RejectionError]() }
 
 // Apply is [client.Client.Apply] for a [Machine]: it applies a command exactly once, and returns the response.
 // A command that JSON would change is not sent.
@@ -35,12 +38,6 @@ func call[Out any](in any, send func([]byte) ([]byte, error)) (none Out, err err
 		return none, fmt.Errorf("typed: nothing was sent: %w", err)
 	}
 	reply, err := send(request)
-	if failed, is := errors.AsType[*client.Error](err); is {
-		// In an errgroup, another command's rejection ends the context. This command may have been applied.
-		if _, isOthers := errors.AsType[RejectionError](failed.Err); isOthers {
-			failed.Err = fmt.Errorf("%w: %s", context.Canceled, failed.Err.Error())
-		}
-	}
 	if err != nil {
 		return none, err
 	}
