@@ -137,6 +137,9 @@ const (
 
 // sendPeerRecord sends this store's state (a claim), or in reply what is remembered of the peer's.
 func (n *Node) sendPeerRecord(kind raft.MessageKind, to raft.Member, store *oldcopy.PeerRecord, remembered raft.Instant) {
+	if _, failure := n.deps.Store.Durable(); failure != raft.OK {
+		return // the boot, the term or the committed entries may not be stored, and peers would miss them after a restart
+	}
 	m := &n.frame.Message
 	*m = raft.Message{}
 	m.Kind, m.Offset = kind, uint64(remembered)

@@ -182,3 +182,23 @@ func TestAnImageFromBeforeTheHistoryIsOutdated(t *testing.T) {
 	old.powerUp()
 	p.until("the board notices", func() bool { return old.status().Reason == embedded.StoreOutdated })
 }
+
+// The core has a commit index that the flash has failed to store. Peers that were told of it would miss it after the restart.
+func TestABoardWhoseFlashHasFailedIsNotTakenForAnOutdatedOne(t *testing.T) {
+	p := newFlashCluster(t, 1, 3)
+	b, _ := p.followers()
+	p.run(2 * timeout)
+	p.isolate(b, true)
+	p.leader().write("a", "1")
+	b.flash.CutAfter(0)
+	p.isolate(b, false)
+	p.until("the store fails", func() bool { return b.status().Reason == embedded.Reason(raft.StorageFailed) })
+	p.run(10 * timeout)
+	b.powerCut()
+	b.flash.PowerOn()
+	b.powerUp()
+	p.run(4 * timeout)
+	if s := b.status(); s.Reason != embedded.OK || b.held("a") != "1" {
+		t.Errorf("the board holds %q, and says: %v", b.held("a"), s.Reason)
+	}
+}
