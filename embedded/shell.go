@@ -56,9 +56,9 @@ type Shell struct {
 	node    *Node
 	console Console
 
-	line   [LineBytes]byte
-	length int
-	long   bool // the line is too long and will be discarded
+	line    [LineBytes]byte
+	length  int
+	refusal string // why the line will be discarded, if it will
 
 	rest          []byte // of the line, not yet read
 	body          [LineBytes / 2]byte
@@ -95,7 +95,7 @@ type ShellExtension interface {
 // Init connects the shell to a node and a console.
 func (s *Shell) Init(n *Node, c Console) {
 	s.node, s.console = n, c
-	s.length, s.long, s.leads, s.oversized = 0, false, 0, false
+	s.length, s.refusal, s.leads, s.oversized = 0, "", 0, false
 }
 
 // Extend adds an executor's statistics and a program's own commands to the
@@ -139,19 +139,21 @@ func (s *Shell) Greet() {
 }
 
 // HandleByte consumes one byte of input, and executes the command at the end of a
-// line.
+// line. A zero stands for input that the serial line has lost: its line is refused.
 func (s *Shell) HandleByte(b byte) {
 	switch {
 	case b == '\n' || b == '\r':
-		if s.long {
-			s.write("? the line is too long\n")
+		if s.refusal != "" {
+			s.write(s.refusal)
 		} else if s.length > 0 {
 			s.rest = s.line[:s.length]
 			s.execute()
 		}
-		s.length, s.long = 0, false
+		s.length, s.refusal = 0, ""
+	case b == 0:
+		s.refusal = "? input was lost\n"
 	case s.length == LineBytes:
-		s.long = true
+		s.refusal = "? the line is too long\n"
 	default:
 		s.line[s.length] = b
 		s.length++
@@ -196,7 +198,7 @@ func (s *Shell) execute() {
 		}
 	case "transfer":
 		to, ok := s.parseMember()
-		if understood = ok; ok {
+		if understood = ok && s.parseWord() == ""; understood {
 			s.node.Transfer(tag, to)
 		}
 	case "compact":
@@ -246,7 +248,7 @@ func (s *Shell) bootstrap(tag uint32) bool {
 }
 
 func (s *Shell) join(tag uint32) bool {
-	if !s.parseIdentity() {
+	if !s.parseIdentity() || s.parseWord() != "" { // else 3/1A would be taken for 3/1
 		return false
 	}
 	s.node.CheckAndJoin(tag, &s.identity)

@@ -105,6 +105,34 @@ func TestAShellDoesWhatIsTyped(t *testing.T) {
 	}
 }
 
+// Read as 3/1, each would give a wiped board its old identity.
+func TestAShellDoesNotTakeAPartOfAMember(t *testing.T) {
+	for _, line := range []string{"join 7 3/1A", "join 7 3/1g", "join 7 3/1.2", "join 7 3/1 2"} {
+		if got := newTerminal().enter(line); got != "? "+line+"\n" {
+			t.Errorf("%q is answered by %q", line, got)
+		}
+	}
+}
+
+func TestAShellRefusesALineThatHasLostBytes(t *testing.T) {
+	term := newTerminal()
+	term.shell.Extend(nil, anyText{})
+	term.enter("bootstrap 7 1/b 1/b")
+	term.until(term.now + 2000*millisecond)
+	if got := term.enter("set limit 7\x000"); got != "? input was lost\n" {
+		t.Errorf("the shell says %q", got)
+	}
+	if got := term.enter("set limit 7200"); !strings.HasPrefix(got, "done") {
+		t.Errorf("to the next line the shell says %q", got)
+	}
+}
+
+// anyText takes every line for a command.
+type anyText struct{ embedded.ShellExtension }
+
+func (anyText) Parse(line, into []byte) (int, bool)         { return copy(into, line), false }
+func (anyText) PrintResponse(embedded.Console, []byte) bool { return false }
+
 func TestAShellSaysWhenTheBoardComesToLeadAndCeasesTo(t *testing.T) {
 	term := newTerminal()
 	said := func() string {

@@ -46,7 +46,8 @@ type Processor interface {
 
 // A Serial is a line to a terminal. Its receive interrupt calls [WakeShell].
 type Serial interface {
-	// Read returns the next received byte, or false if there is none.
+	// Read returns the next received byte, or false if there is none. Where bytes were lost it
+	// must return a zero, or the shell would run what is left of the lines as a command.
 	Read() (byte, bool)
 	Write(text []byte)
 }

@@ -77,11 +77,15 @@ var (
 )
 
 func (serial) Read() (byte, bool) {
-	const receiveEmpty = 1 << 4
+	const receiveEmpty, overrun = 1 << 4, 1 << 11
 	if uartFlags.Get()&receiveEmpty != 0 {
 		return 0, false
 	}
-	return byte(uartData.Get()), true
+	data := uartData.Get()
+	if data&overrun != 0 {
+		return 0, true // tells the shell that bytes were lost
+	}
+	return byte(data), true
 }
 
 func (serial) Write(text []byte) {

@@ -55,13 +55,16 @@ func (Console) Start() {
 }
 
 // uartHandler moves received bytes into the ring, and drops them if it is
-// full.
+// full. The last free place takes a zero, so that the shell learns of the loss.
 //
 //export IRQ5_Handler
 func uartHandler() {
 	for register(uartFlags).Get()&receiveEmpty == 0 {
 		b := uint8(register(uartData).Get())
 		if at := input.written.Get(); at+1 != input.read.Get() {
+			if at+2 == input.read.Get() {
+				b = 0
+			}
 			input.bytes[at].Set(b)
 			input.written.Set(at + 1)
 		}

@@ -25,10 +25,11 @@ typedef volatile struct {
 enum { CONSOLE = 2 };
 static ring received[3], unsent[3];
 
+// The last free place takes a zero instead of the byte, so that the reader learns of the loss.
 INLINE static void put(ring *r, u8 byte) {
-	u32 at = r->written;
-	if (at - r->read < RING_BYTES) {
-		r->bytes[at % RING_BYTES] = byte;
+	u32 at = r->written, used = at - r->read;
+	if (used < RING_BYTES) {
+		r->bytes[at % RING_BYTES] = used < RING_BYTES - 1 ? byte : 0;
 		r->written = at + 1;
 	}
 }
@@ -44,7 +45,7 @@ INLINE static int take(ring *r) {
 
 EXPORT int driftless_pico_read(u32 line) { return take(&received[line]); }
 EXPORT void driftless_pico_write(u32 line, u8 byte) { put(&unsent[line], byte); }
-EXPORT u32 driftless_pico_room(u32 line) { return RING_BYTES - (unsent[line].written - unsent[line].read); }
+EXPORT u32 driftless_pico_room(u32 line) { return RING_BYTES - 1 - (unsent[line].written - unsent[line].read); }
 
 // Notes the ends of packets and of typed lines, so that tasks are not woken for each byte.
 enum { PACKET_ENDED = 1, LINE_ENDED = 2 };

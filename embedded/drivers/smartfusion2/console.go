@@ -42,13 +42,16 @@ func (Console) Start() {
 }
 
 // uartHandler moves received bytes into the ring, and drops them if it is
-// full.
+// full. The last free place takes a zero, so that the shell learns of the loss.
 //
 //export IRQ10_Handler
 func uartHandler() {
 	for register(uartLineStatus).Get()&dataReady != 0 {
 		b := uint8(register(uartData).Get())
 		if at := input.written.Get(); at+1 != input.read.Get() {
+			if at+2 == input.read.Get() {
+				b = 0
+			}
 			input.bytes[at].Set(b)
 			input.written.Set(at + 1)
 		}

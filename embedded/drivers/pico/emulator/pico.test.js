@@ -113,6 +113,20 @@ test('a board whose flash was erased stays out, and is replaced by the commands 
 	assert.match(board.ask('status') ?? '', /self=3\/2 role=follower .* voters=1\/1,2\/1,3\/2 /);
 });
 
+test('lines that are pasted faster than a board runs them set no value that was not typed', () => {
+	const cluster = start();
+	request(cluster, 'set limit 72');
+	const leader = cluster.leader();
+	const values = Array.from({ length: 500 }, (_, i) => String(1000 + i).repeat(2));
+	const from = leader.lines.length;
+	leader.catchUp();
+	for (const value of values) leader.terminal?.type(`set limit ${value}`);
+	cluster.pass(5 * second);
+	const said = leader.lines.slice(from);
+	assert.deepEqual(said.filter((line) => line.startsWith('done') && !values.includes(line.slice('done "'.length, -1))), []);
+	assert.ok(said.includes('? input was lost'));
+});
+
 test('a used board from an installation with another number does not stop the others', () => {
 	const [plant, bench] = [start(), start({ uf2: build('./embedded/firmware', 'c0ffee42'), seed: 2 })];
 	for (const cluster of [plant, bench]) {
