@@ -111,6 +111,10 @@ func (c *localCluster) load(nodes int) error {
 			ids = append(ids, id+1)
 		}
 		c.Plan = planCluster(ids...)
+		data, _ := fs.Glob(os.DirFS(c.directory), "node[0-9]/*") // the pattern is valid
+		if _, err := os.Lstat(c.path("node1.yaml")); err == nil && len(data) > 0 {
+			c.Bootstrapped = ids // only the plan was lost: empty nodes must join, or they could form a second cluster
+		}
 		return c.save()
 	}
 	if err != nil {
