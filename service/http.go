@@ -159,11 +159,24 @@ type openedSession struct {
 
 func (g *httpGateway) openSession(ctx context.Context) (any, error) {
 	opened, err := serveOrForward(ctx, g, &api.OpenSessionRequest{}, g.keyValue.OpenSession, memberClient.OpenSession)
-	// An unencoded number says that members may run 0.6.0, which ignores a session's parameters and applies a repeated change again.
-	if err == nil && !isEncoded(opened.GetId()) {
-		err = refuse(protocol.NotUpgraded, "sessions over HTTP need a final upgrade: see 'driftless cluster finalize-upgrade'")
+	// Until release 2 is in force, members may run 0.6.0, which ignores a session's parameters and applies a repeated change again.
+	if err == nil && (!isEncoded(opened.GetId()) || !g.awaitRelease(ctx, encodingRelease)) {
+		err = refuse(protocol.NotUpgraded, "sessions over HTTP need a final upgrade, or a new cluster whose members have all answered: see 'driftless cluster finalize-upgrade'")
 	}
 	return openedSession{opened.GetId()}, err
+}
+
+// releaseTimeout is how long a new cluster may take to put its first release in force, and this server to learn of it.
+const releaseTimeout = 3 * time.Second
+
+// awaitRelease reports whether a release is in force, or comes into force soon.
+func (g *httpGateway) awaitRelease(ctx context.Context, release uint32) bool {
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	return poll(ctx, func() (bool, error) {
+		status, err := g.keyValue.server.Status(ctx)
+		return status.Release >= release, err
+	}) == nil
 }
 
 func (g *httpGateway) health(ctx context.Context) (any, error) {

@@ -181,3 +181,18 @@ func TestARestoredClusterAssignsOnlyEncodedSessionNumbers(t *testing.T) {
 		})
 	}
 }
+
+func TestANewClusterOpensNoHTTPSessionWhileASilentMemberMayBeOlder(t *testing.T) {
+	WithServices(t, 3, shortLog, func(c *VirtualCluster) {
+		c.Start(1, 2)
+		bootstrapAt(c, 1, 3, nil)
+		bootstrapAt(c, 2, 3, nil)
+		c.Until("a committed entry", func() bool { return c.Status(1).Applied > 0 && c.Status(2).Applied > 0 })
+		for _, s := range []*Service{c.Services[1], c.Services[2]} {
+			expectOutcome(c, errOf(s.gateway.openSession(c.Ctx)), protocol.NotUpgraded, "")
+		}
+		c.Start(3)
+		bootstrapAt(c, 3, 3, nil)
+		mustSucceed(c, errOf(c.Services[1].gateway.openSession(c.Ctx)))
+	})
+}
