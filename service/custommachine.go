@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -24,6 +25,8 @@ type customMachine struct {
 	session.Machine
 	inner  statemachine.Machine
 	reused reusedNumbers
+
+	lastCommand atomic.Uint64 // the index of the last one that was applied
 }
 
 func newCustomMachine(inner statemachine.Machine) *customMachine {
@@ -40,6 +43,7 @@ func (m *customMachine) Apply(index raft.Index, command []byte) []byte {
 	// The bytes are the log's, and may yet be sent to a follower: a machine that changes them must not change that.
 	response := dispatch(index, slices.Clone(command), m.inner, &m.Machine)
 	m.reused.observe(command, response)
+	m.lastCommand.Store(uint64(index))
 	return response
 }
 

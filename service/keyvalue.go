@@ -35,6 +35,8 @@ type keyValueServer struct {
 	quota          int64 // of the store, in bytes; 0: none
 	// awaitsVoters: writes are refused, because the cluster starts with one voter, and too few have joined it.
 	awaitsVoters atomic.Bool
+	// closing: commands are refused, because the last snapshot of a custom machine would lack them.
+	closing atomic.Bool
 }
 
 const (
@@ -103,7 +105,7 @@ func (k *keyValueServer) write(ctx context.Context, w write) (*api.Answer, error
 // propose replicates a command, unless too many are pending.
 func (k *keyValueServer) propose(ctx context.Context, command []byte) ([]byte, error) {
 	if !k.addPending(command) {
-		return nil, tooManyPending()
+		return nil, k.whyNotPending(ctx)
 	}
 	defer k.removePending(command)
 	if err := k.acquire(ctx); err != nil {
@@ -120,9 +122,10 @@ type framedContext struct {
 	context.Context
 }
 
-// addPending counts a command as pending, or returns false if that would exceed the limit.
+// addPending counts a command as pending, or returns false if that would exceed the limit or the service is closing.
+// It counts first, so that Close either sees the command or has it refused.
 func (k *keyValueServer) addPending(command []byte) bool {
-	if k.pendingBytes.Add(int64(len(command))) > pendingBytesMax {
+	if k.pendingBytes.Add(int64(len(command))) > pendingBytesMax || k.closing.Load() {
 		k.removePending(command)
 		return false
 	}
@@ -131,8 +134,15 @@ func (k *keyValueServer) addPending(command []byte) bool {
 
 func (k *keyValueServer) removePending(command []byte) { k.pendingBytes.Add(-int64(len(command))) }
 
-func tooManyPending() error {
-	return refuse(protocol.Busy, fmt.Sprintf("commands of more than %d bytes are pending", pendingBytesMax))
+// whyNotPending returns the error for a command that addPending has refused.
+func (k *keyValueServer) whyNotPending(ctx context.Context) error {
+	if !k.closing.Load() {
+		return refuse(protocol.Busy, fmt.Sprintf("commands of more than %d bytes are pending", pendingBytesMax))
+	}
+	if status, err := k.server.Status(ctx); err == nil && status.Role != raft.Leader {
+		return notLeaderError(&status)
+	}
+	return clientError(&server.Error{Err: server.ErrClosed})
 }
 
 // acquire waits until the server can take another request. The caller then calls release.

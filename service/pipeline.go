@@ -184,7 +184,7 @@ func (p *pipeline) serveUnbatched(ctx context.Context, codec sessionCodec, o ope
 		_, err = p.keyValue.viewFor(ctx, o)
 	case write: // prepareCall has refused it
 		if _, err = p.keyValue.commandOf(o, codec); err == nil {
-			err = tooManyPending()
+			err = p.keyValue.whyNotPending(ctx)
 		}
 	case queryOperation:
 		queried := &api.Answer_Query{}

@@ -22,7 +22,6 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/internal/memnet"
-	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -274,12 +273,12 @@ func (s *Service) Wait() error { return s.server.Wait() }
 const closeTimeout = time.Second
 
 // Close transfers leadership if the server leads, stops the server, answers open requests with reason
-// STOPPED, and closes the connections. If the context of any call to Close ends first, the rest is stopped
+// STOPPED or OUTCOME_UNKNOWN, and closes the connections. If the context of any call to Close ends first, the rest is stopped
 // at once.
 //
-// With [Config.Machine] it first takes a snapshot, for up to 5 seconds or half of the context's time. The next version of
-// the program then repeats only later commands, and so can't apply an earlier one that this version has rejected.
-// Commands are accepted meanwhile, so stop the clients before a change of version.
+// With [Config.Machine] it first refuses new commands, lets pending ones finish and takes a snapshot, for up to 5 seconds
+// or half of the context's time. It warns if that may lack commands of its log. The next version of the program applies only
+// commands after the snapshot. A server that is closed later accepts more, so stop the clients before a change of version.
 func (s *Service) Close(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { _ = s.server.Close(ctx) })() // the first call returns the error
 	s.closing.Do(func() {
@@ -304,24 +303,4 @@ func (s *Service) Close(ctx context.Context) error {
 		s.tasks.Wait()
 	})
 	return s.closeErr
-}
-
-// lastSnapshotTimeout leaves time for the transfer of leadership before Docker kills the process, after 10 seconds.
-const lastSnapshotTimeout = 5 * time.Second
-
-// saveCustomMachine takes a snapshot of a custom machine. If that fails, the log still has all commands.
-func (s *Service) saveCustomMachine(ctx context.Context) {
-	if s.cluster.keyValue.custom == nil || ctx.Err() != nil {
-		return
-	}
-	timeout := lastSnapshotTimeout
-	if deadline, has := ctx.Deadline(); has {
-		timeout = min(timeout, time.Until(deadline)/2)
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	reading, end := context.WithTimeout(ctx, timeout/4)
-	defer end()
-	_ = s.server.Read(reading, raft.Linearizable, func() {}) // without a leader, the snapshot has what was applied
-	_, _ = s.cluster.snapshotApplied(ctx)                    // the server logs a faulty machine and a full disk
 }

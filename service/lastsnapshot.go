@@ -1,0 +1,63 @@
+package service
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+)
+
+const (
+	// lastSnapshotTimeout leaves time for the transfer of leadership before Docker kills the process, after 10 seconds.
+	lastSnapshotTimeout = 5 * time.Second
+	// lastSnapshotsMax is how many snapshots Close takes while commands arrive from the leader. Those end if the leader is
+	// being closed, too, and otherwise never.
+	lastSnapshotsMax = 3
+)
+
+// saveCustomMachine refuses further commands for a custom machine, and takes a snapshot of all others. If that fails, the
+// log still has them.
+func (s *Service) saveCustomMachine(ctx context.Context) {
+	k := s.cluster.keyValue
+	if k.custom == nil || ctx.Err() != nil {
+		return
+	}
+	k.closing.Store(true)
+	timeout := lastSnapshotTimeout
+	if deadline, has := ctx.Deadline(); has {
+		timeout = min(timeout, time.Until(deadline)/2)
+	}
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	s.finishCommands(limited, timeout/8)
+
+	waiting, end := context.WithTimeout(limited, timeout/4)
+	defer end()
+	_, _ = s.cluster.Transfer(waiting, &api.TransferRequest{}) // a leader that refuses commands would stop all clients
+	for range lastSnapshotsMax {
+		_ = s.server.Read(waiting, raft.Linearizable, func() {}) // without a leader, the snapshot has what was applied
+		_, _ = s.cluster.snapshotApplied(limited)                // the server logs a faulty machine and a full disk
+		status, err := s.server.Status(ctx)
+		if err != nil || status.Applied >= status.Last && uint64(status.Snapshot) >= k.custom.lastCommand.Load() {
+			return
+		}
+	}
+	s.logger.WarnContext(ctx, "the last snapshot may lack commands")
+}
+
+// finishCommands waits until no command is pending. A leader also waits until the members that answer have its log,
+// because they may be about to take their last snapshots.
+func (s *Service) finishCommands(ctx context.Context, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	_ = poll(ctx, func() (bool, error) { return s.cluster.keyValue.pendingBytes.Load() == 0, nil })
+	_, _ = s.cluster.pollStatus(ctx, func(status *server.Status) (bool, error) {
+		lags := func(m server.MemberStatus) bool {
+			return m.Heard && m.Member != status.Identity.Self && m.Match < status.Last
+		}
+		return status.Role != raft.Leader || !slices.ContainsFunc(status.Members, lags), nil
+	})
+}
