@@ -47,8 +47,15 @@ func (s *scenarioRun) isolateUntilCompacted(c *client, server int) {
 // snapshot: its log begins after what it had.
 func (s *scenarioRun) awaitSnapshot(server int, had uint64) {
 	s.awaitApplied(server)
-	if status, _ := s.status(server); status.First <= had+1 {
-		s.fail("server %d has its log from %d on: it had up to %d, and should have been sent a snapshot", server, status.First, had)
+	for waited := Span(0); ; waited++ { // a server may apply a snapshot before it is durable, and report it only then
+		status, _ := s.status(server)
+		if status.First > had+1 {
+			return
+		}
+		if waited >= 5*ElectionTimeout {
+			s.fail("server %d has its log from %d on: it had up to %d, and should have been sent a snapshot", server, status.First, had)
+		}
+		s.advanceTime(1)
 	}
 }
 

@@ -57,6 +57,7 @@ type mainLoop struct {
 
 	// The log.
 	snapshot         snapshotTask
+	compaction       compactionProgress
 	fullLog          fullLog
 	diskSpace        diskSpace
 	endMarkerPending bool
@@ -116,6 +117,7 @@ func (m *mainLoop) start(isNew bool) error {
 	m.now = time.Now()
 	m.lastRoleAt = m.now
 	m.log.Stored(&m.stored)
+	m.updateCompaction()
 	if err := m.openHistory(); err != nil {
 		return err
 	}
@@ -266,6 +268,7 @@ func (m *mainLoop) answer() {
 // maintain keeps the log short, the peers informed, and the records of this server up to date.
 func (m *mainLoop) maintain() {
 	m.advanceSnapshot()
+	m.updateCompaction()
 	m.transferIfFull()
 	m.connectMembers()
 	m.proposeMetadata()

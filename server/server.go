@@ -36,8 +36,11 @@ type Server struct {
 
 // New starts a server with the data in its directory. The machine must be in its first state,
 // and belongs to the server from then on. The log is applied to it again, so a machine that has served before, or keeps its
-// state in files of its own, would apply commands twice. Another version of the program may then apply a command that
-// this one has rejected: call [Server.Compact] before an upgrade, and wait for [Status.Snapshot].
+// state in files of its own, would apply commands twice.
+//
+// Another version of the program may apply a command of the log that this one has rejected, or the reverse. So before a
+// change of version stop sending such commands. Then, at every server, do a [raft.Linearizable] read, note
+// [Status.Applied], and call [Server.Compact] until [Status.Snapshot] has reached it.
 func New(config *Config, machine statemachine.Machine) (*Server, error) {
 	s := &Server{config: *config, listener: config.Listener, events: newEventQueue(), ended: make(chan struct{})}
 	if err := s.open(machine); err != nil {

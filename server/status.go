@@ -17,7 +17,8 @@ type Status struct {
 	// The log holds the entries from First to Last. It is durable up to Durable, and known to be
 	// committed up to Commit. The state machine has applied it up to Applied.
 	First, Last, Durable, Commit, Applied raft.Index
-	// Snapshot is the last entry that the present snapshot contains.
+	// Snapshot is the last entry that the newest durable snapshot contains. Like First, it rises only once a crash
+	// can't undo that.
 	Snapshot raft.Index
 	// Release is the cluster version, which the manual calls the release in force: see [Server.FinalizeUpgrade].
 	// NewestRelease is the newest that this program supports.
@@ -80,8 +81,9 @@ func (m *mainLoop) status() Status {
 	if !m.lostLeaderContact() {
 		status.Leader = n.Leader()
 	}
-	status.First, status.Last, status.Durable = m.stored.Base+1, n.Last(), n.Durable()
-	status.Commit, status.Applied, status.Snapshot = n.Commit(), m.state.applied, m.stored.Snapshot.Index
+	m.updateCompaction()
+	status.First, status.Last, status.Durable = m.compaction.durable.base+1, n.Last(), n.Durable()
+	status.Commit, status.Applied, status.Snapshot = n.Commit(), m.state.applied, m.compaction.durable.snapshot
 	status.FirstLeader = n.Role() == raft.Leader && m.metadata.isFirstLeader && m.metadata.term == n.Term()
 	status.Settled = index <= n.Commit() && configuration.Outgoing == 0
 	for slot := range configuration.Members {
@@ -104,6 +106,31 @@ func (m *mainLoop) status() Status {
 		status.Members = append(status.Members, one)
 	}
 	return status
+}
+
+// A compaction is the last entry that was cut from the log, and the last one in the snapshot.
+type compaction struct{ base, snapshot raft.Index }
+
+// A compactionProgress tells a compaction that is durable from one that the log has only accepted.
+type compactionProgress struct {
+	durable, written compaction
+	write            uint64 // the number of a write with which written is durable
+}
+
+// updateCompaction notes how far the log is compacted, and how much of that is durable.
+func (m *mainLoop) updateCompaction() {
+	m.log.Stored(&m.stored)
+	durable, _ := m.log.Durable()
+	p, now := &m.compaction, compaction{m.stored.Base, m.stored.Snapshot.Index}
+	if durable >= p.write {
+		p.durable = p.written
+	}
+	if now != p.written {
+		p.written, p.write = now, m.stored.Written
+	}
+	if durable >= p.write {
+		p.durable = now
+	}
 }
 
 // TransferTarget returns the best target of a leadership transfer, as a leader sees it: of the other voters that it

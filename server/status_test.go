@@ -183,6 +183,29 @@ func TestTheStatusIncludesMessagesThatArrivedJustBefore(t *testing.T) {
 			s.sendSnapshot(5)
 			s.begin(func(ctx context.Context) (err error) { status, err = s.Status(ctx); return err })
 		})
-		s.equal("snapshot, first, last", []raft.Index{status.Snapshot, status.First, status.Last}, []raft.Index{5, 6, 5})
+		s.equal("commit, last", []raft.Index{status.Commit, status.Last}, []raft.Index{5, 5})
+	})
+}
+
+func TestTheStatusShowsASnapshotAndACutOnlyOnceTheyAreDurable(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		expect := func(when string, snapshot, first raft.Index) {
+			t.Helper()
+			status := s.status()
+			s.equal("snapshot and first "+when, []raft.Index{status.Snapshot, status.First}, []raft.Index{snapshot, first})
+		}
+		s.replicate(2, commandEntry("a").Data, commandEntry("b").Data)
+		var taken raft.Snapshot
+		s.log.TakeSnapshot(2, snapshotOf(s.state), &taken)
+		s.equal("the snapshot", s.driver.Compact(&taken, 2).Code, raft.OK)
+		expect("before the snapshot is durable", 0, 1)
+		s.device.drain(s.log)
+		s.driver.Wake()
+		expect("before the cut is durable", 2, 1)
+		s.device.drain(s.log)
+		s.deliverToCore(2, raft.Message{Kind: raft.Heartbeat, Term: 2})
+		expect("while a later term is written", 2, 3)
+		s.restart()
+		expect("after a restart", 2, 3)
 	})
 }
