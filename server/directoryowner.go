@@ -4,26 +4,48 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// ownerFile names the package for which a directory's log was begun. Commands of package service have a header that
-// others lack. A machine of the wrong package would ignore or misread them, and drop them with its first snapshot.
+// ownerFile names the kind of machine for which a directory's log was begun. A log does not say which machine its commands
+// are for. The wrong one would ignore or misread them, and drop them with its first snapshot.
 const ownerFile = "package"
 
-// owner returns the content of the file for the package whose machine this is.
-func (r *replicatedState) owner() string {
-	if r.framed {
-		return "service"
-	}
-	return "server"
+// The contents of the file.
+const (
+	serverOwner = "server"
+	storeOwner  = "service"
+	customOwner = "service-machine"
+)
+
+// ownerNames are for errors.
+var ownerNames = map[string]string{
+	serverOwner: "a state machine that uses package server directly",
+	storeOwner:  "the key-value store",
+	customOwner: "a program's own state machine in package service",
 }
 
-// checkOwner returns an error if a directory is known to be of the other package. Those of 0.6.0 don't say.
+// owner returns the content of the file for this machine.
+func (r *replicatedState) owner() string {
+	switch {
+	case protocol.IsCustom(r.program):
+		return customOwner
+	case r.framed:
+		return storeOwner
+	}
+	return serverOwner
+}
+
+// checkOwner returns an error if a directory with a log is known to be of another kind of machine. Those of 0.6.0 don't
+// say, but that release had no custom machines.
 func (r *replicatedState) checkOwner(directory string) error {
 	content, _ := os.ReadFile(filepath.Join(directory, ownerFile))
-	if found := string(content); found != r.owner() && (found == "service" || found == "server") {
-		return fmt.Errorf("server: %s was written through package %s, whose commands package %s would misread: open it with the program that wrote it",
-			directory, found, r.owner())
+	switch found, known := ownerNames[string(content)]; {
+	case known && string(content) != r.owner():
+		return fmt.Errorf("server: %s holds the data of %s, not of %s: open it with the program that wrote it", directory, found, ownerNames[r.owner()])
+	case !known && r.owner() == customOwner:
+		return fmt.Errorf("server: %s holds a log, and no file %q says that it was written with Config.Machine: choose another directory", directory, ownerFile)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/statemachine"
 )
 
 type framedMachine struct {
@@ -14,25 +15,36 @@ type framedMachine struct {
 	letterMachine
 }
 
-func TestADirectoryIsRefusedByThePackageThatHasNotWrittenIt(t *testing.T) {
+type customMachine struct {
+	protocol.Custom
+	letterMachine
+}
+
+func TestADirectoryIsRefusedByEveryKindOfMachineThatHasNotWrittenIt(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.stop()
 		config, file := s.settings, filepath.Join(s.settings.Directory, ownerFile)
-		refused := func(err error, owner string) {
-			if err == nil || !strings.Contains(err.Error(), "was written through package "+owner) {
-				s.t.Errorf("a directory of package %s: %v", owner, err)
-			}
-		}
 		config.Listener = &pipeListener{closed: make(chan struct{})}
 		opened, err := New(&config, new(framedMachine))
-		if refused(err, "server"); err == nil {
+		if err == nil {
 			_ = opened.Close(s.t.Context())
+			s.t.Error("the store has opened a directory of package server")
 		}
-		mustSucceed(s.t, os.WriteFile(file, []byte("service"), 0o600))
-		_, err = ReadForRecovery(config.Directory, new(letterMachine), func() {})
-		refused(err, "service")
+		machines := map[string]statemachine.Machine{"server": new(letterMachine), "service": new(framedMachine), "service-machine": new(customMachine)}
+		for writer := range machines {
+			mustSucceed(s.t, os.WriteFile(file, []byte(writer), 0o600))
+			for reader, machine := range machines {
+				_, err := ReadForRecovery(config.Directory, machine, func() {})
+				if (err == nil) != (reader == writer) || err != nil && !strings.Contains(err.Error(), "holds the data of "+ownerNames[writer]) {
+					s.t.Errorf("%s in a directory of %s: %v", reader, writer, err)
+				}
+			}
+		}
 		mustSucceed(s.t, os.Remove(file))
-		_, err = ReadForRecovery(config.Directory, new(framedMachine), func() {})
-		mustSucceed(s.t, err)
+		for reader, machine := range machines {
+			if _, err := ReadForRecovery(config.Directory, machine, func() {}); (err != nil) != (reader == customOwner) {
+				s.t.Errorf("%s in a directory of 0.6.0: %v", reader, err)
+			}
+		}
 	})
 }

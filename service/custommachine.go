@@ -21,7 +21,7 @@ const customSessionsMax = 1 << 13
 // A customMachine is [Config.Machine] with a table of sessions; in a status, the field "program" reports it. Commands
 // reach it directly or in a session.
 type customMachine struct {
-	protocol.Framed
+	protocol.Custom
 	session.Machine
 	inner  statemachine.Machine
 	reused reusedNumbers

@@ -20,9 +20,6 @@ type RecoveredData struct {
 // ReadForRecovery reads the store from the directory of a stopped server, without changing anything there. See
 // [server.ReadForRecovery].
 func ReadForRecovery(directory string) (*RecoveredData, error) {
-	if err := checkStoreDirectory(directory); err != nil {
-		return nil, err
-	}
 	m := newStoreMachine(1, sessionsMax)
 	s := &RecoveredData{}
 	found, err := server.ReadForRecovery(directory, m, func() { s.CommittedView = m.store.View() })

@@ -219,11 +219,9 @@ func TestRecoveryWarnsOfAStoreWhoseRestoreHasNotEnded(t *testing.T) {
 		}
 		expect(`{"cluster": 8, "items": 2}`, incomplete) // only the log names the cluster
 
-		for _, file := range []string{"restore.json", "program-machine"} {
-			os.WriteFile(filepath.Join(directory, file), nil, 0o600)
-			if _, err := service.ReadForRecovery(directory); err == nil || strings.Contains(err.Error(), "restore.json") != (file == "restore.json") {
-				c.Errorf("with an empty %s: %v", file, err)
-			}
+		os.WriteFile(filepath.Join(directory, "restore.json"), nil, 0o600)
+		if _, err := service.ReadForRecovery(directory); err == nil || !strings.Contains(err.Error(), "restore.json") {
+			c.Errorf("with an empty restore.json: %v", err)
 		}
 	})
 }

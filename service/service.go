@@ -150,21 +150,12 @@ func New(config *Config) (*Service, error) {
 	return s, nil
 }
 
-// prepare checks the settings and the directory, and derives the addresses of a member.
+// prepare checks the settings, and derives the addresses of a member.
 func (c *Config) prepare() error {
 	if len(c.Operators) > 0 && !verifiesClients(c.TLS) {
 		return errUnverified
 	}
-	if err := cmp.Or(hostcheck.ValidateOrigins(c.Origins), hostcheck.Validate(c.Hosts), c.completeMembers()); err != nil {
-		return err
-	}
-	switch {
-	case c.Server.Directory == "":
-		return nil // the server refuses that
-	case c.Machine == nil:
-		return checkStoreDirectory(c.Server.Directory)
-	}
-	return markCustomMachineDirectory(c.Server.Directory)
+	return cmp.Or(hostcheck.ValidateOrigins(c.Origins), hostcheck.Validate(c.Hosts), c.completeMembers())
 }
 
 // startServer starts the server with the store, or with the custom machine.

@@ -63,8 +63,6 @@ func (l *closeRecorder) Close() error {
 }
 
 func TestAServiceThatCantStartSaysWhyAndClosesItsListener(t *testing.T) {
-	ofCustom := t.TempDir()
-	mustSucceed(t, markCustomMachineDirectory(ofCustom))
 	for _, c := range []struct {
 		config Config
 		want   string
@@ -73,7 +71,6 @@ func TestAServiceThatCantStartSaysWhyAndClosesItsListener(t *testing.T) {
 		{Config{Operators: []string{"admin"}, TLS: &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert}}, `Directory is ""`},
 		{Config{Members: []string{"a"}}, "must be a host and a port"},
 		{Config{Machine: kv.New(1)}, `Directory is ""`},
-		{Config{Server: server.Config{Directory: ofCustom}}, "holds the data of a program's own state machine"},
 	} {
 		listener := &closeRecorder{Listener: memnet.New().Listen(memcluster.Address(1))}
 		c.config.Listener = listener
@@ -119,6 +116,7 @@ func TestACustomMachineIsReplicatedInPlaceOfTheStore(t *testing.T) {
 		if hash, err := s.StateHash(c.Ctx); !errors.Is(err, server.ErrClosed) {
 			c.Errorf("a stopped server has the hash %q, %v", hash, err)
 		}
+		expectOutcome(c, errOf(ReadForRecovery(c.Directory(1))), "", "holds the data of a program's own state machine")
 	})
 }
 

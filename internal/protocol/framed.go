@@ -12,3 +12,14 @@ func IsFramed(value any) bool {
 	_, is := value.(interface{ framed() })
 	return is
 }
+
+// Custom marks a [Framed] machine that wraps a program's own, and so is not the key-value store.
+type Custom struct{ Framed }
+
+func (Custom) custom() {}
+
+// IsCustom reports whether a value embeds [Custom].
+func IsCustom(value any) bool {
+	_, is := value.(interface{ custom() })
+	return is
+}
