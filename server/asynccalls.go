@@ -11,7 +11,7 @@ import (
 // A Call is one of many requests that a client has in flight at a time. Once it is answered, it may be started again.
 type Call struct {
 	// Command is to be replicated, as by [Server.Propose]. If it is nil Look is called, as
-	// by [Server.Read], or by [Server.ReadWithin] if there is a Staleness.
+	// by [Server.Read], or by [Server.ReadWithin] if there is a Staleness. So an empty command must not be nil.
 	Command []byte
 	// FirstByteReserved says that the first byte of Command is not part of it, but free for the server, which need not
 	// copy the command then. Such a Command must not change until the call is answered; any other is copied by Start.
@@ -40,10 +40,11 @@ type Calls struct {
 
 // Calls returns an empty set of calls. The function receives answered calls, many at a time. It is
 // called by the server's own goroutine, or by Start. It must not keep the slice or call the server.
-// Calls that are in flight when the server ends are never answered.
+// Calls that are in flight when the server ends are never answered, and may take effect all the same.
 func (s *Server) Calls(tell func([]*Call)) *Calls { return &Calls{server: s, notify: tell} }
 
-// Start begins calls, in their order.
+// Start begins calls, in their order. Each has its own outcome: a command may take effect though an earlier one has failed,
+// and a read may miss a command that was not answered yet.
 func (c *Calls) Start(calls []*Call) {
 	now := time.Now()
 	requests, refused := make([]*request, 0, len(calls)), []*Call(nil)
@@ -61,6 +62,8 @@ func (c *Calls) Start(calls []*Call) {
 			}
 			if r.staleness > 0 {
 				r.mode = raft.Stale
+			} else if r.staleness < 0 { // as in ReadWithin
+				r.mode = raft.Linearizable
 			}
 		} else if r.command, call.Err = c.server.encodeCall(call); call.Err != nil {
 			refused = append(refused, call)
