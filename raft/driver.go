@@ -263,7 +263,7 @@ func (d *Driver) Transfer(to Member) Refusal {
 }
 
 // Read starts a read and returns the point it must wait for: see [Driver.Resolve]. It
-// refuses with NotLeader, NoLeader or NoLease.
+// refuses with NotLeader, NoLeader or NoLease. An undefined mode may give a stale read.
 func (d *Driver) Read(mode ReadMode) (ReadPoint, Refusal) {
 	d.input.Kind, d.input.Mode = Read, mode
 	refusal, _, point := d.step(nil)
@@ -305,6 +305,9 @@ func (d *Driver) WantsSnapshot() bool {
 // Next fills in the next committed entries for the state machine and returns how many. If they were compacted, it
 // returns the snapshot that the state machine must load instead. Either way, call Applied before calling Next again.
 // Don't change the entries' data, and apply or copy it first: any other call of the driver or storage may overwrite it.
+//
+// After Start it begins with entry 1 if the log still has it, even if there is a snapshot. A state machine that has changed
+// since may apply those entries differently: then load the stored snapshot, and call Applied with its index, before Next.
 func (d *Driver) Next(into []Entry) (int, *Snapshot) {
 	if d.applied >= d.node.commit {
 		return 0, nil

@@ -20,6 +20,7 @@ const (
 )
 
 // Fate returns the outcome of the one entry that an accepted proposal has put at an index in a term.
+// For other arguments, such as the results of a refused proposal, it means nothing, and may be Committed.
 func (n *Node) Fate(index Index, term Term) Fate {
 	if index > n.commit {
 		return Pending

@@ -9,6 +9,9 @@ import (
 // Bootstrap makes an empty server an initial member of a new cluster. It is called once for each member of the
 // configuration, with the same random cluster number and random incarnations. It is refused with [raft.NotEmpty] where a
 // server belongs to a cluster already.
+//
+// Never call it at every start. A server that has lost its disk is empty too, and bootstrapped again it can make the
+// cluster lose acknowledged commands. It must call [Server.Join].
 func (s *Server) Bootstrap(ctx context.Context, identity *raft.Identity, initial *raft.Configuration) error {
 	return s.setIdentity(ctx, func(m *mainLoop) raft.Refusal { return m.driver.Bootstrap(m.log, identity, initial) })
 }
