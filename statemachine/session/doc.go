@@ -5,7 +5,8 @@
 // it proposes it again, and the log may hold it twice. [Machine] wraps any
 // [statemachine.Machine]: a client opens a session, whose id is the index of the
 // entry that opened it, and numbers its commands. A command that is applied again
-// is answered with the response it had the first time.
+// is answered with the response it had the first time. If a new cluster starts from
+// another one's snapshot, its ids continue above those in the table.
 //
 //	var registers register.Machine
 //	var slots [16]session.TableEntry

@@ -10,7 +10,7 @@ import (
 
 // TableEntry is the memory of one session.
 type TableEntry struct {
-	id       uint64 // the index of the entry that opened it
+	id       uint64 // the index of the entry that opened it; see Machine.latest
 	used     uint64 // the index of its last command
 	sequence uint64 // of its last command; 0: none yet
 	length   uint32 // of the last response, status included
@@ -40,6 +40,9 @@ type Machine struct {
 	responses []byte
 	cell      int // the length of each
 	answer    [openedBytes]byte
+	// latest is the highest used. It stands in for lower indexes, as in a new cluster that starts from the snapshot of
+	// another one: an id must not be given twice, and a table whose ids don't rise can't be searched or loaded.
+	latest uint64
 }
 
 // Format begins with no sessions, around a machine in its own first state. It
@@ -48,7 +51,7 @@ func (m *Machine) Format(memory *Memory, wrapped statemachine.Machine) bool {
 	if len(memory.Slots) == 0 || len(memory.Responses) < len(memory.Slots) {
 		return false
 	}
-	m.wrapped = wrapped
+	m.wrapped, m.latest = wrapped, 0
 	m.slots, m.count = slices.Clip(memory.Slots), 0
 	m.cell = len(memory.Responses) / len(memory.Slots)
 	m.responses = memory.Responses
@@ -62,7 +65,7 @@ func (m *Machine) Format(memory *Memory, wrapped statemachine.Machine) bool {
 // session's last command: it is not carried out, and gets the kept response (§6.3).
 func (m *Machine) Apply(index raft.Index, command []byte) []byte {
 	if len(command) == OpenBytes && command[0] == openSession {
-		return m.open(uint64(index))
+		return m.open(m.nextID(index))
 	}
 	id, sequence, wrapped, ok := ParseCommand(command)
 	if !ok || sequence == 0 {
@@ -73,7 +76,8 @@ func (m *Machine) Apply(index raft.Index, command []byte) []byte {
 		return m.refuse(Ended)
 	}
 	slot := &m.slots[at]
-	slot.used = uint64(index)
+	m.latest = max(m.latest, uint64(index))
+	slot.used = m.latest
 	switch {
 	case sequence < slot.sequence:
 		return m.refuse(StaleSequence)
@@ -94,6 +98,15 @@ func (m *Machine) perform(slot *TableEntry, index raft.Index, sequence uint64, w
 	}
 	cell[0] = byte(Done)
 	slot.length = uint32(1 + copy(cell[1:], response))
+}
+
+// nextID returns the id of a new session: the index, unless the table has seen higher ones.
+func (m *Machine) nextID(index raft.Index) uint64 {
+	m.latest = max(m.latest, uint64(index))
+	if m.count > 0 && m.slots[m.count-1].id == m.latest {
+		m.latest++
+	}
+	return m.latest
 }
 
 // open opens a session. If there are too many, the one ends whose last command is

@@ -131,6 +131,7 @@ func (m *Machine) loadTable(table []byte) {
 	m.slots = m.slots[:binary.LittleEndian.Uint32(table)]
 	m.cell = int(binary.LittleEndian.Uint32(table[4:]))
 	m.count = int(binary.LittleEndian.Uint32(table[8:]))
+	m.latest = 0
 	at := tableBytes
 	for i := range m.slots {
 		slot := &m.slots[i]
@@ -142,6 +143,7 @@ func (m *Machine) loadTable(table []byte) {
 		slot.used = binary.LittleEndian.Uint64(table[at+8:])
 		slot.sequence = binary.LittleEndian.Uint64(table[at+16:])
 		slot.length = binary.LittleEndian.Uint32(table[at+24:])
+		m.latest = max(m.latest, slot.used)
 		at += slotBytes
 		at += copy(m.lastResponse(slot), table[at:])
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/register"
 	"github.com/driftless-raft/driftless/statemachine/session"
@@ -105,4 +106,33 @@ func TestAMachineTakesOverASnapshotWithFewerAndLargerCells(t *testing.T) {
 		t.Fatal(damage)
 	}
 	s.expect(t, 2, 1, session.Done, 1)
+}
+
+func TestATableContinuesInANewLogWhoseIndexesStartLow(t *testing.T) {
+	move := func(from *subject, index raft.Index) *subject {
+		to, saved := newSubject(t), make([]byte, from.SnapshotBytes())
+		from.Save(saved)
+		if damage := to.Load(saved); damage != statemachine.Intact {
+			t.Fatal(damage)
+		}
+		to.index = index
+		return to
+	}
+	open := func(s *subject) uint64 {
+		_, id, _ := session.ParseResponse(s.apply(s.buffer[:session.PutOpen(s.buffer[:])]))
+		return id
+	}
+	for start := range raft.Index(8) {
+		s := newSubject(t)
+		s.index = 4
+		old := s.open(t)
+		s.expect(t, old, 1, session.Done, 1)
+		s = move(s, start)
+		a, b := open(s), open(s)
+		s.expect(t, a, 1, session.Done, 2)
+		s.expect(t, b, 1, session.Done, 3)
+		s.expect(t, old, 1, session.Done, 1)
+		s = move(s, s.index)
+		s.expect(t, a, 1, session.Done, 2)
+	}
 }
