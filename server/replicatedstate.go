@@ -162,14 +162,13 @@ func (r *replicatedState) freeze() (uint64, func(io.Writer) error) {
 		head = append(append(head, p.peer...), p.client...)
 	}
 	program := statemachine.Freeze(r.program)
-	programBytes := program.SnapshotBytes()
-	body := uint64(len(head) + programBytes)
+	body := uint64(len(head) + program.SnapshotBytes())
 	return statemachine.FrameBytes + body, func(to io.Writer) error {
 		_, err := format.Write(to, body, func(to io.Writer) error {
 			if _, err := to.Write(head); err != nil {
 				return err
 			}
-			return writeExactly(program, programBytes, to)
+			return statemachine.WriteState(program, to)
 		})
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"sync/atomic"
 	"time"
@@ -100,37 +99,6 @@ func (w snapshotStreamWriter) Write(b []byte) (int, error) {
 		}
 	}
 	return len(b), nil
-}
-
-// writeExactly writes a state, and returns an error unless it has the given length. Surplus bytes are not written: they
-// could take the place of the checksum, and the log would be cut for a snapshot that can't be loaded.
-func writeExactly(state statemachine.State, bytes int, to io.Writer) error {
-	limited := &limitedWriter{to: to, limit: bytes}
-	if err := statemachine.WriteState(state, limited); err != nil {
-		return err
-	}
-	if limited.offered != bytes {
-		return limited.wrongLength()
-	}
-	return nil
-}
-
-// A limitedWriter refuses the write that exceeds its limit, and all later ones.
-type limitedWriter struct {
-	to             io.Writer
-	limit, offered int
-}
-
-// Write implements [io.Writer].
-func (w *limitedWriter) Write(b []byte) (int, error) {
-	if w.offered += len(b); w.offered > w.limit {
-		return 0, w.wrongLength()
-	}
-	return w.to.Write(b)
-}
-
-func (w *limitedWriter) wrongLength() error {
-	return fmt.Errorf("it wrote %d bytes instead of %d", w.offered, w.limit)
 }
 
 // A snapshotReader reads the present snapshot of a log.

@@ -43,7 +43,8 @@ func LoadState(m Machine, from io.Reader) Damage {
 }
 
 // Write writes a frame around a body of the given length, which write writes. It returns how many bytes were written.
-// A body of another length is an error.
+// A body of another length is an error. Surplus bytes are not written: they could take the place of the checksum, and a
+// log would be cut for a snapshot that can't be loaded.
 func (f *Format) Write(to io.Writer, body uint64, write func(io.Writer) error) (int64, error) {
 	out := &checksumStream{Writer: to}
 	var head [headerBytes]byte
@@ -51,14 +52,39 @@ func (f *Format) Write(to io.Writer, body uint64, write func(io.Writer) error) (
 	if _, err := out.Write(head[:]); err != nil {
 		return out.written, err
 	}
-	if err := write(out); err != nil {
+	limited := &limitedWriter{to: out, limit: body}
+	if err := write(limited); err != nil {
 		return out.written, err
 	}
-	if written := uint64(out.written - headerBytes); written != body {
-		return out.written, fmt.Errorf("statemachine: the body of a snapshot was to have %d bytes, and has %d", body, written)
+	if err := limited.check(); err != nil { // write may have dropped an error
+		return out.written, err
 	}
 	n, err := to.Write(binary.LittleEndian.AppendUint32(nil, out.checksum))
 	return out.written + int64(n), err
+}
+
+// A limitedWriter refuses a write that exceeds its limit, and all writes after one that has failed.
+type limitedWriter struct {
+	to             io.Writer
+	limit, offered uint64
+	err            error
+}
+
+// Write implements [io.Writer].
+func (w *limitedWriter) Write(b []byte) (n int, err error) {
+	if w.offered += uint64(len(b)); w.offered > w.limit || w.err != nil {
+		return 0, w.check()
+	}
+	n, w.err = w.to.Write(b)
+	return n, w.err
+}
+
+// check returns an error unless exactly the limit was written.
+func (w *limitedWriter) check() error {
+	if w.err == nil && w.offered != w.limit {
+		return fmt.Errorf("statemachine: the body of a snapshot was to have %d bytes, and has %d", w.limit, w.offered)
+	}
+	return w.err
 }
 
 // Read reads a frame, which is all that a stream holds, and has load read the body. The checksum is compared after

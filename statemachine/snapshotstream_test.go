@@ -202,3 +202,26 @@ func TestASnapshotOfAnotherLengthThanAnnouncedIsAnError(t *testing.T) {
 		t.Error("Format.Write succeeds")
 	}
 }
+
+func TestSurplusBytesNeverTakeThePlaceOfTheChecksum(t *testing.T) {
+	var frame bytes.Buffer
+	_, err := format.Write(&frame, 4, func(to io.Writer) error {
+		to.Write([]byte("body"))
+		to.Write([]byte("more"))
+		return nil
+	})
+	if err == nil || !bytes.HasSuffix(frame.Bytes(), []byte("body")) {
+		t.Errorf("written is %q, %v", &frame, err)
+	}
+}
+
+func TestAFailedWriteIsTheErrorOfItsFrameThoughTheBodyDropsIt(t *testing.T) {
+	_, err := format.Write(&flakyWriter{1}, 4, func(to io.Writer) error {
+		to.Write([]byte("bo"))
+		to.Write([]byte("dy"))
+		return nil
+	})
+	if !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("got %v", err)
+	}
+}
