@@ -18,6 +18,7 @@ type reusedNumbers struct {
 
 	mutex   sync.Mutex
 	dropped recent[struct{}] // by the command's digest, which covers session and sequence number
+	numbers recent[struct{}] // of those commands, by session and sequence number: others need not be hashed again
 }
 
 type numberedCommand struct{ sequence, digest uint64 }
@@ -35,24 +36,30 @@ func (r *reusedNumbers) observe(command, response []byte) {
 	if last, _ := r.last.get(id); last.sequence == sequence && last != this {
 		r.mutex.Lock()
 		r.dropped.put(this.digest, struct{}{})
+		r.numbers.put(digest.Mix(id, sequence), struct{}{})
 		r.mutex.Unlock()
 		this = last
 	}
 	r.last.put(id, this)
 }
 
-// isDropped reports whether a command got the response of another one.
-func (r *reusedNumbers) isDropped(command []byte) bool {
+// isReused reports whether a command with this session and sequence number was dropped.
+func (r *reusedNumbers) isReused(id, sequence uint64) bool {
 	r.mutex.Lock()
-	dropped := len(r.dropped.newer) > 0
-	r.mutex.Unlock()
-	if !dropped { // as nearly always: the digest is not needed
+	defer r.mutex.Unlock()
+	_, reused := r.numbers.get(digest.Mix(id, sequence))
+	return reused
+}
+
+// isDropped reports whether a command of a session got the response of another one.
+func (r *reusedNumbers) isDropped(command []byte) bool {
+	if id, sequence, _, _ := session.ParseCommand(command[1:]); !r.isReused(id, sequence) {
 		return false
 	}
 	sum := digest.Of(command)
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	_, dropped = r.dropped.get(sum)
+	_, dropped := r.dropped.get(sum)
 	return dropped
 }
 

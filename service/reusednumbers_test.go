@@ -73,6 +73,9 @@ func TestADroppedCommandKeepsTheResponseThatMembersCompareAndStaysKnown(t *testi
 	if m.reused.isDropped(put(5, "a")) || !m.reused.isDropped(put(5, "b")) || m.reused.isDropped(put(6, "b")) {
 		t.Errorf("dropped: %v", m.reused.dropped)
 	}
+	if m.reused.isReused(1, 6) || m.reused.isReused(2, 5) {
+		t.Error("commands with other numbers are hashed again")
+	}
 }
 
 func TestAsManyRecentKeysAreKeptAsThereCanBeSessions(t *testing.T) {
