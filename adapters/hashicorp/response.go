@@ -33,12 +33,11 @@ func encode(response any) []byte {
 
 // checkEncoding returns an error if JSON has made a refusal look like a success, or has changed a string.
 func checkEncoding(response any, encoded []byte) error {
-	switch response.(type) {
-	case json.Marshaler, encoding.TextMarshaler:
-		return nil
-	}
 	if field := omittedError(reflect.ValueOf(response)); field != "" {
 		return fmt.Errorf("the FSM returned an error in the field %s, which JSON omits", field)
+	}
+	if encodesItself(response) {
+		return nil
 	}
 	// Marshal writes this escape for an invalid byte, and a real U+FFFD as it is.
 	if bytes.Contains(bytes.ReplaceAll(encoded, []byte(`\\`), nil), []byte(`\ufffd`)) {
@@ -47,18 +46,49 @@ func checkEncoding(response any, encoded []byte) error {
 	return nil
 }
 
-// omittedError returns the name of a struct's field that holds an error and that JSON leaves out, or "".
-func omittedError(response reflect.Value) string {
-	if response = reflect.Indirect(response); response.Kind() != reflect.Struct {
+func encodesItself(value any) bool {
+	switch value.(type) {
+	case json.Marshaler, encoding.TextMarshaler:
+		return true
+	}
+	return false
+}
+
+// omittedError returns the name of a field, at any depth, that holds an error and that JSON leaves out, or "". Of several
+// it is the same on all servers. It follows only what JSON has encoded, which has no cycle.
+func omittedError(v reflect.Value) (name string) {
+	if !v.IsValid() || v.CanInterface() && (encodesItself(v.Interface()) || v.CanAddr() && encodesItself(v.Addr().Interface())) {
 		return ""
 	}
-	for _, field := range reflect.VisibleFields(response.Type()) {
-		if field.IsExported() && field.Tag.Get("json") != "-" || !field.Type.Implements(reflect.TypeFor[error]()) {
-			continue
+	switch v.Kind() {
+	case reflect.Pointer, reflect.Interface:
+		return omittedError(v.Elem())
+	case reflect.Slice, reflect.Array, reflect.Map:
+		if v.Type().Elem().Kind() > reflect.Complex128 { // numbers hold none, and there may be many
+			for _, element := range v.Seq2() {
+				name = max(name, omittedError(element))
+			}
 		}
-		if value, err := response.FieldByIndexErr(field.Index); err == nil && !value.IsZero() {
-			return field.Name
+	case reflect.Struct:
+		for _, field := range reflect.VisibleFields(v.Type()) {
+			switch value, err := v.FieldByIndexErr(field.Index); {
+			case err != nil:
+			case !field.IsExported() || field.Tag.Get("json") == "-":
+				if holdsError(value) {
+					name = max(name, field.Name)
+				}
+			case len(field.Index) == 1 && !field.Anonymous: // JSON may have skipped a promoted field
+				name = max(name, omittedError(value))
+			}
 		}
+	default:
 	}
-	return ""
+	return name
+}
+
+func holdsError(v reflect.Value) bool {
+	if v.Kind() == reflect.Interface && !v.IsNil() {
+		return v.Elem().Type().Implements(reflect.TypeFor[error]())
+	}
+	return v.Type().Implements(reflect.TypeFor[error]()) && !v.IsZero()
 }

@@ -33,6 +33,9 @@ func TestAResponseThatJSONWouldFalsifyIsReplacedByTheReason(t *testing.T) {
 		{&outcome{io.EOF}, "an error in the field err"},
 		{embeddedOutcome{outcome: &outcome{io.EOF}}, "an error in the field err"},
 		{taggedOutcome{io.EOF}, "an error in the field Err"},
+		{[]outcome{{}, {io.EOF}}, "an error in the field err"},
+		{map[string]any{"a": struct{ Last *outcome }{&outcome{io.EOF}}}, "an error in the field err"},
+		{struct{ result any }{io.EOF}, "an error in the field result"},
 		{[]string{"M\xfcller"}, "not UTF-8"},
 		{[]string{"\\\xfc"}, "not UTF-8"},
 	} {
