@@ -33,7 +33,8 @@ type Config struct {
 	Query func(question []byte) []byte
 	// IndexOffset is added to each Log.Index, so that indexes continue after those of an earlier
 	// cluster. It must be the same on all servers, and never change: with a lower one, an FSM that skips
-	// old indexes drops acknowledged commands.
+	// old indexes drops acknowledged commands. A snapshot with another one is refused, and a server
+	// that differs from a majority stops.
 	IndexOffset uint64
 	// Logger receives the errors of Snapshot, Persist and Restore. By default it is [slog.Default].
 	Logger *slog.Logger
@@ -66,6 +67,9 @@ func (m *machine) Apply(index raft.Index, command []byte) []byte {
 	log := &hraft.Log{Index: m.config.IndexOffset + uint64(index), Term: fsmcall.Term, Data: bytes.Clone(command)}
 	return m.config.Encode(fsmcall.Apply(m.config.FSM, []*hraft.Log{log})[0])
 }
+
+// Digest implements [statemachine.Digester], so that servers compare their offsets. It does not cover the FSM.
+func (m *machine) Digest() uint64 { return m.config.IndexOffset }
 
 // Query implements [statemachine.Machine].
 func (m *machine) Query(question []byte) []byte {

@@ -142,3 +142,19 @@ func TestASnapshotThatIsWrittenAfterItsSinkWasClosedIsNotSaved(t *testing.T) {
 		t.Error("a snapshot without the state was saved")
 	}
 }
+
+func TestAnotherIndexOffsetIsNoticedInSnapshotsAndDigests(t *testing.T) {
+	with := func(offset uint64) statemachine.Digester {
+		return hashicorp.New(hashicorp.Config{FSM: newTally(), IndexOffset: offset, Logger: slog.New(slog.DiscardHandler)}).(statemachine.Digester)
+	}
+	var saved bytes.Buffer
+	if err := statemachine.WriteState(statemachine.Freeze(with(100)), &saved); err != nil {
+		t.Fatal(err)
+	}
+	if same, other := with(100).Load(saved.Bytes()), with(0).Load(saved.Bytes()); same != statemachine.Intact || other != statemachine.WrongFormat {
+		t.Errorf("with the same offset: %v; with another: %v", same, other)
+	}
+	if with(100).Digest() == with(0).Digest() {
+		t.Error("the digests are equal")
+	}
+}

@@ -2,6 +2,7 @@ package hashicorp
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"math"
@@ -10,7 +11,10 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// format frames what Persist wrote, so that other bytes don't reach Restore.
+// offsetBytes is the length of [Config.IndexOffset], little endian, in front of what Persist wrote.
+const offsetBytes = 8
+
+// format frames both, so that other bytes don't reach Restore.
 var format = statemachine.Format{Name: [4]byte{'h', 'f', 's', 'm'}, Version: 1}
 
 // A snapshot is what Persist wrote, or why it did not. It implements [statemachine.State].
@@ -42,21 +46,23 @@ func (m *machine) Freeze() statemachine.State {
 
 // SnapshotBytes implements [statemachine.Machine]. It must be cheap, since a server calls it
 // whenever it measures its disk.
-func (m *machine) SnapshotBytes() int { return statemachine.FrameBytes + m.lastBytes }
+func (m *machine) SnapshotBytes() int { return statemachine.FrameBytes + offsetBytes + m.lastBytes }
 
 // Save implements [statemachine.Machine].
 func (m *machine) Save(into []byte) int { return m.Freeze().Save(into) }
 
 // SnapshotBytes implements [statemachine.State].
-func (s *snapshot) SnapshotBytes() int { return statemachine.FrameBytes + len(s.body) }
+func (s *snapshot) SnapshotBytes() int { return statemachine.FrameBytes + offsetBytes + len(s.body) }
 
 // Save implements [statemachine.State].
 func (s *snapshot) Save(into []byte) int {
 	if s.err != nil || len(into) < s.SnapshotBytes() {
 		return 0
 	}
-	copy(format.Frame(into, len(s.body)), s.body)
-	return format.Seal(into, len(s.body))
+	body := format.Frame(into, offsetBytes+len(s.body))
+	binary.LittleEndian.PutUint64(body, s.machine.config.IndexOffset)
+	copy(body[offsetBytes:], s.body)
+	return format.Seal(into, len(body))
 }
 
 // WriteTo implements [io.WriterTo], which saves the server a second copy.
@@ -64,7 +70,10 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 	if s.err != nil {
 		return 0, s.err
 	}
-	return format.Write(to, uint64(len(s.body)), func(to io.Writer) error {
+	return format.Write(to, uint64(offsetBytes+len(s.body)), func(to io.Writer) error {
+		if err := binary.Write(to, binary.LittleEndian, s.machine.config.IndexOffset); err != nil {
+			return err
+		}
 		_, err := to.Write(s.body)
 		return err
 	})
@@ -85,6 +94,14 @@ func (m *machine) LoadFrom(from io.Reader) statemachine.Damage {
 }
 
 func (m *machine) restore(from io.Reader) statemachine.Damage {
+	var offset uint64
+	if binary.Read(from, binary.LittleEndian, &offset) != nil {
+		return statemachine.Truncated
+	}
+	if offset != m.config.IndexOffset {
+		m.config.Logger.Error("the snapshot has another IndexOffset: start with that one", "snapshot", offset, "config", m.config.IndexOffset)
+		return statemachine.WrongFormat
+	}
 	body := &io.LimitedReader{R: from, N: math.MaxInt} // to count the bytes
 	if err := m.config.FSM.Restore(io.NopCloser(body)); err != nil {
 		m.config.Logger.Error("FSM.Restore failed", "error", err)
