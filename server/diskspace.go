@@ -2,7 +2,6 @@ package server
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -14,8 +13,6 @@ type diskSpace struct {
 	logUsesHalf     bool       // the log uses at least half of the space that there is for it
 	lastIndex       raft.Index // the end of the log at that time
 	noSnapshotSpace bool       // for the next snapshot
-	stateBytes      uint64     // the program's state when it was last measured
-	slowToMeasure   bool       // that took longer than slowMeasurement
 }
 
 // spaceMargin is for the parts of a snapshot besides the program's state, and for the file system.
@@ -38,20 +35,13 @@ func (m *mainLoop) updateDiskSpace(done *osfile.Completion) {
 	}
 }
 
-// slowMeasurement is exceeded by a machine that encodes a large state to tell its size, as those of package typed do.
-const slowMeasurement = 10 * time.Millisecond
-
-// estimateStateBytes returns the size of the program's state. If measuring it delays the main loop, and the disk has
-// ample space, it assumes instead that the state has grown by all of the log.
+// estimateStateBytes returns the size of the program's state. A machine may have to encode it to tell, as those of package
+// typed do, so it is asked only when space is short. Until then, cutting the log would free too little to matter.
 func (m *mainLoop) estimateStateBytes(done *osfile.Completion, logBytes uint64) uint64 {
-	s := &m.diskSpace
-	if assumed := max(s.stateBytes, m.stored.Snapshot.Size) + logBytes; s.slowToMeasure && done.Err == nil && done.Free/4 > assumed {
+	if assumed := m.stored.Snapshot.Size + logBytes; done.Err == nil && done.Free/4 > assumed+spaceMargin {
 		return assumed
 	}
-	begun := time.Now()
-	s.stateBytes = uint64(m.state.program.SnapshotBytes())
-	s.slowToMeasure = time.Since(begun) > slowMeasurement
-	return s.stateBytes
+	return uint64(m.state.program.SnapshotBytes())
 }
 
 // unappliedBytes estimates how much data the unapplied entries have. After a start that may be all of the log.

@@ -290,7 +290,7 @@ func TestFreeSpaceIsComparedWithWhatTheNextSnapshotAndTheLogNeed(t *testing.T) {
 				done.Err = wal.ErrNoSpace
 			}
 			s.updateDiskSpace(&done)
-			if want := (diskSpace{c.logUsesHalf, 6, c.noSnapshot, 4, false}); s.diskSpace != want || s.recorder.lowSpace.Load() != c.dropOld {
+			if want := (diskSpace{c.logUsesHalf, 6, c.noSnapshot}); s.diskSpace != want || s.recorder.lowSpace.Load() != c.dropOld {
 				t.Errorf("%+v: %+v; old journals are removed: %t", c, s.diskSpace, s.recorder.lowSpace.Load())
 			}
 			var logged []string
