@@ -2,10 +2,12 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 const outcomeUnknown = "it may or may not have happened: the leader has changed"
@@ -102,6 +104,15 @@ func TestCommandsAreAnsweredWhileAMajorityHasNoSpace(t *testing.T) {
 		s.must(s.Compact(s.t.Context())) // it frees no space there
 		s.propose("b").is("refused: the log is full")
 		s.equal("waiting", s.currentMetrics().WaitingCommands, 0)
+	})
+}
+
+func TestAFullLogIsRefusedWithTheReasonWhyTheStateIsNotSaved(t *testing.T) {
+	withScriptedServer(t, func(c *Config) { c.Storage.Entries = reservedEntries + 5 }, func(s *scriptedServer) {
+		s.lead("vvv") // with five entries
+		s.must(s.inLoop(s.t.Context(), func(m *mainLoop) { m.state.program = unsavedMachine{new(register.Machine)} }))
+		s.propose("a").is("refused: the log is full")
+		s.propose("b").is(fmt.Sprintf("refused: the log is full: the state machine has not saved its state: statemachine: SnapshotBytes says %d, and Save wrote 0", new(register.Machine).SnapshotBytes()))
 	})
 }
 

@@ -53,7 +53,9 @@ func (m *mainLoop) submitProposals() {
 			return
 		default:
 			err := m.refusal(refusal.Code)
-			if refusal.Code == raft.NoRoom && !m.blockedByFullPeers() && m.snapshot.willFreeSpace() {
+			if refusal.Code == raft.NoRoom && m.snapshot.unsaved != nil { // the log event may be discarded
+				err.Err = m.snapshot.unsaved
+			} else if refusal.Code == raft.NoRoom && !m.blockedByFullPeers() && m.snapshot.willFreeSpace() {
 				err.Code, err.Err = raft.TooMuchUncommitted, errSnapshotRunning
 			}
 			for _, r := range p.batch {

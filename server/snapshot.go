@@ -85,7 +85,7 @@ func (m *mainLoop) startSnapshot(cutAt raft.Index) error {
 	length, write := m.state.freeze()
 	m.log.BeginSnapshot(m.state.applied, length)
 	s.active, s.index, s.cutAt, s.since = true, m.state.applied, cutAt, time.Now()
-	s.requested, s.unsaved = false, nil
+	s.requested = false
 	s.state = m.background.streamState(length, write)
 	s.retryAt = s.since.Add(m.config.ElectionTimeout)
 	return nil
@@ -103,7 +103,7 @@ func (m *mainLoop) storeState() {
 		reason = (*err).Error()
 	}
 	s.state.stop()
-	s.state = nil
+	s.state, s.unsaved = nil, nil
 	if !complete { // the log must not be cut for it
 		s.active = false
 		if m.background.context.Err() == nil { // else the stream has ended with the server
@@ -169,7 +169,7 @@ func (m *mainLoop) compact() error {
 	if s := &m.snapshot; s.noSpace != nil && (m.diskSpace.noSnapshotSpace || time.Now().Before(s.retryAt)) {
 		return &Error{Code: raft.NoRoom, Err: fmt.Errorf("there is no space for a snapshot: %w", s.noSpace)}
 	}
-	if s := &m.snapshot; s.unsaved != nil && time.Now().Before(s.retryAt) {
+	if s := &m.snapshot; s.unsaved != nil && !s.active && time.Now().Before(s.retryAt) {
 		return &Error{Err: s.unsaved}
 	}
 	err := m.startSnapshot(m.state.applied)

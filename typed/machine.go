@@ -22,7 +22,7 @@ import (
 //
 // Each command, result and snapshot is decoded again, and refused if it differs from the original, as with a string that
 // is not UTF-8, a NaN or a time in a named zone. A snapshot is also refused if a pointer or map is shared between two
-// parts of the state. A server that can't take snapshots logs why, and refuses commands once its log is full.
+// parts of the state. A server that can't take snapshots logs why. Once its log is full, it refuses commands with that reason.
 //
 // A type that encodes itself is compared by its method Equal or Cmp, or else field by field. These changes are not
 // refused: fields tagged `json:"-"` become zero, an omitted -0 becomes 0, slices that share an array become copies, a slice
