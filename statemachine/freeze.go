@@ -7,7 +7,8 @@ type State interface {
 }
 
 // A Freezer is a machine that continues while its state of one moment is saved, so that a
-// server need not stand still for a snapshot.
+// server need not stand still for a snapshot. A machine that embeds one, and whose Save writes
+// other bytes of the same length, needs a Freeze of its own: else the embedded one's are saved.
 type Freezer interface {
 	Machine
 	// Freeze returns the state as it is now, to be saved by another goroutine, whatever is
