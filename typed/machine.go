@@ -62,8 +62,11 @@ func New[Command, Response, Question, Answer any](state State[Command, Response,
 		}
 	}
 	m := &Machine{state: state, query: handler(state.Query)}
-	m.apply = handler(func(command Command) (Response, error) {
-		response, err := state.Apply(command)
+	m.apply = handler(func(command Command) (response Response, err error) {
+		if v := reflect.ValueOf(command); v.Kind() == reflect.Pointer && v.IsNil() { // a panic would stop every server
+			return response, fmt.Errorf("null is no %T", command)
+		}
+		response, err = state.Apply(command)
 		if err == nil {
 			m.accepted++
 		}

@@ -265,3 +265,19 @@ func TestALongRejectionFitsIntoAResponse(t *testing.T) {
 		}
 	}
 }
+
+// A pointed state takes its commands by pointer.
+type pointed struct{ Sum int }
+
+func (p *pointed) Apply(add *int) (int, error) { p.Sum += *add; return p.Sum, nil }
+func (p *pointed) Query(struct{}) (int, error) { return p.Sum, nil }
+
+func TestACommandThatIsANilPointerIsRejected(t *testing.T) {
+	m := typed.New(&pointed{})
+	if _, err := typed.Decode[int](m.Apply(1, []byte("null"))); err == nil || m.Digest() != 0 {
+		t.Errorf("got %v after %d commands", err, m.Digest())
+	}
+	if sum, err := typed.Decode[int](m.Apply(2, []byte("5"))); sum != 5 || err != nil {
+		t.Errorf("got %d, %v", sum, err)
+	}
+}
