@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/sampling"
 )
 
@@ -107,6 +108,9 @@ func (c *Client) Member(address string) (grpc.ClientConnInterface, error) {
 
 // Cluster calls a function with the leader's service for operators. It repeats the call, at the
 // next leader if need be, until the function succeeds or can't succeed, or the context ends.
+//
+// These requests have no session: one whose answer was lost may take effect after its repetition has succeeded. Make
+// one change per function, since an [Error] describes only the request that failed.
 func (c *Client) Cluster(ctx context.Context, do func(api.ClusterClient) error) error {
 	_, err := c.retryAtLeader(ctx, func(s *server) (*api.Answer, error) {
 		if err := s.checkCluster(ctx); err != nil {
@@ -136,6 +140,9 @@ func (s *server) checkCluster(ctx context.Context) error {
 	if err != nil {
 		failure := errorOf(err)
 		failure.Unknown = false // the request itself was not sent
+		if failure.Reason == protocol.TimedOut {
+			failure.retryDelay = retryPause // the deadline may be this function's, and not the caller's
+		}
 		return failure
 	}
 	if s.servers.cluster.Load() == 0 {

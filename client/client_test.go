@@ -146,3 +146,12 @@ func TestAnOperatorsRequestHasAnUnknownOutcomeOnlyIfItMayHaveArrived(t *testing.
 		})
 	}
 }
+
+func TestAnOperatorsRequestOutlastsAStatusThatTimesOut(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.start("a").status = inSequence(serverError(protocol.TimedOut, 0))
+		if err := f.client("a").Cluster(f.ctx, func(api.ClusterClient) error { return nil }); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -56,6 +56,7 @@ type fakeServer struct {
 	cluster  uint64
 	old      bool                      // as in 0.6.0, only its status tells the cluster, and it refuses no other
 	leader   string                    // in its status
+	status   func(*api.Question) error // the error of a status, if set
 	script   func(*api.Question) error // may wait; nil as the result: the question succeeds
 	pipeline func(api.KeyValue_PipelineServer) error
 	watch    func(api.KeyValue_WatchServer) error
@@ -208,6 +209,11 @@ func (s *fakeServer) record(ctx context.Context, kind, cluster string, message p
 func (s *fakeServer) Status(ctx context.Context, r *api.StatusRequest) (*api.StatusResponse, error) {
 	if _, limited := ctx.Deadline(); limited { // not the one with which each pipeline begins
 		s.record(ctx, "status", "", r)
+	}
+	if s.status != nil {
+		if err := s.status(nil); err != nil {
+			return nil, err
+		}
 	}
 	release := uint32(2)
 	if s.old {

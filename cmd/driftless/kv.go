@@ -265,7 +265,7 @@ func (l *listCommand) Run(s streams) error {
 			if err != nil {
 				return err
 			}
-			if cluster = cmp.Or(cluster, page.Cluster); page.Cluster != 0 && page.Cluster != cluster { // 0.6.0 names none
+			if cluster = cmp.Or(cluster, page.Cluster); page.Cluster != cluster {
 				return partialError{errors.New("the list is incomplete, because another cluster has replaced the one that it began with")}
 			}
 			out := bufio.NewWriter(s.out)
