@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 // ownerFile names the kind of machine for which a directory's log was begun. A log does not say which machine its commands
@@ -48,4 +50,53 @@ func (r *replicatedState) checkOwner(directory string) error {
 		return fmt.Errorf("server: %s holds a log, and no file %q says that it was written with Config.Machine: choose another directory", directory, ownerFile)
 	}
 	return nil
+}
+
+// A commandClassifier is the key-value store. A command may prove neither that it is the store's own nor that it is not.
+type commandClassifier interface {
+	Classify(command []byte) (isOwn, isForeign bool)
+}
+
+// checkUnmarkedLog keeps the store from a directory of 0.6.0 that has commands, but none of the store. A snapshot needs no
+// such check, since it names its format. isProven: the commands are the store's, and the file is missing.
+func (r *replicatedState) checkUnmarkedLog(directory string, log *wal.Log, stored *raft.Stored) (isProven bool, err error) {
+	store, is := r.program.(commandClassifier)
+	content, _ := os.ReadFile(filepath.Join(directory, ownerFile))
+	if !is || !r.framed || string(content) == storeOwner || stored.Snapshot.Index > 0 {
+		return false, nil
+	}
+	const enough = 100
+	var entries [raft.MaxBatch]raft.Entry
+	own, foreign := 0, 0
+	for index := stored.Base + 1; index <= stored.Last && own < enough; {
+		count := log.Entries(index, stored.Last, chunkBytes, entries[:])
+		for _, e := range entries[:count] {
+			if e.Kind != raft.Command || len(e.Data) <= commandHeaderBytes || e.Data[0] != programCommand {
+				continue
+			}
+			if isOwn, isForeign := store.Classify(e.Data[commandHeaderBytes:]); isOwn {
+				own++
+			} else if isForeign {
+				foreign++
+			}
+		}
+		index += raft.Index(max(count, 1)) // 0: the data of this entry is lost
+	}
+	if own == 0 && foreign > 0 { // the store of 0.6.0 may have both: it ignored what was proposed through Service.Server
+		return false, fmt.Errorf("server: %s holds %d commands, and none is for %s: open it with the program that wrote it, or write %q into its file %q to drop them",
+			directory, foreign, ownerNames[storeOwner], storeOwner, ownerFile)
+	}
+	return own > 0 && foreign == 0, nil
+}
+
+// checkDirectory returns an error if the log is that of another kind of machine.
+func (m *mainLoop) checkDirectory() error {
+	if err := m.state.checkOwner(m.config.Directory); err != nil {
+		return err
+	}
+	isProven, err := m.state.checkUnmarkedLog(m.config.Directory, m.log, &m.stored)
+	if isProven {
+		_ = m.directory.WriteFile(ownerFile, []byte(storeOwner)) // a full disk must not prevent the start
+	}
+	return err
 }

@@ -68,6 +68,11 @@ func ReadForRecovery(directory string, machine statemachine.Machine, committed f
 	case err != nil:
 		return nil, err
 	default:
+		var stored raft.Stored
+		log.Stored(&stored)
+		if _, err := to.checkUnmarkedLog(directory, log, &stored); err != nil {
+			return nil, err
+		}
 		if err := s.readLog(log, to, committed); err != nil {
 			return nil, fmt.Errorf("server: %s: %w", directory, err)
 		}

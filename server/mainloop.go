@@ -99,7 +99,7 @@ func (m *mainLoop) open() error {
 	}
 	m.config.Logger.Info("opened the log", "entries", uint64(m.stored.Last-m.stored.Base), "last", uint64(m.stored.Last),
 		"snapshot", uint64(m.stored.Snapshot.Index), "torn", report.TornBytes, "damaged", len(report.Damaged))
-	return m.state.checkOwner(m.config.Directory)
+	return m.checkDirectory()
 }
 
 // start starts the core, if the log has an identity. isNew: it was written just now.

@@ -2,6 +2,7 @@ package service
 
 import (
 	"bufio"
+	"bytes"
 	"io"
 	"sync"
 	"sync/atomic"
@@ -78,6 +79,22 @@ func dispatch(index raft.Index, command []byte, inner statemachine.Machine, sess
 		return sessions.Apply(index, command[1:])
 	}
 	return nil
+}
+
+// Classify tells package server whether a command in a directory of 0.6.0 is the store's, or another program's. The one
+// that opens a session is too short to tell.
+func (*storeMachine) Classify(command []byte) (isOwn, isForeign bool) {
+	inner, isFramed := bytes.CutPrefix(command, []byte{directCommand})
+	if rest, is := bytes.CutPrefix(command, []byte{sessionCommand}); is {
+		var open [session.OpenBytes]byte
+		if session.PutOpen(open[:]); bytes.Equal(rest, open[:]) {
+			return false, false
+		}
+		_, _, inner, isFramed = session.ParseCommand(rest)
+	}
+	outcome, _ := kv.ParseResponse(kv.New(1).Apply(0, inner))
+	isOwn = isFramed && outcome != kv.Malformed && outcome != kv.TooLarge
+	return isOwn, !isOwn
 }
 
 // Digest implements [statemachine.Digester].
