@@ -33,7 +33,7 @@ func encode(response any) []byte {
 
 // checkEncoding returns an error if JSON has made a refusal look like a success, or has changed a string.
 func checkEncoding(response any, encoded []byte) error {
-	if field := omittedError(reflect.ValueOf(response)); field != "" {
+	if field := (errorSearch{}).find(reflect.ValueOf(response), false); field != "" {
 		return fmt.Errorf("the FSM returned an error in the field %s, which JSON omits", field)
 	}
 	if encodesItself(response) {
@@ -54,31 +54,58 @@ func encodesItself(value any) bool {
 	return false
 }
 
-// omittedError returns the name of a field, at any depth, that holds an error and that JSON leaves out, or "". Of several
-// it is the same on all servers. It follows only what JSON has encoded, which has no cycle.
-func omittedError(v reflect.Value) (name string) {
-	if !v.IsValid() || v.CanInterface() && (encodesItself(v.Interface()) || v.CanAddr() && encodesItself(v.Addr().Interface())) {
+// An errorSearch holds the pointers, slices and maps that were followed: a promoted field that JSON skips may have a cycle.
+type errorSearch map[reference]bool
+
+type reference struct {
+	reflect.Type
+	address uintptr
+	length  int
+	omitted bool
+}
+
+// visit reports whether a value is reached for the first time.
+func (s errorSearch) visit(v reflect.Value, omitted bool) bool {
+	r := reference{Type: v.Type(), omitted: omitted}
+	switch v.Kind() {
+	case reflect.Slice:
+		r.address, r.length = v.Pointer(), v.Len()
+	case reflect.Pointer, reflect.Map:
+		r.address = v.Pointer()
+	default:
+		return true
+	}
+	seen := s[r]
+	s[r] = true
+	return !seen
+}
+
+// find returns the name of a field, at any depth, that holds an error and that JSON leaves out, or "". Of several it is the
+// same on all servers. omitted: JSON leaves out all of the value.
+func (s errorSearch) find(v reflect.Value, omitted bool) (name string) {
+	if !v.IsValid() || !s.visit(v, omitted) || v.CanInterface() && (encodesItself(v.Interface()) || v.CanAddr() && encodesItself(v.Addr().Interface())) {
 		return ""
 	}
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
-		return omittedError(v.Elem())
+		return s.find(v.Elem(), omitted)
 	case reflect.Slice, reflect.Array, reflect.Map:
 		if v.Type().Elem().Kind() > reflect.Complex128 { // numbers hold none, and there may be many
 			for _, element := range v.Seq2() {
-				name = max(name, omittedError(element))
+				name = max(name, s.find(element, omitted))
 			}
 		}
 	case reflect.Struct:
-		for _, field := range reflect.VisibleFields(v.Type()) {
-			switch value, err := v.FieldByIndexErr(field.Index); {
-			case err != nil:
-			case !field.IsExported() || field.Tag.Get("json") == "-":
-				if holdsError(value) {
-					name = max(name, field.Name)
-				}
-			case len(field.Index) == 1 && !field.Anonymous: // JSON may have skipped a promoted field
-				name = max(name, omittedError(value))
+		for field, value := range v.Fields() {
+			skipped := omitted || field.Tag.Get("json") == "-"
+			hidden := skipped || !field.IsExported()
+			switch {
+			case hidden && holdsError(value):
+				name = max(name, field.Name)
+			case field.Anonymous:
+				name = max(name, s.find(value, skipped))
+			case !hidden || value.Kind() == reflect.Struct: // a hidden reference may lead into the FSM, whose errors are no part of the response
+				name = max(name, s.find(value, hidden))
 			}
 		}
 	default:

@@ -20,6 +20,24 @@ type taggedOutcome struct {
 	Err error `json:"-"`
 }
 
+type batchOutcome struct{ Parts []outcome }
+
+type wrappedBatch struct{ batchOutcome }
+
+type plainOutcome struct{ Err error }
+
+type skippedOutcome struct {
+	plainOutcome `json:"-"`
+}
+
+type link struct{ Next *shadowedCycle }
+
+// JSON skips the promoted Next of a shadowedCycle.
+type shadowedCycle struct {
+	link
+	Next int
+}
+
 func responseTo(response any) string {
 	return string(hashicorp.New(hashicorp.Config{FSM: echo{response: response}}).Apply(1, nil))
 }
@@ -36,6 +54,9 @@ func TestAResponseThatJSONWouldFalsifyIsReplacedByTheReason(t *testing.T) {
 		{[]outcome{{}, {io.EOF}}, "an error in the field err"},
 		{map[string]any{"a": struct{ Last *outcome }{&outcome{io.EOF}}}, "an error in the field err"},
 		{struct{ result any }{io.EOF}, "an error in the field result"},
+		{wrappedBatch{batchOutcome{[]outcome{{io.EOF}}}}, "an error in the field err"},
+		{skippedOutcome{plainOutcome{io.EOF}}, "an error in the field Err"},
+		{struct{ last plainOutcome }{plainOutcome{io.EOF}}, "an error in the field Err"},
 		{[]string{"M\xfcller"}, "not UTF-8"},
 		{[]string{"\\\xfc"}, "not UTF-8"},
 	} {
@@ -46,7 +67,11 @@ func TestAResponseThatJSONWouldFalsifyIsReplacedByTheReason(t *testing.T) {
 }
 
 func TestAResponseThatJSONKeepsStaysJSON(t *testing.T) {
+	cycle := new(shadowedCycle)
+	cycle.link.Next = cycle
 	for _, response := range []any{
+		cycle,
+		wrappedBatch{batchOutcome{[]outcome{{}}}},
 		&outcome{}, (*outcome)(nil),
 		embeddedOutcome{},
 		taggedOutcome{},
