@@ -14,6 +14,7 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/contexts"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // A clusterContext is a context that commands use and change.
@@ -68,8 +69,11 @@ func (c *clusterContext) pinCluster(ctx context.Context, from *client.Client) {
 	ctx, end := context.WithTimeout(ctx, time.Second)
 	defer end()
 	page, err := from.Range(ctx, client.Range{Limit: 1, KeysOnly: true, Freshness: client.Stale(0)})
-	path, unnamed := contexts.Path(c.Name)
-	if err != nil || unnamed != nil || page.Cluster == 0 {
+	if failure, is := errors.AsType[*client.Error](err); is && failure.Reason == protocol.WrongMachine { // a custom machine has no keys
+		page.Cluster = c.successor(ctx, from)
+	}
+	path, err := contexts.Path(c.Name)
+	if err != nil || page.Cluster == 0 {
 		return
 	}
 	_ = replaceFile(contexts.ClusterNumberPath(path), []byte(clusterName(page.Cluster)+"\n"))
@@ -135,7 +139,7 @@ func (c *clusterContext) successor(ctx context.Context, from *client.Client) (ot
 	belong := map[uint64]int{}
 	for range c.Servers {
 		here := <-clusters
-		if here == c.Cluster {
+		if here != 0 && here == c.Cluster {
 			return 0
 		}
 		if belong[here]++; here != 0 && belong[here] > len(c.Servers)/2 {

@@ -10,8 +10,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/contexts"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 func TestAContextThatLeadsNowhereIsRefused(t *testing.T) {
@@ -131,6 +135,27 @@ func TestAContextKnowsTheClusterOfEachRevisionThatWasPrinted(t *testing.T) {
 		if unread != nil || unpinned != nil {
 			t.Errorf("%s: %v, %v", line, unread, unpinned)
 		}
+	}
+}
+
+func TestAContextKnowsTheClusterOfACustomMachine(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	s, err := service.New(&service.Config{Server: server.Config{Directory: t.TempDir()}, Machine: new(register.Machine)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close(t.Context())
+	u.mustRun("context add own " + s.Address())
+	u.mustRun("cluster bootstrap 1=" + s.Address())
+	if err := s.Ready(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	u.mustRun("cluster status")
+	status, err := s.Cluster().Status(t.Context(), &api.StatusRequest{})
+	pinned, missing := os.ReadFile(contexts.ClusterNumberPath(filepath.Join(u.home, "driftless", "contexts", "own.json")))
+	if err := cmp.Or(err, missing); err != nil || string(pinned) != clusterName(status.GetCluster())+"\n" {
+		t.Errorf("the context names %q instead of %x: %v", pinned, status.GetCluster(), err)
 	}
 }
 
