@@ -34,11 +34,14 @@ type replicatedState struct {
 	clusterVersion uint32
 	hasDigest      bool // digestClusterVersion is in force
 	digest         digest
+	firstDigest    uint64                               // the program's, before any command
 	onAddress      func(raft.Index, raft.ID, addresses) // called before an address changes; or nil
 }
 
 func newReplicatedState(program statemachine.Machine) *replicatedState {
-	return &replicatedState{program: program, framed: protocol.IsFramed(program), addresses: map[raft.ID]addresses{}, clusterVersion: 1}
+	r := &replicatedState{program: program, framed: protocol.IsFramed(program), addresses: map[raft.ID]addresses{}, clusterVersion: 1}
+	r.firstDigest = r.stateDigest()
+	return r
 }
 
 // encodeAddressCommand returns the command that sets a member's addresses.

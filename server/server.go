@@ -36,7 +36,8 @@ type Server struct {
 
 // New starts a server with the data in its directory. The machine must be in its first state,
 // and belongs to the server from then on. The log is applied to it again, so a machine that has served before, or keeps its
-// state in files of its own, would apply commands twice.
+// state in files of its own, would apply commands twice. A [statemachine.Digester] that is still as the directory's last
+// server in this process has left it is refused, unless a snapshot replaces its state.
 //
 // Another version of the program may apply a command of the log that this one has rejected, or the reverse. So before a
 // change of version stop sending such commands. Then, at every server, do a [raft.Linearizable] read, note
@@ -83,6 +84,9 @@ func (s *Server) open(machine statemachine.Machine) error {
 // start opens the log and the listener, and starts the goroutines.
 func (s *Server) start() error {
 	if err := s.loop.open(); err != nil {
+		return err
+	}
+	if err := s.loop.checkFirstState(); err != nil {
 		return err
 	}
 	if err := s.listen(); err != nil {
@@ -132,6 +136,7 @@ func (s *Server) run(ctx context.Context) {
 	s.cancel()
 	err := s.listener.Close()
 	s.tasks.Wait()
+	s.loop.rememberLastState()
 	s.cause = errors.Join(cause, err, s.loop.close())
 	close(s.ended)
 }

@@ -46,7 +46,8 @@ type Machine struct {
 	accepted     uint64 // how many commands the state has carried out without an error
 }
 
-// New returns a machine that starts with the given state, which must be the same on all servers.
+// New returns a machine that starts with the given state, which must be the same on all servers and at each start. So
+// make a new one for each server: a start applies the log again.
 //
 // It panics if the state is no pointer, or if one of the five types has a part that JSON would not restore, such as an
 // unexported field or an interface. Mistakes that depend on the value are found later: see [State].

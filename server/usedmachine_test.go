@@ -1,0 +1,42 @@
+package server
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+func TestAMachineThatHasServedIsRefusedWhereItWouldApplyTheLogAgain(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		directory, used := t.TempDir(), new(letterMachine)
+		open := func(machine statemachine.Machine) (*Server, error) {
+			return New(&Config{Directory: directory, Listener: &pipeListener{closed: make(chan struct{})}}, machine)
+		}
+		s, err := open(used)
+		mustSucceed(t, err)
+		mustSucceed(t, s.Bootstrap(t.Context(), &raft.Identity{Cluster: 1, Self: firstIncarnation(1)}, membersOf("v")))
+		time.Sleep(time.Minute) // virtual, for the election
+		_, err = s.Propose(t.Context(), []byte("a"))
+		mustSucceed(t, err, s.Close(t.Context()))
+
+		if s, err = open(used); err == nil {
+			mustSucceed(t, s.Close(t.Context()))
+		}
+		if err == nil || !strings.Contains(err.Error(), "would apply its commands twice") {
+			t.Errorf("with the same machine: %v", err)
+		}
+		s, err = open(new(letterMachine))
+		mustSucceed(t, err)
+		time.Sleep(time.Minute)
+		mustSucceed(t, s.Compact(t.Context()))
+		time.Sleep(time.Minute)
+		mustSucceed(t, s.Close(t.Context()))
+
+		s, err = open(used) // the snapshot replaces its state
+		mustSucceed(t, err)
+		mustSucceed(t, s.Close(t.Context()))
+	})
+}
