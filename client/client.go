@@ -22,6 +22,7 @@ type Config struct {
 	// Cluster is the number of the cluster to use, such as [Page.Cluster]: other clusters are
 	// refused with reason WRONG_CLUSTER. 0 accepts the first cluster that answers and, if another
 	// cluster replaces it at most of these addresses, that one.
+	// A server of 0.6.0 is checked only if a proxy in front of it passes on requests for its status.
 	Cluster uint64
 	// TLS secures the connections. Nil: plaintext.
 	TLS *tls.Config

@@ -3,9 +3,11 @@ package client
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
@@ -20,15 +22,22 @@ type oldServer struct{ cluster uint64 }
 
 // identify returns the server behind a connection if it is of 0.6.0. A stream that was opened before, and works
 // afterwards, leads to the same server.
-func identify(ctx context.Context, connection grpc.ClientConnInterface) (*oldServer, error) {
-	answer, err := statusOf(ctx, connection)
-	return oldServerOf(answer), err
+func identify(ctx context.Context, connection *grpc.ClientConn) (*oldServer, error) {
+	for range 2 { // a connection that has just broken may still look ready
+		answer, err := statusOf(ctx, connection)
+		if status.Code(err) != codes.Unavailable || !errorOf(err).withoutReason() || connection.GetState() != connectivity.Ready {
+			return oldServerOf(answer), err
+		}
+	}
+	return oldServerOf(nil), nil // a proxy has no route for the status
 }
 
-// statusOf returns a server's status, or nil if it offers only the store, as a proxy or a program's test may.
+// statusOf returns a server's status, or nil if it offers only the store, as a proxy or a program's test may. Those
+// refuse with any code.
 func statusOf(ctx context.Context, connection grpc.ClientConnInterface) (*api.StatusResponse, error) {
 	answer, err := api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{})
-	if code := status.Code(err); code == codes.Unimplemented || code == codes.PermissionDenied {
+	transient := []codes.Code{codes.Unavailable, codes.DeadlineExceeded, codes.Canceled}
+	if err != nil && errorOf(err).withoutReason() && !slices.Contains(transient, status.Code(err)) {
 		err = nil
 	}
 	return answer, err

@@ -6,6 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
@@ -88,5 +91,30 @@ func TestRevisionsAreNotUsedAtOldServersOfTheNextCluster(t *testing.T) {
 			t.Errorf("the watch yields %v", events)
 		}
 		f.put(c)
+	})
+}
+
+func TestTheStoreCanBeUsedThroughAProxyThatRefusesTheStatus(t *testing.T) {
+	// What gRPC makes of the HTTP codes 400, 401, 403, 404, 405 and 503.
+	for _, code := range []codes.Code{codes.Internal, codes.Unauthenticated, codes.PermissionDenied, codes.Unimplemented, codes.Unknown, codes.Unavailable} {
+		runInVirtualTime(t, code.String(), func(t *testing.T, f *fakeCluster) {
+			f.startOld("a", 7)
+			f.servers["a"].status = always(status.Error(code, "no route"))
+			c := f.client("a")
+			f.put(c)
+			if events, err := collectEvents(c.Watch(f.ctx, "", 1)); len(events) != 1 {
+				t.Errorf("the watch yields %v, %v", events, err)
+			}
+		})
+	}
+}
+
+func TestAnOldServerIsCheckedThoughItsStatusFailsAtFirst(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.startOld("a", 9)
+		stopped := serverError(protocol.Stopped, retryPause)
+		f.servers["a"].status = inSequence(stopped, stopped, status.Error(codes.Unavailable, ""))
+		c := f.clientWith(&Config{Servers: []string{"a"}, Cluster: 7})
+		expectRefusal(t, errOf(c.Put(f.ctx, "key", nil)), protocol.WrongCluster)
 	})
 }
