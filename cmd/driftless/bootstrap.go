@@ -155,6 +155,7 @@ func createCluster(ctx context.Context, c *client.Client, servers []serverAddres
 				i, len(servers), one.address, messageOf(err), partialBootstrapAdvice(i, len(servers), one, err))}
 		}
 	}
+	unpinContexts(servers)
 	return f, nil
 }
 

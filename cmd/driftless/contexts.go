@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -76,7 +77,22 @@ func (c *clusterContext) pinCluster(ctx context.Context, from *client.Client) {
 	if err != nil || page.Cluster == 0 {
 		return
 	}
-	_ = replaceFile(contexts.ClusterNumberPath(path), []byte(clusterName(page.Cluster)+"\n"))
+	lines := []byte(clusterName(page.Cluster) + "\n")
+	_, own := findMember(ctx, from, page.Cluster, c.Servers)
+	for _, m := range own.GetMembers() {
+		lines = fmt.Appendln(lines, m.GetClientAddress())
+	}
+	_ = replaceFile(contexts.ClusterNumberPath(path), lines)
+}
+
+// findMember returns an address at which a member of a cluster answers, and its status; or nil.
+func findMember(ctx context.Context, from *client.Client, cluster uint64, addresses []string) (string, *api.StatusResponse) {
+	isOwn := func(answer *api.StatusResponse) bool { return answer.GetCluster() == cluster && !answer.GetRemoved() }
+	answers := statusOfEach(ctx, from, addresses, isOwn)
+	if at := slices.IndexFunc(answers, isOwn); at >= 0 {
+		return addresses[at], answers[at]
+	}
+	return "", nil
 }
 
 // unpinCluster lets a context accept any cluster again.
@@ -92,37 +108,44 @@ func (c *clusterContext) unpinCluster() error {
 	return err
 }
 
-// releaseContext lets the command's context accept the cluster that the command has created on most of its servers. Other
-// contexts with these addresses stay with their clusters, to which the addresses may lead again.
-func (t *targetCluster) releaseContext() {
-	c, err := loadContext(t.Context)
-	if err != nil {
-		return
-	}
-	created := slices.DeleteFunc(slices.Clone(t.servers), func(one serverAddress) bool { return one.id == 0 || !slices.Contains(c.Servers, one.address) })
-	if len(created) > len(c.Servers)/2 {
-		_ = c.unpinCluster() // else the next command is refused, and says what to do
+// unpinContexts unpins all contexts in which most servers are those of a newly created cluster.
+func unpinContexts(servers []serverAddress) {
+	names, _ := contextList() // after an error, contexts switch when they are used
+	for _, name := range names {
+		c, err := loadContext(name)
+		if err != nil {
+			continue
+		}
+		listed := slices.DeleteFunc(slices.Clone(servers), func(one serverAddress) bool { return !slices.Contains(c.Servers, one.address) })
+		if len(listed) > len(c.Servers)/2 {
+			_ = c.unpinCluster()
+		}
 	}
 }
 
-// checkSameCluster returns an error if another cluster answers at a context's addresses. Only the user knows whether
-// that one has replaced the context's own, or a forwarded port leads elsewhere now.
-func (c *clusterContext) checkSameCluster(ctx context.Context, from *client.Client) error {
+// switchToSuccessor switches a context to the cluster that has replaced its own, as after a restore: see successor. A command that
+// names a revision means the old cluster, and is refused once.
+func (c *clusterContext) switchToSuccessor(ctx context.Context, s streams, from *client.Client, revision bool) error {
 	if c.Cluster == 0 || c.Directory != "" {
 		return nil
 	}
-	other := c.successor(ctx, from)
-	if other == 0 {
+	successor := c.successor(ctx, from)
+	if successor == 0 {
 		return nil
 	}
-	again := append([]string{c.Name}, c.Servers...)
-	for _, flag := range [][2]string{{"--ca", c.CA}, {"--certificate", c.Certificate}, {"--key", c.Key}} {
-		if flag[1] != "" {
-			again = append(again, flag[0], shellQuote(flag[1]))
-		}
+	message := fmt.Sprintf("the servers of %[2]s now belong to cluster %[1]s instead of cluster %[3]s", clusterName(successor), c.Name, clusterName(c.Cluster))
+	// The context may list only some members, whose machines were reused.
+	if address, own := findMember(ctx, from, c.Cluster, c.Members); own != nil {
+		return fmt.Errorf("%s, which still answers at %s: nothing was done; name the servers that you mean with 'driftless context add'", message, address)
 	}
-	return fmt.Errorf("nothing was done: the addresses of %s lead to cluster %s instead of cluster %s; if you mean that one, as after a restore, "+
-		"run 'driftless context add %s', and use no revision that you have read before", c.Name, clusterName(other), clusterName(c.Cluster), strings.Join(again, " "))
+	if err := c.unpinCluster(); err != nil {
+		return err
+	}
+	if revision {
+		return errors.New(message + ": nothing was done, because revisions of the old cluster are not valid there: read the key again")
+	}
+	fmt.Fprintln(s.err, "driftless: "+message)
+	return nil
 }
 
 // successor returns the cluster that most servers belong to, or 0 if there is none, or any still belongs to the context's own.

@@ -77,7 +77,7 @@ func TestAProgramOpensTheContextOfALocalCluster(t *testing.T) {
 	}
 }
 
-func TestAContextAcceptsAnotherClusterOnlyIfItCreatedItOrIsAddedAgain(t *testing.T) {
+func TestAContextSwitchesToTheClusterThatReplacedItsOwn(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
 	places, ends := u.servers(1, 1)
@@ -100,21 +100,36 @@ func TestAContextAcceptsAnotherClusterOnlyIfItCreatedItOrIsAddedAgain(t *testing
 	}
 	other := user{T: t, home: t.TempDir()} // on another machine
 	other.mustRun("context add other " + at)
-	other.mustRun("cluster bootstrap --once other " + places[0])
+	other.mustRun("cluster bootstrap " + places[0])
 	other.mustRun("kv put a 2")
 
-	for range 2 {
-		u.expect("kv put a 3", exitRefused, "'driftless context add prod "+at+"'")
+	if code, _, said := u.run("kv cas a 1 3"); code != exitRefused || !strings.Contains(said, "instead of cluster") {
+		t.Errorf("with another cluster at the address a revision of the old one counts: exit code %d, %s", code, said)
 	}
-	u.mustRun("context add prod " + at)
 	if value := u.mustRun("kv get a"); value != "2" {
 		t.Errorf("the key is %q", value)
 	}
+	u.mustRun("kv cas a 1 3") // as was read there
+}
 
-	replace()
-	u.mustRun("context add staging " + at)
-	u.mustRun("cluster bootstrap " + places[0])
-	u.expect("kv put a 4 --context prod", exitRefused, "instead of cluster")
+func TestAContextDoesNotSwitchWhileItsClusterAnswersAtAnotherMember(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, ends := u.servers(1, 2)
+	u.mustRun("context add prod " + address(places[0]))
+	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
+	u.awaitVoters(2)
+	u.mustRun("context add prod " + address(places[0])) // the next command finds the addresses of all members
+	u.mustRun("kv put a 1")
+	ends[0]()
+	if err := os.RemoveAll(u.disk(1)); err != nil {
+		t.Fatal(err)
+	}
+	u.serve("--directory", u.disk(1), "--address", address(places[0]), "--peer-address", localAddress(u.port+3), "--segment-bytes", fmt.Sprint(segmentBytes))
+	other := user{T: t, home: t.TempDir()}
+	other.mustRun("context add test " + address(places[0]))
+	other.mustRun("cluster bootstrap " + places[0])
+	u.expect("kv put order paid", exitRefused, "still answers at "+address(places[1]))
 }
 
 func TestAContextKnowsTheClusterOfEachRevisionThatWasPrinted(t *testing.T) {

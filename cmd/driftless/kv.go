@@ -229,6 +229,7 @@ func (p *casCommand) Run(s streams) error {
 	if err != nil {
 		return s.fail(exitUsage, err)
 	}
+	p.hasRevision = p.Expected != 0
 	return p.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
 		swapped, revision, err := c.CompareAndSwap(ctx, p.Key, p.Expected, value)
 		if err != nil {

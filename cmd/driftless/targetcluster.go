@@ -33,6 +33,8 @@ type targetCluster struct {
 	servers        []serverAddress // if set, these replace the context's servers
 	cluster        uint64          // other clusters are refused; 0: any
 	newVoter       uint32          // the ID of a server that has to catch up before the command ends; 0: none
+	// hasRevision: is set if the command has a revision as an argument, which is valid only in the context's cluster.
+	hasRevision bool
 }
 
 // withTimeout applies --timeout to a context.
@@ -128,14 +130,21 @@ func (t *targetCluster) withClient(s streams, do func(context.Context, *client.C
 	if err != nil {
 		return s.fail(exitUsage, err)
 	}
-	defer c.Close() //nolint:errcheck // no request is in flight
-	if err := known.checkSameCluster(ctx, c); err != nil {
-		return s.fail(exitRefused, err)
+	defer func() { _ = c.Close() }() // no request is in flight
+	if remembered := known.Cluster; remembered != 0 {
+		if err := known.switchToSuccessor(ctx, s, c, t.hasRevision); err != nil {
+			return s.fail(exitRefused, err)
+		}
+		if known.Cluster != remembered {
+			_ = c.Close() // it is for the old cluster alone
+			if c, err = t.client(known); err != nil {
+				return s.fail(exitUsage, err)
+			}
+		}
 	}
 	return t.runRequests(interrupted, s, known, func() error {
 		err := do(ctx, c, known)
 		if err == nil {
-			t.releaseContext()
 			known.pinCluster(interrupted, c)
 		}
 		return err

@@ -27,7 +27,7 @@ func (w *watchCommand) Run(s streams) error {
 	if w.After != nil {
 		after = *w.After
 	}
-	which := targetCluster{Context: w.Context, Proxy: w.Proxy, endless: true}
+	which := targetCluster{Context: w.Context, Proxy: w.Proxy, endless: true, hasRevision: w.After != nil && after != 0}
 	if w.Cluster != "" {
 		var err error
 		if which.cluster, err = strconv.ParseUint(w.Cluster, 16, 64); err != nil || which.cluster == 0 {

@@ -23,6 +23,8 @@ import (
 type Context struct {
 	Name    string `json:"-"`
 	Cluster uint64 `json:"-"` // the cluster that it was first used with, if any: others are refused
+	// Members are the client addresses that the members of that cluster had then.
+	Members []string `json:"-"`
 
 	Servers     []string `json:"servers"`               // addresses for clients, of some of the cluster's servers or all
 	CA          string   `json:"ca,omitempty"`          // CA certificate that the servers' certificates are checked against; without it, connections are plaintext
@@ -56,8 +58,8 @@ func Path(name string) (string, error) {
 	return filepath.Join(state, "contexts", name+".json"), err
 }
 
-// ClusterNumberPath returns the file that holds the cluster's number. That is no field of the context,
-// because 0.6.0 refuses unknown fields.
+// ClusterNumberPath returns the file that holds the cluster's number and then its members, one a line. They are not
+// fields of the context, because 0.6.0 refuses unknown fields.
 func ClusterNumberPath(context string) string {
 	return strings.TrimSuffix(context, ".json") + ".cluster"
 }
@@ -115,7 +117,9 @@ func Load(name string) (*Context, error) {
 	}
 	pinned, err := os.ReadFile(ClusterNumberPath(path))
 	if err == nil {
-		c.Cluster, err = strconv.ParseUint(strings.TrimSpace(string(pinned)), 16, 64)
+		number, members, _ := strings.Cut(strings.TrimSpace(string(pinned)), "\n")
+		c.Members = strings.Fields(members)
+		c.Cluster, err = strconv.ParseUint(strings.TrimSpace(number), 16, 64)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s must hold the cluster's number: %w", ClusterNumberPath(path), err)
