@@ -216,6 +216,8 @@ func (m *mainLoop) enqueue(r *request) {
 		m.reads.arrived = append(m.reads.arrived, r)
 	case !m.running:
 		m.proposals.answer(r, nil, m.refusal(raft.EmptyStore))
+	case r.requiredTerm != 0 && r.requiredTerm != m.driver.Node().Term():
+		m.proposals.answer(r, nil, m.refusal(raft.NotLeader))
 	default:
 		m.proposals.queue = append(m.proposals.queue, r)
 	}

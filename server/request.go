@@ -48,6 +48,7 @@ type request struct {
 	command       []byte // with its header, as in the log; nil: this is a read
 	index         raft.Index
 	term          raft.Term // of the entry
+	requiredTerm  raft.Term // it is refused in any other; 0: none
 	trace         Trace     // zero: it is not traced
 	cancelCounted bool
 
@@ -142,7 +143,7 @@ func (s *Server) Propose(ctx context.Context, command []byte) ([]byte, error) {
 		return nil, err
 	}
 	r := newRequest()
-	r.command = encoded
+	r.command, r.requiredTerm = encoded, raft.Term(protocol.RequiredTerm(ctx))
 	if s.config.Tracer != nil {
 		r.trace = s.config.Tracer.Sampled(ctx)
 	}

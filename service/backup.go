@@ -106,7 +106,9 @@ func (c *clusterServer) Restore(stream grpc.ClientStreamingServer[api.RestoreReq
 	if summary != nil && store.View().Items() > 0 && c.keyValue.restoreRecord() == nil { // it could not tell which keys may still be put
 		return refuse(protocol.BadBackup, "the leader does not know that its cluster was created for this backup: the restore has ended before it joined, or the cluster was created otherwise")
 	}
-	response, err := c.restore(stream, store.View(), summary)
+	// Under another leader the restore could end, and clients delete keys, without this server's gate knowing.
+	inTerm := protocol.OnlyInTerm(stream.Context(), uint64(own.Term))
+	response, err := c.restore(inTerm, store.View(), summary)
 	if err != nil {
 		return err
 	}
@@ -115,7 +117,7 @@ func (c *clusterServer) Restore(stream grpc.ClientStreamingServer[api.RestoreReq
 
 // restore puts the items of a view whose keys the store does not have. The view may be a part of the backup that the
 // cluster was created for.
-func (c *clusterServer) restore(stream grpc.ServerStream, view kv.View, summary *api.BackupSummary) (*api.RestoreResponse, error) {
+func (c *clusterServer) restore(ctx context.Context, view kv.View, summary *api.BackupSummary) (*api.RestoreResponse, error) {
 	items, failed := make(chan kv.Item), make(chan error, restoreWorkers)
 	var restored, present atomic.Uint64
 	var unknown atomic.Bool // a put has failed, and may still take effect
@@ -123,7 +125,7 @@ func (c *clusterServer) restore(stream grpc.ServerStream, view kv.View, summary 
 	for range restoreWorkers {
 		tasks.Go(func() {
 			for item := range items {
-				r, err := c.restoreItem(stream.Context(), &item, summary)
+				r, err := c.restoreItem(ctx, &item, summary)
 				switch {
 				case err != nil:
 					if reason, _ := errorinfo.Reason(err); reason == protocol.OutcomeUnknown {

@@ -34,7 +34,7 @@ func TestARestoreWaitsWhileTooManyCommandsArePending(t *testing.T) {
 	backup.Apply(1, put)
 	values.pendingBytes.Add(pendingBytesMax)
 	time.AfterFunc(500*time.Millisecond, func() { values.pendingBytes.Add(-pendingBytesMax) })
-	if r, err := s.cluster.restore(streamInContext{ctx: t.Context()}, backup.View(), nil); err != nil || r.GetRestored() != 1 {
+	if r, err := s.cluster.restore(t.Context(), backup.View(), nil); err != nil || r.GetRestored() != 1 {
 		t.Errorf("%v, %v", r, err)
 	}
 }

@@ -49,7 +49,7 @@ func restoreKey(t *testing.T, s *Service, summary *api.BackupSummary, key string
 	part := kv.New(1)
 	command, _ := kv.Put(key, []byte("saved"))
 	part.Apply(1, command)
-	response, err := s.cluster.restore(streamInContext{ctx: t.Context()}, part.View(), summary)
+	response, err := s.cluster.restore(t.Context(), part.View(), summary)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -225,5 +225,31 @@ func TestNoClientDeletesAKeyThatADelayedPutOfARestoreWouldBringBack(t *testing.T
 			c.Errorf("the delayed put: %v, %v", put, err)
 		}
 		mustSucceed(c, remove())
+	})
+}
+
+func TestADelayedPutOfARestoreBringsBackNoKeyThatWasDeletedUnderAnotherLeader(t *testing.T) {
+	WithServices(t, 2, shortLog, func(c *VirtualCluster) {
+		c.Start()
+		summary := &api.BackupSummary{Items: 1}
+		bootstrapAt(c, 1, 2, summary)
+		bootstrapAt(c, 2, 2, summary)
+		first, other := c.Leader(), c.Follower()
+		at, delayedOnce := clusterServerOf(c, first).keyValue, false
+		delayed := delayingContext{c.Ctx, func() {
+			if at.gate.puts.Load() == 0 || delayedOnce {
+				return
+			}
+			delayedOnce = true
+			expectTransfer(c, first, uint32(other), uint32(other))
+			expectRestored(c.Ctx, c.T, c.Services[other], backupWithKeys("a"), summary, "1 restored")
+			mustSucceed(c, errOf(clusterServerOf(c, other).keyValue.Delete(c.Ctx, &api.DeleteRequest{Key: "a"})))
+			expectTransfer(c, other, uint32(first), uint32(first))
+		}}
+		expectRestored(delayed, c.T, c.Services[first], backupWithKeys("a"), summary, protocol.NoLeader)
+		expectRestored(c.Ctx, c.T, c.Services[first], backupWithKeys("a"), summary, "0 restored, 1 present")
+		if items := at.machine.view().Items(); items != 0 {
+			c.Error("the key is back")
+		}
 	})
 }
