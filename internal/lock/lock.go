@@ -19,6 +19,14 @@ func TakeAcrossMachines(file *os.File, writing bool) error {
 	return retry(func() error { return acrossMachines(file, writing) })
 }
 
+// Release unlocks and closes a file. Closing alone leaves the lock to a child process that is being started, which shares
+// all open files for a moment.
+func Release(file *os.File) error {
+	unlock(file) // if that fails, closing does it
+	unlockAcrossMachines(file)
+	return file.Close()
+}
+
 func retry(take func() error) error {
 	err := errors.New("not tried")
 	for range 5 { // IsFree may hold the lock for a moment

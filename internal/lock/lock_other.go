@@ -13,3 +13,5 @@ import (
 func exclusive(*os.File) error { return nil }
 
 func shared(*os.File) error { return errors.ErrUnsupported }
+
+func unlock(*os.File) {}

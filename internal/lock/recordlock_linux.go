@@ -20,3 +20,7 @@ func acrossMachines(file *os.File, writing bool) error {
 	}
 	return err
 }
+
+func unlockAcrossMachines(file *os.File) {
+	_ = unix.FcntlFlock(file.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_UNLCK})
+}

@@ -17,3 +17,6 @@ func acrossMachines(file *os.File, writing bool) error {
 	}
 	return nil
 }
+
+// unlockAcrossMachines has nothing to do: here there is one kind of lock.
+func unlockAcrossMachines(*os.File) {}

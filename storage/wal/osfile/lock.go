@@ -67,7 +67,7 @@ func lockDirectory(path string, writing bool) (locks, error) {
 
 func (l locks) release() (err error) {
 	for _, file := range l {
-		err = errors.Join(err, file.Close())
+		err = errors.Join(err, lock.Release(file))
 	}
 	return err
 }

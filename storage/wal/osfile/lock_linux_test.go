@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -41,6 +42,28 @@ func TestEarlierReleasesAndThisOneExcludeEachOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectLocked(t, path)
+}
+
+// Between fork and exec, a child has a duplicate of each descriptor.
+func TestAClosedDirectoryIsFreeWhileAChildProcessSharesItsFiles(t *testing.T) {
+	path, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := open(t, path, false)
+	links, _ := filepath.Glob("/proc/self/fd/*")
+	for _, link := range links {
+		if target, _ := os.Readlink(link); strings.HasPrefix(target, path) {
+			descriptor, _ := strconv.Atoi(filepath.Base(link))
+			duplicate, err := syscall.Dup(descriptor)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer syscall.Close(duplicate)
+		}
+	}
+	m.close(t)
+	open(t, path, false).close(t)
 }
 
 // An NFS server holds the locks of its clients as record locks.
