@@ -32,7 +32,7 @@ func (f folder) list(_ context.Context, prefix string) ([]string, error) {
 }
 
 func (f folder) write(_ context.Context, name string, from io.Reader) error {
-	if err := os.MkdirAll(string(f), 0o750); err != nil {
+	if err := makeFolder(filepath.Clean(string(f)), SyncFolder); err != nil {
 		return err
 	}
 	to, err := os.OpenFile(f.path(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -44,6 +44,24 @@ func (f folder) write(_ context.Context, name string, from io.Reader) error {
 	}
 	dropCache(to)
 	return errors.Join(err, to.Close())
+}
+
+// makeFolder is [os.MkdirAll], but durable: a power failure could take a new folder away with its backups.
+func makeFolder(path string, syncFolder func(string) error) error {
+	parent := filepath.Dir(path)
+	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) || parent == path {
+		return os.MkdirAll(path, 0o750)
+	}
+	if err := makeFolder(parent, syncFolder); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(path, 0o750); err != nil {
+		return err
+	}
+	if err := syncFolder(parent); err != nil {
+		return errors.Join(err, os.Remove(path)) // so that the next backup repeats the sync
+	}
+	return nil
 }
 
 func (f folder) read(_ context.Context, name string) (io.ReadCloser, error) {
