@@ -33,11 +33,15 @@ type Console interface {
 // A [ShellExtension] adds more, such as set NAME VALUE. A MEMBER is an ID and an
 // incarnation, as in 3/1f. IDs and indexes are decimal; other numbers are
 // hexadecimal. If a command starts with a tag, as in #12 status, its answer
-// repeats the tag. Answers may arrive out of order:
+// repeats the tag, unless that is 0. Programs need tags: answers may arrive out of order, and
+// the board also says done or refused unasked, when it founds a cluster or stops.
 //
 //	#12 done 0badcafe
 //	#12 refused not the leader, 3 leads
 //	#12 unknown
+//
+// For change, transfer and compact, done means started: status shows the result. The commands
+// applied and log show only recent entries, and of a long one only its start: see [Applied].
 //
 // The shell also prints an untagged line when the node gains or loses
 // leadership, with the board's clock in microseconds:
@@ -138,8 +142,12 @@ func (s *Shell) Greet() {
 	s.write("\n")
 }
 
+// editingKeys has a bit for Ctrl-C, Backspace, Ctrl-U, Ctrl-W and Escape, with which the arrow keys begin.
+const editingKeys uint32 = 1<<0x03 | 1<<'\b' | 1<<0x15 | 1<<0x17 | 1<<0x1b
+
 // HandleByte consumes one byte of input, and executes the command at the end of a
 // line. A zero stands for input that the serial line has lost: its line is refused.
+// So is a line with an editing key, such as Backspace: the terminal shows other text than was sent.
 func (s *Shell) HandleByte(b byte) {
 	switch {
 	case b == '\n' || b == '\r':
@@ -152,6 +160,8 @@ func (s *Shell) HandleByte(b byte) {
 		s.length, s.refusal = 0, ""
 	case b == 0:
 		s.refusal = "? input was lost\n"
+	case b == 0x7f || b < ' ' && editingKeys>>b&1 != 0:
+		s.refusal = "? lines can't be edited\n"
 	case s.length == LineBytes:
 		s.refusal = "? the line is too long\n"
 	default:

@@ -127,6 +127,22 @@ func TestAShellRefusesALineThatHasLostBytes(t *testing.T) {
 	}
 }
 
+// With local echo, the first would look like "set limit 72", and be done under another name.
+func TestAShellRefusesALineThatWasEdited(t *testing.T) {
+	term := newTerminal()
+	term.shell.Extend(nil, anyText{})
+	term.enter("bootstrap 7 1/b 1/b")
+	term.until(term.now + 2000*millisecond)
+	for _, key := range []string{"\b", "\x7f", "\x1b[D", "\x03", "\x15", "\x17"} {
+		if got := term.enter("set limiy" + key + "t 72"); got != "? lines can't be edited\n" {
+			t.Errorf("to a line with %q the shell says %q", key, got)
+		}
+	}
+	if got := term.enter("set limit 7\t\x01ä"); !strings.HasPrefix(got, "done") {
+		t.Errorf("to other bytes the shell says %q", got)
+	}
+}
+
 // anyText takes every line for a command.
 type anyText struct{ embedded.ShellExtension }
 

@@ -69,6 +69,7 @@ func (processor) Wait(raft.Instant) { arm.Asm("wfi") }
 func (processor) Refresh()          {} // the watchdog, if it was started
 
 // A serial line: with package machine, Buffered, ReadByte and Write of machine.Serial.
+// Its buffer drops bytes silently: when it is full, clear it and return a zero.
 type serial struct{}
 
 var (
