@@ -22,7 +22,7 @@ const (
 )
 
 // Format is a machine's name in snapshots and the newest version of their body, which is the one that is
-// written. All versions from 1 on are read: see [VersionOf].
+// written. All versions up to it are read: see [VersionOf].
 type Format struct {
 	Name    [4]byte
 	Version uint32
@@ -60,7 +60,7 @@ func (f *Format) Open(from []byte) ([]byte, Damage) {
 		return nil, Truncated
 	case [4]byte(from) != f.Name:
 		return nil, WrongFormat
-	case VersionOf(from) > f.Version || VersionOf(from) == 0:
+	case VersionOf(from) > f.Version:
 		return nil, UnknownVersion
 	case binary.LittleEndian.Uint64(from[8:]) != uint64(len(from)-FrameBytes):
 		return nil, Truncated

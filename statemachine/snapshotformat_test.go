@@ -1,6 +1,8 @@
 package statemachine_test
 
 import (
+	"bytes"
+	"io"
 	"testing"
 
 	"github.com/driftless-raft/driftless/statemachine"
@@ -64,5 +66,18 @@ func TestEachDamageHasADescription(t *testing.T) {
 			t.Errorf("got %q, want %q", got, damage)
 		}
 		seen[got.String()] = true
+	}
+}
+
+func TestAFormatWithoutAVersionReadsWhatItHasWritten(t *testing.T) {
+	unversioned := statemachine.Format{Name: format.Name}
+	saved := make([]byte, statemachine.FrameBytes)
+	unversioned.Seal(saved, 0)
+	for _, reader := range []statemachine.Format{unversioned, format} {
+		_, opened := reader.Open(saved)
+		read := reader.Read(bytes.NewReader(saved), func(uint32, io.Reader) statemachine.Damage { return statemachine.Intact })
+		if opened != statemachine.Intact || read != statemachine.Intact {
+			t.Errorf("version %d: Open says %q, and Read %q", reader.Version, opened, read)
+		}
 	}
 }

@@ -99,7 +99,7 @@ func (f *Format) Read(from io.Reader, load func(version uint32, body io.Reader) 
 	switch {
 	case [4]byte(head[:]) != f.Name:
 		return WrongFormat
-	case version > f.Version || version == 0:
+	case version > f.Version:
 		return UnknownVersion
 	case binary.LittleEndian.Uint64(head[8:]) >= 1<<63:
 		return Truncated
