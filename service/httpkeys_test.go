@@ -40,6 +40,15 @@ func TestAPutWhoseValueNeverArrivesEnds(t *testing.T) {
 	})
 }
 
+func TestARawValueHasItsLengthSoThatAPartOfItIsNotTakenForTheWhole(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		expectExchanges(c, 1, []httpExchange{
+			{"PUT /v1/keys/long", strings.Repeat("x", 5000), 200, `"revision":1`},
+			{"GET /v1/keys/long?raw", "", 200, "Content-Length: 5000"},
+		})
+	})
+}
+
 func TestKeysAreStoredReadListedAndDeletedOverHTTP(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
 		expectExchanges(c, 1, []httpExchange{

@@ -3,6 +3,7 @@ package service
 import (
 	"encoding/json"
 	"net/http"
+	"strconv"
 
 	"google.golang.org/grpc/status"
 
@@ -40,6 +41,8 @@ func respondError(w http.ResponseWriter, err error) {
 
 func respondBytes(w http.ResponseWriter, response []byte) {
 	w.Header().Set("Content-Type", "application/octet-stream")
+	// Over HTTP/1.0, which nginx uses for servers behind it, a body that is cut short would otherwise look complete.
+	w.Header().Set("Content-Length", strconv.Itoa(len(response)))
 	_, _ = w.Write(response) // it fails only if the client is gone
 }
 
