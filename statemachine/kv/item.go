@@ -3,6 +3,7 @@ package kv
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"unsafe"
 
 	"github.com/driftless-raft/driftless/internal/digest"
@@ -42,7 +43,7 @@ func cutItem(b []byte) (item Item, rest []byte, ok bool) {
 		return Item{}, nil, false
 	}
 	item.Key = string(b[:key])
-	item.Value = b[key : key+int(value)]
+	item.Value = slices.Clip(b[key : key+int(value)]) // an append must not overwrite the next item
 	return item, b[key+int(value):], true
 }
 

@@ -42,6 +42,20 @@ func TestTheLastItemOfAnAnswerMayEndAtItsLimit(t *testing.T) {
 	}
 }
 
+func TestAppendingToAValueOfARangeLeavesTheNextOneAsItIs(t *testing.T) {
+	s, value := New(1), strings.Repeat("v", 100)
+	for _, key := range []string{"a", "b"} {
+		command, err := Put(key, []byte(value))
+		mustApply(t, s, command, err)
+	}
+	question, _ := RangeQuestion("", "", 2)
+	items, _, _, _ := ParseRange(s.Query(question))
+	items[0].Value = append(items[0].Value, strings.Repeat("x", 50)...)
+	if got := string(items[1].Value); got != value {
+		t.Errorf("the next value is %q", got)
+	}
+}
+
 func TestARangeEndsWhenAskedAndTheOnlyKeyOfABranchCanBeDeleted(t *testing.T) {
 	const keys = fanOut*fanOut + 1
 	s := New(1)
