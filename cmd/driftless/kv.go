@@ -122,7 +122,8 @@ type putCommand struct {
 // Help returns the long description for `driftless kv put --help`.
 func (putCommand) Help() string {
 	return `Empty standard input is refused: '' stores an empty value. In a 'while read' loop, an omitted
-value would be read from the loop's input. A value that looks like a flag goes after --.`
+value would be read from the loop's input. A value that looks like a flag goes after --.
+If a program that writes to standard input fails half way, its part is stored: write to a file first.`
 }
 
 // Run stores a value.
@@ -254,6 +255,13 @@ type listCommand struct {
 	Keys           bool   `help:"Print keys without values."`
 	freshnessFlags `embed:""`
 	targetCluster  `embed:""`
+}
+
+// Help returns the long description for `driftless kv list --help`.
+func (listCommand) Help() string {
+	return `Beyond 1,000 keys or about 1 MiB, the keys are read at different moments. So a watch after the highest
+revision in the list can miss changes. To miss none, note the revision of 'driftless cluster status'
+first, list without --stale, and watch after that revision.`
 }
 
 // Run prints items page by page. Concurrent changes may or may not appear.
