@@ -119,20 +119,32 @@ func sortedByID(initial []serverAddress) []serverAddress {
 
 var errHasCluster = errors.New("belongs to cluster")
 
-// createCluster creates a cluster if all servers are empty and can be reached. If it is for a backup, it serves no
-// clients until that is restored, unless a server of 0.6.0 is among them.
-func createCluster(ctx context.Context, c *client.Client, servers []serverAddress, backup *api.BackupSummary) (*clusterPlan, error) {
-	servers = sortedByID(servers)
-	ids, now := make([]uint32, len(servers)), make([]*api.StatusResponse, len(servers))
+// emptyStatuses waits for the status of each server, and returns an error unless all are empty.
+func emptyStatuses(ctx context.Context, c *client.Client, servers []serverAddress) ([]*api.StatusResponse, error) {
+	now := make([]*api.StatusResponse, len(servers))
 	for i, one := range servers {
 		var err error
-		ids[i] = one.id
 		switch now[i], err = awaitStatus(ctx, c, one.address); {
 		case err != nil:
 			return nil, fmt.Errorf("no cluster was created: server %d does not answer at %s: %s", one.id, one.address, messageOf(err))
 		case now[i].GetCluster() != 0:
 			return nil, fmt.Errorf("no cluster was created: the server at %s %w %s already", one.address, errHasCluster, clusterName(now[i].GetCluster()))
 		}
+	}
+	return now, nil
+}
+
+// createCluster creates a cluster if all servers are empty and can be reached. If it is for a backup, it serves no
+// clients until that is restored, unless a server of 0.6.0 is among them.
+func createCluster(ctx context.Context, c *client.Client, servers []serverAddress, backup *api.BackupSummary) (*clusterPlan, error) {
+	servers = sortedByID(servers)
+	now, err := emptyStatuses(ctx, c, servers)
+	if err != nil {
+		return nil, err
+	}
+	ids := make([]uint32, len(servers))
+	for i, one := range servers {
+		ids[i] = one.id
 	}
 	f := planCluster(ids...)
 	if !slices.ContainsFunc(now, func(s *api.StatusResponse) bool { return s.GetNewestRelease() == 0 }) {
@@ -147,8 +159,9 @@ func createCluster(ctx context.Context, c *client.Client, servers []serverAddres
 		case err == nil:
 		case i == 0 && !isOutcomeUnknown(err):
 			return nil, fmt.Errorf("no cluster was created: the server at %s refuses it: %s", one.address, messageOf(err))
-		case f.restore != nil: // no client has used it
-			return nil, partialError{fmt.Errorf("the server at %s failed while the cluster was created: %s; empty the directories of cluster %s and begin again",
+		case f.restore != nil:
+			return nil, partialError{fmt.Errorf("the server at %s failed while the cluster was created: %s; if cluster %s answers 'driftless kv list', "+
+				"another command has ended the restore: delete nothing of it; else "+startOver,
 				one.address, messageOf(err), clusterName(f.Cluster))}
 		default:
 			return nil, partialError{fmt.Errorf("%d of %d servers had joined when the one at %s failed: %s; %s",
@@ -159,19 +172,20 @@ func createCluster(ctx context.Context, c *client.Client, servers []serverAddres
 	return f, nil
 }
 
+// startOver is the advice after a cluster was created in part. It deletes nothing: while this command has waited, another
+// may have created or restored a cluster there.
+const startOver = "move the directories away, keep them, and begin again"
+
 // partialBootstrapAdvice explains how to continue if only some initial members were bootstrapped. A majority of them is a cluster
 // that clients may already have written to.
 func partialBootstrapAdvice(bootstrapped, all int, failed serverAddress, err error) string {
 	if isOutcomeUnknown(err) { // the failed server may be bootstrapped, too
 		bootstrapped++
 	}
-	switch {
-	case bootstrapped <= all/2 && !isOutcomeUnknown(err): // it was empty a moment ago
+	if bootstrapped <= all/2 { // it was empty when this command began
 		return fmt.Sprintf("another command may have created a cluster there at the same time: see its status, by 'driftless context add other %s' "+
-			"and 'driftless cluster status', before anything is deleted", failed.address)
-	case bootstrapped <= all/2:
-		return "empty their directories and begin again"
+			"and 'driftless cluster status', before anything is deleted; if there is no leader, "+startOver, failed.address)
 	}
 	return fmt.Sprintf("if 'driftless cluster status' shows a leader, the cluster is in use: delete nothing of it, and have the missing servers "+
-		"join with empty directories, this one by 'driftless cluster replace %d=%s'; else move all directories away, keep them, and begin again", failed.id, failed.address)
+		"join with empty directories, this one by 'driftless cluster replace %d=%s'; else "+startOver, failed.id, failed.address)
 }

@@ -28,6 +28,9 @@ func TestTheAdviceAfterAPartialBootstrapNeverEmptiesAMajority(t *testing.T) {
 		{2, 5, silent, true},
 	} {
 		said := partialBootstrapAdvice(c.told, c.all, serverAddress{7, "there:7400"}, c.err)
+		if !strings.Contains(said, "cluster status") || !strings.Contains(said, "keep them") {
+			t.Errorf("another command may have created a cluster meanwhile: %s", said)
+		}
 		if inUse := strings.Contains(said, "delete nothing") && strings.Contains(said, "keep them") && strings.Contains(said, "replace 7=there:7400"); inUse != c.inUse {
 			t.Errorf("%d of %d founders, and then %v: %s", c.told, c.all, c.err, said)
 		}

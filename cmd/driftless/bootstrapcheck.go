@@ -17,11 +17,11 @@ const askOldClusterFor = 2 * time.Second
 // checkNotMembers returns an error if a named server is a member of another cluster that has lost its disk. A new cluster
 // on it would receive the writes of some of that cluster's clients.
 func (t *targetCluster) checkNotMembers(ctx context.Context, c *client.Client) error {
+	if _, err := emptyStatuses(ctx, c, t.servers); err != nil {
+		return err
+	}
 	var addresses []string
 	for _, one := range t.servers {
-		if now, err := awaitStatus(ctx, c, one.address); err != nil || now.GetCluster() != 0 {
-			return nil // no cluster can be created, and the attempt says why
-		}
 		addresses = append(addresses, one.address)
 	}
 	t.stopTimer()
@@ -32,7 +32,11 @@ func (t *targetCluster) checkNotMembers(ctx context.Context, c *client.Client) e
 	// A server that can't be asked is either stopped or out of this command's reach. Only in the second case it dials again.
 	for end := time.Now().Add(protocol.DialledByWindow); ; {
 		waited := time.Now().After(end)
-		empty := askBriefly(ctx, c, addresses)
+		t.resetTimer()
+		empty, err := emptyStatuses(ctx, c, t.servers) // a server that is slow to answer may have been dialled, too
+		if t.stopTimer(); err != nil {
+			return err
+		}
 		certain, err := checkNotDialled(ctx, c, addresses, empty)
 		// Fewer than three may be a minority, and a boot script comes sooner than their peers.
 		tooEarly := len(empty) < 3 && slices.ContainsFunc(empty, (*api.StatusResponse).GetJustStarted)

@@ -1,10 +1,16 @@
 package main
 
 import (
+	"context"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 )
 
@@ -90,4 +96,33 @@ func TestAClusterIsCreatedOnAMemberOnceItsPeersAreStopped(t *testing.T) {
 	ends[0]()
 	ends[2]()
 	u.mustRun("cluster bootstrap " + places[1])
+}
+
+// A wipedMember is empty, and is dialled by its cluster. It fails one request for its status.
+type wipedMember struct {
+	api.UnimplementedClusterServer
+	dialer       string
+	untilFailure atomic.Int32
+}
+
+func (w *wipedMember) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
+	if w.untilFailure.Add(-1) == 0 {
+		return nil, status.Error(codes.Unavailable, "it restarts")
+	}
+	return &api.StatusResponse{Address: "two", DialledBy: []string{w.dialer}}, nil
+}
+
+func TestAMemberThatMissesOneRequestIsNotTakenForANewServer(t *testing.T) {
+	t.Parallel()
+	u, peer := newUser(t), &fixedServer{}
+	peer.status.Store(&api.StatusResponse{Cluster: 7, Members: []*api.Member{{Id: 1, Address: "one"}, {Id: 2, Address: "two"}, {Id: 3, Address: "three"}}})
+	wiped := &wipedMember{dialer: u.serveScripted(peer)}
+	at := u.serveScripted(wiped)
+	script := &targetCluster{Context: t.Name(), servers: []serverAddress{{2, at}}}
+	for request := range int32(3) {
+		wiped.untilFailure.Store(request)
+		if script.checkNotMembers(t.Context(), u.clientOf("2="+at)) == nil {
+			t.Errorf("a second cluster is created if request %d fails", request)
+		}
+	}
 }

@@ -170,10 +170,11 @@ func (r *keyRestore) ensureCluster(ctx context.Context, c *client.Client, backup
 			}
 		}
 	}
-	if err := r.checkNotMembers(ctx, c); err != nil {
-		return err
+	var plan *clusterPlan
+	err := r.checkNotMembers(ctx, c)
+	if err == nil {
+		plan, err = createCluster(ctx, c, r.servers, summary)
 	}
-	plan, err := createCluster(ctx, c, r.servers, summary)
 	if err == nil {
 		r.cluster, r.awaited = plan.Cluster, plan.restore
 	} else if errors.Is(err, errHasCluster) {
