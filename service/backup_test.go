@@ -139,6 +139,15 @@ func TestARepeatedRestoreDoesNotBringBackDeletedKeys(t *testing.T) {
 	})
 }
 
+func TestAClusterThatServesClientsDoesNotAdviseToEmptyItForAnotherBackup(t *testing.T) {
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		summary := &api.BackupSummary{Items: 1}
+		s := bootstrapForBackup(c, summary)
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), summary, "1 restored, 0 present")
+		expectRestored(c.Ctx, c.T, s, backupWithKeys("x"), &api.BackupSummary{Items: 2}, "BAD_BACKUP: this cluster was created for another backup, of 1 keys: that restore has ended")
+	})
+}
+
 func TestALeaderThatHasNotAppliedTheEndOfARestoreAgainPutsNoMoreKeys(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		summary := &api.BackupSummary{Items: 1}

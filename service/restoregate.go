@@ -142,8 +142,11 @@ func (k *keyValueServer) checkExpectedBackup(ctx context.Context, backup *api.Ba
 		return err
 	}
 	if record := k.restoreRecord(); record != nil && (backup.GetItems() != record.Items || !bytes.Equal(backup.GetDigest(), record.Digest)) {
-		return refuse(protocol.BadBackup, fmt.Sprintf("this cluster was created for another backup, of %d keys: run the command that created it again, "+
-			"or empty the servers' directories", record.Items))
+		advice := "run the command that created it again, or empty the servers' directories"
+		if err == nil {
+			advice = "that restore has ended, and the cluster serves clients"
+		}
+		return refuse(protocol.BadBackup, fmt.Sprintf("this cluster was created for another backup, of %d keys: %s", record.Items, advice))
 	}
 	return nil
 }

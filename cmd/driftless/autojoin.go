@@ -73,17 +73,19 @@ func (c *serveCommand) joinAddress(ctx context.Context, running *service.Service
 	if err != nil {
 		return "", fmt.Errorf("the server at %s does not answer: %s", c.Join, messageOf(err))
 	}
-	return leaderIfNotMember(&own.Identity, cluster)
+	return leaderIfNotMember(&own.Identity, uint64(own.Last), cluster)
 }
 
 // leaderIfNotMember returns the leader's address if the cluster has no member with this identity, or an empty string if it has one.
-// It takes a server that knows the leader.
-func leaderIfNotMember(own *raft.Identity, cluster *api.StatusResponse) (string, error) {
+// It takes the last index of this server's log, and the status of a server that knows the leader.
+func leaderIfNotMember(own *raft.Identity, last uint64, cluster *api.StatusResponse) (string, error) {
 	switch {
 	case cluster.GetCluster() != own.Cluster:
 		return "", fmt.Errorf("this server belongs to cluster %s, and there is only cluster %s", clusterName(own.Cluster), clusterName(cluster.GetCluster()))
 	case cluster.GetLeader() == 0:
 		return "", errors.New("no leader")
+	case cluster.GetLeader() != cluster.GetId() && cluster.GetLast() < last: // it may still list the member that this one has replaced
+		return "", fmt.Errorf("server %d, which was asked for the members, has a shorter log than this one", cluster.GetId())
 	}
 	leader := ""
 	for _, m := range cluster.GetMembers() {
@@ -91,7 +93,7 @@ func leaderIfNotMember(own *raft.Identity, cluster *api.StatusResponse) (string,
 		case m.GetId() == uint32(own.Self.ID) && m.GetIncarnation() == own.Self.Incarnation:
 			return "", nil
 		case m.GetId() == uint32(own.Self.ID):
-			return "", errors.New("this server was replaced by another one: empty its data directory")
+			return "", errors.New("this server was replaced by another one: to join again, move its directory away")
 		case m.GetId() == cluster.GetLeader():
 			leader = m.GetClientAddress()
 		}
