@@ -181,7 +181,7 @@ func differences(before, after kv.View) uint64 {
 	return count
 }
 
-// saveView writes a view to a file atomically.
+// saveView writes a view to a new file atomically.
 func saveView(name string, view kv.View) error {
 	file, err := createTemporary(name)
 	if err != nil {
@@ -189,5 +189,8 @@ func saveView(name string, view kv.View) error {
 	}
 	out := bufio.NewWriter(file)
 	_, err = view.WriteTo(out)
-	return publish(file, name, errors.Join(err, out.Flush()))
+	if err = errors.Join(err, out.Flush(), file.Sync()); err == nil && exists(name) { // another command has written it meanwhile
+		err = fmt.Errorf("%s exists already: name a new file for the backup", name)
+	}
+	return publish(file, name, err)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -105,4 +106,15 @@ func TestTheDataOfARemovedServerIsDoubted(t *testing.T) {
 	})
 	ends[1]()
 	u.expect("cluster recover "+u.disk(2), exitUnknown, "was removed")
+}
+
+func TestARecoveryKeepsTheBackupThatAnotherHasWrittenMeanwhile(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "saved.backup")
+	if err := createFile(name, []byte("newer")); err != nil {
+		t.Fatal(err)
+	}
+	err := saveView(name, kv.New(1).View())
+	if there, _ := os.ReadFile(name); err == nil || string(there) != "newer" {
+		t.Errorf("the file holds %q: %v", there, err)
+	}
 }
