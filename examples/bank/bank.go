@@ -133,9 +133,9 @@ func (b *Bank) Load(from []byte) statemachine.Damage {
 	}
 	balances := map[string]uint64{}
 	for line := range strings.Lines(string(body)) {
-		var name string
-		var balance uint64
-		if n, err := fmt.Sscanf(line, "%s %d\n", &name, &balance); n != 2 || err != nil {
+		name, number, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		balance, err := strconv.ParseUint(number, 10, 64)
+		if err != nil {
 			return statemachine.Contradictory
 		}
 		balances[name] = balance

@@ -87,3 +87,14 @@ func (b balances) perform(input string) (balances, string) {
 	*to += moved
 	return b, Done
 }
+
+func TestASnapshotKeepsANameThatIsNotUTF8(t *testing.T) {
+	const name = "ren\xe9"
+	saved, loaded := New(amount, name), New(0)
+	snapshot := make([]byte, saved.SnapshotBytes())
+	saved.Save(snapshot)
+	damage := loaded.Load(snapshot)
+	if got := string(loaded.Query(Balance(name))); damage != statemachine.Intact || got != strconv.Itoa(amount) {
+		t.Errorf("%v, and the balance is %q", damage, got)
+	}
+}
