@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
@@ -39,15 +40,22 @@ func (r *replicatedState) owner() string {
 	return serverOwner
 }
 
+// storedOwner returns the content of the file, if there is one. One that was written by hand may end in a newline.
+func storedOwner(directory string) string {
+	content, _ := os.ReadFile(filepath.Join(directory, ownerFile))
+	return strings.TrimSpace(string(content))
+}
+
 // checkOwner returns an error if a directory with a log is known to be of another kind of machine. Those of 0.6.0 don't
 // say, but that release had no custom machines.
 func (r *replicatedState) checkOwner(directory string) error {
-	content, _ := os.ReadFile(filepath.Join(directory, ownerFile))
-	switch found, known := ownerNames[string(content)]; {
-	case known && string(content) != r.owner():
+	owner := storedOwner(directory)
+	switch found, known := ownerNames[owner]; {
+	case known && owner != r.owner():
 		return fmt.Errorf("server: %s holds the data of %s, not of %s: open it with the program that wrote it", directory, found, ownerNames[r.owner()])
 	case !known && r.owner() == customOwner:
-		return fmt.Errorf("server: %s holds a log, and no file %q says that it was written with Config.Machine: choose another directory", directory, ownerFile)
+		return fmt.Errorf("server: %s holds a log, and no file %q says that it was written with Config.Machine: "+
+			"if it was, write %q into that file; otherwise choose another directory", directory, ownerFile, customOwner)
 	}
 	return nil
 }
@@ -61,8 +69,7 @@ type commandClassifier interface {
 // such check, since it names its format. isProven: the commands are the store's, and the file is missing.
 func (r *replicatedState) checkUnmarkedLog(directory string, log *wal.Log, stored *raft.Stored) (isProven bool, err error) {
 	store, is := r.program.(commandClassifier)
-	content, _ := os.ReadFile(filepath.Join(directory, ownerFile))
-	if !is || !r.framed || string(content) == storeOwner || stored.Snapshot.Index > 0 {
+	if !is || !r.framed || storedOwner(directory) == storeOwner || stored.Snapshot.Index > 0 {
 		return false, nil
 	}
 	const enough = 100

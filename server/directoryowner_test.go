@@ -48,3 +48,12 @@ func TestADirectoryIsRefusedByEveryKindOfMachineThatHasNotWrittenIt(t *testing.T
 		}
 	})
 }
+
+func TestACustomMachineThatHasLostItsFileIsToldHowToKeepItsData(t *testing.T) {
+	directory, state := t.TempDir(), newReplicatedState(new(customMachine))
+	if err := state.checkOwner(directory); err == nil || !strings.Contains(err.Error(), `write "service-machine" into that file`) {
+		t.Errorf("without the file: %v", err)
+	}
+	mustSucceed(t, os.WriteFile(filepath.Join(directory, ownerFile), []byte("service-machine\n"), 0o600))
+	mustSucceed(t, state.checkOwner(directory))
+}
