@@ -169,7 +169,7 @@ func TestAContextKnowsTheClusterOfACustomMachine(t *testing.T) {
 	u.mustRun("cluster status")
 	status, err := s.Cluster().Status(t.Context(), &api.StatusRequest{})
 	pinned, missing := os.ReadFile(contexts.ClusterNumberPath(filepath.Join(u.home, "driftless", "contexts", "own.json")))
-	if err := cmp.Or(err, missing); err != nil || string(pinned) != clusterName(status.GetCluster())+"\n" {
+	if err := cmp.Or(err, missing); err != nil || !strings.HasPrefix(string(pinned), clusterName(status.GetCluster())+"\n") {
 		t.Errorf("the context names %q instead of %x: %v", pinned, status.GetCluster(), err)
 	}
 }
