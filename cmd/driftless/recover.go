@@ -32,8 +32,8 @@ servers are left, use the one whose last entry has the highest term, and of thos
 The new cluster has a new number, so it refuses servers of the old one. Keys get new revisions.
 It refuses clients until it has all keys, unless it has servers of 0.6.0.
 Run the same command again to continue after an interruption. Before you recover from another
-directory, empty the new servers. Exit code 5 says that only some of the data could be read or stored,
-or that it may be outdated or wrong.`
+directory, empty the new servers, which loses what clients have written there. Exit code 5 says that
+only some of the data could be read or stored, or that it may be outdated or wrong.`
 }
 
 // Validate is called by kong.
