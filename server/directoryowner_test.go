@@ -49,7 +49,7 @@ func TestADirectoryIsRefusedByEveryKindOfMachineThatHasNotWrittenIt(t *testing.T
 	})
 }
 
-func TestACustomMachineThatHasLostItsFileIsToldHowToKeepItsData(t *testing.T) {
+func TestACustomMachineThatHasLostItsFileIsNotifiedHowToKeepItsData(t *testing.T) {
 	directory, state := t.TempDir(), newReplicatedState(new(customMachine))
 	if err := state.checkOwner(directory); err == nil || !strings.Contains(err.Error(), `write "service-machine" into that file`) {
 		t.Errorf("without the file: %v", err)
