@@ -78,15 +78,18 @@ EXPORT IN_RAM void driftless_pico_serve(void) {
 	serve_uart(0x40038000, &received[1], &unsent[1]);
 
 	// State machine 0 of PIO0 sends, and 1 receives.
-	enum { FSTAT = 0x50200004, TXF0 = 0x50200010, RXF1 = 0x50200024, IRQ0_INTE = 0x5020012c };
-	enum { RXEMPTY1 = 1 << 9, TXFULL0 = 1 << 16, SM1_RXNEMPTY = 1 << 1, SM0_TXNFULL = 1 << 4 };
+	enum { FSTAT = 0x50200004, FDEBUG = 0x50200008, TXF0 = 0x50200010, RXF1 = 0x50200024, IRQ0_INTE = 0x5020012c };
+	enum { RXEMPTY1 = 1 << 9, RXSTALL1 = 1 << 1, TXFULL0 = 1 << 16, SM1_RXNEMPTY = 1 << 1, SM0_TXNFULL = 1 << 4 };
 	ring *out = &unsent[CONSOLE];
 	while (!(REGISTER(FSTAT) & RXEMPTY1)) {
 		u8 byte = REGISTER(RXF1) >> 24;
+		if (REGISTER(FDEBUG) & RXSTALL1) // the FIFO was full and has dropped bytes, which zeros tell the shell
+			byte = 0;
 		put(&received[CONSOLE], byte);
 		if (byte < ' ')
 			ended |= LINE_ENDED;
 	}
+	REGISTER(FDEBUG) = RXSTALL1;
 	for (int byte; !(REGISTER(FSTAT) & TXFULL0) && (byte = take(out)) >= 0;)
 		REGISTER(TXF0) = byte;
 	REGISTER(IRQ0_INTE) = SM1_RXNEMPTY | (out->written != out->read ? SM0_TXNFULL : 0);

@@ -127,6 +127,24 @@ test('lines that are pasted faster than a board runs them set no value that was 
 	assert.ok(said.includes('? input was lost'));
 });
 
+test('a line is refused if the console has received more than its FIFO holds while interrupts were masked', () => {
+	const cluster = start();
+	request(cluster, 'set limit 72');
+	const leader = cluster.leader();
+	leader.catchUp();
+	const [receiver, push] = [leader.chip?.pio[0].machines[1], 0x8000];
+	assert.ok(receiver);
+	for (const byte of Buffer.from('set un')) {
+		receiver.inputShiftReg = byte << 24;
+		receiver.executeInstruction(push);
+	}
+	const from = leader.lines.length;
+	leader.terminal?.type('limit 1');
+	cluster.pass(second);
+	assert.deepEqual(leader.lines.slice(from), ['? input was lost']);
+	assert.equal(request(cluster, 'get limit'), '"72"');
+});
+
 test('a used board from an installation with another number does not stop the others', () => {
 	const [plant, bench] = [start(), start({ uf2: build('./embedded/firmware', 'c0ffee42'), seed: 2 })];
 	for (const cluster of [plant, bench]) {
