@@ -95,6 +95,20 @@ func TestAProposalsFateIsUnknownWhenTheLogNoLongerTells(t *testing.T) {
 	tc.check(s.node().Fate(index, term) == raft.Unknown, "entry %d was compacted", index)
 }
 
+func TestARefusedProposalIsNeverCommitted(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	follower := tc.server(2)
+	for range 2 { // before the first election, and after it
+		index, term, refusal := follower.driver.Propose([]raft.Entry{{Data: []byte("x")}})
+		tc.check(refusal.Code != raft.OK, "only a leader accepts proposals")
+		tc.check(follower.node().Fate(index, term) != raft.Committed, "index %d, term %d", index, term)
+		tc.run(heartbeat)
+		if term == 0 {
+			tc.elect(1)
+		}
+	}
+}
+
 // Backpressure on uncommitted bytes, with an honest counter.
 func TestALeaderRefusesProposalsBeyondItsUncommittedBytes(t *testing.T) {
 	tc := newTestCluster(t, 3, func(l *testCluster) {

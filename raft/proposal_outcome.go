@@ -15,19 +15,19 @@ const (
 	// node's log is not enough: another node may still commit the entry.
 	Superseded
 	// Unknown: the index was compacted or replaced by a snapshot, so its term is no
-	// longer known.
+	// longer known. Or the term is 0, in which nothing is proposed.
 	Unknown
 )
 
 // Fate returns the outcome of the one entry that an accepted proposal has put at an index in a term.
-// For other arguments, such as the results of a refused proposal, it means nothing, and may be Committed.
+// For other arguments it means nothing. The results of a refused proposal, and zero values, are never Committed.
 func (n *Node) Fate(index Index, term Term) Fate {
 	if index > n.commit {
 		return Pending
 	}
 	at, known := n.log.termAt(index)
 	switch {
-	case !known:
+	case !known, term == 0:
 		return Unknown
 	case at == term:
 		return Committed
