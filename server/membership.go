@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -19,10 +20,16 @@ func (s *Server) Bootstrap(ctx context.Context, identity *raft.Identity, initial
 // Locate tells this server alone the addresses of a member. It is for initial members, which have no other way to find
 // each other if Config.Peers does not say. The address is durable when Locate returns.
 func (s *Server) Locate(ctx context.Context, id raft.ID, address, clientAddress string) error {
-	if err := s.loop.initialMembers.add(id, addresses{address, clientAddress}); err != nil {
-		return &Error{Err: err}
+	var failure error
+	err := s.inLoop(ctx, func(m *mainLoop) { // a call that is refused must not write the file
+		if failure = m.initialMembers.add(id, addresses{address, clientAddress}); failure == nil {
+			m.setAddresses(id, addresses{address, clientAddress})
+		}
+	})
+	if failure != nil {
+		return &Error{Err: failure}
 	}
-	return s.inLoop(ctx, func(m *mainLoop) { m.setAddresses(id, addresses{address, clientAddress}) })
+	return err
 }
 
 // Join makes an empty server a new member, which takes part once the cluster has added it, by [Server.Change] at the
@@ -46,7 +53,13 @@ func (s *Server) setIdentity(ctx context.Context, begin func(*mainLoop) raft.Ref
 			return
 		}
 		m.flushAll(nil) // the identity must be durable before the caller relies on it
-		refusal = m.start(true)
+		if err := m.start(true); err != nil {
+			failure := &Error{Unknown: true, Err: err} // the next start may find the identity
+			if refused, is := errors.AsType[*Error](err); is {
+				failure.Code, failure.Err = refused.Code, m.log.Cause()
+			}
+			refusal = failure
+		}
 	})
 	if err != nil {
 		return err

@@ -144,6 +144,24 @@ func TestALocatedAddressOverridesTheSettingsIfItCanBeStored(t *testing.T) {
 	})
 }
 
+func TestARefusedLocateStoresNoAddress(t *testing.T) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
+		s.must(s.stop())
+		s.begin(func(ctx context.Context) error { return s.Locate(ctx, 2, "late", "") }).is(outcomeClosed)
+		_, err := os.Stat(filepath.Join(s.settings.Directory, initialMembersFile))
+		s.equal("there is no file", errors.Is(err, os.ErrNotExist), true)
+	})
+}
+
+func TestAnIdentityWhoseWriteFailsMayHaveBeenStored(t *testing.T) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
+		s.disk.fail()
+		err := s.Join(s.t.Context(), &identityOfServer1)
+		failure, is := errors.AsType[*Error](err)
+		s.equal(fmt.Sprint(err), is && failure.Unknown && errors.Is(err, errPower), true)
+	})
+}
+
 func TestAnIntroducedAddressHasAtMost1024Bytes(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
