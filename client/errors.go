@@ -29,6 +29,7 @@ type Error struct {
 	code       codes.Code
 	retryDelay time.Duration // the pause before another attempt; 0: no attempt can help
 	leader     string        // the leader's address, if the server named it
+	begun      bool          // a change of members or leader has begun; unlike Unknown, that is no reason to retry
 
 	cluster uint64 // of the server, if it named it
 	final   bool   // no known server belongs to the client's cluster
@@ -77,6 +78,7 @@ func errorOf(err error) *Error {
 		case *errdetails.ErrorInfo:
 			if d.GetDomain() == protocol.ErrorDomain {
 				e.Reason, e.leader = d.GetReason(), d.GetMetadata()[protocol.LeaderAddress]
+				e.begun = d.GetMetadata()[protocol.Begun] != ""
 				e.cluster, _ = strconv.ParseUint(d.GetMetadata()[protocol.ServerCluster], 16, 64) // or 0
 			}
 		case *errdetails.RetryInfo:

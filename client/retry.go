@@ -28,7 +28,7 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 		}
 		last = errorOf(failure)
 		c.servers.handleClusterRefusal(s, last)
-		unknown = unknown || last.Unknown
+		unknown = unknown || last.Unknown || last.begun
 		if last.Reason != protocol.LogFull {
 			fullSince = time.Time{}
 		} else if fullSince.IsZero() {

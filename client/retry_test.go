@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -103,6 +104,17 @@ func TestAnOutcomeStaysUnknownWhateverLaterAttemptsSay(t *testing.T) {
 		expectFailure(t, errOf(c.Put(f.ctx, "key", nil)), protocol.QuotaExceeded, "it may or may not have happened: quota_exceeded")
 		err := errOf(c.Put(f.withTimeout(15*time.Millisecond), "key", nil))
 		expectFailure(t, err, protocol.NoLeader, "it may or may not have happened: no_leader (context deadline exceeded)")
+	})
+}
+
+func TestAChangeOfMembersThatHasBegunHasAnUnknownOutcome(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		refusal, _ := status.New(codes.FailedPrecondition, "begun").WithDetails(&errdetails.ErrorInfo{
+			Domain: protocol.ErrorDomain, Reason: protocol.NoQuorum, Metadata: map[string]string{protocol.Begun: "true"},
+		})
+		f.start("a").script = always(nil)
+		err := f.client("a").Cluster(f.ctx, func(api.ClusterClient) error { return refusal.Err() })
+		expectFailure(t, err, protocol.NoQuorum, "it may or may not have happened: begun")
 	})
 }
 

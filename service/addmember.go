@@ -46,6 +46,9 @@ func (c *clusterServer) Add(ctx context.Context, r *api.AddRequest) (*api.AddRes
 		wanted[at].Voter = wanted[at].Voter || r.GetVoter()
 		return wanted, nil
 	})
+	if err != nil && added { // perhaps by an earlier attempt
+		err = markBegun(err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -217,6 +217,12 @@ func (c *clusterServer) Transfer(ctx context.Context, r *api.TransferRequest) (*
 		}
 		return false, nil
 	})
+	switch {
+	case err != nil && started:
+		err = markBegun(err)
+	case err == nil && !started && status.Role == raft.Leader:
+		err = c.confirmLeadership(ctx, status.Term)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
@@ -48,6 +49,15 @@ func TestALeaderWithoutAMajorityDoesNotSayThatAChangeWasMadeAlready(t *testing.T
 		c.Kill(c.Follower())
 		if _, err := leader.Remove(c.Ctx, &api.RemoveRequest{Id: 3}); err == nil {
 			c.Error("server 3 is said to be no member, though a later leader may have added it")
+		}
+	})
+}
+
+func TestALeaderWithoutAMajorityDoesNotSayThatItLeadsAlready(t *testing.T) {
+	withLeader1(t, 2, func(c *VirtualCluster) {
+		c.Cut(1, 2)
+		if _, err := clusterServerOf(c, 1).Transfer(c.Ctx, &api.TransferRequest{To: 1}); err == nil {
+			c.Error("server 1 is said to lead, though it may have a successor")
 		}
 	})
 }
@@ -145,6 +155,24 @@ func TestAChangeThatIsNotCommittedHasAnUnknownOutcome(t *testing.T) {
 		for _, id := range []uint32{3, 1} {
 			expectOutcome(c, errOf(leader.Remove(withTimeout(c, 110*time.Millisecond), &api.RemoveRequest{Id: id})), protocol.OutcomeUnknown, "deadline exceeded")
 		}
+	})
+}
+
+func TestAnErrorSaysWhetherTheChangeHasBegun(t *testing.T) {
+	withLeader1(t, 2, func(c *VirtualCluster) {
+		leader, asVoter := clusterServerOf(c, 1), absentLearner(3)
+		asVoter.Voter = true
+		expect := func(err error, reason, begun string) {
+			if got, details := errorinfo.Reason(err); got != reason || details[protocol.Begun] != begun {
+				c.Errorf("got %s %v (%v), want %s and begun %q", got, details, err, reason, begun)
+			}
+		}
+		for range 2 { // the repetition finds the learner
+			expect(errOf(leader.Add(c.Ctx, asVoter)), protocol.NotCaughtUp, "true")
+		}
+		expect(errOf(leader.Promote(c.Ctx, &api.PromoteRequest{Id: 3})), protocol.NotCaughtUp, "")
+		c.Cut(1, 2)
+		expect(errOf(leader.Remove(c.Ctx, &api.RemoveRequest{Id: 3})), protocol.NoLeader, "true")
 	})
 }
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/grpc/status"
+
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -65,7 +67,7 @@ func (c *clusterServer) Remove(ctx context.Context, r *api.RemoveRequest) (*api.
 // changeMembers takes one step after the other until the wanted members are committed.
 func (c *clusterServer) changeMembers(ctx context.Context, wanted memberChange) (server.Status, error) {
 	var refused refusedChange
-	started, isDoneAlready := time.Now(), true
+	started, isDoneAlready, begun := time.Now(), true, false
 	status, err := c.pollStatus(ctx, func(status *server.Status) (bool, error) {
 		if status.Role != raft.Leader {
 			return false, notLeaderError(status)
@@ -78,12 +80,30 @@ func (c *clusterServer) changeMembers(ctx context.Context, wanted memberChange) 
 			return true, err
 		}
 		isDoneAlready = false
-		return false, refused.check(c.startChange(ctx, status.Members, members, started), status, members)
+		err = c.startChange(ctx, status.Members, members, started)
+		begun = begun || err == nil
+		return false, refused.check(err, status, members)
 	})
+	if err != nil && begun {
+		return status, markBegun(err)
+	}
 	if err == nil && isDoneAlready {
 		err = c.confirmLeadership(ctx, status.Term)
 	}
 	return status, err
+}
+
+// markBegun adds to an error that a step of the change is in the log. The reason stays, since it tells clients whether to retry.
+func markBegun(err error) error {
+	reason, details := errorinfo.Reason(err)
+	if reason == protocol.OutcomeUnknown || details[protocol.Begun] != "" {
+		return err
+	}
+	message := "the change has begun: " + strings.TrimPrefix(status.Convert(err).Message(), nothingChanged)
+	if details["leader"] == "" {
+		return refuse(reason, message, protocol.Begun, "true")
+	}
+	return refuse(reason, message, protocol.Begun, "true", "leader", details["leader"], protocol.LeaderAddress, details[protocol.LeaderAddress])
 }
 
 // confirmLeadership returns an error unless a majority still follows this server in a term. A leader that is cut off does not
@@ -153,6 +173,8 @@ func removesVoter(now, wanted []server.MemberStatus) bool {
 // isSilent reports whether a member is a voter that does not answer.
 func isSilent(m server.MemberStatus) bool { return m.Voter && !m.Heard }
 
+const nothingChanged = "nothing was changed: "
+
 // noQuorumMessage explains why a cluster of these members would have no quorum.
 func noQuorumMessage(members []server.MemberStatus) string {
 	voters, silent := 0, []string(nil)
@@ -165,7 +187,7 @@ func noQuorumMessage(members []server.MemberStatus) string {
 			silent = append(silent, strconv.FormatUint(uint64(members[i].ID), 10))
 		}
 	}
-	return fmt.Sprintf("nothing was changed: of the %d remaining voters, these do not answer: %s. "+
+	return fmt.Sprintf(nothingChanged+"of the %d remaining voters, these do not answer: %s. "+
 		"Without a majority the cluster would stop for good. Start them, or remove or replace them first", voters, strings.Join(silent, ", "))
 }
 

@@ -27,8 +27,12 @@ func TestNoServerJoinsAnotherClusterThanThatOfTheContext(t *testing.T) {
 }
 
 func TestAJoinThatLeavesALearnerIsPartlyDone(t *testing.T) {
-	for reason, want := range map[string]bool{protocol.NotCaughtUp: true, protocol.TooManyMembers: false} {
-		refusal, err := status.New(codes.FailedPrecondition, "refused").WithDetails(&errdetails.ErrorInfo{Reason: reason, Domain: protocol.ErrorDomain})
+	for reason, want := range map[string]bool{protocol.NotCaughtUp: true, protocol.NoQuorum: true, protocol.TooManyMembers: false} {
+		info := &errdetails.ErrorInfo{Reason: reason, Domain: protocol.ErrorDomain}
+		if reason == protocol.NoQuorum {
+			info.Metadata = map[string]string{protocol.Begun: "true"}
+		}
+		refusal, err := status.New(codes.FailedPrecondition, "refused").WithDetails(info)
 		if err != nil {
 			t.Fatal(err)
 		}

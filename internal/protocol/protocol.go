@@ -22,6 +22,8 @@ const (
 	LeaderAddress = "address"
 	// ServerCluster names the metadata with the number of the server's own cluster, in hexadecimal.
 	ServerCluster = "cluster"
+	// Begun names the metadata that is present if a failed change of members or leader may be done all the same, in part or whole.
+	Begun = "begun"
 )
 
 // The trailers of a failed call repeat details as text, for clients that can't decode an ErrorInfo.
