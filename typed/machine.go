@@ -35,7 +35,7 @@ import (
 type State[Command, Response, Question, Answer any] interface {
 	// Apply carries out a command. An error reaches the client as a [RejectionError], and undoes nothing.
 	Apply(command Command) (Response, error)
-	// Query answers a question, and changes nothing.
+	// Query answers a question, and changes nothing. A panic counts as an error.
 	Query(question Question) (Answer, error)
 }
 
@@ -62,7 +62,15 @@ func New[Command, Response, Question, Answer any](state State[Command, Response,
 			panic("typed: " + err.Error())
 		}
 	}
-	m := &Machine{state: state, query: handler(state.Query)}
+	m := &Machine{state: state}
+	m.query = handler(func(question Question) (_ Answer, err error) {
+		defer func() { // nothing has changed, and a client would repeat the question until all servers have stopped
+			if cause := recover(); cause != nil {
+				err = fmt.Errorf("the method Query has panicked: %v", cause)
+			}
+		}()
+		return state.Query(question)
+	})
 	m.apply = handler(func(command Command) (response Response, err error) {
 		if v := reflect.ValueOf(command); v.Kind() == reflect.Pointer && v.IsNil() { // a panic would stop every server
 			return response, fmt.Errorf("null is no %T", command)

@@ -266,11 +266,11 @@ func TestALongRejectionFitsIntoAResponse(t *testing.T) {
 	}
 }
 
-// A pointed state takes its commands by pointer.
+// A pointed state takes its commands and questions by pointer.
 type pointed struct{ Sum int }
 
 func (p *pointed) Apply(add *int) (int, error) { p.Sum += *add; return p.Sum, nil }
-func (p *pointed) Query(struct{}) (int, error) { return p.Sum, nil }
+func (p *pointed) Query(add *int) (int, error) { return p.Sum + *add, nil }
 
 func TestACommandThatIsANilPointerIsRejected(t *testing.T) {
 	m := typed.New(&pointed{})
@@ -279,5 +279,11 @@ func TestACommandThatIsANilPointerIsRejected(t *testing.T) {
 	}
 	if sum, err := typed.Decode[int](m.Apply(2, []byte("5"))); sum != 5 || err != nil {
 		t.Errorf("got %d, %v", sum, err)
+	}
+}
+
+func TestAQuestionAtWhichQueryPanicsIsRejected(t *testing.T) {
+	if _, err := typed.Decode[int](typed.New(&pointed{}).Query([]byte("null"))); err == nil || !strings.Contains(err.Error(), "nil pointer") {
+		t.Errorf("got %v", err)
 	}
 }
