@@ -15,7 +15,8 @@ import (
 // A Config holds the settings of a server. All but Directory are optional.
 type Config struct {
 	// Directory holds the log and the snapshots. It is created if necessary, and belongs to one
-	// server at a time.
+	// server at a time. The log does not name its machine: that of another program may misread the commands,
+	// and drop them with its first snapshot.
 	Directory string
 
 	// Address is the host and port to listen on for peers. By default any free port of the

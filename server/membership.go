@@ -68,12 +68,20 @@ func (s *Server) setIdentity(ctx context.Context, begin func(*mainLoop) raft.Ref
 }
 
 // Change asks the leader to change the members: see [raft.Driver.Change]. It returns when the change has begun;
-// [Server.Status] shows its progress.
+// [Server.Status] shows its progress. A vote for a learner whose program is too old is refused with [ErrNotUpgraded].
 func (s *Server) Change(ctx context.Context, c *raft.Configuration) error {
-	return s.askCore(ctx, func(m *mainLoop) raft.Code {
+	var tooOld error
+	err := s.askCore(ctx, func(m *mainLoop) raft.Code {
+		if tooOld = m.checkNewVoters(c); tooOld != nil {
+			return raft.OK
+		}
 		_, refusal := m.driver.Change(c)
 		return refusal.Code
 	})
+	if err != nil {
+		return err
+	}
+	return tooOld
 }
 
 // Transfer transfers leadership to a voter. The zero Member cancels a transfer. It returns when the transfer has begun.

@@ -120,3 +120,22 @@ func (m *mainLoop) isOutdatedVoter(in *inboundMessage) bool {
 	kind := in.frame.Message.Kind
 	return in.sender.newestClusterVersion < inForce && (kind == raft.PreVote || kind == raft.PreVoteReply || kind == raft.Vote || kind == raft.VoteReply)
 }
+
+// checkNewVoters refuses a vote to a learner whose program is too old. That ends once it applies the cluster version, which may
+// be after it has caught up, and the cluster could then lack a majority.
+func (m *mainLoop) checkNewVoters(next *raft.Configuration) error {
+	if m.driver.Node().Role() != raft.Leader { // the core refuses, and names the leader
+		return nil
+	}
+	now, _ := m.driver.Node().Configuration()
+	for slot, member := range next.Members {
+		if next.Voters>>slot&1 == 0 || now.Find(member)&now.Learners == 0 {
+			continue
+		}
+		if h := m.addresses.handshakeOf(member); h != nil && h.newestClusterVersion < m.state.clusterVersion {
+			return &Error{Err: fmt.Errorf("%w: server %d stays a learner, since its program supports releases up to %d, and release %d is in force: upgrade it",
+				ErrNotUpgraded, member.ID, h.newestClusterVersion, m.state.clusterVersion)}
+		}
+	}
+	return nil
+}

@@ -395,3 +395,30 @@ func TestOnlyElectionMessagesOfProgramsOlderThanTheClusterVersionAreIgnored(t *t
 		}
 	}
 }
+
+func TestALearnerGetsNoVoteWhileItsProgramIsTooOld(t *testing.T) {
+	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+		leader, learner := c.leader(ctx), c.follower(ctx).member()
+		var all raft.Configuration
+		err := errors.Join(c.expectClusterVersion(ctx, newestClusterVersion+1), leader.server.inLoop(ctx, func(m *mainLoop) {
+			now, _ := m.driver.Node().Configuration()
+			all = *now
+		}))
+		demoted := all
+		demoted.Voters, demoted.Learners = all.Voters&^all.Find(learner), all.Find(learner)
+		if err := errors.Join(err, leader.server.Change(ctx, &demoted)); err != nil {
+			return err
+		}
+		time.Sleep(time.Second)
+		promote := func(supports uint32) error { // a real one would end at a time that the test can't choose
+			return errors.Join(leader.server.inLoop(ctx, func(m *mainLoop) {
+				h := *m.addresses.handshakes[learner.ID]
+				h.newestClusterVersion, m.addresses.handshakes[learner.ID] = supports, &h
+			}), leader.server.Change(ctx, &all))
+		}
+		if err := promote(newestClusterVersion); !errors.Is(err, ErrNotUpgraded) {
+			return fmt.Errorf("the older program's vote was not refused: %w", err)
+		}
+		return promote(newestClusterVersion + 1)
+	})
+}
