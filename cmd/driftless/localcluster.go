@@ -98,6 +98,35 @@ func (c *localCluster) path(elements ...string) string {
 	return filepath.Join(append([]string{c.directory}, elements...)...)
 }
 
+// localFiles are patterns for what a local cluster overwrites or deletes. The plan is last, so that an interrupted reset can
+// be repeated.
+var localFiles = []string{
+	"node[0-9]", "node[0-9].yaml", "node[0-9].log", "certificates/ca.pem", "certificates/server.pem", "certificates/client.pem",
+	"certificates/peer-ca.pem", "certificates/peer.pem", "curl", "cluster.json",
+}
+
+// curlOptions is how the file curl begins.
+const curlOptions = "silent\nshow-error\n"
+
+// checkOwner returns an error if the directory has a cluster's file names, but this command did not write them. They may be the
+// data and the certificates of servers that were set up by hand.
+func (c *localCluster) checkOwner() error {
+	options, _ := os.ReadFile(c.path("curl")) // it remains if the plan is lost
+	if (&localCluster{directory: c.directory}).read() == nil || strings.HasPrefix(string(options), curlOptions) {
+		return nil
+	}
+	for _, pattern := range localFiles {
+		found, _ := fs.Glob(os.DirFS(c.directory), pattern) // the pattern is valid
+		for _, name := range found {
+			inside, err := os.ReadDir(c.path(name)) // an empty directory may be a prepared volume
+			if err != nil || slices.ContainsFunc(inside, func(e fs.DirEntry) bool { return e.Name() != "lost+found" }) {
+				return fmt.Errorf("%s was not written by 'driftless up', and could be lost: choose another directory with --dir", c.path(name))
+			}
+		}
+	}
+	return nil
+}
+
 // load reads the cluster's plan, or creates one. If nodes is 0, an existing cluster may have any size, and a new one
 // gets 3 nodes.
 func (c *localCluster) load(nodes int) error {
@@ -183,7 +212,7 @@ func (c *localCluster) reset() error {
 	if !was {
 		return nil
 	}
-	for _, pattern := range []string{"node[0-9]", "node[0-9].yaml", "node[0-9].log", "certificates", "curl", "cluster.json"} {
+	for _, pattern := range localFiles {
 		found, err := fs.Glob(os.DirFS(c.directory), pattern) // the directory's own name is no pattern
 		if err != nil {
 			return err
@@ -289,7 +318,7 @@ func (c *localCluster) configure(nodes []localNode) error {
 			return err
 		}
 	}
-	options := fmt.Sprintf("silent\nshow-error\ncacert = %q\ncert = %q\n", c.certificate("ca"), c.certificate("client"))
+	options := curlOptions + fmt.Sprintf("cacert = %q\ncert = %q\n", c.certificate("ca"), c.certificate("client"))
 	return replaceFile(c.path("curl"), []byte(options))
 }
 

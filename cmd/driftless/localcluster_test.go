@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"path/filepath"
 	"testing"
 )
 
@@ -12,5 +13,29 @@ func TestALocalClusterIsNotCreatedAgainBesideANodeThatHasData(t *testing.T) {
 	}
 	if err := c.load(0); err != nil || !c.isBootstrapped(1) || !c.isBootstrapped(2) {
 		t.Errorf("%v; these would join, and the others be bootstrapped: %v", err, c.Bootstrapped)
+	}
+}
+
+func TestUpRefusesADirectoryWithServersThatWereSetUpByHand(t *testing.T) {
+	t.Parallel()
+	for _, names := range [][]string{{"node1.yaml", "node1/log"}, {"node2/log"}, {"certificates/ca.pem"}} {
+		u := newUser(t)
+		directory := filepath.Join(u.home, "own")
+		for _, name := range names {
+			if err := createFile(filepath.Join(directory, name), nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		u.expect("up --reset --dir "+directory, exitUsage, "was not written by")
+	}
+}
+
+func TestAResetKeepsTheUsersOwnCertificates(t *testing.T) {
+	c := &localCluster{directory: t.TempDir()}
+	if err := errors.Join(createFile(c.certificate("own"), nil), c.checkOwner(), c.load(1), c.issueCertificates(), c.checkOwner(), c.reset()); err != nil {
+		t.Fatal(err)
+	}
+	if left, _ := filepath.Glob(c.certificate("*")); len(left) != 1 || left[0] != c.certificate("own") {
+		t.Errorf("these are left: %v", left)
 	}
 }

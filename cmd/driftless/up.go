@@ -84,6 +84,9 @@ func (u *upCommand) Run(s streams) error {
 		return s.fail(exitUsage, err)
 	}
 	defer c.lock.Close() //nolint:errcheck // nothing was written that matters
+	if err := c.checkOwner(); err != nil {
+		return s.fail(exitUsage, err)
+	}
 	if u.Reset {
 		if err := c.reset(); err != nil {
 			return s.fail(exitRefused, err)

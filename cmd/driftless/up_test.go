@@ -182,7 +182,7 @@ func TestANodeThatCouldNotBeWrittenDownIsNotKnown(t *testing.T) {
 
 func TestAResetRemovesNothingWhereThereWasNoCluster(t *testing.T) {
 	c := &localCluster{directory: t.TempDir()}
-	own := c.path("certificates", "own")
+	own := c.path("node1", "own")
 	for _, was := range []bool{false, true} {
 		if err := os.MkdirAll(own, 0o700); err != nil {
 			t.Fatal(err)
