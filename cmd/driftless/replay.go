@@ -43,6 +43,13 @@ differs, 2 bad usage or an unreadable file, 3 the result could not be written.`
 
 // Validate is called by kong.
 func (c *replayCommand) Validate() error {
+	if target, err := os.Stat(c.Trace); err == nil && target.Mode().IsRegular() {
+		for _, name := range c.Files {
+			if source, err := os.Stat(name); err == nil && os.SameFile(source, target) {
+				return fmt.Errorf("--trace would overwrite the recording %s: name another file", name)
+			}
+		}
+	}
 	if c.Until == "" {
 		return nil
 	}

@@ -319,3 +319,13 @@ func runProgram(t *testing.T, directory, name string, arguments ...string) (out 
 	}
 	return out, c.ProcessState.ExitCode()
 }
+
+func TestAReplayDoesNotOverwriteItsRecording(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "only.tape")
+	if err := createFile(name, nil); err != nil {
+		t.Fatal(err)
+	}
+	if (&replayCommand{Files: []string{name}, Trace: name}).Validate() == nil {
+		t.Error("the recording is accepted as the trace")
+	}
+}
