@@ -179,11 +179,30 @@ func (b *backupCommand) save(ctx context.Context, c *client.Client, out io.Write
 	}
 	var err error
 	if b.File == "-" {
-		done.Bytes, err = copyPieces(untimedWriter{out, &b.targetCluster}, first, pieces)
+		if done.Bytes, err = copyPieces(untimedWriter{out, &b.targetCluster}, first, pieces); err == nil {
+			err = syncRedirected(out)
+		}
 	} else {
 		done.File, done.Bytes, err = b.download(done.File, first, pieces)
 	}
 	return done, err
+}
+
+// syncRedirected makes an output durable if it is a regular file. A network file system may report only then that it is full.
+func syncRedirected(out io.Writer) error {
+	file, is := out.(interface {
+		Stat() (fs.FileInfo, error)
+		Sync() error
+	})
+	if !is {
+		return nil
+	}
+	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+		if err := file.Sync(); err != nil {
+			return &outputError{err}
+		}
+	}
+	return nil
 }
 
 // callSource calls the leader, or the server given with --from.

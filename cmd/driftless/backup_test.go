@@ -352,3 +352,30 @@ func TestABackupFromAServerThatLacksChangesIsPartial(t *testing.T) {
 		t.Errorf("a follower: %v", err)
 	}
 }
+
+// An unsyncedFile accepts writes, and can't store them.
+type unsyncedFile struct{ *os.File }
+
+func (unsyncedFile) Sync() error { return errors.New("the quota is exceeded") }
+
+func TestABackupToRedirectedOutputFailsUnlessItIsDurable(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	file, err := os.Create(filepath.Join(u.home, "redirected"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	c, err := client.New(&client.Config{Servers: []string{localAddress(u.port + 101)}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	b := backupCommand{File: "-", targetCluster: targetCluster{Timeout: time.Minute, timeoutPerStep: true}}
+	ctx, end := b.withTimeout(t.Context())
+	defer end()
+	if _, err := b.save(ctx, c, unsyncedFile{file}, false); err == nil || !strings.Contains(err.Error(), "quota") {
+		t.Errorf("the backup has ended with %v", err)
+	}
+}
