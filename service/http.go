@@ -94,12 +94,12 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // refuseRoute returns the error for an unknown path, or a method that its path does not support.
 func refuseRoute(w http.ResponseWriter, r *http.Request) error {
-	reason := protocol.NotFound
+	message := fmt.Sprintf("%s %s is not served: %s", r.Method, r.URL.EscapedPath(), usage)
 	if allowed := allowedMethods(r.URL.Path); allowed != "" {
 		w.Header().Set("Allow", allowed)
-		reason = protocol.WrongMethod
+		return refuse(protocol.WrongMethod, message)
 	}
-	return refuse(reason, fmt.Sprintf("%s %s is not served: %s", r.Method, r.URL.Path, usage))
+	return refuse(protocol.NotFound, message, "path", r.URL.EscapedPath()) // a missing key has the same reason
 }
 
 // withHostCheck refuses requests for foreign hosts, unless certificates name the host.

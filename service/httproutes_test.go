@@ -73,6 +73,16 @@ func TestEachPathOfTheGatewayServesOnlyItsOwnMethods(t *testing.T) {
 	})
 }
 
+func TestAWrongPathCanBeToldFromAMissingKey(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		expectExchanges(c, 1, []httpExchange{
+			{"GET /v1/keys/a", "", 404, `NOT_FOUND|!"path"`},
+			{"GET //v1/keys/a", "", 404, `NOT_FOUND|"metadata":{"path":"//v1/keys/a"}`},
+			{"GET /v1/key/%FF", "", 404, `NOT_FOUND|"metadata":{"path":"/v1/key/%FF"}`},
+		})
+	})
+}
+
 func TestTheGatewayChecksTheClusterAndTheOriginOfARequest(t *testing.T) {
 	WithCluster(t, 1, func(_ raft.ID, c *Config) { c.Origins = []string{"https://app.example"} }, func(c *VirtualCluster) {
 		expectExchanges(c, 1, []httpExchange{
