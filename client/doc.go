@@ -8,8 +8,8 @@
 //
 // A client finds the leader, and the next one after a failover. It retries until the context ends,
 // and yet the store applies every change exactly once. If a context ends too soon, an [Error] says
-// whether the change may have been made. If the servers' disks are full, changes fail after a
-// second.
+// whether the change may have been made, unless a proxy has repeated the request by itself. If the
+// servers' disks are full, changes fail after a second.
 //
 // If the servers run a custom state machine instead of the store, [Client.Apply] and [Client.Query] use
 // it, with the same guarantees.

@@ -141,7 +141,8 @@ type Page struct {
 	// Revision is the store's revision at the time of the read. Each page has its own: to miss no change, watch after
 	// the lowest, which is the first page's unless the reads are stale.
 	Revision uint64
-	// Cluster is the number of the cluster that the revision belongs to.
+	// Cluster is the number of the cluster that the revision belongs to. If it differs from the previous page's, the
+	// cluster was replaced in between: begin again.
 	Cluster uint64
 	More    bool   // there is another page after the last key
 	After   string // the [Range.After] with which it was read
