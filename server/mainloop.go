@@ -450,7 +450,8 @@ func (m *mainLoop) close() error {
 		m.flushAll(time.After(10 * m.config.ElectionTimeout)) // more than a healthy disk needs
 	}
 	if m.running {
-		_ = m.history.save() // the last acknowledgements of peers
+		m.log.WriteEndMarker() // or damage during the downtime would pass for a torn write; the disk carries it out before it stops
+		_ = m.history.save()   // the last acknowledgements of peers
 	}
 	if m.recorder != nil {
 		m.recorder.end()

@@ -69,6 +69,21 @@ func TestALogThatIsIdleFor100MillisecondsGetsAnEndMarker(t *testing.T) {
 	})
 }
 
+func TestDamageToTheLastEntryOfAClosedServerIsNotTakenForATornWrite(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.replicate(1, []byte{programCommand, 'a'})
+		file, offset, _, _ := s.log.Body(1)
+		s.stop()
+		path := filepath.Join(s.config.Directory, file.String())
+		segment, err := os.ReadFile(path)
+		mustSucceed(t, err)
+		segment[offset]++
+		mustSucceed(t, os.WriteFile(path, segment, 0o600))
+		s.restart()
+		s.equal("the last and the damaged entry", []raft.Index{s.driver.Node().Last(), s.log.Room().Damaged}, "[1 1]")
+	})
+}
+
 func TestAFullLogIsReportedWithoutAnyEvent(t *testing.T) {
 	withScriptedServer(t, func(c *Config) { c.Storage.Entries = 1 }, func(s *scriptedServer) {
 		s.follow("lvv")
