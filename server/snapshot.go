@@ -152,6 +152,7 @@ func (m *mainLoop) completeSnapshot() {
 			m.config.Logger.Info("took a snapshot", "index", uint64(s.result.Index), "bytes", s.result.Size, "took", time.Since(s.since))
 		} else {
 			m.config.Logger.Debug("a snapshot was refused", "index", uint64(s.result.Index), "reason", refusal.Code.String())
+			m.log.BeginSnapshot(0, 0) // removes its file, which ReadForRecovery would prefer to newer data
 		}
 	}
 }

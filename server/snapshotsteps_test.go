@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -253,5 +254,18 @@ func TestTheLeadersSnapshotIsCountedAndTracedAndReplacesTheOwnOne(t *testing.T) 
 		s.equal("installed and taken", []uint64{s.counters.SnapshotsInstalled, s.counters.SnapshotsTaken}, "[1 0]")
 		s.restart()
 		s.equal("applied and installed after a restart", []any{s.state.applied, s.counters.SnapshotsInstalled}, "[20 0]")
+	})
+}
+
+func TestARefusedSnapshotLeavesNoFileThatARecoveryWouldTakeForTheNewest(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.replicate(10, commandsOf(10, 1)...)
+		send, length := s.snapshotSender(20)
+		send(0, 10)
+		s.equal("compact", s.compact(), nil)
+		send(10, length)
+		s.finishSnapshot()
+		files, err := filepath.Glob(filepath.Join(s.config.Directory, "snapshot-*"))
+		s.equal("snapshot files, error and index", []any{len(files), err, s.status().Snapshot}, "[1 <nil> 20]")
 	})
 }
