@@ -46,8 +46,8 @@ type Memory struct {
 // An entry's data may span blocks but is always contiguous: if it does not fit
 // before the end of Memory.Bytes, it goes to the start.
 //
-// Every write is durable at once. Blocks must be given memory with Format before
-// anything else, and must not be copied.
+// Every write counts as durable at once, though a reset loses it. Blocks must be given
+// memory with Format before anything else, and must not be copied.
 type Blocks struct {
 	contents
 	memory Memory

@@ -1,8 +1,8 @@
 // Package memory keeps a Raft store in memory, in two ways.
 //
 // [Blocks] is a log in erase blocks, like flash memory, for boards without a
-// flash. It uses the caller's memory and never allocates. Every write is
-// durable at once.
+// flash. It uses the caller's memory and never allocates. Every write counts
+// as durable at once, but a reset loses all of them: the board must then join as a new member.
 //
 //	var (
 //		blocks  memory.Blocks

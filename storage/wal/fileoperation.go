@@ -109,9 +109,9 @@ type Operation struct {
 }
 
 // An Executor carries operations out: I/O threads, a simulated disk, a test. Those
-// of one file it carries out in the order of their numbers, those of different
+// of one file it carries out and reports in the order of their numbers, those of different
 // files in any order. It reports each result by [Log.Complete], never from within
-// Submit.
+// Submit. A Sync must not be reported before the failure of an earlier Write.
 type Executor interface {
 	Submit(Operation)
 }
