@@ -47,13 +47,17 @@ type Machine struct {
 }
 
 // New returns a machine that starts with the given state, which must be the same on all servers and at each start. So
-// make a new one for each server: a start applies the log again.
+// make a new one for each server: a start applies the log again. New panics at a pointer that it was given before,
+// unless the state is as it was then. From then on, the earlier machine panics at a command.
 //
-// It panics if the state is no pointer, or if one of the five types has a part that JSON would not restore, such as an
-// unexported field or an interface. Mistakes that depend on the value are found later: see [State].
+// It panics if the state or the receiver of Apply is no pointer, or if one of the five types has a part that JSON would not
+// restore, such as an unexported field or an interface. Mistakes that depend on the value are found later: see [State].
 func New[Command, Response, Question, Answer any](state State[Command, Response, Question, Answer]) *Machine {
 	if value := reflect.ValueOf(state); value.Kind() != reflect.Pointer || value.IsNil() {
 		panic(fmt.Sprintf("typed: the state is %#v, and must be a pointer to a value", state))
+	}
+	if t := reflect.TypeOf(state).Elem(); appliesToACopy(t) {
+		panic(fmt.Sprintf("typed: %s.Apply gets a copy of the state, so its changes would be lost: give it a pointer receiver", t))
 	}
 	for _, t := range []reflect.Type{
 		reflect.TypeOf(state).Elem(), reflect.TypeFor[Command](), reflect.TypeFor[Response](), reflect.TypeFor[Question](), reflect.TypeFor[Answer](),
@@ -62,7 +66,7 @@ func New[Command, Response, Question, Answer any](state State[Command, Response,
 			panic("typed: " + err.Error())
 		}
 	}
-	m := &Machine{state: state}
+	m, checkOwner := &Machine{state: state}, takeOver(state)
 	m.query = handler(func(question Question) (_ Answer, err error) {
 		defer func() { // nothing has changed, and a client would repeat the question until all servers have stopped
 			if cause := recover(); cause != nil {
@@ -75,6 +79,7 @@ func New[Command, Response, Question, Answer any](state State[Command, Response,
 		if v := reflect.ValueOf(command); v.Kind() == reflect.Pointer && v.IsNil() { // a panic would stop every server
 			return response, fmt.Errorf("null is no %T", command)
 		}
+		checkOwner()
 		response, err = state.Apply(command)
 		if err == nil {
 			m.accepted++
@@ -112,7 +117,7 @@ const errorBytesMax = 8000
 
 // quote returns the text of an error as JSON. One that is not UTF-8 is first quoted as in Go, which keeps its bytes.
 func quote(err error) []byte {
-	text := err.Error()
+	text := fmt.Sprint(err) // Error may panic, as that of a nil pointer
 	if !utf8.ValidString(text) {
 		text = strconv.Quote(text)
 	}
@@ -253,7 +258,9 @@ func (m *Machine) SnapshotBytes() int {
 func (m *Machine) Save(into []byte) int { return m.Freeze().Save(into) }
 
 // Load implements [statemachine.Machine]. A field that the snapshot lacks gets its zero value. A snapshot with a field
-// or an element that the state has no place for is refused as [statemachine.WrongFormat].
+// or an element that the state has no place for, or a number that it would round, is refused as [statemachine.WrongFormat].
+// What a method UnmarshalJSON drops goes unnoticed, as in commands. So does a type that reads the same JSON in another way,
+// as a string in place of a []byte.
 func (m *Machine) Load(from []byte) statemachine.Damage {
 	body, damage := format.Open(from)
 	if damage != statemachine.Intact {

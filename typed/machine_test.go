@@ -204,6 +204,7 @@ func TestTypesThatJSONWouldNotRestoreAreRefused(t *testing.T) {
 		refusalOf[map[string]big.Int]():    "must be pointers",
 		refusalOf[map[string]*[]string]():  "put the slice into a struct",
 		refusalOf[*map[string]int]():       "put the map into a struct",
+		refusalOf[*big.Float]():            "whose precision",
 		refusalOf[**int]():                 "a pointer to nil as nil",
 		refusalOf[struct {
 			Users []string `json:",omitempty"`
@@ -285,5 +286,33 @@ func TestACommandThatIsANilPointerIsRejected(t *testing.T) {
 func TestAQuestionAtWhichQueryPanicsIsRejected(t *testing.T) {
 	if _, err := typed.Decode[int](typed.New(&pointed{}).Query([]byte("null"))); err == nil || !strings.Contains(err.Error(), "nil pointer") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestANumberThatItsTypeWouldRoundIsRefused(t *testing.T) {
+	if damage := typed.New(&Box[float64]{}).Load(save(typed.New(&Box[int64]{1<<53 + 1}))); damage != statemachine.WrongFormat {
+		t.Errorf("an int64 as a float64: %v", damage)
+	}
+	if damage := typed.New(&Box[float32]{}).Load(save(typed.New(&Box[float64]{1234567.89}))); damage != statemachine.WrongFormat {
+		t.Errorf("a float64 as a float32: %v", damage)
+	}
+	for number, kept := range map[string]bool{
+		"9007199254740993": false, "1e-400": false, "0.1": true, "0.10000000000000001": true, "-0.00": true, "1.50E+3": true,
+		"123456789012345680000": true, "5.684341886080802e-14": true, "5e-324": true, "18446744073709551616": true,
+	} {
+		if _, err := typed.Decode[float64](typed.New(&Box[float64]{}).Apply(1, []byte(`{"Value":`+number+"}"))); (err == nil) != kept {
+			t.Errorf("%s: %v", number, err)
+		}
+	}
+}
+
+type nilFailure struct{}
+
+func (*nilFailure) Apply(int) (int, error) { return 0, nil }
+func (*nilFailure) Query(int) (int, error) { return 0, (*strconv.NumError)(nil) }
+
+func TestAnErrorThatIsANilPointerStopsNoServer(t *testing.T) {
+	if reply := typed.New(&nilFailure{}).Query([]byte("1")); !bytes.HasPrefix(reply, []byte(`{"error":`)) {
+		t.Errorf("got %s", reply)
 	}
 }

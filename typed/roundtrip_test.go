@@ -1,6 +1,7 @@
 package typed_test
 
 import (
+	"cmp"
 	"container/list"
 	"encoding/json"
 	"errors"
@@ -70,7 +71,7 @@ func TestAStateThatWouldBeLoadedAsAnotherIsNotSaved(t *testing.T) {
 		{whyNotSaved(time.Unix(1e9, 0).In(berlin)), "Europe/Berlin"},
 		{whyNotSaved(time.Unix(1e9, 0).In(time.FixedZone("", 3601))), ".Value would be"},
 		{whyNotSaved(map[time.Time]int{time.Now(): 1}), "has a key"},
-		{whyNotSaved(new(big.Float).SetPrec(200).Quo(big.NewFloat(1), big.NewFloat(3))), ".Value would be"},
+		{whyNotSaved(ordered{rounded{0.125}}), ".Value would be"},
 		{whyNotSaved([]*Users{&users[0], &users[0]}), "refer to one value"},
 		{whyNotSaved(cursor{users, &users[1]}), "refer to one value"},
 		{whyNotSaved([]map[int]int{counts, counts}), "refer to one value"},
@@ -258,3 +259,8 @@ func TestAPanicWhileTheStateIsEncodedStopsNoServer(t *testing.T) {
 		t.Errorf("saved %q", saved)
 	}
 }
+
+// An ordered value is compared by its method Cmp.
+type ordered struct{ rounded }
+
+func (o ordered) Cmp(other ordered) int { return cmp.Compare(o.value, other.value) }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -55,12 +56,33 @@ func checkValue(d *json.Decoder, declared reflect.Type) error {
 	case token == nil && (kind <= reflect.Float64 || kind == reflect.String): // JavaScript writes NaN so
 		return fmt.Errorf("null is no %s", t)
 	default:
-		return nil
+		return checkRounding(token, t)
 	}
 	if err == nil {
 		_, err = d.Token() // the closing bracket
 	}
 	return err
+}
+
+// checkRounding returns an error if a number has digits that a floating-point type does not keep.
+func checkRounding(token json.Token, t reflect.Type) error {
+	number, is := token.(json.Number)
+	if !is || t.Kind() != reflect.Float32 && t.Kind() != reflect.Float64 {
+		return nil
+	}
+	value, _ := strconv.ParseFloat(string(number), t.Bits()) // it was decoded before
+	digits := significantDigits(string(number))
+	for _, precision := range []int{-1, len(digits) - 1} { // Go writes as few digits as possible, C often 17
+		if significantDigits(strconv.FormatFloat(value, 'e', precision, t.Bits())) == digits {
+			return nil
+		}
+	}
+	return fmt.Errorf("a %s would round %s: send fewer digits, or use another type", t, number)
+}
+
+func significantDigits(number string) string {
+	mantissa, _, _ := strings.Cut(strings.ToLower(number), "e")
+	return strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")
 }
 
 func checkList(d *json.Decoder, t reflect.Type) error {

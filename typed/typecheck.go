@@ -5,6 +5,7 @@ import (
 	"encoding"
 	"encoding/json"
 	"fmt"
+	"math/big"
 	"reflect"
 	"slices"
 	"strings"
@@ -104,6 +105,21 @@ func checkOmission(t reflect.Type, tag, path string) error {
 	return nil
 }
 
+// appliesToACopy reports whether a state's Apply has a value receiver. That of a map changes the original.
+func appliesToACopy(t reflect.Type) bool {
+	if _, has := t.MethodByName("Apply"); !has || t.Kind() == reflect.Map || t.Kind() == reflect.Pointer || t.Size() == 0 {
+		return false
+	}
+	if t.Kind() == reflect.Struct {
+		for field := range t.Fields() {
+			if _, has := field.Type.MethodByName("Apply"); has && field.Anonymous {
+				return appliesToACopy(field.Type)
+			}
+		}
+	}
+	return true
+}
+
 func encodesItself(t reflect.Type) bool {
 	return t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
@@ -112,6 +128,9 @@ func encodesItself(t reflect.Type) bool {
 func checkOwnEncoding(t reflect.Type, path string, outer ...reflect.Type) error {
 	if !implements[json.Unmarshaler](t) && !implements[encoding.TextUnmarshaler](t) {
 		return fmt.Errorf("%s is of type %s, which has a method to encode it, and none to decode it", path, t)
+	}
+	if t == reflect.TypeFor[big.Float]() { // its Cmp ignores the precision, by which later results are rounded
+		return fmt.Errorf("%s is a big.Float, whose precision JSON would lose: use big.Rat or big.Int", path)
 	}
 	if t.Kind() != reflect.Struct {
 		return nil
