@@ -4,7 +4,7 @@
 //
 // Commands, questions and answers are text:
 //
-//	transfer alice bob 30   done, or: no such account, not enough money, not a command
+//	transfer alice bob 30   done, or: no such account, not enough money, too much money, not a command
 //	balance alice           100, or: no such account, not a question
 //
 // The project's own: programs written for 0.6.0 keep working; build nothing new on it.
@@ -13,6 +13,7 @@ package bank
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,7 +44,7 @@ func New(amount uint64, names ...string) *Bank {
 	return b
 }
 
-// Total returns the sum of all balances.
+// Total returns the sum of all balances, modulo 2^64.
 func (b *Bank) Total() uint64 {
 	total := uint64(0)
 	for _, balance := range b.balances {
@@ -80,6 +81,9 @@ func (b *Bank) transfer(from, to string, amount uint64) string {
 	}
 	if has < amount {
 		return NotEnough
+	}
+	if from != to && b.balances[to] > math.MaxUint64-amount {
+		return "too much money"
 	}
 	b.balances[from] -= amount
 	b.balances[to] += amount

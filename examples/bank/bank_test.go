@@ -98,3 +98,10 @@ func TestASnapshotKeepsANameThatIsNotUTF8(t *testing.T) {
 		t.Errorf("%v, and the balance is %q", damage, got)
 	}
 }
+
+func TestATransferThatWouldOverflowIsRefused(t *testing.T) {
+	b := New(1<<63, names...)
+	if got := string(b.Apply(1, Transfer("alice", "bob", 1<<63))); got == Done || b.balances["bob"] != 1<<63 {
+		t.Errorf("%s, and bob has %d", got, b.balances["bob"])
+	}
+}
