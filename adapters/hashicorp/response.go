@@ -19,6 +19,9 @@ func encode(response any) []byte {
 	case string:
 		return []byte(r)
 	case error:
+		if v := reflect.ValueOf(r); v.Kind() == reflect.Pointer && v.IsNil() { // its Error could panic, and stop every server
+			return nil
+		}
 		return []byte(r.Error())
 	}
 	encoded, err := json.Marshal(response)

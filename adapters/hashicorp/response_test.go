@@ -84,3 +84,9 @@ func TestAResponseThatJSONKeepsStaysJSON(t *testing.T) {
 		}
 	}
 }
+
+func TestAnErrorThatIsANilPointerIsNoError(t *testing.T) {
+	if got := responseTo((*json.SyntaxError)(nil)); got != "" {
+		t.Errorf("got %q", got)
+	}
+}
