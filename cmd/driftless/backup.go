@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -119,6 +120,9 @@ func (b *backupCommand) Run(s streams) error {
 			if source, err = awaitStatus(ctx, c, b.From); err != nil {
 				return fmt.Errorf("no backup was made: the server does not report how much of its log it has applied: %s", messageOf(err))
 			}
+			b.stopTimer()
+			source = awaitApplied(ctx, source, func(ctx context.Context) (*api.StatusResponse, error) { return awaitStatus(ctx, c, b.From) })
+			b.resetTimer()
 		}
 		done, err := b.save(ctx, c, s.out, directory)
 		if unwritten, is := errors.AsType[*outputError](err); is {
@@ -139,6 +143,25 @@ func (b *backupCommand) Run(s streams) error {
 	})
 }
 
+// appliedTimeout is how long the server of --from may take to apply its log while it names a leader.
+const appliedTimeout = 5 * time.Second
+
+// awaitApplied returns a server's status once it has applied the log of its first status, or else one without a leader. A
+// server still names a leader that has just been lost, and its last entries may be acknowledged.
+func awaitApplied(ctx context.Context, first *api.StatusResponse, ask func(context.Context) (*api.StatusResponse, error)) *api.StatusResponse {
+	ctx, cancel := context.WithTimeout(ctx, appliedTimeout)
+	defer cancel()
+	now := first
+	for now.GetLeader() != 0 && now.GetApplied() < min(first.GetLast(), now.GetLast()) {
+		if !sleep(ctx, settledPollInterval) {
+			now.Leader = 0
+		} else if later, err := ask(ctx); err == nil {
+			now = later
+		}
+	}
+	return now
+}
+
 // checkBackupSource returns a partialError if a server is known not to have applied all acknowledged changes.
 func checkBackupSource(source *api.StatusResponse) error {
 	isSelf := func(m *api.Member) bool { return apistatus.IsFrom(source, m) }
@@ -148,7 +171,7 @@ func checkBackupSource(source *api.StatusResponse) error {
 	case !slices.ContainsFunc(source.GetMembers(), isSelf):
 		return partialError{errors.New("the server has not caught up after joining, or was removed, so the backup lacks changes: use another server")}
 	case left > 0:
-		return partialError{fmt.Errorf("the last %d entries of the server's log are not in the backup, because there is no leader, and they may hold "+
+		return partialError{fmt.Errorf("the last %d entries of the server's log are not in the backup, because no leader has confirmed them, and they may hold "+
 			"acknowledged changes: stop the server and run 'driftless cluster recover' with its directory", left)}
 	}
 	return nil
@@ -183,7 +206,7 @@ func (b *backupCommand) save(ctx context.Context, c *client.Client, out io.Write
 			err = syncRedirected(out)
 		}
 	} else {
-		done.File, done.Bytes, err = b.download(done.File, first, pieces)
+		done.File, done.Bytes, err = b.download(done.File, directory, first, pieces)
 	}
 	return done, err
 }
@@ -217,15 +240,25 @@ func (b *backupCommand) callSource(ctx context.Context, c *client.Client, do fun
 	return do(api.NewClusterClient(connection))
 }
 
-// download writes a backup to a temporary file, renames that when it is complete, and returns the name.
-func (b *backupCommand) download(name string, piece *api.BackupResponse, more grpc.ServerStreamingClient[api.BackupResponse]) (string, int64, error) {
+// download writes a backup to a temporary file, renames that when it is complete, and returns the name. It takes another name
+// only if the user has not chosen it.
+func (b *backupCommand) download(name string, mayRename bool, piece *api.BackupResponse, more grpc.ServerStreamingClient[api.BackupResponse]) (string, int64, error) {
 	file, err := createTemporary(name)
 	if err != nil {
 		return name, 0, &outputError{err}
 	}
 	length, err := copyPieces(untimedWriter{file, &b.targetCluster}, piece, more)
 	if err == nil {
-		name = freeBackupName(name, file.Name())
+		b.stopTimer()
+		unsynced := file.Sync() // this takes long, so it precedes the look at the name
+		free := freeBackupName(name, file.Name())
+		switch {
+		case unsynced != nil:
+			err = &outputError{unsynced}
+		case free != name && !mayRename:
+			err = &outputError{fmt.Errorf("another command has written %s meanwhile: name a new file for the backup", name)}
+		}
+		name = free
 	}
 	if unwritten := publish(file, name, err); err == nil && unwritten != nil {
 		err = &outputError{unwritten}

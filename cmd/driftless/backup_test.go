@@ -379,3 +379,34 @@ func TestABackupToRedirectedOutputFailsUnlessItIsDurable(t *testing.T) {
 		t.Errorf("the backup has ended with %v", err)
 	}
 }
+
+func TestABackupFromAServerIsPartialIfItsLeaderHasJustBeenLost(t *testing.T) {
+	for _, c := range []struct {
+		later *api.StatusResponse
+		want  uint64
+	}{
+		{&api.StatusResponse{Last: 9, Applied: 6}, 3},
+		{&api.StatusResponse{Leader: 1, Last: 9, Applied: 6}, 3},
+		{&api.StatusResponse{Leader: 1, Last: 20, Applied: 9}, 0},
+		{&api.StatusResponse{Leader: 3, Last: 7, Applied: 7}, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ask := func(context.Context) (*api.StatusResponse, error) { return c.later, nil }
+			source := awaitApplied(t.Context(), &api.StatusResponse{Leader: 1, Last: 9, Applied: 6}, ask)
+			if left := unapplied([]*api.StatusResponse{source}); left != c.want {
+				t.Errorf("after %v, %d entries are reported as missing, not %d", c.later, left, c.want)
+			}
+		})
+	}
+}
+
+func TestABackupFailsIfItsNameIsTakenMeanwhile(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "monday.backup")
+	if err := createFile(name, []byte("older")); err != nil {
+		t.Fatal(err)
+	}
+	_, _, err := new(backupCommand).download(name, false, &api.BackupResponse{Piece: []byte("newer")}, &slowPieces{})
+	if there, _ := os.ReadFile(name); err == nil || string(there) != "older" {
+		t.Errorf("the file holds %q: %v", there, err)
+	}
+}
