@@ -25,9 +25,24 @@ func createTemporary(name string) (*os.File, error) {
 // publish gives a temporary file its name, and returns when both are durable. If something has failed before, it
 // removes the file instead.
 func publish(file *os.File, name string, failed error) error {
+	return publishBy(os.Rename, file, name, failed)
+}
+
+// renameToNew is [os.Rename], but keeps a file that has the name, even if another process has just written it.
+func renameToNew(from, to string) error {
+	if os.Link(from, to) == nil {
+		return os.Remove(from)
+	}
+	if exists(to) {
+		return fmt.Errorf("%s exists already: name a new file", to)
+	}
+	return os.Rename(from, to) // the file system has no links
+}
+
+func publishBy(rename func(from, to string) error, file *os.File, name string, failed error) error {
 	err := errors.Join(failed, file.Sync(), file.Close())
 	if err == nil {
-		err = os.Rename(file.Name(), name)
+		err = rename(file.Name(), name)
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(file.Name()))
@@ -40,7 +55,7 @@ func publish(file *os.File, name string, failed error) error {
 
 // createFile durably writes a new file that only its owner can read. It fails if the name exists.
 func createFile(name string, text []byte) error {
-	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+	if err := backups.MakeFolder(filepath.Dir(name), 0o700); err != nil {
 		return err
 	}
 	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)

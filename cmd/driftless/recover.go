@@ -189,8 +189,5 @@ func saveView(name string, view kv.View) error {
 	}
 	out := bufio.NewWriter(file)
 	_, err = view.WriteTo(out)
-	if err = errors.Join(err, out.Flush(), file.Sync()); err == nil && exists(name) { // another command has written it meanwhile
-		err = fmt.Errorf("%s exists already: name a new file for the backup", name)
-	}
-	return publish(file, name, err)
+	return publishBy(renameToNew, file, name, errors.Join(err, out.Flush()))
 }

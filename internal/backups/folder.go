@@ -32,7 +32,7 @@ func (f folder) list(_ context.Context, prefix string) ([]string, error) {
 }
 
 func (f folder) write(_ context.Context, name string, from io.Reader) error {
-	if err := makeFolder(filepath.Clean(string(f)), SyncFolder); err != nil {
+	if err := MakeFolder(string(f), 0o750); err != nil {
 		return err
 	}
 	to, err := os.OpenFile(f.path(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -46,20 +46,24 @@ func (f folder) write(_ context.Context, name string, from io.Reader) error {
 	return errors.Join(err, to.Close())
 }
 
-// makeFolder is [os.MkdirAll], but durable: a power failure could take a new folder away with its backups.
-func makeFolder(path string, syncFolder func(string) error) error {
+// MakeFolder is [os.MkdirAll], but durable: a power failure could take a new folder away with its files.
+func MakeFolder(path string, mode fs.FileMode) error {
+	return makeFolder(filepath.Clean(path), mode, SyncFolder)
+}
+
+func makeFolder(path string, mode fs.FileMode, syncFolder func(string) error) error {
 	parent := filepath.Dir(path)
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) || parent == path {
-		return os.MkdirAll(path, 0o750)
+		return os.MkdirAll(path, mode)
 	}
-	if err := makeFolder(parent, syncFolder); err != nil {
+	if err := makeFolder(parent, mode, syncFolder); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(path, 0o750); err != nil {
+	if err := os.MkdirAll(path, mode); err != nil {
 		return err
 	}
 	if err := syncFolder(parent); err != nil {
-		return errors.Join(err, os.Remove(path)) // so that the next backup repeats the sync
+		return errors.Join(err, os.Remove(path)) // so that the next call repeats the sync
 	}
 	return nil
 }

@@ -22,12 +22,12 @@ func TestABackupKeepsItsUnverifiedNameIfItsFolderCantBeSynced(t *testing.T) {
 func TestTheNamesOfNewFoldersAreSynced(t *testing.T) {
 	top, failure := t.TempDir(), errors.New("input/output error")
 	path := filepath.Join(top, "a", "b")
-	if err := makeFolder(path, func(string) error { return failure }); !errors.Is(err, failure) {
+	if err := makeFolder(path, 0o700, func(string) error { return failure }); !errors.Is(err, failure) {
 		t.Errorf("a failed sync returns %v", err)
 	}
 	var synced []string
 	for range 2 {
-		if err := makeFolder(path, func(path string) error { synced = append(synced, path); return nil }); err != nil {
+		if err := makeFolder(path, 0o700, func(path string) error { synced = append(synced, path); return nil }); err != nil {
 			t.Fatal(err)
 		}
 	}
