@@ -54,8 +54,9 @@ const (
 )
 
 var (
-	errNoLeader = errors.New("no leader is known: most servers of the cluster must run, and be among Config.Members")
-	errReplaced = errors.New("this server was replaced by another one: to join again, start it with an empty directory")
+	errNoLeader    = errors.New("no leader is known: most servers of the cluster must run, and be among Config.Members")
+	errJustStarted = errors.New("it waits whether a cluster takes it for a member")
+	errReplaced    = errors.New("this server was replaced by another one: to join again, start it with an empty directory")
 )
 
 func newAutoJoin(c *clusterServer) *autoJoin {
@@ -145,8 +146,8 @@ func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 		return fmt.Errorf("the member at %s has not created the cluster yet", a.members[0])
 	case len(own.DialledBy) > 0:
 		return fmt.Errorf("the server at %s takes this one for a member of its cluster: list that cluster's servers in Config.Members", own.DialledBy[0])
-	case own.JustStarted && len(a.members) < votersMin: // these may be a minority of a cluster that has grown
-		return errors.New("it waits whether a cluster takes it for a member")
+	case own.JustStarted: // these may be a minority of a cluster that has grown
+		return errJustStarted
 	}
 	request := &api.BootstrapRequest{Cluster: 1 + rand.Uint64N(1<<64-1), Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1 + rand.Uint32N(1<<32-1)}}}
 	if _, err := a.Bootstrap(ctx, request); err != nil {
@@ -159,6 +160,7 @@ func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 // findLeader returns the status of the leader of the server's cluster, or of the members' if the server is empty. If it
 // finds none, it returns an error unless all other members answer, are empty, and are in no cluster's use.
 func (a *autoJoin) findLeader(ctx context.Context, cluster uint64) (leader *api.StatusResponse, failure error) {
+	var tooEarly error
 	for _, address := range a.members {
 		if address == a.ownAddress {
 			continue
@@ -171,6 +173,8 @@ func (a *autoJoin) findLeader(ctx context.Context, cluster uint64) (leader *api.
 		case other.GetCluster() == 0 && cluster == 0 && len(other.GetDialledBy()) > 0:
 			failure = cmp.Or(failure, fmt.Errorf("the server at %s takes the one at %s for a member of its cluster: list that cluster's servers in Config.Members",
 				other.GetDialledBy()[0], address))
+		case other.GetJustStarted() && cluster == 0:
+			tooEarly = fmt.Errorf("the member at %s has just started: %w", address, errJustStarted)
 		case other.GetCluster() == 0:
 		case cluster != 0 && other.GetCluster() != cluster, cluster == 0 && !a.matchesMemberList(other):
 			failure = fmt.Errorf("the server at %s belongs to cluster %016x, which is not that of these members", address, other.GetCluster())
@@ -180,7 +184,7 @@ func (a *autoJoin) findLeader(ctx context.Context, cluster uint64) (leader *api.
 			failure = cmp.Or(failure, errNoLeader)
 		}
 	}
-	return nil, failure
+	return nil, cmp.Or(failure, tooEarly)
 }
 
 func (a *autoJoin) statusAt(ctx context.Context, address string) (*api.StatusResponse, error) {

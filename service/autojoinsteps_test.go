@@ -160,6 +160,7 @@ func TestAServerNeitherCreatesNorJoinsAClusterWhileThereIsDoubt(t *testing.T) {
 			{two, &server.Status{DialledBy: []string{"a:1"}}, empty, "the server at a:1 takes this one for a member"},
 			{two, &server.Status{}, &api.StatusResponse{DialledBy: []string{"a:1"}}, "the server at a:1 takes the one at 192.0.2.2:7400 for a member"},
 			{two, &server.Status{JustStarted: true}, empty, "it waits whether a cluster takes it for a member"},
+			{two, &server.Status{}, &api.StatusResponse{JustStarted: true}, "192.0.2.2:7400 has just started"},
 			{two, localStatusWith(2), empty, "no leader is known"},
 			{two, localStatusWith(2), foreign, "belongs to cluster 0000000000000008"},
 			{two, learner, empty, "no leader is known"},
@@ -176,12 +177,14 @@ func TestAServerNeitherCreatesNorJoinsAClusterWhileThereIsDoubt(t *testing.T) {
 	})
 }
 
-func TestTheFirstOfThreeEmptyMembersCreatesAClusterWithoutWaiting(t *testing.T) {
+func TestTheFirstOfThreeEmptyMembersCreatesAClusterOncePeersCanHaveDialled(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
 		newScriptedMember(c, 2, answeringStatus(&api.StatusResponse{}))
 		newScriptedMember(c, 3, answeringStatus(&api.StatusResponse{}))
-		expectOutcome(c, manualAutoJoin(c, 1, addressesUpTo(3)).step(c.Ctx, &server.Status{JustStarted: true}), "", "no leader is known")
+		a := manualAutoJoin(c, 1, addressesUpTo(3))
+		expectOutcome(c, a.step(c.Ctx, &server.Status{JustStarted: true}), "", "it waits whether") // they may be a minority of seven
+		expectOutcome(c, a.step(c.Ctx, &server.Status{}), "", "no leader is known")
 		expectMembers(c, 1, "1 voter")
 		if dials := c.Network.Dials(memcluster.Address(1)); dials != 0 {
 			c.Errorf("the server has dialled itself %d times", dials)

@@ -38,8 +38,8 @@ func (t *targetCluster) checkNotMembers(ctx context.Context, c *client.Client) e
 			return err
 		}
 		certain, err := checkNotDialled(ctx, c, addresses, empty)
-		// Fewer than three may be a minority, and a boot script comes sooner than their peers.
-		tooEarly := len(empty) < 3 && slices.ContainsFunc(empty, (*api.StatusResponse).GetJustStarted)
+		// The servers may be a minority of a larger cluster, and a boot script comes sooner than their peers.
+		tooEarly := slices.ContainsFunc(empty, (*api.StatusResponse).GetJustStarted)
 		if err == nil && !tooEarly || certain || waited {
 			return err
 		}

@@ -70,9 +70,9 @@ func TestABootScriptWaitsUntilPeersCanHaveDialled(t *testing.T) {
 	}
 	t.Parallel()
 	u := newUser(t)
-	places, _ := u.servers(1, 1)
+	places, _ := u.servers(1, 3) // they may be a minority of seven
 	c := u.clientOf(places[0])
-	script := &targetCluster{servers: []serverAddress{{1, address(places[0])}}}
+	script := &targetCluster{servers: []serverAddress{{1, address(places[0])}, {2, address(places[1])}, {3, address(places[2])}}}
 	script.Context = t.Name() // there is no such context
 	if err := script.checkNotMembers(t.Context(), c); err != nil {
 		t.Fatal(err)
