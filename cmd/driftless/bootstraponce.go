@@ -46,7 +46,9 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 			}
 		}
 		for i, one := range b.Servers {
-			if now[i].GetCluster() != 0 {
+			// An earlier run may have ended after it gave a server a new incarnation, and before the leader added it.
+			isJoining := now[i].GetIncarnation() != f.Members[i].Incarnation && now[i].GetLast() == 0 && elected != ""
+			if now[i].GetCluster() != 0 && !isJoining {
 				continue
 			}
 			if err := f.bootstrapOrJoin(ctx, c, one, elected); err != nil {

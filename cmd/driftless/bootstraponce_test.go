@@ -2,6 +2,10 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
@@ -32,5 +36,33 @@ func TestARepeatedBootstrapSeesAnElectionWhileItWaitedForAnEmptyServer(t *testin
 	defer c.Close()
 	if now, err := currentStatuses(t.Context(), c, servers); err != nil || now[0].GetTerm() != 1 {
 		t.Errorf("got %v, %v", now, err)
+	}
+}
+
+// A joiningServer has an identity in cluster 7, and no leader has added it.
+type joiningServer struct {
+	api.UnimplementedClusterServer
+	joined atomic.Bool
+}
+
+func (*joiningServer) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
+	return &api.StatusResponse{Cluster: 7, Id: 2, Incarnation: 1}, nil
+}
+
+func (j *joiningServer) Join(context.Context, *api.JoinRequest) (*api.JoinResponse, error) {
+	j.joined.Store(true)
+	return &api.JoinResponse{}, nil
+}
+
+func TestARepeatedBootstrapContinuesAnInterruptedJoin(t *testing.T) {
+	t.Parallel()
+	u, member, joining, ids := newUser(t), &fixedServer{}, &joiningServer{}, []uint32{1, 2}
+	plan := randomPlan(rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, "x", ids, 7)))), ids)
+	member.status.Store(&api.StatusResponse{Cluster: 7, Id: 1, Incarnation: plan.Members[0].Incarnation, Term: 1, Last: 2})
+	first := u.serveScripted(member)
+	u.mustRun("context add one " + first)
+	u.mustRun("cluster bootstrap --once x 1=" + first + " 2=" + u.serveScripted(joining))
+	if !joining.joined.Load() {
+		t.Error("the command succeeds although server 2 is no member")
 	}
 }
