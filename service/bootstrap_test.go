@@ -3,6 +3,8 @@ package service
 import (
 	"context"
 	"net/http"
+	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
@@ -162,6 +165,33 @@ func TestAJoinFollowsTheLeaderAndKeepsItsIdentityWhenRepeated(t *testing.T) {
 		for reason, lasts := range map[string]time.Duration{protocol.BadMembers: 0, protocol.ChangePending: 10*shortRetryDelay + shortRetryDelay/2} {
 			follower.setScript(failingWith(refuse(reason, "not now")))
 			expectDuration(c, lasts, func() { expectOutcome(c, errOf(join(5, through)), reason, "not now") })
+		}
+	})
+}
+
+func TestABootstrapThatCantStoreAnAddressHasBegun(t *testing.T) {
+	t.Parallel()
+	s, r := startEmptyService(t), bootstrapRequest(7, 2, nil)
+	r.Members[1].Address = "no port" // nothing can be dialled
+	if err := os.MkdirAll(filepath.Join(s.cluster.config.Server.Directory, "founders.json", "obstacle"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	_, err := s.cluster.Bootstrap(t.Context(), r)
+	if _, details := errorinfo.Reason(err); details[protocol.Begun] == "" {
+		t.Errorf("it ends with %v", err)
+	}
+}
+
+func TestAJoinHasBegunIfAnEarlierAttemptMayHaveAddedTheServer(t *testing.T) {
+	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
+		c.Start()
+		member := newScriptedMember(c, 2, nil)
+		for _, first := range []error{status.Error(codes.Unavailable, "lost"), markBegun(refuse(protocol.NoLeader, "deposed"))} {
+			member.setScript(answeringStatus(statusOfMember(2, 2), first, refuse(protocol.BadMembers, "refused")))
+			_, err := clusterServerOf(c, 1).Join(c.Ctx, &api.JoinRequest{Id: 5, Through: memcluster.Address(2)})
+			if reason, details := errorinfo.Reason(err); reason != protocol.BadMembers || details[protocol.Begun] == "" {
+				c.Errorf("after %v it ends with %v", first, err)
+			}
 		}
 	})
 }

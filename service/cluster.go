@@ -99,7 +99,9 @@ func (c *clusterServer) Bootstrap(ctx context.Context, r *api.BootstrapRequest) 
 	}
 	for _, m := range r.GetMembers() {
 		if err == nil && own.Leader.ID == 0 && m.GetAddress() != "" && m.GetId() != r.GetId() { // without a leader, the server may lack the addresses of the others
-			err = c.server.Locate(ctx, raft.ID(m.GetId()), m.GetAddress(), m.GetClientAddress())
+			if err := c.server.Locate(ctx, raft.ID(m.GetId()), m.GetAddress(), m.GetClientAddress()); err != nil {
+				return nil, markBegun(clientError(err)) // the server is a member all the same
+			}
 		}
 	}
 	return &api.BootstrapResponse{}, clientError(err)
@@ -136,7 +138,7 @@ func (c *clusterServer) Join(ctx context.Context, r *api.JoinRequest) (*api.Join
 		Id: uint32(own.Self.ID), Incarnation: own.Self.Incarnation, Voter: !r.GetLearner(),
 		Address: c.address(), ClientAddress: c.config.Server.ClientAddress,
 	}
-	for at := r.GetThrough(); ; {
+	for at, begun := r.GetThrough(), false; ; {
 		connection, err := c.connections.at(at)
 		if err != nil {
 			return nil, err
@@ -146,6 +148,10 @@ func (c *clusterServer) Join(ctx context.Context, r *api.JoinRequest) (*api.Join
 			return &api.JoinResponse{Cluster: own.Cluster, Incarnation: own.Self.Incarnation}, nil
 		}
 		reason, details := errorinfo.Reason(err)
+		if begun && reason != "" {
+			err = markBegun(err)
+		}
+		begun = begun || reason == "" || reason == protocol.OutcomeUnknown || details[protocol.Begun] != ""
 		if at = cmp.Or(details[protocol.LeaderAddress], r.GetThrough()); reason != "" && errorReasonFor(reason).retryDelay == 0 {
 			return nil, err
 		}

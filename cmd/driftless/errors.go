@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // messageOf returns the message of an error from the client or from gRPC.
@@ -22,6 +24,9 @@ func messageOf(err error) string {
 
 // isOutcomeUnknown reports whether a failed request may still have taken effect. gRPC reports a stream that was reset as Internal.
 func isOutcomeUnknown(err error) bool {
+	if _, details := errorinfo.Reason(err); details[protocol.Begun] != "" {
+		return true
+	}
 	failed, is := status.FromError(err)
 	return is && slices.Contains([]codes.Code{codes.DeadlineExceeded, codes.Canceled, codes.Unavailable, codes.Unknown, codes.Internal}, failed.Code())
 }

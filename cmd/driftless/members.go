@@ -83,10 +83,10 @@ func join(ctx context.Context, s streams, c *client.Client, t *targetCluster, ne
 // joinError says how far a failed join has come.
 func joinError(address string, err error) error {
 	const again = "run the same command again to continue"
-	switch reason, details := errorinfo.Reason(err); {
+	switch reason, _ := errorinfo.Reason(err); {
 	case reason == protocol.NotCaughtUp:
 		return partialError{fmt.Errorf("the server at %s has become only a learner: %s; %s", address, messageOf(err), again)}
-	case isOutcomeUnknown(err), details[protocol.Begun] != "":
+	case isOutcomeUnknown(err):
 		return partialError{fmt.Errorf("the server at %s may have become a member: %s; %s", address, messageOf(err), again)}
 	}
 	return fmt.Errorf("the server at %s has not become a member: %s; %s", address, messageOf(err), again)
