@@ -120,7 +120,7 @@ func (s *RecoveredData) open(files *osfile.Reader) (*wal.Log, error) {
 			files.Cut(damage.File, damage.Offset)
 			continue
 		}
-		if err == nil && s.Damage != nil && slices.ContainsFunc(report.Removed, func(f wal.File) bool { return f.Kind == wal.SnapshotFile }) {
+		if err == nil && s.Damage != nil && slices.Contains(report.Removed, newestSnapshot(files)) {
 			return nil, &wal.DamageError{}
 		}
 		if err == nil {
@@ -128,6 +128,17 @@ func (s *RecoveredData) open(files *osfile.Reader) (*wal.Log, error) {
 		}
 		return log, err
 	}
+}
+
+// newestSnapshot returns the file of the snapshot that was begun last, or the zero File.
+func newestSnapshot(files *osfile.Reader) (newest wal.File) {
+	found, _ := files.List() // listing has succeeded before
+	for _, file := range found {
+		if file.Kind == wal.SnapshotFile && file.Number >= newest.Number {
+			newest = file
+		}
+	}
+	return newest
 }
 
 // loadNewest loads the newest undamaged snapshot. All finished snapshots are of committed entries.

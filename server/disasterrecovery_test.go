@@ -220,3 +220,13 @@ func TestRecoveryReportsASnapshotThatBecomesUnreadable(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestRecoveryDoesNotDropADamagedLogBecauseAnOlderSnapshotIsLeft(t *testing.T) {
+	b := buildStore(t, membersOf("vvv")).letters("ab").snapshot(2).letters("c")
+	b.close()
+	mustSucceed(t, os.Truncate(filepath.Join(b.path, firstSegmentName), builtSegmentBytes-100)) // only zeros are lost
+	found, state, err := b.file("snapshot-0000000000000001", letterSnapshot("a")).readForRecovery()
+	if err != nil || state != "ab|c" || found.Damage == nil {
+		t.Errorf("%q, %+v, %v", state, found, err)
+	}
+}
