@@ -137,7 +137,7 @@ func (l *Log) NeedsEndMarker() bool { return l.failure == raft.OK && (l.full || 
 func (l *Log) lacksEndMarker() bool { return l.endUnmarked && !l.inFlight && l.newest == l.started }
 
 // WriteEndMarker writes an empty batch, which proves that the last one was durable, if there is none yet. Call it when
-// nothing was written for a while, such as 100 ms. It also tries again to reserve space, if there was none:
+// nothing was written for a while, such as 100 ms, and before closing. It also tries again to reserve space, if there was none:
 // call it at this interval while [Log.NeedsEndMarker] returns true.
 func (l *Log) WriteEndMarker() {
 	l.retryReserve = true
