@@ -21,10 +21,14 @@ const (
 // saveCustomMachine refuses further commands for a custom machine, and takes a snapshot of all others. If that fails, the
 // log still has them.
 func (s *Service) saveCustomMachine(ctx context.Context) {
-	k := s.cluster.keyValue
-	if k.custom == nil || ctx.Err() != nil {
-		return
+	if s.cluster.keyValue.custom != nil && (ctx.Err() != nil || !s.takeLastSnapshot(ctx)) {
+		s.logger.WarnContext(ctx, "the last snapshot may lack commands")
 	}
+}
+
+// takeLastSnapshot reports whether the snapshot is known to have all commands of the log.
+func (s *Service) takeLastSnapshot(ctx context.Context) bool {
+	k := s.cluster.keyValue
 	k.closing.Store(true)
 	timeout := lastSnapshotTimeout
 	if deadline, has := ctx.Deadline(); has {
@@ -42,10 +46,10 @@ func (s *Service) saveCustomMachine(ctx context.Context) {
 		_, _ = s.cluster.snapshotApplied(limited)                // the server logs a faulty machine and a full disk
 		status, err := s.server.Status(ctx)
 		if err != nil || status.Applied >= status.Last && uint64(status.Snapshot) >= k.custom.lastCommand.Load() {
-			return
+			return err == nil
 		}
 	}
-	s.logger.WarnContext(ctx, "the last snapshot may lack commands")
+	return false
 }
 
 // finishCommands waits until no command is pending. A leader also waits until the members that answer have its log,

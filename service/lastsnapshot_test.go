@@ -1,6 +1,9 @@
 package service
 
 import (
+	"context"
+	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -62,4 +65,14 @@ func TestServersThatAreClosedTogetherHaveAPendingCommandInTheirSnapshots(t *test
 			}
 		}
 	})
+}
+
+func TestClosingWithAnEndedContextWarnsThatItTakesNoSnapshot(t *testing.T) {
+	var log strings.Builder
+	s := &Service{cluster: &clusterServer{keyValue: &keyValueServer{custom: &customMachine{}}}, logger: slog.New(slog.NewTextHandler(&log, nil))}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if s.saveCustomMachine(ctx); !strings.Contains(log.String(), "may lack commands") {
+		t.Errorf("the log is %q", log.String())
+	}
 }
