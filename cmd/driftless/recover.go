@@ -38,8 +38,14 @@ only some of the data could be read or stored, or that it may be outdated or wro
 
 // Validate is called by kong.
 func (r *recoverCommand) Validate() error {
-	if len(r.Servers) > 0 && r.Backup != "" {
+	switch {
+	case r.Backup == "":
+	case len(r.Servers) > 0:
 		return errors.New("name servers or --backup, not both")
+	case r.Backup == "-":
+		return errors.New("--backup can't write to standard output, which gets the report: name a new file")
+	case isWithin(r.Backup, r.Directory):
+		return fmt.Errorf("--backup %s is in the data directory, and would be lost when that is emptied: name a file elsewhere", r.Backup)
 	}
 	return checkDistinctIDs(r.Servers)
 }
