@@ -248,19 +248,13 @@ func (b *backupCommand) download(name string, mayRename bool, piece *api.BackupR
 		return name, 0, &outputError{err}
 	}
 	length, err := copyPieces(untimedWriter{file, &b.targetCluster}, piece, more)
-	if err == nil {
-		b.stopTimer()
-		unsynced := file.Sync() // this takes long, so it precedes the look at the name
-		free := freeBackupName(name, file.Name())
-		switch {
-		case unsynced != nil:
-			err = &outputError{unsynced}
-		case free != name && !mayRename:
-			err = &outputError{fmt.Errorf("another command has written %s meanwhile: name a new file for the backup", name)}
+	rename := renameToNew
+	if err == nil && mayRename {
+		if name = freeBackupName(name, file.Name()); exists(name) { // with the same bytes
+			rename = os.Rename
 		}
-		name = free
 	}
-	if unwritten := publish(file, name, err); err == nil && unwritten != nil {
+	if unwritten := publishBy(rename, file, name, err); err == nil && unwritten != nil {
 		err = &outputError{unwritten}
 	}
 	return name, length, err
