@@ -73,10 +73,15 @@ func (l *Log) scanSectors() bool {
 		sequence := uint32(h.term)
 		l.newest = max(l.newest, sequence)
 		l.memory.Sectors[s].sequence = sequence
-		// A blank second header means that the power failed before the sector
-		// was started. That no longer matters once a later sector exists.
-		if sequence > newest && !l.isHeaderBlank((s+1)*l.sectorBytes-headerBytes) {
-			newest, l.current = sequence, s
+		// A blank second header means that the power failed before the sector was started. An invalid
+		// one may be damage in such a sector, so it ranks just above its predecessor, and below any
+		// sector that was started in its place.
+		second, rank := (s+1)*l.sectorBytes-headerBytes, 2*sequence
+		if !l.readHeader(second, true, &l.scratch) {
+			rank = 2*min(uint32(h.index), sequence) + 1
+		}
+		if later := rank > newest || rank == newest && sequence > l.memory.Sectors[l.current].sequence; later && !l.isHeaderBlank(second) {
+			newest, l.current = rank, s
 		}
 	}
 	if newest == 0 {

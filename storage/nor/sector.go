@@ -102,6 +102,7 @@ func (l *Log) rotate() bool {
 		if !found {
 			return false
 		}
+		l.newest++ // even if the erase fails: the sector may keep an unstable header with this sequence
 		if !l.ready {
 			l.erase(s)
 		}
@@ -116,7 +117,6 @@ func (l *Log) rotate() bool {
 // startSector makes an erased sector the newest. It takes effect only when its
 // header is programmed.
 func (l *Log) startSector(s uint32) bool {
-	l.newest++
 	start, second := s*l.sectorBytes, (s+1)*l.sectorBytes-headerBytes
 	if l.hasCommitMark(second - headerBytes) {
 		return false // stuck bits: recovery would look for a later sector

@@ -1,0 +1,83 @@
+package nor_test
+
+import (
+	"testing"
+
+	"github.com/driftless-raft/driftless/sim/flash"
+)
+
+// The log of filled is in its third sector, of five.
+const nextSector, sectorAfterNext = 3, 4
+
+// scriptedAndWorn is a scripted flash with one sector that can't be erased.
+type scriptedAndWorn struct {
+	scripted
+	sector int64
+}
+
+func (u scriptedAndWorn) EraseBlocks(start, count int64) error {
+	if start == u.sector {
+		return errChip
+	}
+	return u.scripted.EraseBlocks(start, count)
+}
+
+// abandon has a start lose its power between the two headers of a sector. It skips the sectors before that one.
+func (r *testLog) abandon(sector int64) {
+	size := r.shape.SectorBytes
+	r.tryOpenOn(scripted{Device: r.device, write: func(_ []byte, at int64) error {
+		if at == sector*size {
+			r.device.CutAfter(0)
+		}
+		if at/size < sector {
+			return errChip
+		}
+		return nil
+	}})
+	r.device.PowerOn()
+}
+
+// hidingHeader is a flash on which a sector's first header is unstable, and reads wrong this time.
+func hidingHeader(d *flash.Device, sector int64) scripted {
+	return scripted{Device: d, read: func(p []byte, at int64) error {
+		if at == sector*d.EraseBlockSize() {
+			clear(p)
+		}
+		return nil
+	}}
+}
+
+func TestAnAbandonedSectorDoesNotReplaceTheOneThatWasBegunInstead(t *testing.T) {
+	for name, c := range map[string]struct {
+		abandoned, worn int64
+		corrupt         bool // the second header of the sector after it
+	}{
+		"it can't be erased":              {nextSector, nextSector, false},
+		"both second headers are invalid": {nextSector, nextSector, true},
+		"the skipped one before it works": {sectorAfterNext, -1, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := filled(t)
+			r.abandon(c.abandoned)
+			r.openOn(scriptedAndWorn{hidingHeader(r.device, c.abandoned), c.worn})
+			r.do(hardState(3, 1, 2))
+			r.device.Fill((c.abandoned+1)*r.shape.SectorBytes-9, []byte{0xfe}) // in the place of its second header
+			if c.corrupt {
+				r.corrupt(uint32((c.abandoned+2)*r.shape.SectorBytes - 9))
+			}
+			r.open()
+			r.agree("after a restart")
+		})
+	}
+}
+
+func TestASectorThatCannotBeErasedKeepsItsSequence(t *testing.T) {
+	r := filled(t)
+	r.abandon(nextSector)
+	for range 2 { // the second start puts the first one's sector into the middle of the log
+		r.openOn(scriptedAndWorn{hidingHeader(r.device, nextSector), nextSector})
+		r.do(hardState(r.stored().HardState.Term+1, 1, 2))
+	}
+	r.open()
+	r.agree("after a restart")
+}
