@@ -32,7 +32,7 @@ func (o allowedOrigins) answerPreflight(w http.ResponseWriter, r *http.Request) 
 		return false
 	}
 	w.Header().Set("Access-Control-Allow-Methods", allowedMethods(r.URL.Path))
-	w.Header().Set("Access-Control-Allow-Headers", "Content-Type, If-Match, If-None-Match, "+traceHeader+", "+traceStateHeader)
+	w.Header().Set("Access-Control-Allow-Headers", "Content-Type, If-Match, If-None-Match, "+clusterHeader+", "+traceHeader+", "+traceStateHeader)
 	w.Header().Set("Access-Control-Max-Age", "600")
 	w.WriteHeader(http.StatusNoContent)
 	return true

@@ -44,7 +44,7 @@ func TestAPreflightGetsTheMethodsAndHeadersThatAPageMayUse(t *testing.T) {
 	}
 	preflight := http.Header{
 		"Access-Control-Allow-Methods": {"GET, HEAD, PUT, DELETE"}, "Access-Control-Max-Age": {"600"},
-		"Access-Control-Allow-Headers": {"Content-Type, If-Match, If-None-Match, traceparent, tracestate"},
+		"Access-Control-Allow-Headers": {"Content-Type, If-Match, If-None-Match, Driftless-Cluster, traceparent, tracestate"},
 	}
 	maps.Copy(preflight, readable)
 	for _, c := range []struct {

@@ -132,7 +132,7 @@ func allowedMethods(path string) string {
 	return ""
 }
 
-// clusterHeader names the server's cluster in responses.
+// clusterHeader names the server's cluster in responses. In a request it stands for ?cluster=.
 const clusterHeader = "Driftless-Cluster"
 
 // requestedCluster returns the cluster of the parameter ?cluster=, or 0 if the request is for any. It also sets the
@@ -141,8 +141,8 @@ func (g *httpGateway) requestedCluster(ctx context.Context, w http.ResponseWrite
 	if own, err := g.keyValue.cluster(ctx); err == nil { // otherwise the request fails where it needs the cluster
 		w.Header().Set(clusterHeader, fmt.Sprintf("%016x", own))
 	}
-	values, given := r.URL.Query()["cluster"]
-	if !given {
+	values := append(r.URL.Query()["cluster"], r.Header.Values(clusterHeader)...)
+	if len(values) == 0 {
 		return 0, nil
 	}
 	cluster, err := strconv.ParseUint(values[0], 16, 64)

@@ -89,6 +89,7 @@ func TestTheGatewayChecksTheClusterAndTheOriginOfARequest(t *testing.T) {
 			{"GET /health", "", 200, "Cache-Control: no-store|Content-Type: application/json|Driftless-Cluster: 0000000000000007|" + `{"status":"SERVING"}`},
 			{"HEAD /health?cluster=7", "", 200, "SERVING"},
 			{"PUT /v1/keys/a?cluster=f", "", 421, `!Retry-After|{"error":{"code":"FailedPrecondition","reason":"WRONG_CLUSTER","message":"this server belongs to cluster 0000000000000007`},
+			{"PUT /v1/keys/a\nDriftless-Cluster: 000000000000000f", "", 421, "WRONG_CLUSTER"},
 			{"GET /health?cluster=0", "", 400, "must be a hexadecimal number"},
 			{"GET /health?cluster=10000000000000000", "", 400, "must be a hexadecimal number"},
 			{"OPTIONS /v1/keys/a\nOrigin: https://app.example\nAccess-Control-Request-Method: PUT", "", 204, "!error"},
