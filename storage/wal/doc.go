@@ -47,8 +47,8 @@
 //	16  salt: the store's random number   48  number of the first write, or of the next 8
 //	                                      56  records
 //
-// Salt, place and the previous checksum keep a misdirected, stale or foreign block from being taken for a header. A
-// record is one byte for its kind, and then:
+// Salt, place and the previous checksum keep a misdirected, stale or foreign block from being taken for a header. That
+// of a torn batch has all three, and is refused if it hides a later batch. A record is one byte for its kind, and then:
 //
 //	  1  identity    cluster 8, member, snapshot
 //	  2  hard state  term 8, vote (a member), commit 8

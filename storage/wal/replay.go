@@ -70,6 +70,9 @@ func (r *recovery) readSegments() error {
 				fmt.Sprintf("none, but %v continues from offset %d", next.file, end),
 			}
 		}
+		if err := r.checkNothingHidden(&s, r.log.end, next.file, 0); err != nil {
+			return err
+		}
 		r.log.previousEnd, s = r.log.end, next
 	}
 	return err

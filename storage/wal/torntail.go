@@ -37,6 +37,9 @@ func (r *recovery) keepOrDropLastBatch(s *loadedFile) error {
 		return r.replay(f)
 	}
 	if f != nil {
+		if err := r.checkNothingHidden(s, uint64(f.offset), s.file, uint64(f.offset)); err != nil {
+			return err
+		}
 		l.end, l.previous = uint64(f.offset), f.previous
 		r.report.Batches--
 		r.reportTornTail(s, l.end)
@@ -67,6 +70,19 @@ func (r *recovery) keepOrDropLastBatch(s *loadedFile) error {
 	size, err := r.files.Size(File{SegmentFile, uint64(l.segment)})
 	l.size = size
 	return err
+}
+
+// checkNothingHidden returns an error if a batch follows the offset where a header, in a file at a position, lets a segment end.
+// That header is then of a torn batch that was erased, and has come back: the log has continued since.
+func (r *recovery) checkNothingHidden(s *loadedFile, end uint64, file File, position uint64) error {
+	at := r.findBatchAfter(s, end)
+	if at == 0 {
+		return nil
+	}
+	if later, _ := r.batchAt(s, at); later == nil { // a value may look like a header of another version
+		return nil
+	}
+	return &DamageError{file, position, "the header of the log's last writes", fmt.Sprintf("an outdated one, since %v has a later batch at offset %d", s.file, at)}
 }
 
 // findBatchAfter returns the position of a batch after an offset, or 0.

@@ -1,0 +1,53 @@
+package wal_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/storage/wal"
+)
+
+// These tests are about a block of a torn batch that comes back after recovery has erased it.
+
+// tear damages the last batch, whose header is at an offset, and restarts. It returns the write that brings that header back.
+func (r *rig) tear(file wal.File, offset uint64) wal.Operation {
+	r.tb.Helper()
+	header := make([]byte, r.options.BlockBytes)
+	if _, err := r.disk.ReadAt(file, header, offset); err != nil {
+		r.tb.Fatal(err)
+	}
+	r.rot(r.stored().Last)
+	r.reopen()
+	r.drain()
+	return wal.Operation{Kind: wal.Write, File: file, Offset: offset, Bytes: header}
+}
+
+func TestAStaleHeaderDoesNotHideTheBatchesThatItSpans(t *testing.T) {
+	r := written(t, false)
+	r.do(r.entries(2, strings.Repeat("t", 8<<10)))
+	begin, _ := r.lastBatch()
+	stale := r.tear(firstSegment, begin)
+	r.do(r.entries(2, "acknowledged"))
+	r.do(r.entries(2, "and another"))
+	r.put(stale)
+	refused := damage(t, r.tryOpen())
+	equal(t, "the damaged file", refused.File, firstSegment)
+	equal(t, "the offset", refused.Offset, begin)
+}
+
+func TestAStaleHeaderInTheNextSegmentDoesNotCutTheLastOneShort(t *testing.T) {
+	r := written(t, false)
+	for file := firstSegment; file == firstSegment; file, _, _, _ = r.Body(r.stored().Last) {
+		r.do(r.taken(r.stored().Last, "state"))
+		r.do(r.compaction(r.stored().Last))
+		r.do(r.entries(2, strings.Repeat("t", 12<<10)))
+	}
+	stale := r.tear(secondSegment, 0)
+	r.do(r.entries(2, "acknowledged"))
+	r.WriteEndMarker()
+	r.drain()
+	file, _, _, _ := r.Body(r.stored().Last)
+	equal(t, "the segment in which the log has continued", file, firstSegment)
+	r.put(stale)
+	equal(t, "the damaged file", damage(t, r.tryOpen()).File, secondSegment)
+}
