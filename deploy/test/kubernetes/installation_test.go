@@ -44,6 +44,10 @@ func inNamespace(t *testing.T, name string) *installation {
 	i.mustRun("kubectl", "create", "namespace", name)
 	i.mustRun("kubectl", "label", "namespace", name, "pod-security.kubernetes.io/enforce=restricted")
 	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(i.kubectl("get", "pods,persistentvolumeclaims,events", "--output=wide"))
+			t.Log(runCommand("", "kubectl", "logs", "--namespace="+name, "--prefix", "--tail=20", "--selector=app.kubernetes.io/component", "--ignore-errors"))
+		}
 		i.mustRun("kubectl", "uncordon", "node1", "node2", "node3")
 		i.mustRun("kubectl", "delete", "namespace", name, "--wait=false")
 	})
