@@ -226,7 +226,7 @@ func (c *clusterServer) Transfer(ctx context.Context, r *api.TransferRequest) (*
 	switch {
 	case err != nil && started:
 		err = markBegun(err)
-	case err == nil && !started && status.Role == raft.Leader:
+	case err == nil && !started:
 		err = c.confirmLeadership(ctx, status.Term)
 	}
 	if err != nil {

@@ -62,6 +62,16 @@ func TestALeaderWithoutAMajorityDoesNotSayThatItLeadsAlready(t *testing.T) {
 	})
 }
 
+func TestAFollowerThatIsCutOffDoesNotSayThatItsLeaderLeadsAlready(t *testing.T) {
+	withLeader1(t, 3, func(c *VirtualCluster) {
+		c.Isolate(3)
+		expectTransfer(c, 1, 2, 2)
+		if _, err := clusterServerOf(c, 3).Transfer(c.Ctx, &api.TransferRequest{To: 1}); err == nil {
+			c.Error("server 1 is said to lead, though server 2 does")
+		}
+	})
+}
+
 func TestAnAdditionExcludesAnotherOfItsIDAndEndsWithARemoval(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
 		leader, asVoter := clusterServerOf(c, 1), absentLearner(2)

@@ -106,14 +106,14 @@ func markBegun(err error) error {
 	return refuse(reason, message, protocol.Begun, "true", "leader", details["leader"], protocol.LeaderAddress, details[protocol.LeaderAddress])
 }
 
-// confirmLeadership returns an error unless a majority still follows this server in a term. A leader that is cut off does not
-// know of its successor's changes.
+// confirmLeadership returns an error unless a majority still follows the leader of a term. A server that is cut off does not
+// know of a later leader, or of its changes.
 func (c *clusterServer) confirmLeadership(ctx context.Context, term raft.Term) error {
 	if err := c.server.Read(ctx, raft.Linearizable, func() {}); err != nil {
 		return clientError(err)
 	}
 	status, err := c.server.Status(ctx)
-	if err == nil && (status.Role != raft.Leader || status.Term != term) {
+	if err == nil && (status.Leader.ID == 0 || status.Term != term) {
 		return notLeaderError(&status)
 	}
 	return clientError(err)
