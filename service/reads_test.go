@@ -82,17 +82,21 @@ func TestReadsAreServedByLeaseUnlessAVoterHasAShorterElectionTimeout(t *testing.
 				return err == nil && slices.ContainsFunc(status.Members, func(m server.MemberStatus) bool { return m.ID == 3 && m.Match > 0 })
 			})
 			values := api.NewKeyValueClient(c.Dial(1))
-			for _, freshness := range []api.Freshness{api.Freshness_LINEARIZABLE, api.Freshness_LEASE, api.Freshness_LEASE} {
-				if _, err := values.Get(t.Context(), &api.GetRequest{Key: "key", Freshness: freshness}); err != nil {
+			var served bool
+			// Until the leader has a lease, it serves such reads like linearizable ones, and has nothing to warn of.
+			c.Until("the leader has had a lease during a read", func() bool {
+				if _, err := values.Get(t.Context(), &api.GetRequest{Key: "key", Freshness: api.Freshness_LEASE}); err != nil {
 					t.Fatal(err)
 				}
-			}
-			figures, err := c.Services[1].Server().Metrics(t.Context())
-			if err != nil || figures.Role != raft.Leader {
-				t.Fatalf("server 1 is a %v, %v", figures.Role, err)
-			}
-			if none := figures.ReadTimes[raft.Lease] == (server.Durations{}); none != shorter {
-				t.Errorf("reads were served by lease: %v", !none)
+				figures, err := c.Services[1].Server().Metrics(t.Context())
+				if err != nil || figures.Role != raft.Leader {
+					t.Fatalf("server 1 is a %v, %v", figures.Role, err)
+				}
+				served = figures.ReadTimes[raft.Lease] != (server.Durations{})
+				return served || strings.Contains(log.String(), "no read is served by lease")
+			})
+			if served == shorter {
+				t.Errorf("reads were served by lease: %v", served)
 			}
 			if said := strings.Count(log.String(), "no read is served by lease"); (said == 1) != shorter {
 				t.Errorf("the log says %d times that no read is served by lease", said)
