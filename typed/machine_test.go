@@ -306,6 +306,22 @@ func TestANumberThatItsTypeWouldRoundIsRefused(t *testing.T) {
 	}
 }
 
+func TestAQuotedNumberIsCheckedLikeAnyOther(t *testing.T) {
+	type quoted struct {
+		Price    float64  `json:",string"`
+		Optional *float64 `json:",string"`
+		Name     string
+	}
+	for fields, kept := range map[string]bool{
+		`"Price":"9007199254740993"`: false, `"Optional":"1e-400"`: false, `"Price":"null"`: false,
+		`"Price":"0.1"`: true, `"Optional":"null"`: true, `"Optional":null`: true, `"Name":"null"`: true,
+	} {
+		if _, err := typed.Decode[quoted](typed.New(&Box[quoted]{}).Apply(1, []byte(`{"Value":{`+fields+"}}"))); (err == nil) != kept {
+			t.Errorf("%s: %v", fields, err)
+		}
+	}
+}
+
 type nilFailure struct{}
 
 func (*nilFailure) Apply(int) (int, error) { return 0, nil }

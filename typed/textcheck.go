@@ -53,7 +53,7 @@ func checkValue(d *json.Decoder, declared reflect.Type) error {
 		err = checkList(d, t)
 	case token == json.Delim('{'):
 		err = checkObject(d, t)
-	case token == nil && (kind <= reflect.Float64 || kind == reflect.String): // JavaScript writes NaN so
+	case token == nil && kind == reflect.String, (token == nil || token == "null") && kind <= reflect.Float64: // JavaScript writes NaN so
 		return fmt.Errorf("null is no %s", t)
 	default:
 		return checkRounding(token, t)
@@ -66,12 +66,12 @@ func checkValue(d *json.Decoder, declared reflect.Type) error {
 
 // checkRounding returns an error if a number has digits that a floating-point type does not keep.
 func checkRounding(token json.Token, t reflect.Type) error {
-	number, is := token.(json.Number)
-	if !is || t.Kind() != reflect.Float32 && t.Kind() != reflect.Float64 {
+	if token == nil || token == "null" || t.Kind() != reflect.Float32 && t.Kind() != reflect.Float64 {
 		return nil
 	}
-	value, _ := strconv.ParseFloat(string(number), t.Bits()) // it was decoded before
-	digits := significantDigits(string(number))
+	number := fmt.Sprint(token)                      // a string, if its field has the option string
+	value, _ := strconv.ParseFloat(number, t.Bits()) // it was decoded before
+	digits := significantDigits(number)
 	for _, precision := range []int{-1, len(digits) - 1} { // Go writes as few digits as possible, C often 17
 		if significantDigits(strconv.FormatFloat(value, 'e', precision, t.Bits())) == digits {
 			return nil
