@@ -45,10 +45,9 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 				elected = b.Servers[i].address
 			}
 		}
+		newest := slices.MaxFunc(now, func(a, b *api.StatusResponse) int { return cmp.Compare(a.GetCommit(), b.GetCommit()) })
 		for i, one := range b.Servers {
-			// An earlier run may have ended after it gave a server a new incarnation, and before the leader added it.
-			isJoining := now[i].GetIncarnation() != f.Members[i].Incarnation && now[i].GetLast() == 0 && elected != ""
-			if now[i].GetCluster() != 0 && !isJoining {
+			if now[i].GetCluster() != 0 && (elected == "" || !f.isJoining(now[i], newest)) {
 				continue
 			}
 			if err := f.bootstrapOrJoin(ctx, c, one, elected); err != nil {
@@ -57,6 +56,20 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 		}
 		return s.print(b.JSON, &membershipResult{Cluster: clusterName(f.Cluster), message: fmt.Sprintf("cluster %s has %d servers", clusterName(f.Cluster), len(ids))})
 	})
+}
+
+// isJoining reports whether a server has got a new incarnation, and its join has ended before it got a vote. The members are
+// taken from the newest status, since a learner may not have caught up.
+func (f *clusterPlan) isJoining(own, newest *api.StatusResponse) bool {
+	isLearner := slices.ContainsFunc(newest.GetMembers(), func(m *api.Member) bool {
+		return m.GetId() == own.GetId() && m.GetIncarnation() == own.GetIncarnation() && m.GetPart() == api.Member_LEARNER
+	})
+	return !f.hasMember(own) && !own.GetRemoved() && (own.GetLast() == 0 || isLearner)
+}
+
+// hasMember reports whether a server is one of the initial members, with its first incarnation.
+func (f *clusterPlan) hasMember(server *api.StatusResponse) bool {
+	return slices.ContainsFunc(f.Members, func(m initialMember) bool { return m.ID == server.GetId() && m.Incarnation == server.GetIncarnation() })
 }
 
 // currentStatuses waits for all servers, and returns their statuses. All were read just now, and after each empty server was
@@ -83,7 +96,7 @@ func currentStatuses(ctx context.Context, c *client.Client, servers []serverAddr
 // earlier run has begun. If the servers belong to a cluster that was created otherwise, it returns that cluster. The
 // incarnations are drawn from the name and the cluster's number, so that a later run recognizes the plan.
 func namedPlan(name string, ids []uint32, now []*api.StatusResponse) (f *clusterPlan, other uint64, err error) {
-	cluster, own := uint64(0), false
+	cluster := uint64(0)
 	for i, one := range now {
 		if here := one.GetCluster(); here != 0 && cluster != 0 && here != cluster {
 			return nil, 0, fmt.Errorf("no cluster was created: server %d %w %s, and another to %s: clients may have written to both, so back up each before you empty one",
@@ -97,10 +110,7 @@ func namedPlan(name string, ids []uint32, now []*api.StatusResponse) (f *cluster
 	}
 	f = randomPlan(rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, name, ids, cluster)))), ids)
 	f.Cluster = cluster
-	for _, one := range now {
-		own = own || slices.ContainsFunc(f.Members, func(m initialMember) bool { return m.ID == one.GetId() && m.Incarnation == one.GetIncarnation() })
-	}
-	if created && !own {
+	if created && !slices.ContainsFunc(now, f.hasMember) {
 		return nil, cluster, nil
 	}
 	return f, 0, nil

@@ -39,14 +39,15 @@ func TestARepeatedBootstrapSeesAnElectionWhileItWaitedForAnEmptyServer(t *testin
 	}
 }
 
-// A joiningServer has an identity in cluster 7, and no leader has added it.
+// A joiningServer has an identity in cluster 7, and no vote.
 type joiningServer struct {
 	api.UnimplementedClusterServer
+	last   uint64
 	joined atomic.Bool
 }
 
-func (*joiningServer) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
-	return &api.StatusResponse{Cluster: 7, Id: 2, Incarnation: 1}, nil
+func (j *joiningServer) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
+	return &api.StatusResponse{Cluster: 7, Id: 2, Incarnation: 1, Last: j.last}, nil
 }
 
 func (j *joiningServer) Join(context.Context, *api.JoinRequest) (*api.JoinResponse, error) {
@@ -64,5 +65,37 @@ func TestARepeatedBootstrapContinuesAnInterruptedJoin(t *testing.T) {
 	u.mustRun("cluster bootstrap --once x 1=" + first + " 2=" + u.serveScripted(joining))
 	if !joining.joined.Load() {
 		t.Error("the command succeeds although server 2 is no member")
+	}
+}
+
+func TestARepeatedBootstrapContinuesAJoinThatHasStoppedAtALearner(t *testing.T) {
+	t.Parallel()
+	ids := []uint32{1, 2}
+	plan := randomPlan(rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, "x", ids, 7)))), ids)
+	for _, part := range []api.Member_Part{api.Member_LEARNER, api.Member_VOTER, api.Member_NONE} {
+		u, member, joining := newUser(t), &fixedServer{}, &joiningServer{last: 1}
+		member.status.Store(&api.StatusResponse{
+			Cluster: 7, Id: 1, Incarnation: plan.Members[0].Incarnation, Term: 1, Last: 2, Commit: 2, Members: []*api.Member{{Id: 2, Incarnation: 1, Part: part}},
+		})
+		first := u.serveScripted(member)
+		u.mustRun("context add one " + first)
+		u.mustRun("cluster bootstrap --once x 1=" + first + " 2=" + u.serveScripted(joining))
+		if joined := joining.joined.Load(); joined != (part == api.Member_LEARNER) {
+			t.Errorf("%v: it was asked to join: %v", part, joined)
+		}
+	}
+}
+
+func TestUpContinuesAnInterruptedJoin(t *testing.T) {
+	t.Parallel()
+	joining, c := &joiningServer{}, &localCluster{Plan: planCluster(1, 2), Bootstrapped: []uint32{1, 2}}
+	nodes := []localNode{{id: 1}, {id: 2, clients: newUser(t).serveScripted(joining)}}
+	asking, err := client.New(&client.Config{Servers: []string{nodes[1].clients}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer asking.Close()
+	if err := c.bootstrapOrJoin(t.Context(), asking, nodes[1], nodes, func(string) {}); err != nil || !joining.joined.Load() {
+		t.Errorf("node 2 was not asked to join: %v", err)
 	}
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/lock"
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 // A localCluster is a directory with all that a cluster on this machine needs:
@@ -202,6 +203,25 @@ func (c *localCluster) save() error {
 	return replaceFile(c.path("cluster.json"), append(text, '\n'))
 }
 
+// awaitStopped returns an error if a process keeps using the data of a node: it would acknowledge writes into deleted files.
+// The nodes of an 'up' that was killed need a moment to stop.
+func (c *localCluster) awaitStopped(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
+	defer cancel()
+	for id := 0; id <= nodesMax; {
+		files, err := osfile.Read(c.path(fmt.Sprintf("node%d", id)))
+		if err == nil {
+			_ = files.Close() // nothing was written
+		}
+		if locked, is := errors.AsType[*osfile.LockedError](err); !is {
+			id++
+		} else if !sleep(ctx, startupPollInterval) {
+			return fmt.Errorf("nothing was deleted: another process uses %s: stop it first", locked.Path)
+		}
+	}
+	return nil
+}
+
 // reset removes the cluster's files, and no others: without a cluster, files with these names are the user's own.
 func (c *localCluster) reset() error {
 	was := false
@@ -372,7 +392,7 @@ func (c *localCluster) bootstrapOrJoin(ctx context.Context, asking *client.Clien
 		return c.markBootstrapped(n.id)
 	case !c.isBootstrapped(n.id): // this program was killed between the bootstrap and its record
 		return c.markBootstrapped(n.id)
-	case !empty:
+	case !empty && !c.Plan.isJoining(now, now):
 		return nil
 	}
 	next := nodes[int(n.id)%len(nodes)]

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 func TestALocalClusterIsNotCreatedAgainBesideANodeThatHasData(t *testing.T) {
@@ -38,4 +41,23 @@ func TestAResetKeepsTheUsersOwnCertificates(t *testing.T) {
 	if left, _ := filepath.Glob(c.certificate("*")); len(left) != 1 || left[0] != c.certificate("own") {
 		t.Errorf("these are left: %v", left)
 	}
+}
+
+func TestAResetRefusesToDeleteTheDataOfARunningNode(t *testing.T) {
+	c := &localCluster{directory: t.TempDir()}
+	if err := errors.Join(c.load(3), createFile(c.path("node3", "log"), nil)); err != nil {
+		t.Fatal(err)
+	}
+	node, err := osfile.Read(c.path("node3"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		if err := c.awaitStopped(t.Context()); err == nil {
+			t.Error("node 3 counts as stopped")
+		}
+		if err := errors.Join(node.Close(), c.awaitStopped(t.Context())); err != nil {
+			t.Error(err)
+		}
+	})
 }

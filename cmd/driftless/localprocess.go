@@ -53,7 +53,7 @@ func (p *serverProcess) run(ctx context.Context, notify func(string)) {
 	}
 }
 
-// bootstrapOnce starts the process and waits until it ends.
+// runOnce starts the process and waits until it ends.
 func (p *serverProcess) runOnce(ctx context.Context) error {
 	log, err := os.OpenFile(p.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -88,6 +88,9 @@ func (u *upCommand) Run(s streams) error {
 		return s.fail(exitUsage, err)
 	}
 	if u.Reset {
+		if err := c.awaitStopped(interrupted); err != nil {
+			return s.fail(exitUsage, err)
+		}
 		if err := c.reset(); err != nil {
 			return s.fail(exitRefused, err)
 		}
