@@ -142,14 +142,17 @@ func (g *httpGateway) requestedCluster(ctx context.Context, w http.ResponseWrite
 		w.Header().Set(clusterHeader, fmt.Sprintf("%016x", own))
 	}
 	values := append(r.URL.Query()["cluster"], r.Header.Values(clusterHeader)...)
-	if len(values) == 0 {
-		return 0, nil
+	first := uint64(0)
+	for _, value := range values {
+		cluster, err := strconv.ParseUint(value, 16, 64)
+		if err != nil || cluster == 0 {
+			return 0, refuse(protocol.BadRequest, fmt.Sprintf("cluster is %q, but must be a hexadecimal number, as in the header %s", value, clusterHeader))
+		}
+		if first = cmp.Or(first, cluster); cluster != first {
+			return 0, refuse(protocol.BadRequest, fmt.Sprintf("clusters %s and %s are both demanded", values[0], value))
+		}
 	}
-	cluster, err := strconv.ParseUint(values[0], 16, 64)
-	if err != nil || cluster == 0 {
-		return 0, refuse(protocol.BadRequest, fmt.Sprintf("cluster is %q, but must be a hexadecimal number, as in the header %s", values[0], clusterHeader))
-	}
-	return cluster, nil
+	return first, nil
 }
 
 // An openedSession is the answer to a POST of /v1/sessions.

@@ -90,6 +90,8 @@ func TestTheGatewayChecksTheClusterAndTheOriginOfARequest(t *testing.T) {
 			{"HEAD /health?cluster=7", "", 200, "SERVING"},
 			{"PUT /v1/keys/a?cluster=f", "", 421, `!Retry-After|{"error":{"code":"FailedPrecondition","reason":"WRONG_CLUSTER","message":"this server belongs to cluster 0000000000000007`},
 			{"PUT /v1/keys/a\nDriftless-Cluster: 000000000000000f", "", 421, "WRONG_CLUSTER"},
+			{"PUT /v1/keys/a?cluster=7\nDriftless-Cluster: f", "", 400, "both demanded"},
+			{"GET /health?cluster=7\nDriftless-Cluster: 0000000000000007", "", 200, "SERVING"},
 			{"GET /health?cluster=0", "", 400, "must be a hexadecimal number"},
 			{"GET /health?cluster=10000000000000000", "", 400, "must be a hexadecimal number"},
 			{"OPTIONS /v1/keys/a\nOrigin: https://app.example\nAccess-Control-Request-Method: PUT", "", 204, "!error"},
