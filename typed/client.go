@@ -57,14 +57,12 @@ func pointerTo(value any) any {
 // In an interface, a number is a [json.Number].
 func Decode[Result any](reply []byte) (none Result, err error) {
 	var decoded struct {
-		Result Result          `json:"result"`
+		Result json.RawMessage `json:"result"`
 		Error  *RejectionError `json:"error"`
 		Done   bool            `json:"done"`
 	}
-	decoder := json.NewDecoder(bytes.NewReader(reply))
-	decoder.UseNumber() // a float64 would round large integers
-	if err := decodeAll(decoder, &decoded); err != nil {
-		return none, fmt.Errorf("typed: the request was carried out, but its result is no %T: %w", none, err)
+	if json.Unmarshal(reply, &decoded) != nil || decoded.Result == nil && decoded.Error == nil {
+		return none, fmt.Errorf("typed: the request was carried out, but its result is no %T: the servers run no typed.Machine", none)
 	}
 	if decoded.Error != nil && decoded.Done {
 		return none, errors.New("typed: " + string(*decoded.Error))
@@ -72,5 +70,11 @@ func Decode[Result any](reply []byte) (none Result, err error) {
 	if decoded.Error != nil {
 		return none, *decoded.Error
 	}
-	return decoded.Result, nil
+	var result Result
+	decoder := json.NewDecoder(bytes.NewReader(decoded.Result))
+	decoder.UseNumber() // a float64 would round large integers
+	if err := decoder.Decode(&result); err != nil {
+		return none, fmt.Errorf("typed: the request was carried out, but its result is no %T: %w", none, err)
+	}
+	return result, nil
 }

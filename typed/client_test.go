@@ -18,7 +18,7 @@ func TestACommandThatJSONWouldChangeIsNotSent(t *testing.T) {
 		"M\xfcller": true, "\\\xfc": true, "cut \xc3": true, "Müller": false, "\ufffd": false, `\ufffd`: false, `\\ufffd`: false,
 	} {
 		sent := false
-		_, err := call[int](map[string]int{command: 1}, func([]byte) ([]byte, error) { sent = true; return []byte("{}"), nil })
+		_, err := call[int](map[string]int{command: 1}, func([]byte) ([]byte, error) { sent = true; return []byte(`{"result":0}`), nil })
 		if refused := err != nil && strings.Contains(err.Error(), "nothing was sent"); refused != changed || sent == changed {
 			t.Errorf("%q: sent %v, error %v", command, sent, err)
 		}
@@ -29,7 +29,7 @@ func TestACommandIsEncodedByTheMethodsOfItsPointer(t *testing.T) {
 	type price struct{ Cents big.Int }
 	for want, command := range map[string]any{`{"Cents":700}`: price{*big.NewInt(700)}, `{"Cents":0}`: &price{}, "null": nil} {
 		var sent string
-		_, err := call[int](command, func(encoded []byte) ([]byte, error) { sent = string(encoded); return []byte("{}"), nil })
+		_, err := call[int](command, func(encoded []byte) ([]byte, error) { sent = string(encoded); return []byte(`{"result":0}`), nil })
 		if err != nil || sent != want {
 			t.Errorf("sent %s, want %s; error %v", sent, want, err)
 		}
@@ -50,7 +50,7 @@ func TestACommandIsSentOnlyIfItWouldBeDecodedAsItself(t *testing.T) {
 		{json.RawMessage(`"\ufffd"`), true},
 	} {
 		sent := false
-		_, err := call[int](test.command, func([]byte) ([]byte, error) { sent = true; return []byte("{}"), nil })
+		_, err := call[int](test.command, func([]byte) ([]byte, error) { sent = true; return []byte(`{"result":0}`), nil })
 		if sent != test.sent || (err == nil) != sent {
 			t.Errorf("%v: sent %v, error %v", test.command, sent, err)
 		}
@@ -73,5 +73,13 @@ func TestTheRejectionThatHasEndedAContextIsNotThatOfTheCommand(t *testing.T) {
 	_, err = Apply[int](ctx, c, 1)
 	if _, is := errors.AsType[RejectionError](err); is || !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "order 7: sold out") {
 		t.Errorf("got %#v", err)
+	}
+}
+
+func TestTheReplyOfAnotherKindOfMachineIsNoResult(t *testing.T) {
+	for reply, valid := range map[string]bool{`{"refused":"no funds"}`: false, `{}`: false, `null`: false, `{"result":null}`: true} {
+		if got, err := Decode[*int]([]byte(reply)); (err == nil) != valid {
+			t.Errorf("%s: %v, %v", reply, got, err)
+		}
 	}
 }

@@ -142,10 +142,6 @@ func decodeRequest(text []byte, into any) (err error) {
 func decodeStrictly(text []byte, into any) error {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
-	return decodeAll(decoder, into)
-}
-
-func decodeAll(decoder *json.Decoder, into any) error {
 	if err := decoder.Decode(into); err != nil {
 		return err
 	}
