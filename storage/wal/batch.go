@@ -149,7 +149,7 @@ func (l *Log) WriteEndMarker() {
 
 // startBatch writes the next batch, unless it must wait.
 func (l *Log) startBatch() {
-	if l.inFlight || l.newest == l.started || !l.repairSteps.idle() {
+	if l.inFlight || l.newest == l.started || !l.repairSteps.idle() || l.nextUnerased {
 		return
 	}
 	b := l.at(l.started + 1)

@@ -62,6 +62,7 @@ func (r *recovery) readSegments() error {
 				return err
 			}
 			r.log.reservedBefore = len(next.content) >= int(r.log.options.SegmentBytes)
+			r.log.nextUnerased = len(next.content) > 0
 			return r.checkTail(&s, &next)
 		}
 		if r.log.end < end {

@@ -19,6 +19,7 @@ type segments struct {
 	next           operationSequence // reserves the one after it
 	full           bool              // there was no space for it, and has not been since
 	reservedBefore bool              // its space was reserved before the restart
+	nextUnerased   bool              // it may hold a torn batch that recovery has misread, which would cut off what this one takes
 	keepFirst      bool              // the identity file is there, so recovery would refuse a first segment that Create has emptied
 	retryReserve   bool              // there may be space now
 	cautious       uint32            // for so many more segments, because the disk was full, Room counts only on reserved space
@@ -61,9 +62,15 @@ func (l *Log) reserve() {
 func (l *Log) handleReserved(err error) {
 	if outOfSpace(l.next.last().Kind, err) {
 		l.full, l.next, l.cautious = true, operationSequence{}, cautiousSegments
+		if l.nextUnerased {
+			file := File{SegmentFile, uint64(l.segment) + 1}
+			l.begin(&l.repairSteps, Operation{Kind: Create, File: file}, Operation{Kind: Sync, File: file}, Operation{Kind: SyncDirectory})
+			l.nextUnerased = false
+		}
 		return
 	}
 	l.proceed(&l.next, err)
+	l.nextUnerased = l.nextUnerased && !l.next.finished()
 	l.full = l.full && !l.next.finished()
 }
 

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/sim/disk"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -50,4 +51,27 @@ func TestAStaleHeaderInTheNextSegmentDoesNotCutTheLastOneShort(t *testing.T) {
 	equal(t, "the segment in which the log has continued", file, firstSegment)
 	r.put(stale)
 	equal(t, "the damaged file", damage(t, r.tryOpen()).File, secondSegment)
+}
+
+func TestATornBatchThatWasMisreadInTheNextSegmentIsErasedBeforeAnyWrite(t *testing.T) {
+	for _, capacity := range []uint64{0, 150 << 10} { // the second leaves no space to reserve that segment again
+		r := newRig(t, disk.New(disk.Options{}, always(1))) // a crash undoes all that was not synced in the directory
+		r.options.Bytes = 1 << 20
+		r.reopen()
+		r.do(r.entries(1, strings.Repeat("x", 40_000)))
+		r.do(r.entries(1, strings.Repeat("t", 30<<10)))
+		r.put(wal.Operation{Kind: wal.Write, File: secondSegment, Bytes: make([]byte, 512+30<<10)})
+		r.disk.ReadZerosOnce(secondSegment, 512+30<<10)
+		r.disk.Limit(capacity)
+		r.open()
+		r.give(r.entries(2, "acknowledged"))
+		r.Flush()
+		for durable := uint64(0); durable < r.stored().Written; durable, _ = r.Durable() {
+			r.step()
+		}
+		want := r.describe()
+		r.disk.Crash()
+		r.open()
+		equal(t, "the write is kept", r.describe() == want, true)
+	}
 }

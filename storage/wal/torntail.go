@@ -66,6 +66,7 @@ func (r *recovery) keepOrDropLastBatch(s *loadedFile) error {
 		l.first, l.size = 0, 0
 		return nil
 	}
+	l.nextUnerased, l.reservedBefore = true, len(s.content) >= int(l.options.SegmentBytes)
 	l.end = l.previousEnd
 	size, err := r.files.Size(File{SegmentFile, uint64(l.segment)})
 	l.size = size
