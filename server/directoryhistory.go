@@ -37,9 +37,12 @@ type directoryHistory struct {
 	written []byte // the history in the file
 	failed  bool   // the last write has failed
 
+	committed atomic.Uint64 // the last committed entry that was ever durable here
+
 	mutex   sync.Mutex
-	own     oldcopy.History // as in the file
-	refused string          // why a peer has refused this directory; empty: none has
+	own     oldcopy.History      // as in the file
+	found   map[uint64]storedEnd // by the number of a boot
+	refused string               // why a peer has refused this directory; empty: none has
 	peers   map[raft.Member]*peerDirectory
 }
 
@@ -58,13 +61,21 @@ type storedHistory struct {
 	Incarnation uint32       `json:"incarnation"`
 	Count       uint64       `json:"count"`
 	Boots       []storedBoot `json:"runs"` // the file calls a boot a run
+	Committed   raft.Index   `json:"committed,omitempty"`
 	Refused     string       `json:"refused,omitempty"`
 	Peers       []storedPeer `json:"peers,omitempty"`
 }
 
 type storedBoot struct {
-	Number uint64 `json:"number"`
-	From   uint64 `json:"from"`
+	Number uint64    `json:"number"`
+	From   uint64    `json:"from"`
+	Found  storedEnd `json:"found,omitzero"`
+}
+
+// A storedEnd is the term, and the index after the last entry, that a boot has found in the log. Zero: that is not known.
+type storedEnd struct {
+	Term raft.Term  `json:"term"`
+	Next raft.Index `json:"next"`
 }
 
 type storedPeer struct {
@@ -81,6 +92,7 @@ type storedPeer struct {
 func (h *directoryHistory) open(directory *osfile.Directory, c *Config, identity *raft.Identity, members *raft.Configuration) {
 	h.file, h.logger, h.identity = directoryHistoryFile{directory: directory}, c.Logger, *identity
 	h.own, h.peers = oldcopy.History{Boots: make([]oldcopy.Boot, 0, maxBoots)}, map[raft.Member]*peerDirectory{}
+	h.found = map[uint64]storedEnd{}
 	stored, err := h.file.load(c.Directory)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
@@ -93,8 +105,10 @@ func (h *directoryHistory) open(directory *osfile.Directory, c *Config, identity
 		return // it was left by an earlier member
 	}
 	h.refused, h.own.Count = stored.Refused, stored.Count
+	h.committed.Store(uint64(stored.Committed))
 	for _, boot := range stored.Boots[max(0, len(stored.Boots)-maxBoots):] {
-		h.own.Boots = append(h.own.Boots, oldcopy.Boot(boot))
+		h.own.Boots = append(h.own.Boots, oldcopy.Boot{Number: boot.Number, From: boot.From})
+		h.found[boot.Number] = boot.Found
 	}
 	for _, p := range stored.Peers {
 		if member := (raft.Member{ID: p.ID, Incarnation: p.Incarnation}); members.Find(member) != 0 {
@@ -138,6 +152,30 @@ func (h *directoryHistory) older(m oldcopy.PeerRecord, term raft.Term, last raft
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	return h.own.Older(m, term, last)
+}
+
+// noteFound stores what the present boot has found in the log. The boot must be in the file before it has sent anything: otherwise
+// peers take its acknowledgements for those of the previous one.
+func (h *directoryHistory) noteFound(term raft.Term, last raft.Index) {
+	h.mutex.Lock()
+	h.found[h.own.Generation().BootID] = storedEnd{term, last + 1}
+	h.mutex.Unlock()
+	_ = h.save() // if it fails, the next write has it
+}
+
+// lackedAtLaterBoot returns what a boot has found, if that was less than a peer remembers of an earlier one. The log may have
+// grown since, with other entries.
+func (h *directoryHistory) lackedAtLaterBoot(m oldcopy.PeerRecord) (found storedEnd, lacked bool) {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	isLater := false
+	for _, boot := range h.own.Boots {
+		if found = h.found[boot.Number]; isLater && found.Next != 0 && (m.Term > found.Term || m.Index >= found.Next) {
+			return found, true
+		}
+		isLater = isLater || boot.Number == m.Generation.BootID
+	}
+	return storedEnd{}, false
 }
 
 // advance replaces the generation by a later one. If that can't be written, nothing changes.
@@ -206,8 +244,9 @@ func (h *directoryHistory) stored(own *oldcopy.History) *storedHistory {
 	defer h.mutex.Unlock()
 	self := h.identity.Self
 	s := &storedHistory{Cluster: h.identity.Cluster, ID: self.ID, Incarnation: self.Incarnation, Count: own.Count, Refused: h.refused}
+	s.Committed = raft.Index(h.committed.Load())
 	for _, boot := range own.Boots {
-		s.Boots = append(s.Boots, storedBoot(boot))
+		s.Boots = append(s.Boots, storedBoot{boot.Number, boot.From, h.found[boot.Number]})
 	}
 	for member, peer := range h.peers {
 		s.Peers = append(s.Peers, storedPeer{

@@ -10,7 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// historySlotBytes holds maxBoots boots and some hundred peers. Slots grow if that is not enough.
+// historySlotBytes holds maxBoots boots and some dozen peers. Slots grow if that is not enough.
 const historySlotBytes = 32 << 10
 
 // A directoryHistoryFile stores the state so that a change needs no new space, which a full disk would refuse. The file has two

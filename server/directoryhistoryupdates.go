@@ -53,6 +53,7 @@ func (m *mainLoop) durableCommit() raft.Index {
 // updateHistory starts the next generation, and tells peers what is durable here, if anything has changed and it is time.
 func (m *mainLoop) updateHistory() {
 	n := m.driver.Node()
+	raiseTo(&m.history.committed, uint64(m.durableCommit()))
 	if m.durableCommit() > m.historySchedule.reported && m.now.Sub(m.historySchedule.reportedAt) >= reportInterval {
 		m.historySchedule.reported, m.historySchedule.reportedAt = m.durableCommit(), m.now
 		m.sendPeerInfo()

@@ -76,6 +76,9 @@ func ReadForRecovery(directory string, machine statemachine.Machine, committed f
 		if err := s.readLog(log, to, committed); err != nil {
 			return nil, fmt.Errorf("server: %s: %w", directory, err)
 		}
+		if s.Warning == nil && history.Cluster == s.Identity.Cluster {
+			s.Warning = lostEnd(history.Committed, s.Last)
+		}
 		if known := history.committedAtPeers(); s.Warning == nil && history.Cluster == s.Identity.Cluster && known > s.Last {
 			s.Warning = fmt.Errorf("it had fallen behind: other servers had committed entries up to %d, and its last is %d", known, s.Last)
 		}

@@ -124,6 +124,8 @@ func TestRecoveryNamesTheGravestReasonToDistrustADirectory(t *testing.T) {
 	}{
 		{member, `{"cluster":7,"peers":[{"index":2}]}`, nil, "<nil>"},
 		{member, `{"cluster":8,` + behind + `}`, nil, "<nil>"},
+		{member, `{"cluster":7,"committed":2}`, nil, "<nil>"},
+		{member, `{"cluster":7,"committed":3}`, nil, "its log has lost its end: history.json says that it had the committed entry 3, and it ends at 2"},
 		{member, `damaged`, []byte("damaged"), "<nil>"},
 		{member, `{"cluster":7,` + behind + `}`, nil, "it had fallen behind: other servers had committed entries up to 3, and its last is 2"},
 		{removed, `{"cluster":7,` + behind + `}`, new(indexDigest).encode(nil), "its data differed from that of a majority"},

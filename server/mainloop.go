@@ -99,6 +99,9 @@ func (m *mainLoop) open() error {
 	}
 	m.config.Logger.Info("opened the log", "entries", uint64(m.stored.Last-m.stored.Base), "last", uint64(m.stored.Last),
 		"snapshot", uint64(m.stored.Snapshot.Index), "torn", report.TornBytes, "damaged", len(report.Damaged))
+	if report.TornBytes > 0 {
+		m.config.Logger.Warn("the end of the log was dropped", "bytes", report.TornBytes)
+	}
 	return m.checkDirectory()
 }
 
@@ -118,7 +121,7 @@ func (m *mainLoop) start(isNew bool) error {
 	m.lastRoleAt = m.now
 	m.log.Stored(&m.stored)
 	m.updateCompaction()
-	if err := m.openHistory(); err != nil {
+	if err := m.openHistory(isNew); err != nil {
 		return err
 	}
 	m.startOldCopyCheck(isNew)

@@ -87,18 +87,26 @@ func (s *Server) checkPeerRecord(ctx context.Context, peer raft.ID, reply *hands
 
 // checkNotOldCopy ends this server if its directory lacks what a peer remembers of it.
 func (m *mainLoop) checkNotOldCopy(peer raft.ID, remembered oldcopy.PeerRecord) {
-	n := m.driver.Node()
-	if m.oldCopyCheck.detected == nil && m.history.older(remembered, n.Term(), n.Last()) {
-		why := fmt.Sprintf("server %d remembers a later state of it", peer)
-		switch {
-		case remembered.Index > n.Last():
-			why = fmt.Sprintf("server %d remembers that entry %d was acknowledged, and the log ends at %d", peer, remembered.Index, n.Last())
-		case remembered.Term > n.Term():
-			why = fmt.Sprintf("server %d remembers term %d, and this directory knows terms up to %d", peer, remembered.Term, n.Term())
-		}
-		m.history.refuse(why)
-		m.oldCopyCheck.detected = oldCopyError(why, n.Self().ID)
+	if m.oldCopyCheck.detected != nil {
+		return
 	}
+	n := m.driver.Node()
+	var why string
+	switch found, lacked := m.history.lackedAtLaterBoot(remembered); {
+	case remembered.Index > n.Last():
+		why = fmt.Sprintf("server %d remembers that entry %d was acknowledged, and the log ends at %d", peer, remembered.Index, n.Last())
+	case remembered.Term > n.Term():
+		why = fmt.Sprintf("server %d remembers term %d, and this directory knows terms up to %d", peer, remembered.Term, n.Term())
+	case m.history.older(remembered, n.Term(), n.Last()):
+		why = fmt.Sprintf("server %d remembers a later state of it", peer)
+	case lacked:
+		why = fmt.Sprintf("server %d remembers entry %d and term %d, and a later start found only entry %d and term %d",
+			peer, remembered.Index, remembered.Term, found.Next-1, found.Term)
+	default:
+		return
+	}
+	m.history.refuse(why)
+	m.oldCopyCheck.detected = oldCopyError(why, n.Self().ID)
 }
 
 // slotsOf returns the slots of a server. It has two while it is replaced.
@@ -112,16 +120,32 @@ func slotsOf(members *raft.Configuration, id raft.ID) (slots raft.MemberSet) {
 }
 
 // openHistory adds this start to the history of the directory, or returns an error if a peer has refused the directory
-// before.
-func (m *mainLoop) openHistory() error {
+// before, or the log has lost its end.
+func (m *mainLoop) openHistory(isNew bool) error {
 	n := m.driver.Node()
 	members, _ := n.Configuration()
 	m.history.open(m.directory, m.config, &m.stored.Identity, members)
 	if m.history.refused != "" {
 		return oldCopyError(m.history.refused, n.Self().ID)
 	}
-	_ = m.history.advance() // on a full disk the earlier generation serves as well, and the next advance tries again
+	if isNew {
+		m.history.committed.Store(0) // of a log that was removed
+	}
+	if why := lostEnd(raft.Index(m.history.committed.Load()), n.Last()); why != nil {
+		return oldCopyError(why.Error(), n.Self().ID)
+	}
+	if m.history.advance() == nil { // on a full disk the earlier generation serves as well, and the next advance tries again
+		m.history.noteFound(n.Term(), n.Last())
+	}
 	return nil
+}
+
+// lostEnd returns an error if a log ends before the committed entry that the history of its directory names.
+func lostEnd(committed, last raft.Index) error {
+	if committed <= last {
+		return nil
+	}
+	return fmt.Errorf("its log has lost its end: %s says that it had the committed entry %d, and it ends at %d", historyFile, committed, last)
 }
 
 // recordAcknowledged has a leader remember which committed entries its peers have acknowledged.

@@ -1,0 +1,72 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/internal/oldcopy"
+	"github.com/driftless-raft/driftless/raft"
+)
+
+func TestAPeerThatAnswersLateRevealsALostEndAlthoughTheLogHasGrown(t *testing.T) {
+	for _, c := range []struct {
+		term  raft.Term
+		index raft.Index
+		boot  int // that the peer has last heard from
+		lost  bool
+	}{{1, 3, 0, false}, {1, 4, 0, true}, {2, 3, 0, true}, {2, 4, 1, false}, {2, 5, 1, true}, {2, 5, 2, false}} {
+		runInVirtualTime(t, func(t *testing.T) {
+			s := buildStore(t, membersOf("vvv")).letters("abc").startStepped()
+			generations := []oldcopy.Generation{s.history.generation()}
+			for range 2 {
+				s.restart()
+				generations = append(generations, s.history.generation())
+				m, payload := s.appendOf(2, 0, commandEntry("+"))
+				s.deliverToCore(2, m, payload.Entries...)
+				s.completeWrites()
+			}
+			s.checkNotOldCopy(3, oldcopy.PeerRecord{Generation: generations[c.boot], Term: c.term, Index: c.index})
+			if err := s.oldCopyCheck.detected; strings.Contains(fmt.Sprint(err), "a later start found only") != c.lost || (err != nil) != c.lost {
+				t.Errorf("%+v: %v", c, err)
+			}
+		})
+	}
+}
+
+func TestAServerRefusesALogThatLacksWhatItHadCommitted(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		path := filepath.Join(s.config.Directory, firstSegmentName)
+		s.replicate(1, []byte{programCommand, 'a'})
+		shorter, err := os.ReadFile(path)
+		mustSucceed(t, err)
+		s.replicate(2, []byte{programCommand, 'b'})
+		s.updateHistory()
+		s.restart()
+		s.stop()
+		mustSucceed(t, os.WriteFile(path, shorter, 0o600))
+		for range 2 {
+			config := s.settings
+			config.Listener = &pipeListener{closed: make(chan struct{})}
+			again, err := New(&config, new(letterMachine))
+			if err == nil {
+				again.Close(t.Context())
+			}
+			if !errors.Is(err, ErrOldCopy) || !strings.Contains(err.Error(), "it had the committed entry 2, and it ends at 1") {
+				t.Errorf("got %v", err)
+			}
+		}
+	})
+}
+
+func TestADroppedEndOfTheLogIsAWarning(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		b := buildStore(t, membersOf("vvv")).letters("a").overwrite(damagedBatchAt+2*4096, []byte("torn"))
+		s := newSteppedServer(t, Config{Directory: b.path})
+		s.restart()
+		s.expectCount(1, `WARN msg="the end of the log was dropped" bytes=4`)
+	})
+}
