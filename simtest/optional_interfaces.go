@@ -18,26 +18,28 @@ func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 	state, digest := v.saveOnce(where, m), v.digest(where, m)
 	var frozen statemachine.State
 	v.catchPanic(where+": Freeze", func() { frozen = statemachine.Freeze(m) })
+	v.streamed = v.receiver(v.streamed)
+	twin := v.streamed
 	return func() {
-		twin := v.loadFrozen(where, frozen)
+		v.loadFrozen(where, twin, frozen)
 		if v.failed {
 			return
 		}
 		if loaded := v.saveOnce(where, twin); !v.failed && !bytes.Equal(state, loaded) {
 			v.checkSaveIsStable(where, twin, loaded)
 			v.fail(snapshotRule, fmt.Sprintf("%s: a frozen state, written after the command, is loaded as another: %s. "+
-				"Does Freeze share memory that Apply changes, or LoadFrom leave something out?", where, difference(state, loaded)))
+				"Does Freeze share memory that Apply changes, or LoadFrom leave something out or keep earlier state?", where, difference(state, loaded)))
 		}
 		if loaded := v.digest(where, twin); !v.failed && loaded != digest {
-			v.fail(snapshotRule, fmt.Sprintf("%s: Digest is %x, and %x once the same state is saved and loaded", where, digest, loaded))
+			v.fail(snapshotRule, fmt.Sprintf("%s: Digest is %x, and %x once the same state is saved and loaded, perhaps over an earlier one", where, digest, loaded))
 		}
 	}
 }
 
-// loadFrozen writes a frozen state to a stream, and loads a new machine from that.
-func (v *subjectRun) loadFrozen(where string, frozen statemachine.State) (m statemachine.Machine) {
+// loadFrozen writes a frozen state to a stream, and loads a machine from that.
+func (v *subjectRun) loadFrozen(where string, m statemachine.Machine, frozen statemachine.State) {
 	if v.failed {
-		return nil
+		return
 	}
 	var stream bytes.Buffer
 	var size int
@@ -51,12 +53,11 @@ func (v *subjectRun) loadFrozen(where string, frozen statemachine.State) (m stat
 		v.fail(snapshotRule, fmt.Sprintf("%s: the frozen state says %d bytes, and wrote %d. Does Freeze share memory that Apply changes?", where, size, stream.Len()))
 	default:
 		damage := statemachine.Intact
-		v.catchPanic(where+": LoadFrom", func() { m = v.subject.New(); damage = statemachine.LoadState(m, &stream) })
+		v.catchPanic(where+": LoadFrom", func() { damage = statemachine.LoadState(m, &stream) })
 		if !v.failed && damage != statemachine.Intact {
 			v.fail(snapshotRule, fmt.Sprintf("%s: the machine refuses what its frozen state wrote: %v", where, damage))
 		}
 	}
-	return m
 }
 
 func (v *subjectRun) digest(where string, m statemachine.Machine) (digest uint64) {

@@ -61,3 +61,45 @@ func TestTheOptionalMethodsAreChecked(t *testing.T) {
 		t.Run(mistake, func(t *testing.T) { expect(t, with(mistake), "machine-snapshot", says) })
 	}
 }
+
+func TestALoadThatKeepsPartsOfTheEarlierStateIsFound(t *testing.T) {
+	for _, mistake := range []string{"", "Load merges", "LoadFrom merges"} {
+		s := subject()
+		s.New = func() statemachine.Machine { return &mergingNotes{newNotes(), mistake} }
+		for seed := range uint64(10) {
+			if err := simtest.Check(s, seed+1, seed+1); (err == nil) != (mistake == "") {
+				t.Errorf("seed %d, with the mistake %q: %v", seed+1, mistake, err)
+			}
+		}
+	}
+}
+
+// mergingNotes keeps only the last note, so that earlier ones can return.
+type mergingNotes struct {
+	*notes
+	mistake string
+}
+
+func (n *mergingNotes) Apply(index raft.Index, command []byte) []byte {
+	clear(n.texts)
+	return n.notes.Apply(index, command)
+}
+
+func (n *mergingNotes) Load(from []byte) statemachine.Damage {
+	return n.load(from, n.mistake == "Load merges")
+}
+
+func (n *mergingNotes) LoadFrom(from io.Reader) statemachine.Damage {
+	saved, _ := io.ReadAll(from) // Load refuses a part
+	return n.load(saved, n.mistake == "LoadFrom merges")
+}
+
+func (n *mergingNotes) load(from []byte, merges bool) statemachine.Damage {
+	earlier := n.texts
+	damage := n.notes.Load(from)
+	if merges {
+		maps.Copy(earlier, n.texts)
+		n.texts = earlier
+	}
+	return damage
+}

@@ -192,7 +192,7 @@ func (v *subjectRun) loadInto(where string, m statemachine.Machine, state []byte
 	}
 	if again := v.save(where, m); !v.failed && !bytes.Equal(state, again) {
 		v.checkSaveIsStable(where, m, again)
-		v.failNamingFields(snapshotRule, fmt.Sprintf("%s: what was loaded is saved as other bytes: %s. Does Load leave something out, or keep bytes that it was lent?", where, difference(state, again)))
+		v.failNamingFields(snapshotRule, fmt.Sprintf("%s: what was loaded is saved as other bytes: %s. Does Load leave something out, or keep earlier state or bytes that it was lent?", where, difference(state, again)))
 	}
 }
 

@@ -68,13 +68,25 @@ func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 		v.failNamingFields(rule, fmt.Sprintf("the state after command %d is saved by server %d, and %s, as other bytes: %s: %s", index, s.server, who, difference(s.state, state), question))
 	}
 	if index%reloadInterval == 0 && !v.failed {
-		v.shadow = v.load(fmt.Sprintf("after command %d", index), s.state)
-		v.loaded = index
+		where, next := fmt.Sprintf("after command %d", index), v.receiver(v.lagging)
+		v.loadInto(where, next, s.state)
+		v.shadow, v.lagging, v.loaded = next, v.shadow, index
+		v.reloads++
 	}
 	endSnapshot()
 	if index%garbageInterval == 0 && !v.failed {
 		v.feedGarbage(index, command, s.state)
 	}
+}
+
+// receiver returns the machine that is to load a snapshot: in turns a new one, as after a restart, and one with an
+// earlier state, as in a follower that has fallen behind. The simulator's servers rarely do the latter.
+func (v *subjectRun) receiver(lagging statemachine.Machine) (m statemachine.Machine) {
+	if v.reloads%2 == 1 {
+		return lagging
+	}
+	v.catchPanic("New", func() { m = v.subject.New() })
+	return m
 }
 
 // feedGarbage passes truncated and corrupted commands and snapshots to a machine, the commands also as

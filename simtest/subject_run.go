@@ -41,6 +41,9 @@ type subjectRun struct {
 	applied    []step               // by index
 	shadow     statemachine.Machine // has applied all that any server has, and was saved and loaded in between
 	loaded     raft.Index           // the last command before that
+	reloads    int                  // how often that has happened
+	lagging    statemachine.Machine // the shadow before that
+	streamed   statemachine.Machine // the last one that loaded a frozen state
 	failed     bool
 	recent     eventLog
 	stamps     int64
