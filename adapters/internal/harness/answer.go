@@ -3,9 +3,11 @@ package harness
 import (
 	"fmt"
 	"reflect"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -14,7 +16,7 @@ import (
 // error's stack trace are not in it.
 type answer struct {
 	text string
-	// nested: the value has pointers inside, for which package fmt would print addresses.
+	// nested: package fmt would print something else, such as the addresses of pointers inside, or what String returns.
 	nested bool
 }
 
@@ -42,6 +44,7 @@ func (w *answerFormatter) text(v reflect.Value, depth int) string {
 	if text, has := ownText(v.Interface()); has {
 		return text
 	}
+	w.nested = w.nested || v.Type().Implements(reflect.TypeFor[fmt.Stringer]())
 	if depth > depthMax {
 		return "…"
 	}
@@ -88,11 +91,38 @@ func ownText(value any) (text string, has bool) {
 		return ownText(*value)
 	case error:
 		return "error " + literal(value.Error()), true
-	case fmt.Stringer: // such as protocol buffers, which have caches inside
-		return value.String(), true
+	case fmt.Stringer:
+		if isOpaque(reflect.TypeOf(value)) {
+			return value.String(), true
+		}
 	}
 	return "", false
 }
+
+// isOpaque reports whether a type may have caches inside: it is another module's, a time or a protocol buffer. The
+// String of the user's own types often shows only a name, and would hide a field that was lost.
+func isOpaque(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t.Kind() == reflect.Struct {
+		for field := range t.Fields() {
+			if field.Name == "sizeCache" || field.Name == "XXX_sizecache" {
+				return true
+			}
+		}
+	}
+	from := strings.TrimSuffix(t.PkgPath(), "_test")
+	return t.ConvertibleTo(reflect.TypeFor[time.Time]()) || from != "" && !strings.HasPrefix(from+"/", testedModule()+"/")
+}
+
+// testedModule returns the path of the user's module.
+var testedModule = sync.OnceValue(func() string {
+	if info, known := debug.ReadBuildInfo(); known {
+		return info.Main.Path
+	}
+	return ""
+})
 
 // fields returns the fields of a struct, exported or not.
 func (w *answerFormatter) fields(v reflect.Value, depth int) []string {

@@ -3,6 +3,7 @@ package harness
 import (
 	"errors"
 	"math/big"
+	"net"
 	"testing"
 	"time"
 )
@@ -30,6 +31,9 @@ func TestAnswersThatClientsCannotTellApartAreEqual(t *testing.T) {
 		{tracedError{1}, tracedError{2}},
 		{now, now.Round(0).In(time.FixedZone("east", 3600))},
 		{big.NewInt(5), new(big.Int).Add(big.NewInt(2), big.NewInt(3))},
+		{net.IPv4(1, 2, 3, 4), net.IP{1, 2, 3, 4}},
+		{day(now), day(now.Round(0))},
+		{&message{1}, &message{2}},
 		{cycle(), cycle()},
 		{make(chan int), make(chan int)},
 	} {
@@ -60,5 +64,30 @@ func TestOtherAnswersDiffer(t *testing.T) {
 			t.Errorf("two answers are %s", text)
 		}
 		seen[text] = true
+	}
+}
+
+// A message is like a protocol buffer.
+type message struct{ sizeCache int32 }
+
+func (*message) String() string { return "message" }
+
+type day time.Time
+
+func (d day) String() string { return time.Time(d).Format(time.DateOnly) }
+
+type job struct{ work string }
+
+func (job) String() string { return "job" }
+
+func TestAStringMethodOfTheUserHidesNoField(t *testing.T) {
+	type stamped struct {
+		time.Time
+		work string
+	}
+	for _, pair := range [][2]any{{job{"wash"}, job{}}, {&job{"wash"}, &job{}}, {stamped{work: "wash"}, stamped{}}} {
+		if a, b := answerOf(pair[0]), answerOf(pair[1]); a.text == b.text || !a.nested {
+			t.Errorf("%v and %v", a, b)
+		}
 	}
 }
