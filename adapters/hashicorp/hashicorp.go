@@ -26,8 +26,8 @@ type Config struct {
 	FSM hraft.FSM
 	// Encode turns what Apply returned into the client's response, the same on every server. By
 	// default nil is empty, bytes and strings stay as they are, an error is its text, and any other
-	// value is JSON. If that would omit an error in a field, or change a string that is not UTF-8, the
-	// response is a sentence that says so.
+	// value is JSON, which omits unexported fields. If that would omit an error or all of a struct, or
+	// change a string that is not UTF-8, the response is a sentence that says so.
 	Encode func(response any) []byte
 	// Query answers a client's question from the FSM. By default every answer is empty.
 	Query func(question []byte) []byte

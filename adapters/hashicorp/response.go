@@ -2,11 +2,14 @@ package hashicorp
 
 import (
 	"bytes"
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
+	"strings"
 )
 
 // encode is the default of [Config.Encode].
@@ -36,11 +39,15 @@ func encode(response any) []byte {
 
 // checkEncoding returns an error if JSON has made a refusal look like a success, or has changed a string.
 func checkEncoding(response any, encoded []byte) error {
-	if field := (errorSearch{}).find(reflect.ValueOf(response), false); field != "" {
+	v := reflect.ValueOf(response)
+	if field := (errorSearch{encoded, map[reference]bool{}}).find(v, false); field != "" {
 		return fmt.Errorf("the FSM returned an error in the field %s, which JSON omits", field)
 	}
 	if encodesItself(response) {
 		return nil
+	}
+	if v = reflect.Indirect(v); v.Kind() == reflect.Struct && !v.IsZero() && !slices.ContainsFunc(reflect.VisibleFields(v.Type()), reflect.StructField.IsExported) {
+		return fmt.Errorf("JSON omits all fields of %v, since none is exported", v.Type())
 	}
 	// Marshal writes this escape for an invalid byte, and a real U+FFFD as it is.
 	if bytes.Contains(bytes.ReplaceAll(encoded, []byte(`\\`), nil), []byte(`\ufffd`)) {
@@ -57,8 +64,12 @@ func encodesItself(value any) bool {
 	return false
 }
 
-// An errorSearch holds the pointers, slices and maps that were followed: a promoted field that JSON skips may have a cycle.
-type errorSearch map[reference]bool
+// An errorSearch looks for errors that the JSON of a response lacks.
+type errorSearch struct {
+	encoded []byte
+	// seen has the pointers, slices and maps that were followed: a promoted field that JSON skips may have a cycle.
+	seen map[reference]bool
+}
 
 type reference struct {
 	reflect.Type
@@ -78,15 +89,15 @@ func (s errorSearch) visit(v reflect.Value, omitted bool) bool {
 	default:
 		return true
 	}
-	seen := s[r]
-	s[r] = true
+	seen := s.seen[r]
+	s.seen[r] = true
 	return !seen
 }
 
 // find returns the name of a field, at any depth, that holds an error and that JSON leaves out, or "". Of several it is the
 // same on all servers. omitted: JSON leaves out all of the value.
 func (s errorSearch) find(v reflect.Value, omitted bool) (name string) {
-	if !v.IsValid() || !s.visit(v, omitted) || v.CanInterface() && (encodesItself(v.Interface()) || v.CanAddr() && encodesItself(v.Addr().Interface())) {
+	if !v.IsValid() || !s.visit(v, omitted) || !omitted && hasOwnEncoding(v) {
 		return ""
 	}
 	switch v.Kind() {
@@ -103,7 +114,7 @@ func (s errorSearch) find(v reflect.Value, omitted bool) (name string) {
 			skipped := omitted || field.Tag.Get("json") == "-"
 			hidden := skipped || !field.IsExported()
 			switch {
-			case hidden && holdsError(value):
+			case holdsError(value) && (hidden || !field.Anonymous && !s.shows(field)):
 				name = max(name, field.Name)
 			case field.Anonymous:
 				name = max(name, s.find(value, skipped))
@@ -116,7 +127,45 @@ func (s errorSearch) find(v reflect.Value, omitted bool) (name string) {
 	return name
 }
 
+// shows reports whether the JSON has a value under a field's name. It drops fields whose names clash.
+func (s errorSearch) shows(field reflect.StructField) bool {
+	name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+	key := `"` + cmp.Or(name, field.Name) + `":`
+	return bytes.Count(s.encoded, []byte(key)) > bytes.Count(s.encoded, []byte(key+"null"))
+}
+
+// hasOwnEncoding reports whether a value encodes itself, other than by the method of an embedded field, such as a
+// time, which leaves out the fields beside it.
+func hasOwnEncoding(v reflect.Value) bool {
+	if v.CanAddr() && v.Kind() != reflect.Pointer && v.Kind() != reflect.Interface {
+		v = v.Addr()
+	}
+	if !v.CanInterface() || !encodesItself(v.Interface()) {
+		return false
+	}
+	whole := v.Interface()
+	if v = reflect.Indirect(reflect.ValueOf(whole)); v.Kind() == reflect.Struct {
+		for field, value := range v.Fields() {
+			if field.Anonymous && value.CanInterface() && encodesItself(value.Interface()) {
+				all, _ := json.Marshal(whole) // its errors were reported for the response
+				part, _ := json.Marshal(value.Interface())
+				return !bytes.Equal(all, part)
+			}
+		}
+	}
+	return true
+}
+
+// holdsError reports whether a value is an error, or a slice or map of errors that has one.
 func holdsError(v reflect.Value) bool {
+	if (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Type().Elem() == reflect.TypeFor[error]() {
+		for _, element := range v.Seq2() {
+			if !element.IsNil() {
+				return true
+			}
+		}
+		return false
+	}
 	if v.Kind() == reflect.Interface && !v.IsNil() {
 		return v.Elem().Type().Implements(reflect.TypeFor[error]())
 	}

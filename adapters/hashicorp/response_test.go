@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/driftless-raft/driftless/adapters/hashicorp"
 )
@@ -29,6 +30,28 @@ type plainOutcome struct{ Err error }
 type skippedOutcome struct {
 	plainOutcome `json:"-"`
 }
+
+type otherOutcome struct{ Err error }
+
+type clashingOutcome struct {
+	plainOutcome
+	otherOutcome
+}
+
+type shadowedOutcome struct {
+	plainOutcome
+	Err error
+}
+
+type timedOutcome struct {
+	time.Time
+	Err error
+}
+
+// A describedOutcome has a MarshalJSON of its own, beside that of its time.
+type describedOutcome timedOutcome
+
+func (d describedOutcome) MarshalJSON() ([]byte, error) { return json.Marshal(d.Err.Error()) }
 
 type link struct{ Next *shadowedCycle }
 
@@ -57,6 +80,12 @@ func TestAResponseThatJSONWouldFalsifyIsReplacedByTheReason(t *testing.T) {
 		{wrappedBatch{batchOutcome{[]outcome{{io.EOF}}}}, "an error in the field err"},
 		{skippedOutcome{plainOutcome{io.EOF}}, "an error in the field Err"},
 		{struct{ last plainOutcome }{plainOutcome{io.EOF}}, "an error in the field Err"},
+		{clashingOutcome{plainOutcome: plainOutcome{io.EOF}}, "an error in the field Err"},
+		{shadowedOutcome{plainOutcome: plainOutcome{io.EOF}}, "an error in the field Err"},
+		{timedOutcome{Err: io.EOF}, "an error in the field Err"},
+		{[]*timedOutcome{{Err: io.EOF}}, "an error in the field Err"},
+		{struct{ errs []error }{[]error{nil, io.EOF}}, "an error in the field errs"},
+		{&struct{ refused bool }{true}, "none is exported"},
 		{[]string{"M\xfcller"}, "not UTF-8"},
 		{[]string{"\\\xfc"}, "not UTF-8"},
 	} {
@@ -75,6 +104,11 @@ func TestAResponseThatJSONKeepsStaysJSON(t *testing.T) {
 		&outcome{}, (*outcome)(nil),
 		embeddedOutcome{},
 		taggedOutcome{},
+		timedOutcome{},
+		describedOutcome{Err: io.EOF},
+		struct {
+			Err error `json:"failure,omitempty"`
+		}{io.EOF},
 		struct{ Err error }{io.EOF},
 		[]string{"\ufffd", `\ufffd`},
 		json.RawMessage(`"\ufffd"`),
