@@ -172,7 +172,7 @@ func openAndClose(path string) error {
 	return d.Close()
 }
 
-func TestOnlyANewStoreNeedsItsParentsSyncedAndNoneNeedsSpaceForItsLock(t *testing.T) {
+func TestEveryStoreNeedsItsParentsSyncedAndNoneNeedsSpaceForItsLock(t *testing.T) {
 	used := withSegments(t)
 	used.Close()
 	t.Chdir(t.TempDir())
@@ -185,7 +185,7 @@ func TestOnlyANewStoreNeedsItsParentsSyncedAndNoneNeedsSpaceForItsLock(t *testin
 		{fault{unix.SYS_FSYNC, unix.EIO, 0}, "new", unix.EIO},
 		{fault{unix.SYS_GETCWD, unix.EIO, 0}, "new", unix.EIO},
 		{fault{unix.SYS_FSYNC, unix.EINVAL, 0}, "new", nil},
-		{fault{unix.SYS_FSYNC, unix.EIO, 0}, used.path, nil},
+		{fault{unix.SYS_FSYNC, unix.EIO, 0}, used.path, unix.EIO}, // it may have been copied here a moment ago
 		{fault{unix.SYS_OPENAT, unix.ENOSPC, unix.O_CREAT}, "full", nil},
 	} {
 		if err := c.during(t, func() error { return openAndClose(c.path) }); !errors.Is(err, c.want) {
@@ -194,22 +194,27 @@ func TestOnlyANewStoreNeedsItsParentsSyncedAndNoneNeedsSpaceForItsLock(t *testin
 	}
 }
 
-func TestTheParentsOfANewStoreAreThoseThatItsLinkLeadsTo(t *testing.T) {
+func TestTheParentsOfAStoreAreThoseOfItsLinkAndOfWhereThatLeads(t *testing.T) {
 	parent, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
 	store := filepath.Join(parent, "between", "store")
-	events, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
-	if err != nil {
-		t.Skipf("it takes inotify: %v", err)
-	}
-	defer unix.Close(events)
-	if _, err := unix.InotifyAddWatch(events, parent, unix.IN_OPEN); err != nil {
-		t.Skipf("it takes inotify: %v", err)
-	}
-	if err := errors.Join(os.MkdirAll(store, 0o700), os.Symlink(store, link), openAndClose(link)); err != nil {
+	if err := errors.Join(os.MkdirAll(store, 0o700), os.Symlink(store, link)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := unix.Read(events, make([]byte, 4096)); err != nil {
-		t.Errorf("no parent was opened: %v", err)
+	for _, watched := range []string{parent, filepath.Dir(link)} {
+		events, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
+		if err != nil {
+			t.Skipf("it takes inotify: %v", err)
+		}
+		t.Cleanup(func() { unix.Close(events) })
+		if _, err := unix.InotifyAddWatch(events, watched, unix.IN_OPEN); err != nil {
+			t.Skipf("it takes inotify: %v", err)
+		}
+		if err := openAndClose(link); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := unix.Read(events, make([]byte, 4096)); err != nil {
+			t.Errorf("%s was not opened: %v", watched, err)
+		}
 	}
 }
 
@@ -233,7 +238,7 @@ func TestAStoreThatLacksDescriptorsNamesTheStepAndReleasesItsLocks(t *testing.T)
 		}
 		texts += err.Error() + "\n"
 	}
-	if !strings.Contains(texts, "making the directory of a store durable") {
+	if !strings.Contains(texts, "opening the directory of a store") {
 		t.Errorf("the errors are\n%s", texts)
 	}
 	if _, err := newDirectory(filepath.Join(d.path, "missing")); !errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrInvalid) {

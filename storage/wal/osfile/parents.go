@@ -6,19 +6,20 @@ import (
 	"syscall"
 )
 
-// syncParents makes the name of a new store's directory durable, and the names of all directories above it: this process
-// or another may have made them a moment ago.
+// syncParents makes the name of a store's directory durable, and the names of all directories above it: this process
+// or another may have made, copied or moved them a moment ago.
 func syncParents(path string) error {
-	files, err := list(path)
-	if err != nil || len(files) > 0 {
+	path, err := filepath.Abs(path)
+	if err != nil {
 		return err
 	}
-	if path, err = filepath.Abs(path); err != nil {
-		return err
+	if resolved, err := filepath.EvalSymlinks(path); err == nil && resolved != path {
+		return errors.Join(syncAbove(resolved), syncAbove(path)) // a link may be new as well
 	}
-	if resolved, err := filepath.EvalSymlinks(path); err == nil {
-		path = resolved
-	}
+	return syncAbove(path)
+}
+
+func syncAbove(path string) error {
 	for parent := filepath.Dir(path); parent != path; path, parent = parent, filepath.Dir(parent) {
 		handle, err := openDirectory(parent)
 		if err != nil {
