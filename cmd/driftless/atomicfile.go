@@ -55,7 +55,7 @@ func publishBy(rename func(from, to string) error, file *os.File, name string, f
 
 // createFile durably writes a new file that only its owner can read. It fails if the name exists.
 func createFile(name string, text []byte) error {
-	if err := backups.MakeFolder(filepath.Dir(name), 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return err
 	}
 	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)

@@ -14,7 +14,6 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/backups"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
@@ -209,7 +208,7 @@ func contextList() ([]string, error) {
 
 // replaceFile atomically writes a file that only its owner can read, and creates its directory if need be.
 func replaceFile(path string, text []byte) error {
-	if err := backups.MakeFolder(filepath.Dir(path), 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
 	file, err := os.CreateTemp(filepath.Dir(path), ".new-*")

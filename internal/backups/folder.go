@@ -32,7 +32,7 @@ func (f folder) list(_ context.Context, prefix string) ([]string, error) {
 }
 
 func (f folder) write(_ context.Context, name string, from io.Reader) error {
-	if err := MakeFolder(string(f), 0o750); err != nil {
+	if err := os.MkdirAll(string(f), 0o750); err != nil { // rename makes it durable
 		return err
 	}
 	to, err := os.OpenFile(f.path(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -44,28 +44,6 @@ func (f folder) write(_ context.Context, name string, from io.Reader) error {
 	}
 	dropCache(to)
 	return errors.Join(err, to.Close())
-}
-
-// MakeFolder is [os.MkdirAll], but durable: a power failure could take a new folder away with its files.
-func MakeFolder(path string, mode fs.FileMode) error {
-	return makeFolder(filepath.Clean(path), mode, SyncFolder)
-}
-
-func makeFolder(path string, mode fs.FileMode, syncFolder func(string) error) error {
-	parent := filepath.Dir(path)
-	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) || parent == path {
-		return os.MkdirAll(path, mode)
-	}
-	if err := makeFolder(parent, mode, syncFolder); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(path, mode); err != nil {
-		return err
-	}
-	if err := syncFolder(parent); err != nil {
-		return errors.Join(err, os.Remove(path)) // so that the next call repeats the sync
-	}
-	return nil
 }
 
 func (f folder) read(_ context.Context, name string) (io.ReadCloser, error) {
@@ -87,8 +65,29 @@ func renameDurably(from, to string, syncFolder func(string) error) error {
 	return nil
 }
 
-// SyncFolder makes the names in a folder durable. It is no error if the system does not offer or permit that.
-func SyncFolder(path string) error {
+// SyncFolder makes the names in a folder durable, and those of the folders that lead to it: the user or another process may
+// have just made one. It is no error if the system does not offer or permit that.
+func SyncFolder(path string) error { return syncWithParents(path, syncNames) }
+
+func syncWithParents(path string, sync func(string) error) error {
+	if err := sync(path); err != nil {
+		return err
+	}
+	// The system resolves "..", so these are the parents of where a link leads.
+	for below, _ := os.Stat(path); ; {
+		path += string(filepath.Separator) + ".."
+		above, err := os.Stat(path)
+		if err != nil || os.SameFile(above, below) {
+			return nil //nolint:nilerr // the user need not have the right to enter it
+		}
+		if err := sync(path); errors.Is(err, syscall.EIO) { // other errors come from such as the read-only root of a container
+			return err
+		}
+		below = above
+	}
+}
+
+func syncNames(path string) error {
 	directory, err := os.Open(path)
 	if err == nil {
 		err = directory.Sync()

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 )
 
@@ -19,19 +20,29 @@ func TestABackupKeepsItsUnverifiedNameIfItsFolderCantBeSynced(t *testing.T) {
 	}
 }
 
-func TestTheNamesOfNewFoldersAreSynced(t *testing.T) {
-	top, failure := t.TempDir(), errors.New("input/output error")
+func TestAFolderIsSyncedWithItsParentsThoughTheyExisted(t *testing.T) {
+	top := t.TempDir()
 	path := filepath.Join(top, "a", "b")
-	if err := makeFolder(path, 0o700, func(string) error { return failure }); !errors.Is(err, failure) {
-		t.Errorf("a failed sync returns %v", err)
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		t.Fatal(err)
 	}
-	var synced []string
-	for range 2 {
-		if err := makeFolder(path, 0o700, func(path string) error { synced = append(synced, path); return nil }); err != nil {
-			t.Fatal(err)
+	for _, c := range []struct {
+		at            string
+		failure, want error
+	}{
+		{path, syscall.ENOSPC, syscall.ENOSPC},
+		{filepath.Dir(path), syscall.EIO, syscall.EIO},
+		{top, syscall.EIO, syscall.EIO},
+		{top, syscall.EROFS, nil},
+	} {
+		err := syncWithParents(path, func(synced string) error {
+			if filepath.Clean(synced) == c.at {
+				return c.failure
+			}
+			return nil
+		})
+		if !errors.Is(err, c.want) {
+			t.Errorf("%+v: got %v", c, err)
 		}
-	}
-	if !slices.Equal(synced, []string{top, filepath.Dir(path)}) {
-		t.Errorf("%q are synced", synced)
 	}
 }
