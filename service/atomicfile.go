@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 )
 
-// writeFileAtomically writes a file as a whole or not at all. It does not sync the directory.
+// writeFileAtomically writes a file as a whole or not at all. It syncs the directory where the system can.
 func writeFileAtomically(directory, name string, content []byte) error {
 	name = filepath.Join(directory, name)
 	file, err := os.OpenFile(name+".part", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
@@ -19,6 +19,9 @@ func writeFileAtomically(directory, name string, content []byte) error {
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(file.Name()))
+	}
+	if handle, err := os.Open(directory); err == nil {
+		_, _ = handle.Sync(), handle.Close() // a disk that fails also fails the log
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ const removedFile = "removed"
 // events that are no longer needed.
 func (s *Service) monitor(ctx context.Context) {
 	keyValue, warned := s.cluster.keyValue, false
-	marker, mayBeMarked := filepath.Join(s.cluster.config.Server.Directory, removedFile), true
+	directory, mayBeMarked, isMarked := s.cluster.config.Server.Directory, true, false
 	for pause(ctx, monitorInterval) == nil {
 		keyValue.dropSavedEvents(s.cluster.config.Events)
 		stored := keyValue.machine.storedBytes.Load()
@@ -37,12 +37,14 @@ func (s *Service) monitor(ctx context.Context) {
 		if status.Leader.ID != 0 {
 			s.cluster.removed.Store(false)
 			if mayBeMarked {
-				mayBeMarked, _ = false, os.Remove(marker)
+				mayBeMarked, isMarked, _ = false, false, os.Remove(filepath.Join(directory, removedFile))
 			}
 		} else if !s.cluster.removed.Load() && s.isRemoved(ctx, &status) {
 			s.cluster.removed.Store(true)
-			mayBeMarked, _ = true, os.WriteFile(marker, fmt.Append(nil, status.Identity), 0o600) // without it, a recovery lacks one warning
 			s.logger.WarnContext(ctx, "this server was removed from its cluster, or replaced: stop it, and empty its directory before it joins again")
+		}
+		if s.cluster.removed.Load() && !isMarked { // without the file, a recovery does not warn
+			mayBeMarked, isMarked = true, writeFileAtomically(directory, removedFile, fmt.Append(nil, status.Identity)) == nil
 		}
 	}
 }

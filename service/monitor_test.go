@@ -2,6 +2,7 @@ package service
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -62,6 +63,23 @@ func TestAServerReportsItsRemovalUntilItHasALeaderAgain(t *testing.T) {
 		c.Start(1)
 		mustSucceed(c, c.Services[2].Ready(c.Ctx))
 		expectRemoved(false, 1)
+	})
+}
+
+func TestARemovalIsStoredOnceTheDiskTakesIt(t *testing.T) {
+	withLeader1(t, 2, func(c *VirtualCluster) {
+		leader, marker := newScriptedMember(c, 1, answeringStatus(statusOfMember(1, 1, 1, 2))), filepath.Join(c.Directory(2), removedFile)
+		c.Kill(1)
+		time.Sleep(2 * monitorInterval)
+		mustSucceed(c, os.MkdirAll(filepath.Join(marker, "obstacle"), 0o700))
+		leader.setScript(answeringStatus(statusOfMember(1, 1, 1)))
+		time.Sleep(2 * monitorInterval)
+		synctest.Wait()
+		mustSucceed(c, os.RemoveAll(marker))
+		time.Sleep(2 * monitorInterval)
+		if marked, err := os.ReadFile(marker); len(marked) == 0 {
+			c.Errorf("the removal is not stored: %v", err)
+		}
 	})
 }
 
