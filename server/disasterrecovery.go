@@ -29,7 +29,7 @@ type RecoveredData struct {
 	// Applied is the last entry that the machine has applied: Last, unless the next one is damaged.
 	Applied raft.Index
 	// Damage is why a part of the log can't be read, or nil. The machine then has what was written before the
-	// damage. If the newest snapshot has more, the machine has that, and all of the above is zero.
+	// damage. If the newest snapshot may have more, the machine has that, and all of the above is zero.
 	Damage error
 	// TornBytes is how much follows the last entry and can't be read: a write that a crash has interrupted, or damage.
 	TornBytes uint64
@@ -109,7 +109,7 @@ func (s *storedHistory) committedAtPeers() (last raft.Index) {
 }
 
 // open opens the log, without the parts that are damaged and later. It returns a *wal.DamageError if nothing is left, or
-// a newer snapshot has more.
+// a newer snapshot may have more.
 func (s *RecoveredData) open(files *osfile.Reader) (*wal.Log, error) {
 	tried := map[wal.DamageError]bool{}
 	for {
@@ -123,7 +123,7 @@ func (s *RecoveredData) open(files *osfile.Reader) (*wal.Log, error) {
 			files.Cut(damage.File, damage.Offset)
 			continue
 		}
-		if err == nil && s.Damage != nil && slices.Contains(report.Removed, newestSnapshot(files)) {
+		if err == nil && s.Damage != nil && slices.Contains(report.Removed, newestSnapshot(files)) && !logHasMore(log, files) {
 			return nil, &wal.DamageError{}
 		}
 		if err == nil {

@@ -1,0 +1,42 @@
+package server
+
+import (
+	"io"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/storage/wal"
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
+)
+
+// logHasMore reports whether a log is known to have commands after those of the newest undamaged snapshot. A log continues
+// while a snapshot is written, and only a later batch names the snapshot's index. Without that batch, the digest tells.
+func logHasMore(log *wal.Log, files *osfile.Reader) (more bool) {
+	machine := &ignoringMachine{}
+	newest, replayed := newReplicatedState(machine), newReplicatedState(machine)
+	if !loadNewest(files, newest) {
+		return true
+	}
+	machine.applying = func() { more = more || newest.hasDigest && replayed.digest.commands == newest.digest.commands }
+	return new(RecoveredData).readLog(log, replayed, func() {}) == nil && more
+}
+
+// An ignoringMachine accepts any command and any snapshot. It is never queried or saved.
+type ignoringMachine struct {
+	statemachine.Machine
+	applying func() // is called before a command enters the digest
+}
+
+// Apply implements [statemachine.Machine].
+func (m *ignoringMachine) Apply(raft.Index, []byte) []byte {
+	m.applying()
+	return nil
+}
+
+// LoadFrom implements [statemachine.StreamLoader].
+func (*ignoringMachine) LoadFrom(from io.Reader) statemachine.Damage {
+	if _, err := io.Copy(io.Discard, from); err != nil {
+		return statemachine.Truncated
+	}
+	return statemachine.Intact
+}
