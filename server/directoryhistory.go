@@ -66,6 +66,10 @@ type storedHistory struct {
 	Peers       []storedPeer `json:"peers,omitempty"`
 }
 
+func (s *storedHistory) identity() raft.Identity {
+	return raft.Identity{Cluster: s.Cluster, Self: raft.Member{ID: s.ID, Incarnation: s.Incarnation}}
+}
+
 type storedBoot struct {
 	Number uint64    `json:"number"`
 	From   uint64    `json:"from"`
@@ -101,7 +105,7 @@ func (h *directoryHistory) open(directory *osfile.Directory, c *Config, identity
 		h.logger.Warn("the history of this directory can't be read", "file", historyFile, "error", err)
 		return
 	}
-	if (raft.Identity{Cluster: stored.Cluster, Self: raft.Member{ID: stored.ID, Incarnation: stored.Incarnation}}) != *identity {
+	if stored.identity() != *identity {
 		return // it was left by an earlier member
 	}
 	h.refused, h.own.Count = stored.Refused, stored.Count

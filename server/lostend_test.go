@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -47,16 +48,21 @@ func TestAServerRefusesALogThatLacksWhatItHadCommitted(t *testing.T) {
 		s.updateHistory()
 		s.restart()
 		s.stop()
-		mustSucceed(t, os.WriteFile(path, shorter, 0o600))
-		for range 2 {
-			config := s.settings
-			config.Listener = &pipeListener{closed: make(chan struct{})}
-			again, err := New(&config, new(letterMachine))
-			if err == nil {
-				again.Close(t.Context())
+		for last, segment := range [][]byte{make([]byte, len(shorter)), shorter} {
+			mustSucceed(t, os.WriteFile(path, segment, 0o600))
+			for range 2 {
+				config := s.settings
+				config.Listener = &pipeListener{closed: make(chan struct{})}
+				again, err := New(&config, new(letterMachine))
+				if err == nil {
+					again.Close(t.Context())
+				}
+				if !errors.Is(err, ErrOldCopy) || !strings.Contains(err.Error(), fmt.Sprint("it had the committed entry 2, and it ends at ", last)) {
+					t.Errorf("with %d entries: %v", last, err)
+				}
 			}
-			if !errors.Is(err, ErrOldCopy) || !strings.Contains(err.Error(), "it had the committed entry 2, and it ends at 1") {
-				t.Errorf("got %v", err)
+			if now, err := os.ReadFile(path); err != nil || !bytes.Equal(now, segment) {
+				t.Errorf("the refused log of %d entries was changed: %v", last, err)
 			}
 		}
 	})

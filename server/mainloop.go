@@ -94,8 +94,8 @@ func (m *mainLoop) open() error {
 	}
 	m.log = log
 	m.log.Stored(&m.stored)
-	if m.stored.Identity == (raft.Identity{}) {
-		return nil
+	if err := m.checkLogEnd(); err != nil || m.stored.Identity == (raft.Identity{}) {
+		return err
 	}
 	m.config.Logger.Info("opened the log", "entries", uint64(m.stored.Last-m.stored.Base), "last", uint64(m.stored.Last),
 		"snapshot", uint64(m.stored.Snapshot.Index), "torn", report.TornBytes, "damaged", len(report.Damaged))

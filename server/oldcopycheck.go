@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 // ErrOldCopy says that a server's data directory was replaced by an older copy. The server has forgotten votes and
@@ -120,7 +123,7 @@ func slotsOf(members *raft.Configuration, id raft.ID) (slots raft.MemberSet) {
 }
 
 // openHistory adds this start to the history of the directory, or returns an error if a peer has refused the directory
-// before, or the log has lost its end.
+// before.
 func (m *mainLoop) openHistory(isNew bool) error {
 	n := m.driver.Node()
 	members, _ := n.Configuration()
@@ -131,11 +134,20 @@ func (m *mainLoop) openHistory(isNew bool) error {
 	if isNew {
 		m.history.committed.Store(0) // of a log that was removed
 	}
-	if why := lostEnd(raft.Index(m.history.committed.Load()), n.Last()); why != nil {
-		return oldCopyError(why.Error(), n.Self().ID)
-	}
 	if m.history.advance() == nil { // on a full disk the earlier generation serves as well, and the next advance tries again
 		m.history.noteFound(n.Term(), n.Last())
+	}
+	return nil
+}
+
+// checkLogEnd returns an error if the log lacks entries that were committed here. It comes before anything is added to the log,
+// so that missing files can be put back.
+func (m *mainLoop) checkLogEnd() error {
+	history, _ := new(directoryHistoryFile).load(m.config.Directory) // openHistory warns if it can't be read
+	_, err := os.Stat(filepath.Join(m.config.Directory, wal.File{Kind: wal.IdentityFile}.String()))
+	wiped := m.stored.Identity == raft.Identity{} && err == nil // it looks like a creation that a crash has interrupted
+	if why := lostEnd(history.Committed, m.stored.Last); why != nil && (wiped || history.identity() == m.stored.Identity) {
+		return oldCopyError(why.Error(), history.ID)
 	}
 	return nil
 }
