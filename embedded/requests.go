@@ -45,8 +45,8 @@ const (
 	NothingToCompact
 	// SnapshotTooLarge: the machine's state does not fit where snapshots are kept.
 	SnapshotTooLarge
-	// SnapshotUnreadable: the node needs its snapshot and could not load it. A server
-	// with this reason must be wiped and added again.
+	// SnapshotUnreadable: the node needs its snapshot and could not load it. If the machine or
+	// its sizes have changed, the earlier program still loads it. Otherwise wipe the server and add it again.
 	SnapshotUnreadable
 	// TooManyRequests: all request slots are in use.
 	TooManyRequests
@@ -74,7 +74,7 @@ func (r Reason) String() string {
 	case SnapshotTooLarge:
 		return "the snapshot does not fit"
 	case SnapshotUnreadable:
-		return "the snapshot cannot be read: wipe the server and add it again"
+		return "the snapshot cannot be read by this program"
 	case TooManyRequests:
 		return "too many requests are waiting"
 	case QuestionTooLong:

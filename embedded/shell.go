@@ -40,6 +40,9 @@ type Console interface {
 //	#12 refused not the leader, 3 leads
 //	#12 unknown
 //
+// Lines have no checksum, and what an earlier user has left unfinished begins the next one. So
+// start with Ctrl-C and a newline, and compare the machine's response with the command.
+//
 // For change, transfer and compact, done means started: status shows the result. The commands
 // applied and log show only recent entries, and of a long one only its start: see [Applied].
 //

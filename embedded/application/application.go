@@ -42,6 +42,7 @@ func StartProgram(b *Board, p *Program) {
 	case embedded.StoreIn[inFlash, *nor.Log]:
 		deps.HistoryStore, deps.Flash = historyStore{}, inFlash{}
 		room = min(room, flashSnapshotBytes)
+		board.Seed += flash.Sequence() << 32 // else starts with one Seed number their reads and boots alike
 	case embedded.StoreIn[inRAM, *memory.Blocks]:
 		room = min(room, StateBytes)
 	}

@@ -33,7 +33,8 @@ var (
 )
 
 // RunBank is [RunProgram] for the state machine of package bank, with sessions. The main loop is
-// [embedded.Executor.Run].
+// [embedded.Executor.Run]. A register's command needs a session: without one it changes nothing, and
+// its answer, although done, is the session table's refusal.
 func RunBank(b *Board) {
 	StartBank(b)
 	executor.Run()

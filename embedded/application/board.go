@@ -17,7 +17,9 @@ type Board struct {
 	Serial    Serial
 	Network   Network
 	Relays    Relays
-	Log       embedded.Store
+	// Log is checked for being an old copy only if it is what [FlashLog] or [FlashLogWithSizes]
+	// has returned, and not wrapped.
+	Log embedded.Store
 	// Identity and Founders create the cluster without typing. Founders are its first
 	// voters, the same and in the same order on all boards, Identity.Self among them. They
 	// are used only while the log is empty, and only once all founders are switched on:
@@ -27,8 +29,8 @@ type Board struct {
 	// Timing follows from the flash: see [TimingFor]. The zero value is for a log that
 	// takes no time.
 	Timing Timing
-	// Seed should differ from start to start: from a generator of random numbers, or the
-	// noise of a converter. The time of the first use is added to it.
+	// Seed must differ from start to start, or an old copy of the flash can go unnoticed. Take it from
+	// a generator of random numbers, or the noise of a converter. The time of the first use is added to it.
 	Seed uint64
 	// Figure returns the board's metrics for the shell's stats command,
 	// numbered from 0. An empty name ends the list. It may be nil.

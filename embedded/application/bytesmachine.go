@@ -10,6 +10,7 @@ import (
 type BytesMachine struct {
 	State []byte
 	// Update changes State by a command, and by nothing else. The command may be any bytes.
+	// It is the log's: neither change it nor keep it.
 	Update func(command []byte)
 }
 

@@ -49,8 +49,9 @@ func (historyStore) WriteUserData(state []byte) { flash.WriteUserData(state) }
 
 // FlashLog opens the log in the first sixteen sectors of a NOR flash, so a
 // board keeps its identity across a power loss. An erased flash has no
-// identity. If the log is refused, the board stays out of the cluster: erase
-// the flash and add the board as a new member.
+// identity. If the log is refused, the board stays out of the cluster. After a change of
+// program, the earlier one still opens it. Erase the flash only while a majority runs without this
+// board, and add it as a new member.
 func FlashLog(d nor.Device) (embedded.Store, nor.Refusal) {
 	flashMemory.Sectors, flashMemory.Entries, flashMemory.Bytes = flashSector[:], flashPlaces[:], flashBytes
 	flashMemory.Configurations, flashMemory.SnapshotBytes = flashConfigurations, StateBytes

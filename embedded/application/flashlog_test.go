@@ -1,6 +1,7 @@
 package application_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,6 +56,60 @@ func TestABoardWithFlashComesBackAsWhoItWas(t *testing.T) {
 			}
 		})
 	}
+}
+
+// tap keeps the last frame that a board has sent.
+type tap struct {
+	network
+	sent *[]byte
+}
+
+func (n tap) Send(_ uint32, frame []byte) { *n.sent = slices.Clone(frame) }
+
+// An answer to a read from before the restart would be taken for one to the new read, which would miss later writes.
+func TestStartsWithOneSeedDoNotNumberTheirReadsAndBootsAlike(t *testing.T) {
+	device := flash.New(w25q16jv.shape, noFaults{})
+	d := &fakeBoard{t: t}
+	d.powerWith(device)
+	d.expect("join 7 1/b", "done")
+	reads, boots := map[uint64]bool{}, map[uint32]bool{}
+	for range 4 {
+		var sent []byte
+		log, _ := application.FlashLog(device)
+		d.now = 0
+		application.StartBank(&application.Board{Processor: d, Serial: d, Network: tap{network{d}, &sent}, Relays: d, Log: log})
+		heartbeat := raft.Message{Kind: raft.Heartbeat, Cluster: 7, From: founders[1], To: raft.Member{ID: 1, Incarnation: 0xb}, Term: 1}
+		frame := make([]byte, 256)
+		d.frames = append(d.frames, frame[:wire.Encode(&heartbeat, &raft.Payload{}, frame)])
+		d.pass(millisecond)
+		d.enter("get limit")
+		var asked wire.Frame
+		if asked.Decode(sent) != wire.Intact || asked.Message.Kind != raft.ReadIndex {
+			t.Fatalf("the board does not ask the leader: %+v", asked.Message)
+		}
+		reads[asked.Message.Round], boots[wire.BootID(sent)] = true, true
+	}
+	if len(reads) != 4 || len(boots) != 4 {
+		t.Errorf("four starts have the reads %v and the boots %v", reads, boots)
+	}
+}
+
+// All boards refuse it alike, so wiping them would lose the state.
+func TestABoardDoesNotAdviseWipingTheSnapshotOfAnotherProgram(t *testing.T) {
+	device := flash.New(w25q16jv.shape, noFaults{})
+	d := &fakeBoard{t: t}
+	power := func(stateBytes int) {
+		state := make([]byte, stateBytes)
+		log, _ := application.FlashLog(device)
+		d.found(log, &application.Program{Machine: &application.BytesMachine{State: state, Update: func(command []byte) { copy(state, command) }}})
+	}
+	power(1)
+	d.expect("propose 2a", "done 2a")
+	d.expect("compact", "done")
+	power(2)
+	d.expect("read stale", "refused the snapshot cannot be read by this program")
+	power(1)
+	d.expect("read linearizable", "done 2a")
 }
 
 // A flash that is corrupt beyond repair no longer shows what the board has

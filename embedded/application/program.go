@@ -20,7 +20,7 @@ type Program struct {
 	Relays func() uint16
 	// Task runs on every board, after the machine has changed and at the instant that it
 	// returned last, and sometimes earlier. It may read the machine and call [Submit]. On a
-	// board that is cut off, the machine is out of date.
+	// board that is cut off or has just started, the machine is out of date.
 	Task func(now raft.Instant) raft.Instant
 
 	// These add text commands to the shell: see [embedded.ShellExtension].

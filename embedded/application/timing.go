@@ -3,7 +3,7 @@ package application
 import "github.com/driftless-raft/driftless/raft"
 
 // Timing holds a cluster's timeouts. They must be equal on all boards, or two boards may
-// drive the relays together: switch all boards off before you change them.
+// drive the relays together, and lease reads may be stale: switch all boards off before you change them.
 type Timing struct {
 	// ElectionTimeout is at least three times Heartbeat.
 	ElectionTimeout raft.Duration
