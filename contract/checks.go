@@ -157,9 +157,15 @@ type firstApplication struct {
 	answer answer
 }
 
-// replay applies the recorded log to a fresh machine and returns the effect of every command.
+// replay applies the recorded log to a fresh machine and returns the effect of every command. Only
+// those of the clients may have one.
 func (s *scenarioRun) replay(machine statemachine.Machine) map[commandID]firstApplication {
-	effects := map[commandID]firstApplication{}
+	effects, given := map[commandID]firstApplication{}, map[string]bool{}
+	for _, a := range s.history.ops {
+		if !a.read {
+			given[string(a.command.encode())] = true
+		}
+	}
 	r := &s.applied
 	for index := r.lowest; index <= r.highest; index++ {
 		a, known := r.entries[index]
@@ -174,6 +180,9 @@ func (s *scenarioRun) replay(machine statemachine.Machine) map[commandID]firstAp
 		}
 		number, sequence, _, _ := session.ParseCommand(a.Command)
 		result, done := parseResponse(a.Response)
+		if done && !given[string(a.Command)] {
+			s.fail("% x took effect at index %d, but is no client's command", a.Command, index)
+		}
 		if _, again := effects[commandID{number, sequence}]; done && !again {
 			effects[commandID{number, sequence}] = firstApplication{index: index, answer: result}
 		}
