@@ -2,6 +2,8 @@ package main
 
 import (
 	"encoding/binary"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"github.com/driftless-raft/driftless/linearizability"
@@ -33,4 +35,12 @@ func TestEveryCountIsOneMoreWhateverFails(t *testing.T) {
 			return "", string(o.Command) + string(o.Question), string(o.Response), true
 		}),
 	})
+}
+
+func TestAPutIsRefusedSinceItDoesNotCount(t *testing.T) {
+	response := httptest.NewRecorder()
+	new(handler).ServeHTTP(response, httptest.NewRequestWithContext(t.Context(), http.MethodPut, "/", nil))
+	if response.Code != http.StatusMethodNotAllowed {
+		t.Errorf("got %d", response.Code)
+	}
 }

@@ -7,6 +7,9 @@
 //	curl -L -X POST localhost:8301/    # 1
 //	curl localhost:8302/               # 1
 //
+// A POST that fails may have counted, so repeating it can count twice. Package
+// service has sessions, which prevent that.
+//
 // The number after -found is a cluster ID of your choice, the same for all
 // three. Pass it only once, to create the cluster. A restart does not need it,
 // and a process that lost its directory must not get it, because its vote is
@@ -107,13 +110,18 @@ type handler struct {
 func (p *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var value uint64
 	var err error
-	if r.Method == http.MethodPost {
+	switch r.Method {
+	case http.MethodPost:
 		var response []byte
 		if response, err = p.server.Propose(r.Context(), []byte("add")); err == nil {
 			value = binary.LittleEndian.Uint64(response)
 		}
-	} else {
+	case http.MethodGet, http.MethodHead:
 		err = p.server.Read(r.Context(), raft.Linearizable, func() { value = p.machine.value })
+	default: // the value would look like the response to a write
+		w.Header().Set("Allow", "GET, HEAD, POST")
+		http.Error(w, "use POST to count and GET to read, not "+r.Method, http.StatusMethodNotAllowed)
+		return
 	}
 	var refused *server.Error
 	switch {
