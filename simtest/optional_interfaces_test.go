@@ -103,3 +103,29 @@ func (n *mergingNotes) load(from []byte, merges bool) statemachine.Damage {
 	}
 	return damage
 }
+
+// cachingNotes forgets its answers at each command, but not when it loads.
+type cachingNotes struct {
+	*notes
+	answers map[string][]byte
+}
+
+func (n *cachingNotes) Apply(index raft.Index, command []byte) []byte {
+	clear(n.answers)
+	return n.notes.Apply(index, command)
+}
+
+func (n *cachingNotes) Query(question []byte) []byte {
+	if _, known := n.answers[string(question)]; !known {
+		n.answers[string(question)] = n.notes.Query(question)
+	}
+	return n.answers[string(question)]
+}
+
+func TestAnAnswerThatOutlivesALoadIsFound(t *testing.T) {
+	s := subject()
+	s.New = func() statemachine.Machine { return &cachingNotes{newNotes(), map[string][]byte{}} }
+	if simtest.Check(s, 1, 3) == nil {
+		t.Error("it passes")
+	}
+}

@@ -59,9 +59,10 @@ func (r *replica) Query(question []byte) []byte {
 	if again := v.query(where, r.machine, question); !v.failed && !bytes.Equal(answer, again) {
 		v.fail(queryRule, fmt.Sprintf("%s: the same question was answered %s and then %s", where, quoteBytes(answer), quoteBytes(again)))
 	}
-	twin := v.load(where, before)
-	if reloaded := v.query(where, twin, question); !v.failed && !bytes.Equal(answer, reloaded) {
-		v.failNamingFields(snapshotRule, fmt.Sprintf("%s: the question %s is answered %s, and %s after Save and Load: does Save leave something out, or Load?",
+	v.asked = v.receiver(v.asked)
+	v.loadInto(where, v.asked, before)
+	if reloaded := v.query(where, v.asked, question); !v.failed && !bytes.Equal(answer, reloaded) {
+		v.failNamingFields(snapshotRule, fmt.Sprintf("%s: the question %s is answered %s, and %s after Save and Load: does Save leave something out, or Load, or does Load keep earlier state?",
 			where, quoteBytes(question), quoteBytes(answer), quoteBytes(reloaded)))
 	}
 	return answer

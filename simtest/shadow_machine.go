@@ -82,7 +82,7 @@ func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 // receiver returns the machine that is to load a snapshot: in turns a new one, as after a restart, and one with an
 // earlier state, as in a follower that has fallen behind. The simulator's servers rarely do the latter.
 func (v *subjectRun) receiver(lagging statemachine.Machine) (m statemachine.Machine) {
-	if v.reloads%2 == 1 {
+	if v.reloads%2 == 1 && lagging != nil {
 		return lagging
 	}
 	v.catchPanic("New", func() { m = v.subject.New() })

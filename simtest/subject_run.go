@@ -44,6 +44,7 @@ type subjectRun struct {
 	reloads    int                  // how often that has happened
 	lagging    statemachine.Machine // the shadow before that
 	streamed   statemachine.Machine // the last one that loaded a frozen state
+	asked      statemachine.Machine // the last one that was loaded to repeat a query
 	failed     bool
 	recent     eventLog
 	stamps     int64
