@@ -61,3 +61,26 @@ func TestTheMismatchOfADeletedLogDoesNotStopANewMember(t *testing.T) {
 		s.equal("applied", s.machine.commands, []string{"first", "later"})
 	})
 }
+
+func TestAMismatchStaysStoredUntilTheLeadersSnapshotIsDurable(t *testing.T) {
+	for _, works := range []bool{true, false} {
+		withSteppedServer(t, Config{}, func(s *steppedServer) {
+			s.storeMismatch(indexDigest{5, digest{commands: 1}})
+			s.loadMismatch()
+			image, whole := leadersSnapshot(newReplicatedState(&letterMachine{text: "the leader's"}), 20, 1)
+			s.deliver(s.sender(2), raft.Message{Kind: raft.SnapshotChunk, Index: 20, LogTerm: 1, Bytes: uint32(len(image))}, raft.Payload{Snapshot: whole, Chunk: image})
+			if !works {
+				for range len(s.device.done) {
+					done := <-s.device.done
+					done.Err = errPower
+					s.device.done <- done
+				}
+			}
+			s.apply()
+			_, missing := os.Stat(filepath.Join(s.config.Directory, mismatchFile))
+			s.log.Stored(&s.stored)
+			durable, _ := s.log.Durable()
+			s.equal("applied, durable, the file is gone", []any{s.state.applied, durable == s.stored.Written, missing != nil}, []any{20, works, works})
+		})
+	}
+}

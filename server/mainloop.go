@@ -414,7 +414,9 @@ func (m *mainLoop) loadSnapshot(s *raft.Snapshot) error {
 	}
 	m.state.applied = s.Index
 	if !m.snapshot.arrivingSince.IsZero() && m.divergence.unverified.index != 0 {
-		m.clearMismatch() // this is the leader's data
+		if m.flushAll(nil); m.log.Cause() == nil { // until then a crash brings the wrong data back
+			m.clearMismatch() // this is the leader's data
+		}
 	}
 	m.recordDigest()
 	m.driver.Applied(m.state.applied)
