@@ -61,6 +61,7 @@ type recovery struct {
 	checkpointRead   bool
 	pending          *parsedBatch // the last batch read: whether it is the last of all decides how it is judged
 	lastBatchCorrupt bool         // the batch replayed last has lost a body
+	skipped          bool         // a whole batch lies where the segment before the last is said to end
 	overwrites       []Operation
 	rewriteIdentity  bool // the identity file is to be written again
 }

@@ -74,6 +74,7 @@ func (r *recovery) readSegments() error {
 		if err := r.checkNothingHidden(&s, r.log.end, next.file, 0); err != nil {
 			return err
 		}
+		r.skipped = r.hasWholeBatch(&s, r.log.end, r.log.end, 0)
 		r.log.previousEnd, s = r.log.end, next
 	}
 	return err
@@ -176,7 +177,12 @@ func (r *recovery) contiguousSegments() []uint64 {
 // batchAt is the batch at an offset of a segment, by whichever copy of its header is
 // good, or nil.
 func (r *recovery) batchAt(s *loadedFile, offset uint64) (*parsedBatch, error) {
-	for at := offset; at < s.written; at += blockBytesMin {
+	return r.batchByHeaderFrom(s, offset, offset)
+}
+
+// batchByHeaderFrom is batchAt without the headers before a position.
+func (r *recovery) batchByHeaderFrom(s *loadedFile, offset, position uint64) (*parsedBatch, error) {
+	for at := position; at < s.written; at += blockBytesMin {
 		f := &parsedBatch{}
 		verdict, records := f.parse(s.content[at:])
 		switch {

@@ -75,3 +75,30 @@ func TestATornBatchThatWasMisreadInTheNextSegmentIsErasedBeforeAnyWrite(t *testi
 		equal(t, "the write is kept", r.describe() == want, true)
 	}
 }
+
+func TestAStaleHeaderDoesNotReplaceTheLastBatch(t *testing.T) {
+	for _, torn := range []int{2 << 10, 30 << 10} { // the second begins the next segment
+		r := fresh(t)
+		r.options.Bytes = 1 << 20
+		r.reopen()
+		r.do(r.entries(1, strings.Repeat("x", 40_000)))
+		r.do(r.entries(1, strings.Repeat("t", torn)))
+		file, body, _, _ := r.Body(2)
+		stale := r.tear(file, body-512)
+		r.do(r.entries(2, "acknowledged"))
+		r.put(stale)
+		equal(t, "the damaged file", damage(t, r.tryOpen()).File, file)
+	}
+}
+
+func TestAStaleHeaderWhoseDataSeemsWholeDoesNotHideLaterBatches(t *testing.T) {
+	r := written(t, false)
+	r.do(r.entries(2, strings.Repeat("t", 8<<10)))
+	begin, _ := r.lastBatch()
+	stale := r.tear(firstSegment, begin)
+	r.WriteEndMarker()
+	r.do(r.entries(2, "acknowledged"))
+	r.put(stale)
+	r.disk.FailReads(firstSegment, begin+512)
+	equal(t, "the offset", damage(t, r.tryOpen()).Offset, begin)
+}

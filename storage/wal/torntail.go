@@ -24,7 +24,30 @@ func (r *recovery) checkTail(s, next *loadedFile) error {
 	if r.report.TornBytes == 0 {
 		r.reportTornTail(next, 0)
 	}
+	if err := r.checkLastHeader(s); err != nil {
+		return err
+	}
 	return r.keepOrDropLastBatch(s)
+}
+
+// checkLastHeader returns an error if the last batch is damaged, and believing its header would discard another batch.
+// No later batch confirms that header: it may be of a torn batch that was erased, and has come back.
+func (r *recovery) checkLastHeader(s *loadedFile) error {
+	f := r.pending
+	if f == nil || f.intactCopy == nil && r.hasAllBodies(s, f) {
+		return nil
+	}
+	offset := uint64(f.offset)
+	if offset == 0 && r.skipped || r.hasWholeBatch(s, offset, offset+blockBytesMin, f.checksum) {
+		return &DamageError{s.file, offset, "one batch at the end of the log", "two, of which either may be the later one"}
+	}
+	return r.checkNothingHidden(s, offset, s.file, offset)
+}
+
+// hasWholeBatch reports whether a header from a position on, without a certain checksum, is of a whole batch at an offset.
+func (r *recovery) hasWholeBatch(s *loadedFile, offset, position uint64, except uint32) bool {
+	f, _ := r.batchByHeaderFrom(s, offset, position)
+	return f != nil && f.checksum != except && r.hasAllBodies(s, f)
 }
 
 // keepOrDropLastBatch keeps the last batch if it is complete. No later batch proves that it was durable, so an
@@ -37,9 +60,6 @@ func (r *recovery) keepOrDropLastBatch(s *loadedFile) error {
 		return r.replay(f)
 	}
 	if f != nil {
-		if err := r.checkNothingHidden(s, uint64(f.offset), s.file, uint64(f.offset)); err != nil {
-			return err
-		}
 		l.end, l.previous = uint64(f.offset), f.previous
 		r.report.Batches--
 		r.reportTornTail(s, l.end)
