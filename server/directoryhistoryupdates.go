@@ -37,8 +37,14 @@ type historySchedule struct {
 
 // A logEnd tells whether a log has changed.
 type logEnd struct {
-	term raft.Term
-	last raft.Index
+	term      raft.Term
+	last      raft.Index
+	committed bool // the last entry: the history must name it, even if nothing more is written
+}
+
+func (m *mainLoop) logEnd() logEnd {
+	n := m.driver.Node()
+	return logEnd{n.Term(), n.Last(), m.durableCommit() == n.Last()}
 }
 
 // A historyWritten is the result of writing a new generation.
@@ -52,13 +58,12 @@ func (m *mainLoop) durableCommit() raft.Index {
 
 // updateHistory starts the next generation, and tells peers what is durable here, if anything has changed and it is time.
 func (m *mainLoop) updateHistory() {
-	n := m.driver.Node()
 	raiseTo(&m.history.committed, uint64(m.durableCommit()))
 	if m.durableCommit() > m.historySchedule.reported && m.now.Sub(m.historySchedule.reportedAt) >= reportInterval {
 		m.historySchedule.reported, m.historySchedule.reportedAt = m.durableCommit(), m.now
 		m.sendPeerInfo()
 	}
-	now := logEnd{n.Term(), n.Last()}
+	now := m.logEnd()
 	if now == m.historySchedule.advancedFor || m.now.Sub(m.historySchedule.advancedAt) < generationInterval {
 		return
 	}
@@ -106,11 +111,11 @@ func (m *mainLoop) handleHistoryWritten(r *historyWritten) {
 
 // timeUntilHistoryUpdate returns how long updateHistory has nothing to do.
 func (m *mainLoop) timeUntilHistoryUpdate() time.Duration {
-	wait, n := time.Hour, m.driver.Node()
+	wait := time.Hour
 	if m.durableCommit() > m.historySchedule.reported {
 		wait = max(0, reportInterval-time.Since(m.historySchedule.reportedAt))
 	}
-	if m.historySchedule.advancedFor != (logEnd{n.Term(), n.Last()}) {
+	if m.historySchedule.advancedFor != m.logEnd() {
 		wait = min(wait, max(0, generationInterval-time.Since(m.historySchedule.advancedAt)))
 	}
 	return wait

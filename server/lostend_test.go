@@ -68,6 +68,20 @@ func TestAServerRefusesALogThatLacksWhatItHadCommitted(t *testing.T) {
 	})
 }
 
+func TestTheHistoryOfAnIdleServerNamesItsLastEntry(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := buildStore(t, membersOf("vvv")).letters("a").startStepped()
+		s.appendToCore()
+		s.updateHistoryAfter(generationInterval)
+		s.completeWrites()
+		s.commitUpTo(2)
+		s.updateHistoryAfter(generationInterval)
+		if stored, err := new(directoryHistoryFile).load(s.config.Directory); err != nil || stored.Committed != 2 {
+			t.Errorf("stored %+v, %v", stored, err)
+		}
+	})
+}
+
 func TestADroppedEndOfTheLogIsAWarning(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		b := buildStore(t, membersOf("vvv")).letters("a").overwrite(damagedBatchAt+2*4096, []byte("torn"))

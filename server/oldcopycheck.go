@@ -30,7 +30,7 @@ type oldCopyCheck struct {
 // startOldCopyCheck has a restarted server wait for its peers. A new one has nothing to forget.
 func (m *mainLoop) startOldCopyCheck(isNew bool) {
 	n := m.driver.Node()
-	m.historySchedule = historySchedule{advancedFor: logEnd{n.Term(), n.Last()}, advancedAt: m.now}
+	m.historySchedule = historySchedule{advancedFor: m.logEnd(), advancedAt: m.now}
 	if members, _ := n.Configuration(); !isNew {
 		m.oldCopyCheck.Begin(members.AllMembers() &^ members.Find(n.Self()))
 	}
