@@ -19,7 +19,8 @@ var unstableSeeds = flag.Int("unstable-seeds", 100, "how many histories run on a
 // An unstableHistory is a random one on an unstableDisk, with the states that a restart may find.
 type unstableHistory struct {
 	history
-	device *unstableDisk
+	device  *unstableDisk
+	letters map[[2]uint64]byte // that fill the entries, by index and size
 
 	life    []numberedState // since the last start, from the last durable write on
 	allowed []string        // those, and what earlier starts were left with, until a batch is synced
@@ -48,15 +49,25 @@ func (h *unstableHistory) state() string {
 }
 
 func (h *unstableHistory) write() {
+	last := h.stored().Last
 	switch room := h.Room(); {
 	case h.stored().Identity == raft.Identity{} && h.stored().Written == 0:
 		h.give(founded())
+	case room.Damaged != 0 && h.draw(2) == 0:
+		term, _, size, _ := h.Header(room.Damaged)
+		data := bytes.Repeat([]byte{h.letters[[2]uint64{uint64(room.Damaged), uint64(size)}]}, int(size))
+		h.give(raft.Write{Kind: raft.WriteRepair, Entries: []raft.Entry{{Index: room.Damaged, Term: term, Data: data}}})
 	case room.Entries > 0 && room.Bytes > 1000 && h.draw(4) == 0:
 		h.give(h.entries(1, h.text(1000)))
 	case h.draw(6) == 0:
 		h.give(raft.Write{Kind: raft.WriteHardState, HardState: raft.HardState{Term: raft.Term(h.draw(1 << 20)), Vote: raft.Member{ID: 2}}})
 	default:
 		h.writeOne()
+	}
+	for index := last + 1; index <= h.stored().Last; index++ {
+		if e := make([]raft.Entry, 1); h.Entries(index, index, 1<<20, e) == 1 && len(e[0].Data) > 0 {
+			h.letters[[2]uint64{uint64(index), uint64(len(e[0].Data))}] = e[0].Data[0]
+		}
 	}
 	h.life = append(h.life, numberedState{h.stored().Written, h.state()})
 	h.allowed = append(h.allowed, h.state())
@@ -143,6 +154,7 @@ func (h *unstableHistory) restart() bool {
 	if r, b := d.rot, &h.lastBatch; r != nil && r.file == d.names[b.File] && uint64(r.number*unstableBlockBytes)-b.Offset < b.Size {
 		h.allowed = append(h.allowed, h.unproven...)
 	}
+	h.options.SegmentBytes = 64 << 10 << (h.draw(8) / 7)
 	var err error
 	if h.Log, h.report, err = wal.Open(h.options, d, d); errors.As(err, new(*wal.DamageError)) {
 		return false
@@ -189,7 +201,7 @@ func TestOnAnUnstableDiskADurableWriteIsKeptOrItsLossIsReported(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			choices := random(seed)
 			h := &unstableHistory{history: history{rig: &rig{tb: t, options: small()}, choices: &choices}}
-			h.options.Bytes = 1 << 18
+			h.options.Bytes, h.letters = 1<<18, map[[2]uint64]byte{}
 			h.device = &unstableDisk{random: &choices, names: map[wal.File]*unstableFile{}, durable: map[wal.File]*unstableFile{}}
 			h.Log, _, _ = wal.Open(h.options, h.device, h.device)
 			h.life, h.allowed = []numberedState{{0, h.state()}}, []string{h.state()}
