@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -120,7 +121,10 @@ func (s *RecoveredData) open(files *osfile.Reader) (*wal.Log, error) {
 		}
 		if is && damage.File.Kind == wal.SegmentFile && !tried[*damage] {
 			tried[*damage] = true
-			files.Cut(damage.File, damage.Offset)
+			if files.Cut(damage.File, damage.Offset); damage.Offset == 0 && damage.File.Number > 1 {
+				// Left as an empty file after a missing one, it would hide all earlier segments.
+				files.Cut(wal.File{Kind: wal.SegmentFile, Number: damage.File.Number - 1}, math.MaxUint64)
+			}
 			continue
 		}
 		if err == nil && s.Damage != nil && slices.Contains(report.Removed, newestSnapshot(files)) && !logHasMore(log, files) {

@@ -148,6 +148,7 @@ func TestRecoveryOfADamagedLogKeepsWhatIsBeforeOrTheNewestSnapshot(t *testing.T)
 	}{
 		{batches().damageBatch(), "|ab", inBatch, 2},
 		{batches().snapshot(3).damageBatch(), "abc|", inBatch, 0},
+		{batches().file("log-0000000000000004", make([]byte, builtSegmentBytes)), "|abcd", "log-0000000000000004 at offset 0", 4}, // the third is lost
 		{batches().snapshot(3).file(firstSnapshotName, letterSnapshot("xyz")), "xyz|", firstSnapshotName + " at offset 0: expected bytes of digest", 0},
 		{
 			buildStore(t, membersOf("vvv")).letters("ab").snapshot(2).letters("c").letters("d").overwrite(damagedBatchAt+4*4096, make([]byte, 3*4096)).
