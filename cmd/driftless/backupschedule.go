@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -57,15 +58,25 @@ func (b *backupSettings) checkBackups(directory string) error {
 	return nil
 }
 
-// isWithin reports whether a folder is a directory or below it. It does not follow links.
+// isWithin reports whether a folder is a directory or below it. It follows only the directory's links, since
+// the folder's file system may hang.
 func isWithin(folder, directory string) bool {
 	if backups.IsURL(folder) {
 		return false
 	}
 	folder, _ = filepath.Abs(folder)
 	directory, _ = filepath.Abs(directory)
-	below, err := filepath.Rel(directory, folder)
-	return err == nil && filepath.IsLocal(below)
+	return slices.ContainsFunc([]string{directory, followLinks(directory)}, func(top string) bool {
+		below, err := filepath.Rel(top, folder)
+		return err == nil && filepath.IsLocal(below)
+	})
+}
+
+// followLinks returns where a path leads, or the path itself if it leads nowhere.
+func followLinks(path string) string {
+	path, _ = filepath.Abs(path)
+	resolved, _ := filepath.EvalSymlinks(path)
+	return cmp.Or(resolved, path)
 }
 
 // startBackups starts the schedule of checked settings, if there is one. It returns its metrics, and a function that stops it.

@@ -110,3 +110,19 @@ func TestAServerThatIsKilledDuringABackupTakesOneThatCanBeRestored(t *testing.T)
 		t.Errorf("%q was taken before the restore had ended", empty)
 	}
 }
+
+func TestALinkDoesNotHideThatABackupIsInTheDataDirectory(t *testing.T) {
+	data, link := followLinks(t.TempDir()), filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink(data, link); err != nil {
+		t.Skipf("it takes a symbolic link: %v", err)
+	}
+	for i, err := range []error{
+		(&backupSettings{BackupTo: filepath.Join(data, "backups")}).checkBackups(link),
+		(&recoverCommand{Directory: link, Backup: filepath.Join(data, "saved")}).Validate(),
+		(&recoverCommand{Directory: data, Backup: filepath.Join(link, "saved")}).Validate(),
+	} {
+		if err == nil || !strings.Contains(err.Error(), "in the data directory") {
+			t.Errorf("case %d: got %v", i, err)
+		}
+	}
+}

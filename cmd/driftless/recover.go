@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path/filepath"
 	"strings"
 
 	"github.com/driftless-raft/driftless/server"
@@ -44,7 +45,7 @@ func (r *recoverCommand) Validate() error {
 		return errors.New("name servers or --backup, not both")
 	case r.Backup == "-":
 		return errors.New("--backup can't write to standard output, which gets the report: name a new file")
-	case isWithin(r.Backup, r.Directory):
+	case isWithin(r.Backup, r.Directory), isWithin(followLinks(filepath.Dir(r.Backup)), r.Directory):
 		return fmt.Errorf("--backup %s is in the data directory, and would be lost when that is emptied: name a file elsewhere", r.Backup)
 	}
 	return checkDistinctIDs(r.Servers)
