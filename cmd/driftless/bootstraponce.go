@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 )
 
 // bootstrapOnce creates a cluster of servers that are just being started. It may be repeated until it succeeds.
@@ -45,9 +46,12 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 				elected = b.Servers[i].address
 			}
 		}
-		newest := slices.MaxFunc(now, func(a, b *api.StatusResponse) int { return cmp.Compare(a.GetCommit(), b.GetCommit()) })
 		for i, one := range b.Servers {
-			if now[i].GetCluster() != 0 && (elected == "" || !f.isJoining(now[i], newest)) {
+			if isLearner(now[i], now) { // an interrupted join, or the operator's choice
+				fmt.Fprintf(s.err, "driftless: server %d has no vote: unless that is intended, run 'driftless cluster promote %[1]d'\n", one.id)
+				continue
+			}
+			if now[i].GetCluster() != 0 && (elected == "" || !f.isJoining(now[i])) {
 				continue
 			}
 			if err := f.bootstrapOrJoin(ctx, c, one, elected); err != nil {
@@ -58,13 +62,17 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 	})
 }
 
-// isJoining reports whether a server has got a new incarnation, and its join has ended before it got a vote. The members are
-// taken from the newest status, since a learner may not have caught up.
-func (f *clusterPlan) isJoining(own, newest *api.StatusResponse) bool {
-	isLearner := slices.ContainsFunc(newest.GetMembers(), func(m *api.Member) bool {
-		return m.GetId() == own.GetId() && m.GetIncarnation() == own.GetIncarnation() && m.GetPart() == api.Member_LEARNER
+// isJoining reports whether a server has got a new incarnation, and its join has ended before the leader added it.
+func (f *clusterPlan) isJoining(own *api.StatusResponse) bool {
+	return !f.hasMember(own) && own.GetLast() == 0
+}
+
+// isLearner reports whether a server is a learner in the newest of some statuses: its own may be behind.
+func isLearner(own *api.StatusResponse, all []*api.StatusResponse) bool {
+	newest := slices.MaxFunc(all, func(a, b *api.StatusResponse) int { return cmp.Compare(a.GetCommit(), b.GetCommit()) })
+	return slices.ContainsFunc(newest.GetMembers(), func(m *api.Member) bool {
+		return apistatus.IsFrom(own, m) && m.GetPart() == api.Member_LEARNER
 	})
-	return !f.hasMember(own) && !own.GetRemoved() && (own.GetLast() == 0 || isLearner)
 }
 
 // hasMember reports whether a server is one of the initial members, with its first incarnation.
@@ -103,6 +111,10 @@ func namedPlan(name string, ids []uint32, now []*api.StatusResponse) (f *cluster
 				ids[i], errHasCluster, clusterName(here), clusterName(cluster))
 		}
 		cluster = cmp.Or(cluster, one.GetCluster())
+	}
+	// 0.6.0 drew the cluster's number from the name, too.
+	if f = randomPlan(rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, name, ids)))), ids); f.Cluster == cluster {
+		return f, 0, nil
 	}
 	created := cluster != 0
 	if !created {

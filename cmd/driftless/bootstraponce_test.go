@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"sync/atomic"
 	"testing"
 
@@ -68,21 +69,31 @@ func TestARepeatedBootstrapContinuesAnInterruptedJoin(t *testing.T) {
 	}
 }
 
-func TestARepeatedBootstrapContinuesAJoinThatHasStoppedAtALearner(t *testing.T) {
+func TestARepeatedBootstrapGivesALearnerNoVote(t *testing.T) {
 	t.Parallel()
 	ids := []uint32{1, 2}
 	plan := randomPlan(rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, "x", ids, 7)))), ids)
-	for _, part := range []api.Member_Part{api.Member_LEARNER, api.Member_VOTER, api.Member_NONE} {
-		u, member, joining := newUser(t), &fixedServer{}, &joiningServer{last: 1}
+	for last := range uint64(2) {
+		u, member, learner := newUser(t), &fixedServer{}, &joiningServer{last: last}
 		member.status.Store(&api.StatusResponse{
-			Cluster: 7, Id: 1, Incarnation: plan.Members[0].Incarnation, Term: 1, Last: 2, Commit: 2, Members: []*api.Member{{Id: 2, Incarnation: 1, Part: part}},
+			Cluster: 7, Id: 1, Incarnation: plan.Members[0].Incarnation, Term: 1, Last: 2, Commit: 2, Members: []*api.Member{{Id: 2, Incarnation: 1, Part: api.Member_LEARNER}},
 		})
 		first := u.serveScripted(member)
 		u.mustRun("context add one " + first)
-		u.mustRun("cluster bootstrap --once x 1=" + first + " 2=" + u.serveScripted(joining))
-		if joined := joining.joined.Load(); joined != (part == api.Member_LEARNER) {
-			t.Errorf("%v: it was asked to join: %v", part, joined)
+		u.mustRun("cluster bootstrap --once x 1=" + first + " 2=" + u.serveScripted(learner))
+		if learner.joined.Load() {
+			t.Errorf("a learner with %d entries was asked to join as a voter", last)
 		}
+	}
+}
+
+func TestABootstrapContinuesOneThatTheFirstReleaseHasBegun(t *testing.T) {
+	t.Parallel()
+	ids := []uint32{1, 2, 3}
+	begun := randomPlan(rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, "x", ids)))), ids)
+	now := []*api.StatusResponse{{Cluster: begun.Cluster, Id: 1, Incarnation: begun.Members[0].Incarnation}, {}, {}}
+	if plan, other, err := namedPlan("x", ids, now); err != nil || !reflect.DeepEqual(plan, begun) {
+		t.Errorf("got %v, %d, %v", plan, other, err)
 	}
 }
 

@@ -392,7 +392,7 @@ func (c *localCluster) bootstrapOrJoin(ctx context.Context, asking *client.Clien
 		return c.markBootstrapped(n.id)
 	case !c.isBootstrapped(n.id): // this program was killed between the bootstrap and its record
 		return c.markBootstrapped(n.id)
-	case !empty && !c.Plan.isJoining(now, now):
+	case !empty && !c.Plan.isJoining(now):
 		return nil
 	}
 	next := nodes[int(n.id)%len(nodes)]
