@@ -168,6 +168,7 @@ func (v *clusterHealth) checkData(s *clusterPoll) {
 		v.add(problem{
 			Level: failing, Text: formatServers(slices.Compact(different)) + " do not all hold the same data.",
 			Advice: "If no majority agrees, stop the writers, and save each server's data with 'driftless cluster backup FILE --from HOST:PORT' before you replace any. " +
+				"A new server copies the leader, so first make a correct one lead. " +
 				"Otherwise replace the server that differs from the majority. This command names it:",
 			Command: "driftless cluster status",
 		})

@@ -45,6 +45,9 @@ func (c *clusterStatus) noteWarnings(replies clusterPoll) {
 			warn("Server %d does not answer. Start it or, if it is lost for good, start an empty server and run: driftless cluster replace %[1]d=HOST:PORT", id)
 		}
 	}
+	for _, id := range c.neededLearners() {
+		warn("Server %d has no vote, and the cluster tolerates no failure. Unless it is just joining, or that is intended, run: driftless cluster promote %[1]d", id)
+	}
 	if c.Restoring {
 		warn("The cluster refuses clients until its restore has ended: if that was interrupted, run the same command again.")
 	}
@@ -81,6 +84,20 @@ func (c *clusterStatus) silentVoters() (silent []uint32, majority bool) {
 		}
 	}
 	return silent, 2*len(silent) < voters
+}
+
+// neededLearners returns the learners of a cluster of three or more servers with fewer than three voters. An interrupted
+// join leaves a learner, which is ready like any other server.
+func (c *clusterStatus) neededLearners() (learners []uint32) {
+	for i := range c.Servers {
+		if s := &c.Servers[i]; s.Part == "learner" {
+			learners = append(learners, s.ID)
+		}
+	}
+	if len(c.Servers) < 3 || len(c.Servers)-len(learners) >= 3 {
+		return nil
+	}
+	return learners
 }
 
 // leaderlessAdvice says why there may be no leader, and what to do.
@@ -132,7 +149,8 @@ func (c *clusterStatus) differences() string {
 	if len(lines) > 0 {
 		lines = append(lines, "Replace the server whose data is wrong: one that differs from a majority stops by itself. "+
 			"If no majority agrees, first stop the writers, and save each server's data with 'driftless cluster backup FILE --from HOST:PORT'. "+
-			"Move the wrong one's directory away, start it with an empty one, and run 'driftless cluster replace ID=HOST:PORT'.")
+			"A new server copies the leader, so make a correct one lead with 'driftless cluster transfer ID'. "+
+			"Move each wrong one's directory away in turn, start it with an empty one, and run 'driftless cluster replace ID=HOST:PORT'.")
 	}
 	return strings.Join(lines, "\n")
 }

@@ -49,3 +49,23 @@ func TestTheAdviceForEmptyServersSaysThatASilentOneMayHaveACluster(t *testing.T)
 		t.Error(said.String())
 	}
 }
+
+func TestTheStatusNamesALearnerWithoutWhichNoFailureIsTolerated(t *testing.T) {
+	for parts, warns := range map[string]bool{"voter learner": false, "voter learner voter": true, "voter learner voter voter": false} {
+		var status clusterStatus
+		for i, part := range strings.Fields(parts) {
+			status.Servers = append(status.Servers, serverStatus{ID: uint32(i + 1), Part: part, Role: "follower"})
+		}
+		status.noteWarnings(clusterPoll{{answer: &api.StatusResponse{}}})
+		if strings.Contains(strings.Join(status.Warnings, " "), "cluster promote 2") != warns {
+			t.Errorf("%s: %q", parts, status.Warnings)
+		}
+	}
+}
+
+func TestTheAdviceForDifferentDataMakesACorrectServerLeadBeforeAnyIsReplaced(t *testing.T) {
+	status := clusterStatus{Servers: []serverStatus{{ID: 1, DiffersFrom: []uint32{2}}}}
+	if before, _, _ := strings.Cut(status.differences(), "cluster replace"); !strings.Contains(before, "cluster transfer") {
+		t.Error(status.differences())
+	}
+}
