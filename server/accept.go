@@ -91,8 +91,12 @@ func (s *Server) acceptHandshake(in *bufio.Reader, out io.Writer) (*handshake, e
 		return nil, err
 	}
 	version, err := s.replyToHandshake(out, h)
-	if err != nil || version < peerInfoProtocol {
+	if err != nil {
 		return h, err
+	}
+	if version < peerInfoProtocol {
+		s.loop.history.forgetCount(h.directory)
+		return h, nil
 	}
 	var first inboundMessage
 	if err := first.read(in, s.config.frameBytes()); err != nil {

@@ -172,6 +172,9 @@ func (h *directoryHistory) noteFound(term raft.Term, last raft.Index) {
 func (h *directoryHistory) lackedAtLaterBoot(m oldcopy.PeerRecord) (found storedEnd, lacked bool) {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
+	if m.Generation.Count == 0 { // see forgetCount
+		return storedEnd{}, false
+	}
 	isLater := false
 	for _, boot := range h.own.Boots {
 		if found = h.found[boot.Number]; isLater && found.Next != 0 && (m.Term > found.Term || m.Index >= found.Next) {
@@ -286,6 +289,14 @@ func (h *directoryHistory) updatePeer(peer *peerDirectory, reported *peerInfo) (
 	peer.acknowledge(reported.index)
 	peer.bootID.Store(peer.generation.BootID)
 	return isLater, nil
+}
+
+// forgetCount notes that a peer runs a program without generations, as after a downgrade. What it acknowledges from now on is
+// not of the remembered boot, and boots that this server has missed need not have found it.
+func (h *directoryHistory) forgetCount(peer *peerDirectory) {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	peer.generation.Count = 0
 }
 
 // errRestartedSince: only the latest boot of a server counts, be it a restart or a copy.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -36,6 +37,31 @@ func TestAPeerThatAnswersLateRevealsALostEndAlthoughTheLogHasGrown(t *testing.T)
 			}
 		})
 	}
+}
+
+func TestWhatAServerAcknowledgesAfterADowngradeIsNotExpectedOfAnEarlierStart(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := buildStore(t, membersOf("vvv")).letters("abc").startStepped()
+		heard := s.history.generation()
+		s.restart() // the peer does not hear of this boot
+		m, payload := s.appendOf(2, 0, commandEntry("+"))
+		s.deliverToCore(2, m, payload.Entries...)
+		s.completeWrites()
+
+		// The server plays the peer as well, and remembers its own directory as that of server 2.
+		directory, downgraded := s.history.peer(firstIncarnation(2)), peerHandshake(firstIncarnation(2))
+		_, _ = s.history.updatePeer(directory, &peerInfo{generation: heard})
+		downgraded.newest = peerInfoProtocol - 1
+		_, err := s.serveRecorded("", downgraded.encode(nil))
+		s.equal("the end", err, io.EOF)
+		directory.acknowledge(4)
+		remembered := s.history.recordOf(directory)
+		s.equal("the boot, which a copy may lack", remembered.Generation.BootID, heard.BootID)
+
+		s.restart()
+		s.checkNotOldCopy(3, remembered)
+		mustSucceed(t, s.oldCopyCheck.detected)
+	})
 }
 
 func TestAServerRefusesALogThatLacksWhatItHadCommitted(t *testing.T) {
