@@ -9,19 +9,6 @@ import (
 // The log of filled is in its third sector, of five.
 const nextSector, sectorAfterNext = 3, 4
 
-// scriptedAndWorn is a scripted flash with one sector that can't be erased.
-type scriptedAndWorn struct {
-	scripted
-	sector int64
-}
-
-func (u scriptedAndWorn) EraseBlocks(start, count int64) error {
-	if start == u.sector {
-		return errChip
-	}
-	return u.scripted.EraseBlocks(start, count)
-}
-
 // abandon has a start lose its power between the two headers of a sector. It skips the sectors before that one.
 func (r *testLog) abandon(sector int64) {
 	size := r.shape.SectorBytes
@@ -59,7 +46,7 @@ func TestAnAbandonedSectorDoesNotReplaceTheOneThatWasBegunInstead(t *testing.T) 
 		t.Run(name, func(t *testing.T) {
 			r := filled(t)
 			r.abandon(c.abandoned)
-			r.openOn(scriptedAndWorn{hidingHeader(r.device, c.abandoned), c.worn})
+			r.openOn(&unerasable{hidingHeader(r.device, c.abandoned), c.worn})
 			r.do(hardState(3, 1, 2))
 			r.device.Fill((c.abandoned+1)*r.shape.SectorBytes-9, []byte{0xfe}) // in the place of its second header
 			if c.corrupt {
@@ -75,9 +62,33 @@ func TestASectorThatCannotBeErasedKeepsItsSequence(t *testing.T) {
 	r := filled(t)
 	r.abandon(nextSector)
 	for range 2 { // the second start puts the first one's sector into the middle of the log
-		r.openOn(scriptedAndWorn{hidingHeader(r.device, nextSector), nextSector})
+		r.openOn(&unerasable{hidingHeader(r.device, nextSector), nextSector})
 		r.do(hardState(r.stored().HardState.Term+1, 1, 2))
 	}
+	r.open()
+	r.agree("after a restart")
+}
+
+func TestASectorWithWritesOutranksAnAbandonedOneThoughBothSecondHeadersAreInvalid(t *testing.T) {
+	r := filled(t)
+	r.abandon(sectorAfterNext)
+	r.openOn(hidingHeader(r.device, sectorAfterNext))
+	r.do(hardState(3, 1, 2))
+	for _, sector := range []int64{nextSector, sectorAfterNext} {
+		r.corrupt(uint32((sector+1)*r.shape.SectorBytes - 9))
+	}
+	r.open()
+	r.agree("after a restart")
+}
+
+func TestNoWriteDependsOnAnUnstableSecondHeader(t *testing.T) {
+	r := filled(t)
+	size := uint32(r.shape.SectorBytes)
+	second := (nextSector+1)*size - 32
+	r.openOn(scripted{Device: r.device, write: failingAt(second, 1)})
+	r.do(hardState(3, 1, 2))
+	r.unprogram(second, 32)
+	r.unprogram(nextSector*size-64, 4) // the mark of the sector before it
 	r.open()
 	r.agree("after a restart")
 }

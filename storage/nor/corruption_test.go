@@ -242,7 +242,7 @@ func TestAPartOfASectorThatTakesNoRecordsIsLeft(t *testing.T) {
 
 // unerasable is a flash with a sector that can't be erased.
 type unerasable struct {
-	*flash.Device
+	nor.Device
 	sector int64
 }
 

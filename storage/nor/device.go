@@ -83,7 +83,7 @@ func (l *Log) checkGeometry() Reason {
 	if m.UserDataBytes > 0 {
 		needed += int64(l.recordBytes(m.UserDataBytes))
 	}
-	if usable <= 0 || needed > usable*int64(l.maxSectors()-1) {
+	if needed > usable*int64(l.maxSectors()-1) {
 		return TooLittleFlash
 	}
 	return Opened

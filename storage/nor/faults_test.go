@@ -214,3 +214,36 @@ func TestACorruptVoteIsRefused(t *testing.T) {
 	r.corrupt(uint32(strings.Index(contentsOf(t, r.device), "vote")))
 	equal(t, "the reason", r.tryOpen().Reason, nor.RecordLost)
 }
+
+func TestAnyOneReadMayFailDuringAStartWithoutHarmToTheNext(t *testing.T) {
+	sound := aboutToRelocate(t, 4)
+	for reads, left := 0, -1; left < 0; reads++ {
+		r := sound.copied()
+		left = reads
+		r.tryOpenOn(scripted{Device: r.device, read: func([]byte, int64) error {
+			if left--; left == -1 {
+				return errChip
+			}
+			return nil
+		}})
+		r.open()
+		r.agree(fmt.Sprint("after read ", reads, " failed"))
+	}
+}
+
+func TestARecordThatWasWrittenAgainIsNotReadFromItsFailedAttempt(t *testing.T) {
+	s := small
+	s.userData = 5
+	r := newTestLog(t, s, always(0))
+	r.openOn(scripted{Device: r.device, write: func(p []byte, at int64) error {
+		if len(p) == 32 && at+32 == int64(r.addressOf(t, "noted")) {
+			return errChip
+		}
+		return nil
+	}})
+	r.writeUserData("noted")
+	r.open() // only the newest sector's records need their marks
+	r.open()
+	r.corrupt(r.addressOf(t, "noted") - 8)
+	equal(t, "the user data", r.userData(), "noted")
+}

@@ -117,8 +117,8 @@ func (l *Log) readEntry(i raft.Index, h *header, data []byte, e *raft.Entry) boo
 	} else {
 		whole = l.readBody(uint32(*l.entry(i)&^lost), h, 0, data)
 	}
-	if p := l.entry(i); !whole && *p&lost == 0 {
-		*p |= lost
+	if !whole {
+		*l.entry(i) |= lost
 		l.findDamage()
 	}
 	return whole

@@ -74,10 +74,10 @@ func (l *Log) scanSectors() bool {
 		l.newest = max(l.newest, sequence)
 		l.memory.Sectors[s].sequence = sequence
 		// A blank second header means that the power failed before the sector was started. An invalid
-		// one may be damage in such a sector, so it ranks just above its predecessor, and below any
-		// sector that was started in its place.
+		// one may be damage in such a sector. Without writes it ranks just above its predecessor, and
+		// below any sector that was started in its place.
 		second, rank := (s+1)*l.sectorBytes-headerBytes, 2*sequence
-		if !l.readHeader(second, true, &l.scratch) {
+		if !l.readHeader(second, true, &l.scratch) && !l.hasWrites(s*l.sectorBytes+headerBytes, second) {
 			rank = 2*min(uint32(h.index), sequence) + 1
 		}
 		if later := rank > newest || rank == newest && sequence > l.memory.Sectors[l.current].sequence; later && !l.isHeaderBlank(second) {
@@ -88,6 +88,16 @@ func (l *Log) scanSectors() bool {
 		clear(l.memory.Sectors)
 	}
 	return newest != 0
+}
+
+// hasWrites reports whether a range has a record that was not relocated. Only a started sector gets one.
+func (l *Log) hasWrites(at, end uint32) bool {
+	for ; at+headerBytes <= end; at += l.bytesToSkip() {
+		if l.readHeader(at, false, &l.scratch) && l.scratch.kind&relocated == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // hasOtherFormat reports whether the newest sector has an unsupported format.
@@ -188,7 +198,7 @@ func (l *Log) sectorWithSequence(sequence uint32) uint32 {
 func (l *Log) nextSequence(sequence uint32) uint32 {
 	next := uint32(worn)
 	for i := range l.memory.Sectors {
-		if s := &l.memory.Sectors[i]; s.end != 0 && s.sequence > sequence {
+		if s := &l.memory.Sectors[i]; s.sequence > sequence {
 			next = min(next, s.sequence)
 		}
 	}
@@ -269,8 +279,8 @@ func (l *Log) replay(s, first uint32, apply bool) Reason {
 			at += l.bytesToSkip()
 			continue
 		}
-		// A duplicate of the previous record is harmless. A later record, even
-		// an incomplete one, shows that the missing ones were complete.
+		// A duplicate replaces the previous record, which failed and may be unstable. A later
+		// record, even an incomplete one, shows that the missing ones were complete.
 		if h.ordinal != l.ordinal && h.ordinal+1 != l.ordinal {
 			return RecordLost
 		}
@@ -279,20 +289,21 @@ func (l *Log) replay(s, first uint32, apply bool) Reason {
 			at += l.blockBytes // the write was incomplete and never acknowledged
 			continue
 		}
-		if h.ordinal == l.ordinal {
-			if next > end {
-				return RecordLost
-			}
-			if apply {
-				if reason := l.apply(&h, at); reason != Opened {
-					return reason
-				}
-			}
-			l.ordinal++
-			if h.complete() || h.kind&relocated != 0 {
-				l.end, l.complete = next, l.ordinal
+		if next > end {
+			return RecordLost
+		}
+		if h.complete() || h.kind&relocated != 0 {
+			l.end, l.complete = next, h.ordinal+1
+		}
+		if h.ordinal != l.ordinal {
+			h.kind &^= endsWrite // the write is counted already
+		}
+		if apply {
+			if reason := l.apply(&h, at); reason != Opened {
+				return reason
 			}
 		}
+		l.ordinal = h.ordinal + 1
 		at, l.at = next, next
 	}
 	return Opened

@@ -97,10 +97,10 @@ func (l *Log) erase(s uint32) {
 
 // rotate moves the log to a new sector, and returns false if none is usable.
 func (l *Log) rotate() bool {
-	for {
+	for range l.memory.Sectors {
 		s, found := l.nextFreeSector()
-		if !found {
-			return false
+		if !found || l.failure != raft.OK { // after a failed read, RAM may point into free sectors
+			break
 		}
 		l.newest++ // even if the erase fails: the sector may keep an unstable header with this sequence
 		if !l.ready {
@@ -110,12 +110,15 @@ func (l *Log) rotate() bool {
 			return true
 		}
 		l.ready = false
-		l.memory.Sectors[s].sequence = worn
+		if sector := &l.memory.Sectors[s]; sector.sequence == 0 {
+			sector.sequence = worn
+		}
 	}
+	return false
 }
 
-// startSector makes an erased sector the newest. It takes effect only when its
-// header is programmed.
+// startSector makes an erased sector the newest, and reports whether it can take writes. It takes
+// effect only when its header is programmed.
 func (l *Log) startSector(s uint32) bool {
 	start, second := s*l.sectorBytes, (s+1)*l.sectorBytes-headerBytes
 	if l.hasCommitMark(second - headerBytes) {
@@ -125,11 +128,11 @@ func (l *Log) startSector(s uint32) bool {
 	if l.sectorsFrom(oldest)+1 > l.maxSectors() {
 		evacuated, oldest = oldest, l.oldestAfter(oldest)
 	}
-	before := &l.memory.Sectors[l.current]
+	before := l.memory.Sectors[l.current].sequence
 	beforeEnd := l.end - l.current*l.sectorBytes
 	h := header{
 		ordinal: l.ordinal, kind: sectorRecord, size: stateBytes,
-		index: uint64(before.sequence) | uint64(beforeEnd)<<32,
+		index: uint64(before) | uint64(beforeEnd)<<32,
 		term:  uint64(l.newest) | uint64(oldest)<<32,
 	}
 	l.save()
@@ -140,19 +143,23 @@ func (l *Log) startSector(s uint32) bool {
 	if !ok || !l.putHeader(start, &h) {
 		return false
 	}
-	if !l.putHeader(second, &h) && l.isHeaderBlank(second) {
+	// A half-programmed second header may read as blank or not at a restart. So the
+	// sector joins the log, but takes no write that would be lost with it.
+	certain := l.putHeader(second, &h)
+	if !certain && l.isHeaderBlank(second) {
 		return false
 	}
-	if before.sequence != 0 {
-		before.end = beforeEnd
+	if certain && before != 0 {
 		l.programCommitMark((l.current+1)*l.sectorBytes - tailBytes)
 	}
 	l.memory.Sectors[s] = Sector{l.newest, end - start}
 	l.release(oldest)
 	l.current, l.ready = s, false
-	whole := l.replay(s, h.ordinal+1, true) == Opened
+	if l.replay(s, h.ordinal+1, true) != Opened {
+		l.failure = raft.StorageFailed
+	}
 	l.end, l.at = end, end
-	return whole
+	return certain
 }
 
 // release frees the sectors before a sequence.

@@ -54,12 +54,12 @@ func TestASectorThatTakesNoRecordStaysAnEmptyPartOfTheLog(t *testing.T) {
 	r.agree("after a restart")
 }
 
-// A restart takes such a sector for the newest, so it must be.
-func TestASectorHasBegunOnceItsSecondHeaderIsNotBlank(t *testing.T) {
+// A restart may take such a sector for the newest or not, so it must be part of the log, and without writes.
+func TestASectorWhoseSecondHeaderFailsIsFollowedByAnother(t *testing.T) {
 	r := filled(t)
 	before := r.Sequence()
 	r.openOn(scripted{Device: r.device, write: failingAt(4*uint32(r.shape.SectorBytes)-32, 1)})
-	equal(t, "sectors begun", r.Sequence()-before, 1)
+	equal(t, "sectors begun", r.Sequence()-before, 2)
 }
 
 // erasableFirst is a flash of which only the first sector can be erased.

@@ -151,7 +151,7 @@ func (l *Log) readImage(side uint8, into []byte) (digest, size uint64) {
 func (l *Log) piece(side uint8, piece uint32, offset uint64) []byte {
 	var h header
 	at := l.memory.Pieces[side][piece]
-	if at == 0 || !l.readHeader(uint32(at), true, &h) || h.kind&^flags != pieceRecord ||
+	if !l.readHeader(uint32(at), true, &h) || h.kind&^flags != pieceRecord ||
 		h.index != offset|uint64(piece)<<32 || h.size > uint32(len(l.memory.Buffer)) {
 		return nil
 	}

@@ -53,10 +53,12 @@ type testLog struct {
 
 func newTestLog(tb testing.TB, s shape, choices flash.Choices) *testLog {
 	tb.Helper()
-	r := &testLog{tb: tb, shape: s, device: flash.New(s.Options, choices), twin: memory.NewQueue(s.entries, s.bytes)}
+	r := &testLog{tb: tb, shape: s, device: flash.New(s.Options, choices), twin: newTwin(s)}
 	r.open()
 	return r
 }
+
+func newTwin(s shape) *memory.Queue { return memory.NewQueue(s.entries, s.bytes) }
 
 // tryOpen opens what is on the flash.
 func (r *testLog) tryOpen() nor.Refusal { return r.tryOpenOn(r.device) }
@@ -103,14 +105,14 @@ func (r *testLog) try(w raft.Write) bool {
 	return true
 }
 
-// writeUserData writes user data, and reports whether there still is power.
+// writeUserData writes user data, and reports whether it is durable.
 func (r *testLog) writeUserData(text string) bool {
 	if r.written == nil {
 		r.written = []string{""}
 	}
 	r.written = append(r.written, text)
 	r.WriteUserData([]byte(text))
-	if r.device.Off() {
+	if r.device.Off() || r.reportsFailure() {
 		return false
 	}
 	r.written = []string{text}
@@ -215,7 +217,7 @@ func describe(s reader) string {
 		count := s.Entries(index, index, 1<<32-1, into[:])
 		fmt.Fprint(&text, "\n", index, term, kind, size, ok, count, " ", string(into[0].Data))
 		var c raft.Configuration
-		if s.Configuration(index, &c) {
+		if s.Configuration(index, &c) && count == 1 {
 			fmt.Fprint(&text, c, *into[0].Configuration)
 		}
 	}
