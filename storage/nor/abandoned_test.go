@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/sim/flash"
+	"github.com/driftless-raft/driftless/storage/nor"
 )
 
 // The log of filled is in its third sector, of five.
@@ -91,4 +92,14 @@ func TestNoWriteDependsOnAnUnstableSecondHeader(t *testing.T) {
 	r.unprogram(nextSector*size-64, 4) // the mark of the sector before it
 	r.open()
 	r.agree("after a restart")
+}
+
+func TestTheLossOfTheNewestSectorIsNoticedThoughAMarkIsWorn(t *testing.T) {
+	r := filled(t)
+	size := uint32(r.shape.SectorBytes)
+	r.device.Stick(int64(nextSector*size-64), 0, 0xff)
+	r.open()
+	r.do(r.entries(2, "last"))
+	r.device.EraseBlocks(int64(r.addressOf(t, "last")/size), 1)
+	equal(t, "the reason", r.tryOpen().Reason, nor.SectorLost)
 }

@@ -93,6 +93,9 @@ func (u *erratic) EraseBlocks(sector, count int64) error {
 		offset := []uint64{u.Draw(size), size - 1 - u.Draw(32)}[u.Draw(2)]
 		u.Stick(sector*int64(size)+int64(offset), 1<<u.Draw(8), 0)
 	}
+	if u.happens(u.erases, 4) {
+		return u.eraseInPart(sector)
+	}
 	cut := u.happens(u.cuts, 2)
 	if !cut && !u.happens(u.erases, 1) {
 		return u.Device.EraseBlocks(sector, count)
@@ -105,6 +108,16 @@ func (u *erratic) EraseBlocks(sector, count int64) error {
 		u.PowerOn()
 	}
 	return errChip
+}
+
+// eraseInPart reports success, but leaves a range of the sector as it was, or all of it.
+func (u *erratic) eraseInPart(sector int64) error {
+	size := uint64(u.EraseBlockSize())
+	from := u.Draw(size) * u.Draw(2)
+	old, at := make([]byte, size-from-u.Draw(size-from)*u.Draw(2)), sector*int64(size)+int64(from)
+	u.Device.ReadAt(old, at)
+	defer u.Fill(at, old)
+	return u.Device.EraseBlocks(sector, 1)
 }
 
 // restart brings the power back, and may have damaged a sector's second header meanwhile.

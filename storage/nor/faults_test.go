@@ -216,7 +216,12 @@ func TestACorruptVoteIsRefused(t *testing.T) {
 }
 
 func TestAnyOneReadMayFailDuringAStartWithoutHarmToTheNext(t *testing.T) {
-	sound := aboutToRelocate(t, 4)
+	sound := newTestLog(t, shape{flash.Options{Sectors: 8, SectorBytes: 1024, BlockBytes: 4}, 8, 64, 8, 8, 0}, always(0))
+	sound.do(sound.entries(1, "a", "b"))
+	for range 5 { // until the next start relocates both entries
+		sound.open()
+		sound.do(sound.entries(1, "c"))
+	}
 	for reads, left := 0, -1; left < 0; reads++ {
 		r := sound.copied()
 		left = reads

@@ -143,14 +143,14 @@ func (l *Log) startSector(s uint32) bool {
 	if !ok || !l.putHeader(start, &h) {
 		return false
 	}
-	// A half-programmed second header may read as blank or not at a restart. So the
-	// sector joins the log, but takes no write that would be lost with it.
+	// A half-programmed second header may read as blank at a restart, and without its predecessor's
+	// mark nothing shows that a sector is lost. Such a sector joins the log, but takes no write.
 	certain := l.putHeader(second, &h)
 	if !certain && l.isHeaderBlank(second) {
 		return false
 	}
 	if certain && before != 0 {
-		l.programCommitMark((l.current+1)*l.sectorBytes - tailBytes)
+		certain = l.programCommitMark((l.current+1)*l.sectorBytes - tailBytes)
 	}
 	l.memory.Sectors[s] = Sector{l.newest, end - start}
 	l.release(oldest)
