@@ -57,9 +57,6 @@ func (c *Calls) Start(calls []*Call) {
 		}
 		if call.Command == nil {
 			r.mode, r.staleness, r.read = call.Mode, call.Staleness, call.Look
-			if r.read == nil {
-				r.read = func() {}
-			}
 			if r.staleness > 0 {
 				r.mode = raft.Stale
 			} else if r.staleness < 0 { // as in ReadWithin

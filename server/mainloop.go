@@ -215,7 +215,7 @@ func (m *mainLoop) handle(e *event) {
 
 func (m *mainLoop) enqueue(r *request) {
 	switch {
-	case r.read != nil:
+	case r.command == nil:
 		m.reads.arrived = append(m.reads.arrived, r)
 	case !m.running:
 		m.proposals.answer(r, nil, m.refusal(raft.EmptyStore))

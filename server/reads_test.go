@@ -45,6 +45,13 @@ func TestReadsThatArriveTogetherAreServedEachInItsMode(t *testing.T) {
 	})
 }
 
+func TestAReadWithoutAFunctionIsNoCommand(t *testing.T) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
+		s.follow("vvv")
+		s.begin(func(ctx context.Context) error { return s.Read(ctx, raft.Stale, nil) }).is("ok")
+	})
+}
+
 func TestARefusalNamesTheLeaderAndItsAddress(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")

@@ -52,7 +52,7 @@ type request struct {
 	trace         Trace     // zero: it is not traced
 	cancelCounted bool
 
-	read      func() // looks at the state machine
+	read      func() // looks at the state machine; or nil
 	mode      raft.ReadMode
 	staleness time.Duration // the most that a stale read accepts; 0: any
 	point     raft.ReadPoint
@@ -79,7 +79,7 @@ func (r *request) answer(response []byte, err *Error) {
 
 // serve calls the function of a read, unless the caller has cancelled.
 func (r *request) serve() {
-	if r.claim() {
+	if r.claim() && r.read != nil {
 		r.read()
 	}
 	r.answer(nil, nil)
