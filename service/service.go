@@ -134,9 +134,7 @@ func New(config *Config) (*Service, error) {
 	if c.Server.Logger == nil {
 		c.Server.Logger = slog.New(slog.DiscardHandler)
 	}
-	if c.Events == 0 {
-		c.Events = defaultEvents
-	}
+	c.Events = max(1, cmp.Or(c.Events, defaultEvents))
 	c.Server.CommandBytes = commandBytes
 	keyValue := &keyValueServer{inProgress: make(chan struct{}, requestsMax), traces: newTracing(c.Tracing, c.TraceRate)}
 	if keyValue.traces != nil {

@@ -66,6 +66,16 @@ func restartAfterSnapshot(t *testing.T, s *Service, whileStopped func(file strin
 	return startSingleLeader(t, directory, Config{Events: s.cluster.config.Events}, nil)
 }
 
+func TestAServiceWithANegativeNumberOfEventsClosesDespiteSavedOnes(t *testing.T) {
+	t.Parallel()
+	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
+	putKeys(t, s, "a", "b")
+	s = restartAfterSnapshot(t, s, func(string) { s.cluster.config.Events = -1 })
+	if err := s.Close(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestAWatchResumesAfterRestarts(t *testing.T) {
 	t.Parallel()
 	s := startSingleLeader(t, t.TempDir(), Config{Events: 4}, nil)
