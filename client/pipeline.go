@@ -94,17 +94,20 @@ func (p *pipeline) awaitEncoding() {
 	defer p.encoding.Unlock()
 }
 
-// errorIn returns the error that an answer holds, or nil.
+// errorIn returns the error that an answer holds, or nil. Only a reason can say that the request had no effect.
 func errorIn(answer *api.Answer) error {
 	failed, is := answer.GetResponse().(*api.Answer_Error)
 	if !is {
 		return nil
 	}
 	var failure status.Status
-	if err := proto.Unmarshal(failed.Error, &failure); err != nil {
-		return err
+	err := proto.Unmarshal(failed.Error, &failure)
+	if err == nil {
+		err = grpcstatus.ErrorProto(&failure)
 	}
-	return errorOf(grpcstatus.ErrorProto(&failure))
+	refused := errorOf(err)
+	refused.Unknown = refused.Unknown || refused.withoutReason()
+	return refused
 }
 
 // enqueue puts a request into the server's pipeline, and opens one if there is none.

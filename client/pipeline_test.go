@@ -202,6 +202,15 @@ func TestADamagedErrorInAnAnswerIsReported(t *testing.T) {
 	}
 }
 
+func TestAnAnswerWithAnErrorWithoutAReasonLeavesTheOutcomeUnknown(t *testing.T) {
+	plain, _ := proto.Marshal(status.New(codes.Internal, "text").Proto())
+	for _, encoded := range [][]byte{plain, {0xff}, nil} {
+		if failure := errorOf(errorIn(&api.Answer{Response: &api.Answer_Error{Error: encoded}})); !failure.Unknown {
+			t.Errorf("%q: got %v", encoded, failure)
+		}
+	}
+}
+
 // putThenReuse puts a value through a stopped pipeline until the context ends, and then changes the value.
 func putThenReuse(ctx context.Context, p *pipeline, value []byte) (returned chan struct{}) {
 	p.server.pipeline, returned = p, make(chan struct{})
