@@ -19,16 +19,19 @@ type clusterIDCheck struct{ *keyValueServer }
 
 // admit returns an error if a request is for another cluster. Status is for everyone: it tells which cluster this is.
 func (c clusterIDCheck) admit(ctx context.Context, method string) error {
-	values := metadata.ValueFromIncomingContext(ctx, protocol.ClusterMetadata)
-	if len(values) == 0 || method == api.Cluster_Status_FullMethodName {
+	if method == api.Cluster_Status_FullMethodName {
 		return nil
 	}
-	requested, err := strconv.ParseUint(values[0], 16, 64)
-	if err != nil {
-		return refuse(protocol.BadRequest, fmt.Sprintf("the metadata %s are %q, but must be a cluster's number in hexadecimal", protocol.ClusterMetadata, values[0]))
+	for _, value := range metadata.ValueFromIncomingContext(ctx, protocol.ClusterMetadata) { // a client adds its own to its caller's
+		requested, err := strconv.ParseUint(value, 16, 64)
+		if err != nil {
+			return refuse(protocol.BadRequest, fmt.Sprintf("the metadata %s are %q, but must be a cluster's number in hexadecimal", protocol.ClusterMetadata, value))
+		}
+		if _, err := c.clusterFor(ctx, requested); err != nil {
+			return err
+		}
 	}
-	_, err = c.clusterFor(ctx, requested)
-	return err
+	return nil
 }
 
 func (c clusterIDCheck) unary(ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {

@@ -20,3 +20,12 @@ func TestOnlyTheStatusIsServedToAClientOfAnotherCluster(t *testing.T) {
 		}
 	})
 }
+
+func TestARequestIsRefusedIfAnyClusterThatItNamesIsAnother(t *testing.T) {
+	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
+		for _, first := range []string{"0", "7"} {
+			ctx := metadata.AppendToOutgoingContext(c.Ctx, protocol.ClusterMetadata, first, protocol.ClusterMetadata, "a")
+			expectOutcome(c, errOf(api.NewKeyValueClient(c.Dial(1)).Put(ctx, &api.PutRequest{Key: "key"})), protocol.WrongCluster, "")
+		}
+	})
+}
