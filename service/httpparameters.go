@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -101,13 +102,16 @@ func conditionOf(r *http.Request) (expected uint64, conditional bool, err error)
 	return expected, true, nil
 }
 
+// startParameter matches what may be meant as the start of a watch, such as startRevision or waitIndex.
+var startParameter = regexp.MustCompile(`(?i)^(after|from|since|start|resourceVersion|(after|from|last|since|start|wait)?[-_]?(index|rev|revision))$`)
+
 // watchStart returns the revision of ?after=7, or nil for a watch that starts now. It refuses a revision under a
 // name that other stores use: the watch would silently miss the changes since then.
 func watchStart(r *http.Request) (*uint64, error) {
 	query := r.URL.Query()
 	if !query.Has("after") {
 		for _, name := range slices.Sorted(maps.Keys(query)) {
-			if slices.Contains([]string{"after", "from", "index", "rev", "revision", "since", "start", "start_revision"}, strings.ToLower(name)) {
+			if startParameter.MatchString(name) {
 				return nil, refuse(protocol.BadRequest, fmt.Sprintf("a watch has no parameter %q: it starts by ?after=REVISION", name))
 			}
 		}

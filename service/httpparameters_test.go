@@ -41,6 +41,8 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 			"GET /v1/keys?limit=4294967296":              "must be a number above 0",
 			"GET /v1/watch?after=-1":                     "must be a revision",
 			"GET /v1/watch?revision=1":                   "?after=REVISION",
+			"GET /v1/watch?startRevision=1":              "?after=REVISION",
+			"GET /v1/watch?wait=true&waitIndex=1":        "?after=REVISION",
 			"GET /v1/watch?prefix=a&After=1":             "?after=REVISION",
 		} {
 			exchanges = append(exchanges, httpExchange{request, "", 400, "BAD_REQUEST|" + want})
