@@ -2,6 +2,7 @@ package embedded_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 
 	"github.com/driftless-raft/driftless/embedded"
 	"github.com/driftless-raft/driftless/raft"
@@ -30,7 +31,11 @@ func Example() {
 		Applied: make([]embedded.AppliedSlot, 8), Bytes: make([]byte, 8*32),
 	})
 
-	self := raft.Member{ID: 1, Incarnation: 4711} // a random number, as is the cluster's
+	if node.Start().Code != raft.EmptyStore {
+		return // a store that is in use needs no more than Start
+	}
+	// Only when an operator creates the cluster. A board whose store was wiped calls Join, with a new incarnation.
+	self := raft.Member{ID: 1, Incarnation: rand.Uint32()} // the cluster's number is random, too
 	founders := raft.Configuration{Members: [raft.MaxMembers]raft.Member{self}, Voters: 1}
 	fmt.Println("bootstrap:", node.Bootstrap(&raft.Identity{Cluster: 1234, Self: self}, &founders).Code)
 	for leads := false; !leads; _, leads = node.Leads() {
@@ -48,12 +53,16 @@ func Example() {
 // A fakeBoard has a manual clock and no peers, and prints all answers.
 type fakeBoard struct{ now raft.Instant }
 
-func (d *fakeBoard) Now() raft.Instant                { return d.now }
-func (*fakeBoard) Jitter(raft.Duration) raft.Duration { return 0 }
-func (*fakeBoard) CountsSuspendedTime() bool          { return true }
-func (*fakeBoard) Send(raft.ID, []byte)               {}
+func (d *fakeBoard) Now() raft.Instant                      { return d.now }
+func (*fakeBoard) Jitter(limit raft.Duration) raft.Duration { return rand.N(limit) }
+func (*fakeBoard) CountsSuspendedTime() bool                { return true }
+func (*fakeBoard) Send(raft.ID, []byte)                     {}
 
 func (*fakeBoard) Answered(a *embedded.Answer) {
+	if a.Outcome != embedded.Done { // after Unknown, a repeated command may be applied twice
+		fmt.Printf("request %d: not confirmed\n", a.Tag)
+		return
+	}
 	outcome, value := register.ParseResponse(a.Body)
 	fmt.Printf("request %d: %v %d\n", a.Tag, outcome, value)
 }

@@ -7,7 +7,8 @@ import (
 )
 
 // A Link carries frames to peers. It may lose, duplicate, reorder and delay them, and
-// keeps no frame after Send has returned.
+// keeps no frame after Send has returned. Send must not call a node, not even a peer in
+// the same program: copy the frame to a queue.
 type Link interface {
 	Send(to raft.ID, frame []byte)
 }
@@ -131,7 +132,8 @@ func (n *Node) Init(settings *Settings, deps *Dependencies, memory *Memory) bool
 // [raft.Driver.Start], BadSettings if a message could exceed a frame, the code
 // of SnapshotTooLarge if the machine's initial state exceeds [Memory.State], or
 // that of StoreOutdated if the store is an old copy. A node that has not started
-// stays out of the cluster and refuses all requests.
+// stays out of the cluster and refuses all requests. Start applies the log from its
+// beginning, so before a second Start, put the machine back into its initial state.
 func (n *Node) Start() raft.Refusal {
 	n.running, n.unreadable = false, false
 	n.snapshotAt = 0
@@ -170,9 +172,9 @@ func (n *Node) resetVolatile() {
 }
 
 // Bootstrap initializes the empty store for a member of a new cluster, and
-// starts: see [raft.Driver.Bootstrap]. It is explicit and cannot happen twice:
-// a store with an identity is refused with NotEmpty, and an empty store never
-// votes.
+// starts: see [raft.Driver.Bootstrap]. A store with an identity is refused with NotEmpty.
+// A wiped store is not, and bootstrapped again it can make the cluster lose acknowledged
+// writes. So a program that bootstraps without an operator calls [Node.AutoBootstrap].
 func (n *Node) Bootstrap(identity *raft.Identity, c *raft.Configuration) raft.Refusal {
 	if n.hasIdentity() {
 		return n.notEmpty()
@@ -184,7 +186,7 @@ func (n *Node) Bootstrap(identity *raft.Identity, c *raft.Configuration) raft.Re
 }
 
 // Join initializes the empty store for a member that the cluster will add, and
-// starts: see [raft.Driver.Join].
+// starts: see [raft.Driver.Join]. The incarnation must be new each time, never a constant of the program.
 func (n *Node) Join(identity *raft.Identity) raft.Refusal {
 	if n.hasIdentity() {
 		return n.notEmpty()

@@ -21,7 +21,9 @@
 //	if refusal.Code == raft.OK && driver.Node().Fate(first+raft.Index(i), term) == raft.Committed { … }
 //
 // An empty store may belong to a new server or to one that lost its disk. The example
-// shows how to start in either case.
+// shows how to start in either case. A store that went back in time, such as a backup or a
+// copied disk, has forgotten votes and entries, too, and the driver can't tell: never start
+// it, but empty it and join. Nor may two drivers run as the same member.
 //
 // A Driver is not safe for concurrent use: one goroutine, or one task of an
 // executor, owns it.

@@ -48,7 +48,7 @@ type Driver struct {
 // only way to create a cluster. Call it before Start, exactly once for every member, with the
 // same configuration and random cluster number: after a lost disk, call Join. It takes effect
 // when the write is durable; a node started earlier sends nothing until then. It refuses with
-// NotEmpty or BadConfiguration.
+// NotEmpty or BadConfiguration. Even a refused call damages a running driver: call Start next.
 func (d *Driver) Bootstrap(storage Storage, identity *Identity, configuration *Configuration) Refusal {
 	if !configuration.wellFormed() || configuration.Outgoing != 0 || configuration.Find(identity.Self) == 0 {
 		return Refusal{Code: BadConfiguration, Node: identity.Self.ID}
@@ -60,7 +60,7 @@ func (d *Driver) Bootstrap(storage Storage, identity *Identity, configuration *C
 // Join initializes an empty store for a member that an existing cluster will add. Call it
 // before Start. Until it is added the node neither campaigns nor is asked to vote. A
 // server that lost its disk rejoins this way, with a new incarnation. Join refuses with
-// NotEmpty.
+// NotEmpty. Even a refused call damages a running driver: call Start next.
 func (d *Driver) Join(storage Storage, identity *Identity) Refusal {
 	d.node.snapshot = Snapshot{}
 	return d.writeIdentity(storage, identity)
@@ -81,6 +81,7 @@ func (d *Driver) writeIdentity(storage Storage, identity *Identity) Refusal {
 
 // Start rebuilds the node from its storage (§3.8). Next then begins anew, so the state machine must be in its
 // initial state. If the storage is inconsistent, or was never bootstrapped or joined, the refusal's code says so.
+// After a refusal the node may be half rebuilt: give it no message or request, and don't wake it.
 func (d *Driver) Start(settings *Settings, clock Clock, storage Storage, transport Transport) Refusal {
 	if code := settings.check(); code != OK {
 		return Refusal{Code: code}

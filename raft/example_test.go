@@ -25,7 +25,16 @@ func Example() {
 	index, term, refusal := driver.Propose([]raft.Entry{{Data: []byte("hello")}})
 	fmt.Println("propose:", refusal.Code, driver.Node().Fate(index, term) == raft.Committed)
 	var entries [8]raft.Entry
-	for count, _ := driver.Next(entries[:]); count > 0; count, _ = driver.Next(entries[:]) { // with snapshots, load the second result
+	for {
+		count, snapshot := driver.Next(entries[:])
+		if snapshot != nil { // only if a server calls Compact
+			fmt.Println("replace the state by the store's snapshot of entry", snapshot.Index)
+			driver.Applied(snapshot.Index)
+			continue
+		}
+		if count == 0 {
+			break
+		}
 		for _, e := range entries[:count] {
 			if e.Kind == raft.Command { // the first entry of a new leader is a no-op
 				fmt.Printf("apply: %s\n", e.Data)
@@ -69,7 +78,7 @@ func start(driver *raft.Driver, store raft.Storage, ports *manualPorts, initial 
 // manualPorts is a clock that is set by hand, and the transport of a server without peers.
 type manualPorts struct{ now raft.Instant }
 
-func (p *manualPorts) Now() raft.Instant                { return p.now }
-func (*manualPorts) Jitter(raft.Duration) raft.Duration { return 0 }
-func (*manualPorts) CountsSuspendedTime() bool          { return true }
-func (*manualPorts) Send(*raft.Message, *raft.Payload)  {}
+func (p *manualPorts) Now() raft.Instant                      { return p.now }
+func (*manualPorts) Jitter(limit raft.Duration) raft.Duration { return rand.N(limit) }
+func (*manualPorts) CountsSuspendedTime() bool                { return true }
+func (*manualPorts) Send(*raft.Message, *raft.Payload)        {}

@@ -8,7 +8,9 @@ type Clock interface {
 	// Jitter returns a uniformly random duration below limit. It sets the next election
 	// timeout, and picks the peer to fetch a damaged entry from. It is the only
 	// randomness in Raft (§3.4), and must differ between nodes and between starts:
-	// servers with equal jitter start every election together, and none wins.
+	// servers with equal jitter start every election together, and none wins. And a
+	// node that restarts with the same jitter and time numbers its requests as before,
+	// so a delayed reply can make a linearizable read stale.
 	Jitter(limit Duration) Duration
 	// CountsSuspendedTime reports whether Now advances while the machine is suspended, as
 	// CLOCK_BOOTTIME does. Leases need it.
@@ -18,9 +20,9 @@ type Clock interface {
 // Transport carries messages to peers. It may lose, duplicate, reorder and
 // delay them, but not change them: the driver has no checksum, as package wire has.
 type Transport interface {
-	// Send sends a message to the member in To. It must not keep either pointer, or the
-	// payload's bytes, after it returns. The only Driver method it may call is Receive,
-	// as when all servers are in one process; a queue between them keeps the stack short.
+	// Send sends a message to the member in To. It must not keep either pointer after it returns, nor the
+	// payload's entries, bytes, configuration or snapshot: a queue copies them all. The only Driver method
+	// it may call is Receive, as when all servers are in one process; a queue between them keeps the stack short.
 	Send(*Message, *Payload)
 }
 
@@ -39,7 +41,7 @@ const (
 	// WriteEntries appends Entries right after the last one.
 	WriteEntries
 	// WriteSnapshot makes the snapshot that the application has taken the current one:
-	// Snapshot. The log is kept.
+	// Snapshot. The log is kept. The write is durable only when the snapshot's bytes are.
 	WriteSnapshot
 	// WriteCompact removes the entries up to and including Index, of Term.
 	WriteCompact
@@ -57,7 +59,7 @@ const (
 )
 
 // Write is one numbered change of the store. After a crash the store holds a
-// prefix of the writes it was given, by number.
+// prefix of the writes it was given, by number, and none of them in part.
 type Write struct {
 	Number    uint64
 	Kind      WriteKind
@@ -75,6 +77,11 @@ type Write struct {
 // immediately; Durable reports when it is durable. Storage may be synchronous (every
 // write is durable when Write returns) or asynchronous. In that case the application
 // calls [Driver.Wake] when Durable advances.
+//
+// What a store finds when it is opened may be only in the system's cache, if the last process
+// died before its sync. Sync it, and the directory, before Durable counts it. Refuse to open if
+// a durable write is missing or damaged, unless [Room.Damaged] can report it: a store that
+// silently continues with less can make the cluster lose committed entries.
 type Storage interface {
 	// Stored fills in what the store holds, durable or not. An empty store
 	// fills in zeros.
@@ -88,7 +95,7 @@ type Storage interface {
 	// Entries reads entries from first up to last into the slice, as many as fit, and
 	// returns how many. It stops after a ConfigurationChange. It stops before an entry
 	// that is from another term, is damaged, or would take the data over maxBytes. The
-	// first entry may exceed maxBytes.
+	// first entry may exceed maxBytes. The data of all of them must stay valid until the next call of the store.
 	Entries(first, last Index, maxBytes uint32, into []Entry) int
 	// Chunk returns up to length bytes of the current snapshot at offset.
 	Chunk(offset uint64, length uint32) []byte
@@ -101,6 +108,7 @@ type Storage interface {
 	Write(*Write)
 	// Durable returns the highest number such that this write and all earlier ones will
 	// survive a crash, and OK. After a failure it returns another code, and the node
-	// stops: cached data cannot be trusted after a failed sync.
+	// stops: cached data cannot be trusted after a failed sync. Numbers continue from
+	// [Stored.Written]: if that begins anew when the store is opened, so must this one.
 	Durable() (uint64, Code)
 }

@@ -4,7 +4,7 @@ package raft
 type Fate uint8
 
 // The fates. Committed and Superseded are final; Unknown does not become known
-// by waiting.
+// by waiting. Unless it was Superseded, a command that is proposed again may be applied twice.
 const (
 	// Pending: the outcome is still open. It stays open if the proposer stops waiting:
 	// the entry may commit later, under another leader.

@@ -17,7 +17,7 @@ const (
 )
 
 // ReadPoint is the condition that one read waits for. It is valid only for the node that
-// returned it. The caller may drop it at any time: the node keeps no state per read.
+// returned it, until that is started again. The caller may drop it at any time: the node keeps no state per read.
 type ReadPoint struct {
 	Mode ReadMode
 	// Asked: a follower has asked, or will ask, the leader.
