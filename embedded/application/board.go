@@ -29,7 +29,7 @@ type Board struct {
 	// Timing follows from the flash: see [TimingFor]. The zero value is for a log that
 	// takes no time.
 	Timing Timing
-	// Seed must differ from start to start, or an old copy of the flash can go unnoticed. Take it from
+	// Seed must differ from start to start, or a read can be stale and an old copy of the flash go unnoticed. Take it from
 	// a generator of random numbers, or the noise of a converter. The time of the first use is added to it.
 	Seed uint64
 	// Figure returns the board's metrics for the shell's stats command,
