@@ -32,19 +32,26 @@ func (v View) SnapshotBytes() uint64 { return statemachine.FrameBytes + v.bodyBy
 
 // WriteTo implements [io.WriterTo]: it writes the view as a snapshot, which
 // [Store.Load] loads, without ever holding more of it than an item. Equal views are
-// written as equal bytes.
+// written as equal bytes. It fails if an item has changed in memory, so that the damage gets no valid checksum.
 func (v View) WriteTo(w io.Writer) (int64, error) {
 	return format.Write(w, v.bodyBytes(), func(to io.Writer) error {
 		buffer := bufio.NewWriterSize(to, bufferBytes)
 		head := binary.LittleEndian.AppendUint64(nil, v.revision)
 		_, _ = buffer.Write(binary.LittleEndian.AppendUint64(head, uint64(v.items))) // Flush returns the error
+		sum := uint64(0)
 		v.root.ascend("", "", func(r record) bool {
+			sum += r.digest()
 			_, err := buffer.WriteString(string(r))
 			return err == nil
 		})
-		return buffer.Flush()
+		if err := buffer.Flush(); err != nil || sum == v.digest {
+			return err
+		}
+		return errChangedInMemory
 	})
 }
+
+var errChangedInMemory = errors.New("kv: an item has changed in memory, by a hardware fault or a write to an Item's Value: restart the server")
 
 // bufferBytes is how much of a snapshot is written or read at a time.
 const bufferBytes = 64 << 10
