@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/driftless-raft/driftless/raft"
 )
 
 // mismatchFile is in the directory of a server that has stopped because its data differs from that of a majority. It
@@ -21,6 +23,13 @@ func (m *mainLoop) loadMismatch() {
 	if c := decodeIndexDigest(frame); c != nil {
 		m.divergence.unverified = *c
 	}
+}
+
+// withholds reports whether a message would copy data that is still in doubt. A peer with that data would make it the
+// majority's, and the correct server would stop. Later entries pass, so that a leader can commit, and then verify itself.
+func (c *divergenceCheck) withholds(message *raft.Message) bool {
+	doubted := c.unverified.index
+	return doubted != 0 && (message.Kind == raft.SnapshotChunk || message.Kind == raft.Append && message.Index < doubted)
 }
 
 // clearLeftoverMismatch removes the file from a directory without a log. It is about data that is gone.

@@ -42,6 +42,24 @@ func TestARestartedServerStopsAgainUnlessItHasTheDigestOfTheMajority(t *testing.
 	})
 }
 
+func TestARestartedServerGivesNoPeerTheDataThatIsInDoubt(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.divergence.unverified.index = 5
+		link := s.idleLinkTo(2)
+		isSent := func(kind raft.MessageKind, index raft.Index) bool {
+			link.frames, link.chunk = nil, nil
+			s.Send(&raft.Message{Kind: kind, To: raft.Member{ID: 2}, Index: index, Last: index}, &raft.Payload{Snapshot: &raft.Snapshot{}})
+			return link.frames != nil || link.chunk != nil
+		}
+		if isSent(raft.SnapshotChunk, 3) || isSent(raft.Append, 4) || !isSent(raft.Append, 5) {
+			t.Error("in doubt, it must send the entries after 5 and no other data")
+		}
+		if s.clearMismatch(); !isSent(raft.Append, 4) {
+			t.Error("it withholds verified entries")
+		}
+	})
+}
+
 func TestAMismatchThatCanNotBeStoredIsLogged(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		b := storeWithDigests(t)

@@ -37,7 +37,7 @@ func (m *mainLoop) setIdentity(identity *raft.Identity) {
 // Send implements [raft.Transport].
 func (m *mainLoop) Send(message *raft.Message, payload *raft.Payload) {
 	peer := m.linkTo(message.To.ID)
-	if peer == nil || m.oldCopyCheck.pending() {
+	if peer == nil || m.oldCopyCheck.pending() || m.divergence.withholds(message) {
 		return
 	}
 	if message.Kind == raft.Append {
