@@ -90,6 +90,8 @@ type backupResult struct {
 	Revision uint64 `json:"revision,omitempty"` // of the store
 
 	Unapplied uint64 `json:"unapplied,omitempty"` // with --from: entries that the file lacks, because there is no leader
+
+	disputed bool // see [apistatus.Disputed]
 }
 
 func (b *backupResult) writeText(out io.Writer) {
@@ -136,11 +138,20 @@ func (b *backupCommand) Run(s streams) error {
 				return err
 			}
 		}
-		if source == nil {
-			return nil
-		}
-		return checkBackupSource(source)
+		return done.check(source)
 	})
+}
+
+// check returns a partialError if the backup may be wrong or incomplete. The status is that of the server of --from, or nil.
+func (b *backupResult) check(source *api.StatusResponse) (err error) {
+	if source != nil {
+		err = checkBackupSource(source)
+	}
+	if b.disputed {
+		return partialError{errors.Join(err, errors.New("the data of the server differs from that of another, so the backup may be wrong: "+
+			"keep older backups, and see 'driftless cluster status'"))}
+	}
+	return err
 }
 
 // appliedTimeout is how long the server of --from may take to apply its log while it names a leader.
@@ -181,7 +192,9 @@ func checkBackupSource(source *api.StatusResponse) error {
 func (b *backupCommand) save(ctx context.Context, c *client.Client, out io.Writer, directory bool) (*backupResult, error) {
 	var pieces grpc.ServerStreamingClient[api.BackupResponse]
 	var first *api.BackupResponse
+	var source api.ClusterClient
 	begin := func(server api.ClusterClient) (err error) {
+		source = server
 		if pieces, err = server.Backup(ctx, &api.BackupRequest{Stale: b.From != ""}); err == nil {
 			first, err = pieces.Recv()
 		}
@@ -208,7 +221,18 @@ func (b *backupCommand) save(ctx context.Context, c *client.Client, out io.Write
 	} else {
 		done.File, done.Bytes, err = b.download(done.File, directory, first, pieces)
 	}
+	if err == nil {
+		done.disputed = isDisputed(ctx, source)
+	}
 	return done, err
+}
+
+// isDisputed reports whether a server says that its data may be wrong. The backup is whole without an answer, so the wait is short.
+func isDisputed(ctx context.Context, server api.ClusterClient) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	status, _ := server.Status(ctx, &api.StatusRequest{})
+	return apistatus.Disputed(status)
 }
 
 // syncRedirected makes an output durable if it is a regular file. A network file system may report only then that it is full.

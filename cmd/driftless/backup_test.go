@@ -353,6 +353,20 @@ func TestABackupFromAServerThatLacksChangesIsPartial(t *testing.T) {
 	}
 }
 
+// A disputedServer is one of two whose data differs.
+type disputedServer struct{ api.ClusterClient }
+
+func (disputedServer) Status(context.Context, *api.StatusRequest, ...grpc.CallOption) (*api.StatusResponse, error) {
+	return &api.StatusResponse{Members: []*api.Member{{Part: api.Member_VOTER, Heard: new(true)}, {Part: api.Member_VOTER, Differs: 9}}}, nil
+}
+
+func TestABackupOfDataThatDiffersFromAPeersIsPartial(t *testing.T) {
+	err := (&backupResult{disputed: isDisputed(t.Context(), disputedServer{})}).check(nil)
+	if _, partial := errors.AsType[partialError](err); !partial || !strings.Contains(err.Error(), "may be wrong") {
+		t.Errorf("got %v", err)
+	}
+}
+
 // An unsyncedFile accepts writes, and can't store them.
 type unsyncedFile struct{ *os.File }
 

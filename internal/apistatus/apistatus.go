@@ -44,3 +44,19 @@ func Members(status *server.Status) []*api.Member {
 func IsFrom(response *api.StatusResponse, m *api.Member) bool {
 	return response.GetId() == m.GetId() && response.GetIncarnation() == m.GetIncarnation()
 }
+
+// Disputed reports whether a server's data differs from a peer's, and may be the wrong one: no majority of the voters is
+// both heard and without a known difference. Only a leader reports which members it hears.
+func Disputed(response *api.StatusResponse) bool {
+	differs, voters, agreeing := false, 0, 0
+	for _, m := range response.GetMembers() {
+		differs = differs || m.GetDiffers() != 0
+		if m.GetPart() == api.Member_VOTER {
+			voters++
+			if m.GetHeard() && m.GetDiffers() == 0 {
+				agreeing++
+			}
+		}
+	}
+	return differs && agreeing <= max(1, voters/2) // its own vote confirms nothing
+}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -147,6 +148,11 @@ func (s *Schedule) take(ctx context.Context, cluster uint64) error {
 	}
 	s.remember(append(s.known, a.file))
 	s.config.Logger.Info("took a backup", "file", a.name(), "revision", a.revision, "bytes", a.bytes, "took", time.Since(start))
+	if status, _ := s.config.Source.Status(ctx, &api.StatusRequest{}); apistatus.Disputed(status) {
+		s.failures.Add(1)
+		s.config.Logger.Error("a backup may hold wrong data", "file", a.name())
+		return nil // the older ones may be the only correct ones
+	}
 	// KeepFor also counts in intervals, or one backup by a clock that runs ahead would make all others old.
 	keep := max(s.config.Keep, int(s.config.KeepFor/s.config.Every))
 	s.remove(ctx, expired(s.known, a.file, keep, s.config.KeepFor))

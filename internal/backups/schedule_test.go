@@ -28,6 +28,7 @@ type source struct {
 	api.UnimplementedClusterServer
 	view             kv.View
 	leads, restoring atomic.Bool
+	members          []*api.Member
 }
 
 func (s *source) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
@@ -35,7 +36,7 @@ func (s *source) Status(context.Context, *api.StatusRequest) (*api.StatusRespons
 	if s.leads.Load() {
 		role = "leader"
 	}
-	return &api.StatusResponse{Cluster: testCluster, Role: role, Revision: s.view.Revision(), Restoring: s.restoring.Load()}, nil
+	return &api.StatusResponse{Cluster: testCluster, Role: role, Revision: s.view.Revision(), Restoring: s.restoring.Load(), Members: s.members}, nil
 }
 
 func (s *source) Backup(r *api.BackupRequest, to grpc.ServerStreamingServer[api.BackupResponse]) error {
@@ -162,6 +163,31 @@ func TestNoBackupIsTakenDuringARestore(t *testing.T) {
 		pass(time.Second)
 		expectTimes(t, config.To, "00:10")
 	})
+}
+
+func TestALeaderWhoseDataMayBeWrongDeletesNoBackups(t *testing.T) {
+	agrees, silent := &api.Member{Part: api.Member_VOTER, Heard: new(true)}, &api.Member{Part: api.Member_VOTER}
+	differs := &api.Member{Part: api.Member_VOTER, Heard: new(true), Differs: 9}
+	for _, c := range []struct {
+		members  []*api.Member
+		want     []string
+		failures uint64
+	}{
+		{[]*api.Member{agrees, differs}, []string{"00:00", "01:00"}, 2},
+		{[]*api.Member{agrees, differs, silent}, []string{"00:00", "01:00"}, 2},
+		{[]*api.Member{agrees, {Part: api.Member_LEARNER, Differs: 9}}, []string{"00:00", "01:00"}, 2},
+		{[]*api.Member{agrees, differs, agrees}, []string{"01:00"}, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			config, from := leaderConfig(t, folder(t.TempDir()), storeOf())
+			config.Keep, from.members = 1, c.members
+			s, _ := start(t, config)
+			pass(time.Hour + time.Minute)
+			if expectTimes(t, config.To, c.want...); s.failures.Load() != c.failures {
+				t.Errorf("%v: %d failures", c.members, s.failures.Load())
+			}
+		})
+	}
 }
 
 func TestBackupsAreKeptByCountOrAge(t *testing.T) {
