@@ -48,7 +48,7 @@
 //	                                      56  records
 //
 // Salt, place and the previous checksum keep a misdirected, stale or foreign block from being taken for a header. That
-// of a torn batch has all three, and is refused if it hides another batch. A record is one byte for its kind, and then:
+// of a torn batch has all three, and the first one sets the salt: both are refused if they hide another batch. A record is one byte for its kind, and then:
 //
 //	  1  identity    cluster 8, member, snapshot
 //	  2  hard state  term 8, vote (a member), commit 8

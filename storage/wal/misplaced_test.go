@@ -78,3 +78,56 @@ func TestASnapshotGetsItsNameOnlyAfterTheFirstSegment(t *testing.T) {
 	durable, _ := r.Durable()
 	equal(t, "durable", durable, 3)
 }
+
+func TestBlocksOfAnEarlierStoreOfTheSameMemberDoNotDiscardTheLog(t *testing.T) {
+	store := func(salt uint64, segments int) *rig {
+		r := fresh(t)
+		r.options.Bytes, r.options.Salt = 1<<20, salt
+		r.reopen()
+		r.do(founded())
+		for range 3 {
+			r.do(r.entries(1, fmt.Sprint(salt)))
+		}
+		for range segments - 1 {
+			r.do(r.entries(1, strings.Repeat("x", 40_000)))
+			r.do(r.entries(1, strings.Repeat("x", 40_000)))
+			r.do(r.entries(1, "last"))
+		}
+		return r
+	}
+	for _, c := range []struct {
+		name           string
+		segments       int
+		segment, bytes uint64
+	}{
+		{"the first header", 1, 1, 512},
+		{"the first batch", 1, 1, 1024},
+		{"the first two batches", 1, 1, 2560},
+		{"the first segment", 2, 1, 64 << 10},
+		{"the last segment", 2, 2, 64 << 10},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r, file, stale := store(1, c.segments), wal.File{Kind: wal.SegmentFile, Number: c.segment}, make([]byte, c.bytes)
+			if _, err := store(2, c.segments).disk.ReadAt(file, stale, 0); err != nil {
+				t.Fatal(err)
+			}
+			r.put(wal.Operation{Kind: wal.Write, File: file, Bytes: stale})
+			damage(t, r.tryOpen())
+		})
+	}
+}
+
+func TestAFirstHeaderOfAnEarlierStoreDoesNotHideTheBatchesThatItSpans(t *testing.T) {
+	earlier, r, stale := fresh(t), fresh(t), make([]byte, 512)
+	earlier.options.Salt++
+	earlier.reopen()
+	earlier.give(founded())
+	earlier.do(earlier.entries(1, strings.Repeat("x", 10_000)))
+	if _, err := earlier.disk.ReadAt(firstSegment, stale, 0); err != nil {
+		t.Fatal(err)
+	}
+	r.do(founded())
+	r.do(r.entries(1, "a"))
+	r.put(wal.Operation{Kind: wal.Write, File: firstSegment, Bytes: stale})
+	damage(t, r.tryOpen())
+}

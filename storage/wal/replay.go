@@ -58,6 +58,9 @@ func (r *recovery) readSegments() error {
 			if err := cmp.Or(r.checkNotTruncated(&s, r.log.end, i == 1), r.checkNotTruncated(&next, 0, false), r.checkNotRenamed(&next)); err != nil {
 				return err
 			}
+			if err := cmp.Or(r.checkOneStore(&s, r.confirmedEnd(&s)), r.checkOneStore(&next, 0)); err != nil {
+				return err
+			}
 			if err := r.checkEmptySegments(run[min(i+1, len(run)):], next.file); err != nil {
 				return err
 			}
@@ -122,6 +125,27 @@ func (r *recovery) checkNotRenamed(s *loadedFile) error {
 	}
 	if h.segment > l.segment || h.segment == l.segment && l.end == 0 {
 		return &DamageError{s.file, 0, "its own batches or none", fmt.Sprintf("those of %v", File{SegmentFile, uint64(h.segment)})}
+	}
+	return nil
+}
+
+// confirmedEnd is the end of the log in its last segment, without a last batch that is damaged or the only one.
+func (r *recovery) confirmedEnd(s *loadedFile) uint64 {
+	if f := r.pending; f != nil && (r.report.Batches == 1 || f.intactCopy != nil || !r.hasAllBodies(s, f)) {
+		return uint64(f.offset)
+	}
+	return r.log.end
+}
+
+// checkOneStore returns an error if a batch with another salt begins after an offset. The salt was taken from
+// the first header, which may be a stale block of an earlier store: the batches that seem foreign are then the real ones.
+func (r *recovery) checkOneStore(s *loadedFile, end uint64) error {
+	for at := end + blockBytesMin; r.saltKnown && at < s.written; at += blockBytesMin {
+		var h header
+		status, _ := h.parse(s.content[at:])
+		if status == goodHeader && h.salt != r.log.salt && uint64(h.segment) == s.file.Number && uint64(h.offset) == at {
+			return &DamageError{s.file, at, "batches of one store", "those of two, of which either may be the present one"}
+		}
 	}
 	return nil
 }
