@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"hash/crc32"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -44,11 +45,35 @@ func (f *directoryHistoryFile) load(directory string) (stored storedHistory, err
 
 // read returns the newest history in the file.
 func (f *directoryHistoryFile) read(directory string) ([]byte, error) {
-	text, err := os.ReadFile(filepath.Join(directory, historyFile))
+	file, err := os.Open(filepath.Join(directory, historyFile))
 	if err != nil {
 		return nil, err
 	}
-	return f.newest(text), nil
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return nil, err
+	}
+	return f.readBlocks(file, info.Size())
+}
+
+// readBlocks is read for an open file. A block that can't be read is taken for padding, so that it costs one slot at most.
+func (f *directoryHistoryFile) readBlocks(file io.ReaderAt, size int64) ([]byte, error) {
+	const blockBytes = 4096
+	var unreadable error
+	text := bytes.Repeat([]byte{' '}, int(size))
+	for at := int64(0); at < size; at += blockBytes {
+		block := make([]byte, min(blockBytes, size-at))
+		if n, err := file.ReadAt(block, at); n < len(block) {
+			unreadable = err
+			continue
+		}
+		copy(text[at:], block)
+	}
+	if history := f.newest(text); unreadable == nil || f.slotBytes != 0 {
+		return history, nil
+	}
+	return nil, unreadable
 }
 
 // newest returns the history in the newer intact slot. A file without one is taken to be a history and nothing else, which

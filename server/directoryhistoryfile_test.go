@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -124,5 +125,31 @@ func TestSlotsGrowForAHistoryThatLeavesNoRoomForTheLineEnd(t *testing.T) {
 	mustSucceed(t, slots.write([]byte(history)))
 	if got, err := new(directoryHistoryFile).read(path); err != nil || string(got) != history {
 		t.Errorf("read %.50q, %v", got, err)
+	}
+}
+
+// A fileWithBadBlocks fails the reads that begin at some offsets.
+type fileWithBadBlocks struct {
+	content string
+	bad     []int64
+}
+
+func (f fileWithBadBlocks) ReadAt(into []byte, offset int64) (int, error) {
+	if slices.Contains(f.bad, offset) {
+		return 0, os.ErrInvalid
+	}
+	return copy(into, f.content[offset:]), nil
+}
+
+func TestAnUnreadableBlockOfTheHistoryCostsOneSlotAtMost(t *testing.T) {
+	content := fmt.Sprintf("%-8192s%-8192s", slotText(2, `"newer"`), slotText(1, `"older"`))
+	for _, c := range []struct {
+		bad  []int64
+		want string
+	}{{[]int64{0}, `"older"`}, {[]int64{4096}, `"newer"`}, {[]int64{8192}, `"newer"`}, {[]int64{0, 8192}, ""}} {
+		got, err := new(directoryHistoryFile).readBlocks(fileWithBadBlocks{content, c.bad}, int64(len(content)))
+		if string(got) != c.want || errors.Is(err, os.ErrInvalid) != (c.want == "") {
+			t.Errorf("without the blocks at %v: %.50q, %v", c.bad, got, err)
+		}
 	}
 }
