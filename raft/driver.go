@@ -48,25 +48,23 @@ type Driver struct {
 // only way to create a cluster. Call it before Start, exactly once for every member, with the
 // same configuration and random cluster number: after a lost disk, call Join. It takes effect
 // when the write is durable; a node started earlier sends nothing until then. It refuses with
-// NotEmpty or BadConfiguration. Even a refused call damages a running driver: call Start next.
+// NotEmpty or BadConfiguration.
 func (d *Driver) Bootstrap(storage Storage, identity *Identity, configuration *Configuration) Refusal {
 	if !configuration.wellFormed() || configuration.Outgoing != 0 || configuration.Find(identity.Self) == 0 {
 		return Refusal{Code: BadConfiguration, Node: identity.Self.ID}
 	}
-	d.node.snapshot = Snapshot{Configuration: *configuration}
-	return d.writeIdentity(storage, identity)
+	return d.writeIdentity(storage, identity, configuration)
 }
 
 // Join initializes an empty store for a member that an existing cluster will add. Call it
 // before Start. Until it is added the node neither campaigns nor is asked to vote. A
 // server that lost its disk rejoins this way, with a new incarnation. Join refuses with
-// NotEmpty. Even a refused call damages a running driver: call Start next.
+// NotEmpty.
 func (d *Driver) Join(storage Storage, identity *Identity) Refusal {
-	d.node.snapshot = Snapshot{}
-	return d.writeIdentity(storage, identity)
+	return d.writeIdentity(storage, identity, &Configuration{})
 }
 
-func (d *Driver) writeIdentity(storage Storage, identity *Identity) Refusal {
+func (d *Driver) writeIdentity(storage Storage, identity *Identity, configuration *Configuration) Refusal {
 	storage.Stored(&d.stored)
 	switch {
 	case d.stored.Identity != Identity{}:
@@ -74,6 +72,7 @@ func (d *Driver) writeIdentity(storage Storage, identity *Identity) Refusal {
 	case identity.Self.ID == 0:
 		return Refusal{Code: BadConfiguration}
 	}
+	d.node.snapshot = Snapshot{Configuration: *configuration} // only now: a refusal must leave a running node as it was
 	d.write = Write{Number: d.stored.Written + 1, Kind: WriteIdentity, Identity: *identity, Snapshot: &d.node.snapshot}
 	storage.Write(&d.write)
 	return Refusal{}

@@ -199,6 +199,19 @@ func TestAnInitializedStoreIsNotInitializedAgain(t *testing.T) {
 	})
 }
 
+func TestARefusedBootstrapOrJoinLeavesARunningNodeAsItWas(t *testing.T) {
+	onBothStores(t, func(t *testing.T, fresh func(uint32) syncStore) {
+		s, alone := newStoreServer(emptyTestCluster(t), fresh(64), 1, 3), configurationOf(1)
+		before, identity := *s.node(), raft.Identity{Cluster: clusterID, Self: s.member}
+		if refusal := s.driver.Bootstrap(s, &identity, &alone); refusal.Code != raft.NotEmpty || *s.node() != before {
+			t.Errorf("bootstrap: got %+v, and the node is unchanged: %t", refusal, *s.node() == before)
+		}
+		if refusal := s.driver.Join(s, &identity); refusal.Code != raft.NotEmpty || *s.node() != before {
+			t.Errorf("join: got %+v, and the node is unchanged: %t", refusal, *s.node() == before)
+		}
+	})
+}
+
 func TestNoStoreIsInitializedOrStartedForAMemberWithoutAnID(t *testing.T) {
 	tc, store, nameless := newTestCluster(t, 1), newQueue(8), raft.Identity{Cluster: clusterID}
 	twice := membersOf([]raft.ID{1, 1})
