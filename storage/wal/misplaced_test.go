@@ -131,3 +131,21 @@ func TestAFirstHeaderOfAnEarlierStoreDoesNotHideTheBatchesThatItSpans(t *testing
 	r.put(wal.Operation{Kind: wal.Write, File: firstSegment, Bytes: stale})
 	damage(t, r.tryOpen())
 }
+
+func TestAFirstSegmentOfAnEarlierStoreDoesNotHideANextOneWithASingleBatch(t *testing.T) {
+	earlier, r, stale := fresh(t), fresh(t), make([]byte, 64<<10)
+	earlier.options.Salt++
+	earlier.reopen()
+	earlier.do(founded())
+	if _, err := earlier.disk.ReadAt(firstSegment, stale, 0); err != nil {
+		t.Fatal(err)
+	}
+	r.options.Bytes = 1 << 20
+	r.reopen()
+	r.do(founded())
+	for range 2 { // each in a segment of its own
+		r.do(r.entries(1, strings.Repeat("x", 40_000)))
+	}
+	r.put(wal.Operation{Kind: wal.Write, File: firstSegment, Bytes: stale})
+	damage(t, r.tryOpen())
+}

@@ -142,8 +142,10 @@ func (r *recovery) confirmedEnd(s *loadedFile) uint64 {
 func (r *recovery) checkOneStore(s *loadedFile, end uint64) error {
 	for at := end + blockBytesMin; r.saltKnown && at < s.written; at += blockBytesMin {
 		var h header
-		status, _ := h.parse(s.content[at:])
-		if status == goodHeader && h.salt != r.log.salt && uint64(h.segment) == s.file.Number && uint64(h.offset) == at {
+		if status, _ := h.parse(s.content[at:]); status != goodHeader || h.salt == r.log.salt || uint64(h.segment) != s.file.Number {
+			continue
+		}
+		if at == uint64(h.offset) || h.offset == 0 && at == h.secondCopyOffset() { // a segment may have a single batch
 			return &DamageError{s.file, at, "batches of one store", "those of two, of which either may be the present one"}
 		}
 	}
