@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -30,6 +31,47 @@ func (m *mainLoop) loadMismatch() {
 func (c *divergenceCheck) withholds(message *raft.Message) bool {
 	doubted := c.unverified.index
 	return doubted != 0 && (message.Kind == raft.SnapshotChunk || message.Kind == raft.Append && message.Index < doubted)
+}
+
+// transferIfUnverified has a peer lead that has the entry in doubt. A leader that withholds entries from too many voters
+// commits nothing, so it would never verify itself, and its heartbeats would prevent an election.
+func (m *mainLoop) transferIfUnverified() {
+	n, doubted := m.driver.Node(), m.divergence.unverified.index
+	if doubted == 0 || n.Role() != raft.Leader || m.now.Sub(m.lastRoleAt) < m.config.ElectionTimeout {
+		return
+	}
+	m.warnings.Warn(m.config.Logger, "this leader withholds its data", "", errUnverified)
+	members, _ := n.Configuration()
+	for slot, peer := range members.Members {
+		heard := m.now.Sub(m.lastContact[peer.ID]) < m.config.ElectionTimeout
+		if heard && peer != n.Self() && n.Match(slot) >= doubted && m.driver.Transfer(peer).Code == raft.OK {
+			return
+		}
+	}
+}
+
+// recordDispute stores a difference from a peer until a majority confirms this server's data, so that ReadForRecovery can
+// warn of it.
+func (m *mainLoop) recordDispute(differs raft.Index) {
+	before := raft.Index(m.history.disputed.Load())
+	disputed := cmp.Or(before, differs)
+	if disputed == 0 {
+		return
+	}
+	members, _ := m.driver.Node().Configuration()
+	var agreeing raft.MemberSet
+	for peer, result := range m.divergence.results {
+		if result.differs == 0 && result.equal >= disputed {
+			agreeing |= members.Find(peer)
+		}
+	}
+	if agreeing != 0 && members.Quorum(agreeing|members.Find(m.driver.Node().Self())) {
+		disputed = 0
+	}
+	if disputed != before {
+		m.history.disputed.Store(uint64(disputed))
+		_ = m.history.save() // if it fails, the next write has it
+	}
 }
 
 // clearLeftoverMismatch removes the file from a directory without a log. It is about data that is gone.

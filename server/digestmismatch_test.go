@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -101,4 +102,40 @@ func TestAMismatchStaysStoredUntilTheLeadersSnapshotIsDurable(t *testing.T) {
 			s.equal("applied, durable, the file is gone", []any{s.state.applied, durable == s.stored.Written, missing != nil}, []any{20, works, works})
 		})
 	}
+}
+
+func TestALeaderThatCanNotVerifyItselfSaysSoAndHasAPeerLead(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.replicate(0, commandsOf(2, 1)...)
+		s.electByTransfer()
+		s.divergence.unverified.index = 9
+		s.updateRole()
+		s.sleep(steppedTimeout / 2)
+		s.commitAll()
+		s.sleep(steppedTimeout / 2)
+		s.maintain()
+		s.equal("logged", strings.Contains(fmt.Sprint(s.take("")), "this leader withholds its data"), true)
+		s.divergence.unverified.index = 2 // as if server 2 were too few for a majority
+		s.maintain()
+		s.equal("another transfer", s.driver.Transfer(firstIncarnation(3)).Code, raft.Transferring)
+	})
+}
+
+func TestRecoveryWarnsOfADifferenceUntilAMajorityConfirmsTheData(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		b := storeWithDigests(t)
+		s := b.startStepped()
+		for _, step := range []struct {
+			digest *peerDigest
+			warns  bool
+		}{{b.digestFrom(2, 5, digest{state: 1}), true}, {b.digestFrom(3, 4, digest{}), true}, {b.digestFrom(3, 5, digest{}), false}} {
+			s.commitUpTo(10)
+			s.receiveDigest(step.digest)
+			s.stop()
+			if found, err := ReadForRecovery(b.path, new(letterMachine), nil); err != nil || (found.Warning != nil) != step.warns {
+				t.Errorf("after %+v: %+v, %v", step.digest, found, err)
+			}
+			s.restart()
+		}
+	})
 }

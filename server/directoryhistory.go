@@ -38,6 +38,7 @@ type directoryHistory struct {
 	failed  bool   // the last write has failed
 
 	committed atomic.Uint64 // the last committed entry that was ever durable here
+	disputed  atomic.Uint64 // see recordDispute
 
 	mutex   sync.Mutex
 	own     oldcopy.History      // as in the file
@@ -62,6 +63,7 @@ type storedHistory struct {
 	Count       uint64       `json:"count"`
 	Boots       []storedBoot `json:"runs"` // the file calls a boot a run
 	Committed   raft.Index   `json:"committed,omitempty"`
+	Disputed    raft.Index   `json:"disputed,omitempty"`
 	Refused     string       `json:"refused,omitempty"`
 	Peers       []storedPeer `json:"peers,omitempty"`
 }
@@ -110,6 +112,7 @@ func (h *directoryHistory) open(directory *osfile.Directory, c *Config, identity
 	}
 	h.refused, h.own.Count = stored.Refused, stored.Count
 	h.committed.Store(uint64(stored.Committed))
+	h.disputed.Store(uint64(stored.Disputed))
 	for _, boot := range stored.Boots[max(0, len(stored.Boots)-maxBoots):] {
 		h.own.Boots = append(h.own.Boots, oldcopy.Boot{Number: boot.Number, From: boot.From})
 		h.found[boot.Number] = boot.Found
@@ -251,7 +254,7 @@ func (h *directoryHistory) stored(own *oldcopy.History) *storedHistory {
 	defer h.mutex.Unlock()
 	self := h.identity.Self
 	s := &storedHistory{Cluster: h.identity.Cluster, ID: self.ID, Incarnation: self.Incarnation, Count: own.Count, Refused: h.refused}
-	s.Committed = raft.Index(h.committed.Load())
+	s.Committed, s.Disputed = raft.Index(h.committed.Load()), raft.Index(h.disputed.Load())
 	for _, boot := range own.Boots {
 		s.Boots = append(s.Boots, storedBoot{boot.Number, boot.From, h.found[boot.Number]})
 	}

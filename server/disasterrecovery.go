@@ -43,7 +43,7 @@ var ErrNoStore = errors.New("the directory has no log of a cluster member")
 
 // ReadForRecovery applies to a machine, which must be in its first state, everything that the directory of a stopped server
 // holds, whether it was committed or not. It does not change the directory. It is the last resort when a majority of the
-// servers is lost for good. The function is called when the machine has applied what is certainly committed, and nothing
+// servers is lost for good. The function, unless nil, is called when the machine has applied what is certainly committed, and nothing
 // else yet.
 //
 // It refuses a directory of package service, which wraps the commands of its machine: see service.ReadForRecovery.
@@ -53,6 +53,9 @@ func ReadForRecovery(directory string, machine statemachine.Machine, committed f
 		return nil, fmt.Errorf("server: %s can't be read: %w", directory, err)
 	}
 	defer files.Close() //nolint:errcheck // nothing was written
+	if committed == nil {
+		committed = func() {}
+	}
 	committed = sync.OnceFunc(committed)
 	history, _ := new(directoryHistoryFile).load(directory) // without it there is less to warn of
 	s, to := &RecoveredData{Warning: recordedWarning(directory, &history)}, newReplicatedState(machine)
@@ -62,7 +65,7 @@ func ReadForRecovery(directory string, machine statemachine.Machine, committed f
 	log, err := s.open(files)
 	switch _, damaged := errors.AsType[*wal.DamageError](err); {
 	case damaged:
-		if !loadNewest(files, to) {
+		if loadNewest(files, to) == (wal.File{}) {
 			return nil, fmt.Errorf("server: nothing in %s can be saved: %w, and there is no undamaged snapshot", directory, s.Damage)
 		}
 		committed()
@@ -98,6 +101,9 @@ func recordedWarning(directory string, history *storedHistory) error {
 	if frame, _ := os.ReadFile(filepath.Join(directory, mismatchFile)); decodeIndexDigest(frame) != nil {
 		return errors.New("its data differed from that of a majority")
 	}
+	if history.Disputed != 0 {
+		return fmt.Errorf("its data differed from another server's at index %d, and no majority has confirmed it", history.Disputed)
+	}
 	return nil
 }
 
@@ -127,7 +133,7 @@ func (s *RecoveredData) open(files *osfile.Reader) (*wal.Log, error) {
 			}
 			continue
 		}
-		if err == nil && s.Damage != nil && slices.Contains(report.Removed, newestSnapshot(files)) && !logHasMore(log, files) {
+		if err == nil && s.Damage != nil && slices.Contains(report.Removed, newestSnapshot(files)) && !logHasMore(log, files, report.Removed) {
 			return nil, &wal.DamageError{}
 		}
 		if err == nil {
@@ -148,8 +154,8 @@ func newestSnapshot(files *osfile.Reader) (newest wal.File) {
 	return newest
 }
 
-// loadNewest loads the newest undamaged snapshot. All finished snapshots are of committed entries.
-func loadNewest(files *osfile.Reader, to *replicatedState) bool {
+// loadNewest loads the newest undamaged snapshot, and returns its file or the zero File. All finished snapshots are of committed entries.
+func loadNewest(files *osfile.Reader, to *replicatedState) wal.File {
 	found, _ := files.List() // listing has succeeded before
 	slices.SortFunc(found, func(a, b wal.File) int { return cmp.Compare(b.Number, a.Number) })
 	for _, file := range found {
@@ -158,10 +164,10 @@ func loadNewest(files *osfile.Reader, to *replicatedState) bool {
 			continue
 		}
 		if to.load(io.NewSectionReader(snapshotFile{files, file}, 0, int64(size))) == statemachine.Intact {
-			return true
+			return file
 		}
 	}
-	return false
+	return wal.File{}
 }
 
 // A snapshotFile is a file as an [io.ReaderAt].

@@ -131,6 +131,11 @@ func (m *mainLoop) compare(s *peerDigest) {
 		c.results = map[raft.Member]comparisonResult{}
 	}
 	c.results[s.from] = after
+	if m.config.incompatible(&own, &s.digest) {
+		m.recordDispute(s.index)
+	} else {
+		m.recordDispute(0)
+	}
 	switch {
 	case after.differs != 0:
 		if before.differs == 0 {

@@ -275,6 +275,7 @@ func (m *mainLoop) maintain() {
 	m.advanceSnapshot()
 	m.updateCompaction()
 	m.transferIfFull()
+	m.transferIfUnverified()
 	m.connectMembers()
 	m.proposeMetadata()
 	m.updateRole()
@@ -455,8 +456,8 @@ func (m *mainLoop) close() error {
 		m.flushAll(time.After(10 * m.config.ElectionTimeout)) // more than a healthy disk needs
 	}
 	if m.running {
-		m.log.WriteEndMarker() // or damage during the downtime would pass for a torn write; the disk carries it out before it stops
-		_ = m.history.save()   // the last acknowledgements of peers
+		m.submitEndMarker(time.After(m.config.ElectionTimeout))
+		_ = m.history.save() // the last acknowledgements of peers
 	}
 	if m.recorder != nil {
 		m.recorder.end()
@@ -466,6 +467,19 @@ func (m *mainLoop) close() error {
 	for range m.disk.Done() {
 	}
 	return m.directory.Close()
+}
+
+// submitEndMarker gives the disk the end marker, without which damage during the downtime would pass for a torn write. The
+// disk carries it out before it stops. Right after a start, the marker must wait for the log's repairs.
+func (m *mainLoop) submitEndMarker(timeout <-chan time.Time) {
+	for m.log.WriteEndMarker(); m.log.NeedsEndMarker() && m.log.Room().Entries > 0; {
+		select {
+		case done := <-m.disk.Done():
+			m.log.Complete(done.Number, done.Err)
+		case <-timeout:
+			return
+		}
+	}
 }
 
 // flushAll returns when the whole log is durable, the disk has failed, or the timeout has expired. nil: no timeout.

@@ -179,3 +179,21 @@ func TestAFullDiskIsReportedAndLeavesRoomForALeadersFirstEntry(t *testing.T) {
 		s.equal("the last entry", s.currentMetrics().Last, s.last.Index)
 	})
 }
+
+func TestACloseRightAfterAStartWritesTheEndMarker(t *testing.T) {
+	b := buildStore(t, membersOf("vvv")).letters("a")
+	reopen := func() {
+		for len(b.disk.done) > 0 {
+			<-b.disk.done
+		}
+		log, _, err := wal.Open(wal.Options{SegmentBytes: builtSegmentBytes}, b.directory, &b.disk)
+		mustSucceed(t, err)
+		b.log = log
+	}
+	reopen()
+	(&mainLoop{log: b.log, disk: &b.disk}).submitEndMarker(nil)
+	if reopen(); b.log.NeedsEndMarker() {
+		t.Error("the log has no end marker")
+	}
+	b.close()
+}

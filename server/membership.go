@@ -14,7 +14,7 @@ import (
 // Never call it at every start. A server that has lost its disk is empty too, and bootstrapped again it can make the
 // cluster lose acknowledged commands. It must call [Server.Join].
 func (s *Server) Bootstrap(ctx context.Context, identity *raft.Identity, initial *raft.Configuration) error {
-	return s.setIdentity(ctx, func(m *mainLoop) raft.Refusal { return m.driver.Bootstrap(m.log, identity, initial) })
+	return s.setIdentity(ctx, identity, func(m *mainLoop) raft.Refusal { return m.driver.Bootstrap(m.log, identity, initial) })
 }
 
 // Locate tells this server alone the addresses of a member. It is for initial members, which have no other way to find
@@ -35,14 +35,19 @@ func (s *Server) Locate(ctx context.Context, id raft.ID, address, clientAddress 
 // Join makes an empty server a new member, which takes part once the cluster has added it, by [Server.Change] at the
 // leader. A server that has lost its disk joins again, with another incarnation.
 func (s *Server) Join(ctx context.Context, identity *raft.Identity) error {
-	return s.setIdentity(ctx, func(m *mainLoop) raft.Refusal { return m.driver.Join(m.log, identity) })
+	return s.setIdentity(ctx, identity, func(m *mainLoop) raft.Refusal { return m.driver.Join(m.log, identity) })
 }
 
-func (s *Server) setIdentity(ctx context.Context, begin func(*mainLoop) raft.Refusal) error {
+func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin func(*mainLoop) raft.Refusal) error {
 	var refusal error
 	err := s.inLoop(ctx, func(m *mainLoop) {
 		if m.running { // a driver that runs must not be asked
 			refusal = &Error{Code: raft.NotEmpty}
+			return
+		}
+		history, _ := new(directoryHistoryFile).load(m.config.Directory) // openHistory warns if it can't be read
+		if history.Refused != "" && history.identity() == *identity {    // start would fail, with the identity stored
+			refusal = &Error{Err: oldCopyError(history.Refused, history.ID)}
 			return
 		}
 		if refusal = m.directory.WriteFile(ownerFile, []byte(m.state.owner())); refusal != nil {

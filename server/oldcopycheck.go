@@ -133,6 +133,7 @@ func (m *mainLoop) openHistory(isNew bool) error {
 	}
 	if isNew {
 		m.history.committed.Store(0) // of a log that was removed
+		m.history.disputed.Store(0)
 	}
 	if m.history.advance() == nil { // on a full disk the earlier generation serves as well, and the next advance tries again
 		m.history.noteFound(n.Term(), n.Last())

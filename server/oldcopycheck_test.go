@@ -173,3 +173,18 @@ func TestALeaderRemembersNothingThatARemovedLearnerAcknowledges(t *testing.T) {
 		s.equal("the learner's entry", s.history.recordOf(learner.directory).Index, raft.Index(0))
 	})
 }
+
+func TestBootstrapOverARefusedHistoryLeavesTheServerEmpty(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := newSteppedServer(t, Config{Directory: t.TempDir(), Advertise: "peer-1"})
+		s.launch()
+		file := directoryHistoryFile{directory: s.directory}
+		mustSucceed(t, file.write([]byte(historyOfServer1+`"refused":"why"}`)))
+		if err := s.server.Bootstrap(t.Context(), &identityOfServer1, membersOf("vvv")); !errors.Is(err, ErrOldCopy) {
+			t.Errorf("got %v", err)
+		}
+		another := identityOfServer1
+		another.Self.Incarnation++
+		mustSucceed(t, s.server.Join(t.Context(), &another))
+	})
+}

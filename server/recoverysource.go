@@ -2,6 +2,7 @@ package server
 
 import (
 	"io"
+	"slices"
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -11,10 +12,10 @@ import (
 
 // logHasMore reports whether a log is known to have commands after those of the newest undamaged snapshot. A log continues
 // while a snapshot is written, and only a later batch names the snapshot's index. Without that batch, the digest tells.
-func logHasMore(log *wal.Log, files *osfile.Reader) (more bool) {
+func logHasMore(log *wal.Log, files *osfile.Reader, unused []wal.File) (more bool) {
 	machine := &ignoringMachine{}
 	newest, replayed := newReplicatedState(machine), newReplicatedState(machine)
-	if !loadNewest(files, newest) {
+	if !slices.Contains(unused, loadNewest(files, newest)) { // there is none, or the log continues it
 		return true
 	}
 	machine.applying = func() { more = more || newest.hasDigest && replayed.digest.commands == newest.digest.commands }

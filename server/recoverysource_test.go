@@ -19,3 +19,12 @@ func TestRecoveryOfADamagedLogPrefersItToASnapshotThatHasLess(t *testing.T) {
 		}
 	}
 }
+
+func TestRecoveryPrefersADamagedLogToTheSnapshotThatItContinues(t *testing.T) {
+	b := buildStore(t, membersOf("vvv")).letters("ab").snapshot(1).letters("c").letters("d").letters("e")
+	_, offset, _, _ := b.log.Body(4)
+	b.overwrite(offset/4096*4096-4096, make([]byte, 3*4096)).file("snapshot-0000000000000009", []byte("damaged"))
+	if found, state, err := b.readForRecovery(); err != nil || found.Last < 2 || found.Damage == nil {
+		t.Errorf("%q, %+v, %v", state, found, err)
+	}
+}

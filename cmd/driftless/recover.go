@@ -148,7 +148,7 @@ func (r *recoverCommand) report(left *service.RecoveredData) *recoverResult {
 	}
 	switch {
 	case left.Damage != nil && left.Identity.Cluster == 0:
-		found.Damage = fmt.Sprintf("the log is damaged, so only the newest snapshot could be read: %v", left.Damage)
+		found.Damage = fmt.Sprintf("the log is damaged, so only the newest undamaged snapshot could be read: %v", left.Damage)
 	case left.Damage != nil:
 		found.Damage = fmt.Sprintf("the log is damaged, so all entries after %d are left out: %v", left.Last, left.Damage)
 	case left.Applied < left.Last:

@@ -131,7 +131,10 @@ func (l *Log) Flush() {
 
 // NeedsEndMarker reports whether [Log.WriteEndMarker] has something to do: no later batch proves that the last one
 // was durable, so that damage in it would pass for a torn write; or there was no space for another segment.
-func (l *Log) NeedsEndMarker() bool { return l.failure == raft.OK && (l.full || l.lacksEndMarker()) }
+func (l *Log) NeedsEndMarker() bool {
+	waits := !l.inFlight && l.newest > l.started && l.at(l.started+1).isEndMarker
+	return l.failure == raft.OK && (l.full || l.lacksEndMarker() || waits)
+}
 
 // lacksEndMarker reports whether the last batch is durable and not yet followed by another one.
 func (l *Log) lacksEndMarker() bool { return l.endUnmarked && !l.inFlight && l.newest == l.started }
