@@ -103,3 +103,56 @@ func TestTheLossOfTheNewestSectorIsNoticedThoughAMarkIsWorn(t *testing.T) {
 	r.device.EraseBlocks(int64(r.addressOf(t, "last")/size), 1)
 	equal(t, "the reason", r.tryOpen().Reason, nor.SectorLost)
 }
+
+func TestAnAbandonedSectorWithOnlyAnUnstableSecondHeaderDoesNotOutrankOneWithWrites(t *testing.T) {
+	r := filled(t)
+	size := r.shape.SectorBytes
+	second, stopped := (sectorAfterNext+1)*size-32, false
+	r.tryOpenOn(scripted{Device: r.device, write: func(_ []byte, at int64) error {
+		if stopped = at == second; at/size < sectorAfterNext {
+			return errChip
+		}
+		return nil
+	}, read: func([]byte, int64) error {
+		if stopped {
+			return errChip
+		}
+		return nil
+	}})
+	r.corrupt(uint32(sectorAfterNext*size + 9))
+	r.openOn(scripted{Device: r.device, read: func(p []byte, at int64) error {
+		if at == second {
+			clear(p)
+		}
+		return nil
+	}})
+	r.do(hardState(3, 1, 2))
+	r.open()
+	r.agree("after a restart")
+}
+
+func TestAMisreadCopyDoesNotHideTheNextWrite(t *testing.T) {
+	r := filled(t)
+	lastCopy, started, misread := int64(-1), false, false
+	d := scripted{Device: r.device, write: func(p []byte, at int64) error {
+		if len(p) == 32 && p[7]&0xf0 == 64 { // the header of a relocated record
+			lastCopy = at
+		}
+		started = started || lastCopy >= 0 && (at+32)%r.shape.SectorBytes == 0
+		return nil
+	}, read: func(p []byte, at int64) error {
+		if started && at == lastCopy {
+			clear(p)
+			misread = true
+		}
+		return nil
+	}}
+	for range r.shape.Sectors {
+		if !misread && r.tryOpenOn(d).Reason == nor.Opened && misread {
+			r.do(r.entries(2, "last"))
+		}
+	}
+	equal(t, "a copy was misread", misread, true)
+	r.open()
+	r.agree("after a restart")
+}

@@ -30,7 +30,7 @@
 // complete, and replaces it if it is corrupt. Only then may the oldest sector be erased. The previous sector gets its
 // mark, so that the loss of the newest one is noticed. A half-programmed second header may read differently each time,
 // so its place counts as blank only if it reads so 16 times, and a sector takes writes only if that header and the mark
-// have read back. Of two sectors with one predecessor, that with a valid second header or with writes is the newest.
+// have read back. Of two sectors with one predecessor, that with two valid headers or with writes is the newest.
 //
 // A record is a header, a body and a commit mark, each in its own blocks. The body is programmed and read back first.
 // The header is:

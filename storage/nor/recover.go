@@ -74,10 +74,12 @@ func (l *Log) scanSectors() bool {
 		l.newest = max(l.newest, sequence)
 		l.memory.Sectors[s].sequence = sequence
 		// A blank second header means that the power failed before the sector was started. An invalid
-		// one may be damage in such a sector. Without writes it ranks just above its predecessor, and
-		// below any sector that was started in its place.
-		second, rank := (s+1)*l.sectorBytes-headerBytes, 2*sequence
-		if !l.readHeader(second, true, &l.scratch) && !l.hasWrites(s*l.sectorBytes+headerBytes, second) {
+		// one may be damage in such a sector, and without the first, an earlier start may have missed it.
+		// Without writes it ranks just above its predecessor, and below any sector started in its place.
+		start := s * l.sectorBytes
+		second, rank := start+l.sectorBytes-headerBytes, 2*sequence
+		whole := l.readHeader(start, true, &l.scratch) && l.readHeader(second, true, &l.scratch)
+		if !whole && !l.hasWrites(start+headerBytes, second) {
 			rank = 2*min(uint32(h.index), sequence) + 1
 		}
 		if later := rank > newest || rank == newest && sequence > l.memory.Sectors[l.current].sequence; later && !l.isHeaderBlank(second) {

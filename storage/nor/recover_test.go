@@ -111,7 +111,7 @@ func TestASectorWhoseHeadersReadWronglyOnceIsMissedWhereTheyAreNeeded(t *testing
 	for _, c := range []struct {
 		sector, read int64
 		want         nor.Reason
-	}{{1, 2, nor.SectorLost}, {1, 3, nor.SectorLost}, {2, 2, nor.Opened}, {2, 3, nor.SectorLost}, {2, 4, nor.SectorLost}} {
+	}{{1, 3, nor.SectorLost}, {1, 4, nor.SectorLost}, {2, 2, nor.Opened}, {2, 3, nor.Opened}, {2, 4, nor.SectorLost}, {2, 5, nor.SectorLost}} {
 		r, reads := sound.copied(), int64(0)
 		refusal := r.tryOpenOn(scripted{Device: r.device, read: func(p []byte, at int64) error {
 			if at == c.sector*size {

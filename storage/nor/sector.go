@@ -155,10 +155,10 @@ func (l *Log) startSector(s uint32) bool {
 	l.memory.Sectors[s] = Sector{l.newest, end - start}
 	l.release(oldest)
 	l.current, l.ready = s, false
-	if l.replay(s, h.ordinal+1, true) != Opened {
+	// After a misread copy, the next write would get its number, and count as its duplicate.
+	if l.replay(s, h.ordinal+1, true); l.at != end {
 		l.failure = raft.StorageFailed
 	}
-	l.end, l.at = end, end
 	return certain
 }
 
