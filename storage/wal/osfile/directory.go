@@ -36,6 +36,7 @@ type Directory struct {
 	handle  *os.File // the directory's
 	locks   locks
 	waiting []wal.Operation
+	owner   *wal.Log // the first that was given to Perform since a log was last opened
 
 	reclaimer *reclaimer // of its Worker, or nil
 
@@ -94,10 +95,16 @@ func (d *Directory) Close() error {
 func (d *Directory) Submit(o wal.Operation) { d.waiting = append(d.waiting, o) }
 
 // Perform carries out the operations that wait, and those that their completion
-// brings, in the order of their numbers, and reports each to the log.
+// brings, in the order of their numbers, and reports each to the log. If two logs use the directory,
+// those of one fail: they would write over each other.
 func (d *Directory) Perform(log *wal.Log) {
 	for done := 0; done < len(d.waiting); done++ {
 		o := d.waiting[done]
+		if d.owner != nil && log != d.owner {
+			log.Complete(o.Number, fmt.Errorf("osfile: two logs use %s: give each a directory of its own", d.path))
+			continue
+		}
+		d.owner = log
 		log.Complete(o.Number, d.execute(&o))
 	}
 	clear(d.waiting)
@@ -230,6 +237,7 @@ func (d *Directory) handleOf(file wal.File) (*os.File, error) {
 // Settle implements [wal.Files]: everything is synced, and then dropped from the
 // page cache, where an earlier sync that failed may have left what is not on disk.
 func (d *Directory) Settle() error {
+	d.owner = nil
 	files, err := d.List()
 	if err != nil {
 		return err
