@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"sync"
@@ -48,17 +49,17 @@ func (f *initialMembers) open(directory *osfile.Directory, c *Config) {
 func (f *initialMembers) add(id raft.ID, a addresses) error {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	if f.addresses == nil { // there is no file, or it holds null
-		f.addresses = map[raft.ID]initialMemberAddresses{}
-	}
-	f.addresses[id] = initialMemberAddresses{a.peer, a.client}
-	text, err := json.Marshal(f.addresses)
+	all := map[raft.ID]initialMemberAddresses{} // a copy: an address that is not stored must not be used
+	maps.Copy(all, f.addresses)
+	all[id] = initialMemberAddresses{a.peer, a.client}
+	text, err := json.Marshal(all)
 	if err == nil {
 		err = f.directory.WriteFile(initialMembersFile, text)
 	}
 	if err != nil {
 		return fmt.Errorf("the address of server %d can't be stored: %w", id, err)
 	}
+	f.addresses = all
 	return nil
 }
 

@@ -1,0 +1,24 @@
+package server
+
+import (
+	"errors"
+	"os"
+	"testing"
+
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
+)
+
+func TestAnAddressThatCannotBeStoredIsNotUsed(t *testing.T) {
+	path := t.TempDir()
+	directory, err := osfile.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	members, first := initialMembers{directory: directory}, addresses{"first:1", "first:2"}
+	if err := errors.Join(members.add(2, first), directory.Close(), os.RemoveAll(path)); err != nil {
+		t.Fatal(err)
+	}
+	if err := members.add(2, addresses{"second:1", "second:2"}); err == nil || members.addressesOf(2) != first {
+		t.Errorf("the address is %v after the result %v", members.addressesOf(2), err)
+	}
+}
