@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -28,7 +29,8 @@ type Call struct {
 	Response []byte
 	Err      error
 
-	request request
+	request    request
+	inFlightAt atomic.Pointer[Server] // nil once it is answered
 }
 
 // Calls are the requests of a client that has many in flight at a time. They need no goroutine each.
@@ -44,12 +46,16 @@ type Calls struct {
 func (s *Server) Calls(tell func([]*Call)) *Calls { return &Calls{server: s, notify: tell} }
 
 // Start begins calls, in their order. Each has its own outcome: a command may take effect though an earlier one has failed,
-// and a read may miss a command that was not answered yet.
+// and a read may miss a command that was not answered yet. It panics at a call that is still in flight at this server.
 func (c *Calls) Start(calls []*Call) {
 	now := time.Now()
 	requests, refused := make([]*request, 0, len(calls)), []*Call(nil)
 	for _, call := range calls {
 		r := &call.request
+		if call.inFlightAt.Load() == c.server && r.call == call && !c.server.events.isClosed() { // a copy is another call
+			panic("server: this Call is still in flight, and would get the answer to another command: wait for its answer, or make a new one")
+		}
+		call.inFlightAt.Store(nil)
 		*r = request{call: call, calls: c, since: now} // the call may have been used before
 		call.Response, call.Err = nil, nil
 		if c.server.config.Tracer != nil {
@@ -66,11 +72,13 @@ func (c *Calls) Start(calls []*Call) {
 			refused = append(refused, call)
 			continue
 		}
+		call.inFlightAt.Store(c.server)
 		requests = append(requests, r)
 	}
 	if err := c.server.events.push(event{requests: requests}); err != nil {
 		for _, r := range requests {
 			r.call.Err = &Error{Err: err}
+			r.call.inFlightAt.Store(nil)
 			refused = append(refused, r.call)
 		}
 	}
@@ -117,6 +125,7 @@ func (m *mainLoop) notifyCallers() {
 			if call.Command != nil {
 				c.server.reportReply(context.Background(), &call.request, call.Err, now)
 			}
+			call.inFlightAt.Store(nil)
 		}
 		ended := c.ended
 		c.ended, m.answeredCalls[i] = nil, nil

@@ -96,3 +96,14 @@ func TestRequestsToAClosedServerFail(t *testing.T) {
 		}
 	}
 }
+
+func TestACallThatIsStillInFlightIsNotStartedAgain(t *testing.T) {
+	c := startCluster(t, 1)
+	leader, call := c.leader(), &server.Call{Command: []byte{0}}
+	defer func() {
+		if recover() == nil {
+			t.Error("a call was started twice")
+		}
+	}()
+	leader.Calls(func([]*server.Call) {}).Start([]*server.Call{call, call})
+}

@@ -99,3 +99,9 @@ func (q *eventQueue) close() {
 	defer q.mutex.Unlock()
 	q.events, q.closed = nil, true
 }
+
+func (q *eventQueue) isClosed() bool {
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	return q.closed
+}
