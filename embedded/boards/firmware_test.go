@@ -105,6 +105,7 @@ func TestABoardWithAnOldFlashImageSaysSoAndIsAdmittedAgain(t *testing.T) {
 	must(err)
 	must(f.switchOn(t.Context(), old))
 	must(f.awaitAgreement(t.Context()))
+	f.expect(t, old, "read linearizable 14", "done ") // agreement alone does not show that a peer has heard of this boot
 	must(f.cut(old))
 	must(os.WriteFile(old.flash, image, 0o600))
 	for range 2 { // it remembers that
