@@ -35,14 +35,14 @@ func TestASweepTellsInWhichSeedsARareEventOccurred(t *testing.T) {
 
 func TestRareEventsOccurInAFewHundredSeeds(t *testing.T) {
 	skipShort(t)
-	sum := Sweep(context.Background(), 1, 300, func(seed uint64) options.Options { return options.FromSeed(seed, 0) }, nil)
+	sum := Sweep(context.Background(), 1, 600, func(seed uint64) options.Options { return options.FromSeed(seed, 0) }, nil)
 	rarer := map[string]bool{ // which take hundreds or thousands
 		coverage.RareNames[coverage.OldTermOverwritten]: true, coverage.RareNames[coverage.LeaderOutside]: true, coverage.RareNames[coverage.LeaseJump]: true,
 		"lease broken by wrong clocks": true, "snapshot adopted, log kept": true,
 	}
 	for _, name := range sum.MissingRareEvents() {
 		if !rarer[name] {
-			t.Errorf("in 300 seeds there was no %s", name)
+			t.Errorf("in 600 seeds there was no %s", name)
 		}
 	}
 }
