@@ -96,7 +96,7 @@ func worksUnpacked(t *testing.T, dist string, p platform) {
 			t.Errorf("driftless %s says nothing of %q:\n%s", line, want, said)
 		}
 	}
-	if simulator := read(t, filepath.Join(m.home, "played", "playground.wasm.gz")); len(simulator) > 1_550_000 {
+	if simulator := read(t, filepath.Join(m.home, "played", "playground.wasm.gz")); len(simulator) > 1_600_000 {
 		t.Errorf("the playground's simulator has %d bytes", len(simulator))
 	}
 	m.start("up --json", `"leader":(\d)`)

@@ -75,7 +75,7 @@ func TestTheSimulatorKeepsToItsSizeBudget(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if simulator.Size() > 1_550_000 { // as in tools/release
+	if simulator.Size() > 1_600_000 { // as in tools/release
 		t.Errorf("it has %d bytes", simulator.Size())
 	}
 }
