@@ -2010,6 +2010,7 @@ type StatusResponse struct {
 	// in the last 8 seconds, and so take it for a member of theirs.
 	DialledBy     []string `protobuf:"bytes,27,rep,name=dialled_by,json=dialledBy,proto3" json:"dialled_by,omitempty"`
 	JustStarted   bool     `protobuf:"varint,28,opt,name=just_started,json=justStarted,proto3" json:"just_started,omitempty"` // it belongs to none, and has listened for less than two election timeouts: dialled_by may be incomplete
+	Process       uint64   `protobuf:"varint,29,opt,name=process,proto3" json:"process,omitempty"`                            // a random number that the asked server draws at each start; 0 in 0.6.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2240,6 +2241,13 @@ func (x *StatusResponse) GetJustStarted() bool {
 	return false
 }
 
+func (x *StatusResponse) GetProcess() uint64 {
+	if x != nil {
+		return x.Process
+	}
+	return 0
+}
+
 type BootstrapRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Cluster uint64                 `protobuf:"varint,1,opt,name=cluster,proto3" json:"cluster,omitempty"` // a random number
@@ -2247,7 +2255,10 @@ type BootstrapRequest struct {
 	Members []*Member              `protobuf:"bytes,3,rep,name=members,proto3" json:"members,omitempty"`  // with random incarnations, and their addresses
 	// The backup that the cluster is created for. Until all of it is restored, the server refuses
 	// clients with RESTORING. It needs a newest_release of 2 on all members.
-	Restore       *BackupSummary `protobuf:"bytes,4,opt,name=restore,proto3" json:"restore,omitempty"`
+	Restore *BackupSummary `protobuf:"bytes,4,opt,name=restore,proto3" json:"restore,omitempty"`
+	// The process of the status in which the server was seen empty, or 0. Another process refuses: it may
+	// have been bootstrapped by another caller, have voted, and have lost its disk since.
+	Process       uint64 `protobuf:"varint,5,opt,name=process,proto3" json:"process,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2308,6 +2319,13 @@ func (x *BootstrapRequest) GetRestore() *BackupSummary {
 		return x.Restore
 	}
 	return nil
+}
+
+func (x *BootstrapRequest) GetProcess() uint64 {
+	if x != nil {
+		return x.Process
+	}
+	return 0
 }
 
 type BackupSummary struct {
@@ -3388,7 +3406,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\aLEARNER\x10\x02\x12\v\n" +
 	"\aLEAVING\x10\x03B\b\n" +
 	"\x06_heard\"\x0f\n" +
-	"\rStatusRequest\"\x8b\x06\n" +
+	"\rStatusRequest\"\xa5\x06\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12 \n" +
@@ -3420,12 +3438,14 @@ const file_driftless_proto_rawDesc = "" +
 	"\bwarnings\x18\x1a \x03(\tR\bwarnings\x12\x1d\n" +
 	"\n" +
 	"dialled_by\x18\x1b \x03(\tR\tdialledBy\x12!\n" +
-	"\fjust_started\x18\x1c \x01(\bR\vjustStarted\"\xa3\x01\n" +
+	"\fjust_started\x18\x1c \x01(\bR\vjustStarted\x12\x18\n" +
+	"\aprocess\x18\x1d \x01(\x04R\aprocess\"\xbd\x01\n" +
 	"\x10BootstrapRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12.\n" +
 	"\amembers\x18\x03 \x03(\v2\x14.driftless.v1.MemberR\amembers\x125\n" +
-	"\arestore\x18\x04 \x01(\v2\x1b.driftless.v1.BackupSummaryR\arestore\"=\n" +
+	"\arestore\x18\x04 \x01(\v2\x1b.driftless.v1.BackupSummaryR\arestore\x12\x18\n" +
+	"\aprocess\x18\x05 \x01(\x04R\aprocess\"=\n" +
 	"\rBackupSummary\x12\x14\n" +
 	"\x05items\x18\x01 \x01(\x04R\x05items\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\"\x13\n" +

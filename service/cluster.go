@@ -30,6 +30,7 @@ type clusterServer struct {
 	connections *memberConnections
 	limit       *connectionLimit
 	config      *Config
+	process     uint64 // random, and not 0
 
 	additions     sync.Map // the IDs of servers that are being added
 	bootstrapping sync.Mutex
@@ -43,7 +44,7 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 		return nil, clientError(err)
 	}
 	response := apistatus.Of(&status)
-	response.Address, response.Program = c.address(), c.keyValue.custom != nil
+	response.Address, response.Program, response.Process = c.address(), c.keyValue.custom != nil, c.process
 	response.Removed = c.removed.Load() && status.Leader.ID == 0 // the monitor notices only later that it was added again
 	response.QuotaBytes, response.JustStarted = uint64(c.keyValue.quota), status.JustStarted
 	for _, address := range status.DialledBy {
@@ -83,6 +84,9 @@ func (c *clusterServer) Bootstrap(ctx context.Context, r *api.BootstrapRequest) 
 	}
 	if identity.Self.ID == 0 {
 		return nil, refuse(protocol.BadMembers, fmt.Sprintf("server %d is not among the members", r.GetId()))
+	}
+	if r.GetProcess() != 0 && r.GetProcess() != c.process {
+		return nil, refuse(protocol.BadRequest, "this server has restarted since it was seen empty, and may have lost a member's disk")
 	}
 	c.bootstrapping.Lock()
 	defer c.bootstrapping.Unlock()

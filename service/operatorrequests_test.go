@@ -51,6 +51,24 @@ func TestTheStatusOfAMemberDescribesItsStoreAndItsBuild(t *testing.T) {
 	})
 }
 
+func TestAServerRefusesABootstrapThatIsForAnotherProcess(t *testing.T) {
+	WithServices(t, 2, shortLog, func(c *VirtualCluster) {
+		c.Start()
+		empty := clusterServerOf(c, 1)
+		other, _ := clusterServerOf(c, 2).Status(c.Ctx, nil)
+		request := &api.BootstrapRequest{Cluster: 7, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}, Process: other.GetProcess()}
+		expectOutcome(c, errOf(empty.Bootstrap(c.Ctx, request)), protocol.BadRequest, "has restarted")
+		own, err := empty.Status(c.Ctx, nil)
+		if err != nil || own.GetCluster() != 0 {
+			c.Errorf("after the refusal: %v, %v", own, err)
+		}
+		request.Process = own.GetProcess()
+		if _, err := empty.Bootstrap(c.Ctx, request); err != nil {
+			c.Errorf("its own process: %v", err)
+		}
+	})
+}
+
 func TestAnEmptyServerRefusesWhatNeedsACluster(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"sync"
@@ -206,7 +207,7 @@ func (s *Service) serve(c *Config, keyValue *keyValueServer) {
 	)
 	api.RegisterKeyValueServer(s.grpc, keyValue)
 	api.RegisterMachineServer(s.grpc, keyValue)
-	s.cluster = &clusterServer{server: s.server, keyValue: keyValue, connections: s.connections, limit: s.mux.limit, config: c}
+	s.cluster = &clusterServer{server: s.server, keyValue: keyValue, connections: s.connections, limit: s.mux.limit, config: c, process: 1 + rand.Uint64N(1<<64-1)}
 	api.RegisterClusterServer(s.grpc, s.cluster)
 	grpc_health_v1.RegisterHealthServer(s.grpc, &healthServer{keyValue: keyValue})
 	reflection.Register(s.grpc)

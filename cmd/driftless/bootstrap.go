@@ -26,6 +26,7 @@ type initialMember struct {
 	ID          uint32 `json:"id"`
 	Incarnation uint32 `json:"incarnation"`
 	address     string // for peers; empty: it is in their settings
+	process     uint64 // the only one that may be bootstrapped; 0: any
 }
 
 func planCluster(ids ...uint32) *clusterPlan {
@@ -79,6 +80,9 @@ func (f *clusterPlan) bootstrap(ctx context.Context, c *client.Client, server se
 	request := &api.BootstrapRequest{Cluster: f.Cluster, Id: server.id, Restore: f.restore}
 	for _, m := range f.Members {
 		request.Members = append(request.Members, &api.Member{Id: m.ID, Incarnation: m.Incarnation, Address: m.address})
+		if m.ID == server.id {
+			request.Process = m.process
+		}
 	}
 	_, err = api.NewClusterClient(connection).Bootstrap(ctx, request, options...)
 	return err

@@ -42,6 +42,7 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 		}
 		elected := ""
 		for i, one := range now {
+			f.Members[i].process = one.GetProcess() // this run may stall while another completes the plan
 			if one.GetTerm() > 0 {
 				elected = b.Servers[i].address
 			}
@@ -94,7 +95,9 @@ func currentStatuses(ctx context.Context, c *client.Client, servers []serverAddr
 			}
 		}
 		now := askBriefly(ctx, c, addresses)
-		if slices.EqualFunc(earlier, now, func(a, b *api.StatusResponse) bool { return b != nil && a.GetCluster() == b.GetCluster() }) {
+		if slices.EqualFunc(earlier, now, func(a, b *api.StatusResponse) bool {
+			return b != nil && a.GetCluster() == b.GetCluster() && a.GetProcess() == b.GetProcess()
+		}) {
 			return now, nil
 		}
 	}

@@ -40,6 +40,34 @@ func TestARepeatedBootstrapSeesAnElectionWhileItWaitedForAnEmptyServer(t *testin
 	}
 }
 
+// A restartedServer is empty, and answers its first status as an earlier process.
+type restartedServer struct {
+	api.UnimplementedClusterServer
+	statuses, wanted atomic.Uint64
+}
+
+func (r *restartedServer) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
+	return &api.StatusResponse{Process: 40 + min(2, r.statuses.Add(1))}, nil
+}
+
+func (r *restartedServer) Bootstrap(_ context.Context, request *api.BootstrapRequest) (*api.BootstrapResponse, error) {
+	r.wanted.Store(request.GetProcess())
+	return &api.BootstrapResponse{}, nil
+}
+
+func TestARepeatedBootstrapIsOnlyForTheProcessThatItHasSeenEmptyTwice(t *testing.T) {
+	t.Parallel()
+	u, member, empty, ids := newUser(t), &fixedServer{}, &restartedServer{}, []uint32{1, 2}
+	plan := randomPlan(rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, "x", ids, 7)))), ids)
+	member.status.Store(&api.StatusResponse{Cluster: 7, Id: 1, Incarnation: plan.Members[0].Incarnation, Process: 9})
+	first := u.serveScripted(member)
+	u.mustRun("context add one " + first)
+	u.mustRun("cluster bootstrap --once x 1=" + first + " 2=" + u.serveScripted(empty))
+	if empty.wanted.Load() != 42 || empty.statuses.Load() < 3 {
+		t.Errorf("after %d statuses the request was for process %d", empty.statuses.Load(), empty.wanted.Load())
+	}
+}
+
 // A joiningServer has an identity in cluster 7, and no vote.
 type joiningServer struct {
 	api.UnimplementedClusterServer
