@@ -353,17 +353,39 @@ func TestABackupFromAServerThatLacksChangesIsPartial(t *testing.T) {
 	}
 }
 
-// A disputedServer is one of two whose data differs.
-type disputedServer struct{ api.ClusterClient }
+// A backupServer has a fixed status, and a backup of one piece.
+type backupServer struct{ fixedServer }
 
-func (disputedServer) Status(context.Context, *api.StatusRequest, ...grpc.CallOption) (*api.StatusResponse, error) {
-	return &api.StatusResponse{Members: []*api.Member{{Part: api.Member_VOTER, Heard: new(true)}, {Part: api.Member_VOTER, Differs: 9}}}, nil
+func (*backupServer) Backup(_ *api.BackupRequest, to grpc.ServerStreamingServer[api.BackupResponse]) error {
+	return to.Send(&api.BackupResponse{Piece: []byte("piece")})
 }
 
-func TestABackupOfDataThatDiffersFromAPeersIsPartial(t *testing.T) {
-	err := (&backupResult{disputed: isDisputed(t.Context(), disputedServer{})}).check(nil)
-	if _, partial := errors.AsType[partialError](err); !partial || !strings.Contains(err.Error(), "may be wrong") {
-		t.Errorf("got %v", err)
+func TestABackupOfDataThatDiffersIsPartialUnlessALeaderHearsAMajorityThatAgrees(t *testing.T) {
+	t.Parallel()
+	u, server := newUser(t), &backupServer{}
+	at := u.serveScripted(server)
+	u.mustRun("context add one " + at)
+	for name, c := range map[string]struct {
+		options     string
+		self, third *bool // heard: only a leader says
+		differs     uint64
+		want        int
+	}{
+		"leader with a majority":    {"", new(true), new(true), 9, exitOK},
+		"leader without a majority": {"", new(true), new(false), 9, exitUnknown},
+		"follower":                  {" --from " + at, nil, nil, 9, exitUnknown},
+		"follower that agrees":      {" --from " + at, nil, nil, 0, exitOK},
+	} {
+		server.status.Store(&api.StatusResponse{Cluster: 7, Id: 1, Leader: 1, Members: []*api.Member{
+			{Id: 1, Part: api.Member_VOTER, Heard: c.self},
+			{Id: 2, Part: api.Member_VOTER, Differs: c.differs},
+			{Id: 3, Part: api.Member_VOTER, Heard: c.third},
+		}})
+		file := filepath.Join(t.TempDir(), "backup")
+		code, _, said := u.run("cluster backup " + file + c.options)
+		if saved, _ := os.ReadFile(file); code != c.want || string(saved) != "piece" || strings.Contains(said, "may be wrong") != (code != exitOK) {
+			t.Errorf("%s: exit code %d, the file holds %q: %s", name, code, saved, said)
+		}
 	}
 }
 

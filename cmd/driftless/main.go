@@ -22,7 +22,7 @@ const (
 	exitUsage       = 2   // bad usage, an unusable input file or, without a proxy, no reachable server
 	exitOutput      = 3   // the result could not be written
 	exitRefused     = 4   // refused, or no answer in time: no key was changed, but a membership change may be partly done
-	exitUnknown     = 5   // the outcome is unknown, only a part was done, or the data that was read may be outdated
+	exitUnknown     = 5   // the outcome is unknown, only a part was done, or the data that was read may be outdated or wrong
 	exitInterrupted = 130 // interrupted by Ctrl-C; standard error says if a change may have been made
 )
 

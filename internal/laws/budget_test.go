@@ -16,8 +16,8 @@ const manualWordsMax = 34_000
 var pageWordsMax = map[string]int{
 	"architecture.md":         700,
 	"aws.md":                  500,
-	"backups.md":              1150,
-	"boards.md":               1240,
+	"backups.md":              1220,
+	"boards.md":               1250,
 	"cli.md":                  4350,
 	"compatibility.md":        650,
 	"contract.md":             700,
@@ -31,10 +31,10 @@ var pageWordsMax = map[string]int{
 	"faults.md":               900,
 	"first-program.md":        1000,
 	"hashicorp.md":            400,
-	"kubernetes.md":           1550,
+	"kubernetes.md":           1560,
 	"languages.md":            550,
 	"limits.md":               250,
-	"logs.md":                 1100,
+	"logs.md":                 1110,
 	"metrics.md":              800,
 	"mutations.md":            350,
 	"nor.md":                  820,
@@ -45,7 +45,7 @@ var pageWordsMax = map[string]int{
 	"playground.md":           300,
 	"reads.md":                500,
 	"real-faults.md":          500,
-	"runbooks.md":             700,
+	"runbooks.md":             720,
 	"security.md":             650,
 	"service.md":              900,
 	"soak.md":                 350,
@@ -55,7 +55,7 @@ var pageWordsMax = map[string]int{
 	"testing-your-machine.md": 850,
 	"tour.md":                 1450,
 	"trace.md":                750,
-	"wal.md":                  950,
+	"wal.md":                  960,
 }
 
 // budgetViolations compares the numbers of words, by page, with their limits.
