@@ -81,7 +81,7 @@ func TestAServerRefusesALogThatLacksWhatItHadCommitted(t *testing.T) {
 				config.Listener = &pipeListener{closed: make(chan struct{})}
 				again, err := New(&config, new(letterMachine))
 				if err == nil {
-					again.Close(t.Context())
+					again.Close(s.t.Context())
 				}
 				if !errors.Is(err, ErrOldCopy) || !strings.Contains(err.Error(), fmt.Sprint("it had the committed entry 2, and it ends at ", last)) {
 					t.Errorf("with %d entries: %v", last, err)

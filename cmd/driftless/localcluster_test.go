@@ -2,6 +2,8 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
@@ -60,4 +62,31 @@ func TestAResetRefusesToDeleteTheDataOfARunningNode(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+func TestUpWithResetLeavesTheDataOfARunningNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for the node to stop: go test without -short")
+	}
+	t.Parallel()
+	u, c := newUser(t), &localCluster{directory: t.TempDir()}
+	if err := errors.Join(c.load(1), c.save(), createFile(c.path("node1", "data"), nil)); err != nil {
+		t.Fatal(err)
+	}
+	node, err := osfile.Read(c.path("node1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer node.Close()
+	up := u.command("up", "--reset", "--dir", c.directory, "--port", fmt.Sprint(u.port))
+	out, err := up.StdoutPipe()
+	if err := errors.Join(err, up.Start()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := out.Read(make([]byte, 1)); err == nil { // it runs a cluster
+		_ = up.Process.Signal(os.Interrupt)
+	}
+	if err := up.Wait(); up.ProcessState.ExitCode() != exitUsage || !exists(c.path("node1", "data")) {
+		t.Errorf("%v; the data is there: %v", err, exists(c.path("node1", "data")))
+	}
 }
