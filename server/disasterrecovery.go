@@ -127,7 +127,8 @@ func (s *RecoveredData) open(files *osfile.Reader) (*wal.Log, error) {
 		}
 		if is && damage.File.Kind == wal.SegmentFile && !tried[*damage] {
 			tried[*damage] = true
-			if files.Cut(damage.File, damage.Offset); damage.Offset == 0 && damage.File.Number > 1 {
+			files.Cut(damage.File, damage.Offset)
+			if damage.Offset == 0 && damage.File.Number > 1 {
 				// Left as an empty file after a missing one, it would hide all earlier segments.
 				files.Cut(wal.File{Kind: wal.SegmentFile, Number: damage.File.Number - 1}, math.MaxUint64)
 			}

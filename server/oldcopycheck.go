@@ -146,7 +146,8 @@ func (m *mainLoop) openHistory(isNew bool) error {
 func (m *mainLoop) checkLogEnd() error {
 	history, _ := new(directoryHistoryFile).load(m.config.Directory) // openHistory warns if it can't be read
 	_, err := os.Stat(filepath.Join(m.config.Directory, wal.File{Kind: wal.IdentityFile}.String()))
-	wiped := m.stored.Identity == raft.Identity{} && err == nil // it looks like a creation that a crash has interrupted
+	// A log of zeros opens as an empty one, like a creation that a crash has interrupted. A removed log leaves no identity file.
+	wiped := m.stored.Identity == raft.Identity{} && err == nil
 	if why := lostEnd(history.Committed, m.stored.Last); why != nil && (wiped || history.identity() == m.stored.Identity) {
 		return oldCopyError(why.Error(), history.ID)
 	}

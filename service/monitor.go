@@ -37,7 +37,8 @@ func (s *Service) monitor(ctx context.Context) {
 		if status.Leader.ID != 0 {
 			s.cluster.removed.Store(false)
 			if mayBeMarked {
-				mayBeMarked, isMarked, _ = false, false, os.Remove(filepath.Join(directory, removedFile))
+				_ = os.Remove(filepath.Join(directory, removedFile))
+				mayBeMarked, isMarked = false, false
 			}
 		} else if !s.cluster.removed.Load() && s.isRemoved(ctx, &status) {
 			s.cluster.removed.Store(true)

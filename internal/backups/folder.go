@@ -80,7 +80,8 @@ func syncWithParents(path string, sync func(string) error) error {
 		if err != nil || os.SameFile(above, below) {
 			return nil //nolint:nilerr // the user need not have the right to enter it
 		}
-		if err := sync(path); errors.Is(err, syscall.EIO) { // other errors come from such as the read-only root of a container
+		// Other errors come from file systems that sync no directories, such as the read-only root of a container.
+		if err := sync(path); errors.Is(err, syscall.EIO) {
 			return err
 		}
 		below = above

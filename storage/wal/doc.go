@@ -47,8 +47,11 @@
 //	16  salt: the store's random number   48  number of the first write, or of the next 8
 //	                                      56  records
 //
-// Salt, place and the previous checksum keep a misdirected, stale or foreign block from being taken for a header. That
-// of a torn batch has all three, and the first one sets the salt: both are refused if they hide another batch. A record is one byte for its kind, and then:
+// Salt, place and the previous checksum keep a misdirected, stale or foreign block from being taken for a header. They
+// can't reveal the header of a torn batch, which has all three, or a foreign first header, which sets the salt. So a
+// store in which either hides another batch is refused.
+//
+// A record is one byte for its kind, and then:
 //
 //	  1  identity    cluster 8, member, snapshot
 //	  2  hard state  term 8, vote (a member), commit 8
