@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal"
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 func TestAServerWhoseDiskFailsStopsAndSaysWhy(t *testing.T) {
@@ -182,18 +184,20 @@ func TestAFullDiskIsReportedAndLeavesRoomForALeadersFirstEntry(t *testing.T) {
 
 func TestACloseRightAfterAStartWritesTheEndMarker(t *testing.T) {
 	b := buildStore(t, membersOf("vvv")).letters("a")
-	reopen := func() {
-		for len(b.disk.done) > 0 {
-			<-b.disk.done
-		}
-		log, _, err := wal.Open(wal.Options{SegmentBytes: builtSegmentBytes}, b.directory, &b.disk)
-		mustSucceed(t, err)
-		b.log = log
-	}
-	reopen()
-	(&mainLoop{log: b.log, disk: &b.disk}).submitEndMarker(nil)
-	if reopen(); b.log.NeedsEndMarker() {
+	var err error
+	options := wal.Options{SegmentBytes: builtSegmentBytes}
+	b.log, _, err = wal.Open(options, b.directory, &b.disk) // as after a crash: there is no marker
+	mustSucceed(t, err)
+	config := &Config{Directory: b.path, ElectionTimeout: time.Minute, Logger: slog.New(slog.DiscardHandler)}
+	m := &mainLoop{config: config, directory: b.directory, log: b.log, disk: &b.disk, running: true}
+	m.history.open(b.directory, config, &identityOfServer1, b.initial)
+	mustSucceed(t, m.close())
+
+	b.directory, err = osfile.Open(b.path)
+	mustSucceed(t, err)
+	b.log, _, err = wal.Open(options, b.directory, b.disk.attach(b.directory))
+	mustSucceed(t, err)
+	if b.log.NeedsEndMarker() {
 		t.Error("the log has no end marker")
 	}
-	b.close()
 }

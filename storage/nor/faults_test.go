@@ -222,17 +222,25 @@ func TestAnyOneReadMayFailDuringAStartWithoutHarmToTheNext(t *testing.T) {
 		sound.open()
 		sound.do(sound.entries(1, "c"))
 	}
-	for reads, left := 0, -1; left < 0; reads++ {
-		r := sound.copied()
-		left = reads
-		r.tryOpenOn(scripted{Device: r.device, read: func([]byte, int64) error {
-			if left--; left == -1 {
-				return errChip
-			}
-			return nil
-		}})
-		r.open()
-		r.agree(fmt.Sprint("after read ", reads, " failed"))
+	for _, wornMark := range []bool{false, true} { // after a worn mark, the start continues in another sector
+		for reads, left := 0, -1; left < 0; reads++ {
+			r, refuses := sound.copied(), wornMark
+			left = reads
+			r.tryOpenOn(scripted{Device: r.device, read: func([]byte, int64) error {
+				if left--; left == -1 {
+					return errChip
+				}
+				return nil
+			}, write: func(_ []byte, at int64) error {
+				if refuses && (at+64)%1024 == 0 {
+					refuses = false
+					return errChip
+				}
+				return nil
+			}})
+			r.open()
+			r.agree(fmt.Sprint("after read ", reads, " failed, with a worn mark: ", wornMark))
+		}
 	}
 }
 
