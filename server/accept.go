@@ -2,6 +2,7 @@ package server
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -221,6 +222,7 @@ func (s *Server) replyToHandshake(to io.Writer, h *handshake) (uint16, error) {
 // probably take it for a member whose disk is lost.
 type refusedPeers struct {
 	listeningSince time.Time
+	awakeAt        time.Time // of the main loop, which owns both; zero: not yet
 
 	mutex  sync.Mutex
 	latest []refusedPeer // oldest first
@@ -236,6 +238,21 @@ func (r *refusedPeers) add(clientAddress string) {
 	defer r.mutex.Unlock()
 	r.latest = slices.DeleteFunc(r.latest, func(one refusedPeer) bool { return one.clientAddress == clientAddress })
 	r.latest = append(r.latest[max(0, len(r.latest)+1-raft.MaxMembers):], refusedPeer{clientAddress, time.Now()})
+}
+
+// skipStall is called at least once in each interval. Any further time does not count as listening: a process that
+// was stopped would otherwise wake up believing that no cluster dials it, and could create a second one.
+func (r *refusedPeers) skipStall(interval time.Duration) {
+	now, before := time.Now(), cmp.Or(r.awakeAt, r.listeningSince)
+	stall := max(0, now.Sub(before)-interval)
+	r.awakeAt, r.listeningSince = now, r.listeningSince.Add(stall)
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	for i := range r.latest {
+		if one := &r.latest[i]; now.Sub(one.at) > stall { // the others have dialled since
+			one.at = one.at.Add(stall)
+		}
+	}
 }
 
 // recent returns the client addresses of those that may still be dialling.

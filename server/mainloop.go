@@ -164,7 +164,9 @@ func (m *mainLoop) run(ctx context.Context, queue *eventQueue) error {
 			m.completeOperation(&done)
 		case <-timer.C:
 		}
-		m.now = time.Now()
+		if m.now = time.Now(); !m.running {
+			m.refusedPeers.skipStall(m.config.ElectionTimeout / 2)
+		}
 		events = queue.drain(events, m.proposals.count()+len(m.reads.waiting))
 		for i := range events {
 			m.handle(&events[i])
@@ -323,6 +325,8 @@ func (m *mainLoop) sleepTime() time.Duration {
 			sleep = until
 		}
 		sleep = min(sleep, m.timeUntilHistoryUpdate())
+	} else {
+		sleep = m.config.ElectionTimeout / 2 // for skipStall
 	}
 	if m.endMarkerPending {
 		sleep = min(sleep, max(0, endMarkerAfter-time.Since(m.endUnmarkedSince)))

@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 func TestAServerWithoutAClusterSaysWhoHasDialledIt(t *testing.T) {
@@ -207,5 +209,23 @@ func TestTheStatusShowsASnapshotAndACutOnlyOnceTheyAreDurable(t *testing.T) {
 		expect("while a later term is written", 2, 3)
 		s.restart()
 		expect("after a restart", 2, 3)
+	})
+}
+
+func TestAServerWithoutAClusterDoesNotCountTheTimeInWhichItWasFrozen(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := newSteppedServer(t, Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
+		s.launch()
+		s.refusedPeers.add("client-2")
+		s.holdLoop()
+		s.timeline.sleep(time.Minute)
+		s.resume()
+		if status, err := s.server.Status(t.Context()); err != nil || !status.JustStarted || len(status.DialledBy) != 1 {
+			t.Errorf("after the stall: %+v, %v", status, err)
+		}
+		s.timeline.sleep(protocol.DialledByWindow)
+		if status, err := s.server.Status(t.Context()); err != nil || status.JustStarted || len(status.DialledBy) != 0 {
+			t.Errorf("after it has listened: %+v, %v", status, err)
+		}
 	})
 }
