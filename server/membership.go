@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -74,9 +75,14 @@ func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin
 
 // Change asks the leader to change the members: see [raft.Driver.Change]. It returns when the change has begun;
 // [Server.Status] shows its progress. A vote for a learner whose program is too old is refused with [ErrNotUpgraded].
+//
+// The configuration replaces the present one, and so undoes any change since the caller has read that: make one at a time.
 func (s *Server) Change(ctx context.Context, c *raft.Configuration) error {
 	var tooOld error
 	err := s.askCore(ctx, func(m *mainLoop) raft.Code {
+		if _, index := m.driver.Node().Configuration(); protocol.MembersOutdated(ctx, uint64(index)) {
+			return raft.ChangePending
+		}
 		if tooOld = m.checkNewVoters(c); tooOld != nil {
 			return raft.OK
 		}

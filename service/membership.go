@@ -80,7 +80,7 @@ func (c *clusterServer) changeMembers(ctx context.Context, wanted memberChange) 
 			return true, err
 		}
 		isDoneAlready = false
-		err = c.startChange(ctx, status.Members, members, started)
+		err = c.startChange(protocol.OnlyWithMembersOf(ctx, uint64(status.Commit)), status.Members, members, started)
 		begun = begun || err == nil
 		return false, refused.check(err, status, members)
 	})

@@ -1,6 +1,8 @@
 package service
 
 import (
+	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -74,4 +76,24 @@ func TestAVoterIsLostByItsRemovalDemotionOrReplacement(t *testing.T) {
 			t.Errorf("only %+v remains: got %t", wanted, got)
 		}
 	}
+}
+
+func TestAChangeThatStallsDoesNotUndoAnotherThatHasSucceededMeanwhile(t *testing.T) {
+	withLeader1(t, 3, func(c *VirtualCluster) {
+		leader := clusterServerOf(c, 1)
+		learner := func(id raft.ID) memberChange {
+			return func(now []server.MemberStatus) ([]server.MemberStatus, error) {
+				if slices.ContainsFunc(now, func(m server.MemberStatus) bool { return m.ID == id }) {
+					return now, nil
+				}
+				return append(now, server.MemberStatus{Member: raft.Member{ID: id, Incarnation: 1}, Learner: true}), nil
+			}
+		}
+		meanwhile := sync.OnceFunc(func() { mustSucceed(c, errOf(leader.changeMembers(c.Ctx, learner(4)))) })
+		mustSucceed(c, errOf(leader.changeMembers(c.Ctx, func(now []server.MemberStatus) ([]server.MemberStatus, error) {
+			meanwhile()
+			return learner(5)(now)
+		})))
+		expectMembers(c, 1, "1 voter, 2 voter, 3 voter, 4 learner, 5 learner")
+	})
 }
