@@ -148,7 +148,11 @@ func (s *Schedule) take(ctx context.Context, cluster uint64) error {
 	}
 	s.remember(append(s.known, a.file))
 	s.config.Logger.Info("took a backup", "file", a.name(), "revision", a.revision, "bytes", a.bytes, "took", time.Since(start))
-	if status, _ := s.config.Source.Status(ctx, &api.StatusRequest{}); apistatus.Disputed(status) {
+	status, err := s.config.Source.Status(ctx, &api.StatusRequest{})
+	if err != nil { // it may have stopped because its data is wrong
+		return fmt.Errorf("the server does not confirm its data, so no backup was deleted: %w", err)
+	}
+	if apistatus.Disputed(status) {
 		s.failures.Add(1)
 		s.config.Logger.Error("a backup may hold wrong data", "file", a.name())
 		return nil // the older ones may be the only correct ones

@@ -190,6 +190,30 @@ func TestALeaderWhoseDataMayBeWrongDeletesNoBackups(t *testing.T) {
 	}
 }
 
+// A stoppingSource does not report its status once a destination has two backups.
+type stoppingSource struct {
+	*source
+	to folder
+}
+
+func (s stoppingSource) Status(ctx context.Context, r *api.StatusRequest) (*api.StatusResponse, error) {
+	if names, _ := filepath.Glob(s.to.path("*" + goodSuffix)); len(names) > 1 {
+		return nil, errors.New("its data differs from that of a majority")
+	}
+	return s.source.Status(ctx, r)
+}
+
+func TestALeaderThatHasStoppedSinceItsBackupDeletesNoOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		to := folder(t.TempDir())
+		config, from := leaderConfig(t, to, storeOf())
+		config.Keep, config.Source = 1, stoppingSource{from, to}
+		start(t, config)
+		pass(time.Hour + time.Minute)
+		expectTimes(t, to, "00:00", "01:00")
+	})
+}
+
 func TestBackupsAreKeptByCountOrAge(t *testing.T) {
 	for _, c := range []struct {
 		keep    int
