@@ -152,6 +152,9 @@ func (b *backupCommand) Run(s streams) error {
 func (b *backupResult) check(source *api.StatusResponse) (err error) {
 	if source != nil {
 		err = checkBackupSource(source)
+		if b.Cluster != "" && (b.Cluster != clusterName(source.GetCluster()) || b.Revision < source.GetRevision()) {
+			err = partialError{errors.New("the server has restarted meanwhile, and the backup lacks changes that it had before: take another")}
+		}
 	}
 	if b.disputed {
 		return partialError{errors.Join(err, errors.New("the data of the server differs from that of another, so the backup may be wrong: "+

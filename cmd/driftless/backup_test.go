@@ -316,7 +316,8 @@ func TestClientsAreRefusedUntilAnInterruptedRestoreIsContinued(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := createCluster(t.Context(), c, []serverAddress{{1, address(places[0])}}, summaryOf(backup)); err != nil { // as far as the command came
+	target := &targetCluster{Context: t.Name(), servers: []serverAddress{{1, address(places[0])}}}
+	if _, err := target.createCluster(t.Context(), c, summaryOf(backup)); err != nil { // as far as the command came
 		t.Fatal(err)
 	}
 	u.awaitStatusText("refuses clients until its restore has ended")
@@ -444,5 +445,19 @@ func TestABackupFailsIfItsNameIsTakenMeanwhile(t *testing.T) {
 	_, _, err := new(backupCommand).download(name, false, &api.BackupResponse{Piece: []byte("newer")}, &slowPieces{})
 	if there, _ := os.ReadFile(name); err == nil || string(there) != "older" {
 		t.Errorf("the file holds %q: %v", there, err)
+	}
+}
+
+func TestABackupFromAServerIsPartialIfThatHasLostDataSinceItsStatus(t *testing.T) {
+	source := &api.StatusResponse{Cluster: 7, Id: 2, Members: []*api.Member{{Id: 2}}, Revision: 5}
+	for done, partial := range map[backupResult]bool{
+		{Cluster: clusterName(7), Revision: 4}: true,
+		{Cluster: clusterName(8), Revision: 5}: true,
+		{Cluster: clusterName(7), Revision: 5}: false,
+		{}:                                     false, // 0.6.0 names neither
+	} {
+		if err := done.check(source); (err != nil) != partial {
+			t.Errorf("%+v: %v", done, err)
+		}
 	}
 }

@@ -26,7 +26,6 @@ type initialMember struct {
 	ID          uint32 `json:"id"`
 	Incarnation uint32 `json:"incarnation"`
 	address     string // for peers; empty: it is in their settings
-	process     uint64 // the only one that may be bootstrapped; 0: any
 }
 
 func planCluster(ids ...uint32) *clusterPlan {
@@ -71,18 +70,16 @@ func checkDistinctIDs(initial []serverAddress) error {
 	return nil
 }
 
-// bootstrap bootstraps one initial member. It may be repeated.
-func (f *clusterPlan) bootstrap(ctx context.Context, c *client.Client, server serverAddress, options ...grpc.CallOption) error {
+// bootstrap bootstraps one initial member. It may be repeated. Only the process that has reported the status accepts it:
+// while the caller stalls, the server may become a member, vote, and lose its disk.
+func (f *clusterPlan) bootstrap(ctx context.Context, c *client.Client, server serverAddress, empty *api.StatusResponse, options ...grpc.CallOption) error {
 	connection, err := c.At(server.address)
 	if err != nil {
 		return err
 	}
-	request := &api.BootstrapRequest{Cluster: f.Cluster, Id: server.id, Restore: f.restore}
+	request := &api.BootstrapRequest{Cluster: f.Cluster, Id: server.id, Restore: f.restore, Process: empty.GetProcess()}
 	for _, m := range f.Members {
 		request.Members = append(request.Members, &api.Member{Id: m.ID, Incarnation: m.Incarnation, Address: m.address})
-		if m.ID == server.id {
-			request.Process = m.process
-		}
 	}
 	_, err = api.NewClusterClient(connection).Bootstrap(ctx, request, options...)
 	return err
@@ -104,10 +101,7 @@ func (b *bootstrapCommand) Run(s streams) error {
 		return b.bootstrapOnce(s)
 	}
 	return b.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
-		if err := b.checkNotMembers(ctx, c); err != nil {
-			return err
-		}
-		f, err := createCluster(ctx, c, b.Servers, nil)
+		f, err := b.createCluster(ctx, c, nil)
 		if err != nil {
 			return err
 		}
@@ -138,11 +132,11 @@ func emptyStatuses(ctx context.Context, c *client.Client, servers []serverAddres
 	return now, nil
 }
 
-// createCluster creates a cluster if all servers are empty and can be reached. If it is for a backup, it serves no
-// clients until that is restored, unless a server of 0.6.0 is among them.
-func createCluster(ctx context.Context, c *client.Client, servers []serverAddress, backup *api.BackupSummary) (*clusterPlan, error) {
-	servers = sortedByID(servers)
-	now, err := emptyStatuses(ctx, c, servers)
+// createCluster creates a cluster if all named servers are empty, can be reached, and are in no cluster's use. If it is
+// for a backup, it serves no clients until that is restored, unless a server of 0.6.0 is among them.
+func (t *targetCluster) createCluster(ctx context.Context, c *client.Client, backup *api.BackupSummary) (*clusterPlan, error) {
+	servers := sortedByID(t.servers)
+	now, err := t.checkNotMembers(ctx, c, servers)
 	if err != nil {
 		return nil, err
 	}
@@ -158,7 +152,7 @@ func createCluster(ctx context.Context, c *client.Client, servers []serverAddres
 		return nil, err
 	}
 	for i, one := range servers {
-		err := f.bootstrap(ctx, c, one, grpc.WaitForReady(true))
+		err := f.bootstrap(ctx, c, one, now[i], grpc.WaitForReady(true))
 		switch {
 		case err == nil:
 		case i == 0 && !isOutcomeUnknown(err):

@@ -14,41 +14,50 @@ import (
 // askOldClusterFor is how long the servers of another cluster may take to answer. Those of a lost one may be silent.
 const askOldClusterFor = 2 * time.Second
 
-// checkNotMembers returns an error if a named server is a member of another cluster that has lost its disk. A new cluster
-// on it would receive the writes of some of that cluster's clients.
-func (t *targetCluster) checkNotMembers(ctx context.Context, c *client.Client) error {
-	if _, err := emptyStatuses(ctx, c, t.servers); err != nil {
-		return err
+// checkNotMembers returns the statuses of empty servers, or an error if one is a member of another cluster that has lost its
+// disk. A new cluster on it would receive the writes of some of that cluster's clients.
+func (t *targetCluster) checkNotMembers(ctx context.Context, c *client.Client, servers []serverAddress) ([]*api.StatusResponse, error) {
+	first, err := emptyStatuses(ctx, c, servers)
+	if err != nil {
+		return nil, err
 	}
 	var addresses []string
-	for _, one := range t.servers {
+	for _, one := range servers {
 		addresses = append(addresses, one.address)
 	}
 	t.stopTimer()
 	defer t.resetTimer()
 	if err := t.checkNotInContext(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	// A server that can't be asked is either stopped or out of this command's reach. Only in the second case it dials again.
 	for end := time.Now().Add(protocol.DialledByWindow); ; {
 		waited := time.Now().After(end)
 		t.resetTimer()
-		empty, err := emptyStatuses(ctx, c, t.servers) // a server that is slow to answer may have been dialled, too
-		if t.stopTimer(); err != nil {
-			return err
+		empty, err := emptyStatuses(ctx, c, servers) // a server that is slow to answer may have been dialled, too
+		if err != nil {
+			return nil, err
 		}
+		if !slices.EqualFunc(first, empty, isSameProcess) { // the checks and the wait so far say nothing about it
+			return t.checkNotMembers(ctx, c, servers)
+		}
+		t.stopTimer()
 		certain, err := checkNotDialled(ctx, c, addresses, empty)
 		// The servers may be a minority of a larger cluster, and a boot script comes sooner than their peers.
 		tooEarly := slices.ContainsFunc(empty, (*api.StatusResponse).GetJustStarted)
 		if err == nil && !tooEarly || certain || waited {
-			return err
+			return empty, err
 		}
 		select {
 		case <-ctx.Done():
-			return context.Cause(ctx)
+			return nil, context.Cause(ctx)
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
+}
+
+func isSameProcess(one, other *api.StatusResponse) bool {
+	return one.GetProcess() == other.GetProcess()
 }
 
 // checkNotInContext asks the context's cluster, which knows its members even before it has dialled them, and if they run 0.6.0.

@@ -74,7 +74,7 @@ func TestABootScriptWaitsUntilPeersCanHaveDialled(t *testing.T) {
 	c := u.clientOf(places[0])
 	script := &targetCluster{servers: []serverAddress{{1, address(places[0])}, {2, address(places[1])}, {3, address(places[2])}}}
 	script.Context = t.Name() // there is no such context
-	if err := script.checkNotMembers(t.Context(), c); err != nil {
+	if _, err := script.checkNotMembers(t.Context(), c, script.servers); err != nil {
 		t.Fatal(err)
 	}
 	if now, err := awaitStatus(t.Context(), c, address(places[0])); err != nil || now.GetJustStarted() {
@@ -121,8 +121,49 @@ func TestAMemberThatMissesOneRequestIsNotTakenForANewServer(t *testing.T) {
 	script := &targetCluster{Context: t.Name(), servers: []serverAddress{{2, at}}}
 	for request := range int32(3) {
 		wiped.untilFailure.Store(request)
-		if script.checkNotMembers(t.Context(), u.clientOf("2="+at)) == nil {
+		if _, err := script.checkNotMembers(t.Context(), u.clientOf("2="+at), script.servers); err == nil {
 			t.Errorf("a second cluster is created if request %d fails", request)
+		}
+	}
+}
+
+// A rebootedServer is empty, and restarts after some statuses. Peers dial the new process once it has answered one.
+type rebootedServer struct {
+	api.UnimplementedClusterServer
+	dialer       string
+	untilRestart atomic.Int32
+	bootstrapped atomic.Bool // the new process
+}
+
+func (r *rebootedServer) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
+	switch left := r.untilRestart.Add(-1); {
+	case left >= 0:
+		return &api.StatusResponse{Address: "two", Process: 1}, nil
+	case left == -1:
+		return &api.StatusResponse{Address: "two", Process: 2}, nil
+	}
+	return &api.StatusResponse{Address: "two", Process: 2, DialledBy: []string{r.dialer}}, nil
+}
+
+func (r *rebootedServer) Bootstrap(_ context.Context, request *api.BootstrapRequest) (*api.BootstrapResponse, error) {
+	if request.GetProcess() == 1 {
+		return nil, status.Error(codes.InvalidArgument, "this server has restarted")
+	}
+	r.bootstrapped.Store(true)
+	return &api.BootstrapResponse{}, nil
+}
+
+func TestABootstrapThatStallsCreatesNoClusterOnAMemberThatHasLostItsDiskSince(t *testing.T) {
+	t.Parallel()
+	u, peer := newUser(t), &fixedServer{}
+	peer.status.Store(&api.StatusResponse{Cluster: 7, Members: []*api.Member{{Id: 1, Address: "one"}, {Id: 2, Address: "two"}, {Id: 3, Address: "three"}}})
+	wiped := &rebootedServer{dialer: u.serveScripted(peer)}
+	at := u.serveScripted(wiped)
+	u.mustRun("context add one " + u.serveScripted(&restartedServer{}))
+	for statuses := int32(1); statuses < 4; statuses++ {
+		wiped.untilRestart.Store(statuses)
+		if code, _, said := u.run("cluster bootstrap 2=" + at); wiped.bootstrapped.Swap(false) || code == 0 {
+			t.Errorf("a restart after %d statuses: exit code %d, %s", statuses, code, said)
 		}
 	}
 }

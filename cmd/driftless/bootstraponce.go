@@ -33,7 +33,7 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 			return s.print(b.JSON, &membershipResult{Cluster: clusterName(other), message: fmt.Sprintf("no cluster was created: cluster %s is there already", clusterName(other))})
 		}
 		if !slices.ContainsFunc(now, func(one *api.StatusResponse) bool { return one.GetCluster() != 0 }) {
-			if err := b.checkNotMembers(ctx, c); err != nil { // it may wait, which is harmless only for a new plan
+			if _, err := b.checkNotMembers(ctx, c, b.Servers); err != nil { // it may wait, which is harmless only for a new plan
 				return err
 			}
 		}
@@ -42,7 +42,6 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 		}
 		elected := ""
 		for i, one := range now {
-			f.Members[i].process = one.GetProcess() // this run may stall while another completes the plan
 			if one.GetTerm() > 0 {
 				elected = b.Servers[i].address
 			}
@@ -55,7 +54,7 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 			if now[i].GetCluster() != 0 && (elected == "" || !f.isJoining(now[i])) {
 				continue
 			}
-			if err := f.bootstrapOrJoin(ctx, c, one, elected); err != nil {
+			if err := f.bootstrapOrJoin(ctx, c, one, now[i], elected); err != nil {
 				return partialError{fmt.Errorf("the server at %s is not a member yet: %s; run the same command again to continue", one.address, messageOf(err))}
 			}
 		}
@@ -96,7 +95,7 @@ func currentStatuses(ctx context.Context, c *client.Client, servers []serverAddr
 		}
 		now := askBriefly(ctx, c, addresses)
 		if slices.EqualFunc(earlier, now, func(a, b *api.StatusResponse) bool {
-			return b != nil && a.GetCluster() == b.GetCluster() && a.GetProcess() == b.GetProcess()
+			return b != nil && a.GetCluster() == b.GetCluster() && isSameProcess(a, b)
 		}) {
 			return now, nil
 		}
@@ -134,9 +133,9 @@ func namedPlan(name string, ids []uint32, now []*api.StatusResponse) (f *cluster
 // bootstrapOrJoin makes an empty server a member of a cluster that was just created. The server may have been an initial member
 // and have lost its disk since. Before the first election it can't have voted, and gets the plan again. Later it must not
 // vote as the same member, and joins through a server that has seen the election.
-func (f *clusterPlan) bootstrapOrJoin(ctx context.Context, c *client.Client, server serverAddress, elected string) error {
+func (f *clusterPlan) bootstrapOrJoin(ctx context.Context, c *client.Client, server serverAddress, own *api.StatusResponse, elected string) error {
 	if elected == "" {
-		return f.bootstrap(ctx, c, server) // without waiting: a server that comes back may have voted meanwhile
+		return f.bootstrap(ctx, c, server, own) // without waiting: a server of 0.6.0 that comes back accepts it, and may have voted
 	}
 	connection, err := c.At(server.address)
 	if err != nil {

@@ -138,3 +138,29 @@ func TestUpContinuesAnInterruptedJoin(t *testing.T) {
 		t.Errorf("node 2 was not asked to join: %v", err)
 	}
 }
+
+// An emptyServer notes a bootstrap or a join.
+type emptyServer struct {
+	restartedServer
+	joined atomic.Bool
+}
+
+func (e *emptyServer) Join(context.Context, *api.JoinRequest) (*api.JoinResponse, error) {
+	e.joined.Store(true)
+	return &api.JoinResponse{}, nil
+}
+
+func TestUpBootstrapsANodeOfAnInterruptedStartOnlyIfThereWasNoElection(t *testing.T) {
+	t.Parallel()
+	for term := range uint64(2) {
+		u, member, empty := newUser(t), &fixedServer{}, &emptyServer{}
+		member.status.Store(&api.StatusResponse{Cluster: 7, Id: 1, Term: term})
+		empty.statuses.Store(1)                                             // it has restarted already
+		c := &localCluster{directory: t.TempDir(), Plan: planCluster(1, 2)} // as it was read: 'up' was killed before its record
+		nodes := []localNode{{id: 1, clients: u.serveScripted(member)}, {id: 2, clients: u.serveScripted(empty)}}
+		err := c.bootstrapOrJoin(t.Context(), u.clientOf("2="+nodes[1].clients), nodes[1], nodes, func(string) {})
+		if err != nil || empty.joined.Load() != (term > 0) || (empty.wanted.Load() == 42) != (term == 0) || !c.isBootstrapped(2) {
+			t.Errorf("in term %d: %v; joined: %t, bootstrapped: process %d", term, err, empty.joined.Load(), empty.wanted.Load())
+		}
+	}
+}

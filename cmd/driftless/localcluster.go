@@ -43,6 +43,7 @@ type localCluster struct {
 	Plan  *clusterPlan `json:"founding"`
 	// Bootstrapped lists the nodes that have received the plan. If one of them is empty, it has lost its disk.
 	Bootstrapped []uint32 `json:"told"`
+	untried      []uint32 // the nodes that certainly have never received it
 }
 
 // openLocal locks a directory for this process.
@@ -144,6 +145,8 @@ func (c *localCluster) load(nodes int) error {
 		data, _ := fs.Glob(os.DirFS(c.directory), "node[0-9]/*") // the pattern is valid
 		if _, err := os.Lstat(c.path("node1.yaml")); err == nil && len(data) > 0 {
 			c.Bootstrapped = ids // only the plan was lost: empty nodes must join, or they could form a second cluster
+		} else {
+			c.untried = ids
 		}
 		return c.save()
 	}
@@ -386,10 +389,16 @@ func (c *localCluster) bootstrapOrJoin(ctx context.Context, asking *client.Clien
 	case err != nil:
 		return err
 	case !c.isBootstrapped(n.id) && empty:
-		if err := c.Plan.bootstrap(ctx, asking, serverAddress{n.id, n.clients}, grpc.WaitForReady(true)); err != nil {
+		voted, err := c.mayHaveVoted(ctx, asking, n, nodes)
+		if err == nil && !voted {
+			err = c.Plan.bootstrap(ctx, asking, serverAddress{n.id, n.clients}, now, grpc.WaitForReady(true))
+		}
+		if err != nil {
 			return err
 		}
-		return c.markBootstrapped(n.id)
+		if err := c.markBootstrapped(n.id); err != nil || !voted {
+			return err
+		}
 	case !c.isBootstrapped(n.id): // this program was killed between the bootstrap and its record
 		return c.markBootstrapped(n.id)
 	case !empty && !c.Plan.isJoining(now):
@@ -407,6 +416,24 @@ func (c *localCluster) bootstrapOrJoin(ctx context.Context, asking *client.Clien
 	}
 	notify(fmt.Sprintf("node %d is a member again", n.id))
 	return nil
+}
+
+// mayHaveVoted reports whether an empty node may have taken part in an election, although its bootstrap is not recorded: this
+// program may have stalled or ended before the record. The caller bootstraps the node otherwise.
+func (c *localCluster) mayHaveVoted(ctx context.Context, asking *client.Client, n localNode, nodes []localNode) (bool, error) {
+	c.mutex.Lock()
+	isNew := slices.Contains(c.untried, n.id)
+	c.untried = slices.DeleteFunc(c.untried, func(id uint32) bool { return id == n.id })
+	c.mutex.Unlock()
+	if isNew {
+		return false, nil
+	}
+	servers := make([]serverAddress, len(nodes))
+	for i, one := range nodes {
+		servers[i] = serverAddress{one.id, one.clients}
+	}
+	now, err := currentStatuses(ctx, asking, servers)
+	return slices.ContainsFunc(now, func(one *api.StatusResponse) bool { return one.GetTerm() > 0 }), err
 }
 
 func (c *localCluster) isBootstrapped(id uint32) bool {

@@ -111,7 +111,7 @@ func TestNoClusterIsCreatedOnAMemberThatHasLostItsDisk(t *testing.T) {
 	}
 
 	// A program of 0.6.0 makes no such check, but the context stays with its cluster.
-	if err := planCluster(2).bootstrap(t.Context(), u.clientOf(places[1]), serverAddress{2, address(places[1])}); err != nil {
+	if err := planCluster(2).bootstrap(t.Context(), u.clientOf(places[1]), serverAddress{2, address(places[1])}, nil); err != nil {
 		t.Fatal(err)
 	}
 	if known := u.mustRun("kv get a"); known != "acknowledged" {

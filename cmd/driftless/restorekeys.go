@@ -170,11 +170,7 @@ func (r *keyRestore) ensureCluster(ctx context.Context, c *client.Client, backup
 			}
 		}
 	}
-	var plan *clusterPlan
-	err := r.checkNotMembers(ctx, c)
-	if err == nil {
-		plan, err = createCluster(ctx, c, r.servers, summary)
-	}
+	plan, err := r.createCluster(ctx, c, summary)
 	if err == nil {
 		r.cluster, r.awaited = plan.Cluster, plan.restore
 	} else if errors.Is(err, errHasCluster) {
