@@ -20,8 +20,8 @@ func (restoreCommand) Help() string {
 	return `Existing keys are not changed, so the same command continues an interrupted restore. Exit code 5
 says that only some of the keys may be there, or that an upload may still arrive. A cluster that the
 command creates refuses clients until it has all keys. If the cluster exists already, or has servers of
-0.6.0, keep clients away until the command has ended: they would see keys missing, and keys that they
-delete may come back.
+0.6.0, keep clients away until every run has ended, also one that hangs: they would see keys missing,
+and keys that they delete may come back.
 
 Keys get new revisions. Clients of the old cluster continue at the same addresses: their watches end
 with FORGOTTEN, and revisions that they have read before are no longer valid.`

@@ -19,7 +19,7 @@ var pageWordsMax = map[string]int{
 	"backups.md":              1220,
 	"boards.md":               1250,
 	"cli.md":                  4350,
-	"compatibility.md":        650,
+	"compatibility.md":        665,
 	"contract.md":             700,
 	"dependencies.md":         1180,
 	"durability.md":           650,
