@@ -2421,6 +2421,7 @@ type JoinRequest struct {
 	Through       string                 `protobuf:"bytes,1,opt,name=through,proto3" json:"through,omitempty"`  // any member's address for clients
 	Id            uint32                 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`           // the member ID to join as
 	Learner       bool                   `protobuf:"varint,3,opt,name=learner,proto3" json:"learner,omitempty"` // remain a learner instead of becoming a voter
+	Cluster       uint64                 `protobuf:"varint,4,opt,name=cluster,proto3" json:"cluster,omitempty"` // an empty server joins only this one, in case another has taken that address; 0: any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2474,6 +2475,13 @@ func (x *JoinRequest) GetLearner() bool {
 		return x.Learner
 	}
 	return false
+}
+
+func (x *JoinRequest) GetCluster() uint64 {
+	if x != nil {
+		return x.Cluster
+	}
+	return 0
 }
 
 type JoinResponse struct {
@@ -3449,11 +3457,12 @@ const file_driftless_proto_rawDesc = "" +
 	"\rBackupSummary\x12\x14\n" +
 	"\x05items\x18\x01 \x01(\x04R\x05items\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\"\x13\n" +
-	"\x11BootstrapResponse\"Q\n" +
+	"\x11BootstrapResponse\"k\n" +
 	"\vJoinRequest\x12\x18\n" +
 	"\athrough\x18\x01 \x01(\tR\athrough\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12\x18\n" +
-	"\alearner\x18\x03 \x01(\bR\alearner\"J\n" +
+	"\alearner\x18\x03 \x01(\bR\alearner\x12\x18\n" +
+	"\acluster\x18\x04 \x01(\x04R\acluster\"J\n" +
 	"\fJoinResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\rR\vincarnation\"\x95\x01\n" +

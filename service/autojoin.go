@@ -214,7 +214,7 @@ func (a *autoJoin) matchesMemberList(other *api.StatusResponse) bool {
 // join asks a leader to make the server a voter.
 func (a *autoJoin) join(ctx context.Context, own *server.Status, leader *api.StatusResponse) error {
 	self := own.Identity.Self
-	request, isTaken := &api.JoinRequest{Id: uint32(self.ID)}, false
+	request, isTaken := &api.JoinRequest{Id: uint32(self.ID), Cluster: leader.GetCluster()}, false
 	for _, m := range leader.GetMembers() {
 		isTaken = isTaken || m.GetId() == request.GetId() && m.GetIncarnation() != self.Incarnation
 		if m.GetId() == leader.GetId() {

@@ -218,6 +218,18 @@ func TestAServerThatIsNoVoterAsksTheLeaderToAddIt(t *testing.T) {
 	})
 }
 
+func TestAServerDoesNotJoinAClusterThatHasTakenTheAddressOfTheCheckedLeader(t *testing.T) {
+	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
+		c.Start()
+		newScriptedMember(c, 2, answeringStatus(changedStatus(statusOfMember(2, 2, 2), func(s *api.StatusResponse) { s.Cluster = 8 })))
+		err := manualAutoJoin(c, 1, addressesUpTo(2)).join(c.Ctx, &server.Status{}, statusOfMember(2, 2, 2))
+		expectOutcome(c, err, "", "now belongs to cluster 0000000000000008")
+		if identity := c.Status(1).Identity; identity.Cluster != 0 {
+			c.Errorf("the server has become %+v", identity)
+		}
+	})
+}
+
 func TestAClusterIsThatOfTheMembersIfMostKnownAddressesAreListed(t *testing.T) {
 	a := &autoJoin{members: []string{"a", "b", "c"}}
 	for addresses, want := range map[string]bool{"": true, ",,a": true, "a,b,x": true, "a,x": false, "x": false, "a,x,y": false} {

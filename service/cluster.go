@@ -192,6 +192,9 @@ func (c *clusterServer) ensureIdentity(ctx context.Context, r *api.JoinRequest) 
 	if known.GetCluster() == 0 {
 		return own, refuse(protocol.NoCluster, fmt.Sprintf("the server at %s belongs to no cluster yet", r.GetThrough()))
 	}
+	if r.GetCluster() != 0 && r.GetCluster() != known.GetCluster() {
+		return own, refuse(protocol.WrongCluster, fmt.Sprintf("the server at %s now belongs to cluster %016x, not to %016x", r.GetThrough(), known.GetCluster(), r.GetCluster()))
+	}
 	if err := c.keyValue.checkMachine(known.GetProgram()); err != nil {
 		return own, err
 	}

@@ -141,6 +141,6 @@ func (f *clusterPlan) bootstrapOrJoin(ctx context.Context, c *client.Client, ser
 	if err != nil {
 		return err
 	}
-	_, err = api.NewClusterClient(connection).Join(ctx, &api.JoinRequest{Through: elected, Id: server.id})
+	_, err = api.NewClusterClient(connection).Join(ctx, &api.JoinRequest{Through: elected, Id: server.id, Cluster: f.Cluster})
 	return err
 }

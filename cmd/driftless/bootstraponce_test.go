@@ -71,16 +71,18 @@ func TestARepeatedBootstrapIsOnlyForTheProcessThatItHasSeenEmptyTwice(t *testing
 // A joiningServer has an identity in cluster 7, and no vote.
 type joiningServer struct {
 	api.UnimplementedClusterServer
-	last   uint64
-	joined atomic.Bool
+	last    uint64
+	cluster atomic.Uint64 // that it was to join
+	joined  atomic.Bool
 }
 
 func (j *joiningServer) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
 	return &api.StatusResponse{Cluster: 7, Id: 2, Incarnation: 1, Last: j.last}, nil
 }
 
-func (j *joiningServer) Join(context.Context, *api.JoinRequest) (*api.JoinResponse, error) {
+func (j *joiningServer) Join(_ context.Context, request *api.JoinRequest) (*api.JoinResponse, error) {
 	j.joined.Store(true)
+	j.cluster.Store(request.GetCluster())
 	return &api.JoinResponse{}, nil
 }
 
@@ -92,8 +94,8 @@ func TestARepeatedBootstrapContinuesAnInterruptedJoin(t *testing.T) {
 	first := u.serveScripted(member)
 	u.mustRun("context add one " + first)
 	u.mustRun("cluster bootstrap --once x 1=" + first + " 2=" + u.serveScripted(joining))
-	if !joining.joined.Load() {
-		t.Error("the command succeeds although server 2 is no member")
+	if joining.cluster.Load() != 7 {
+		t.Error("the command succeeds although server 2 was not asked to join this cluster")
 	}
 }
 

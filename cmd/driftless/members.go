@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -36,11 +37,12 @@ type addCommand struct {
 func (a *addCommand) Run(s streams) error {
 	a.newVoter = a.Server.id
 	return a.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
-		through, err := leaderToJoin(ctx, c, known, a.Server, false)
+		wanted, err := leaderToJoin(ctx, c, known, a.Server, false)
 		if err != nil {
 			return err
 		}
-		return join(ctx, s, c, &a.targetCluster, a.Server, &api.JoinRequest{Through: through, Id: a.Server.id, Learner: a.Learner})
+		wanted.Learner = a.Learner
+		return join(ctx, s, c, &a.targetCluster, a.Server, wanted)
 	})
 }
 
@@ -53,11 +55,11 @@ type replaceCommand struct {
 func (r *replaceCommand) Run(s streams) error {
 	r.newVoter = r.Server.id
 	return r.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
-		through, err := leaderToJoin(ctx, c, known, r.Server, true)
+		wanted, err := leaderToJoin(ctx, c, known, r.Server, true)
 		if err != nil {
 			return err
 		}
-		return join(ctx, s, c, &r.targetCluster, r.Server, &api.JoinRequest{Through: through, Id: r.Server.id})
+		return join(ctx, s, c, &r.targetCluster, r.Server, wanted)
 	})
 }
 
@@ -123,12 +125,12 @@ func (c *clusterContext) awaitSettled(ctx context.Context, from *client.Client, 
 	return now, nil
 }
 
-// leaderToJoin returns the address of the leader through which a new server can join. Its ID must be free or, for a
+// leaderToJoin returns the request by which a new server can join through the leader. Its ID must be free or, for a
 // replacement, that of a member that does not answer any more.
-func leaderToJoin(ctx context.Context, c *client.Client, known *clusterContext, newMember serverAddress, replace bool) (string, error) {
+func leaderToJoin(ctx context.Context, c *client.Client, known *clusterContext, newMember serverAddress, replace bool) (*api.JoinRequest, error) {
 	now, err := known.ownStatus(ctx, c)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	through, ids := "", make([]string, len(now.Servers))
 	for i, s := range now.Servers {
@@ -138,20 +140,21 @@ func leaderToJoin(ctx context.Context, c *client.Client, known *clusterContext, 
 		}
 	}
 	if through == "" {
-		return "", errors.New("no server of the cluster answers")
+		return nil, errors.New("no server of the cluster answers")
 	}
 	at := slices.IndexFunc(now.Servers, func(s serverStatus) bool { return s.ID == newMember.id })
 	alive := at >= 0 && now.Servers[at].Role != ""
 	switch {
 	case alive && now.Servers[at].ClientAddress == newMember.address: // this continues an earlier attempt
 	case !replace && at >= 0:
-		return "", fmt.Errorf("there is a server %d already: choose another ID or, if that server is lost for good or has lost its disk, replace it", newMember.id)
+		return nil, fmt.Errorf("there is a server %d already: choose another ID or, if that server is lost for good or has lost its disk, replace it", newMember.id)
 	case replace && at < 0:
-		return "", fmt.Errorf("the cluster has no server %d to replace, only %s", newMember.id, strings.Join(ids, ", "))
+		return nil, fmt.Errorf("the cluster has no server %d to replace, only %s", newMember.id, strings.Join(ids, ", "))
 	case replace && alive:
-		return "", fmt.Errorf("server %d is alive at %s: stop it before it is replaced", newMember.id, now.Servers[at].ClientAddress)
+		return nil, fmt.Errorf("server %d is alive at %s: stop it before it is replaced", newMember.id, now.Servers[at].ClientAddress)
 	}
-	return through, nil
+	cluster, err := strconv.ParseUint(now.Cluster, 16, 64)
+	return &api.JoinRequest{Through: through, Id: newMember.id, Cluster: cluster}, err
 }
 
 type promoteCommand struct {

@@ -41,3 +41,14 @@ func TestAJoinThatLeavesALearnerIsPartlyDone(t *testing.T) {
 		}
 	}
 }
+
+func TestAServerIsAddedOnlyToTheClusterThatWasChecked(t *testing.T) {
+	t.Parallel()
+	u, joining := newUser(t), &joiningServer{}
+	servers, _ := u.serveFixed(1)
+	u.mustRun("context add one " + servers[0])
+	u.mustRun("cluster add 2=" + u.serveScripted(joining))
+	if got := joining.cluster.Load(); got != 7 {
+		t.Errorf("the request was for cluster %d", got)
+	}
+}

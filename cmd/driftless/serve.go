@@ -212,5 +212,6 @@ func (c *serveCommand) checkJoin(ctx context.Context, security func() *tls.Confi
 	if _, err := awaitStatus(ctx, asking, c.Join); err != nil {
 		return "", fmt.Errorf("the server at %s does not answer: %s", c.Join, messageOf(err))
 	}
-	return leaderToJoin(ctx, asking, &clusterContext{contexts.Context{Servers: []string{c.Join}}}, serverAddress{c.ID, c.clientAddress()}, c.Replace)
+	wanted, err := leaderToJoin(ctx, asking, &clusterContext{contexts.Context{Servers: []string{c.Join}}}, serverAddress{c.ID, c.clientAddress()}, c.Replace)
+	return wanted.GetThrough(), err
 }
