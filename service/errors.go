@@ -114,6 +114,7 @@ var reasonByCode = map[raft.Code]string{
 	raft.TermNotCommitted: protocol.ChangePending, raft.NotCaughtUp: protocol.NotCaughtUp, raft.NoQuorum: protocol.NoQuorum, raft.NoSlot: protocol.TooManyMembers,
 	raft.BadConfiguration: protocol.BadMembers, raft.NotVoter: protocol.NoSuchMember, raft.SnapshotPinned: protocol.SnapshotPending,
 	raft.SnapshotPending: protocol.SnapshotPending, raft.EmptyStore: protocol.NoCluster, raft.NotEmpty: protocol.OtherCluster,
+	raft.HasStopped: protocol.Stopped,
 }
 
 // clientError converts an error into one for clients, with a reason.

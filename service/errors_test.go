@@ -82,6 +82,7 @@ func TestAnErrorReachesTheClientWithItsReasonTextAndMetadata(t *testing.T) {
 		{&server.Error{Err: context.DeadlineExceeded}, protocol.TimedOut, nil},
 		{&server.Error{Err: context.Canceled}, protocol.Cancelled, nil},
 		{&server.Error{Err: server.ErrClosed}, protocol.Stopped, nil},
+		{&server.Error{Code: raft.HasStopped}, protocol.Stopped, nil},
 		{&server.Error{Err: server.ErrBusy}, protocol.Busy, nil},
 		{&server.Error{Err: server.ErrNotUpgraded}, protocol.NotUpgraded, nil},
 		{&server.Error{Err: server.ErrSuperseded}, protocol.LeaderChanged, nil},
