@@ -60,6 +60,7 @@ type mainLoop struct {
 	compaction       compactionProgress
 	fullLog          fullLog
 	diskSpace        diskSpace
+	damageLogged     bool
 	endMarkerPending bool
 	endUnmarkedSince time.Time
 
@@ -277,6 +278,7 @@ func (m *mainLoop) maintain() {
 	m.advanceSnapshot()
 	m.updateCompaction()
 	m.transferIfFull()
+	m.reportDamage()
 	m.transferIfUnverified()
 	m.connectMembers()
 	m.proposeMetadata()

@@ -71,7 +71,7 @@ func TestALogThatIsIdleFor100MillisecondsGetsAnEndMarker(t *testing.T) {
 	})
 }
 
-func TestDamageToTheLastEntryOfAClosedServerIsNotTakenForATornWrite(t *testing.T) {
+func TestDamageToTheLastEntryOfAClosedServerIsLoggedOnceAndNotTakenForATornWrite(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.replicate(1, []byte{programCommand, 'a'})
 		file, offset, _, _ := s.log.Body(1)
@@ -83,6 +83,9 @@ func TestDamageToTheLastEntryOfAClosedServerIsNotTakenForATornWrite(t *testing.T
 		mustSucceed(t, os.WriteFile(path, segment, 0o600))
 		s.restart()
 		s.equal("the last and the damaged entry", []raft.Index{s.driver.Node().Last(), s.log.Room().Damaged}, "[1 1]")
+		s.maintain()
+		s.maintain()
+		s.expectCount(1, "an entry can't be read")
 	})
 }
 
