@@ -115,19 +115,24 @@ func namedPlan(name string, ids []uint32, now []*api.StatusResponse) (f *cluster
 		cluster = cmp.Or(cluster, one.GetCluster())
 	}
 	// 0.6.0 drew the cluster's number from the name, too.
-	if f = randomPlan(rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, name, ids)))), ids); f.Cluster == cluster {
+	if f = seededPlan(ids, name, ids); f.Cluster == cluster {
 		return f, 0, nil
 	}
 	created := cluster != 0
 	if !created {
 		cluster = planCluster().Cluster
 	}
-	f = randomPlan(rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, name, ids, cluster)))), ids)
+	f = seededPlan(ids, name, ids, cluster)
 	f.Cluster = cluster
 	if created && !slices.ContainsFunc(now, f.hasMember) {
 		return nil, cluster, nil
 	}
 	return f, 0, nil
+}
+
+// seededPlan returns the same plan whenever the seed's values are the same.
+func seededPlan(ids []uint32, seed ...any) *clusterPlan {
+	return randomPlan(rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, seed...)))), ids)
 }
 
 // bootstrapOrJoin makes an empty server a member of a cluster that was just created. The server may have been an initial member
