@@ -40,7 +40,7 @@ func newBucket(location string) (*bucket, error) {
 	switch {
 	case s3utils.CheckValidBucketNameStrict(name) != nil:
 		return nil, errors.New("s3:// must be followed by a bucket's name, as in s3://backups/prod; set the service's address in AWS_ENDPOINT_URL")
-	case s3utils.CheckValidObjectName(prefix+file{}.name()) != nil || strings.ContainsAny(prefix, "?#") || path.Clean("/"+prefix+"x") != "/"+prefix+"x":
+	case s3utils.CheckValidObjectName(prefix+file{suffix: unverifiedSuffix}.name()) != nil || strings.ContainsAny(prefix, "?#") || path.Clean("/"+prefix+"x") != "/"+prefix+"x":
 		return nil, errors.New("the prefix must be a plain path, as in s3://backups/prod")
 	}
 	at, err := url.Parse(cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))

@@ -70,8 +70,8 @@ func mustBucket(t *testing.T, location string) *bucket {
 func checkBucket(t *testing.T, b *bucket, view kv.View) {
 	t.Helper()
 	core := minio.Core{Client: b.client}
-	other := b.prefix + file{cluster: 8}.name()
-	for _, key := range []string{b.prefix + file{cluster: testCluster}.name(), other} {
+	other := b.prefix + file{cluster: 8, suffix: unverifiedSuffix}.name()
+	for _, key := range []string{b.prefix + file{cluster: testCluster, suffix: unverifiedSuffix}.name(), other} {
 		if _, err := core.NewMultipartUpload(t.Context(), b.name, key, minio.PutObjectOptions{}); err != nil {
 			t.Fatal(err)
 		}

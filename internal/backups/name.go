@@ -12,6 +12,9 @@ const (
 
 	goodSuffix       = ".backup"
 	unverifiedSuffix = ".unverified"
+	// disputedSuffix marks an intact backup of a server whose data may be wrong. It is no success, and is never deleted, since
+	// that server may also be right.
+	disputedSuffix = ".disputed"
 )
 
 // A file is a scheduled backup. Its name holds all that is known about it, so that a listing is the only state of the
@@ -20,16 +23,15 @@ type file struct {
 	cluster  uint64
 	taken    time.Time // whole seconds
 	revision uint64
-	verified bool
+	suffix   string
 }
+
+// verified reports whether the file holds what its server had.
+func (f file) verified() bool { return f.suffix != unverifiedSuffix }
 
 // name returns CLUSTER-TIME-REVISION and a suffix. The names of one cluster sort by time.
 func (f file) name() string {
-	suffix := unverifiedSuffix
-	if f.verified {
-		suffix = goodSuffix
-	}
-	return fmt.Sprintf("%s%s-%d%s", namePrefix(f.cluster), f.taken.UTC().Format(timeLayout), f.revision, suffix)
+	return fmt.Sprintf("%s%s-%d%s", namePrefix(f.cluster), f.taken.UTC().Format(timeLayout), f.revision, f.suffix)
 }
 
 // namePrefix returns how the names of a cluster's backups begin.
@@ -37,12 +39,12 @@ func namePrefix(cluster uint64) string { return fmt.Sprintf("%016x-", cluster) }
 
 // parseName accepts only names that [file.name] returns.
 func parseName(name string) (file, bool) {
-	stem, _, _ := strings.Cut(name, ".")
+	stem, extension, _ := strings.Cut(name, ".")
 	fields := strings.Split(stem, "-")
-	if len(fields) != 3 {
+	f := file{suffix: "." + extension}
+	if len(fields) != 3 || f.suffix != goodSuffix && f.suffix != unverifiedSuffix && f.suffix != disputedSuffix {
 		return file{}, false
 	}
-	f := file{verified: strings.HasSuffix(name, goodSuffix)}
 	// After an error the names differ.
 	f.cluster, _ = strconv.ParseUint(fields[0], 16, 64)
 	f.taken, _ = time.Parse(timeLayout, fields[1])

@@ -23,6 +23,7 @@ func (p *progress) observe(now time.Time, revision uint64, every time.Duration) 
 }
 
 // contradicts reports whether a verified backup lacks changes that this server had before the backup's time.
-func (p *progress) contradicts(f file) bool {
-	return f.verified && slices.ContainsFunc(p[:], func(o observation) bool { return f.revision < o.revision && f.taken.Sub(o.at) > maxClockSkew })
+func (p *progress) contradicts(f file, every time.Duration) bool {
+	skew := min(maxClockSkew, every/4) // an observation is less than two intervals old
+	return f.verified() && slices.ContainsFunc(p[:], func(o observation) bool { return f.revision < o.revision && f.taken.Sub(o.at) > skew })
 }

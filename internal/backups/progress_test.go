@@ -18,7 +18,7 @@ func TestAStaleBackupWithTheTimeOfAnIntervalNeitherStandsForItNorCountsAsASucces
 		store.Apply(0, remove)
 		to, midnight := folder(t.TempDir()), time.Now()
 		for after, revision := range map[time.Duration]uint64{70 * time.Minute: 1, 130 * time.Minute: 1, 190 * time.Minute: 2} {
-			if err := os.WriteFile(to.path(file{testCluster, midnight.Add(after), revision, true}.name()), nil, 0o600); err != nil {
+			if err := os.WriteFile(to.path(file{testCluster, midnight.Add(after), revision, goodSuffix}.name()), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -33,10 +33,31 @@ func TestAStaleBackupWithTheTimeOfAnIntervalNeitherStandsForItNorCountsAsASucces
 	})
 }
 
+func TestShortIntervalsGetBackupsAfterTheClockWentBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := kv.New(1) // empty, at revision 2
+		put, _ := kv.Put("key", nil)
+		remove, _ := kv.Delete("key")
+		store.Apply(0, put)
+		store.Apply(0, remove)
+		to := folder(t.TempDir())
+		for minute := range time.Duration(3) {
+			if err := os.WriteFile(to.path(file{testCluster, time.Now().Add(minute * time.Minute), 1, goodSuffix}.name()), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		config, _ := leaderConfig(t, to, store.View())
+		config.Every = time.Minute
+		start(t, config)
+		pass(150 * time.Second)
+		expectTimes(t, to, "00:00", "00:01", "00:01", "00:02", "00:02")
+	})
+}
+
 func TestTheBackupOfACopyThatIsAheadDoesNotStandForTheClustersOwn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to := folder(t.TempDir())
-		if err := os.WriteFile(to.path(file{testCluster, time.Now(), 9, true}.name()), nil, 0o600); err != nil {
+		if err := os.WriteFile(to.path(file{testCluster, time.Now(), 9, goodSuffix}.name()), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		pass(time.Minute)

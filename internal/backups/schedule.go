@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -128,7 +127,7 @@ func (s *Schedule) remember(files []file) {
 	s.known, s.listed = files, time.Now()
 	newest := int64(0)
 	for _, f := range files {
-		if f.verified && time.Until(f.taken) < maxClockSkew {
+		if f.suffix == goodSuffix && time.Until(f.taken) < maxClockSkew {
 			newest = max(newest, f.taken.Unix())
 		}
 	}
@@ -140,23 +139,19 @@ func (s *Schedule) take(ctx context.Context, cluster uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, max(s.config.Every, minAttemptTimeout))
 	defer cancel()
 	// Leftovers go first, since they may fill the destination. A failure to delete must not prevent backups.
-	s.remove(ctx, slices.DeleteFunc(slices.Clone(s.known), func(f file) bool { return f.verified }))
+	s.remove(ctx, slices.DeleteFunc(slices.Clone(s.known), func(f file) bool { return f.verified() }))
 	start := time.Now()
-	a := attempt{Config: &s.config, seen: s.seen, file: file{cluster: cluster, taken: start.Truncate(time.Second)}}
+	a := attempt{Config: &s.config, seen: s.seen, file: file{cluster: cluster, taken: start.Truncate(time.Second), suffix: unverifiedSuffix}}
 	if err := a.run(ctx); err != nil {
 		return err
 	}
 	s.remember(append(s.known, a.file))
-	s.config.Logger.Info("took a backup", "file", a.name(), "revision", a.revision, "bytes", a.bytes, "took", time.Since(start))
-	status, err := s.config.Source.Status(ctx, &api.StatusRequest{})
-	if err != nil { // it may have stopped because its data is wrong
-		return fmt.Errorf("the server does not confirm its data, so no backup was deleted: %w", err)
-	}
-	if apistatus.Disputed(status) {
+	if a.suffix == disputedSuffix {
 		s.failures.Add(1)
 		s.config.Logger.Error("a backup may hold wrong data", "file", a.name())
 		return nil // the older ones may be the only correct ones
 	}
+	s.config.Logger.Info("took a backup", "file", a.name(), "revision", a.revision, "bytes", a.bytes, "took", time.Since(start))
 	// KeepFor also counts in intervals, or one backup by a clock that runs ahead would make all others old.
 	keep := max(s.config.Keep, int(s.config.KeepFor/s.config.Every))
 	s.remove(ctx, expired(s.known, a.file, keep, s.config.KeepFor))
@@ -189,7 +184,7 @@ func (c *Config) files(ctx context.Context, cluster uint64, seen progress) ([]fi
 	}
 	var files []file
 	for _, name := range names {
-		if f, is := parseName(name); is && f.cluster == cluster && !seen.contradicts(f) {
+		if f, is := parseName(name); is && f.cluster == cluster && !seen.contradicts(f, c.Every) {
 			files = append(files, f)
 		}
 	}
@@ -201,7 +196,7 @@ func (c *Config) files(ctx context.Context, cluster uint64, seen progress) ([]fi
 func (c *Config) withoutForeign(ctx context.Context, listed []file) []file {
 	status, _ := c.Source.Status(ctx, &api.StatusRequest{})
 	revision := status.GetRevision()
-	isAhead := func(f file) bool { return f.verified && f.revision > revision }
+	isAhead := func(f file) bool { return f.verified() && f.revision > revision }
 	if status.GetRole() != raft.Leader.String() || !slices.ContainsFunc(listed, isAhead) {
 		return listed
 	}
@@ -216,5 +211,5 @@ func (c *Config) withoutForeign(ctx context.Context, listed []file) []file {
 // hasBackupFor reports whether the interval of a moment has a verified backup. Backups of later intervals don't count, so a clock
 // that once ran ahead does not suspend the schedule.
 func (c *Config) hasBackupFor(files []file, moment time.Time) bool {
-	return slices.ContainsFunc(files, func(f file) bool { return f.verified && f.taken.Truncate(c.Every).Equal(moment.Truncate(c.Every)) })
+	return slices.ContainsFunc(files, func(f file) bool { return f.verified() && f.taken.Truncate(c.Every).Equal(moment.Truncate(c.Every)) })
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -107,13 +108,13 @@ func namesAt(t *testing.T, to Destination) []string {
 	return names
 }
 
-// expectTimes checks that a destination holds only good backups, of these times of day.
+// expectTimes checks that a destination holds only verified backups, of these times of day. Disputed ones have their suffix.
 func expectTimes(t *testing.T, to Destination, want ...string) {
 	t.Helper()
 	got := namesAt(t, to)
 	for i, name := range got {
-		if f, is := parseName(name); is && f.verified {
-			got[i] = f.taken.Format("15:04")
+		if f, is := parseName(name); is && f.verified() {
+			got[i] = f.taken.Format("15:04") + strings.TrimSuffix(f.suffix, goodSuffix)
 		}
 	}
 	if !slices.Equal(got, want) {
@@ -173,9 +174,9 @@ func TestALeaderWhoseDataMayBeWrongDeletesNoBackups(t *testing.T) {
 		want     []string
 		failures uint64
 	}{
-		{[]*api.Member{agrees, differs}, []string{"00:00", "01:00"}, 2},
-		{[]*api.Member{agrees, differs, silent}, []string{"00:00", "01:00"}, 2},
-		{[]*api.Member{agrees, {Part: api.Member_LEARNER, Differs: 9}}, []string{"00:00", "01:00"}, 2},
+		{[]*api.Member{agrees, differs}, []string{"00:00.disputed", "01:00.disputed"}, 2},
+		{[]*api.Member{agrees, differs, silent}, []string{"00:00.disputed", "01:00.disputed"}, 2},
+		{[]*api.Member{agrees, {Part: api.Member_LEARNER, Differs: 9}}, []string{"00:00.disputed", "01:00.disputed"}, 2},
 		{[]*api.Member{agrees, differs, agrees}, []string{"01:00"}, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -190,27 +191,47 @@ func TestALeaderWhoseDataMayBeWrongDeletesNoBackups(t *testing.T) {
 	}
 }
 
-// A stoppingSource does not report its status once a destination has two backups.
+func TestABackupThatMayBeWrongIsNoSuccessAndDisplacesNoGoodOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config, from := leaderConfig(t, folder(t.TempDir()), storeOf())
+		config.Keep = 2
+		first := time.Now().Unix()
+		_, stop := start(t, config)
+		stop()
+		from.members = []*api.Member{{Part: api.Member_VOTER, Heard: new(true)}, {Part: api.Member_VOTER, Heard: new(true), Differs: 9}}
+		s, stop := start(t, config)
+		pass(150 * time.Minute)
+		if stop(); s.lastSuccess.Load() != first {
+			t.Errorf("the last success is at %d, want %d", s.lastSuccess.Load(), first)
+		}
+		from.members = nil
+		start(t, config)
+		pass(time.Hour)
+		expectTimes(t, config.To, "00:00", "01:00.disputed", "02:00.disputed", "03:00")
+	})
+}
+
+// A stoppingSource does not report its status while a destination has two files.
 type stoppingSource struct {
 	*source
 	to folder
 }
 
 func (s stoppingSource) Status(ctx context.Context, r *api.StatusRequest) (*api.StatusResponse, error) {
-	if names, _ := filepath.Glob(s.to.path("*" + goodSuffix)); len(names) > 1 {
+	if names, _ := filepath.Glob(s.to.path("*")); len(names) > 1 {
 		return nil, errors.New("its data differs from that of a majority")
 	}
 	return s.source.Status(ctx, r)
 }
 
-func TestALeaderThatHasStoppedSinceItsBackupDeletesNoOthers(t *testing.T) {
+func TestALeaderThatHasStoppedDuringItsBackupKeepsOnlyTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to := folder(t.TempDir())
 		config, from := leaderConfig(t, to, storeOf())
 		config.Keep, config.Source = 1, stoppingSource{from, to}
 		start(t, config)
 		pass(time.Hour + time.Minute)
-		expectTimes(t, to, "00:00", "01:00")
+		expectTimes(t, to, "00:00")
 	})
 }
 
@@ -250,15 +271,15 @@ func TestAClockThatJumpsAheadDoesNotExpireTheBackupsOfKeepFor(t *testing.T) {
 func TestOnlyWhatANewBackupReplacesIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to, old := folder(t.TempDir()), time.Now().Add(-48*time.Hour)
-		replaced := file{testCluster, old, 0, true}.name()
+		replaced := file{testCluster, old, 0, goodSuffix}.name()
 		kept := []string{
 			"notes.txt", "0000000000000007-12.backup", "0000000000000007-12-2.backup", replaced + ".gz",
-			file{8, old, 0, true}.name(), file{8, old, 0, false}.name(),
-			file{testCluster, old.Add(time.Hour), 0, true}.name(),          // the second newest
-			file{testCluster, old, 1, true}.name(),                         // from before a rollback of all disks
-			file{testCluster, time.Now().AddDate(1, 0, 0), 0, true}.name(), // from a wrong clock
+			file{8, old, 0, goodSuffix}.name(), file{8, old, 0, unverifiedSuffix}.name(),
+			file{testCluster, old.Add(time.Hour), 0, goodSuffix}.name(),          // the second newest
+			file{testCluster, old, 1, goodSuffix}.name(),                         // from before a rollback of all disks
+			file{testCluster, time.Now().AddDate(1, 0, 0), 0, goodSuffix}.name(), // from a wrong clock
 		}
-		for _, name := range append([]string{replaced, file{testCluster, old, 0, false}.name()}, kept...) {
+		for _, name := range append([]string{replaced, file{testCluster, old, 0, unverifiedSuffix}.name()}, kept...) {
 			if err := os.WriteFile(to.path(name), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
@@ -266,7 +287,7 @@ func TestOnlyWhatANewBackupReplacesIsDeleted(t *testing.T) {
 		config, _ := leaderConfig(t, to, storeOf())
 		config.Keep = 2
 		s, _ := start(t, config)
-		want := slices.Sorted(slices.Values(append(kept, file{testCluster, time.Now(), 0, true}.name())))
+		want := slices.Sorted(slices.Values(append(kept, file{testCluster, time.Now(), 0, goodSuffix}.name())))
 		if got := namesAt(t, to); !slices.Equal(got, want) || s.lastSuccess.Load() != time.Now().Unix() {
 			t.Errorf("there are %q, want %q; last success %d", got, want, s.lastSuccess.Load())
 		}

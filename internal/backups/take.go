@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -29,7 +30,7 @@ type attempt struct {
 	sha256 []byte // of what the source has sent
 }
 
-// run stores and verifies the backup, and only then gives it the name of a good one. After an error it removes the file.
+// run stores and verifies the backup, and only then gives it its final name. After an error it removes the file.
 func (a *attempt) run(ctx context.Context) (err error) {
 	defer func() {
 		if err != nil {
@@ -50,12 +51,18 @@ func (a *attempt) run(ctx context.Context) (err error) {
 	case a.hasBackupFor(now, a.taken):
 		return errSuperseded
 	}
-	good := a.file
-	good.verified = true
-	if err := a.To.rename(ctx, a.name(), good.name()); err != nil {
+	status, err := a.Source.Status(ctx, &api.StatusRequest{})
+	if err != nil { // it may have stopped because its data is wrong
+		return fmt.Errorf("the server does not confirm its data: %w", err)
+	}
+	final := a.file
+	if final.suffix = goodSuffix; apistatus.Disputed(status) {
+		final.suffix = disputedSuffix
+	}
+	if err := a.To.rename(ctx, a.name(), final.name()); err != nil {
 		return fmt.Errorf("it can't be renamed: %w", err)
 	}
-	a.file = good
+	a.file = final
 	// In S3 the new name is a copy.
 	return a.readBack(ctx, func(stored io.Reader) error { _, err := io.Copy(io.Discard, stored); return err })
 }

@@ -145,4 +145,4 @@ func FuzzOnlyOurOwnNamesAreParsed(f *testing.F) {
 	})
 }
 
-var ownName = regexp.MustCompile(`^[0-9a-f]{16}-\d{8}T\d{6}Z-(0|[1-9]\d*)\.(backup|unverified)$`)
+var ownName = regexp.MustCompile(`^[0-9a-f]{16}-\d{8}T\d{6}Z-(0|[1-9]\d*)\.(backup|unverified|disputed)$`)
