@@ -1,4 +1,4 @@
-# 'helm test' stores a key, reads it and removes it.
+# 'helm test' stores a key, reads it and removes it. The pod's UID makes it a key that no client has.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -15,15 +15,15 @@ spec:
   initContainers:
     - name: put
       {{- include "driftless.operator" . | nindent 6 }}
-      env: [{name: XDG_STATE_HOME, value: /etc}]
-      args: [kv, put, helm-test, works]
+      env: [{name: XDG_STATE_HOME, value: /etc}, {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}]
+      args: [kv, put, helm-test-$(POD_UID), works]
     - name: get
       {{- include "driftless.operator" . | nindent 6 }}
-      env: [{name: XDG_STATE_HOME, value: /etc}]
-      args: [kv, get, helm-test]
+      env: [{name: XDG_STATE_HOME, value: /etc}, {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}]
+      args: [kv, get, helm-test-$(POD_UID)]
   containers:
     - name: del
       {{- include "driftless.operator" . | nindent 6 }}
-      env: [{name: XDG_STATE_HOME, value: /etc}]
-      args: [kv, del, helm-test]
+      env: [{name: XDG_STATE_HOME, value: /etc}, {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}]
+      args: [kv, del, helm-test-$(POD_UID)]
   volumes: {{- include "driftless.volumes" . | nindent 4 }}
