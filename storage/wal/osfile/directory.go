@@ -36,9 +36,10 @@ type Directory struct {
 	handle  *os.File // the directory's
 	locks   locks
 	waiting []wal.Operation
-	owner   *wal.Log // the first that was given to Perform since a log was last opened
 
-	reclaimer *reclaimer // of its Worker, or nil
+	executing sync.Mutex // held during an operation, and for the next two
+	owner     any        // the *Worker, or the *wal.Log of Perform, that was first since a log was last opened
+	reclaimer *reclaimer // of the Worker whose operation it is, or nil
 
 	mutex sync.Mutex // of open: a Worker writes while the log's owner reads
 	open  map[wal.File]*os.File
@@ -100,15 +101,32 @@ func (d *Directory) Submit(o wal.Operation) { d.waiting = append(d.waiting, o) }
 func (d *Directory) Perform(log *wal.Log) {
 	for done := 0; done < len(d.waiting); done++ {
 		o := d.waiting[done]
-		if d.owner != nil && log != d.owner {
-			log.Complete(o.Number, fmt.Errorf("osfile: two logs use %s: give each a directory of its own", d.path))
-			continue
-		}
-		d.owner = log
-		log.Complete(o.Number, d.execute(&o))
+		d.succeedEndedWorker(log)
+		log.Complete(o.Number, d.executeFor(log, nil, &o))
 	}
 	clear(d.waiting)
 	d.waiting = d.waiting[:0]
+}
+
+// succeedEndedWorker lets a log go on with another executor after its worker has ended.
+func (d *Directory) succeedEndedWorker(next any) {
+	d.executing.Lock()
+	defer d.executing.Unlock()
+	if w, is := d.owner.(*Worker); is && w.ended.Load() {
+		d.owner = next
+	}
+}
+
+// executeFor does an operation, unless the directory has another owner.
+func (d *Directory) executeFor(user any, r *reclaimer, o *wal.Operation) error {
+	d.executing.Lock()
+	defer d.executing.Unlock()
+	if d.owner != nil && d.owner != user {
+		return fmt.Errorf("osfile: two logs use %s: give each a directory of its own", d.path)
+	}
+	d.owner, d.reclaimer = user, r
+	defer func() { d.reclaimer = nil }()
+	return d.execute(o)
 }
 
 // execute does an operation. Only one goroutine may do so.
@@ -237,7 +255,9 @@ func (d *Directory) handleOf(file wal.File) (*os.File, error) {
 // Settle implements [wal.Files]: everything is synced, and then dropped from the
 // page cache, where an earlier sync that failed may have left what is not on disk.
 func (d *Directory) Settle() error {
+	d.executing.Lock()
 	d.owner = nil
+	d.executing.Unlock()
 	files, err := d.List()
 	if err != nil {
 		return err

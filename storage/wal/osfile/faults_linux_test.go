@@ -284,8 +284,10 @@ func TestAFileThatCannotBeShrunkDoesNotHoldUpTheReclaimer(t *testing.T) {
 func TestADirectoryFreesItsFilesItselfOnceItsWorkerHasStopped(t *testing.T) {
 	d := withSegments(t)
 	w := NewWorker(d)
+	w.Submit(wal.Operation{Kind: wal.SyncDirectory})
 	w.Stop()
-	<-w.Done()
+	for range w.Done() {
+	}
 	if d.reclaimer != nil {
 		t.Error("it still has the worker's reclaimer")
 	}
@@ -338,7 +340,7 @@ func TestAWorkerSaysHowLongASyncTook(t *testing.T) {
 
 func TestASyncIsReportedBeforeTheNextOperationBegins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &Worker{withSegments(t), make(chan wal.Operation, 2), make(chan Completion)}
+		w := &Worker{directory: withSegments(t), waiting: make(chan wal.Operation, 2), done: make(chan Completion)}
 		w.Submit(wal.Operation{Kind: wal.Sync, File: openSegment})
 		w.Submit(wal.Operation{Kind: wal.Remove, File: closedSegment})
 		w.Stop()

@@ -1,6 +1,8 @@
 package osfile
 
 import (
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -12,6 +14,8 @@ type Worker struct {
 	directory *Directory
 	waiting   chan wal.Operation
 	done      chan Completion
+	stop      sync.Once
+	ended     atomic.Bool
 }
 
 // A Completion is for [wal.Log.Complete].
@@ -30,23 +34,22 @@ type Completion struct {
 // A log has few under way; beyond that Submit waits for the disk.
 const underWayMax = 1024
 
-// NewWorker starts a worker on a directory.
+// NewWorker starts a worker on a directory. If two logs use the directory, the operations of one fail.
 func NewWorker(d *Directory) *Worker {
-	w := &Worker{d, make(chan wal.Operation, underWayMax), make(chan Completion, 2*underWayMax)}
+	w := &Worker{directory: d, waiting: make(chan wal.Operation, underWayMax), done: make(chan Completion, 2*underWayMax)}
+	d.succeedEndedWorker(w)
 	go w.work()
 	return w
 }
 
 func (w *Worker) work() {
 	defer close(w.done)
-	w.directory.reclaimer = startReclaimer(w.Free)
-	defer func() {
-		w.directory.reclaimer.stop()
-		w.directory.reclaimer = nil
-	}()
+	defer w.ended.Store(true)
+	reclaimer := startReclaimer(w.Free)
+	defer reclaimer.stop()
 	var completed []Completion
 	for o := range w.waiting {
-		completed = append(completed, w.execute(&o))
+		completed = append(completed, w.execute(reclaimer, &o))
 		if o.Kind == wal.Write && completed[len(completed)-1].Err == nil && len(w.waiting) > 0 {
 			continue // reported with the sync that follows: the owner wakes up once
 		}
@@ -57,9 +60,9 @@ func (w *Worker) work() {
 	}
 }
 
-func (w *Worker) execute(o *wal.Operation) Completion {
+func (w *Worker) execute(r *reclaimer, o *wal.Operation) Completion {
 	begun := time.Now()
-	done := Completion{Number: o.Number, Err: w.directory.execute(o)}
+	done := Completion{Number: o.Number, Err: w.directory.executeFor(w, r, o)}
 	switch o.Kind {
 	case wal.Sync:
 		done.Synced = time.Since(begun)
@@ -80,5 +83,5 @@ func (w *Worker) Free() (uint64, bool) { return freeBytes(w.directory.path) }
 func (w *Worker) Done() <-chan Completion { return w.done }
 
 // Stop ends the worker once it has carried out the submitted operations. Nothing may be
-// submitted afterwards.
-func (w *Worker) Stop() { close(w.waiting) }
+// submitted afterwards. Further calls do nothing.
+func (w *Worker) Stop() { w.stop.Do(func() { close(w.waiting) }) }

@@ -122,3 +122,48 @@ func TestAMissingFileIsReportedUpToTheHighestOffset(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestOfTwoWorkersOnOneDirectoryOnlyTheFirstWritesUntilItIsReplaced(t *testing.T) {
+	d, err := osfile.Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	expect := func(what string, w *osfile.Worker, writes bool) {
+		w.Submit(wal.Operation{Kind: wal.Create, File: segment(1)})
+		if done := <-w.Done(); (done.Err == nil) != writes {
+			t.Errorf("%s: %v", what, done.Err)
+		}
+	}
+	end := func(w *osfile.Worker) {
+		w.Stop()
+		for range w.Done() {
+		}
+	}
+	first, second := osfile.NewWorker(d), osfile.NewWorker(d)
+	defer end(second)
+	expect("the first", first, true)
+	expect("the second", second, false)
+	end(first)
+	expect("the second, whose log is outdated", second, false)
+	third := osfile.NewWorker(d)
+	defer end(third)
+	expect("the successor of the first", third, true)
+	if err := d.Settle(); err != nil {
+		t.Fatal(err)
+	}
+	expect("the second, with a log that was opened anew", second, true)
+	expect("the third then", third, false)
+}
+
+func TestAWorkerMayBeStoppedTwice(t *testing.T) {
+	d, err := osfile.Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	worker := osfile.NewWorker(d)
+	worker.Stop()
+	worker.Stop()
+	<-worker.Done()
+}
