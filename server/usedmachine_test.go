@@ -1,6 +1,8 @@
 package server
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -22,11 +24,18 @@ func TestAMachineThatHasServedIsRefusedWhereItWouldApplyTheLogAgain(t *testing.T
 		_, err = s.Propose(t.Context(), []byte("a"))
 		mustSucceed(t, err, s.Close(t.Context()))
 
-		if s, err = open(used); err == nil {
-			mustSucceed(t, s.Close(t.Context()))
+		t.Chdir(directory)
+		spellings := []string{directory, directory + "/", "."}
+		if link := filepath.Join(t.TempDir(), "link"); os.Symlink(directory, link) == nil { // Windows may forbid it
+			spellings = append(spellings, link)
 		}
-		if err == nil || !strings.Contains(err.Error(), "would apply its commands twice") {
-			t.Errorf("with the same machine: %v", err)
+		for _, directory = range spellings {
+			if s, err = open(used); err == nil {
+				mustSucceed(t, s.Close(t.Context()))
+			}
+			if err == nil || !strings.Contains(err.Error(), "would apply its commands twice") {
+				t.Errorf("with the same machine in %s: %v", directory, err)
+			}
 		}
 		s, err = open(new(letterMachine))
 		mustSucceed(t, err)
