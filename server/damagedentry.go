@@ -1,11 +1,18 @@
 package server
 
-// reportDamage logs once that an entry can't be read, until all are repaired. If no peer has the entry, the
-// server waits for it, and nothing else would say why.
-func (m *mainLoop) reportDamage() {
-	index := m.log.Room().Damaged
-	if index != 0 && !m.damageLogged {
+import "time"
+
+// handleDamage logs once that an entry can't be read, until all are repaired, and reads it again after each election
+// timeout. If no peer has the entry, the server waits for it, and nothing else would say why or end the wait.
+func (m *mainLoop) handleDamage() {
+	switch index := m.log.Room().Damaged; {
+	case index == 0:
+		m.damageReadAt = time.Time{}
+	case m.damageReadAt.IsZero():
 		m.config.Logger.Warn("an entry can't be read", "index", uint64(index))
+		m.damageReadAt = time.Now()
+	case time.Since(m.damageReadAt) >= m.config.ElectionTimeout:
+		m.log.Reread()
+		m.damageReadAt = time.Now()
 	}
-	m.damageLogged = index != 0
 }

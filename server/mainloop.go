@@ -60,7 +60,7 @@ type mainLoop struct {
 	compaction       compactionProgress
 	fullLog          fullLog
 	diskSpace        diskSpace
-	damageLogged     bool
+	damageReadAt     time.Time // zero: no entry is damaged
 	endMarkerPending bool
 	endUnmarkedSince time.Time
 
@@ -278,7 +278,7 @@ func (m *mainLoop) maintain() {
 	m.advanceSnapshot()
 	m.updateCompaction()
 	m.transferIfFull()
-	m.reportDamage()
+	m.handleDamage()
 	m.transferIfUnverified()
 	m.connectMembers()
 	m.proposeMetadata()

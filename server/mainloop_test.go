@@ -89,6 +89,37 @@ func TestDamageToTheLastEntryOfAClosedServerIsLoggedOnceAndNotTakenForATornWrite
 	})
 }
 
+func TestALoneServerServesAgainOnceItsEntriesCanBeRead(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := newSteppedServer(t, Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
+		s.launch()
+		mustSucceed(t, s.server.Bootstrap(t.Context(), &identityOfServer1, membersOf("v")))
+		time.Sleep(3 * steppedTimeout)
+		for _, command := range []string{"a", "b"} {
+			_, err := s.server.Propose(t.Context(), []byte(command))
+			mustSucceed(t, err)
+		}
+		s.restart()
+		file, _, _, _ := s.log.Body(1)
+		path := filepath.Join(s.config.Directory, file.String())
+		segment, err := os.ReadFile(path)
+		mustSucceed(t, err, os.Truncate(path, 0)) // reads fail
+		for index := range s.driver.Node().Last() {
+			s.log.Entries(index+1, index+1, 0, s.entries[:])
+		}
+		s.resume()
+		time.Sleep(10 * steppedTimeout)
+		s.holdLoop()
+		s.equal("applied while reads fail", s.machine.text, "")
+		mustSucceed(t, os.WriteFile(path, segment, 0o600))
+		s.resume()
+		time.Sleep(10 * steppedTimeout)
+		s.holdLoop()
+		s.equal("applied then", s.machine.text, "ab")
+		s.expectCount(1, "an entry can't be read")
+	})
+}
+
 func TestAFullLogIsReportedWithoutAnyEvent(t *testing.T) {
 	withScriptedServer(t, func(c *Config) { c.Storage.Entries = 1 }, func(s *scriptedServer) {
 		s.follow("lvv")

@@ -4,7 +4,7 @@ import "github.com/driftless-raft/driftless/raft"
 
 // Entries reads entries from first up to last. What it returns is valid until the
 // next call that reads or changes the store. A body that is found to be damaged
-// ends the read, and Room reports it from then on.
+// ends the read, and Room reports it until it is repaired, or [Log.Reread] finds it whole.
 func (l *Log) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
 	count := l.selectEntries(first, last, maxBytes, into)
 	if count == 0 {
@@ -33,6 +33,25 @@ func (l *Log) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry
 		}
 	}
 	return count
+}
+
+// Reread reads the damaged entries again, up to the first that still is: a read error may have passed.
+// Call it now and then while Room reports damage that no peer repairs. A bad block can make it slow.
+func (l *Log) Reread() {
+	for index := l.locations.firstLost; l.locations.lost > 0; index++ {
+		s := l.locations.at(index)
+		if !s.lost {
+			continue
+		}
+		body := make([]byte, s.size)
+		_, err := l.files.ReadAt(File{SegmentFile, uint64(s.segment)}, body, uint64(s.offset))
+		if err != nil || checksum(body) != s.checksum {
+			break
+		}
+		s.lost = false
+		l.locations.lost--
+	}
+	l.locations.findFirstLost()
 }
 
 // Body is where the body of an entry stands on disk, or should: file, offset and size
