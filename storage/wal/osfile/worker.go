@@ -34,7 +34,8 @@ type Completion struct {
 // A log has few under way; beyond that Submit waits for the disk.
 const underWayMax = 1024
 
-// NewWorker starts a worker on a directory. If two logs use the directory, the operations of one fail.
+// NewWorker starts a worker on a directory. Give each log its own. If two workers use one directory, the operations
+// of one fail.
 func NewWorker(d *Directory) *Worker {
 	w := &Worker{directory: d, waiting: make(chan wal.Operation, underWayMax), done: make(chan Completion, 2*underWayMax)}
 	d.succeedEndedWorker(w)
