@@ -57,14 +57,20 @@ func (c clusterIDCheck) withCluster(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, protocol.ClusterMetadata, fmt.Sprintf("%016x", own))
 }
 
-// dialOptions apply withCluster to all requests of a connection.
+// dialOptions apply withCluster and sendChecked to all requests of a connection.
 func (c clusterIDCheck) dialOptions() []grpc.DialOption {
 	return []grpc.DialOption{
+		grpc.WithPerRPCCredentials(checkedLinksOnly{}),
 		grpc.WithUnaryInterceptor(func(ctx context.Context, method string, request, response any, to *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
-			return invoke(c.withCluster(ctx), method, request, response, to, options...)
+			return c.sendChecked(ctx, to, func() error { return invoke(c.withCluster(ctx), method, request, response, to, options...) })
 		}),
 		grpc.WithStreamInterceptor(func(ctx context.Context, description *grpc.StreamDesc, to *grpc.ClientConn, method string, open grpc.Streamer, options ...grpc.CallOption) (grpc.ClientStream, error) {
-			return open(c.withCluster(ctx), description, to, method, options...)
+			var stream grpc.ClientStream
+			err := c.sendChecked(ctx, to, func() (err error) {
+				stream, err = open(c.withCluster(ctx), description, to, method, options...)
+				return err
+			})
+			return stream, err
 		}),
 	}
 }

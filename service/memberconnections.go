@@ -34,6 +34,9 @@ type memberConnections struct {
 // connectionsMax is how many connections are kept: more than a cluster has members.
 const connectionsMax = 32
 
+// addressScheme has gRPC dial an address as it is.
+const addressScheme = "passthrough:///"
+
 func newMemberConnections(settings func() *tls.Config, options ...grpc.DialOption) *memberConnections {
 	c := &memberConnections{security: insecure.NewCredentials(), options: options, byAddress: map[string]*grpc.ClientConn{}}
 	if settings != nil {
@@ -69,7 +72,7 @@ func (c *memberConnections) at(address string) (*grpc.ClientConn, error) {
 	if len(c.byAddress) == connectionsMax {
 		c.closeAll()
 	}
-	connection, err := grpc.NewClient("passthrough:///"+address, append(slices.Clip(c.options), grpc.WithTransportCredentials(c.security),
+	connection, err := grpc.NewClient(addressScheme+address, append(slices.Clip(c.options), grpc.WithTransportCredentials(linkCredentials{c.security}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}), // a machine without power does not close its connections
 		grpc.WithConnectParams(grpc.ConnectParams{ // by default gRPC pauses for up to two minutes between attempts
 			Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.5, Jitter: 0.2, MaxDelay: time.Second},
