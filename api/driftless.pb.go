@@ -2747,6 +2747,7 @@ func (*PromoteResponse) Descriptor() ([]byte, []int) {
 type RemoveRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Incarnation   uint32                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // a member with this ID and another incarnation stays, and the request is refused; 0: any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2784,6 +2785,13 @@ func (*RemoveRequest) Descriptor() ([]byte, []int) {
 func (x *RemoveRequest) GetId() uint32 {
 	if x != nil {
 		return x.Id
+	}
+	return 0
+}
+
+func (x *RemoveRequest) GetIncarnation() uint32 {
+	if x != nil {
+		return x.Incarnation
 	}
 	return 0
 }
@@ -3478,9 +3486,10 @@ const file_driftless_proto_rawDesc = "" +
 	"\amembers\x18\x02 \x03(\v2\x14.driftless.v1.MemberR\amembers\" \n" +
 	"\x0ePromoteRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\"\x11\n" +
-	"\x0fPromoteResponse\"\x1f\n" +
+	"\x0fPromoteResponse\"A\n" +
 	"\rRemoveRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\rR\x02id\"\x10\n" +
+	"\x02id\x18\x01 \x01(\rR\x02id\x12 \n" +
+	"\vincarnation\x18\x02 \x01(\rR\vincarnation\"\x10\n" +
 	"\x0eRemoveResponse\"!\n" +
 	"\x0fTransferRequest\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\rR\x02to\"*\n" +

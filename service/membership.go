@@ -51,6 +51,9 @@ func (c *clusterServer) Remove(ctx context.Context, r *api.RemoveRequest) (*api.
 		return nil, clientError(err)
 	}
 	if status.Role == raft.Leader && status.Identity.Self.ID == raft.ID(r.GetId()) {
+		if isSuccessor(status.Identity.Self, r) {
+			return nil, successorError(r)
+		}
 		if status.TransferTarget().ID == 0 {
 			return nil, refuse(protocol.BadMembers, fmt.Sprintf("server %d leads, and hears from no voter that could take over", r.GetId()))
 		}
@@ -59,9 +62,21 @@ func (c *clusterServer) Remove(ctx context.Context, r *api.RemoveRequest) (*api.
 		}
 	}
 	_, err = c.changeMembers(ctx, func(now []server.MemberStatus) ([]server.MemberStatus, error) {
+		if slices.ContainsFunc(now, func(m server.MemberStatus) bool { return isSuccessor(m.Member, r) }) {
+			return nil, successorError(r)
+		}
 		return slices.DeleteFunc(now, func(m server.MemberStatus) bool { return m.ID == raft.ID(r.GetId()) }), nil
 	})
 	return &api.RemoveResponse{}, err
+}
+
+// isSuccessor reports whether a member has only the ID of the one that a request is for.
+func isSuccessor(m raft.Member, r *api.RemoveRequest) bool {
+	return m.ID == raft.ID(r.GetId()) && r.GetIncarnation() != 0 && m.Incarnation != r.GetIncarnation()
+}
+
+func successorError(r *api.RemoveRequest) error {
+	return refuse(protocol.NoSuchMember, fmt.Sprintf("another server has ID %d by now, and stays a member: keep its directory", r.GetId()))
 }
 
 // changeMembers takes one step after the other until the wanted members are committed.

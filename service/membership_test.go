@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
@@ -95,5 +96,18 @@ func TestAChangeThatStallsDoesNotUndoAnotherThatHasSucceededMeanwhile(t *testing
 			return learner(5)(now)
 		})))
 		expectMembers(c, 1, "1 voter, 2 voter, 3 voter, 4 learner, 5 learner")
+	})
+}
+
+func TestALateRemovalLeavesTheNextMemberWithItsID(t *testing.T) {
+	withLeader1(t, 3, func(c *VirtualCluster) {
+		remove := func(id raft.ID, offset uint32) error {
+			return errOf(clusterServerOf(c, 1).Remove(c.Ctx, &api.RemoveRequest{Id: uint32(id), Incarnation: c.Status(id).Identity.Self.Incarnation + offset}))
+		}
+		expectOutcome(c, remove(1, 1), protocol.NoSuchMember, "another server has ID 1")
+		expectOutcome(c, remove(3, 1), protocol.NoSuchMember, "another server has ID 3")
+		expectMembers(c, 1, "1 voter, 2 voter, 3 voter")
+		mustSucceed(c, remove(3, 0))
+		expectMembers(c, 1, "1 voter, 2 voter")
 	})
 }

@@ -212,7 +212,7 @@ func (r *removeCommand) Run(s streams) error {
 		for i := range leaving {
 			id := leaving[i].ID
 			err := c.Cluster(ctx, func(leader api.ClusterClient) error {
-				_, err := leader.Remove(ctx, &api.RemoveRequest{Id: id})
+				_, err := leader.Remove(ctx, &api.RemoveRequest{Id: id, Incarnation: leaving[i].incarnation})
 				return err
 			})
 			if err != nil && i > 0 {
@@ -224,8 +224,11 @@ func (r *removeCommand) Run(s streams) error {
 			if now, err := known.ownStatus(ctx, c); err == nil { // another command may have removed one, too
 				remaining = now.Servers
 			}
-			remaining = slices.DeleteFunc(remaining, func(s serverStatus) bool { return s.ID == id })
+			remaining = slices.DeleteFunc(remaining, func(s serverStatus) bool { return s.ID == id && s.incarnation == leaving[i].incarnation })
 			done := fmt.Sprintf("server %d is no member any longer: it can be stopped, and its directory deleted; %s", id, membersLeft(remaining))
+			if slices.ContainsFunc(remaining, func(s serverStatus) bool { return s.ID == id }) {
+				done = fmt.Sprintf("server %d was removed, but a member has that ID again: keep its directory; %s", id, membersLeft(remaining))
+			}
 			if err := s.print(r.JSON, &membershipResult{Server: id, message: done}); err != nil {
 				return err
 			}

@@ -1,14 +1,18 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -50,5 +54,35 @@ func TestAServerIsAddedOnlyToTheClusterThatWasChecked(t *testing.T) {
 	u.mustRun("cluster add 2=" + u.serveScripted(joining))
 	if got := joining.cluster.Load(); got != 7 {
 		t.Errorf("the request was for cluster %d", got)
+	}
+}
+
+// A removingServer notes the incarnation that it is asked to remove. Another member gets the ID at once.
+type removingServer struct {
+	fixedServer
+	incarnation atomic.Uint32
+}
+
+func (r *removingServer) Remove(_ context.Context, request *api.RemoveRequest) (*api.RemoveResponse, error) {
+	r.incarnation.Store(request.GetIncarnation())
+	later := proto.CloneOf(r.status.Load())
+	later.Members[1].Incarnation++
+	r.status.Store(later)
+	return &api.RemoveResponse{}, nil
+}
+
+func TestARemovalIsOnlyForTheIncarnationThatWasSeen(t *testing.T) {
+	t.Parallel()
+	u, leader := newUser(t), &removingServer{}
+	address := u.serveScripted(leader)
+	leader.status.Store(&api.StatusResponse{
+		Cluster: 7, Id: 1, Role: "leader", Leader: 1, Settled: true, Members: []*api.Member{{Id: 1, ClientAddress: address}, {Id: 2, Incarnation: 9}},
+	})
+	u.mustRun("context add one " + address)
+	if code, printed, _ := u.run("cluster remove 2"); code != exitOK || !strings.Contains(printed, "keep its directory; the members are now 1, 2") {
+		t.Errorf("exit code %d, %s", code, printed)
+	}
+	if got := leader.incarnation.Load(); got != 9 {
+		t.Errorf("the request was for incarnation %d", got)
 	}
 }

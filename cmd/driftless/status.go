@@ -32,9 +32,10 @@ type serverStatus struct {
 	NewestRelease uint32   `json:"newest_release,omitempty"` // the newest release that its program supports
 	DiffersFrom   []uint32 `json:"differs_from,omitempty"`   // IDs of servers with other data
 
-	members  []*api.Member // as this server knows them
-	warnings []string      // of the server itself
-	lag      string        // why it may not catch up with the leader
+	incarnation uint32
+	members     []*api.Member // as this server knows them
+	warnings    []string      // of the server itself
+	lag         string        // why it may not catch up with the leader
 }
 
 // A clusterStatus is the output of `cluster status`.
@@ -191,7 +192,7 @@ func (s clusterPoll) status() (*clusterStatus, error) {
 func (s clusterPoll) member(m *api.Member) serverStatus {
 	one := serverStatus{
 		ID: m.GetId(), Part: strings.ToLower(m.GetPart().String()), ClientAddress: m.GetClientAddress(), Address: m.GetAddress(),
-		Version: m.GetVersion(), NewestRelease: m.GetNewestRelease(),
+		Version: m.GetVersion(), NewestRelease: m.GetNewestRelease(), incarnation: m.GetIncarnation(),
 	}
 	switch own, there := s.from(m), s.ofMemberAt(one.ClientAddress); {
 	case own != nil:
