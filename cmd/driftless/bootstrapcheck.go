@@ -30,9 +30,8 @@ func (t *targetCluster) checkNotMembers(ctx context.Context, c *client.Client, s
 	if err := t.checkNotInContext(ctx); err != nil {
 		return nil, err
 	}
-	// A server that can't be asked is either stopped or out of this command's reach. Only in the second case it dials again.
-	for end := time.Now().Add(protocol.DialledByWindow); ; {
-		waited := time.Now().After(end)
+	for wait := (dialWait{begun: time.Now()}); ; wait.rounds++ {
+		asked := time.Now()
 		t.resetTimer()
 		empty, err := emptyStatuses(ctx, c, servers) // a server that is slow to answer may have been dialled, too
 		if err != nil {
@@ -43,17 +42,31 @@ func (t *targetCluster) checkNotMembers(ctx context.Context, c *client.Client, s
 		}
 		t.stopTimer()
 		certain, err := checkNotDialled(ctx, c, addresses, empty)
-		// The servers may be a minority of a larger cluster, and a boot script comes sooner than their peers.
-		tooEarly := slices.ContainsFunc(empty, (*api.StatusResponse).GetJustStarted)
-		if err == nil && !tooEarly || certain || waited {
+		if certain || wait.isOver(asked, empty, err) {
 			return empty, err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep(ctx, dialWaitPause) {
 			return nil, context.Cause(ctx)
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
+}
+
+// A dialWait is the wait for peers that dial the empty servers.
+type dialWait struct {
+	begun  time.Time
+	rounds int // each has ended with a pause
+}
+
+const dialWaitPause = 100 * time.Millisecond
+
+// isOver reports whether the result of [checkNotDialled] is final, for statuses that were requested at some time.
+func (w dialWait) isOver(asked time.Time, empty []*api.StatusResponse, refusal error) bool {
+	if refusal != nil { // A server that can't be asked is either stopped or out of this command's reach. Only in the second case it dials again.
+		return asked.Sub(w.begun) > protocol.DialledByWindow
+	}
+	// The servers may be a minority of a larger cluster, and a boot script comes sooner than their peers. Only the pauses
+	// count: the clock also runs while the machine of the script and the servers is frozen.
+	return !slices.ContainsFunc(empty, (*api.StatusResponse).GetJustStarted) || time.Duration(w.rounds)*dialWaitPause > protocol.DialledByWindow
 }
 
 func isSameProcess(one, other *api.StatusResponse) bool {

@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -165,5 +167,19 @@ func TestABootstrapThatStallsCreatesNoClusterOnAMemberThatHasLostItsDiskSince(t 
 		if code, _, said := u.run("cluster bootstrap 2=" + at); wiped.bootstrapped.Swap(false) || code == 0 {
 			t.Errorf("a restart after %d statuses: exit code %d, %s", statuses, code, said)
 		}
+	}
+}
+
+func TestABootScriptDoesNotCountTheTimeInWhichItWasFrozenAsWaitingForPeers(t *testing.T) {
+	woken, starting := time.Now(), []*api.StatusResponse{{}, {JustStarted: true}}
+	wait := dialWait{begun: woken.Add(-time.Minute), rounds: 1}
+	if wait.isOver(woken, starting, nil) {
+		t.Error("a cluster is created on a server that has not listened for its peers yet")
+	}
+	if !wait.isOver(woken, starting[:1], nil) || !wait.isOver(woken, starting, errors.New("dialled")) {
+		t.Error("it still waits although the servers have listened, or are still dialled")
+	}
+	if wait.rounds = 100; !wait.isOver(woken, starting, nil) {
+		t.Error("the wait for a server with a long election timeout has no limit")
 	}
 }
