@@ -256,11 +256,11 @@ func (r *refusedPeers) skipStall(interval time.Duration) {
 }
 
 // recent returns the client addresses of those that may still be dialling.
-func (r *refusedPeers) recent() (addresses []string) {
+func (r *refusedPeers) recent(now time.Time) (addresses []string) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	for _, one := range r.latest {
-		if time.Since(one.at) < protocol.DialledByWindow {
+		if now.Sub(one.at) < protocol.DialledByWindow {
 			addresses = append(addresses, one.clientAddress)
 		}
 	}

@@ -166,7 +166,7 @@ func TestARefusedPeerAndTheServerBothLearnTheReason(t *testing.T) {
 		refused(newer, fmt.Sprintf("this server speaks the protocols 1 to %d, not 8 to 9", newestProtocol), "server 2 was refused: REASON")
 		s.identity.Store(nil)
 		refused(foreign, "this server belongs to no cluster yet: found one or join one", "EOF")
-		s.equal("dialled by", s.refusedPeers.recent(), "[client-2]")
+		s.equal("dialled by", s.refusedPeers.recent(time.Now()), "[client-2]")
 	})
 }
 
@@ -273,9 +273,9 @@ func TestAServerWithoutAClusterListsTheLatestRefusedPeersForAWhile(t *testing.T)
 		}
 		l.sleep(1)
 		d.add("3")
-		l.equal("dialers", d.recent(), "[1 2 4 5 6 7 8 9 10 11 12 13 14 15 16 3]")
+		l.equal("dialers", d.recent(time.Now()), "[1 2 4 5 6 7 8 9 10 11 12 13 14 15 16 3]")
 		l.sleep(protocol.DialledByWindow - 1)
-		l.equal("later", d.recent(), "[3]")
+		l.equal("later", d.recent(time.Now()), "[3]")
 	})
 }
 
@@ -284,7 +284,7 @@ func TestRefusedPeersAreAddedAndListedConcurrently(t *testing.T) {
 	var all sync.WaitGroup
 	all.Go(func() { d.add("a") })
 	all.Go(func() { d.add("b") })
-	all.Go(func() { d.recent() })
+	all.Go(func() { d.recent(time.Now()) })
 	if all.Wait(); len(d.latest) != 2 {
 		t.Errorf("the dialers are %v", d.latest)
 	}

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"time"
 
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -70,7 +69,8 @@ func (m *mainLoop) status() Status {
 	m.log.Stored(&m.stored)
 	status := Status{Identity: m.stored.Identity, Release: m.state.clusterVersion, NewestRelease: m.config.environment.newestClusterVersion}
 	if status.Identity.Cluster == 0 {
-		status.DialledBy, status.JustStarted = m.refusedPeers.recent(), time.Since(m.refusedPeers.listeningSince) < 2*m.config.ElectionTimeout
+		r := &m.refusedPeers // as of the beginning of this round: a stall since is not subtracted yet
+		status.DialledBy, status.JustStarted = r.recent(r.awakeAt), r.awakeAt.Sub(r.listeningSince) < 2*m.config.ElectionTimeout
 	}
 	if !m.running {
 		return status

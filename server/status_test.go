@@ -229,3 +229,19 @@ func TestAServerWithoutAClusterDoesNotCountTheTimeInWhichItWasFrozen(t *testing.
 		}
 	})
 }
+
+func TestAServerWithoutAClusterDoesNotCountAStallWithinARound(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := newSteppedServer(t, Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
+		s.launch()
+		s.refusedPeers.add("client-2")
+		var status Status
+		err := s.server.inLoop(t.Context(), func(m *mainLoop) {
+			time.Sleep(time.Minute)
+			status = m.status()
+		})
+		if err != nil || !status.JustStarted || len(status.DialledBy) != 1 {
+			t.Errorf("after the stall: %+v, %v", status, err)
+		}
+	})
+}
