@@ -195,3 +195,16 @@ func TestAJoinHasBegunIfAnEarlierAttemptMayHaveAddedTheServer(t *testing.T) {
 		}
 	})
 }
+
+func TestAMemberDoesNotAskAnotherClusterToAddIt(t *testing.T) {
+	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
+		c.Start()
+		newScriptedMember(c, 2, answeringStatus(statusOfMember(2, 2))) // it adds any server, as 0.6.0 does
+		join := func(cluster uint64) error {
+			return errOf(clusterServerOf(c, 1).Join(c.Ctx, &api.JoinRequest{Id: 5, Through: memcluster.Address(2), Learner: true, Cluster: cluster}))
+		}
+		mustSucceed(c, join(7))
+		expectOutcome(c, join(8), protocol.WrongCluster, "belongs to cluster 0000000000000007")
+		mustSucceed(c, join(7))
+	})
+}

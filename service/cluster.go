@@ -176,6 +176,9 @@ func (c *clusterServer) ensureIdentity(ctx context.Context, r *api.JoinRequest) 
 		if r.GetId() != 0 && raft.ID(r.GetId()) != own.Self.ID {
 			return own, refuse(protocol.OtherCluster, fmt.Sprintf("this server is already server %d of cluster %016x", own.Self.ID, own.Cluster))
 		}
+		if r.GetCluster() != 0 && r.GetCluster() != own.Cluster { // a leader of 0.6.0 would add it, and send clients here
+			return own, refuse(protocol.WrongCluster, fmt.Sprintf("this server belongs to cluster %016x, not to %016x: name an empty one", own.Cluster, r.GetCluster()))
+		}
 		return own, nil
 	}
 	if r.GetId() == 0 {
