@@ -143,7 +143,7 @@ func (c *localCluster) load(nodes int) error {
 		}
 		c.Plan = planCluster(ids...)
 		data, _ := fs.Glob(os.DirFS(c.directory), "node[0-9]/*") // the pattern is valid
-		if _, err := os.Lstat(c.path("node1.yaml")); err == nil && len(data) > 0 {
+		if slices.ContainsFunc(data, func(name string) bool { return filepath.Base(name) != "lost+found" }) {
 			c.Bootstrapped = ids // only the plan was lost: empty nodes must join, or they could form a second cluster
 		} else {
 			c.untried = ids
@@ -227,12 +227,8 @@ func (c *localCluster) awaitStopped(ctx context.Context) error {
 
 // reset removes the cluster's files, and no others: without a cluster, files with these names are the user's own.
 func (c *localCluster) reset() error {
-	was := false
-	for _, name := range []string{"cluster.json", "node1.yaml"} {
-		_, err := os.Lstat(c.path(name))
-		was = was || err == nil
-	}
-	if !was {
+	settings, _ := fs.Glob(os.DirFS(c.directory), "node[0-9].yaml") // the pattern is valid
+	if _, err := os.Lstat(c.path("cluster.json")); err != nil && len(settings) == 0 {
 		return nil
 	}
 	for _, pattern := range localFiles {

@@ -13,11 +13,26 @@ import (
 
 func TestALocalClusterIsNotCreatedAgainBesideANodeThatHasData(t *testing.T) {
 	c := &localCluster{directory: t.TempDir()}
-	if err := errors.Join(replaceFile(c.path("node3", "log"), nil), replaceFile(c.path("node1.yaml"), nil)); err != nil {
+	if err := replaceFile(c.path("node3", "log"), nil); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.load(0); err != nil || !c.isBootstrapped(1) || !c.isBootstrapped(2) {
 		t.Errorf("%v; these would join, and the others be bootstrapped: %v", err, c.Bootstrapped)
+	}
+}
+
+func TestALocalClusterIsCreatedOnEmptyVolumes(t *testing.T) {
+	c := &localCluster{directory: t.TempDir()}
+	if err := errors.Join(os.MkdirAll(c.path("node1", "lost+found"), 0o700), c.load(0)); err != nil || c.isBootstrapped(1) {
+		t.Errorf("%v; these would wait to join: %v", err, c.Bootstrapped)
+	}
+}
+
+func TestAResetDeletesAClusterThatHasLostItsPlanAndFirstNode(t *testing.T) {
+	c := &localCluster{directory: t.TempDir()}
+	err := errors.Join(createFile(c.path("node3", "log"), nil), createFile(c.path("node3.yaml"), nil), c.reset())
+	if err != nil || exists(c.path("node3")) {
+		t.Errorf("%v; the data is there: %v", err, exists(c.path("node3")))
 	}
 }
 
