@@ -26,7 +26,7 @@ type Config struct {
 	FSM hraft.FSM
 	// Encode turns what Apply returned into the client's response, the same on every server. By
 	// default nil is empty, bytes and strings stay as they are, an error is its text, and any other
-	// value is JSON, which omits unexported fields. If that would omit an error or all of a struct, or
+	// value is JSON, which omits unexported fields. If that would omit an error or the whole response, or
 	// change a string that is not UTF-8, the response is a sentence that says so.
 	Encode func(response any) []byte
 	// Query answers a client's question from the FSM. By default every answer is empty.
@@ -40,7 +40,8 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// New returns the state machine for package server or service.
+// New returns the state machine for package server or service. Each start of a server needs a new FSM:
+// one that has served before gets its commands a second time, and nothing notices that.
 //
 // For each snapshot it calls Snapshot and Persist once, into memory, and the server waits for
 // both. If either fails, the server keeps its log and tries again later.

@@ -13,7 +13,8 @@
 // The number after -found is a cluster ID of your choice, the same for all
 // three. Pass it only once, to create the cluster. A restart does not need it,
 // and a process that lost its directory must not get it, because its vote is
-// lost too. docs/operating.md describes how such a server rejoins.
+// lost too, and counts could be lost with it. This program can't take such a
+// process back: the one in docs/first-program.md can.
 package main
 
 import (
@@ -36,7 +37,7 @@ const members = 3
 
 func main() {
 	id := flag.Uint("id", 1, "member ID: 1, 2 or 3")
-	clusterID := flag.Uint64("found", 0, "ID of a new cluster, the same for all members; first start only")
+	clusterID := flag.Uint64("found", 0, "ID of a new cluster, the same for all members; first start only, never after a lost directory")
 	directory := flag.String("directory", "", "data directory (default counter-ID)")
 	flag.Parse()
 	if *directory == "" {
