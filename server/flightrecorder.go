@@ -198,12 +198,14 @@ func (r *flightRecorder) files() []uint64 {
 }
 
 // Journals returns the files of the flight recorder in a server's directory, the oldest first. The newest lacks about
-// the last second.
+// the last second. Empty files, which a crash can leave, are omitted.
 func Journals(directory string) []string {
 	r := flightRecorder{directory: directory}
 	var paths []string
 	for _, number := range r.files() {
-		paths = append(paths, r.name(number))
+		if r.size(number) > 0 {
+			paths = append(paths, r.name(number))
+		}
 	}
 	return paths
 }

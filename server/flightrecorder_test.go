@@ -150,6 +150,18 @@ func TestTheFlightRecorderKeepsTheJournalsOfEarlierRuns(t *testing.T) {
 	})
 }
 
+func TestAnEmptyJournalLeftByACrashDoesNotHideTheOthers(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := startRecording(buildStore(t, membersOf("vvv")), 1<<20)
+		s.recordInput(0)
+		s.stop()
+		mustSucceed(t, os.WriteFile(s.recorder.name(2), nil, 0o600))
+		if inputs, err := trace.Merge(Journals(s.config.Directory), func(*trace.Event) {}); err != nil || inputs != 1 {
+			t.Errorf("replayed %d inputs, want 1: %v", inputs, err)
+		}
+	})
+}
+
 // startRecording is startStepped with a flight recorder.
 func startRecording(b *storeBuilder, journalBytes int64) *steppedServer {
 	b.t.Helper()
@@ -211,7 +223,7 @@ func TestAFullJournalIsContinuedInTheFileWithTheNextNumber(t *testing.T) {
 		s.stop()
 		s.expectJournals("after one full file", 2, 0x10, 0x11, 0x12)
 		var got []string
-		for _, one := range s.replayedJournals()[2:] {
+		for _, one := range s.replayedJournals() {
 			got = append(got, fmt.Sprint(one.Starts, one.Inputs, one.Cut))
 		}
 		if want := []string{"1 2 false", "0 1 false"}; !slices.Equal(got, want) {

@@ -112,11 +112,10 @@ func configuration(voters, learners []contract.Member) *raft.Configuration {
 
 // replay replays the recordings of a server, and expects the same results.
 func replay(directory string) error {
-	journals, err := filepath.Glob(filepath.Join(directory, journalPrefix+"*"))
-	if len(journals) == 0 {
+	if files, err := filepath.Glob(filepath.Join(directory, journalPrefix+"*")); len(files) == 0 {
 		return errors.Join(fmt.Errorf("nothing was recorded in %s", directory), err)
 	}
-	for _, name := range journals {
+	for _, name := range Journals(directory) {
 		file, err := os.Open(name)
 		if err != nil {
 			return err
