@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -14,5 +15,10 @@ func expired(earlier []file, added file, keep int, keepFor time.Duration) []file
 		return f.suffix != goodSuffix || !f.taken.Before(added.taken) || f.revision > added.revision
 	})
 	slices.SortFunc(replaced, func(one, other file) int { return other.taken.Compare(one.taken) })
-	return slices.DeleteFunc(replaced[min(keep-1, len(replaced)):], func(f file) bool { return added.taken.Sub(f.taken) < keepFor })
+	// A clock that was behind has given new backups old times, so the highest revisions stay, too.
+	byRevision, kept := slices.Clone(replaced), min(keep-1, len(replaced))
+	slices.SortStableFunc(byRevision, func(one, other file) int { return cmp.Compare(other.revision, one.revision) })
+	return slices.DeleteFunc(replaced[kept:], func(f file) bool {
+		return added.taken.Sub(f.taken) < keepFor || slices.Contains(byRevision[:kept], f)
+	})
 }

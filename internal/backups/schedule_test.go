@@ -268,6 +268,16 @@ func TestAClockThatJumpsAheadDoesNotExpireTheBackupsOfKeepFor(t *testing.T) {
 	})
 }
 
+func TestABackupByAClockThatWasBehindStaysWhileItIsAmongTheNewest(t *testing.T) {
+	at := func(hour int64, revision uint64) file {
+		return file{testCluster, time.Unix(hour*3600, 0), revision, goodSuffix}
+	}
+	earlier := []file{at(100, 1), at(101, 2), at(1, 3)}
+	if got := expired(earlier, at(103, 4), 2, 0); !slices.Equal(got, earlier[:1]) {
+		t.Errorf("these expire: %v", got)
+	}
+}
+
 func TestOnlyWhatANewBackupReplacesIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to, old := folder(t.TempDir()), time.Now().Add(-48*time.Hour)
