@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"os"
 
 	"github.com/driftless-raft/driftless/api"
@@ -55,7 +56,9 @@ func single(ctx context.Context) (address string, stop func()) {
 	}
 	defer c.Close()
 	if err := c.Cluster(ctx, func(one api.ClusterClient) error {
-		_, err := one.Bootstrap(ctx, &api.BootstrapRequest{Cluster: 1, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}})
+		// The numbers are random, so that clients can tell this cluster from an earlier one at the same address.
+		self := &api.Member{Id: 1, Incarnation: rand.Uint32() | 1}
+		_, err := one.Bootstrap(ctx, &api.BootstrapRequest{Cluster: rand.Uint64() | 1, Id: self.GetId(), Members: []*api.Member{self}})
 		return err
 	}); err != nil {
 		panic(err)
