@@ -21,7 +21,7 @@ import (
 )
 
 // Servers of 0.6.0 ignore the cluster that a request names, and name their own only in their status. So that is checked
-// before requests for data are forwarded. gRPC reconnects at any time, perhaps to another process: the check counts for one
+// before requests are sent to them. gRPC reconnects at any time, perhaps to another process: the check counts for one
 // TCP connection.
 
 // A link is the [credentials.AuthInfo] of one TCP connection to a member's address.
@@ -46,14 +46,14 @@ func (l linkCredentials) Clone() credentials.TransportCredentials { return l }
 
 var errUncheckedLink = refuse(protocol.NoLeader, "the connection to the member has just been replaced")
 
-// checkedLinksOnly refuses requests for data on a link that is not checked. gRPC asks it once it has chosen the link, and
+// checkedLinksOnly refuses requests on a link that is not checked. gRPC asks it once it has chosen the link, and
 // before it sends anything.
 type checkedLinksOnly struct{}
 
 // GetRequestMetadata implements [credentials.PerRPCCredentials].
 func (checkedLinksOnly) GetRequestMetadata(ctx context.Context, _ ...string) (map[string]string, error) {
 	request, _ := credentials.RequestInfoFromContext(ctx)
-	if chosen, is := request.AuthInfo.(*link); isForData(request.Method) && (!is || !chosen.checked.Load()) {
+	if chosen, is := request.AuthInfo.(*link); needsCheck(request.Method) && (!is || !chosen.checked.Load()) {
 		return nil, errUncheckedLink
 	}
 	return map[string]string{}, nil
@@ -62,9 +62,11 @@ func (checkedLinksOnly) GetRequestMetadata(ctx context.Context, _ ...string) (ma
 // RequireTransportSecurity implements [credentials.PerRPCCredentials].
 func (checkedLinksOnly) RequireTransportSecurity() bool { return false }
 
-func isForData(method string) bool {
+// needsCheck reports whether a method reads or changes data, or takes a member out of the cluster, as Add may.
+func needsCheck(method string) bool {
 	service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/")
-	return service == api.KeyValue_ServiceDesc.ServiceName || service == api.Machine_ServiceDesc.ServiceName || method == api.Cluster_Restore_FullMethodName
+	return service == api.KeyValue_ServiceDesc.ServiceName || service == api.Machine_ServiceDesc.ServiceName ||
+		method == api.Cluster_Restore_FullMethodName || method == api.Cluster_Add_FullMethodName || method == api.Cluster_Remove_FullMethodName
 }
 
 // sendChecked sends a request, and checks its link first if that is new.

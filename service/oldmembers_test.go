@@ -22,6 +22,8 @@ func TestNoWriteIsForwardedToAnOldServerOfAnotherCluster(t *testing.T) {
 		expectOutcome(c, put(), protocol.NoLeader, "a server of another cluster answers")
 		forwarded := forwardedTo(c.Ctx, memcluster.Address(1))
 		expectOutcome(c, errOf(api.NewKeyValueClient(c.Dial(2)).Put(forwarded, &api.PutRequest{Key: "key"})), protocol.NoLeader, "another cluster")
+		expectOutcome(c, errOf(api.NewClusterClient(c.Dial(2)).Add(forwarded, &api.AddRequest{})), protocol.NoLeader, "another cluster")
+		expectOutcome(c, errOf(api.NewClusterClient(c.Dial(2)).Remove(forwarded, &api.RemoveRequest{})), protocol.NoLeader, "another cluster")
 		upload, err := api.NewClusterClient(c.Dial(2)).Restore(forwarded)
 		mustSucceed(c, err)
 		expectOutcome(c, errOf(upload.CloseAndRecv()), protocol.NoLeader, "another cluster")
@@ -29,7 +31,7 @@ func TestNoWriteIsForwardedToAnOldServerOfAnotherCluster(t *testing.T) {
 		old.setScript(answeringStatus(&api.StatusResponse{Cluster: 7, Core: "core"}, nil))
 		mustSucceed(c, put())
 		mustSucceed(c, put())
-		if requests, _ := old.received(); requests["Put"] != 2 || requests["Status"] != 4 {
+		if requests, _ := old.received(); requests["Put"] != 2 || requests["Status"] != 6 {
 			c.Errorf("the server has got %v", requests)
 		}
 	})
