@@ -26,13 +26,13 @@ const (
 // a member, or it has joined under a free ID.
 func (c *serveCommand) joinWithRetry(ctx context.Context, running *service.Service, security func() *tls.Config, logger *slog.Logger) error {
 	for lastError := ""; ; {
-		through, err := c.joinAddress(ctx, running, security)
-		if err == nil && through == "" {
+		wanted, err := c.joinRequest(ctx, running, security)
+		if err == nil && wanted.GetThrough() == "" {
 			return nil
 		}
 		if err == nil {
 			joining, cancel := context.WithTimeout(ctx, joinTimeout)
-			err = c.join(joining, running, through, logger)
+			err = c.join(joining, running, wanted, logger)
 			cancel()
 		}
 		if err == nil {
@@ -50,30 +50,30 @@ func (c *serveCommand) joinWithRetry(ctx context.Context, running *service.Servi
 	}
 }
 
-// joinAddress returns the address of the leader to join through, or an empty string if the server is a member. An error
-// names the obstacle.
-func (c *serveCommand) joinAddress(ctx context.Context, running *service.Service, security func() *tls.Config) (string, error) {
+// joinRequest names the leader to join through, or none if the server is a member. An error names the obstacle.
+func (c *serveCommand) joinRequest(ctx context.Context, running *service.Service, security func() *tls.Config) (*api.JoinRequest, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinCheckTimeout)
 	defer cancel()
 	own, err := running.Server().Status(ctx)
 	switch {
 	case err != nil:
-		return "", err
+		return nil, err
 	case own.Identity.Cluster == 0:
 		return c.checkJoin(ctx, security)
 	case own.Leader.ID != 0: // the leader contacts only members
-		return "", nil
+		return &api.JoinRequest{}, nil
 	}
 	asking, err := c.joinClient(security)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	defer asking.Close() //nolint:errcheck // no request is in flight
 	cluster, err := awaitStatus(ctx, asking, c.Join)
 	if err != nil {
-		return "", fmt.Errorf("the server at %s does not answer: %s", c.Join, messageOf(err))
+		return nil, fmt.Errorf("the server at %s does not answer: %s", c.Join, messageOf(err))
 	}
-	return leaderIfNotMember(&own.Identity, uint64(own.Last), cluster)
+	leader, err := leaderIfNotMember(&own.Identity, uint64(own.Last), cluster)
+	return &api.JoinRequest{Through: leader}, err
 }
 
 // leaderIfNotMember returns the leader's address if the cluster has no member with this identity, or an empty string if it has one.

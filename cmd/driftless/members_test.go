@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -84,5 +85,32 @@ func TestARemovalIsOnlyForTheIncarnationThatWasSeen(t *testing.T) {
 	}
 	if got := leader.incarnation.Load(); got != 9 {
 		t.Errorf("the request was for incarnation %d", got)
+	}
+}
+
+// A reassignedServer belongs to another cluster from its second connection on.
+type reassignedServer struct {
+	fixedServer
+	first atomic.Pointer[string]
+}
+
+func (r *reassignedServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.StatusResponse, error) {
+	caller, _ := peer.FromContext(ctx)
+	r.first.CompareAndSwap(nil, new(caller.Addr.String()))
+	answer := proto.CloneOf(r.status.Load())
+	if *r.first.Load() != caller.Addr.String() {
+		answer.Cluster, answer.Restoring = 8, true // so that the server ends in any case
+	}
+	return answer, nil
+}
+
+func TestAServerThatJoinsByItselfJoinsOnlyTheClusterThatItHasChecked(t *testing.T) {
+	t.Parallel()
+	u, leader := newUser(t), &reassignedServer{}
+	address := u.serveScripted(leader)
+	leader.status.Store(&api.StatusResponse{Cluster: 7, Id: 1, Role: "leader", Leader: 1, Settled: true, Members: []*api.Member{{Id: 1, ClientAddress: address}}})
+	code, _, said := u.run("serve --id 2 --join " + address + " --directory " + u.disk(2) + " --address " + localAddress(u.port+102) + " --peer-address " + localAddress(u.port+2))
+	if code != exitFailed || !strings.Contains(said, "now belongs to cluster 0000000000000008") {
+		t.Errorf("exit code %d, %s", code, said)
 	}
 }

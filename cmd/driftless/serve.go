@@ -171,20 +171,22 @@ func (c *serveCommand) joinIfNeeded(ctx context.Context, running *service.Servic
 	case c.Join == "" || status.Applied > 0: // it is a member, or was
 		return nil
 	}
+	checked := &api.JoinRequest{}
 	if status.Identity.Cluster == 0 {
 		asking, cancel := context.WithTimeout(ctx, answerTimeout)
-		_, err := c.checkJoin(asking, security)
+		checked, err = c.checkJoin(asking, security)
 		if cancel(); err != nil {
 			return err
 		}
 	}
-	return c.join(ctx, running, c.Join, logger)
+	return c.join(ctx, running, &api.JoinRequest{Through: c.Join, Cluster: checked.GetCluster()}, logger)
 }
 
-// join makes the server a member.
-func (c *serveCommand) join(ctx context.Context, running *service.Service, through string, logger *slog.Logger) error {
+// join makes the server a member, through the address and in the cluster of a request.
+func (c *serveCommand) join(ctx context.Context, running *service.Service, wanted *api.JoinRequest, logger *slog.Logger) error {
+	through := wanted.GetThrough()
 	logger.Info("joining", "through", through, "id", c.ID)
-	joined, err := running.Cluster().Join(ctx, &api.JoinRequest{Through: through, Id: c.ID, Learner: c.Learner})
+	joined, err := running.Cluster().Join(ctx, &api.JoinRequest{Through: through, Cluster: wanted.GetCluster(), Id: c.ID, Learner: c.Learner})
 	if err != nil {
 		return fmt.Errorf("this server can't join through %s: %w", through, err)
 	}
@@ -201,17 +203,16 @@ func (c *serveCommand) joinClient(security func() *tls.Config) (*client.Client, 
 	return client.New(config)
 }
 
-// checkJoin waits for the cluster, and refuses to replace a member unless --replace is set. It returns the address to
-// join through.
-func (c *serveCommand) checkJoin(ctx context.Context, security func() *tls.Config) (string, error) {
+// checkJoin waits for the cluster, and refuses to replace a member unless --replace is set. It returns the request
+// by which the server joins that cluster, and no other.
+func (c *serveCommand) checkJoin(ctx context.Context, security func() *tls.Config) (*api.JoinRequest, error) {
 	asking, err := c.joinClient(security)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	defer asking.Close() //nolint:errcheck // no request is in flight
 	if _, err := awaitStatus(ctx, asking, c.Join); err != nil {
-		return "", fmt.Errorf("the server at %s does not answer: %s", c.Join, messageOf(err))
+		return nil, fmt.Errorf("the server at %s does not answer: %s", c.Join, messageOf(err))
 	}
-	wanted, err := leaderToJoin(ctx, asking, &clusterContext{contexts.Context{Servers: []string{c.Join}}}, serverAddress{c.ID, c.clientAddress()}, c.Replace)
-	return wanted.GetThrough(), err
+	return leaderToJoin(ctx, asking, &clusterContext{contexts.Context{Servers: []string{c.Join}}}, serverAddress{c.ID, c.clientAddress()}, c.Replace)
 }
