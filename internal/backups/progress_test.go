@@ -41,8 +41,8 @@ func TestShortIntervalsGetBackupsAfterTheClockWentBack(t *testing.T) {
 		store.Apply(0, put)
 		store.Apply(0, remove)
 		to := folder(t.TempDir())
-		for minute := range time.Duration(3) {
-			if err := os.WriteFile(to.path(file{testCluster, time.Now().Add(minute * time.Minute), 1, goodSuffix}.name()), nil, 0o600); err != nil {
+		for ahead := time.Duration(0); ahead < 3*time.Minute; ahead += time.Minute {
+			if err := os.WriteFile(to.path(file{testCluster, time.Now().Add(ahead), 1, goodSuffix}.name()), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
