@@ -106,10 +106,16 @@ func (c *divergenceCheck) timeUntilNextDigest(now time.Time) time.Duration {
 	return time.Hour
 }
 
-// sendDigest sends all peers this server's digest of an index.
+// sendDigest sends the other members this server's digest of an index. The link to a removed member gets none: it would
+// dial a machine that may belong to another cluster by now.
 func (m *mainLoop) sendDigest(index raft.Index) {
-	if own, known := m.divergence.history.at(index); known {
-		for _, peer := range m.transport.byPeer {
+	own, known := m.divergence.history.at(index)
+	if !known {
+		return
+	}
+	members, _ := m.driver.Node().Configuration()
+	for slot, member := range members.Members {
+		if peer := m.transport.byPeer[member.ID]; peer != nil && members.AllMembers()>>slot&1 == 1 {
 			peer.sendDigest(indexDigest{index, own})
 		}
 	}

@@ -185,6 +185,21 @@ func TestANewDigestIsSentAtMostOnceASecond(t *testing.T) {
 	})
 }
 
+func TestNoDigestMakesAServerDialAPeerThatIsNoMember(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		b := storeWithDigests(t)
+		s := b.startStepped()
+		member, removed := s.idleLinkTo(3), s.idleLinkTo(4)
+		s.commitUpTo(5)
+		s.compareDigests()
+		b.expectDigestSent("to a member", member, 5)
+		b.expectDigestSent("to a removed member", removed, 0)
+		if len(removed.wake) != 0 {
+			t.Error("the link to a removed member is woken")
+		}
+	})
+}
+
 func TestADigestFrameHasItsFormatAndNoOtherFrameIsTakenForOne(t *testing.T) {
 	d := indexDigest{1, digest{2, 3, 4}}
 	body, _ := hex.DecodeString("4301290000" + "0100000000000000" + "0200000000000000" + "0300000000000000" + "0400000000000000")
