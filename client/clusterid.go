@@ -12,7 +12,7 @@ import (
 // cluster, and servers of other clusters refuse them. So while the client's own cluster can be reached, an address
 // that now belongs to another cluster does no harm.
 //
-// If no server of the cluster is left, and most of [Config.Servers] belong to another cluster, the cluster was
+// If no server of the cluster is left, and most of [Config.Servers] belong to one other cluster, the cluster was
 // replaced, for example by a restore. The client then changes to the new one: its sessions end, its watches end with
 // FORGOTTEN, and changes that depend on a revision of the old cluster are refused. While the client's own servers
 // are unreachable only for a moment, an address that has long belonged to another cluster does not make it change.
@@ -32,17 +32,18 @@ func (s *servers) confirmCluster(cluster uint64) {
 // clearRefusals forgets which servers have refused the client.
 func (s *servers) clearRefusals() {
 	for _, known := range s.known {
-		known.outsideCluster = false
+		known.outsideCluster, known.otherCluster = false, 0
 	}
 	s.clusterRefused.Store(false)
 }
 
-// handleClusterRefusal handles the refusal of a server that belongs to another cluster, or to none. The refusal is final if
-// all servers refuse the client. Unreachable servers count as well, but only after a while.
+// handleClusterRefusal handles the refusal of a server that belongs to another cluster, or to none. Once all servers refuse
+// the client, it changes to the successor of its cluster, or the refusal is final. Unreachable servers count as well, but
+// only after a while.
 func (s *servers) handleClusterRefusal(asked *server, failure *Error) {
 	own := s.cluster.Load()
 	otherCluster := failure.cluster != 0 && failure.cluster != own && own != 0
-	if !otherCluster && (failure.Reason != protocol.NoCluster || own != 0) { // a client that had a cluster waits for the next one
+	if !otherCluster && (failure.Reason != protocol.NoCluster || s.clusterFixed) {
 		return
 	}
 	s.mutex.Lock()
@@ -50,25 +51,35 @@ func (s *servers) handleClusterRefusal(asked *server, failure *Error) {
 	if !s.clusterRefused.Swap(true) {
 		s.clusterRefusedSince = time.Now()
 	}
-	asked.outsideCluster = true
-	configured, refusing := 0, 0
+	asked.outsideCluster, asked.otherCluster = true, failure.cluster
 	for _, known := range s.known {
-		if known.configured {
-			configured++
-		}
-		if known.configured && known.outsideCluster {
-			refusing++
-		}
 		gone := known.connection.GetState() == connectivity.TransientFailure && time.Since(s.clusterRefusedSince) > requestTimeout
 		if !known.outsideCluster && !gone {
 			return
 		}
 	}
-	if otherCluster && !s.clusterFixed && refusing <= configured/2 {
-		return
+	if own == 0 || s.clusterFixed {
+		failure.final = true
+		s.clearRefusals()
+	} else if next := s.successor(); next != 0 { // without one, a client that had a cluster waits
+		s.cluster.CompareAndSwap(own, next)
+		s.clearRefusals()
 	}
-	s.clearRefusals()
-	if failure.final = !otherCluster || s.clusterFixed; !failure.final {
-		s.cluster.CompareAndSwap(own, 0)
+}
+
+// successor returns the other cluster that most of [Config.Servers] belong to, or 0. The caller holds the mutex.
+func (s *servers) successor() uint64 {
+	configured, belong := 0, map[uint64]int{}
+	for _, known := range s.known {
+		if known.configured {
+			configured++
+			belong[known.otherCluster]++
+		}
 	}
+	for cluster, count := range belong {
+		if count > configured/2 {
+			return cluster
+		}
+	}
+	return 0
 }

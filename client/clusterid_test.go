@@ -9,7 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// playRefusals runs steps, and returns what the client does after each refusal: wait, fail, or change its cluster.
+// playRefusals runs steps, and returns what the client does after each refusal: wait, fail, or the cluster that it changes to.
 //
 //	a:9     server a refuses, and names cluster 9
 //	a:BUSY  server a refuses with this reason
@@ -34,8 +34,8 @@ func playRefusals(f *fakeCluster, c *Client, steps string) string {
 			if c.servers.handleClusterRefusal(f.serverOf(c, address), failure); failure.permanent() {
 				result = "fail"
 			}
-			if c.servers.cluster.Load() != before {
-				result = "change"
+			if now := c.servers.cluster.Load(); now != before {
+				result = strconv.FormatUint(now, 10)
 			}
 			results = append(results, result)
 		}
@@ -49,7 +49,7 @@ func TestAClientGivesUpItsClusterOnlyWhenNoServerOfItIsLeft(t *testing.T) {
 		configured  uint64
 		steps, want string
 	}{
-		"all belong to another cluster":        {"a b", 0, "ok:7 a:9 a:9 b:9", "wait wait change"},
+		"all belong to another cluster":        {"a b", 0, "ok:7 a:9 a:9 b:9", "wait wait 9"},
 		"the configuration names the cluster":  {"a b", 7, "a:9 b:9 a:9 b:9", "wait fail wait fail"},
 		"none has a cluster":                   {"a b", 0, "a:NO_CLUSTER b:NO_CLUSTER", "wait fail"},
 		"none has a cluster any more":          {"a b", 0, "ok:7 a:NO_CLUSTER b:NO_CLUSTER", "wait wait"},
@@ -57,16 +57,21 @@ func TestAClientGivesUpItsClusterOnlyWhenNoServerOfItIsLeft(t *testing.T) {
 		"other refusals of an old client":      {"a", 0, "ok:7 a:BUSY", "wait"},
 		"a refusal names the own cluster":      {"a", 0, "ok:7 a:7", "wait"},
 		"a late refusal after a change":        {"a b", 0, "a:9 b:NO_CLUSTER", "wait wait"},
-		"the own cluster answers in between":   {"a b", 0, "ok:7 a:9 ok:7 b:9 a:9", "wait wait change"},
+		"the own cluster answers in between":   {"a b", 0, "ok:7 a:9 ok:7 b:9 a:9", "wait wait 9"},
 		"the first cluster answers in between": {"a b", 7, "a:9 ok:7 b:9", "wait wait"},
-		"another cluster answers in between":   {"a b", 0, "ok:7 a:9 ok:9 b:9", "wait change"},
+		"another cluster answers in between":   {"a b", 0, "ok:7 a:9 ok:9 b:9", "wait 9"},
 		"a server of 0.6.0 answers in between": {"a b", 0, "a:NO_CLUSTER ok:0 b:NO_CLUSTER", "wait fail"},
 		"one was not asked for long":           {"a b", 7, "a:9 4s a:9", "wait wait"},
 		"one is down for long":                 {"a down", 7, "a:9 3s a:9 1ns a:9", "wait wait fail"},
 		"the time counts from the last answer": {"a down", 7, "a:9 ok:7 4s a:9", "wait wait"},
 		"one is down, and none has a cluster":  {"a down", 0, "a:NO_CLUSTER 4s a:NO_CLUSTER", "wait fail"},
-		"most belong to another cluster":       {"a b down", 0, "ok:7 a:9 b:9 4s a:9", "wait wait change"},
+		"most belong to another cluster":       {"a b down", 0, "ok:7 a:9 b:9 4s a:9", "wait wait 9"},
 		"half belong to another cluster":       {"a down", 0, "ok:7 a:9 4s a:9", "wait wait"},
+		"a former member belongs to a third":   {"a b", 0, "ok:7 named:8 a:9 named:8 b:9", "wait wait wait 9"},
+		"a minority belongs to a third":        {"a b c", 0, "ok:7 a:9 b:9 c:8", "wait wait 9"},
+		"no other cluster has most":            {"a b c", 0, "ok:7 a:9 b:8 c:6", "wait wait wait"},
+		"a minority is empty":                  {"a b c", 0, "ok:7 c:NO_CLUSTER a:9 b:9", "wait wait 9"},
+		"most are empty":                       {"a b c", 0, "ok:7 a:NO_CLUSTER b:NO_CLUSTER c:9", "wait wait wait"},
 		"only configured servers count":        {"a down", 0, "ok:7 a:9 named:9 4s a:9", "wait wait wait"},
 	} {
 		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
@@ -97,7 +102,7 @@ func TestReadsFollowAReplacedClusterUnlessItIsConfigured(t *testing.T) {
 			for _, r := range f.received() {
 				named = append(named, r.cluster)
 			}
-			if got, want := strings.Join(named, " "), "0 7 0 25"; got != want {
+			if got, want := strings.Join(named, " "), "0 7 25 25"; got != want {
 				t.Errorf("the requests name the clusters %s, want %s", got, want)
 			}
 			_, _, err := f.clientWith(&Config{Servers: []string{"a"}, Cluster: 7}).Get(f.ctx, "key", freshness)

@@ -45,6 +45,7 @@ type server struct {
 	allowForwarding atomic.Bool // other members may forward requests that can't reach it
 	configured      bool        // it is one of [Config.Servers]
 	outsideCluster  bool        // it has answered that it does not belong to the client's cluster
+	otherCluster    uint64      // the cluster that it named then; 0: none
 
 	mutex    sync.Mutex
 	pipeline *pipeline // nil: none is open
