@@ -73,16 +73,28 @@ func (c *clusterContext) pinCluster(ctx context.Context, from *client.Client) {
 	if failure, is := errors.AsType[*client.Error](err); is && failure.Reason == protocol.WrongMachine { // a custom machine has no keys
 		page.Cluster = c.successor(ctx, from)
 	}
-	path, err := contexts.Path(c.Name)
-	if err != nil || page.Cluster == 0 {
-		return
+	if page.Cluster != 0 {
+		_ = c.writePin(page.Cluster, c.memberAddresses(ctx, from, page.Cluster))
 	}
-	lines := []byte(clusterName(page.Cluster) + "\n")
-	_, own := findMember(ctx, from, page.Cluster, c.Servers)
+}
+
+// memberAddresses asks the context's servers for the client addresses of a cluster's members.
+func (c *clusterContext) memberAddresses(ctx context.Context, from *client.Client, cluster uint64) (addresses []string) {
+	_, own := findMember(ctx, from, cluster, c.Servers)
 	for _, m := range own.GetMembers() {
-		lines = fmt.Appendln(lines, m.GetClientAddress())
+		addresses = append(addresses, m.GetClientAddress())
 	}
-	_ = replaceFile(contexts.ClusterNumberPath(path), lines)
+	return addresses
+}
+
+// writePin stores the cluster that a context is bound to, and its members' addresses.
+func (c *clusterContext) writePin(cluster uint64, members []string) error {
+	path, err := contexts.Path(c.Name)
+	if err != nil {
+		return err
+	}
+	lines := append([]string{clusterName(cluster)}, members...)
+	return replaceFile(contexts.ClusterNumberPath(path), []byte(strings.Join(lines, "\n")+"\n"))
 }
 
 // findMember returns an address at which a member of a cluster answers, and its status; or nil.
@@ -108,17 +120,22 @@ func (c *clusterContext) unpinCluster() error {
 	return err
 }
 
-// unpinContexts unpins all contexts in which most servers are those of a newly created cluster.
-func unpinContexts(servers []serverAddress) {
+// pinContexts binds all contexts in which most servers are those of a newly created cluster to that one. The other
+// servers may belong to any cluster.
+func pinContexts(cluster uint64, servers []serverAddress) {
+	var members []string
+	for _, one := range servers {
+		members = append(members, one.address)
+	}
 	names, _ := contextList() // after an error, contexts switch when they are used
 	for _, name := range names {
 		c, err := loadContext(name)
-		if err != nil {
+		if err != nil || c.Directory != "" {
 			continue
 		}
-		listed := slices.DeleteFunc(slices.Clone(servers), func(one serverAddress) bool { return !slices.Contains(c.Servers, one.address) })
+		listed := slices.DeleteFunc(slices.Clone(members), func(address string) bool { return !slices.Contains(c.Servers, address) })
 		if len(listed) > len(c.Servers)/2 {
-			_ = c.unpinCluster()
+			_ = c.writePin(cluster, members)
 		}
 	}
 }
@@ -138,7 +155,8 @@ func (c *clusterContext) switchToSuccessor(ctx context.Context, s streams, from 
 	if address, own := findMember(ctx, from, c.Cluster, c.Members); own != nil {
 		return fmt.Errorf("%s, which still answers at %s: nothing was done; name the servers that you mean with 'driftless context add'", message, address)
 	}
-	if err := c.unpinCluster(); err != nil {
+	c.Cluster, c.Members = successor, c.memberAddresses(ctx, from, successor)
+	if err := c.writePin(c.Cluster, c.Members); err != nil {
 		return err
 	}
 	if revision {

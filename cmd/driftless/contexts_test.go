@@ -112,6 +112,28 @@ func TestAContextSwitchesToTheClusterThatReplacedItsOwn(t *testing.T) {
 	u.mustRun("kv cas a 1 3") // as was read there
 }
 
+// Without a cluster, a context would accept any that answers at one of its other addresses.
+func TestAContextIsBoundToTheNextClusterBeforeItsFirstRequestThere(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	places, _ := u.servers(1, 1)
+	other := user{T: t, home: t.TempDir()}
+	pin := func(u user) string { return filepath.Join(u.home, "driftless", "contexts", "prod.cluster") }
+	for _, u := range []user{*u, other} {
+		u.mustRun("context add prod " + address(places[0]))
+		if err := os.WriteFile(pin(u), []byte("7\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	u.mustRun("cluster bootstrap " + places[0])
+	other.expect("kv cas a 1 3", exitRefused, "instead of cluster")
+	created, _ := os.ReadFile(pin(*u))
+	switched, _ := os.ReadFile(pin(other))
+	if number, _, _ := strings.Cut(string(created), "\n"); len(number) != 16 || string(switched) != string(created) {
+		t.Errorf("the contexts are bound to %q and %q", created, switched)
+	}
+}
+
 func TestAContextDoesNotSwitchWhileItsClusterAnswersAtAnotherMember(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
