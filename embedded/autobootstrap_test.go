@@ -1,6 +1,7 @@
 package embedded_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/driftless-raft/driftless/embedded"
@@ -98,5 +99,24 @@ func TestEveryMemberCanSubmitACommand(t *testing.T) {
 		for _, other := range p.boards {
 			p.until("the command is applied", func() bool { return other.held("a") == value })
 		}
+	}
+}
+
+func TestACommandThatARemovedBoardSubmitsIsDropped(t *testing.T) {
+	p := newTestCluster(t, 3, 3)
+	leader := p.leader()
+	p.run(timeout)
+	at := (slices.Index(p.boards, leader) + 1) % 3
+	removed, c := p.boards[at], p.configuration(3)
+	c.Voters, c.Members[at] = c.Voters&^(1<<at), raft.Member{}
+	if a := leader.answer(leader.ask(func(tag uint32) { leader.node.Change(tag, &c) })); a.Outcome != embedded.Done {
+		t.Fatal(a.Reason)
+	}
+	p.run(timeout)
+	var command [bank.CommandBytes]byte
+	removed.ask(func(uint32) { removed.Submit(command[:bank.PutSet(command[:], []byte("a"), []byte("1"))]) })
+	p.run(timeout)
+	if role := leader.status().Role; role != raft.Leader || leader.held("a") == "1" {
+		t.Errorf("the leader is %v, and holds %q", role, leader.held("a"))
 	}
 }

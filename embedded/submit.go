@@ -30,9 +30,11 @@ func (n *Node) receiveSubmitted() bool {
 	if m.Kind != raft.Append || m.Term != 0 || len(entries) != 1 || entries[0].Kind != raft.Command {
 		return false
 	}
-	if self := &n.stored.Identity; m.Cluster != self.Cluster || m.To != self.Self || n.peer(m.From) == nil {
+	if self := &n.stored.Identity; m.Cluster != self.Cluster || m.To != self.Self {
 		return false
 	}
-	_, _, _ = n.driver.Propose(entries)
+	if n.peer(m.From) != nil { // a removed board's is dropped: term 0 would stop the core
+		_, _, _ = n.driver.Propose(entries)
+	}
 	return true
 }
