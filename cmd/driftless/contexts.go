@@ -120,23 +120,16 @@ func (c *clusterContext) unpinCluster() error {
 	return err
 }
 
-// pinContexts binds all contexts in which most servers are those of a newly created cluster to that one. The other
-// servers may belong to any cluster.
-func pinContexts(cluster uint64, servers []serverAddress) {
+// pinCreatedCluster binds the context in use to a cluster that was created at all addresses of its own. Otherwise its own
+// may still answer, which [clusterContext.switchToSuccessor] checks, as it does after an error here.
+func (t *targetCluster) pinCreatedCluster(cluster uint64) {
 	var members []string
-	for _, one := range servers {
+	for _, one := range sortedByID(t.servers) {
 		members = append(members, one.address)
 	}
-	names, _ := contextList() // after an error, contexts switch when they are used
-	for _, name := range names {
-		c, err := loadContext(name)
-		if err != nil || c.Directory != "" {
-			continue
-		}
-		listed := slices.DeleteFunc(slices.Clone(members), func(address string) bool { return !slices.Contains(c.Servers, address) })
-		if len(listed) > len(c.Servers)/2 {
-			_ = c.writePin(cluster, members)
-		}
+	isElsewhere := func(address string) bool { return !slices.Contains(members, address) }
+	if c, err := loadContext(t.Context); err == nil && c.Cluster != 0 && !slices.ContainsFunc(slices.Concat(c.Servers, c.Members), isElsewhere) {
+		_ = c.writePin(cluster, members)
 	}
 }
 

@@ -134,6 +134,29 @@ func TestAContextIsBoundToTheNextClusterBeforeItsFirstRequestThere(t *testing.T)
 	}
 }
 
+func TestCreatingAClusterLeavesContextsAloneWhoseClusterMayStillAnswer(t *testing.T) {
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	for name, c := range map[string]struct {
+		servers, members []string
+		used             string
+		want             uint64
+	}{
+		"replaced":        {[]string{"a:1", "b:1"}, []string{"a:1"}, "replaced", 9},
+		"another-server":  {[]string{"a:1", "b:1", "c:1"}, nil, "another-server", 7},
+		"another-member":  {[]string{"a:1"}, []string{"a:1", "c:1"}, "another-member", 7},
+		"another-context": {[]string{"a:1"}, nil, "staging", 7},
+	} {
+		known := &clusterContext{contexts.Context{Name: name, Servers: c.servers}}
+		if err := cmp.Or(known.save(), known.writePin(7, c.members)); err != nil {
+			t.Fatal(err)
+		}
+		(&targetCluster{Context: c.used, servers: []serverAddress{{1, "a:1"}, {2, "b:1"}}}).pinCreatedCluster(9)
+		if now, err := loadContext(name); err != nil || now.Cluster != c.want {
+			t.Errorf("%s: %+v, %v; want cluster %d", name, now, err, c.want)
+		}
+	}
+}
+
 func TestAContextDoesNotSwitchWhileItsClusterAnswersAtAnotherMember(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
