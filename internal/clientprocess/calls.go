@@ -87,13 +87,14 @@ func (r *recorder) changes() {
 func (r *recorder) reads() {
 	kinds := map[string]client.Freshness{"linearizable": client.Linearizable, "lease": client.Lease, "stale": client.Stale(0), "bounded": client.Stale(time.Minute)}
 	for _, name := range []string{"linearizable", "lease", "stale", "bounded"} {
+		mayBeOld := name == "stale" || name == "bounded"
 		item, found, err := r.client.Get(r.ctx, "calls/a", kinds[name])
-		if name == "stale" {
-			item = client.Item{} // which may be an old one
+		if mayBeOld {
+			item = client.Item{}
 		}
 		r.note("get "+name, []any{item, found}, err)
 		page, err := r.client.Range(r.ctx, client.Range{Prefix: "calls/", After: "calls/a", Limit: 2, KeysOnly: name == "lease", Freshness: kinds[name]})
-		if name == "stale" {
+		if mayBeOld {
 			page = client.Page{}
 		}
 		r.note("range "+name, page, err)
