@@ -124,6 +124,20 @@ func TestWhatRoomPromisesCanBeWrittenAndNoMore(t *testing.T) {
 	equal(t, "the log is the same after a restart", r.describe() == want, true)
 }
 
+func TestALogThatHoldsMoreThanItsNewLimitsHasRoom(t *testing.T) {
+	r := &rig{tb: t, disk: disk.New(disk.Options{}, always(0)), options: small()}
+	r.options.Bytes, r.options.Entries = 200<<10, 8*raft.MaxBatch
+	r.open()
+	r.do(founded())
+	for range 5 {
+		r.do(r.entries(1, slices.Repeat([]string{strings.Repeat("x", 120<<10/5/raft.MaxBatch)}, raft.MaxBatch)...))
+	}
+	r.options.Bytes, r.options.Entries = 100<<10, 4*raft.MaxBatch
+	r.reopen()
+	equal(t, "room for entries", r.Room().Entries, r.options.Entries)
+	r.do(r.entries(2, "next"))
+}
+
 func TestAFailedLogHasNoRoomAndAcknowledgesNothingMore(t *testing.T) {
 	r := written(t, true)
 	durable, _ := r.Durable()

@@ -3,7 +3,8 @@ package wal
 // Options are chosen when a store is opened. A zero leaves the default.
 type Options struct {
 	// Entries is how many entries the log may hold, and Bytes how much data in
-	// them: what [raft.Room] counts from. By default 1,048,576 and 1 GiB.
+	// them: what [raft.Room] counts from. By default 1,048,576 and 1 GiB. If the log
+	// already holds more, they count on top of that until it is opened again.
 	Entries uint32
 	Bytes   uint32
 	// SegmentBytes is the size of a segment, space for which is reserved before it

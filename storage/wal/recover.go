@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/bits"
 	"slices"
 
@@ -43,7 +44,17 @@ func Open(options Options, files Files, executor Executor) (*Log, *Report, error
 		return nil, nil, err
 	}
 	r.finish()
+	l.options.Entries = usableLimit(options.Entries, uint64(l.last-l.base))
+	l.options.Bytes = usableLimit(options.Bytes, l.locations.bytes)
 	return l, r.report, nil
+}
+
+// usableLimit leaves room in a log that holds more than its limit: it can't shrink before a leader has written.
+func usableLimit(limit uint32, held uint64) uint32 {
+	if held <= uint64(limit) {
+		return limit
+	}
+	return uint32(min(held+uint64(limit), math.MaxUint32))
 }
 
 // A recovery rebuilds a log from its files. replay.go reads the segments, and torntail.go detects a torn write at their end.
