@@ -46,6 +46,10 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 				elected = b.Servers[i].address
 			}
 		}
+		if elected == "" && f.hasLostMajority(now) {
+			return fmt.Errorf("nothing was done: most of these servers have lost their disks, and cluster %s may have served without the rest: "+
+				"start its other members, or see 'driftless cluster restore'; if it never had data, %s", clusterName(f.Cluster), startOver)
+		}
 		for i, one := range b.Servers {
 			if isLearner(now[i], now) { // an interrupted join, or the operator's choice
 				fmt.Fprintf(s.err, "driftless: server %d has no vote: unless that is intended, run 'driftless cluster promote %[1]d'\n", one.id)
@@ -60,6 +64,14 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 		}
 		return s.print(b.JSON, &membershipResult{Cluster: clusterName(f.Cluster), message: fmt.Sprintf("cluster %s has %d servers", clusterName(f.Cluster), len(ids))})
 	})
+}
+
+// hasLostMajority reports whether most initial members have got the plan and lost it. They may have held an election that
+// the others have not seen. Servers get the plan in the order of their IDs, so an interrupted run leaves only the last ones
+// empty. If exactly those have lost their disks, nothing shows it.
+func (f *clusterPlan) hasLostMajority(now []*api.StatusResponse) bool {
+	without := slices.DeleteFunc(slices.Clone(now), f.hasMember)
+	return len(without) > len(now)/2 && slices.ContainsFunc(now[len(now)-len(without):], func(one *api.StatusResponse) bool { return one.GetCluster() != 0 })
 }
 
 // isJoining reports whether a server has got a new incarnation, and its join has ended before the leader added it.
@@ -81,7 +93,7 @@ func (f *clusterPlan) hasMember(server *api.StatusResponse) bool {
 }
 
 // currentStatuses waits for all servers, and returns their statuses. All were read just now, and after each empty server was
-// first seen empty. So if that server has voted before it lost its disk, another one shows the term.
+// first seen empty. So if a leader was elected before a minority lost its disks, another server shows the term.
 func currentStatuses(ctx context.Context, c *client.Client, servers []serverAddress) ([]*api.StatusResponse, error) {
 	addresses := make([]string, len(servers))
 	for {
@@ -136,7 +148,7 @@ func seededPlan(ids []uint32, seed ...any) *clusterPlan {
 }
 
 // bootstrapOrJoin makes an empty server a member of a cluster that was just created. The server may have been an initial member
-// and have lost its disk since. Before the first election it can't have voted, and gets the plan again. Later it must not
+// and have lost its disk since. Before the first election it has not voted, and gets the plan again. Later it must not
 // vote as the same member, and joins through a server that has seen the election.
 func (f *clusterPlan) bootstrapOrJoin(ctx context.Context, c *client.Client, server serverAddress, own *api.StatusResponse, elected string) error {
 	if elected == "" {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -113,6 +114,36 @@ func TestARepeatedBootstrapGivesALearnerNoVote(t *testing.T) {
 		u.mustRun("cluster bootstrap --once x 1=" + first + " 2=" + u.serveScripted(learner))
 		if learner.joined.Load() {
 			t.Errorf("a learner with %d entries was asked to join as a voter", last)
+		}
+	}
+}
+
+func TestARepeatedBootstrapRevivesNoMajorityThatHasLostItsDisks(t *testing.T) {
+	t.Parallel()
+	ids := []uint32{1, 2, 3}
+	plan := seededPlan(ids, "x", ids, 7)
+	// m: a member that has seen no election; -: empty; j: joining
+	for servers, refused := range map[string]bool{"--m": true, "-m-": true, "mj-": true, "m--": false, "-mm": false, "m-m": false} {
+		u, line := newUser(t), "cluster bootstrap --once x"
+		for i, kind := range servers {
+			server, status := &fixedServer{}, &api.StatusResponse{}
+			if kind != '-' {
+				status.Cluster, status.Id = 7, ids[i]
+			}
+			if kind == 'm' {
+				status.Incarnation = plan.Members[i].Incarnation
+			}
+			server.status.Store(status)
+			address := u.serveScripted(server)
+			u.mustRun("context add one " + address)
+			line += fmt.Sprintf(" %d=%s", ids[i], address)
+		}
+		want := "is not a member yet" // these servers refuse the plan
+		if refused {
+			want = "have lost their disks"
+		}
+		if _, _, said := u.run(line); !strings.Contains(said, want) {
+			t.Errorf("%s: %s", servers, said)
 		}
 	}
 }
