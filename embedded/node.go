@@ -30,7 +30,8 @@ type Dependencies struct {
 	// Transport is the node itself or, on a board, a small type whose Send
 	// calls [Node.Send].
 	Transport raft.Transport
-	// Machine must be in its initial state whenever the node starts.
+	// Machine must be in its initial state whenever the node starts. Save must write at least one byte,
+	// even for an empty state, or the log is never cut.
 	Machine statemachine.Machine
 	Client  Client
 	// HistoryStore may be nil. An old copy of the store then goes undetected.

@@ -39,7 +39,7 @@ type Machine interface {
 	// decided by [raft.Driver.Read]. The answer is valid until the next call.
 	Query(question []byte) []byte
 	// SnapshotBytes is how many bytes Save would write now. 0 means an empty state, for
-	// which the log is cut. If the state can't be encoded, return more, and 0 from Save.
+	// which the log is cut, except on boards. If the state can't be encoded, return more, and 0 from Save.
 	SnapshotBytes() int
 	// Save writes the whole state and returns how many bytes it took, or 0 if they
 	// don't fit. Equal states are saved as equal bytes on every machine.
