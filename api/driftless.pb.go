@@ -2009,7 +2009,7 @@ type StatusResponse struct {
 	// If the asked server belongs to no cluster: the client addresses of the servers that have dialled it
 	// in the last 8 seconds, and so take it for a member of theirs.
 	DialledBy     []string `protobuf:"bytes,27,rep,name=dialled_by,json=dialledBy,proto3" json:"dialled_by,omitempty"`
-	JustStarted   bool     `protobuf:"varint,28,opt,name=just_started,json=justStarted,proto3" json:"just_started,omitempty"` // it belongs to none, and has listened for less than two election timeouts: dialled_by may be incomplete
+	JustStarted   bool     `protobuf:"varint,28,opt,name=just_started,json=justStarted,proto3" json:"just_started,omitempty"` // it belongs to none, and has listened too briefly for a leader to have dialled it: dialled_by may be incomplete
 	Process       uint64   `protobuf:"varint,29,opt,name=process,proto3" json:"process,omitempty"`                            // a random number that the asked server draws at each start; 0 in 0.6.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

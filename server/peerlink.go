@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/wire"
@@ -230,8 +231,8 @@ func (l *peerLink) run(ctx context.Context) {
 			return
 		}
 		l.dropQueue()
-		backoff = min(max(2*backoff, 10*time.Millisecond), l.config.ElectionTimeout)
-		if l.lastLogged == "linked" || backoff >= l.config.ElectionTimeout/4 { // before that the peer may be about to start
+		backoff = min(max(2*backoff, 10*time.Millisecond), l.config.ElectionTimeout, maxDialPause)
+		if l.lastLogged == "linked" || backoff >= min(l.config.ElectionTimeout/4, maxDialPause) { // before that the peer may be about to start
 			l.logState(slog.LevelWarn, "no link", err)
 		}
 		select {
@@ -306,7 +307,7 @@ func (l *peerLink) dropQueue() {
 // connect opens a connection. It gives up after a timeout, since a process that is stopped accepts connections and never
 // answers.
 func (l *peerLink) connect(parent context.Context) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(parent, l.ioTimeout())
+	ctx, cancel := context.WithTimeout(parent, l.config.ioTimeout())
 	defer cancel()
 	plain, err := l.config.environment.dial(ctx, l.currentAddress())
 	if err != nil {
@@ -341,10 +342,19 @@ func (l *peerLink) startProtocol(protocol uint16) {
 }
 
 // ioTimeout is how long a peer may take to answer, or to accept data, before the connection is given up.
-func (l *peerLink) ioTimeout() time.Duration { return max(4*l.config.ElectionTimeout, time.Second) }
+func (c *Config) ioTimeout() time.Duration { return max(4*c.ElectionTimeout, time.Second) }
+
+// maxDialPause keeps a peer listed for [protocol.DialledByWindow] from one dial to the next, whatever the election timeout.
+const maxDialPause = protocol.DialledByWindow / 4
+
+// longestDialGap is how long a member that has just come back may wait for the leader's dial: one to a host that was gone
+// must time out first, and a pause follows. During longer dials, TCP tries again.
+func (c *Config) longestDialGap() time.Duration {
+	return min(c.ioTimeout(), protocol.DialledByWindow/2) + 2*c.ElectionTimeout
+}
 
 func (l *peerLink) performHandshake(ctx context.Context, connection net.Conn) error {
-	if err := connection.SetDeadline(time.Now().Add(l.ioTimeout())); err != nil {
+	if err := connection.SetDeadline(time.Now().Add(l.config.ioTimeout())); err != nil {
 		return err
 	}
 	if _, err := connection.Write(l.handshake.encode(nil)); err != nil {
@@ -416,7 +426,7 @@ func waitForClose(connection net.Conn) error {
 
 // write sends frames in as few writes as possible.
 func (l *peerLink) write(connection net.Conn, frames net.Buffers) error {
-	if err := connection.SetWriteDeadline(time.Now().Add(l.ioTimeout())); err != nil {
+	if err := connection.SetWriteDeadline(time.Now().Add(l.config.ioTimeout())); err != nil {
 		return err
 	}
 	if _, secured := connection.(*tls.Conn); secured && len(frames) > 1 {

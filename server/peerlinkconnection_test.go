@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -177,6 +178,31 @@ func TestAMemberThatIsDownIsDialledLessOftenAndReportedOnce(t *testing.T) {
 		p.sleep(time.Minute)
 		p.expect("", "23.85s dial a") // its timer was running
 	})
+}
+
+func TestALeaderDialsWhileAnEmptyServerWaitsForItAndBeforeItIsForgotten(t *testing.T) {
+	for name, c := range map[string]struct {
+		timeout time.Duration
+		silent  bool // the host is gone, and dials time out
+	}{"silent": {500 * time.Millisecond, true}, "silent and short": {50 * time.Millisecond, true}, "refused": {12 * time.Second, false}} {
+		runInVirtualTime(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+			defer cancel()
+			l, last, longest := idleLink(), time.Now(), time.Duration(0)
+			l.config.Logger, l.config.ElectionTimeout = slog.New(slog.DiscardHandler), c.timeout
+			l.config.environment.dial = func(ctx context.Context, _ string) (net.Conn, error) {
+				if longest, last = max(longest, time.Since(last)), time.Now(); c.silent {
+					<-ctx.Done()
+				}
+				l.signal() // a heartbeat
+				return nil, errRefused
+			}
+			l.signal()
+			if l.run(ctx); longest == 0 || longest >= min(l.config.longestDialGap(), protocol.DialledByWindow) {
+				t.Errorf("%s: dials are up to %v apart", name, longest)
+			}
+		})
+	}
 }
 
 func TestALinkIsDialledAgainSoonOnlyIfItsConnectionHasLasted(t *testing.T) {

@@ -70,7 +70,7 @@ func (m *mainLoop) status() Status {
 	status := Status{Identity: m.stored.Identity, Release: m.state.clusterVersion, NewestRelease: m.config.environment.newestClusterVersion}
 	if status.Identity.Cluster == 0 {
 		r := &m.refusedPeers // as of the beginning of this round: a stall since is not subtracted yet
-		status.DialledBy, status.JustStarted = r.recent(r.awakeAt), r.awakeAt.Sub(r.listeningSince) < 2*m.config.ElectionTimeout
+		status.DialledBy, status.JustStarted = r.recent(r.awakeAt), r.awakeAt.Sub(r.listeningSince) < m.config.longestDialGap()
 	}
 	if !m.running {
 		return status

@@ -13,6 +13,7 @@ import (
 
 func TestAServerWithoutAClusterSaysWhoHasDialledIt(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
+		s.sleep(protocol.DialledByWindow / 2)
 		s.connectAs(firstIncarnation(2), "peer-2")
 		want := Status{Release: 1, NewestRelease: newestClusterVersion, DialledBy: []string{"client-2"}, JustStarted: true}
 		s.sleep(2*scriptedTimeout - 1)

@@ -33,7 +33,7 @@ func TestTheStatusOfAnEmptyServerTellsItsSettingsAndWhoDialsIt(t *testing.T) {
 			c.Errorf("%v, %v", s, err)
 		}
 		bootstrapAt(c, 1, 2, nil)
-		time.Sleep(2 * time.Second)
+		time.Sleep(protocol.DialledByWindow)
 		if s, err := empty.Status(c.Ctx, &api.StatusRequest{}); s.GetJustStarted() || !slices.Equal(s.GetDialledBy(), []string{"not?UTF-8"}) {
 			c.Errorf("%v, %v", s, err)
 		}

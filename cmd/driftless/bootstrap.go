@@ -87,7 +87,7 @@ func (f *clusterPlan) bootstrap(ctx context.Context, c *client.Client, server se
 
 type bootstrapCommand struct {
 	Servers       []serverAddress `arg:"" placeholder:"ID=HOST:PORT" help:"All first members, each with an ID of your choice and its client address."`
-	Once          string          `placeholder:"NAME" help:"For scripts: a unique name for this cluster. The command can then be repeated until it succeeds, and keeps a cluster that exists. If all servers have lost their disks, it creates an empty one; also if most have, and the others have the lowest IDs and have never seen an election."`
+	Once          string          `placeholder:"NAME" help:"For scripts: a unique name for this cluster. The command can then be repeated until it succeeds, and keeps a cluster that exists. If all named servers have lost their disks, it may create an empty one; also if most have, and the others have the lowest IDs and have never seen an election."`
 	targetCluster `embed:""`
 }
 

@@ -86,5 +86,5 @@ const (
 const QuotaWarningPercent = 80
 
 // DialledByWindow is for how long the status of a server without a cluster lists a peer that has dialled it. A peer dials a
-// member again after an election timeout, or a reconnect delay later if it has nothing to send.
+// member again within a quarter of it, or a reconnect delay later if it has nothing to send.
 const DialledByWindow = 8 * time.Second
