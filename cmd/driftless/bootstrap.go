@@ -166,7 +166,7 @@ func (t *targetCluster) createCluster(ctx context.Context, c *client.Client, bac
 				i, len(servers), one.address, messageOf(err), partialBootstrapAdvice(i, len(servers), one, err))}
 		}
 	}
-	t.pinCreatedCluster(f.Cluster)
+	t.pinCreatedCluster(ctx, c, f.Cluster)
 	return f, nil
 }
 

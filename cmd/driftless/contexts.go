@@ -120,15 +120,23 @@ func (c *clusterContext) unpinCluster() error {
 	return err
 }
 
-// pinCreatedCluster binds the context in use to a cluster that was created at all addresses of its own. Otherwise its own
-// may still answer, which [clusterContext.switchToSuccessor] checks, as it does after an error here.
-func (t *targetCluster) pinCreatedCluster(cluster uint64) {
+// pinCreatedCluster binds the context in use to a cluster that was created at most of its addresses, unless its own cluster
+// still answers. [clusterContext.switchToSuccessor] decides the same after an error here, but only while those servers run.
+func (t *targetCluster) pinCreatedCluster(ctx context.Context, from *client.Client, cluster uint64) {
+	c, err := loadContext(t.Context)
+	if err != nil || c.Cluster == 0 {
+		return
+	}
 	var members []string
 	for _, one := range sortedByID(t.servers) {
 		members = append(members, one.address)
 	}
-	isElsewhere := func(address string) bool { return !slices.Contains(members, address) }
-	if c, err := loadContext(t.Context); err == nil && c.Cluster != 0 && !slices.ContainsFunc(slices.Concat(c.Servers, c.Members), isElsewhere) {
+	isNew := func(address string) bool { return slices.Contains(members, address) }
+	others := slices.DeleteFunc(slices.Clone(c.Servers), isNew)
+	if 2*len(others) >= len(c.Servers) {
+		return
+	}
+	if _, own := findMember(ctx, from, c.Cluster, slices.DeleteFunc(append(others, c.Members...), isNew)); own == nil && ctx.Err() == nil {
 		_ = c.writePin(cluster, members)
 	}
 }

@@ -134,23 +134,40 @@ func TestAContextIsBoundToTheNextClusterBeforeItsFirstRequestThere(t *testing.T)
 	}
 }
 
-func TestCreatingAClusterLeavesContextsAloneWhoseClusterMayStillAnswer(t *testing.T) {
+func TestACreatedClusterTakesOverTheContextInUseIfItHasReplacedItsCluster(t *testing.T) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	u := newUser(t)
+	places, _ := u.servers(1, 1)
+	running, a, b, unused := address(places[0]), localAddress(u.port+2), localAddress(u.port+3), localAddress(u.port+4)
+	u.mustRun("context add old " + running)
+	u.mustRun("cluster bootstrap " + places[0])
+	from, err := client.New(&client.Config{Servers: []string{running}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer from.Close()
+	status, err := awaitStatus(t.Context(), from, running)
+	if err != nil {
+		t.Fatal(err)
+	}
+	old, created := status.GetCluster(), status.GetCluster()+1
 	for name, c := range map[string]struct {
 		servers, members []string
 		used             string
 		want             uint64
 	}{
-		"replaced":        {[]string{"a:1", "b:1"}, []string{"a:1"}, "replaced", 9},
-		"another-server":  {[]string{"a:1", "b:1", "c:1"}, nil, "another-server", 7},
-		"another-member":  {[]string{"a:1"}, []string{"a:1", "c:1"}, "another-member", 7},
-		"another-context": {[]string{"a:1"}, nil, "staging", 7},
+		"replaced":        {[]string{a, b}, []string{a}, "replaced", created},
+		"spare-address":   {[]string{a, b, unused}, []string{a, unused}, "spare-address", created},
+		"half":            {[]string{a, unused}, nil, "half", old},
+		"another-server":  {[]string{a, b, running}, nil, "another-server", old},
+		"another-member":  {[]string{a}, []string{a, running}, "another-member", old},
+		"another-context": {[]string{a}, nil, "staging", old},
 	} {
 		known := &clusterContext{contexts.Context{Name: name, Servers: c.servers}}
-		if err := cmp.Or(known.save(), known.writePin(7, c.members)); err != nil {
+		if err := cmp.Or(known.save(), known.writePin(old, c.members)); err != nil {
 			t.Fatal(err)
 		}
-		(&targetCluster{Context: c.used, servers: []serverAddress{{1, "a:1"}, {2, "b:1"}}}).pinCreatedCluster(9)
+		(&targetCluster{Context: c.used, servers: []serverAddress{{1, a}, {2, b}}}).pinCreatedCluster(t.Context(), from, created)
 		if now, err := loadContext(name); err != nil || now.Cluster != c.want {
 			t.Errorf("%s: %+v, %v; want cluster %d", name, now, err, c.want)
 		}
