@@ -20,6 +20,8 @@ type environment struct {
 	// machine and sharedFileSystem are the answers of package platform.
 	machine          func() platform.Machine
 	sharedFileSystem func(directory string) string
+	// clockLag grows while the machine is suspended.
+	clockLag func() time.Duration
 	// clockMayStop: it may be that of a virtual machine.
 	clockMayStop bool
 	// newestClusterVersion is the newest that this program supports.
@@ -61,6 +63,9 @@ func (w *environment) setDefaults(leases bool) {
 	}
 	if w.clock == nil {
 		w.clock, w.clockMayStop = newClock(leases), leases && w.machine() != platform.Physical
+	}
+	if w.clockLag == nil {
+		w.clockLag = newClock(false).lag
 	}
 	if w.dial == nil {
 		dialer := &net.Dialer{

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/driftless-raft/driftless/raft"
 )
 
 // leaseTimeouts are settings that decide for how long a voter protects a leader that it has heard from. A leader that serves
@@ -46,6 +48,9 @@ func (p leaseTimeouts) checkLease(leader leaseTimeouts) error {
 // canUseLease reports whether all voters that may have granted this leader's lease protect it for long enough. A voter
 // that was never reached has granted nothing.
 func (m *mainLoop) canUseLease() bool {
+	if stop := m.lastClockStop(); stop != 0 && m.config.environment.clock.Now()-stop < raft.Instant(m.config.ElectionTimeout) {
+		return false // the lease may be from before
+	}
 	configuration, _ := m.driver.Node().Configuration()
 	for slot, voter := range configuration.Members {
 		peer := m.transport.byPeer[voter.ID]

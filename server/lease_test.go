@@ -70,3 +70,16 @@ func TestALeaseReadNeedsARoundIfTheClockMayStop(t *testing.T) {
 		read.is("ok")
 	})
 }
+
+func TestALeaseFromBeforeTheClockStoodStillIsNotUsed(t *testing.T) {
+	var suspended suspendedTime
+	withScriptedServer(t, suspended.adapt, func(s *scriptedServer) {
+		s.lead("vvv")
+		s.leadFor(scriptedHeartbeat, 2)
+		s.read(raft.Lease).is("ok")
+		suspended.Store(int64(time.Hour))
+		s.read(raft.Lease).is("refused: " + raft.NoLease.String())
+		s.leadFor(scriptedTimeout, 2)
+		s.read(raft.Lease).is("ok")
+	})
+}

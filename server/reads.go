@@ -10,6 +10,8 @@ import (
 type reads struct {
 	arrived []*request // since the core was last asked for a read point
 	waiting []*request // for their read points, oldest first
+
+	clockStop clockStop
 }
 
 // startReads asks the core for the read points of the reads that have arrived. Consecutive reads of one mode share one:
@@ -59,7 +61,8 @@ func (m *mainLoop) readPoint(mode raft.ReadMode) (raft.ReadPoint, *Error) {
 // isFresh reports whether everything that was committed until the given time ago is applied.
 func (m *mainLoop) isFresh(staleness time.Duration) bool {
 	since, index := m.driver.Node().Fresh()
-	return since != 0 && m.state.applied >= index && m.config.environment.clock.Now()-since <= raft.Instant(staleness)
+	isRecent := since != 0 && m.config.environment.clock.Now()-since <= raft.Instant(staleness)
+	return since >= m.lastClockStop() && isRecent && m.state.applied >= index
 }
 
 // answerReads serves the reads whose points are reached, and refuses those that can't be served here. Reads that share a

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -77,6 +78,30 @@ func TestAReadWithinATimeIsServedAloneWhileTheStateIsFresh(t *testing.T) {
 		s.sleep(time.Second)
 		s.readWithin(time.Second).is("ok")
 		s.readWithin(time.Second - 1).is("pending")
+	})
+}
+
+// A suspendedTime is how long a server's clock has stood still, in nanoseconds.
+type suspendedTime struct{ atomic.Int64 }
+
+func (s *suspendedTime) adapt(c *Config) {
+	c.environment.clockLag = func() time.Duration { return time.Duration(s.Load()) }
+}
+
+func TestAReadWithinATimeAsksTheLeaderAfterTheMachineWasSuspended(t *testing.T) {
+	var suspended suspendedTime
+	withScriptedServer(t, suspended.adapt, func(s *scriptedServer) {
+		s.follow("vvv")
+		s.readWithin(time.Second).is("pending")
+		s.confirmRead(0)
+		s.sleep(time.Millisecond)
+		suspended.Store(int64(lagJitter))
+		s.readWithin(time.Second).is("ok")
+		suspended.Store(int64(time.Hour))
+		read := s.readWithin(time.Second).is("pending")
+		s.confirmRead(0)
+		read.is("ok")
+		s.readWithin(time.Second).is("ok")
 	})
 }
 
