@@ -86,9 +86,9 @@ func (f *clusterPlan) bootstrap(ctx context.Context, c *client.Client, server se
 }
 
 type bootstrapCommand struct {
-	Servers       []serverAddress `arg:"" placeholder:"ID=HOST:PORT" help:"All first members, each with an ID of your choice and its client address."`
+	Servers       []serverAddress `arg:"" placeholder:"ID=HOST:PORT" help:"All first members, with chosen IDs and client addresses."`
 	Once          string          `placeholder:"NAME" help:"For scripts: a unique name for this cluster. The command can then be repeated until it succeeds, and keeps a cluster that exists. If all named servers have lost their disks, it may create an empty one; also if most have, and the others have the lowest IDs and have never seen an election."`
-	targetCluster `embed:""`
+	targetCluster `embed:"" set:"timeout=Time to wait for each step"`
 }
 
 // Validate is called by kong.
@@ -100,12 +100,24 @@ func (b *bootstrapCommand) Run(s streams) error {
 	if b.Once != "" {
 		return b.bootstrapOnce(s)
 	}
-	return b.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
+	return b.run(s, func(ctx context.Context, c *client.Client) error {
 		f, err := b.createCluster(ctx, c, nil)
 		if err != nil {
 			return err
 		}
 		return s.print(b.JSON, &membershipResult{Cluster: clusterName(f.Cluster), message: fmt.Sprintf("created cluster %s of %d servers", clusterName(f.Cluster), len(b.Servers))})
+	})
+}
+
+// run calls a function with a client. The wait for the dials of peers does not count against the timeout, which may be shorter.
+func (b *bootstrapCommand) run(s streams, do func(context.Context, *client.Client) error) error {
+	b.timeoutPerStep = true
+	return b.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
+		err := do(ctx, c)
+		if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
+			return fmt.Errorf("%w; the timeout of %v has passed", err, b.Timeout)
+		}
+		return err
 	})
 }
 

@@ -116,7 +116,8 @@ func askBriefly(ctx context.Context, c *client.Client, addresses []string) []*ap
 func checkNotDialled(ctx context.Context, c *client.Client, addresses []string, empty []*api.StatusResponse) (certain bool, err error) {
 	for i, one := range empty {
 		for k, dialer := range askBriefly(ctx, c, one.GetDialledBy()) {
-			if dialer != nil && !hasQuorumWithout(dialer, empty) {
+			// An answer without members proves nothing: for this command, an address such as 127.0.0.1 may be another server's.
+			if len(dialer.GetMembers()) > 0 && !hasQuorumWithout(dialer, empty) {
 				continue
 			}
 			advice := fmt.Sprintf("if that cluster is lost for good, stop its server at %s first", one.GetDialledBy()[k])

@@ -183,3 +183,43 @@ func TestABootScriptDoesNotCountTheTimeInWhichItWasFrozenAsWaitingForPeers(t *te
 		t.Error("the wait for a server with a long election timeout has no limit")
 	}
 }
+
+func TestAnEmptyServerAtTheAddressOfADialerDoesNotProveThatItsClusterIsLost(t *testing.T) {
+	t.Parallel()
+	u, wiped := newUser(t), &fixedServer{}
+	at := u.serveScripted(wiped)
+	own := &api.StatusResponse{DialledBy: []string{at}} // each machine has the same loopback address for its clients
+	wiped.status.Store(own)
+	if _, err := checkNotDialled(t.Context(), u.clientOf("1="+at), []string{at}, []*api.StatusResponse{own}); err == nil {
+		t.Error("a cluster would be created")
+	}
+}
+
+// A startingServer is empty, and has just started for some statuses. Then it reports its dialers.
+type startingServer struct {
+	api.UnimplementedClusterServer
+	startingFor  atomic.Int32
+	dialers      []string
+	bootstrapped atomic.Bool
+}
+
+func (s *startingServer) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
+	if s.startingFor.Add(-1) >= 0 {
+		return &api.StatusResponse{JustStarted: true}, nil
+	}
+	return &api.StatusResponse{DialledBy: s.dialers}, nil
+}
+
+func (s *startingServer) Bootstrap(context.Context, *api.BootstrapRequest) (*api.BootstrapResponse, error) {
+	s.bootstrapped.Store(true)
+	return &api.BootstrapResponse{}, nil
+}
+
+func TestTheWaitForDialsDoesNotCountAgainstTheTimeoutOfABootstrap(t *testing.T) {
+	t.Parallel()
+	u, server := newUser(t), &startingServer{}
+	at := u.serveScripted(server)
+	u.mustRun("context add one " + at)
+	server.startingFor.Store(int32(3 * time.Second / dialWaitPause))
+	u.mustRun("cluster bootstrap --timeout 2s 1=" + at)
+}

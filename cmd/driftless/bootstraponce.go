@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
@@ -16,12 +17,12 @@ import (
 // bootstrapOnce creates a cluster of servers that are just being started. It may be repeated until it succeeds.
 func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 	b.waitForServers, b.Servers = true, sortedByID(b.Servers)
-	return b.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
+	return b.run(s, func(ctx context.Context, c *client.Client) error {
 		ids := make([]uint32, len(b.Servers))
 		for i, one := range b.Servers {
 			ids[i] = one.id
 		}
-		now, err := currentStatuses(ctx, c, b.Servers)
+		now, err := b.statusesAfterDials(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -50,6 +51,10 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 			return fmt.Errorf("nothing was done: most of these servers have lost their disks, and cluster %s may have served without the rest: "+
 				"start its other members, or see 'driftless cluster restore'; if it never had data, %s", clusterName(f.Cluster), startOver)
 		}
+		if dialer := otherDialer(now); dialer != "" {
+			return fmt.Errorf("nothing was done: most of these servers are empty, and the server at %s takes one for a member, so they may have lost their disks: "+
+				"see 'driftless cluster replace'; if its cluster is lost for good, stop it first", dialer)
+		}
 		for i, one := range b.Servers {
 			if isLearner(now[i], now) { // an interrupted join, or the operator's choice
 				fmt.Fprintf(s.err, "driftless: server %d has no vote: unless that is intended, run 'driftless cluster promote %[1]d'\n", one.id)
@@ -66,9 +71,55 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 	})
 }
 
+// statusesAfterDials returns the current statuses. If they look like an interrupted run, it first waits until members that
+// were added later can have dialled the empty servers.
+func (b *bootstrapCommand) statusesAfterDials(ctx context.Context, c *client.Client) ([]*api.StatusResponse, error) {
+	for wait := (dialWait{}); ; wait.rounds++ {
+		now, err := currentStatuses(ctx, c, b.Servers)
+		if err != nil || !looksInterrupted(now) || wait.isOver(time.Now(), now, nil) {
+			return now, err
+		}
+		b.resetTimer()
+		if !sleep(ctx, dialWaitPause) {
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+// looksInterrupted reports whether only a minority has a cluster, and has seen no election. The rest may also have held one,
+// and lost their disks.
+func looksInterrupted(now []*api.StatusResponse) bool {
+	empty := 0
+	for _, one := range now {
+		if one.GetTerm() > 0 {
+			return false
+		}
+		if one.GetCluster() == 0 {
+			empty++
+		}
+	}
+	return len(now)/2 < empty && empty < len(now)
+}
+
+// otherDialer returns the address of a server that disproves an interrupted run, if there is one: it dials an empty server,
+// and is none of the named ones.
+func otherDialer(now []*api.StatusResponse) string {
+	if !looksInterrupted(now) {
+		return ""
+	}
+	var named, dialers []string
+	for _, one := range now {
+		dialers = append(dialers, one.GetDialledBy()...)
+		for _, m := range one.GetMembers() {
+			named = append(named, m.GetClientAddress())
+		}
+	}
+	return cmp.Or(slices.DeleteFunc(dialers, func(address string) bool { return slices.Contains(named, address) })...)
+}
+
 // hasLostMajority reports whether most initial members have got the plan and lost it. They may have held an election that
 // the others have not seen. Servers get the plan in the order of their IDs, so an interrupted run leaves only the last ones
-// empty. If exactly those have lost their disks, nothing shows it.
+// empty. If exactly those have lost their disks, only [otherDialer] can show it.
 func (f *clusterPlan) hasLostMajority(now []*api.StatusResponse) bool {
 	without := slices.DeleteFunc(slices.Clone(now), f.hasMember)
 	return len(without) > len(now)/2 && slices.ContainsFunc(now[len(now)-len(without):], func(one *api.StatusResponse) bool { return one.GetCluster() != 0 })

@@ -148,6 +148,23 @@ func TestARepeatedBootstrapRevivesNoMajorityThatHasLostItsDisks(t *testing.T) {
 	}
 }
 
+func TestARepeatedBootstrapRevivesNoMajorityThatALaterMemberDials(t *testing.T) {
+	t.Parallel()
+	ids := []uint32{1, 2, 3}
+	plan := seededPlan(ids, "x", ids, 7)
+	for dialer, refused := range map[string]bool{"one": false, "four": true} {
+		u, member, wiped := newUser(t), &fixedServer{}, &startingServer{dialers: []string{dialer}}
+		member.status.Store(&api.StatusResponse{Cluster: 7, Id: 1, Incarnation: plan.Members[0].Incarnation, Members: []*api.Member{{Id: 1, ClientAddress: "one"}}})
+		first := u.serveScripted(member)
+		u.mustRun("context add one " + first)
+		wiped.startingFor.Store(4)
+		code, _, said := u.run(fmt.Sprintf("cluster bootstrap --once x 1=%s 2=%s 3=%s", first, u.serveScripted(wiped), u.serveScripted(&startingServer{})))
+		if wiped.bootstrapped.Load() == refused || (code != 0) != refused {
+			t.Errorf("dialled by %s: exit code %d, %s", dialer, code, said)
+		}
+	}
+}
+
 func TestABootstrapContinuesOneThatTheFirstReleaseHasBegun(t *testing.T) {
 	t.Parallel()
 	ids := []uint32{1, 2, 3}
