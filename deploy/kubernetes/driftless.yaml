@@ -317,7 +317,7 @@ spec:
       app.kubernetes.io/name: driftless
       app.kubernetes.io/instance: driftless
       app.kubernetes.io/component: server
-  # Only people delete volumes: 'kubectl scale --replicas 0' keeps the data.
+  # Kubernetes deletes no volumes: 'kubectl scale --replicas 0' keeps the data.
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   volumeClaimTemplates:
     - metadata:

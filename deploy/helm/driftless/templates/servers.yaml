@@ -20,7 +20,7 @@ spec:
   {{- end }}
   selector:
     matchLabels: {{- include "driftless.selector" . | nindent 6 }}
-  # Only people delete volumes: 'kubectl scale --replicas 0' keeps the data.
+  # Kubernetes deletes no volumes: 'kubectl scale --replicas 0' keeps the data.
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   volumeClaimTemplates:
     - metadata:
