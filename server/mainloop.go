@@ -126,6 +126,9 @@ func (m *mainLoop) start(isNew bool) error {
 		return err
 	}
 	m.startOldCopyCheck(isNew)
+	if machine, is := m.state.program.(importer); is {
+		m.snapshot.imported = isNew && machine.StartsFromImport()
+	}
 	m.setIdentity(&m.stored.Identity)
 	m.readLoggedMetadata()
 	m.loadMismatch()

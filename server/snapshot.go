@@ -22,6 +22,8 @@ type snapshotTask struct {
 	cutAt     raft.Index // up to where the core may cut the log
 	since     time.Time
 
+	imported bool // the directory was empty when this server started, and its machine is an [importer]
+
 	retryAt        time.Time // no other snapshot before
 	retryCompactAt time.Time // no other try to have the core accept this one before
 	noSpace        error     // why there was no space for the last one, or nil
@@ -31,6 +33,16 @@ type snapshotTask struct {
 	arrivingSince time.Time // zero: the leader sends none
 }
 
+// An importer is a machine that may start with the data of an earlier cluster, as that of adapters/hashicorp.
+type importer interface{ StartsFromImport() bool }
+
+// needsFirstSnapshot reports whether imported data is not in the directory yet. The log lacks it, so a server that
+// starts or joins without the import would lose it unnoticed. After a restart the import may be missing already, and
+// a snapshot would make that final.
+func (m *mainLoop) needsFirstSnapshot() bool {
+	return m.snapshot.imported && m.stored.Snapshot.Index == 0
+}
+
 // advanceSnapshot does the next step of the snapshot that is being taken, or starts one if the log is filling up.
 func (m *mainLoop) advanceSnapshot() {
 	switch s := &m.snapshot; {
@@ -38,6 +50,8 @@ func (m *mainLoop) advanceSnapshot() {
 		m.storeState()
 	case s.active:
 		m.completeSnapshot()
+	case m.needsFirstSnapshot() && !m.diskSpace.noSnapshotSpace && !time.Now().Before(s.retryAt):
+		_ = m.startSnapshot(m.state.applied) // it fails if nothing was applied yet
 	case (m.driver.WantsSnapshot() || m.isLogHalfFull() || m.shouldCompactForSpace()) && !m.diskSpace.noSnapshotSpace && !time.Now().Before(s.retryAt):
 		m.log.Stored(&m.stored)
 		cutAt := m.state.applied - min(m.state.applied, keepEntries, (m.stored.Last-m.stored.Base)/4)

@@ -40,6 +40,28 @@ func (s *steppedServer) fillLog() {
 	}
 }
 
+func TestAnImportIsSavedAtOnceButNotAfterARestart(t *testing.T) {
+	for restarts, want := range map[bool][2]raft.Index{false: {3, 3}, true: {}} {
+		runInVirtualTime(t, func(t *testing.T) {
+			s := newSteppedServer(t, Config{Directory: t.TempDir(), Advertise: "peer-1", Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
+			s.imports = true
+			s.launch()
+			mustSucceed(t, s.server.Bootstrap(t.Context(), &identityOfServer1, membersOf("vvv")))
+			if s.holdLoop(); restarts {
+				s.restart()
+			}
+			for range 2 {
+				s.replicate(s.driver.Node().Last()+3, commandsOf(3, 1)...)
+				s.advanceSnapshot()
+				s.finishSnapshot()
+				s.updateCompaction()
+				s.equal("cuts", s.cuts(), want)
+				s.sleep(steppedTimeout)
+			}
+		})
+	}
+}
+
 func TestASnapshotStartsWhenItFreesEnoughAndCutsWhatPeersCanSpare(t *testing.T) {
 	applied := func(commit raft.Index, count, bytes int, then func(*steppedServer)) func(*steppedServer) {
 		return func(s *steppedServer) {

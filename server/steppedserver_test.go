@@ -27,6 +27,7 @@ type steppedServer struct {
 	settings Config // for the next start
 	device   instantDisk
 	machine  *letterMachine
+	imports  bool                   // the machine of the next start
 	senders  map[raft.ID]*handshake // the latest of each peer
 	resume   func()                 // lets the main loop continue
 	stop     func()
@@ -84,7 +85,7 @@ func (s *steppedServer) launch() {
 			return nil, net.ErrClosed
 		}
 	}
-	s.machine, s.senders = new(letterMachine), map[raft.ID]*handshake{}
+	s.machine, s.senders = &letterMachine{imports: s.imports}, map[raft.ID]*handshake{}
 	server, err := New(&config, s.machine)
 	mustSucceed(s.t, err)
 	s.server, s.mainLoop = server, server.loop

@@ -66,7 +66,10 @@ func (d *instantDisk) drain(log *wal.Log) {
 type letterMachine struct {
 	text     string
 	loadTime time.Duration
+	imports  bool
 }
+
+func (m *letterMachine) StartsFromImport() bool { return m.imports }
 
 func (m *letterMachine) Apply(_ raft.Index, command []byte) []byte {
 	m.text += string(command)

@@ -74,6 +74,12 @@ func (m *customMachine) Digest() uint64 {
 	return 0
 }
 
+// StartsFromImport tells the server whether the inner machine starts with the data of an earlier cluster.
+func (m *customMachine) StartsFromImport() bool {
+	importer, is := m.inner.(interface{ StartsFromImport() bool })
+	return is && importer.StartsFromImport()
+}
+
 // checkMachine returns an error if a request is for the store and the server runs a custom machine, or the reverse.
 func (k *keyValueServer) checkMachine(isForCustom bool) error {
 	switch {

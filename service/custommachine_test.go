@@ -233,3 +233,21 @@ func TestTheDirectoryOfTheOtherKindOfMachineIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// An importingMachine starts with the data of an earlier cluster.
+type importingMachine struct{ *typed.Machine }
+
+func (importingMachine) StartsFromImport() bool { return true }
+
+func TestANewServiceSavesTheImportOfItsMachine(t *testing.T) {
+	t.Parallel()
+	c := servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) {
+		config.Machine = importingMachine{typed.New(&Tally{Count: 100})}
+	})
+	for _, s := range c.Services {
+		c.Until("the log is cut", func() bool {
+			status, err := s.Server().Status(t.Context())
+			return err == nil && status.First > 1
+		})
+	}
+}

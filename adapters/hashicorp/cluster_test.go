@@ -57,6 +57,11 @@ func startCluster(t *testing.T) *cluster {
 func (c *cluster) start(m *member) {
 	m.fsm = newTally()
 	c.must(m.fsm.Restore(io.NopCloser(strings.NewReader(oldSnapshot))))
+	c.serve(m)
+}
+
+// serve starts a server with the member's FSM.
+func (c *cluster) serve(m *member) {
 	config := m.config
 	s, err := server.New(&config, hashicorp.New(hashicorp.Config{FSM: m.fsm, IndexOffset: oldIndex, Logger: slog.New(slog.DiscardHandler)}))
 	c.must(err)
@@ -119,6 +124,19 @@ func (c *cluster) compact(m *member) {
 	})
 }
 
+// awaitCut waits until no server has the log's first entry any more.
+func (c *cluster) awaitCut() {
+	for i := range c.members {
+		c.eventually(func() error {
+			status, err := c.members[i].Status(c.ctx)
+			if err == nil && status.First == 1 {
+				return errors.New("the log is not cut")
+			}
+			return err
+		})
+	}
+}
+
 func (c *cluster) expectEverywhere(want string) {
 	c.t.Helper()
 	for i := range c.members {
@@ -131,11 +149,13 @@ func (c *cluster) expectEverywhere(want string) {
 func TestThreeServersRunAnFSMAndRestartFromItsSnapshots(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
+	c.awaitCut()
 	c.count()
 	for i := range c.members {
+		before, _ := c.look(&c.members[i])
 		c.compact(&c.members[i])
-		if fsm, _ := c.look(&c.members[i]); fsm.snapshots != 1 {
-			t.Errorf("server %d called Snapshot %d times for one snapshot", i+1, fsm.snapshots)
+		if fsm, _ := c.look(&c.members[i]); fsm.snapshots != before.snapshots+1 {
+			t.Errorf("server %d called Snapshot %d times for one snapshot", i+1, fsm.snapshots-before.snapshots)
 		}
 	}
 	last := c.count()
@@ -151,6 +171,20 @@ func TestThreeServersRunAnFSMAndRestartFromItsSnapshots(t *testing.T) {
 			t.Errorf("server %d did not restore its snapshot", i+1)
 		}
 	}
+}
+
+func TestANewClusterStoresTheImportedStateWithoutBeingAsked(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	c.awaitCut()
+	last := c.count()
+	for i := range c.members {
+		m := &c.members[i]
+		c.must(m.Close(c.ctx))
+		m.fsm = newTally()
+		c.serve(m)
+	}
+	c.expectEverywhere(last)
 }
 
 func TestAServerThatWasAwayGetsAnotherServersSnapshot(t *testing.T) {
@@ -177,6 +211,7 @@ func TestAServerContinuesAfterAFailedPersist(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
 	m := &c.members[0]
+	c.awaitCut()
 	c.expectEverywhere(c.count())
 	c.must(m.Read(c.ctx, raft.Stale, func() { m.fsm.failing = true }))
 	c.must(m.Compact(c.ctx))

@@ -34,7 +34,8 @@ type Config struct {
 	// IndexOffset is added to each Log.Index, so that indexes continue after those of an earlier
 	// cluster. It must be the same on all servers, and never change: with a lower one, an FSM that skips
 	// old indexes drops acknowledged commands. A snapshot with another one is refused, and a server
-	// that differs from a majority stops.
+	// that differs from a majority stops. If it is above 0, a new server takes a snapshot at once and cuts its
+	// log, so that its directory holds the imported state.
 	IndexOffset uint64
 	// Logger receives the errors of Snapshot, Persist and Restore. By default it is [slog.Default].
 	Logger *slog.Logger
@@ -71,6 +72,9 @@ func (m *machine) Apply(index raft.Index, command []byte) []byte {
 
 // Digest implements [statemachine.Digester], so that servers compare their offsets. It does not cover the FSM.
 func (m *machine) Digest() uint64 { return m.config.IndexOffset }
+
+// StartsFromImport has a new server take a snapshot at once, since the log lacks what the FSM has restored.
+func (m *machine) StartsFromImport() bool { return m.config.IndexOffset > 0 }
 
 // Query implements [statemachine.Machine].
 func (m *machine) Query(question []byte) []byte {
