@@ -20,8 +20,9 @@ type Config struct {
 	// enough: it names the leader.
 	Servers []string
 	// Cluster is the number of the cluster to use, such as [Page.Cluster]: other clusters are
-	// refused with reason WRONG_CLUSTER. 0 accepts the first cluster that answers and, if another
-	// cluster replaces it at most of these addresses, that one.
+	// refused with reason WRONG_CLUSTER. 0 accepts the cluster of most servers that answer within
+	// half a second of the first, even of a single one; a tie is refused. If another cluster
+	// replaces it at most of these addresses, the client follows.
 	// A server of 0.6.0 is checked only if a proxy in front of it passes on requests for its status.
 	Cluster uint64
 	// TLS secures the connections. Nil: plaintext.
@@ -114,13 +115,16 @@ func (c *Client) Member(address string) (grpc.ClientConnInterface, error) {
 // one change per function, since an [Error] describes only the request that failed.
 func (c *Client) Cluster(ctx context.Context, do func(api.ClusterClient) error) error {
 	_, err := c.retryAtLeader(ctx, func(s *server) (*api.Answer, error) {
-		if err := s.checkCluster(ctx); err != nil {
+		old, err := s.checkCluster(ctx)
+		if err != nil {
 			return nil, err
 		}
 		// A request that was sent may take effect although its answer is lost.
 		observed := &observedConnection{ClientConnInterface: s}
-		err := do(api.NewClusterClient(observed))
-		if err == nil {
+		if old != nil {
+			observed.options = []grpc.CallOption{grpc.PerRPCCredentials(sameConnection{s, s.connections.Load()})}
+		}
+		if err = do(api.NewClusterClient(observed)); err == nil {
 			return nil, nil
 		}
 		failure := errorOf(err)
@@ -134,7 +138,7 @@ func (c *Client) Cluster(ctx context.Context, do func(api.ClusterClient) error) 
 }
 
 // checkCluster learns the cluster, since a redirect may lead to a server of another one, and refuses for a server of 0.6.0.
-func (s *server) checkCluster(ctx context.Context) error {
+func (s *server) checkCluster(ctx context.Context) (*oldServer, error) {
 	ctx, end := context.WithTimeout(ctx, requestTimeout)
 	defer end()
 	answer, err := statusOf(ctx, s)
@@ -144,13 +148,17 @@ func (s *server) checkCluster(ctx context.Context) error {
 		if failure.Reason == protocol.TimedOut {
 			failure.retryDelay = retryPause // the deadline may be this function's, and not the caller's
 		}
-		return failure
+		return nil, failure
 	}
+	s.servers.noteMembers(answer)
 	if s.servers.cluster.Load() == 0 {
-		s.servers.confirmCluster(answer.GetCluster())
+		if refusal := s.acceptCluster(ctx, answer.GetCluster()); refusal != nil {
+			return nil, refusal
+		}
 	}
 	if own := s.servers.cluster.Load(); own != 0 {
-		return oldServerOf(answer).check(own)
+		old := oldServerOf(answer)
+		return old, old.check(own)
 	}
-	return nil
+	return nil, nil
 }

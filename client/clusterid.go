@@ -5,10 +5,11 @@ import (
 
 	"google.golang.org/grpc/connectivity"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// A client belongs to one cluster: [Config.Cluster], or else the first cluster that answers. Its requests name the
+// A client belongs to one cluster: [Config.Cluster], or else that of most servers that answer at first. Its requests name the
 // cluster, and servers of other clusters refuse them. So while the client's own cluster can be reached, an address
 // that now belongs to another cluster does no harm.
 //
@@ -61,10 +62,31 @@ func (s *servers) handleClusterRefusal(asked *server, failure *Error) {
 	if own == 0 || s.clusterFixed {
 		failure.final = true
 		s.clearRefusals()
-	} else if next := s.successor(); next != 0 { // without one, a client that had a cluster waits
+	} else if next := s.successor(); next != 0 && !s.addMembers(own) { // without one, a client that had a cluster waits
 		s.cluster.CompareAndSwap(own, next)
 		s.clearRefusals()
 	}
+}
+
+// noteMembers keeps the members that a status lists.
+func (s *servers) noteMembers(answer *api.StatusResponse) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if len(answer.GetMembers()) > 0 {
+		s.members[answer.GetCluster()] = answer.GetMembers()
+	}
+}
+
+// addMembers makes the members of a cluster known, and reports whether any was not. [Config.Servers] may list only some,
+// whose addresses were reused while the cluster continues. The caller holds the mutex.
+func (s *servers) addMembers(cluster uint64) bool {
+	before := len(s.known)
+	for _, m := range s.members[cluster] {
+		if address := m.GetClientAddress(); address != "" {
+			_, _ = s.atLocked(address) // nothing answers at an invalid one
+		}
+	}
+	return len(s.known) > before
 }
 
 // successor returns the other cluster that most of [Config.Servers] belong to, or 0. The caller holds the mutex.

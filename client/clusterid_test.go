@@ -111,6 +111,22 @@ func TestReadsFollowAReplacedClusterUnlessItIsConfigured(t *testing.T) {
 	}
 }
 
+func TestAClientFollowsAnotherClusterOnlyIfNoUnlistedMemberOfItsOwnAnswers(t *testing.T) {
+	for member, want := range map[string]uint64{"b": 7, "down": 9} {
+		runInVirtualTime(t, member, func(t *testing.T, f *fakeCluster) {
+			a := f.start("a")
+			a.leader = member
+			f.start("b")
+			c := f.client("a")
+			f.put(c)
+			a.cluster = 9
+			if f.put(c); c.servers.cluster.Load() != want {
+				t.Errorf("the put went to cluster %d, want %d", c.servers.cluster.Load(), want)
+			}
+		})
+	}
+}
+
 // If it were sent, a new leader could leave its outcome unknown, and the change could not be repeated in another session.
 func TestASessionOfAReplacedClusterIsNotSentToTheNewOne(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {

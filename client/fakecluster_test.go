@@ -219,9 +219,8 @@ func (s *fakeServer) Status(ctx context.Context, r *api.StatusRequest) (*api.Sta
 	if s.old {
 		release = 0
 	}
-	return &api.StatusResponse{Core: "core", NewestRelease: release, Cluster: s.cluster, Leader: 2, Members: []*api.Member{
-		{Id: 1, ClientAddress: "follower"}, {Id: 2, ClientAddress: s.leader},
-	}}, nil
+	members := []*api.Member{{Id: 1, ClientAddress: s.address}, {Id: 2, ClientAddress: s.leader}}
+	return &api.StatusResponse{Core: "core", NewestRelease: release, Cluster: s.cluster, Leader: 2, Members: members}, nil
 }
 
 func (s *fakeServer) Transfer(ctx context.Context, r *api.TransferRequest) (*api.TransferResponse, error) {

@@ -22,10 +22,11 @@ type oldServer struct{ cluster uint64 }
 
 // identify returns the server behind a connection if it is of 0.6.0. A stream that was opened before, and works
 // afterwards, leads to the same server.
-func identify(ctx context.Context, connection *grpc.ClientConn) (*oldServer, error) {
+func (s *servers) identify(ctx context.Context, connection *grpc.ClientConn) (*oldServer, error) {
 	for range 2 { // a connection that has just broken may still look ready
 		answer, err := statusOf(ctx, connection)
 		if status.Code(err) != codes.Unavailable || !errorOf(err).withoutReason() || connection.GetState() != connectivity.Ready {
+			s.noteMembers(answer)
 			return oldServerOf(answer), err
 		}
 	}
@@ -57,11 +58,28 @@ func (o *oldServer) check(requested uint64) error {
 	case o.cluster == 0: // it may get any cluster while the stream is open
 		return &Error{Reason: protocol.NoCluster, code: codes.FailedPrecondition, Message: "this server belongs to no cluster yet: bootstrap one, or add the server to one"}
 	case requested != 0 && requested != o.cluster:
-		return &Error{Reason: protocol.WrongCluster, code: codes.FailedPrecondition, cluster: o.cluster, Message: fmt.Sprintf(
-			"this server belongs to cluster %016x, and the request is for cluster %016x", o.cluster, requested)}
+		return wrongCluster(o.cluster, requested)
 	}
 	return nil
 }
+
+// sameConnection refuses requests once the connection over which an old server was checked has been replaced: the next
+// may lead to another cluster. gRPC asks for credentials after it has chosen the connection, and before it sends.
+type sameConnection struct {
+	server      *server
+	connections uint64 // at the time of the check
+}
+
+// GetRequestMetadata implements [credentials.PerRPCCredentials].
+func (c sameConnection) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	if c.server.connections.Load() != c.connections {
+		return nil, status.Error(codes.Unavailable, "the connection to "+c.server.address+" was lost")
+	}
+	return nil, nil
+}
+
+// RequireTransportSecurity implements [credentials.PerRPCCredentials].
+func (sameConnection) RequireTransportSecurity() bool { return false }
 
 // checkWatch is check for a watch.
 func (o *oldServer) checkWatch(r *api.WatchRequest) error {

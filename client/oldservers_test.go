@@ -61,6 +61,17 @@ func TestAnOldServerOfAnotherClusterGetsNoRequest(t *testing.T) {
 	})
 }
 
+func TestAnOperatorsRequestDoesNotReachAnOldServerThatTookTheAddressAfterTheCheck(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.startOld("a", 7)
+		expectRefusal(t, f.clientWith(&Config{Servers: []string{"a"}, Cluster: 7}).Cluster(f.ctx, func(s api.ClusterClient) error {
+			f.startOld("a", 9)
+			return errOf(s.Transfer(f.ctx, &api.TransferRequest{}))
+		}), protocol.WrongCluster)
+		f.expectNone("transfer")
+	})
+}
+
 func TestAnOldServerWithoutAClusterIsAskedForItAgain(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		f.startOld("a", 0)

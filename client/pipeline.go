@@ -45,6 +45,7 @@ type call struct {
 	cluster  uint64        // of its session; 0: it has none
 	queuedAt int           // the tick at which it was queued
 	sent     bool
+	unnamed  bool          // it was sent before the client had a cluster, so any cluster serves it
 	done     chan struct{} // closed when there is an answer or a failure
 	answer   *api.Answer
 	failure  *Error
@@ -237,7 +238,7 @@ func (p *pipeline) run() {
 	})
 	stream, err := api.NewKeyValueClient(connection).Pipeline(routed, grpc.ForceCodecV2(codec{}))
 	if err == nil {
-		p.old, err = identify(routed, connection)
+		p.old, err = p.server.servers.identify(routed, connection)
 	}
 	if err != nil {
 		p.end(err)
@@ -245,7 +246,7 @@ func (p *pipeline) run() {
 	}
 	p.server.servers.tasks.Go(func() {
 		defer cancel()
-		p.end(p.receive(stream))
+		p.end(p.receive(ctx, stream))
 	})
 	for {
 		select {
@@ -298,7 +299,7 @@ func (p *pipeline) takeQuestions(cluster uint64) []*api.Question {
 			if bytes += size; bytes > batchBytes && len(questions) > 0 {
 				break
 			}
-			c.sent = true
+			c.sent, c.unnamed = true, cluster == 0
 			questions = append(questions, c.question)
 		}
 		count++
@@ -310,7 +311,7 @@ func (p *pipeline) takeQuestions(cluster uint64) []*api.Question {
 }
 
 // receive hands answers to the callers until the stream ends.
-func (p *pipeline) receive(stream grpc.BidiStreamingClient[api.PipelineRequest, api.PipelineResponse]) error {
+func (p *pipeline) receive(ctx context.Context, stream grpc.BidiStreamingClient[api.PipelineRequest, api.PipelineResponse]) error {
 	for {
 		response, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -320,11 +321,15 @@ func (p *pipeline) receive(stream grpc.BidiStreamingClient[api.PipelineRequest, 
 			return err
 		}
 		p.old.nameCluster(response)
-		p.server.servers.confirmCluster(response.GetCluster())
+		refusal := p.server.acceptCluster(ctx, response.GetCluster())
 		p.mutex.Lock()
 		p.lastAnswer = p.ticks
 		for _, answer := range response.GetAnswers() {
-			if c := p.waiting[answer.GetNumber()]; c != nil {
+			switch c := p.waiting[answer.GetNumber()]; {
+			case c == nil:
+			case c.unnamed && refusal != nil:
+				p.fail(answer.GetNumber(), c, refusal)
+			default:
 				delete(p.waiting, answer.GetNumber())
 				c.answer = answer
 				close(c.done)

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,10 +32,11 @@ type servers struct {
 	clusterRefused      atomic.Bool   // a server has refused the client's cluster since it was confirmed last
 	clusterRefusedSince time.Time
 
-	mutex  sync.Mutex
-	known  []*server
-	last   int // index of the server that was chosen last
-	search leaderSearch
+	mutex   sync.Mutex
+	known   []*server
+	last    int // index of the server that was chosen last
+	search  leaderSearch
+	members map[uint64][]*api.Member // by cluster, from the last status; they are not known until they are needed
 }
 
 // A server is one that the client knows.
@@ -42,10 +44,11 @@ type server struct {
 	address         string
 	connection      *grpc.ClientConn
 	servers         *servers
-	allowForwarding atomic.Bool // other members may forward requests that can't reach it
-	configured      bool        // it is one of [Config.Servers]
-	outsideCluster  bool        // it has answered that it does not belong to the client's cluster
-	otherCluster    uint64      // the cluster that it named then; 0: none
+	connections     atomic.Uint64 // how often it was connected to
+	allowForwarding atomic.Bool   // other members may forward requests that can't reach it
+	configured      bool          // it is one of [Config.Servers]
+	outsideCluster  bool          // it has answered that it does not belong to the client's cluster
+	otherCluster    uint64        // the cluster that it named then; 0: none
 
 	mutex    sync.Mutex
 	pipeline *pipeline // nil: none is open
@@ -60,6 +63,7 @@ const windowBytes = 4 << 20
 
 func (s *servers) init(ctx context.Context, tasks *sync.WaitGroup, config *Config) {
 	s.context, s.tasks, s.search = ctx, tasks, newLeaderSearch()
+	s.members = map[uint64][]*api.Member{}
 	s.cluster.Store(config.Cluster)
 	s.clusterFixed = config.Cluster != 0
 	s.security = insecure.NewCredentials()
@@ -85,8 +89,9 @@ func (s *servers) atLocked(address string) (*server, error) {
 	if s.context.Err() != nil {
 		return nil, ErrClosed
 	}
+	added := &server{address: address, servers: s}
 	connection, err := grpc.NewClient("passthrough:///"+address,
-		grpc.WithContextDialer(s.dial), grpc.WithTransportCredentials(s.security), grpc.WithDisableServiceConfig(), grpc.WithDisableRetry(),
+		grpc.WithContextDialer(added.dial), grpc.WithTransportCredentials(s.security), grpc.WithDisableServiceConfig(), grpc.WithDisableRetry(),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.5, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 2 * time.Second,
@@ -98,9 +103,18 @@ func (s *servers) atLocked(address string) (*server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("driftless: %q is not a server's address: %w", address, err)
 	}
-	added := &server{address: address, connection: connection, servers: s}
+	added.connection = connection
 	s.known = append(s.known, added)
 	return added, nil
+}
+
+// dial connects to the server, and counts that.
+func (s *server) dial(ctx context.Context, address string) (net.Conn, error) {
+	connection, err := s.servers.dial(ctx, address)
+	if err == nil {
+		s.connections.Add(1)
+	}
+	return connection, err
 }
 
 // next returns the servers in turn. It skips one that has just failed, unless there is no other.

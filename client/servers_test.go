@@ -34,7 +34,7 @@ func TestAServerThatCannotBeReachedIsSkipped(t *testing.T) {
 	inVirtualTime(t, func(_ *testing.T, f *fakeCluster) {
 		f.start("a")
 		f.start("b")
-		c := f.client("a", "down", "b")
+		c := f.clientWith(&Config{Servers: []string{"a", "down", "b"}, Cluster: 7})
 		for range 4 {
 			c.Get(f.ctx, "key", Stale(0))
 		}

@@ -92,6 +92,11 @@ func (w *watch) run(ctx context.Context, s *server) error {
 		if err != nil {
 			return w.errorOf(err)
 		}
+		if first && w.request.GetCluster() == 0 { // any cluster has served it
+			if refusal := s.acceptCluster(ctx, response.GetCluster()); refusal != nil {
+				return refusal
+			}
+		}
 		if response.GetRevision() > w.request.GetAfter() {
 			w.forgottenAnswers = 0 // this server has the changes that follow, and does not just wait for them
 		}
@@ -109,7 +114,7 @@ func (w *watch) run(ctx context.Context, s *server) error {
 
 // clusterOf returns the cluster of a server that has not named it, or an error if the watch belongs to another.
 func (w *watch) clusterOf(ctx context.Context, s *server) (uint64, error) {
-	old, err := identify(ctx, s.connection)
+	old, err := s.servers.identify(ctx, s.connection)
 	if old == nil {
 		return 0, err
 	}

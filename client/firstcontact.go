@@ -1,0 +1,89 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// surveyTimeout is how long a new client waits for silent servers once one has answered, unless most already agree.
+const surveyTimeout = 500 * time.Millisecond
+
+// acceptCluster notes the cluster that a server has named, and returns an error unless that is the client's. A client
+// without a cluster chooses one first: the server that answers first may be at a reused address.
+func (s *server) acceptCluster(ctx context.Context, named uint64) *Error {
+	if named == 0 {
+		return nil
+	}
+	if s.servers.cluster.Load() == 0 {
+		chosen, rival := mostFrequent(s.survey(ctx, named))
+		switch {
+		case ctx.Err() != nil: // answers may be missing
+			return &Error{Message: "not all servers have named their cluster yet", code: codes.DeadlineExceeded}
+		case rival != 0:
+			return &Error{Reason: protocol.WrongCluster, code: codes.FailedPrecondition, final: true, Message: fmt.Sprintf(
+				"as many of the servers belong to cluster %016x as to cluster %016x: name only the servers of one", min(chosen, rival), max(chosen, rival))}
+		}
+		s.servers.confirmCluster(cmp.Or(chosen, named))
+	}
+	s.servers.confirmCluster(named)
+	if own := s.servers.cluster.Load(); own != named {
+		return wrongCluster(named, own)
+	}
+	return nil
+}
+
+// survey counts how many of [Config.Servers] answer for each cluster. This server has already named its own.
+func (s *server) survey(ctx context.Context, named uint64) map[uint64]int {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer time.AfterFunc(surveyTimeout, cancel).Stop()
+	s.servers.mutex.Lock()
+	known := s.servers.known
+	s.servers.mutex.Unlock()
+	clusters, asked := make(chan uint64, len(known)), 0
+	for _, other := range known {
+		ask := func() {
+			answer, _ := statusOf(ctx, other.connection) // 0 without one
+			clusters <- answer.GetCluster()
+		}
+		if other == s {
+			ask = func() { clusters <- named }
+		}
+		if other.configured && s.servers.start(ask) {
+			asked++
+		}
+	}
+	belong := map[uint64]int{}
+	for range asked {
+		if cluster := <-clusters; cluster != 0 {
+			if belong[cluster]++; belong[cluster] > asked/2 {
+				break
+			}
+		}
+	}
+	return belong
+}
+
+// mostFrequent returns the cluster with the most servers, and another with as many or 0.
+func mostFrequent(belong map[uint64]int) (most, rival uint64) {
+	for cluster, count := range belong {
+		if count > belong[most] {
+			most, rival = cluster, 0
+		} else if count == belong[most] {
+			rival = cluster
+		}
+	}
+	return most, rival
+}
+
+// wrongCluster returns the error with which a server refuses a request for another cluster.
+func wrongCluster(ofServer, requested uint64) *Error {
+	return &Error{Reason: protocol.WrongCluster, code: codes.FailedPrecondition, cluster: ofServer, Message: fmt.Sprintf(
+		"this server belongs to cluster %016x, and the request is for cluster %016x", ofServer, requested)}
+}
