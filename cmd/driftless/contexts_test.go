@@ -246,6 +246,7 @@ func TestAListDoesNotContinueInAnotherCluster(t *testing.T) {
 	}
 	u.mustRun("context add prod " + address(places[0]))
 	u.mustRun("cluster restore " + u.backupOf(keys...) + " " + places[0])
+	u.mustRun("kv get " + keys[0]) // this binds the context
 	listing := u.command("kv", "list", "--timeout", "1m")
 	out, err := listing.StdoutPipe()
 	if err := cmp.Or(err, listing.Start()); err != nil {

@@ -271,6 +271,9 @@ func (l *listCommand) Run(s streams) error {
 		question := client.Range{Prefix: l.Prefix, KeysOnly: l.Keys, Freshness: l.mode()}
 		for cluster := uint64(0); ; {
 			page, err := c.Range(ctx, question)
+			if err != nil && question.After != "" {
+				return partialError{errors.New("the list is incomplete: " + messageOf(err))}
+			}
 			if err != nil {
 				return err
 			}

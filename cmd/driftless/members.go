@@ -97,12 +97,35 @@ func joinError(address string, err error) error {
 // ownStatus returns the status of the context's cluster. Servers of any cluster answer a request for their status, and a change
 // of members must not rest on theirs.
 func (c *clusterContext) ownStatus(ctx context.Context, from *client.Client) (*clusterStatus, error) {
-	now, err := statusOf(ctx, from, c.Servers)
-	if err == nil && c.Cluster != 0 && now.Cluster != clusterName(c.Cluster) {
-		return nil, fmt.Errorf("nothing was done: %s is for cluster %s, and not all of its addresses answer as that: see 'driftless cluster status', and correct them with 'driftless context add'",
-			c.Name, clusterName(c.Cluster))
+	replies := pollCluster(ctx, from, c.Servers, false)
+	now, err := replies.status()
+	if err != nil {
+		return nil, err
 	}
-	return now, err
+	if doubt := c.doubtAbout(replies); doubt != "" {
+		return nil, fmt.Errorf("nothing was done: %s: see 'driftless cluster status', and correct them with 'driftless context add'", doubt)
+	}
+	return now, nil
+}
+
+// doubtAbout says why the cluster that replies describe may not be the context's, or nothing. Until its first use, a context's
+// cluster is that of most servers that answer, as for a client.
+func (c *clusterContext) doubtAbout(replies clusterPoll) string {
+	described, belong := replies.best().GetCluster(), map[uint64]int{}
+	if c.Cluster != 0 && described != c.Cluster {
+		return fmt.Sprintf("%s is for cluster %s, and not all of its addresses answer as that", c.Name, clusterName(c.Cluster))
+	}
+	for _, r := range replies {
+		if cluster := r.answer.GetCluster(); r.given && cluster != 0 {
+			belong[cluster]++
+		}
+	}
+	for other, count := range belong {
+		if c.Cluster == 0 && other != described && count >= belong[described] {
+			return fmt.Sprintf("%s has addresses of both cluster %s and cluster %s", c.Name, clusterName(described), clusterName(other))
+		}
+	}
+	return ""
 }
 
 // settledPollInterval is the time between two looks at a cluster whose members are not settled.

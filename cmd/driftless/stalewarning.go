@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
@@ -27,9 +28,17 @@ func (f *freshnessFlags) missedEntries(ctx context.Context, c *client.Client, kn
 	if f.Stale == nil {
 		return 0
 	}
+	own := known.Cluster
+	if own == 0 {
+		asking, end := context.WithTimeout(ctx, statusTimeout)
+		defer end()
+		page, _ := c.Range(asking, client.Range{Limit: 1, KeysOnly: true, Freshness: client.Stale(0)}) // 0 without one
+		own = page.Cluster
+	}
+	isForeign := func(answer *api.StatusResponse) bool { return own != 0 && answer.GetCluster() != own }
 	// One answer that names a leader settles it, so a silent server delays no read.
-	answers := statusOfEach(ctx, c, known.Servers, func(answer *api.StatusResponse) bool { return answer.GetLeader() != 0 })
-	return unappliedByAny(answers)
+	answers := statusOfEach(ctx, c, known.Servers, func(answer *api.StatusResponse) bool { return answer.GetLeader() != 0 && !isForeign(answer) })
+	return unappliedByAny(slices.DeleteFunc(answers, isForeign))
 }
 
 // unappliedByAny is unapplied for the member that has applied least, since any of them may have answered a read.

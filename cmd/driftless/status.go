@@ -137,12 +137,16 @@ there is none. To check all servers in a script, compare 'answer' with 'servers'
 // Run prints the cluster's status.
 func (c *statusCommand) Run(s streams, parsed *kong.Context) error {
 	return c.withClient(s, func(ctx context.Context, asked *client.Client, known *clusterContext) error {
-		status, err := pollCluster(ctx, asked, known.Servers, givenFlag(parsed, "timeout") != nil).status()
+		replies := pollCluster(ctx, asked, known.Servers, givenFlag(parsed, "timeout") != nil)
+		status, err := replies.status()
 		if err != nil {
 			return err
 		}
+		doubt := known.doubtAbout(replies)
 		if known.Cluster != 0 && status.Cluster == clusterName(0) {
 			status.Warnings = append(status.Warnings, fmt.Sprintf("These were the addresses of cluster %s: check that the servers have their disks before you create another.", clusterName(known.Cluster)))
+		} else if doubt != "" {
+			status.Warnings = append(status.Warnings, "This may be the wrong cluster: "+doubt+".")
 		}
 		for _, warning := range known.certificateWarnings() {
 			status.Warnings = append(status.Warnings, "This client: "+warning+".")
@@ -150,7 +154,7 @@ func (c *statusCommand) Run(s streams, parsed *kong.Context) error {
 		if err := s.print(c.JSON, status); err != nil {
 			return err
 		}
-		if status.Leader == 0 {
+		if status.Leader == 0 || known.Cluster != 0 && doubt != "" { // another cluster's leader is none
 			return exitError(exitFailed)
 		}
 		return nil
