@@ -159,7 +159,7 @@ func (v *clusterHealth) checkData(s *clusterPoll) {
 	var different []uint32
 	for _, m := range s.newest.GetMembers() {
 		for _, peer := range s.replyOf(m).status.GetMembers() {
-			if peer.GetDiffers() != 0 {
+			if peer.GetDiffers() != 0 && peer.GetId() != m.GetId() {
 				different = append(different, m.GetId(), peer.GetId())
 			}
 		}

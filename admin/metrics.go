@@ -107,7 +107,7 @@ var metrics = []metric{
 	{name: "driftless_peer_lost_messages_total", label: "peer", counter: true, help: "At the leader: messages dropped for a full queue or a missing connection.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Lost) })},
 	{name: "driftless_peer_data_differs", label: "peer", help: "Whether a peer's data differs from this server's. Missing until compared.", read: func(r *scrape, e emitFunc) {
 		for i := range r.Members {
-			if m := &r.Members[i]; m.Equal != 0 || m.Differs != 0 {
+			if m := &r.Members[i]; m.Member != r.Identity.Self && (m.Equal != 0 || m.Differs != 0) {
 				e(oneIf(m.Differs != 0), fmt.Sprint(m.ID))
 			}
 		}

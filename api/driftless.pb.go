@@ -1836,7 +1836,7 @@ type Member struct {
 	Match         uint64                 `protobuf:"varint,6,opt,name=match,proto3" json:"match,omitempty"`                                      // the last index that the leader knows to be durable at this member
 	NewestRelease uint32                 `protobuf:"varint,7,opt,name=newest_release,json=newestRelease,proto3" json:"newest_release,omitempty"` // that its program supports, as far as the asked server knows; 0: unknown
 	Version       string                 `protobuf:"bytes,8,opt,name=version,proto3" json:"version,omitempty"`                                   // of its program, as far as the asked server knows
-	Differs       uint64                 `protobuf:"varint,9,opt,name=differs,proto3" json:"differs,omitempty"`                                  // the log index at which its data was found to differ from the asked server's; 0: it is the same, or not known
+	Differs       uint64                 `protobuf:"varint,9,opt,name=differs,proto3" json:"differs,omitempty"`                                  // the log index at which its data was found to differ from the asked server's, or that one's from a peer's until a majority confirms it; 0: it is the same, or not known
 	Heard         *bool                  `protobuf:"varint,10,opt,name=heard,proto3,oneof" json:"heard,omitempty"`                               // by the asked server, within two election timeouts; set only by a leader, and not by 0.6.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

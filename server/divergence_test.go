@@ -53,7 +53,7 @@ func (s *testServer) expectDifferences(ctx context.Context, others ...int) error
 	}
 	var differ []int
 	for i := range status.Members {
-		if status.Members[i].Differs != 0 {
+		if status.Members[i].Differs != 0 && status.Members[i].Member != status.Identity.Self {
 			differ = append(differ, int(status.Members[i].ID))
 		}
 	}

@@ -107,6 +107,25 @@ func TestTheBeginningAndTheEndOfADifferenceAreLoggedOnce(t *testing.T) {
 	})
 }
 
+func TestADifferenceIsInTheStatusAlsoAfterARestartUntilAMajorityConfirmsTheData(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		b := storeWithDigests(t)
+		s := b.startStepped()
+		s.commitUpTo(10)
+		expectOwn := func(when string, want raft.Index) {
+			if own := s.status().Members[0].Differs; own != want {
+				t.Errorf("%s: it differs at %d, want %d", when, own, want)
+			}
+		}
+		s.receiveDigest(b.digestFrom(2, 4, digest{state: 1}))
+		expectOwn("before the third server is compared", 4)
+		s.divergence.results = nil // a restart keeps only the history
+		expectOwn("after a restart", 4)
+		s.receiveDigest(b.digestFrom(3, 5, digest{}))
+		expectOwn("with a majority", 0)
+	})
+}
+
 func TestAServerStopsOnlyIfAMajorityAgreesOnAnIncompatibleDigest(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		b := storeWithDigests(t)

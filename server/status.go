@@ -55,6 +55,7 @@ type MemberStatus struct {
 	Version       string
 	// Equal is the newest index at which its data is known to be the same as this server's. Differs is the
 	// index at which its data was found to be different, or 0. Data is compared since cluster version 2.
+	// For this server itself, it is a difference from any peer, also before a restart, until a majority confirms its data.
 	Equal, Differs raft.Index
 }
 
@@ -103,6 +104,9 @@ func (m *mainLoop) status() Status {
 		}
 		result := m.divergence.results[member]
 		one.Equal, one.Differs = result.equal, result.differs
+		if member == status.Identity.Self && configuration.AllMembers() != bit { // no peer could ever confirm the only member's data
+			one.Differs = raft.Index(m.history.disputed.Load())
+		}
 		status.Members = append(status.Members, one)
 	}
 	return status

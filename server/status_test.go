@@ -48,7 +48,7 @@ func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 			Identity: identityOfServer1, Role: raft.Leader, Term: 1, Leader: firstIncarnation(1), FirstLeader: true, Settled: true,
 			First: 6, Last: 8, Durable: 7, Commit: 6, Applied: 6, Snapshot: 5, Release: newestClusterVersion, NewestRelease: newestClusterVersion,
 			Members: []MemberStatus{
-				member(1, MemberStatus{Voter: true, Match: 7}), member(2, MemberStatus{Voter: true, Match: 6, Differs: 5}),
+				member(1, MemberStatus{Voter: true, Match: 7, Differs: 5}), member(2, MemberStatus{Voter: true, Match: 6, Differs: 5}),
 				member(3, MemberStatus{Learner: true, Match: 5, Equal: 6}),
 			},
 		})

@@ -83,8 +83,8 @@ type backupCommand struct {
 
 // Help returns the long description for `driftless cluster backup --help`.
 func (backupCommand) Help() string {
-	return `Exit code 5 says that the file is written, but may lack changes, or that the server's data differs from
-another's. With --from a follower, that holds even if a majority agrees with it.`
+	return `Exit code 5 says that the file is written, but may lack changes, or that the server has not confirmed
+its data, or that this differs from another's. With --from a follower, that holds even if a majority agrees with it.`
 }
 
 // A backupResult is the output of `cluster backup`.
@@ -97,7 +97,7 @@ type backupResult struct {
 
 	Unapplied uint64 `json:"unapplied,omitempty"` // with --from: entries that the file lacks, because there is no leader
 
-	disputed bool // see [apistatus.Disputed]
+	doubt error // why the data may be wrong; nil: the server knows of no reason
 }
 
 func (b *backupResult) writeText(out io.Writer) {
@@ -156,9 +156,8 @@ func (b *backupResult) check(source *api.StatusResponse) (err error) {
 			err = partialError{errors.New("the server has restarted meanwhile, and the backup lacks changes that it had before: take another")}
 		}
 	}
-	if b.disputed {
-		return partialError{errors.Join(err, errors.New("the data of the server differs from that of another, so the backup may be wrong: "+
-			"keep older backups, and see 'driftless cluster status'"))}
+	if b.doubt != nil {
+		return partialError{errors.Join(err, b.doubt)}
 	}
 	return err
 }
@@ -202,8 +201,12 @@ func (b *backupCommand) save(ctx context.Context, c *client.Client, out io.Write
 	var pieces grpc.ServerStreamingClient[api.BackupResponse]
 	var first *api.BackupResponse
 	var source api.ClusterClient
+	var before *api.StatusResponse
 	begin := func(server api.ClusterClient) (err error) {
 		source = server
+		if before, err = server.Status(ctx, &api.StatusRequest{}); err != nil {
+			return err
+		}
 		if pieces, err = server.Backup(ctx, &api.BackupRequest{Stale: b.From != ""}); err == nil {
 			first, err = pieces.Recv()
 		}
@@ -231,17 +234,25 @@ func (b *backupCommand) save(ctx context.Context, c *client.Client, out io.Write
 		done.File, done.Bytes, err = b.download(done.File, directory, first, pieces)
 	}
 	if err == nil {
-		done.disputed = isDisputed(ctx, source)
+		done.doubt = b.confirmData(ctx, source, before)
 	}
 	return done, err
 }
 
-// isDisputed reports whether a server says that its data may be wrong. The backup is whole without an answer, so the wait is short.
-func isDisputed(ctx context.Context, server api.ClusterClient) bool {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	status, _ := server.Status(ctx, &api.StatusRequest{})
-	return apistatus.Disputed(status)
+// confirmData returns an error unless the server that has sent a backup still stands by its data. One that finds it wrong stops,
+// and a request that is forwarded to the leader then reaches the next one.
+func (b *backupCommand) confirmData(ctx context.Context, server api.ClusterClient, before *api.StatusResponse) error {
+	const advice = ", so the backup may be wrong: keep older backups, and "
+	b.resetTimer()
+	switch after, err := server.Status(ctx, &api.StatusRequest{}); {
+	case err != nil:
+		return fmt.Errorf("the server has not confirmed its data afterwards (%s)"+advice+"take another", b.explainError(ctx, err))
+	case !isSameProcess(before, after):
+		return errors.New("the server has restarted or lost the lead before it confirmed its data" + advice + "take another")
+	case apistatus.Disputed(after):
+		return errors.New("the data of the server was found to differ from that of another" + advice + "see 'driftless cluster status'")
+	}
+	return nil
 }
 
 // syncRedirected makes an output durable if it is a regular file. A network file system may report only then that it is full.

@@ -390,6 +390,45 @@ func TestABackupOfDataThatDiffersIsPartialUnlessALeaderHearsAMajorityThatAgrees(
 	}
 }
 
+// A failingBackupServer has another status after its backup, or none.
+type failingBackupServer struct {
+	backupServer
+	after *api.StatusResponse
+}
+
+func (s *failingBackupServer) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
+	if now := s.status.Load(); now != nil {
+		return now, nil
+	}
+	return nil, errors.New("it has stopped")
+}
+
+func (s *failingBackupServer) Backup(r *api.BackupRequest, to grpc.ServerStreamingServer[api.BackupResponse]) error {
+	s.status.Store(s.after)
+	return s.backupServer.Backup(r, to)
+}
+
+func TestABackupIsPartialUnlessItsServerConfirmsTheDataAfterwards(t *testing.T) {
+	t.Parallel()
+	heard := func(id uint32, differs uint64) *api.Member {
+		return &api.Member{Id: id, Part: api.Member_VOTER, Heard: new(true), Differs: differs}
+	}
+	for want, after := range map[string]*api.StatusResponse{
+		"it has stopped":      nil,
+		"lost the lead":       {Cluster: 7, Id: 2, Process: 2},
+		"was found to differ": {Cluster: 7, Id: 1, Process: 1, Members: []*api.Member{heard(1, 9), heard(2, 0), heard(3, 0)}},
+	} {
+		u, server := newUser(t), &failingBackupServer{after: after}
+		server.status.Store(&api.StatusResponse{Cluster: 7, Id: 1, Leader: 1, Process: 1})
+		u.mustRun("context add one " + u.serveScripted(server))
+		file := filepath.Join(u.home, "backup")
+		code, _, said := u.run("cluster backup " + file)
+		if saved, _ := os.ReadFile(file); code != exitUnknown || string(saved) != "piece" || !strings.Contains(said, want) {
+			t.Errorf("%s: exit code %d, the file holds %q: %s", want, code, saved, said)
+		}
+	}
+}
+
 // An unsyncedFile accepts writes, and can't store them.
 type unsyncedFile struct{ *os.File }
 

@@ -11,7 +11,7 @@ import (
 func TestStatusSaysWhoseDataDiffers(t *testing.T) {
 	member := func(id uint32, differs uint64) *api.Member { return &api.Member{Id: id, Differs: differs} }
 	status := clusterStatus{Servers: []serverStatus{
-		{ID: 1, members: []*api.Member{member(1, 0), member(2, 7), member(3, 0)}},
+		{ID: 1, members: []*api.Member{member(1, 5), member(2, 7), member(3, 0)}},
 		{ID: 2},
 		{ID: 3, members: []*api.Member{member(1, 0), member(2, 7), member(3, 0)}},
 	}}

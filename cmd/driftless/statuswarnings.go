@@ -131,7 +131,7 @@ func (c *clusterStatus) noteDifferences() {
 	for i := range c.Servers {
 		for _, m := range c.Servers[i].members {
 			at := slices.IndexFunc(c.Servers, func(s serverStatus) bool { return s.ID == m.GetId() })
-			if at >= 0 && m.GetDiffers() != 0 {
+			if at >= 0 && at != i && m.GetDiffers() != 0 {
 				c.Servers[at].DiffersFrom = append(c.Servers[at].DiffersFrom, c.Servers[i].ID)
 			}
 		}

@@ -45,11 +45,14 @@ func IsFrom(response *api.StatusResponse, m *api.Member) bool {
 	return response.GetId() == m.GetId() && response.GetIncarnation() == m.GetIncarnation()
 }
 
-// Disputed reports whether a server's data differs from a peer's, and may be the wrong one: no majority of the voters is
-// both heard and without a known difference. Only a leader reports which members it hears.
+// Disputed reports whether a server's data differs from a peer's, and may be the wrong one: no majority has confirmed it
+// since, or no majority of the voters is both heard and without a known difference. Only a leader reports which members it hears.
 func Disputed(response *api.StatusResponse) bool {
 	differs, voters, agreeing := false, 0, 0
 	for _, m := range response.GetMembers() {
+		if m.GetDiffers() != 0 && IsFrom(response, m) {
+			return true
+		}
 		differs = differs || m.GetDiffers() != 0
 		if m.GetPart() == api.Member_VOTER {
 			voters++

@@ -37,7 +37,7 @@ func (s *source) Status(context.Context, *api.StatusRequest) (*api.StatusRespons
 	if s.leads.Load() {
 		role = "leader"
 	}
-	return &api.StatusResponse{Cluster: testCluster, Role: role, Revision: s.view.Revision(), Restoring: s.restoring.Load(), Members: s.members}, nil
+	return &api.StatusResponse{Cluster: testCluster, Id: 1, Role: role, Revision: s.view.Revision(), Restoring: s.restoring.Load(), Members: s.members}, nil
 }
 
 func (s *source) Backup(r *api.BackupRequest, to grpc.ServerStreamingServer[api.BackupResponse]) error {
