@@ -29,6 +29,7 @@ Without servers or --backup the command only reports what the directory holds. O
 which of the last entries in its log were committed. A new cluster gets all of them: it may contain a
 change that was reported as failed, and lacks those that only the lost servers had. If several
 servers are left, use the one whose last entry has the highest term, and of those the highest index.
+Compare a damaged one by its revision instead.
 
 The new cluster has a new number, so it refuses servers of the old one. Keys get new revisions.
 It refuses clients until it has all keys, unless it has servers of 0.6.0.
@@ -75,16 +76,19 @@ type recoverResult struct {
 }
 
 func (r *recoverResult) writeText(out io.Writer) {
-	if r.Cluster != clusterName(0) {
-		fmt.Fprintf(out, "%s belongs to server %d of cluster %s. Its last entry is %d, of term %d.\n", r.Directory, r.Server, r.Cluster, r.Last, r.LastTerm)
+	switch owner := fmt.Sprintf("%s belongs to server %d of cluster %s.", r.Directory, r.Server, r.Cluster); {
+	case r.Read < r.Last: // by its last entry it would be preferred to directories that hold more
+		fmt.Fprintf(out, "%s Only its entries up to %d can be read.\n", owner, r.Read)
+	case r.Cluster != clusterName(0):
+		fmt.Fprintf(out, "%s Its last entry is %d, of term %d.\n", owner, r.Last, r.LastTerm)
 	}
 	fmt.Fprintf(out, "It holds %s, at revision %d.\n", plural(r.Keys, "key"), r.Revision)
 	switch {
-	case r.Last > r.Committed:
+	case r.Read > r.Committed:
 		fmt.Fprintf(out, "Certainly committed: entries up to %d. Entries %d to %d may be committed or not; they have changed %s.\n",
-			r.Committed, r.Committed+1, r.Last, plural(r.Uncertain, "key"))
-	case r.Last > 0:
-		fmt.Fprintf(out, "All %d entries are certainly committed.\n", r.Last)
+			r.Committed, r.Committed+1, r.Read, plural(r.Uncertain, "key"))
+	case r.Read > 0:
+		fmt.Fprintf(out, "All %d entries are certainly committed.\n", r.Read)
 	}
 	if r.committedRevision < r.Revision {
 		fmt.Fprintf(out, "Only revision %d is certain, so a backup with a lower revision than %d can be newer: prefer one from after this server lost contact.\n",
@@ -155,8 +159,10 @@ func (r *recoverCommand) report(left *service.RecoveredData) *recoverResult {
 		found.Damage = fmt.Sprintf("entry %d is damaged, so it and all later ones are left out", left.Applied+1)
 	}
 	if left.Warning != nil {
-		doubt := fmt.Sprintf("%v; compare its revision, %d, with those of this cluster's other directories and backups", left.Warning, found.Revision)
-		found.Damage = strings.TrimPrefix(found.Damage+"; the directory is in doubt: "+doubt, "; ")
+		found.Damage = strings.TrimPrefix(fmt.Sprintf("%s; the directory is in doubt: %v", found.Damage, left.Warning), "; ")
+	}
+	if found.Damage != "" {
+		found.Damage += fmt.Sprintf("; compare its revision, %d, with those of this cluster's other directories and backups", found.Revision)
 	}
 	return found
 }

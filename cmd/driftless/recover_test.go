@@ -92,6 +92,17 @@ func TestARecoverySaysThatALowerRevisionThanItsUncommittedOneCanBeNewer(t *testi
 	}
 }
 
+func TestARecoveryDoesNotRankADirectoryByEntriesThatItCantRead(t *testing.T) {
+	left := &service.RecoveredData{CommittedView: kv.New(1).View(), LatestView: kv.New(1).View()}
+	left.Identity.Cluster, left.Last, left.Committed, left.Applied = 7, 999, 999, 12
+	found := new(recoverCommand).report(left)
+	var out strings.Builder
+	found.writeText(&out)
+	if text := out.String(); strings.Contains(text, "999") || !strings.Contains(text, "up to 12") || !strings.Contains(found.Damage, "compare its revision") {
+		t.Errorf("%s%s", text, found.Damage)
+	}
+}
+
 func TestTheDataOfARemovedServerIsDoubted(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
