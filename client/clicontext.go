@@ -11,6 +11,7 @@ import (
 // LoadContext returns the addresses and certificates of a context of the command line, as `driftless up` and
 // `driftless context add` write it. An empty name stands for the context that commands use: that of the environment
 // variable DRIFTLESS_CONTEXT, or else the current one. If commands have used the context, the result names their cluster.
+// A context of `driftless up` names none: its certificates fit no other cluster.
 func LoadContext(name string) (*Config, error) {
 	known, err := contexts.Load(cmp.Or(name, os.Getenv("DRIFTLESS_CONTEXT")))
 	if err != nil {

@@ -115,19 +115,15 @@ func (c *Client) Member(address string) (grpc.ClientConnInterface, error) {
 // one change per function, since an [Error] describes only the request that failed.
 func (c *Client) Cluster(ctx context.Context, do func(api.ClusterClient) error) error {
 	_, err := c.retryAtLeader(ctx, func(s *server) (*api.Answer, error) {
-		old, err := s.checkCluster(ctx)
+		observed, err := s.checkCluster(ctx)
 		if err != nil {
 			return nil, err
-		}
-		// A request that was sent may take effect although its answer is lost.
-		observed := &observedConnection{ClientConnInterface: s}
-		if old != nil {
-			observed.options = []grpc.CallOption{grpc.PerRPCCredentials(sameConnection{s, s.connections.Load()})}
 		}
 		if err = do(api.NewClusterClient(observed)); err == nil {
 			return nil, nil
 		}
 		failure := errorOf(err)
+		// A request that was sent may take effect although its answer is lost.
 		failure.Unknown = failure.Unknown || observed.sent.Load() && failure.withoutReason() && !failure.permanent()
 		return nil, failure
 	})
@@ -138,10 +134,12 @@ func (c *Client) Cluster(ctx context.Context, do func(api.ClusterClient) error) 
 }
 
 // checkCluster learns the cluster, since a redirect may lead to a server of another one, and refuses for a server of 0.6.0.
-func (s *server) checkCluster(ctx context.Context) (*oldServer, error) {
+// It returns the connection that it has checked.
+func (s *server) checkCluster(ctx context.Context) (*observedConnection, error) {
 	ctx, end := context.WithTimeout(ctx, requestTimeout)
 	defer end()
-	answer, err := statusOf(ctx, s)
+	chosen := s.route(ctx)
+	answer, err := statusOf(ctx, chosen)
 	if err != nil {
 		failure := errorOf(err)
 		failure.Unknown = false // the request itself was not sent
@@ -156,9 +154,10 @@ func (s *server) checkCluster(ctx context.Context) (*oldServer, error) {
 			return nil, refusal
 		}
 	}
-	if own := s.servers.cluster.Load(); own != 0 {
-		old := oldServerOf(answer)
-		return old, old.check(own)
+	checked := &observedConnection{ClientConnInterface: chosen}
+	if own, old := s.servers.cluster.Load(), oldServerOf(answer); own != 0 && old != nil {
+		checked.options = []grpc.CallOption{grpc.PerRPCCredentials(sameConnection{chosen.via, chosen.via.connections.Load()})}
+		return checked, old.check(own)
 	}
-	return nil, nil
+	return checked, nil
 }

@@ -53,6 +53,9 @@ func (s *servers) handleClusterRefusal(asked *server, failure *Error) {
 		s.clusterRefusedSince = time.Now()
 	}
 	asked.outsideCluster, asked.otherCluster = true, failure.cluster
+	if asked.connection.GetState() == connectivity.TransientFailure { // a server of 0.6.0 answers what it should forward
+		asked.otherCluster = 0
+	}
 	for _, known := range s.known {
 		gone := known.connection.GetState() == connectivity.TransientFailure && time.Since(s.clusterRefusedSince) > requestTimeout
 		if !known.outsideCluster && !gone {

@@ -14,34 +14,52 @@ import (
 // connect waits for a connection to the server, and returns false if the attempt fails.
 func (s *server) connect(ctx context.Context) bool { return clientconn.Connect(ctx, s.connection) }
 
-// route returns the connection for requests to the server, and the context that they need. It is the server's own
-// connection or, if that fails and other members may forward the requests, the connection to one of them.
-func (s *server) route(ctx context.Context) (context.Context, *grpc.ClientConn) {
+// A route leads to a server over the connection to one: the same, or a member that forwards the requests.
+type route struct{ to, via *server }
+
+// route returns the direct route to the server or, if that fails and other members may forward the requests, one through them.
+func (s *server) route(ctx context.Context) route {
 	if s.allowForwarding.Load() && !s.connect(ctx) {
 		if other := s.servers.connected(); other != nil {
-			return metadata.AppendToOutgoingContext(ctx, protocol.ForMetadata, s.address), other.connection
+			return route{s, other}
 		}
 	}
-	return ctx, s.connection
+	return route{s, s}
 }
 
-// routeInCluster is route for requests without a field for the client's cluster: it names the cluster in their
+// address returns the context that requests on the route need.
+func (r route) address(ctx context.Context) context.Context {
+	if r.via == r.to {
+		return ctx
+	}
+	return metadata.AppendToOutgoingContext(ctx, protocol.ForMetadata, r.to.address)
+}
+
+// addressInCluster is address for requests without a field for the client's cluster: it names the cluster in their
 // metadata.
-func (s *server) routeInCluster(ctx context.Context) (context.Context, *grpc.ClientConn) {
-	if cluster := s.servers.cluster.Load(); cluster != 0 {
+func (r route) addressInCluster(ctx context.Context) context.Context {
+	if cluster := r.to.servers.cluster.Load(); cluster != 0 {
 		ctx = metadata.AppendToOutgoingContext(ctx, protocol.ClusterMetadata, fmt.Sprintf("%016x", cluster))
 	}
-	return s.route(ctx)
+	return r.address(ctx)
+}
+
+// Invoke implements [grpc.ClientConnInterface].
+func (r route) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
+	return r.via.connection.Invoke(r.addressInCluster(ctx), method, request, response, options...)
+}
+
+// NewStream implements [grpc.ClientConnInterface].
+func (r route) NewStream(ctx context.Context, description *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
+	return r.via.connection.NewStream(r.addressInCluster(ctx), description, method, options...)
 }
 
 // Invoke implements [grpc.ClientConnInterface].
 func (s *server) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
-	ctx, connection := s.routeInCluster(ctx)
-	return connection.Invoke(ctx, method, request, response, options...)
+	return s.route(ctx).Invoke(ctx, method, request, response, options...)
 }
 
 // NewStream implements [grpc.ClientConnInterface].
 func (s *server) NewStream(ctx context.Context, description *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
-	ctx, connection := s.routeInCluster(ctx)
-	return connection.NewStream(ctx, description, method, options...)
+	return s.route(ctx).NewStream(ctx, description, method, options...)
 }

@@ -72,6 +72,37 @@ func TestAnOperatorsRequestDoesNotReachAnOldServerThatTookTheAddressAfterTheChec
 	})
 }
 
+func TestAnOperatorsRequestIsForwardedByTheServerThatWasChecked(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.startOld("foreign", 9)
+		f.start("a")
+		c := f.clientWith(&Config{Servers: []string{"a", "foreign"}, Cluster: 7})
+		f.serverOf(c, "a").connect(f.ctx)
+		f.serverOf(c, "foreign").connect(f.ctx)
+		leader := f.serverOf(c, "unreachable")
+		leader.allowForwarding.Store(true)
+		c.servers.search.leader = leader
+		if err := c.Cluster(f.ctx, func(s api.ClusterClient) error { return errOf(s.Transfer(f.ctx, &api.TransferRequest{})) }); err != nil {
+			t.Error(err)
+		}
+		f.expectNone("foreign transfer for unreachable")
+	})
+}
+
+func TestAnOldServerThatIsAskedToForwardCountsOnceForItsCluster(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.startOld("foreign", 9)
+		c := f.client("foreign", "down", "stopped")
+		c.servers.confirmCluster(7)
+		f.serverOf(c, "down").allowForwarding.Store(true)
+		f.serverOf(c, "foreign").connect(f.ctx)
+		c.servers.search.leader = f.serverOf(c, "down")
+		if _, err := c.Put(f.ctx, "key", nil); err == nil {
+			t.Error("a put succeeds while no server of the cluster runs")
+		}
+	})
+}
+
 func TestAnOldServerWithoutAClusterIsAskedForItAgain(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		f.startOld("a", 0)

@@ -231,7 +231,8 @@ func (p *pipeline) fail(number uint64, c *call, why *Error) {
 func (p *pipeline) run() {
 	ctx, cancel := context.WithCancel(p.server.servers.context)
 	defer cancel()
-	routed, connection := p.server.route(ctx)
+	chosen := p.server.route(ctx)
+	routed, connection := chosen.address(ctx), chosen.via.connection
 	p.server.servers.tasks.Go(func() {
 		defer cancel()
 		p.monitor(ctx, connection == p.server.connection)
