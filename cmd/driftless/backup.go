@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -84,7 +85,8 @@ type backupCommand struct {
 // Help returns the long description for `driftless cluster backup --help`.
 func (backupCommand) Help() string {
 	return `Exit code 5 says that the file is written, but may lack changes, or that the server has not confirmed
-its data, or that this differs from another's. With --from a follower, that holds even if a majority agrees with it.`
+its data, or that this differs from another's. With --from a follower, that holds even if a majority agrees with it.
+In a directory, a file that may hold wrong data ends in .disputed.`
 }
 
 // A backupResult is the output of `cluster backup`.
@@ -219,11 +221,19 @@ func (b *backupCommand) save(ctx context.Context, c *client.Client, out io.Write
 	if first.GetCluster() != 0 {
 		done.Cluster = clusterName(first.GetCluster())
 	}
+	doubt := sync.OnceValue(func() error { return b.confirmData(ctx, source, before) })
+	var chooseName func(added string) string
 	switch {
 	case directory && done.Cluster == "":
 		return nil, fmt.Errorf("%s is a directory, and the server is too old to say which cluster it belongs to: name a new file", b.File)
 	case directory:
-		done.File = filepath.Join(b.File, fmt.Sprintf("%s-%d.backup", done.Cluster, done.Revision))
+		stem := filepath.Join(b.File, fmt.Sprintf("%s-%d", done.Cluster, done.Revision))
+		done.File, chooseName = stem+".backup", func(added string) string {
+			if doubt() != nil { // an operator restores the newest .backup
+				return freeBackupName(stem+".disputed", added)
+			}
+			return freeBackupName(stem+".backup", added)
+		}
 	}
 	var err error
 	if b.File == "-" {
@@ -231,10 +241,10 @@ func (b *backupCommand) save(ctx context.Context, c *client.Client, out io.Write
 			err = syncRedirected(out)
 		}
 	} else {
-		done.File, done.Bytes, err = b.download(done.File, directory, first, pieces)
+		done.File, done.Bytes, err = b.download(done.File, chooseName, first, pieces)
 	}
 	if err == nil {
-		done.doubt = b.confirmData(ctx, source, before)
+		done.doubt = doubt()
 	}
 	return done, err
 }
@@ -284,17 +294,19 @@ func (b *backupCommand) callSource(ctx context.Context, c *client.Client, do fun
 	return do(api.NewClusterClient(connection))
 }
 
-// download writes a backup to a temporary file, renames that when it is complete, and returns the name. It takes another name
-// only if the user has not chosen it.
-func (b *backupCommand) download(name string, mayRename bool, piece *api.BackupResponse, more grpc.ServerStreamingClient[api.BackupResponse]) (string, int64, error) {
+// download writes a backup to a temporary file, renames that when it is complete, and returns the name. If the user has not
+// chosen the name, chooseName gives the final one.
+func (b *backupCommand) download(name string, chooseName func(added string) string, piece *api.BackupResponse,
+	more grpc.ServerStreamingClient[api.BackupResponse],
+) (string, int64, error) {
 	file, err := createTemporary(name)
 	if err != nil {
 		return name, 0, &outputError{err}
 	}
 	length, err := copyPieces(untimedWriter{file, &b.targetCluster}, piece, more)
 	rename := renameToNew
-	if err == nil && mayRename {
-		if name = freeBackupName(name, file.Name()); exists(name) { // with the same bytes
+	if err == nil && chooseName != nil {
+		if name = chooseName(file.Name()); exists(name) { // with the same bytes
 			rename = os.Rename
 		}
 	}
@@ -307,7 +319,7 @@ func (b *backupCommand) download(name string, mayRename bool, piece *api.BackupR
 // freeBackupName returns a name under which a new backup overwrites no different one. A cluster whose servers were all rolled
 // back reaches the same revision again, with other keys.
 func freeBackupName(name, added string) string {
-	free := name
+	free, suffix := name, filepath.Ext(name)
 	for number := 2; ; number++ {
 		there, err := os.ReadFile(free)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -316,7 +328,7 @@ func freeBackupName(name, added string) string {
 		if now, unread := os.ReadFile(added); err == nil && unread == nil && bytes.Equal(there, now) {
 			return free
 		}
-		free = fmt.Sprintf("%s-%d.backup", strings.TrimSuffix(name, ".backup"), number)
+		free = fmt.Sprintf("%s-%d%s", strings.TrimSuffix(name, suffix), number, suffix)
 	}
 }
 

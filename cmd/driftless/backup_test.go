@@ -358,7 +358,7 @@ func TestABackupFromAServerThatLacksChangesIsPartial(t *testing.T) {
 type backupServer struct{ fixedServer }
 
 func (*backupServer) Backup(_ *api.BackupRequest, to grpc.ServerStreamingServer[api.BackupResponse]) error {
-	return to.Send(&api.BackupResponse{Piece: []byte("piece")})
+	return to.Send(&api.BackupResponse{Piece: []byte("piece"), Cluster: 7})
 }
 
 func TestABackupOfDataThatDiffersIsPartialUnlessALeaderHearsAMajorityThatAgrees(t *testing.T) {
@@ -429,6 +429,17 @@ func TestABackupIsPartialUnlessItsServerConfirmsTheDataAfterwards(t *testing.T) 
 	}
 }
 
+func TestABackupThatMayBeWrongGetsNoNameOfAGoodOneInADirectory(t *testing.T) {
+	t.Parallel()
+	u, server, folder := newUser(t), &failingBackupServer{}, t.TempDir()
+	server.status.Store(&api.StatusResponse{Cluster: 7, Id: 1, Leader: 1})
+	u.mustRun("context add one " + u.serveScripted(server))
+	u.expect("cluster backup "+folder, exitUnknown, "may be wrong")
+	if names, _ := filepath.Glob(filepath.Join(folder, "*")); len(names) != 1 || filepath.Ext(names[0]) != ".disputed" {
+		t.Errorf("the directory holds %q", names)
+	}
+}
+
 // An unsyncedFile accepts writes, and can't store them.
 type unsyncedFile struct{ *os.File }
 
@@ -481,7 +492,7 @@ func TestABackupFailsIfItsNameIsTakenMeanwhile(t *testing.T) {
 	if err := createFile(name, []byte("older")); err != nil {
 		t.Fatal(err)
 	}
-	_, _, err := new(backupCommand).download(name, false, &api.BackupResponse{Piece: []byte("newer")}, &slowPieces{})
+	_, _, err := new(backupCommand).download(name, nil, &api.BackupResponse{Piece: []byte("newer")}, &slowPieces{})
 	if there, _ := os.ReadFile(name); err == nil || string(there) != "older" {
 		t.Errorf("the file holds %q: %v", there, err)
 	}
