@@ -51,6 +51,10 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 			return fmt.Errorf("nothing was done: most of these servers have lost their disks, and cluster %s may have served without the rest: "+
 				"start its other members, or see 'driftless cluster restore'; if it never had data, %s", clusterName(f.Cluster), startOver)
 		}
+		if id, planned := f.plannedElsewhere(now); elected == "" && id != 0 {
+			return fmt.Errorf("nothing was done: cluster %s was begun with server %d at the peer-address %s, which may have served: "+
+				"name the same servers again, or wait for a leader; if it never had data, %s", clusterName(f.Cluster), id, planned, startOver)
+		}
 		if dialer := otherDialer(now); dialer != "" {
 			return fmt.Errorf("nothing was done: most of these servers are empty, and the server at %s takes one for a member, so they may have lost their disks: "+
 				"see 'driftless cluster replace'; if its cluster is lost for good, stop it first", dialer)
@@ -123,6 +127,27 @@ func otherDialer(now []*api.StatusResponse) string {
 func (f *clusterPlan) hasLostMajority(now []*api.StatusResponse) bool {
 	without := slices.DeleteFunc(slices.Clone(now), f.hasMember)
 	return len(without) > len(now)/2 && slices.ContainsFunc(now[len(now)-len(without):], func(one *api.StatusResponse) bool { return one.GetCluster() != 0 })
+}
+
+// plannedElsewhere returns a member for which an earlier run has named another server than the empty one, and that server's
+// address; or 0. Two servers with one identity could be in two majorities.
+func (f *clusterPlan) plannedElsewhere(now []*api.StatusResponse) (id uint32, address string) {
+	for i, own := range now {
+		for _, one := range now {
+			planned := one.GetMembers()
+			isListed := slices.ContainsFunc(planned, func(m *api.Member) bool { return m.GetAddress() == own.GetAddress() })
+			isDialled := slices.ContainsFunc(planned, func(m *api.Member) bool { return slices.Contains(own.GetDialledBy(), m.GetClientAddress()) })
+			if own.GetCluster() != 0 || isDialled && !isListed { // the setting peers may have another name for it
+				continue
+			}
+			for _, m := range planned {
+				if m.GetId() == f.Members[i].ID && m.GetAddress() != "" && m.GetAddress() != own.GetAddress() {
+					return m.GetId(), m.GetAddress()
+				}
+			}
+		}
+	}
+	return 0, ""
 }
 
 // isJoining reports whether a server has got a new incarnation, and its join has ended before the leader added it.

@@ -165,6 +165,36 @@ func TestARepeatedBootstrapRevivesNoMajorityThatALaterMemberDials(t *testing.T) 
 	}
 }
 
+func TestARepeatedBootstrapGivesAMembersIdentityToNoOtherServer(t *testing.T) {
+	t.Parallel()
+	ids := []uint32{1, 2, 3}
+	plan := seededPlan(ids, "x", ids, 7)
+	planned := []*api.Member{{Id: 1, Address: "a", ClientAddress: "one"}, {Id: 2, Address: "b"}, {Id: 3, Address: "c"}}
+	// The peer addresses of the empty servers. Server 1 dials those in upper case.
+	for empty, refused := range map[string]bool{"b c": false, "d e": true, "b e": true, "C B": true, "D E": false} {
+		u, member := newUser(t), &fixedServer{}
+		member.status.Store(&api.StatusResponse{Cluster: 7, Id: 1, Incarnation: plan.Members[0].Incarnation, Address: "a", Members: planned})
+		first := u.serveScripted(member)
+		u.mustRun("context add one " + first)
+		line := "cluster bootstrap --once x 1=" + first
+		for i, at := range strings.Fields(empty) {
+			server, status := &fixedServer{}, &api.StatusResponse{Address: strings.ToLower(at)}
+			if at != status.GetAddress() {
+				status.DialledBy = []string{"one"}
+			}
+			server.status.Store(status)
+			line += fmt.Sprintf(" %d=%s", ids[i+1], u.serveScripted(server))
+		}
+		want := "is not a member yet" // these servers refuse the plan
+		if refused {
+			want = "name the same servers again"
+		}
+		if _, _, said := u.run(line); !strings.Contains(said, want) {
+			t.Errorf("%s: %s", empty, said)
+		}
+	}
+}
+
 func TestABootstrapContinuesOneThatTheFirstReleaseHasBegun(t *testing.T) {
 	t.Parallel()
 	ids := []uint32{1, 2, 3}
