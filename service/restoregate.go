@@ -142,7 +142,7 @@ func (k *keyValueServer) checkExpectedBackup(ctx context.Context, backup *api.Ba
 		return err
 	}
 	if record := k.restoreRecord(); record != nil && (backup.GetItems() != record.Items || !bytes.Equal(backup.GetDigest(), record.Digest)) {
-		advice := "run the command that created it again, or empty the servers' directories"
+		advice := "run the command that created it again, or move the servers' directories away"
 		if err == nil {
 			advice = "that restore has ended, and the cluster serves clients"
 		}
