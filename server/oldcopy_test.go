@@ -195,7 +195,7 @@ func TestCopiesOfAllServersFromOneMomentAreAccepted(t *testing.T) {
 	})
 }
 
-func TestACopyOfARunningServerIsIgnored(t *testing.T) {
+func TestACopyOfARunningServerIsIgnoredAndEndsOnceItIsOlder(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		if err := c.proposeFor(ctx, 0); err != nil {
 			return err
@@ -212,11 +212,15 @@ func TestACopyOfARunningServerIsIgnored(t *testing.T) {
 			return err
 		}
 		defer clone.crash()
-		if err := c.proposeFor(ctx, time.Minute); err != nil { // p takes part
-			return err
-		}
+		time.Sleep(generationInterval / 2)
 		if status, err := clone.server.Status(ctx); err != nil || status.Leader.ID != 0 {
 			return fmt.Errorf("the copy of a server that runs follows %d, %w", status.Leader.ID, err)
+		}
+		if err := c.proposeFor(ctx, time.Minute); err != nil { // the original takes part
+			return err
+		}
+		if _, err := clone.server.Status(ctx); err == nil || !errors.Is(clone.server.Wait(), ErrOldCopy) {
+			return fmt.Errorf("the copy has not ended as an older one: %w", err)
 		}
 		return c.waitForLeader(ctx)
 	})

@@ -76,7 +76,8 @@ func (s *Server) comparePeerRecord(ctx context.Context, peer raft.ID, remembered
 // to send to the peer, or an error if nothing may be sent.
 func (s *Server) checkPeerRecord(ctx context.Context, peer raft.ID, reply *handshakeReply) (own peerInfo, err error) {
 	if reply.linkedProcess != 0 && reply.linkedProcess != s.loop.cloneDetector.process {
-		return own, errAlreadyRunning
+		// The link may lead to a machine that has died unnoticed, and outlast this server's wait for its peers.
+		return own, cmp.Or(s.comparePeerRecord(ctx, peer, reply.remembered), errAlreadyRunning)
 	}
 	var oldCopy error
 	err = s.inLoop(ctx, func(m *mainLoop) {
@@ -182,6 +183,6 @@ func (m *mainLoop) recordAcknowledged() {
 // oldCopyError returns the error with which the server ends.
 func oldCopyError(why string, self raft.ID) error {
 	return fmt.Errorf("server: %w: %s. It lacks votes or entries that the cluster relies on, so it takes part in nothing. "+
-		"Move the directory away, start this server with an empty one, and run driftless cluster replace %d=HOST:PORT. If most servers report this, "+
-		"create a new cluster with driftless cluster recover or driftless cluster restore", ErrOldCopy, why, self)
+		"Unless it runs elsewhere, move the directory away, start this server with an empty one, and run driftless cluster replace %d=HOST:PORT. "+
+		"If most servers report this, create a new cluster with driftless cluster recover or driftless cluster restore", ErrOldCopy, why, self)
 }

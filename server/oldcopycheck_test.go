@@ -88,6 +88,18 @@ func TestAnOldCopyEndsWithWhatThePeerRemembersAndNeverStartsAgain(t *testing.T) 
 	}
 }
 
+func TestAnOldCopyEndsAlthoughThePeerIsStillLinkedToTheMachineThatDied(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		s := buildStore(t, membersOf("vvv")).letters("abc").startStepped()
+		s.resume()
+		reply := &handshakeReply{linkedProcess: s.cloneDetector.process + 2, remembered: oldcopy.PeerRecord{Term: 1, Index: 4}}
+		_, refused := s.server.checkPeerRecord(t.Context(), 2, reply)
+		if s.stop(); refused == nil || !errors.Is(s.server.Wait(), ErrOldCopy) {
+			t.Errorf("the link ends with %v, and the server with %v", refused, s.server.Wait())
+		}
+	})
+}
+
 // answerWithRecord returns a dial function whose peer replies with a record, and reports if it is sent anything more.
 func answerWithRecord(id raft.ID, record oldcopy.PeerRecord, sentMore chan<- bool) func(context.Context, string) (net.Conn, error) {
 	return func(context.Context, string) (net.Conn, error) {
