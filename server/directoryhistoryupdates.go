@@ -106,6 +106,8 @@ func (m *mainLoop) handleHistoryWritten(r *historyWritten) {
 		m.sendPeerInfo()
 	case errors.Is(r.err, fs.ErrNotExist): // the log continues in files that have no names
 		m.oldCopyCheck.removed = fmt.Errorf("server: %w: %w", ErrDirectoryRemoved, r.err)
+	default: // try again even if nothing more is written, or the file would never name the last entries
+		m.historySchedule.advancedFor = logEnd{}
 	}
 }
 

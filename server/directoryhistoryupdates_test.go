@@ -51,6 +51,22 @@ func TestPeersAreToldOfCommitsEachSecondAndOfGenerationsEveryTen(t *testing.T) {
 	})
 }
 
+func TestAGenerationThatCouldNotBeWrittenIsTriedAgainWithoutFurtherWrites(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		b := buildStore(t, membersOf("vvv")).letters("abc")
+		s := b.startStepped()
+		s.commitUpTo(3)
+		file := filepath.Join(b.path, historyFile)
+		mustSucceed(t, errors.Join(os.Remove(file), os.MkdirAll(filepath.Join(file, "obstacle"), 0o700)))
+		s.updateHistoryAfter(generationInterval)
+		mustSucceed(t, os.RemoveAll(file))
+		s.updateHistoryAfter(generationInterval)
+		if stored, err := new(directoryHistoryFile).load(b.path); err != nil || stored.Committed != 3 {
+			t.Errorf("the history names the committed entry %d: %v", stored.Committed, err)
+		}
+	})
+}
+
 func TestRemovedFilesAreNoticedWithTheNextGeneration(t *testing.T) {
 	for pattern, c := range map[string]struct {
 		err    error
