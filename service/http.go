@@ -69,7 +69,7 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case one && r.Method == http.MethodPut:
 		answer, err = g.put(ctx, w, r, key)
 	case one && r.Method == http.MethodDelete:
-		answer, err = g.delete(ctx, r, key)
+		answer, err = g.delete(ctx, w, r, key)
 	case r.URL.Path == "/v1/keys" && r.Method == http.MethodGet:
 		answer, err = g.list(ctx, r)
 	case r.URL.Path == "/v1/sessions" && r.Method == http.MethodPost:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strconv"
 	"unicode/utf8"
 
@@ -102,11 +103,19 @@ func (g *httpGateway) put(ctx context.Context, w http.ResponseWriter, r *http.Re
 	return changeResult{Key: key, Revision: done.GetRevision()}, err
 }
 
-func (g *httpGateway) delete(ctx context.Context, r *http.Request, key string) (any, error) {
+// conditionInBody matches a form with a revision, as curl -d sends it. Other bodies of a DELETE are ignored, as by 0.6.0: some
+// libraries send the item that they have read.
+var conditionInBody = regexp.MustCompile(`(^|&)revision=`)
+
+func (g *httpGateway) delete(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
+	body, err := bodyOf(w, r)
+	if err != nil {
+		return nil, err
+	}
 	switch _, conditional, err := conditionOf(r); {
 	case err != nil:
 		return nil, err
-	case conditional:
+	case conditional, conditionInBody.Match(body):
 		return nil, refuse(protocol.BadRequest, "DELETE does not support conditions, and nothing was deleted: remove the condition, or PUT an empty value with it")
 	}
 	session, err := sessionOf(r)

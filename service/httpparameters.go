@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -51,8 +52,10 @@ func bodyOf(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 		return nil, refuse(protocol.BadRequest, "Content-Range is not supported: send the whole value")
 	}
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(gatewayTimeout)) // the context does not end reads
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, protocol.ValueBytesMax))
+	body, err := io.ReadAll(http.MaxBytesReader(w, cmp.Or[io.ReadCloser](r.Body, http.NoBody), protocol.ValueBytesMax))
 	switch {
+	case err == nil && (r.ContentLength > 0 && r.ContentLength != int64(len(body)) || len(body) == 0 && len(r.PostForm) > 0):
+		return nil, refuse(protocol.Internal, "nothing was done: a handler in front of Service.Handler has read the body, as FormValue does, and must put it back")
 	case err == nil:
 		return body, nil
 	case len(body) >= protocol.ValueBytesMax:
@@ -109,15 +112,12 @@ var startParameter = regexp.MustCompile(`(?i)^(after|from|since|start|resourceVe
 // name that other stores use: the watch would silently miss the changes since then.
 func watchStart(r *http.Request) (*uint64, error) {
 	query := r.URL.Query()
-	if !query.Has("after") {
+	if query.Get("after") == "" { // it is empty in the first pass of a loop with after=$last, which works with 0.6.0
 		for _, name := range slices.Sorted(maps.Keys(query)) {
-			if startParameter.MatchString(name) {
+			if name != "after" && startParameter.MatchString(name) {
 				return nil, refuse(protocol.BadRequest, fmt.Sprintf("a watch has no parameter %q: it starts by ?after=REVISION", name))
 			}
 		}
-		return nil, nil
-	}
-	if query.Get("after") == "" { // the first pass of a loop with after=$last, which works with 0.6.0
 		return nil, nil
 	}
 	revision, err := strconv.ParseUint(query.Get("after"), 10, 64)

@@ -41,6 +41,7 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 			"GET /v1/keys?limit=4294967296":              "must be a number above 0",
 			"GET /v1/watch?after=-1":                     "must be a revision",
 			"GET /v1/watch?revision=1":                   "?after=REVISION",
+			"GET /v1/watch?after=&revision=1":            "?after=REVISION",
 			"GET /v1/watch?startRevision=1":              "?after=REVISION",
 			"GET /v1/watch?wait=true&waitIndex=1":        "?after=REVISION",
 			"GET /v1/watch?prefix=a&After=1":             "?after=REVISION",
@@ -54,6 +55,39 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 			{"GET /v1/keys?stale=1ms", "", 200, `"items"`},
 			{"GET /v1/keys?stale=24h", "", 200, `"items"`},
 		}...))
+	})
+}
+
+func TestADeleteWithAConditionInItsBodyIsRefused(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		expectExchanges(c, 1, []httpExchange{
+			{"PUT /v1/keys/a", "x", 200, `"revision":1`},
+			{"DELETE /v1/keys/a", "revision=7", 400, "BAD_REQUEST|nothing was deleted"},
+			{"DELETE /v1/keys/a", `{"key":"a","value":"x","revision":1}`, 200, `"found":true`},
+		})
+		request, response := httptest.NewRequestWithContext(c.Ctx, http.MethodDelete, "/v1/keys/a", nil), httptest.NewRecorder()
+		request.Body = nil // as from http.NewRequest
+		if c.Services[1].Handler().ServeHTTP(response, request); response.Code != http.StatusOK {
+			t.Errorf("without a body: %d %s", response.Code, response.Body)
+		}
+	})
+}
+
+func TestABodyThatAnotherHandlerHasReadIsNotStored(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		for name, read := range map[string]func(*http.Request){
+			"as a form":         func(r *http.Request) { r.FormValue("token") },
+			"as a chunked form": func(r *http.Request) { r.ContentLength = -1; r.FormValue("token") },
+			"in part":           func(r *http.Request) { _, _ = r.Body.Read(make([]byte, 1)) },
+		} {
+			request, response := httptest.NewRequestWithContext(c.Ctx, http.MethodPut, "/v1/keys/a", strings.NewReader("Ada")), httptest.NewRecorder()
+			request.Header.Set("Content-Type", "application/x-www-form-urlencoded") // curl's default
+			read(request)
+			if c.Services[1].Handler().ServeHTTP(response, request); !strings.Contains(response.Body.String(), "has read the body") {
+				t.Errorf("%s: %d %s", name, response.Code, response.Body)
+			}
+		}
+		expectExchanges(c, 1, []httpExchange{{"GET /v1/keys/a", "", 404, "NOT_FOUND"}})
 	})
 }
 

@@ -241,7 +241,8 @@ func (s *Service) Ready(ctx context.Context) error {
 }
 
 // Handler returns the HTTP routes of the service, for a program that offers them on an HTTP server of its own, too.
-// The handler neither authenticates clients nor checks their Host header.
+// The handler neither authenticates clients nor checks their Host header. It refuses a body that is not as long as ContentLength
+// says, as after FormValue. An [http.ServeMux] in front redirects to another key if a key has "//" that is not percent-encoded.
 func (s *Service) Handler() http.Handler { return s.gateway }
 
 // Server returns the cluster member that the service runs, for its status, metrics and reads. It refuses commands, which
