@@ -190,6 +190,7 @@ func newestStatus(answers []*api.StatusResponse) *api.StatusResponse {
 }
 
 // rank orders answers: a member's is above a removed server's, and within a term the leader's is above the others.
+// A member that has seen no election is above an empty server.
 func rank(answer *api.StatusResponse) []uint64 {
 	member, leads := uint64(1), uint64(0)
 	if answer.GetRemoved() {
@@ -198,5 +199,5 @@ func rank(answer *api.StatusResponse) []uint64 {
 	if answer.GetRole() == "leader" {
 		leads = 1
 	}
-	return []uint64{member, answer.GetTerm(), leads, answer.GetApplied()}
+	return []uint64{member, answer.GetTerm(), leads, answer.GetApplied(), min(1, answer.GetCluster())}
 }

@@ -108,3 +108,10 @@ func TestAContextWithoutCertificatesGetsAdviceOnTLS(t *testing.T) {
 		})
 	}
 }
+
+func TestEmptyServersDoNotHideAMemberThatHasSeenNoElection(t *testing.T) {
+	t.Parallel()
+	if best := newestStatus([]*api.StatusResponse{{}, {Cluster: 7}, {}}); best.GetCluster() != 7 {
+		t.Error("the servers are said to belong to no cluster")
+	}
+}
