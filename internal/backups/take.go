@@ -21,6 +21,9 @@ const cleanupTimeout = 3 * time.Second
 // errSuperseded: a later leader has stored the backup of this interval.
 var errSuperseded = errors.New("another server has taken this backup")
 
+// errUnreadable: the destination does not deliver a file, which may be intact.
+var errUnreadable = errors.New("it can't be read back")
+
 // An attempt is one backup on its way to the destination.
 type attempt struct {
 	*Config
@@ -30,10 +33,11 @@ type attempt struct {
 	sha256 []byte // of what the source has sent
 }
 
-// run stores and verifies the backup, and only then gives it its final name. After an error it removes the file.
+// run stores and verifies the backup, and only then gives it its final name. After an error it removes the file, unless
+// that has its final name and is not known to be wrong: another leader may have stored the same name, and deleted older backups.
 func (a *attempt) run(ctx context.Context) (err error) {
 	defer func() {
-		if err != nil {
+		if err != nil && (!a.verified() || !errors.Is(err, errUnreadable)) {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 			defer cancel()
 			_ = a.To.remove(ctx, a.name()) // the next attempt tries again
@@ -97,14 +101,14 @@ func (a *attempt) store(ctx context.Context) error {
 func (a *attempt) readBack(ctx context.Context, use func(io.Reader) error) error {
 	stored, err := a.To.read(ctx, a.name())
 	if err != nil {
-		return fmt.Errorf("it can't be read back: %w", err)
+		return fmt.Errorf("%w: %w", errUnreadable, err)
 	}
 	defer stored.Close() //nolint:errcheck // it was only read
 	sum, from := sha256.New(), &failureReader{Reader: stored}
 	err = use(io.TeeReader(from, sum))
 	switch {
 	case from.failure != nil:
-		return fmt.Errorf("it can't be read back: %w", from.failure)
+		return fmt.Errorf("%w: %w", errUnreadable, from.failure)
 	case err == nil && !bytes.Equal(sum.Sum(nil), a.sha256):
 		return errors.New("what was read back differs from what was stored")
 	}

@@ -3,6 +3,7 @@ package backups
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -86,6 +88,35 @@ func TestABackupThatIsCopiedWronglyDoesNotCount(t *testing.T) {
 	config, _ := leaderConfig(t, miscopying{folder(t.TempDir())}, storeOf())
 	expectFailure(t, config, "differs from what was stored")
 	expectTimes(t, config.To)
+}
+
+// A racing destination lets another leader take its backup just before a rename, which copies. Then it can't be read.
+type racing struct {
+	folder
+	other func()
+}
+
+func (r racing) rename(_ context.Context, from, to string) error {
+	all, err := os.ReadFile(r.path(from))
+	r.other()
+	return errors.Join(err, os.WriteFile(r.path(to), all, 0o600))
+}
+
+func (r racing) read(ctx context.Context, name string) (io.ReadCloser, error) {
+	if strings.HasSuffix(name, goodSuffix) {
+		return nil, io.ErrUnexpectedEOF
+	}
+	return r.folder.read(ctx, name)
+}
+
+func TestALeaderThatCannotReadItsCopyLeavesAnotherLeadersBackupOfThatName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		to := folder(t.TempDir())
+		next, _ := leaderConfig(t, to, storeOf())
+		config, _ := leaderConfig(t, racing{to, func() { start(t, next) }}, storeOf())
+		expectFailure(t, config, "can't be read back")
+		expectTimes(t, to, "00:00")
+	})
 }
 
 func TestABackupDoesNotCountWithoutAScratchServer(t *testing.T) {
