@@ -11,12 +11,15 @@ import (
 	"sync/atomic"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -46,11 +49,27 @@ func (c *clusterServer) Backup(r *api.BackupRequest, stream grpc.ServerStreaming
 	if err != nil {
 		return err
 	}
+	disputed := c.isDisputed(stream.Context()) // the server may be stopped before the end
 	out := bufio.NewWriterSize(backupWriter{stream, own, view.Revision()}, backupPieceBytes)
 	if _, err := view.WriteTo(out); err != nil {
 		return err
 	}
-	return out.Flush()
+	if err := out.Flush(); err != nil {
+		return err
+	}
+	if disputed || c.isDisputed(stream.Context()) {
+		_ = grpc.SetTrailer(stream.Context(), metadata.Pairs(protocol.DisputedTrailer, "true")) // a scheduled backup has no trailers
+	}
+	return nil
+}
+
+// isDisputed reports whether this server knows that its data may be wrong, or has stopped because it is.
+func (c *clusterServer) isDisputed(ctx context.Context) bool {
+	own, err := c.server.Status(ctx)
+	if errors.Is(err, server.ErrClosed) {
+		return errors.Is(c.server.Wait(), server.ErrDiverged)
+	}
+	return apistatus.Disputed(apistatus.Of(&own))
 }
 
 // A backupWriter sends a backup piece by piece.

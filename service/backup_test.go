@@ -14,6 +14,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -243,6 +244,51 @@ func TestABackupIsSentInPiecesOnceTheStoreIsComplete(t *testing.T) {
 		broken := &recordedDownload{streamInContext: streamInContext{ctx: c.Ctx}, err: io.ErrClosedPipe}
 		if err := s.cluster.Backup(&api.BackupRequest{}, broken); !errors.Is(err, io.ErrClosedPipe) || len(broken.pieces) != 1 {
 			c.Errorf("to a client that has left: %d pieces, %v", len(broken.pieces), err)
+		}
+	})
+}
+
+// endsDisputed reads a whole backup, and reports whether its server has marked it.
+func endsDisputed(ctx context.Context, c *VirtualCluster, at raft.ID) bool {
+	backup, err := api.NewClusterClient(c.Dial(at)).Backup(ctx, &api.BackupRequest{})
+	for err == nil {
+		_, err = backup.Recv()
+	}
+	if !errors.Is(err, io.EOF) {
+		c.Fatal(err)
+	}
+	return len(backup.Trailer().Get(protocol.DisputedTrailer)) > 0
+}
+
+// putWithOtherResult has one server find a key that the others lack.
+func putWithOtherResult(c *VirtualCluster, id raft.ID) {
+	wrong := clusterServerOf(c, id)
+	mustSucceed(c, wrong.server.Read(c.Ctx, raft.Linearizable, func() { wrong.keyValue.machine.Apply(0, directPut("key")) }))
+	mustSucceed(c, errOf(api.NewKeyValueClient(c.Dial(1)).Put(c.Ctx, &api.PutRequest{Key: "key"})))
+	time.Sleep(5 * time.Second)
+}
+
+func TestABackupOfDataThatDiffersIsMarkedAlsoIfItIsForwarded(t *testing.T) {
+	withLeader1(t, 2, func(c *VirtualCluster) {
+		forwarded := forwardedTo(c.Ctx, protocol.ForLeader)
+		if endsDisputed(c.Ctx, c, 1) || endsDisputed(forwarded, c, 2) {
+			c.Error("a backup of equal data is marked")
+		}
+		putWithOtherResult(c, 2)
+		if !endsDisputed(c.Ctx, c, 1) || !endsDisputed(forwarded, c, 2) {
+			c.Error("a backup of data that differs is not marked")
+		}
+		c.Kill(2) // running servers must end with equal data
+	})
+}
+
+func TestAServerThatHasStoppedDisputesItsDataOnlyIfThatWasTheCause(t *testing.T) {
+	withLeader1(t, 3, func(c *VirtualCluster) {
+		right, wrong := clusterServerOf(c, 2), clusterServerOf(c, 3)
+		putWithOtherResult(c, 3)
+		stopServer(c, 2)
+		if right.isDisputed(c.Ctx) || !wrong.isDisputed(c.Ctx) {
+			c.Errorf("disputed: the right one %v, the wrong one %v", right.isDisputed(c.Ctx), wrong.isDisputed(c.Ctx))
 		}
 	})
 }

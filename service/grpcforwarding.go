@@ -120,6 +120,7 @@ func (p *grpcForwarder) stream(service any, client grpc.ServerStream, call *grpc
 	select {
 	case err := <-ended:
 		if errors.Is(err, io.EOF) {
+			client.SetTrailer(metadata.MD{protocol.DisputedTrailer: member.Trailer().Get(protocol.DisputedTrailer)})
 			return nil
 		}
 		return err

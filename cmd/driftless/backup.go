@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -19,6 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/apistatus"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 type snapshotCommand struct {
@@ -84,8 +84,8 @@ type backupCommand struct {
 
 // Help returns the long description for `driftless cluster backup --help`.
 func (backupCommand) Help() string {
-	return `Exit code 5 says that the file is written, but may lack changes, or that the server has not confirmed
-its data, or that this differs from another's. With --from a follower, that holds even if a majority agrees with it.
+	return `Exit code 5 says that the file is written, but may lack changes, or that the server's data differs from
+another's. With --from a follower, that holds even if a majority agrees with it.
 In a directory, a file that may hold wrong data ends in .disputed.`
 }
 
@@ -99,7 +99,7 @@ type backupResult struct {
 
 	Unapplied uint64 `json:"unapplied,omitempty"` // with --from: entries that the file lacks, because there is no leader
 
-	doubt error // why the data may be wrong; nil: the server knows of no reason
+	disputed bool // see [protocol.DisputedTrailer]
 }
 
 func (b *backupResult) writeText(out io.Writer) {
@@ -158,8 +158,9 @@ func (b *backupResult) check(source *api.StatusResponse) (err error) {
 			err = partialError{errors.New("the server has restarted meanwhile, and the backup lacks changes that it had before: take another")}
 		}
 	}
-	if b.doubt != nil {
-		return partialError{errors.Join(err, b.doubt)}
+	if b.disputed {
+		return partialError{errors.Join(err, errors.New("the data of the server was found to differ from that of another, so the backup may be wrong: "+
+			"keep older backups, and see 'driftless cluster status'"))}
 	}
 	return err
 }
@@ -202,13 +203,7 @@ func checkBackupSource(source *api.StatusResponse) error {
 func (b *backupCommand) save(ctx context.Context, c *client.Client, out io.Writer, directory bool) (*backupResult, error) {
 	var pieces grpc.ServerStreamingClient[api.BackupResponse]
 	var first *api.BackupResponse
-	var source api.ClusterClient
-	var before *api.StatusResponse
 	begin := func(server api.ClusterClient) (err error) {
-		source = server
-		if before, err = server.Status(ctx, &api.StatusRequest{}); err != nil {
-			return err
-		}
 		if pieces, err = server.Backup(ctx, &api.BackupRequest{Stale: b.From != ""}); err == nil {
 			first, err = pieces.Recv()
 		}
@@ -221,7 +216,7 @@ func (b *backupCommand) save(ctx context.Context, c *client.Client, out io.Write
 	if first.GetCluster() != 0 {
 		done.Cluster = clusterName(first.GetCluster())
 	}
-	doubt := sync.OnceValue(func() error { return b.confirmData(ctx, source, before) })
+	disputed := func() bool { return len(pieces.Trailer().Get(protocol.DisputedTrailer)) > 0 } // after the last piece
 	var chooseName func(added string) string
 	switch {
 	case directory && done.Cluster == "":
@@ -229,7 +224,7 @@ func (b *backupCommand) save(ctx context.Context, c *client.Client, out io.Write
 	case directory:
 		stem := filepath.Join(b.File, fmt.Sprintf("%s-%d", done.Cluster, done.Revision))
 		done.File, chooseName = stem+".backup", func(added string) string {
-			if doubt() != nil { // an operator restores the newest .backup
+			if disputed() { // an operator restores the newest .backup
 				return freeBackupName(stem+".disputed", added)
 			}
 			return freeBackupName(stem+".backup", added)
@@ -243,26 +238,8 @@ func (b *backupCommand) save(ctx context.Context, c *client.Client, out io.Write
 	} else {
 		done.File, done.Bytes, err = b.download(done.File, chooseName, first, pieces)
 	}
-	if err == nil {
-		done.doubt = doubt()
-	}
+	done.disputed = err == nil && disputed()
 	return done, err
-}
-
-// confirmData returns an error unless the server that has sent a backup still stands by its data. One that finds it wrong stops,
-// and a request that is forwarded to the leader then reaches the next one.
-func (b *backupCommand) confirmData(ctx context.Context, server api.ClusterClient, before *api.StatusResponse) error {
-	const advice = ", so the backup may be wrong: keep older backups, and "
-	b.resetTimer()
-	switch after, err := server.Status(ctx, &api.StatusRequest{}); {
-	case err != nil:
-		return fmt.Errorf("the server has not confirmed its data afterwards (%s)"+advice+"take another", b.explainError(ctx, err))
-	case !isSameProcess(before, after):
-		return errors.New("the server has restarted or lost the lead before it confirmed its data" + advice + "take another")
-	case apistatus.Disputed(after):
-		return errors.New("the data of the server was found to differ from that of another" + advice + "see 'driftless cluster status'")
-	}
-	return nil
 }
 
 // syncRedirected makes an output durable if it is a regular file. A network file system may report only then that it is full.

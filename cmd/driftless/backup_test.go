@@ -16,9 +16,11 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/released"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -354,89 +356,32 @@ func TestABackupFromAServerThatLacksChangesIsPartial(t *testing.T) {
 	}
 }
 
-// A backupServer has a fixed status, and a backup of one piece.
-type backupServer struct{ fixedServer }
+// A backupServer has a backup of one piece. Afterwards another server answers, as behind a load balancer.
+type backupServer struct {
+	fixedServer
+	disputed bool
+}
 
-func (*backupServer) Backup(_ *api.BackupRequest, to grpc.ServerStreamingServer[api.BackupResponse]) error {
+func (s *backupServer) Backup(_ *api.BackupRequest, to grpc.ServerStreamingServer[api.BackupResponse]) error {
+	s.status.Store(&api.StatusResponse{Cluster: 7, Id: 2, Leader: 1, Process: s.status.Load().GetProcess() + 1})
+	if s.disputed {
+		to.SetTrailer(metadata.Pairs(protocol.DisputedTrailer, "true"))
+	}
 	return to.Send(&api.BackupResponse{Piece: []byte("piece"), Cluster: 7})
 }
 
-func TestABackupOfDataThatDiffersIsPartialUnlessALeaderHearsAMajorityThatAgrees(t *testing.T) {
+func TestABackupIsDisputedOnlyIfTheServerThatHasSentItSaysSo(t *testing.T) {
 	t.Parallel()
-	u, server := newUser(t), &backupServer{}
-	at := u.serveScripted(server)
-	u.mustRun("context add one " + at)
-	for name, c := range map[string]struct {
-		options     string
-		self, third *bool // heard: only a leader says
-		differs     uint64
-		want        int
-	}{
-		"leader with a majority":    {"", new(true), new(true), 9, exitOK},
-		"leader without a majority": {"", new(true), new(false), 9, exitUnknown},
-		"follower":                  {" --from " + at, nil, nil, 9, exitUnknown},
-		"follower that agrees":      {" --from " + at, nil, nil, 0, exitOK},
-	} {
-		server.status.Store(&api.StatusResponse{Cluster: 7, Id: 1, Leader: 1, Members: []*api.Member{
-			{Id: 1, Part: api.Member_VOTER, Heard: c.self},
-			{Id: 2, Part: api.Member_VOTER, Differs: c.differs},
-			{Id: 3, Part: api.Member_VOTER, Heard: c.third},
-		}})
-		file := filepath.Join(t.TempDir(), "backup")
-		code, _, said := u.run("cluster backup " + file + c.options)
-		if saved, _ := os.ReadFile(file); code != c.want || string(saved) != "piece" || strings.Contains(said, "may be wrong") != (code != exitOK) {
-			t.Errorf("%s: exit code %d, the file holds %q: %s", name, code, saved, said)
-		}
-	}
-}
-
-// A failingBackupServer has another status after its backup, or none.
-type failingBackupServer struct {
-	backupServer
-	after *api.StatusResponse
-}
-
-func (s *failingBackupServer) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
-	if now := s.status.Load(); now != nil {
-		return now, nil
-	}
-	return nil, errors.New("it has stopped")
-}
-
-func (s *failingBackupServer) Backup(r *api.BackupRequest, to grpc.ServerStreamingServer[api.BackupResponse]) error {
-	s.status.Store(s.after)
-	return s.backupServer.Backup(r, to)
-}
-
-func TestABackupIsPartialUnlessItsServerConfirmsTheDataAfterwards(t *testing.T) {
-	t.Parallel()
-	heard := func(id uint32, differs uint64) *api.Member {
-		return &api.Member{Id: id, Part: api.Member_VOTER, Heard: new(true), Differs: differs}
-	}
-	for want, after := range map[string]*api.StatusResponse{
-		"it has stopped":      nil,
-		"lost the lead":       {Cluster: 7, Id: 2, Process: 2},
-		"was found to differ": {Cluster: 7, Id: 1, Process: 1, Members: []*api.Member{heard(1, 9), heard(2, 0), heard(3, 0)}},
-	} {
-		u, server := newUser(t), &failingBackupServer{after: after}
+	for suffix, want := range map[string]int{".backup": exitOK, ".disputed": exitUnknown} {
+		u, server, folder := newUser(t), &backupServer{disputed: want != exitOK}, t.TempDir()
 		server.status.Store(&api.StatusResponse{Cluster: 7, Id: 1, Leader: 1, Process: 1})
 		u.mustRun("context add one " + u.serveScripted(server))
-		file := filepath.Join(u.home, "backup")
-		code, _, said := u.run("cluster backup " + file)
-		if saved, _ := os.ReadFile(file); code != exitUnknown || string(saved) != "piece" || !strings.Contains(said, want) {
-			t.Errorf("%s: exit code %d, the file holds %q: %s", want, code, saved, said)
+		for to, file := range map[string]string{folder: "0000000000000007-0" + suffix, filepath.Join(folder, "named"): "named"} {
+			code, _, said := u.run("cluster backup " + to)
+			if saved, _ := os.ReadFile(filepath.Join(folder, file)); code != want || string(saved) != "piece" || strings.Contains(said, "may be wrong") != server.disputed {
+				t.Errorf("exit code %d, %s holds %q: %s", code, file, saved, said)
+			}
 		}
-	}
-}
-
-func TestABackupThatMayBeWrongGetsNoNameOfAGoodOneInADirectory(t *testing.T) {
-	t.Parallel()
-	u, server, folder := newUser(t), &failingBackupServer{}, t.TempDir()
-	server.status.Store(&api.StatusResponse{Cluster: 7, Id: 1, Leader: 1})
-	u.mustRun("context add one " + u.serveScripted(server))
-	u.expect("cluster backup "+folder, exitUnknown, "may be wrong")
-	if names, _ := filepath.Glob(filepath.Join(folder, "*")); len(names) != 1 || filepath.Ext(names[0]) != ".disputed" {
-		t.Errorf("the directory holds %q", names)
 	}
 }
 

@@ -32,6 +32,9 @@ const (
 	LeaderTrailer = "driftless-leader" // the leader's client address
 )
 
+// DisputedTrailer ends a whole backup whose data may be wrong. A separate request could reach another server, or none.
+const DisputedTrailer = "driftless-disputed"
+
 // The reasons of errors. docs/errors.md explains them.
 const (
 	NotLeader        = "NOT_LEADER"
