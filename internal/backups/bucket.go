@@ -109,6 +109,8 @@ func (b *bucket) rename(ctx context.Context, from, to string) error {
 	return err
 }
 
+func (*bucket) renamesByCopy() bool { return true }
+
 func (b *bucket) remove(ctx context.Context, name string) error {
 	return b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
 }

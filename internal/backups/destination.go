@@ -16,6 +16,8 @@ type Destination interface {
 	read(ctx context.Context, name string) (io.ReadCloser, error)
 	// rename makes the new name appear with all of the contents, or not at all.
 	rename(ctx context.Context, from, to string) error
+	// renamesByCopy reports whether two servers can both rename a file.
+	renamesByCopy() bool
 	// remove succeeds if the name does not exist.
 	remove(ctx context.Context, name string) error
 }

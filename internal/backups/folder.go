@@ -54,6 +54,8 @@ func (f folder) rename(_ context.Context, from, to string) error {
 	return renameDurably(f.path(from), f.path(to), SyncFolder)
 }
 
+func (folder) renamesByCopy() bool { return false }
+
 // renameDurably takes the new name back if a power failure could: the schedule would count it as a backup.
 func renameDurably(from, to string, syncFolder func(string) error) error {
 	if err := os.Rename(from, to); err != nil {

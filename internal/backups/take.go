@@ -34,10 +34,10 @@ type attempt struct {
 }
 
 // run stores and verifies the backup, and only then gives it its final name. After an error it removes the file, unless
-// that has its final name and is not known to be wrong: another leader may have stored the same name, and deleted older backups.
+// that is the final copy and not known to be wrong: another leader may have made the same one, and deleted older backups.
 func (a *attempt) run(ctx context.Context) (err error) {
 	defer func() {
-		if err != nil && (!a.verified() || !errors.Is(err, errUnreadable)) {
+		if mayBeShared := a.verified() && a.To.renamesByCopy() && errors.Is(err, errUnreadable); err != nil && !mayBeShared {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 			defer cancel()
 			_ = a.To.remove(ctx, a.name()) // the next attempt tries again

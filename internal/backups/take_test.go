@@ -90,11 +90,29 @@ func TestABackupThatIsCopiedWronglyDoesNotCount(t *testing.T) {
 	expectTimes(t, config.To)
 }
 
-// A racing destination lets another leader take its backup just before a rename, which copies. Then it can't be read.
+// An unreadable destination delivers no file that has its final name.
+type unreadable struct{ folder }
+
+func (u unreadable) read(ctx context.Context, name string) (io.ReadCloser, error) {
+	if strings.HasSuffix(name, goodSuffix) {
+		return nil, io.ErrUnexpectedEOF
+	}
+	return u.folder.read(ctx, name)
+}
+
+func TestABackupInAFolderThatCannotBeReadDoesNotCount(t *testing.T) {
+	config, _ := leaderConfig(t, unreadable{folder(t.TempDir())}, storeOf())
+	expectFailure(t, config, "can't be read back")
+	expectTimes(t, config.To)
+}
+
+// A racing destination lets another leader take its backup during a rename, which copies.
 type racing struct {
-	folder
+	unreadable
 	other func()
 }
+
+func (racing) renamesByCopy() bool { return true }
 
 func (r racing) rename(_ context.Context, from, to string) error {
 	all, err := os.ReadFile(r.path(from))
@@ -102,18 +120,11 @@ func (r racing) rename(_ context.Context, from, to string) error {
 	return errors.Join(err, os.WriteFile(r.path(to), all, 0o600))
 }
 
-func (r racing) read(ctx context.Context, name string) (io.ReadCloser, error) {
-	if strings.HasSuffix(name, goodSuffix) {
-		return nil, io.ErrUnexpectedEOF
-	}
-	return r.folder.read(ctx, name)
-}
-
 func TestALeaderThatCannotReadItsCopyLeavesAnotherLeadersBackupOfThatName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to := folder(t.TempDir())
 		next, _ := leaderConfig(t, to, storeOf())
-		config, _ := leaderConfig(t, racing{to, func() { start(t, next) }}, storeOf())
+		config, _ := leaderConfig(t, racing{unreadable{to}, func() { start(t, next) }}, storeOf())
 		expectFailure(t, config, "can't be read back")
 		expectTimes(t, to, "00:00")
 	})
