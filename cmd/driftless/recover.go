@@ -27,7 +27,7 @@ func (recoverCommand) Help() string {
 
 Without servers or --backup the command only reports what the directory holds. One server can't know
 which of the last entries in its log were committed. A new cluster gets all of them: it may contain a
-change that was reported as failed, and lacks those that only the lost servers had. If several
+change that was reported as failed, and lacks those that this server does not have. If several
 servers are left, use the one whose last entry has the highest term, and of those the highest index.
 Compare a damaged one by its revision instead.
 
