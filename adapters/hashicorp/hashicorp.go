@@ -49,7 +49,8 @@ type Config struct {
 //
 // An FSM can't tell the size of its state, so the machine's SnapshotBytes is that of the last
 // snapshot. Save it through [statemachine.Freeze], as servers do. A machine that wraps it must
-// be a [statemachine.Freezer] too.
+// be a [statemachine.Freezer] too. It hides Config.IndexOffset from the server, which then neither
+// compares it nor takes the first snapshot unasked. Package service hides nothing.
 func New(c Config) statemachine.Machine {
 	if c.Encode == nil {
 		c.Encode = encode
