@@ -21,8 +21,10 @@ type Config struct {
 	Servers []string
 	// Cluster is the number of the cluster to use, such as [Page.Cluster]: other clusters are
 	// refused with reason WRONG_CLUSTER. 0 accepts the cluster of most servers that answer within
-	// half a second of the first, even of a single one; a tie is refused. If another cluster
-	// replaces it at most of these addresses, the client follows.
+	// half a second of the first, even of a single one; a tie is refused. A client that begins
+	// with [Client.WatchAfter] takes the page's cluster if that answers. The client follows another
+	// cluster that has most of these addresses once no member of its own that it knows answers,
+	// even if they are only unreachable: it can't tell a restored cluster from an unrelated one.
 	// A server of 0.6.0 is checked only if a proxy in front of it passes on requests for its status.
 	Cluster uint64
 	// TLS secures the connections. Nil: plaintext.

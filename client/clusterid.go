@@ -80,6 +80,16 @@ func (s *servers) noteMembers(answer *api.StatusResponse) {
 	}
 }
 
+// learnMembers asks the server for the members of its cluster unless a status has listed them, and does not wait.
+func (s *server) learnMembers(cluster uint64) {
+	s.servers.mutex.Lock()
+	listed := s.servers.members[cluster] != nil
+	s.servers.mutex.Unlock()
+	if cluster != 0 && !listed {
+		s.servers.start(func() { _, _ = s.servers.identify(s.servers.context, s.connection) }) // the next stream asks again
+	}
+}
+
 // addMembers makes the members of a cluster known, and reports whether any was not. [Config.Servers] may list only some,
 // whose addresses were reused while the cluster continues. The caller holds the mutex.
 func (s *servers) addMembers(cluster uint64) bool {

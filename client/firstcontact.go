@@ -21,21 +21,44 @@ func (s *server) acceptCluster(ctx context.Context, named uint64) *Error {
 		return nil
 	}
 	if s.servers.cluster.Load() == 0 {
-		chosen, rival := mostFrequent(s.survey(ctx, named))
-		switch {
-		case ctx.Err() != nil: // answers may be missing
-			return &Error{Message: "not all servers have named their cluster yet", code: codes.DeadlineExceeded}
-		case rival != 0:
-			return &Error{Reason: protocol.WrongCluster, code: codes.FailedPrecondition, final: true, Message: fmt.Sprintf(
-				"as many of the servers belong to cluster %016x as to cluster %016x: name only the servers of one", min(chosen, rival), max(chosen, rival))}
+		// The choice outlasts the request: otherwise requests with short deadlines would never get one.
+		chosen := make(chan *Error, 1)
+		if !s.servers.start(func() { chosen <- s.chooseCluster(named) }) {
+			return undecided()
 		}
-		s.servers.confirmCluster(cmp.Or(chosen, named))
+		select {
+		case refusal := <-chosen:
+			if refusal != nil {
+				return refusal
+			}
+		case <-ctx.Done():
+			return undecided()
+		}
 	}
 	s.servers.confirmCluster(named)
 	if own := s.servers.cluster.Load(); own != named {
 		return wrongCluster(named, own)
 	}
 	return nil
+}
+
+// chooseCluster gives the client the cluster of most servers, unless it has got one meanwhile.
+func (s *server) chooseCluster(named uint64) *Error {
+	chosen, rival := mostFrequent(s.survey(s.servers.context, named))
+	switch {
+	case s.servers.context.Err() != nil: // answers may be missing
+		return undecided()
+	case rival != 0:
+		return &Error{Reason: protocol.WrongCluster, code: codes.FailedPrecondition, final: true, Message: fmt.Sprintf(
+			"as many of the servers belong to cluster %016x as to cluster %016x: name only the servers of one", min(chosen, rival), max(chosen, rival))}
+	}
+	s.servers.confirmCluster(cmp.Or(chosen, named))
+	return nil
+}
+
+// undecided returns the error of a request that ends before the client has chosen its cluster.
+func undecided() *Error {
+	return &Error{Message: "not all servers have named their cluster yet", code: codes.DeadlineExceeded}
 }
 
 // survey counts how many of [Config.Servers] answer for each cluster. This server has already named its own.

@@ -3,6 +3,7 @@ package client
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
@@ -75,4 +76,34 @@ func TestANewClientWaitsForASilentServerOnlyBrieflyAndNotIfMostAgree(t *testing.
 			}
 		})
 	}
+}
+
+func TestRequestsThatEndBeforeTheClusterIsChosenDoNotPreventTheChoice(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.startClusters(false, "7a", "7silent")
+		f.servers["7silent"].status = succeedAfter(5 * time.Second)
+		c := f.client("7a", "7silent")
+		for range 5 {
+			ctx := f.withTimeout(surveyTimeout / 2)
+			if c.Cluster(ctx, func(s api.ClusterClient) error { return errOf(s.Transfer(ctx, &api.TransferRequest{})) }) == nil {
+				return
+			}
+		}
+		t.Error("no request has succeeded")
+	})
+}
+
+func TestAClientThatHasOnlyWatchedStaysWithAnUnlistedMemberOfItsCluster(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.startClusters(false, "7a", "7b")
+		f.servers["7a"].leader = "7b"
+		c := f.client("7a")
+		for range c.Watch(f.ctx, "", 1) {
+			break
+		}
+		synctest.Wait()
+		f.servers["7a"].cluster = 9
+		f.put(c)
+		f.expectNone("7a put")
+	})
 }

@@ -97,6 +97,9 @@ func (w *watch) run(ctx context.Context, s *server) error {
 				return refusal
 			}
 		}
+		if first {
+			s.learnMembers(response.GetCluster())
+		}
 		if response.GetRevision() > w.request.GetAfter() {
 			w.forgottenAnswers = 0 // this server has the changes that follow, and does not just wait for them
 		}

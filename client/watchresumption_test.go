@@ -73,7 +73,7 @@ func TestAWatchContinuesAtTheNextServerAfterItsLastRevision(t *testing.T) {
 		if expectFailure(t, err, protocol.TooSlow, "too_slow"); fmt.Sprint(got) != "[{{p1 [1] 3} false} {{p2 [] 4} true}]" {
 			t.Errorf("got %v", got)
 		}
-		if got, want := watchStartsOf(f.expectRequests("10ms a watch, 10ms b status, 20ms b watch, 20ms b status, 30ms a watch")), "p 2 0, p 5 7, p 6 7"; got != want {
+		if got, want := watchStartsOf(f.expectRequests("10ms a watch, 20ms b watch, 20ms b status, 30ms a watch")), "p 2 0, p 5 7, p 6 7"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 		collectEvents(c.Watch(f.ctx, "q", 0))
