@@ -84,9 +84,17 @@ func (t *targetCluster) checkNotInContext(ctx context.Context) error {
 		return nil // the cluster can't be asked
 	}
 	defer c.Close() //nolint:errcheck // no request is in flight
-	ctx, end := context.WithTimeout(ctx, askOldClusterFor)
-	defer end()
-	now, err := statusOf(ctx, c, known.Servers)
+	poll := func(addresses ...string) clusterPoll {
+		ctx, end := context.WithTimeout(ctx, askOldClusterFor)
+		defer end()
+		return pollCluster(ctx, c, addresses, false)
+	}
+	replies := poll(known.Servers...)
+	own := replies.find(func(r statusReply) bool { return r.answer.GetCluster() == known.Cluster && !r.answer.GetRemoved() })
+	if known.Cluster != 0 && own != nil && replies.best().GetCluster() != known.Cluster { // another cluster has one of the addresses
+		replies = poll(own.address)
+	}
+	now, err := replies.status()
 	if err != nil || now.Leader == 0 || now.Answering <= len(now.Servers)/2 {
 		return nil // the cluster does not work
 	}

@@ -152,8 +152,13 @@ func (c *clusterContext) switchToSuccessor(ctx context.Context, s streams, from 
 		return nil
 	}
 	message := fmt.Sprintf("the servers of %[2]s now belong to cluster %[1]s instead of cluster %[3]s", clusterName(successor), c.Name, clusterName(c.Cluster))
-	// The context may list only some members, whose machines were reused.
-	if address, own := findMember(ctx, from, c.Cluster, c.Members); own != nil {
+	// The context may list only some members, whose machines were reused. The switch is permanent, so a member that the
+	// command has no time left for must not count as gone.
+	ctx = context.WithoutCancel(ctx)
+	if address, own := findMember(ctx, from, c.Cluster, slices.Concat(c.Servers, c.Members)); own != nil {
+		if slices.Contains(c.Servers, address) {
+			return nil // it was only slow
+		}
 		return fmt.Errorf("%s, which still answers at %s: nothing was done; name the servers that you mean with 'driftless context add'", message, address)
 	}
 	c.Cluster, c.Members = successor, c.memberAddresses(ctx, from, successor)

@@ -148,7 +148,7 @@ func currentStatus(ctx context.Context) (*clusterStatus, error) {
 		return nil, err
 	}
 	defer c.Close() //nolint:errcheck // no request is in flight
-	return statusOf(ctx, c, known.Servers)
+	return known.ownStatus(ctx, c)
 }
 
 // nextPod chooses the pod to replace: one whose server does not run, or else one that leaves no other server missing.

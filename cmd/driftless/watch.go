@@ -40,7 +40,11 @@ func (w *watchCommand) Run(s streams) error {
 		go func() { defer close(reported); reportSilence(ctx, s.err, c) }()
 		defer func() { end(); <-reported }()
 		// A watch never ends with success, and a later one may continue from its revisions.
-		pin := sync.OnceFunc(func() { known.pinCluster(ctx, c) })
+		pin := sync.OnceFunc(func() {
+			if which.cluster == 0 || known.Cluster == 0 && known.successor(ctx, c) == which.cluster { // --cluster may name a minority
+				known.pinCluster(ctx, c)
+			}
+		})
 		for event, err := range c.Watch(ctx, w.Prefix, after) {
 			if err != nil {
 				return err
