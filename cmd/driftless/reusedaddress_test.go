@@ -116,7 +116,7 @@ func TestAWatchOfANamedClusterDoesNotBindTheContextToAMinorityOfItsAddresses(t *
 	u.startSingleServer()
 	u.mustRun("kv put a 1")
 	watch := u.command("kv", "watch", "--after", "0", "--cluster", u.status().Cluster)
-	u.mustRun("context add prod " + u.serveLeaderless() + " " + localAddress(u.port+101) + " " + u.serveLeaderless()) // a client begins with the second
+	u.mustRun("context add prod " + localAddress(u.port+101) + " " + localAddress(u.port+102) + " " + localAddress(u.port+103))
 	out, err := watch.StdoutPipe()
 	if err := cmp.Or(err, watch.Start()); err != nil {
 		t.Fatal(err)
