@@ -165,19 +165,22 @@ func (b *backupResult) check(source *api.StatusResponse) (err error) {
 	return err
 }
 
-// appliedTimeout is how long the server of --from may take to apply its log while it names a leader.
+// appliedTimeout is how long the server of --from may take to apply its log.
 const appliedTimeout = 5 * time.Second
 
 // awaitApplied returns a server's status once it has applied the log of its first status, or else one without a leader. A
-// server still names a leader that has just been lost, and its last entries may be acknowledged.
+// server still names a leader that has just been lost, and its last entries may be acknowledged. In a healthy cluster
+// it names none for a moment after a restart or during an election.
 func awaitApplied(ctx context.Context, first *api.StatusResponse, ask func(context.Context) (*api.StatusResponse, error)) *api.StatusResponse {
 	ctx, cancel := context.WithTimeout(ctx, appliedTimeout)
 	defer cancel()
 	now := first
-	for now.GetLeader() != 0 && now.GetApplied() < min(first.GetLast(), now.GetLast()) {
+	for now.GetApplied() < min(first.GetLast(), now.GetLast()) {
 		if !sleep(ctx, settledPollInterval) {
 			now.Leader = 0
-		} else if later, err := ask(ctx); err == nil {
+			break
+		}
+		if later, err := ask(ctx); err == nil {
 			now = later
 		}
 	}

@@ -432,6 +432,16 @@ func TestABackupFromAServerIsPartialIfItsLeaderHasJustBeenLost(t *testing.T) {
 	}
 }
 
+func TestABackupFromAServerWaitsForAnElectionToEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		elected := &api.StatusResponse{Leader: 3, Last: 10, Applied: 10}
+		ask := func(context.Context) (*api.StatusResponse, error) { return elected, nil }
+		if source := awaitApplied(t.Context(), &api.StatusResponse{Last: 9, Applied: 6}, ask); source != elected {
+			t.Errorf("the backup is judged by %v", source)
+		}
+	})
+}
+
 func TestABackupFailsIfItsNameIsTakenMeanwhile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "monday.backup")
 	if err := createFile(name, []byte("older")); err != nil {
