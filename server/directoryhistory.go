@@ -144,7 +144,14 @@ func (h *directoryHistory) peer(member raft.Member) *peerDirectory {
 func (h *directoryHistory) recordOf(peer *peerDirectory) oldcopy.PeerRecord {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
-	return oldcopy.PeerRecord{Generation: peer.generation, Term: raft.Term(peer.term.Load()), Index: raft.Index(peer.index.Load())}
+	return peer.record()
+}
+
+// record reads the index first, so that the term is at least the one in which the peer has acknowledged it. The caller holds
+// directoryHistory.mutex.
+func (p *peerDirectory) record() oldcopy.PeerRecord {
+	index := raft.Index(p.index.Load())
+	return oldcopy.PeerRecord{Generation: p.generation, Term: raft.Term(p.term.Load()), Index: index}
 }
 
 // generation returns the present generation, which is in the file.
@@ -259,9 +266,9 @@ func (h *directoryHistory) stored(own *oldcopy.History) *storedHistory {
 		s.Boots = append(s.Boots, storedBoot{boot.Number, boot.From, h.found[boot.Number]})
 	}
 	for member, peer := range h.peers {
+		r := peer.record()
 		s.Peers = append(s.Peers, storedPeer{
-			ID: member.ID, Incarnation: member.Incarnation, BootID: peer.generation.BootID, Count: peer.generation.Count,
-			Term: raft.Term(peer.term.Load()), Index: raft.Index(peer.index.Load()),
+			ID: member.ID, Incarnation: member.Incarnation, BootID: r.Generation.BootID, Count: r.Generation.Count, Term: r.Term, Index: r.Index,
 		})
 	}
 	slices.SortFunc(s.Peers, func(a, b storedPeer) int {

@@ -23,6 +23,7 @@ var ErrOldCopy = errors.New("the data directory of this server is an older copy"
 type oldCopyCheck struct {
 	oldcopy.Admission
 	until    raft.Instant // when the server stops waiting for peers
+	ledTerm  raft.Term    // the last term in which this process was the leader
 	detected error        // the directory is an older copy
 	removed  error        // the directory was removed
 }
@@ -101,7 +102,7 @@ func (m *mainLoop) checkNotOldCopy(peer raft.ID, remembered oldcopy.PeerRecord) 
 		why = fmt.Sprintf("server %d remembers that entry %d was acknowledged, and the log ends at %d", peer, remembered.Index, n.Last())
 	case remembered.Term > n.Term():
 		why = fmt.Sprintf("server %d remembers term %d, and this directory knows terms up to %d", peer, remembered.Term, n.Term())
-	case m.history.older(remembered, n.Term(), n.Last()):
+	case m.history.older(remembered, n.Term(), n.Last()) || m.forgotOwnCommit(remembered):
 		why = fmt.Sprintf("server %d remembers a later state of it", peer)
 	case lacked:
 		why = fmt.Sprintf("server %d remembers entry %d and term %d, and a later start found only entry %d and term %d",
@@ -111,6 +112,17 @@ func (m *mainLoop) checkNotOldCopy(peer raft.ID, remembered oldcopy.PeerRecord) 
 	}
 	m.history.refuse(why)
 	m.oldCopyCheck.detected = oldCopyError(why, n.Self().ID)
+}
+
+// forgotOwnCommit reports whether a peer remembers a commit that only this process can have made, and that it does not know.
+// A leader that is rolled back with its memory adds other entries of the same term, so its log may be long enough again.
+// A later leader could have committed the entry, too, but then the peer would remember that leader's term.
+func (m *mainLoop) forgotOwnCommit(remembered oldcopy.PeerRecord) bool {
+	if remembered.Index <= m.driver.Node().Commit() {
+		return false
+	}
+	term, _, _, found := m.log.Header(remembered.Index)
+	return found && term == m.oldCopyCheck.ledTerm && remembered.Term <= term
 }
 
 // slotsOf returns the slots of a server. It has two while it is replaced.
@@ -169,6 +181,7 @@ func (m *mainLoop) recordAcknowledged() {
 	if n.Role() != raft.Leader {
 		return
 	}
+	m.oldCopyCheck.ledTerm = n.Term()
 	configuration, _ := n.Configuration()
 	for slot, peer := range configuration.Members {
 		if configuration.AllMembers()>>slot&1 == 0 {

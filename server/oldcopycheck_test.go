@@ -100,6 +100,31 @@ func TestAnOldCopyEndsAlthoughThePeerIsStillLinkedToTheMachineThatDied(t *testin
 	})
 }
 
+func TestALeaderThatWasRolledBackWithItsMemoryEndsAlthoughItsLogHasGrown(t *testing.T) {
+	for name, c := range map[string]struct {
+		laterTerms raft.Term
+		laterIndex raft.Index
+		want       error
+	}{
+		"what it has committed":              {},
+		"a commit that it does not know":     {laterIndex: 1, want: ErrOldCopy},
+		"what the next leader has committed": {laterTerms: 1, laterIndex: 1},
+	} {
+		withSteppedServer(t, Config{}, func(s *steppedServer) {
+			s.electByTransfer()
+			s.commitAll()
+			s.recordAcknowledged()
+			n := s.driver.Node()
+			remembered := oldcopy.PeerRecord{Term: n.Term() + c.laterTerms, Index: n.Commit() + c.laterIndex}
+			s.driver.Propose([]raft.Entry{commandEntry("+")})
+			s.hear(2, raft.Message{Kind: raft.Heartbeat, Term: n.Term() + 1}, raft.Payload{})
+			if s.checkNotOldCopy(3, remembered); !errors.Is(s.oldCopyCheck.detected, c.want) {
+				t.Errorf("a peer remembers %s: %v", name, s.oldCopyCheck.detected)
+			}
+		})
+	}
+}
+
 // answerWithRecord returns a dial function whose peer replies with a record, and reports if it is sent anything more.
 func answerWithRecord(id raft.ID, record oldcopy.PeerRecord, sentMore chan<- bool) func(context.Context, string) (net.Conn, error) {
 	return func(context.Context, string) (net.Conn, error) {
