@@ -73,6 +73,8 @@ func (d *delayDiagnosis) run(ctx context.Context, t *targetCluster, known *clust
 	}
 }
 
+const causeNoCluster = "the servers belong to no cluster"
+
 // causeOfDelay returns what in a cluster's status keeps requests waiting, or "". They may wait for a new voter, unless that is 0.
 func causeOfDelay(now *clusterStatus, err error, newVoter uint32) string {
 	if err != nil {
@@ -80,7 +82,7 @@ func causeOfDelay(now *clusterStatus, err error, newVoter uint32) string {
 	}
 	switch silent, majority := now.silentVoters(); {
 	case now.Cluster == clusterName(0):
-		return "the servers belong to no cluster"
+		return causeNoCluster
 	case now.Leader == 0 && len(now.Removed) > 0:
 		return "the server at " + strings.Join(now.Removed, ", ") + " was removed from the cluster"
 	case !majority:
@@ -106,19 +108,25 @@ func (t *targetCluster) diagnoseWhileWaiting(s streams, known *clusterContext) (
 	var running sync.WaitGroup
 	copied := *known // commands change theirs
 	running.Go(func() { found.run(ctx, t, &copied) })
-	stopNotices := s.printDelayNotices(func() string {
-		switch cause := found.latest(); {
-		case t.progress != nil:
-			return strings.TrimSuffix(t.progress()+"; "+cause, "; ")
-		case cause != "" || t.paged:
-			return cause
-		}
-		return "still working"
-	})
+	stopNotices := s.printDelayNotices(func() string { return t.delayNotice(found.latest()) })
 	return func() string {
 		stopNotices()
 		end()
 		running.Wait()
 		return found.latest()
 	}
+}
+
+// delayNotice returns what a slow command prints, given the cause that was found.
+func (t *targetCluster) delayNotice(cause string) string {
+	if cause == causeNoCluster && len(t.servers) > 0 { // the command creates one, so that is no fault
+		cause = "checking that no running cluster uses these servers"
+	}
+	switch {
+	case t.progress != nil:
+		return strings.TrimSuffix(t.progress()+"; "+cause, "; ")
+	case cause != "" || t.paged:
+		return cause
+	}
+	return "still working"
 }

@@ -70,3 +70,15 @@ func TestTheStatusWaitsForASlowServerAndSaysSo(t *testing.T) {
 		t.Errorf("%v, %s", err, notice)
 	}
 }
+
+func TestACommandThatCreatesAClusterDoesNotReportEmptyServersAsAFault(t *testing.T) {
+	t.Parallel()
+	cause := causeOfDelay(&clusterStatus{Cluster: clusterName(0)}, nil, 0)
+	creating := &targetCluster{servers: []serverAddress{{1, "a:1"}}}
+	if notice := creating.delayNotice(cause); !strings.HasPrefix(notice, "checking") {
+		t.Errorf("bootstrap prints %q", notice)
+	}
+	if notice := new(targetCluster).delayNotice(cause); !strings.Contains(notice, "no cluster") {
+		t.Errorf("other commands print %q", notice)
+	}
+}
