@@ -9,7 +9,9 @@ import (
 // so cannot tell a new store from a wiped one. The node bootstraps only once every other
 // member of c has answered that it is still in term 0. A vote or an entry that this member
 // has forgotten has left a founder in a later term, whose answer refuses the request with
-// ClusterExists. The check fails only if all such founders were wiped, too.
+// ClusterExists. The check fails if all such founders were wiped or set back, too: members that were
+// added later are not asked. It also needs a [raft.Clock.Jitter] that differs between starts.
+// Call it only if Start has returned EmptyStore: a store that failed to open can look empty.
 //
 // The node asks for as long as an answer is missing, or until CheckAndBootstrap or CheckAndJoin
 // replaces the request. A sole founder listens as in CheckAndBootstrap.

@@ -11,7 +11,7 @@ import (
 // If the erased store once belonged to that same member, the board could vote
 // twice in a term and would have lost acknowledged entries. To catch this
 // mistake the node first listens for as long as leaderless members can stay
-// silent. It cannot detect members that it is partitioned from.
+// silent. It can miss a cluster whose leader it does not hear.
 type pendingIdentity struct {
 	tag           uint32
 	unanswered    raft.MemberSet // the founders that [Node.AutoBootstrap] waits for
@@ -24,7 +24,8 @@ type pendingIdentity struct {
 
 // CheckAndBootstrap is [Node.Bootstrap] with a check for operator mistakes. The node first
 // listens for two election timeouts, and refuses with ClusterExists if a
-// message from the cluster shows a term or an index above 1.
+// Raft message from the cluster shows a term or an index above 1. A node that hears
+// only followers notices nothing.
 //
 // The link must deliver frames meanwhile; [Status] reports the pending
 // identity. The Client receives the result.

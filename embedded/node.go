@@ -31,7 +31,8 @@ type Dependencies struct {
 	// calls [Node.Send].
 	Transport raft.Transport
 	// Machine must be in its initial state whenever the node starts. Save must write at least one byte,
-	// even for an empty state, or the log is never cut.
+	// even for an empty state, or the log is never cut. It must not call the node, not even Submit:
+	// entries could be applied twice.
 	Machine statemachine.Machine
 	Client  Client
 	// HistoryStore may be nil. An old copy of the store then goes undetected.

@@ -30,8 +30,8 @@ type Program struct {
 	PrintResponse func(to embedded.Console, response []byte) bool
 }
 
-// Submit sends a command of at most 256 bytes to the leader, from a [Program.Task]. It may
-// be lost or repeated: see [embedded.Node.Submit].
+// Submit sends a command of at most 256 bytes to the leader. It may be lost or repeated: see [embedded.Node.Submit].
+// Call it only from a [Program.Task]: from the machine's Apply, it can make the board apply entries twice.
 func Submit(command []byte) {
 	node.Submit(command)
 	executor.Wake(nodeTask)

@@ -27,7 +27,7 @@ type inRAM struct{}
 // Store implements [embedded.Variable].
 func (inRAM) Store() *memory.Blocks { return &ram }
 
-// RAMLog creates an empty log in memory. A power loss erases it, and the board
+// RAMLog creates an empty log in memory. Any restart erases it, also by the watchdog, and the board
 // must then rejoin as a new member.
 func RAMLog() embedded.Store {
 	ramMemory.Blocks, ramMemory.Entries, ramMemory.Bytes = ramBlocks, ramSlots[:], ramData[:]

@@ -67,7 +67,7 @@ func (r Reason) String() string {
 
 // A Refusal gives the reason that a log cannot be opened, and the byte offset
 // in the flash. To recover from corruption, erase the flash and add the server
-// as a new member.
+// as a new member, but only while a majority runs without it.
 type Refusal struct {
 	Reason Reason
 	At     uint32
