@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -103,19 +104,21 @@ func (g *httpGateway) put(ctx context.Context, w http.ResponseWriter, r *http.Re
 	return changeResult{Key: key, Revision: done.GetRevision()}, err
 }
 
-// conditionInBody matches a form with a revision, as curl -d sends it. Other bodies of a DELETE are ignored, as by 0.6.0: some
-// libraries send the item that they have read.
-var conditionInBody = regexp.MustCompile(`(^|&)revision=`)
+// parameterInBody matches a form, as curl -d or -F sends it, with a parameter that restricts a change. Other bodies of a DELETE
+// are ignored, as by 0.6.0: some libraries send the item that they have read.
+var parameterInBody = regexp.MustCompile(`(^([\w.%+-]+(=[^&]*)?&)*|form-data; name=")(cluster|revision|sequence)[="]`)
 
 func (g *httpGateway) delete(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
 	body, err := bodyOf(w, r)
-	if err != nil {
+	if reason, _ := errorinfo.Reason(err); err != nil && reason != protocol.ValueTooLong { // an item is longer than its value
 		return nil, err
 	}
 	switch _, conditional, err := conditionOf(r); {
 	case err != nil:
 		return nil, err
-	case conditional, conditionInBody.Match(body):
+	case parameterInBody.Match(body):
+		return nil, refuse(protocol.BadRequest, "nothing was deleted: a session or cluster belongs in the URL, not in the body, and DELETE does not support conditions")
+	case conditional:
 		return nil, refuse(protocol.BadRequest, "DELETE does not support conditions, and nothing was deleted: remove the condition, or PUT an empty value with it")
 	}
 	session, err := sessionOf(r)

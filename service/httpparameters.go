@@ -109,10 +109,13 @@ func conditionOf(r *http.Request) (expected uint64, conditional bool, err error)
 var startParameter = regexp.MustCompile(`(?i)^(after|from|since|start|resourceVersion|(after|from|last|since|start|wait)?[-_]?(index|rev|revision))$`)
 
 // watchStart returns the revision of ?after=7, or nil for a watch that starts now. It refuses a revision under a
-// name that other stores use: the watch would silently miss the changes since then.
+// name that other stores use, and a form, which may hold one: the watch would silently miss the changes since then.
 func watchStart(r *http.Request) (*uint64, error) {
 	query := r.URL.Query()
 	if query.Get("after") == "" { // it is empty in the first pass of a loop with after=$last, which works with 0.6.0
+		if r.ContentLength > 0 && r.Header.Get("Content-Type") == "application/x-www-form-urlencoded" {
+			return nil, refuse(protocol.BadRequest, "a watch reads no form, and starts by ?after=REVISION: give curl -G, not -X GET")
+		}
 		for _, name := range slices.Sorted(maps.Keys(query)) {
 			if name != "after" && startParameter.MatchString(name) {
 				return nil, refuse(protocol.BadRequest, fmt.Sprintf("a watch has no parameter %q: it starts by ?after=REVISION", name))

@@ -63,7 +63,11 @@ func TestADeleteWithAConditionInItsBodyIsRefused(t *testing.T) {
 		expectExchanges(c, 1, []httpExchange{
 			{"PUT /v1/keys/a", "x", 200, `"revision":1`},
 			{"DELETE /v1/keys/a", "revision=7", 400, "BAD_REQUEST|nothing was deleted"},
-			{"DELETE /v1/keys/a", `{"key":"a","value":"x","revision":1}`, 200, `"found":true`},
+			{"DELETE /v1/keys/a", "session=1&sequence=2", 400, "BAD_REQUEST|nothing was deleted"},
+			{"DELETE /v1/keys/a", "cluster=1", 400, "BAD_REQUEST|nothing was deleted"},
+			{"DELETE /v1/keys/a", "--b\r\nContent-Disposition: form-data; name=\"revision\"\r\n\r\n7\r\n--b--", 400, "BAD_REQUEST|nothing was deleted"},
+			{"DELETE /v1/keys/a", `{"key":"a","value":"/?x=1&revision=3","revision":1}`, 200, `"found":true`},
+			{"DELETE /v1/keys/a", `{"key":"a","value":"` + strings.Repeat("x", 1<<20) + `"}`, 200, `"found":false`},
 		})
 		request, response := httptest.NewRequestWithContext(c.Ctx, http.MethodDelete, "/v1/keys/a", nil), httptest.NewRecorder()
 		request.Body = nil // as from http.NewRequest
@@ -71,6 +75,14 @@ func TestADeleteWithAConditionInItsBodyIsRefused(t *testing.T) {
 			t.Errorf("without a body: %d %s", response.Code, response.Body)
 		}
 	})
+}
+
+func TestAWatchWhoseStartIsInAFormIsRefused(t *testing.T) {
+	request := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v1/watch", strings.NewReader("after=1"))
+	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	if _, err := watchStart(request); err == nil {
+		t.Error("it starts now")
+	}
 }
 
 func TestABodyThatAnotherHandlerHasReadIsNotStored(t *testing.T) {
