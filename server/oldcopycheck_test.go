@@ -191,6 +191,17 @@ func TestALeaderRemembersTheCommittedEntriesThatPeersHaveAcknowledged(t *testing
 	})
 }
 
+func TestALeaderRemembersAnAcknowledgementThatArrivesTogetherWithALaterTerm(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.electByTransfer()
+		s.commitAll()
+		n := s.driver.Node()
+		s.hear(3, raft.Message{Kind: raft.Heartbeat, Term: n.Term() + 1}, raft.Payload{})
+		s.recordAcknowledged()
+		s.equal("the peer's entry", s.history.recordOf(s.sender(2).directory).Index, n.Last())
+	})
+}
+
 func TestALeaderRemembersNothingThatARemovedLearnerAcknowledges(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.electByTransfer()

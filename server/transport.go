@@ -143,6 +143,9 @@ func (m *mainLoop) receive(in *inboundMessage) {
 		m.oldCopyCheck.ObserveMessage(message, members.Find(message.From), n.Term())
 	}
 	if !m.oldCopyCheck.pending() && !in.sender.senderRestarted() && !m.isOutdatedVoter(in) && m.hasSpaceFor(in) {
+		if message.Term > n.Term() {
+			m.recordAcknowledged() // a leader that steps down forgets what its peers have, and still answers its clients
+		}
 		m.observe(in)
 		m.driver.Receive(message, &in.frame.Payload)
 	}
