@@ -10,7 +10,7 @@ const (
 	// arrived (§6.4, ReadIndex). A follower asks the leader to do so.
 	Linearizable ReadMode = iota
 	// Lease: linearizable without the round, provided that no clock in the cluster drifts
-	// by more than Settings.MaxClockErrorPPM (§6.4.1).
+	// by more than Settings.MaxClockErrorPPM (§6.4.1), and the rules of [Settings.LeaseReads] are kept.
 	Lease
 	// Stale: whatever this node has applied.
 	Stale

@@ -162,8 +162,9 @@ type Settings struct {
 	// log size.
 	Reserve uint32
 	// LeaseReads allows reads by lease (§6.4.1). They need a clock that counts suspended
-	// time, and the same ElectionTimeout on all servers. A server with a shorter one does
-	// not count for a lease, because it could vote before the lease ends.
+	// time, and the same ElectionTimeout and Heartbeat on all servers. A server that could vote before
+	// the lease ends does not count for it. A restart forgets the leases that a server has counted for:
+	// before it starts with a shorter ElectionTimeout, keep it stopped for the old one.
 	LeaseReads bool
 	// MaxClockErrorPPM bounds how much faster or slower than true time any
 	// clock in the cluster runs, in parts per million, below 1,000,000.
