@@ -22,8 +22,9 @@ func (r RejectionError) Error() string { return string(r) }
 func init() { outcome.DeclareType[RejectionError]() }
 
 // Apply is [client.Client.Apply] for a [Machine]: it applies a command exactly once, and returns the response.
-// A command that JSON would change is not sent. Response must be the type that the state returns: so that versions can
-// differ, its other fields stay zero, and what it has no place for is dropped.
+// A command that JSON would change is not sent. It must have the type that the state takes: a []byte in place of a string
+// arrives as base64. Response must be the type that the state returns: so that versions can differ, its other fields stay
+// zero, and what it has no place for is dropped.
 func Apply[Response any](ctx context.Context, c *client.Client, command any) (Response, error) {
 	return call[Response](command, func(encoded []byte) ([]byte, error) { return c.Apply(ctx, encoded) })
 }

@@ -142,6 +142,18 @@ func TestALargeIntegerKeepsItsDigitsInAnInterface(t *testing.T) {
 	}
 }
 
+// A side is "B" for buy, or "S" for sell.
+type side bool
+
+func (s side) MarshalText() ([]byte, error) {
+	return []byte(map[side]string{false: "B", true: "S"}[s]), nil
+}
+
+func (s *side) UnmarshalText(text []byte) error {
+	*s = string(text) == "S"
+	return nil
+}
+
 func TestACommandOfWhichAPartWouldBeDroppedIsRejected(t *testing.T) {
 	type command struct {
 		Users
@@ -151,6 +163,7 @@ func TestACommandOfWhichAPartWouldBeDroppedIsRejected(t *testing.T) {
 		Names  map[string]*int
 		Raw    json.RawMessage
 		Price  rounded
+		Sides  []side
 	}
 	for fields, want := range map[string]string{
 		"\"text\":\"M\xfc\"":          "not UTF-8",
@@ -163,6 +176,7 @@ func TestACommandOfWhichAPartWouldBeDroppedIsRejected(t *testing.T) {
 		`"Price":0.125`:               "another value",
 		`"Pair":[1,2,3]`:              "too long",
 		`"LastID":null`:               "null is no int",
+		`"Sides":["S",null]`:          "null is no",
 
 		`"Text":"\uD83D\ude00\\ud83d\ufffd","Pair":[1,2],"Counts":null,"Names":{"a":null,"A":1},"Raw":[{}]`: "<nil>",
 	} {

@@ -43,7 +43,7 @@ func checkValue(d *json.Decoder, declared reflect.Type) error {
 		t = t.Elem()
 	}
 	if implements[json.Unmarshaler](t) || implements[encoding.TextUnmarshaler](t) || t.Kind() == reflect.Interface {
-		return d.Decode(new(json.RawMessage))
+		return checkOwnValue(d, declared)
 	}
 	token, err := d.Token()
 	switch kind := declared.Kind(); {
@@ -60,6 +60,18 @@ func checkValue(d *json.Decoder, declared reflect.Type) error {
 	}
 	if err == nil {
 		_, err = d.Token() // the closing bracket
+	}
+	return err
+}
+
+// checkOwnValue skips the value of a type that decodes itself. Package json hides a null from UnmarshalText, which would
+// make it the first constant of an enumeration.
+func checkOwnValue(d *json.Decoder, t reflect.Type) error {
+	var value json.RawMessage
+	err := d.Decode(&value)
+	isPlain := t.Kind() <= reflect.Float64 || t.Kind() == reflect.String
+	if string(value) == "null" && isPlain && !implements[json.Unmarshaler](t) && !implements[json.Marshaler](t) {
+		return fmt.Errorf("null is no %s", t)
 	}
 	return err
 }
