@@ -28,7 +28,7 @@ type inRAM struct{}
 func (inRAM) Store() *memory.Blocks { return &ram }
 
 // RAMLog creates an empty log in memory. Any restart erases it, also by the watchdog, and the board
-// must then rejoin as a new member.
+// must then rejoin as a new member. If all [Board.Founders] restart, they create an empty cluster.
 func RAMLog() embedded.Store {
 	ramMemory.Blocks, ramMemory.Entries, ramMemory.Bytes = ramBlocks, ramSlots[:], ramData[:]
 	ramMemory.Configurations = ramMembers[:]
