@@ -106,7 +106,7 @@ func (g *httpGateway) put(ctx context.Context, w http.ResponseWriter, r *http.Re
 
 // parameterInBody matches a form, as curl -d or -F sends it, with a parameter that restricts a change. Other bodies of a DELETE
 // are ignored, as by 0.6.0: some libraries send the item that they have read.
-var parameterInBody = regexp.MustCompile(`(^([\w.%+-]+(=[^&]*)?&)*|form-data; name=")(cluster|revision|sequence)[="]`)
+var parameterInBody = regexp.MustCompile(`(^([^&={/]*(=[^&]*)?&)*|form-data; name=")(cluster|revision|sequence)[="]`)
 
 func (g *httpGateway) delete(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
 	body, err := bodyOf(w, r)

@@ -64,6 +64,7 @@ func TestADeleteWithAConditionInItsBodyIsRefused(t *testing.T) {
 			{"PUT /v1/keys/a", "x", 200, `"revision":1`},
 			{"DELETE /v1/keys/a", "revision=7", 400, "BAD_REQUEST|nothing was deleted"},
 			{"DELETE /v1/keys/a", "session=1&sequence=2", 400, "BAD_REQUEST|nothing was deleted"},
+			{"DELETE /v1/keys/a", "&tags[]=x&revision=7", 400, "BAD_REQUEST|nothing was deleted"},
 			{"DELETE /v1/keys/a", "cluster=1", 400, "BAD_REQUEST|nothing was deleted"},
 			{"DELETE /v1/keys/a", "--b\r\nContent-Disposition: form-data; name=\"revision\"\r\n\r\n7\r\n--b--", 400, "BAD_REQUEST|nothing was deleted"},
 			{"DELETE /v1/keys/a", `{"key":"a","value":"/?x=1&revision=3","revision":1}`, 200, `"found":true`},
