@@ -30,6 +30,9 @@ import (
 // nil becomes null. Within a type that encodes itself, sharing goes unnoticed, and nil counts as empty. Its methods may
 // run concurrently, on copies.
 //
+// In a command that another program has encoded, what is missing becomes zero: a field, the end of a short array, or a
+// struct that is null.
+//
 // JSON decodes a time into the server's own zone if the offset fits. So call UTC before you compute with dates, or servers
 // in different zones get different results.
 type State[Command, Response, Question, Answer any] interface {

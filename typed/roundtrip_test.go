@@ -164,6 +164,7 @@ func TestACommandOfWhichAPartWouldBeDroppedIsRejected(t *testing.T) {
 		Raw    json.RawMessage
 		Price  rounded
 		Sides  []side
+		Quoted string `json:",string"`
 	}
 	for fields, want := range map[string]string{
 		"\"text\":\"M\xfc\"":          "not UTF-8",
@@ -176,6 +177,8 @@ func TestACommandOfWhichAPartWouldBeDroppedIsRejected(t *testing.T) {
 		`"Price":0.125`:               "another value",
 		`"Pair":[1,2,3]`:              "too long",
 		`"LastID":null`:               "null is no int",
+		`"Quoted":"\"\\ud83d\""`:      "surrogate",
+		`"Quoted":"\"a\""`:            "<nil>",
 		`"Sides":["S",null]`:          "null is no",
 
 		`"Text":"\uD83D\ude00\\ud83d\ufffd","Pair":[1,2],"Counts":null,"Names":{"a":null,"A":1},"Raw":[{}]`: "<nil>",

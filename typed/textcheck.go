@@ -55,6 +55,8 @@ func checkValue(d *json.Decoder, declared reflect.Type) error {
 		err = checkObject(d, t)
 	case token == nil && kind == reflect.String, (token == nil || token == "null") && kind <= reflect.Float64: // JavaScript writes NaN so
 		return fmt.Errorf("null is no %s", t)
+	case t == reflect.TypeFor[quotedString]():
+		return checkUnicode(fmt.Append(nil, token))
 	default:
 		return checkRounding(token, t)
 	}
@@ -150,6 +152,9 @@ func memberOf(t reflect.Type, name string) (key any, of reflect.Type) {
 	return name, reflect.TypeFor[json.RawMessage]()
 }
 
+// A quotedString stands for a string whose field has the option string: its escapes are decoded twice.
+type quotedString string
+
 // findField returns the name in JSON and the type of the first field that matches a name, or nil.
 func findField(t reflect.Type, name string, matches func(a, b string) bool) (string, reflect.Type) {
 	for field := range t.Fields() {
@@ -164,6 +169,11 @@ func findField(t reflect.Type, name string, matches func(a, b string) bool) (str
 			if exact, of := findField(inner, name, matches); of != nil {
 				return exact, of
 			}
+		case matches(exact, name) && inner.Kind() == reflect.String && strings.Contains(tag, ",string") && !encodesItself(reflect.PointerTo(inner)):
+			if field.Type == inner {
+				return exact, reflect.TypeFor[quotedString]()
+			}
+			return exact, reflect.TypeFor[*quotedString]()
 		case matches(exact, name):
 			return exact, field.Type
 		}
