@@ -109,7 +109,7 @@ func (g *httpGateway) put(ctx context.Context, w http.ResponseWriter, r *http.Re
 var parameterInBody = regexp.MustCompile(`(^([^&={/]*(=[^&]*)?&)*|form-data; name=")(cluster|revision|sequence)[="]`)
 
 func (g *httpGateway) delete(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
-	body, err := bodyOf(w, r)
+	body, err := readBody(w, r)
 	if reason, _ := errorinfo.Reason(err); err != nil && reason != protocol.ValueTooLong { // an item is longer than its value
 		return nil, err
 	}

@@ -51,6 +51,11 @@ func bodyOf(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if r.Header.Get("Content-Range") != "" { // RFC 9110, section 14.5
 		return nil, refuse(protocol.BadRequest, "Content-Range is not supported: send the whole value")
 	}
+	return readBody(w, r)
+}
+
+// readBody reads a body of up to the size of a value.
+func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(gatewayTimeout)) // the context does not end reads
 	body, err := io.ReadAll(http.MaxBytesReader(w, cmp.Or[io.ReadCloser](r.Body, http.NoBody), protocol.ValueBytesMax))
 	switch {

@@ -69,6 +69,7 @@ func TestADeleteWithAConditionInItsBodyIsRefused(t *testing.T) {
 			{"DELETE /v1/keys/a", "--b\r\nContent-Disposition: form-data; name=\"revision\"\r\n\r\n7\r\n--b--", 400, "BAD_REQUEST|nothing was deleted"},
 			{"DELETE /v1/keys/a", `{"key":"a","value":"/?x=1&revision=3","revision":1}`, 200, `"found":true`},
 			{"DELETE /v1/keys/a", `{"key":"a","value":"` + strings.Repeat("x", 1<<20) + `"}`, 200, `"found":false`},
+			{"DELETE /v1/keys/a\nContent-Range: bytes 0-0/2", "x", 200, `"found":false`},
 		})
 		request, response := httptest.NewRequestWithContext(c.Ctx, http.MethodDelete, "/v1/keys/a", nil), httptest.NewRecorder()
 		request.Body = nil // as from http.NewRequest
