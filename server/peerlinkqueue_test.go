@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"math"
 	"net"
 	"slices"
 	"sync"
@@ -64,7 +65,7 @@ func TestALinkQueuesFramesInOrderAndOnlyTheLastChunkAfterThem(t *testing.T) {
 		l.sendPeerInfo(&peerInfo{index: 5})
 		queueHeartbeat(l, 6)
 		waiting, _ := l.queueMetrics()
-		frames, _ := l.dequeue(nil, 1<<62)
+		frames, _ := l.dequeue(nil, math.MaxInt)
 		if got := fmt.Sprint(describeFrames(frames)); got != "[heartbeat 2 traced 3 info 5 heartbeat 6 chunk 4]" || waiting != len(concatenate(frames)) {
 			t.Fatalf("got %s, of %d bytes, and %d were waiting", got, len(concatenate(frames)), waiting)
 		}

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"math"
 	"net"
 	"slices"
 	"sync"
@@ -275,6 +276,6 @@ func (s *steppedServer) idleLinkTo(id raft.ID) *peerLink {
 
 // takeFrames returns what a link was given since the last call.
 func takeFrames(link *peerLink) net.Buffers {
-	frames, _ := link.dequeue(nil, 1<<62)
+	frames, _ := link.dequeue(nil, math.MaxInt)
 	return frames
 }
