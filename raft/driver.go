@@ -15,33 +15,33 @@ type Observer interface {
 // Every method that can change the node also runs all work that is due. Between calls the
 // application only waits: for Deadline, a message or the storage.
 type Driver struct {
-	node      Node
-	input     Input
-	effects   Effects
-	write     Write
-	payload   Payload
-	stored    Stored
-	clock     Clock
-	storage   Storage
-	transport Transport
-	observer  Observer
-
-	jitter        Duration
-	jitterDraws   uint32 // since a leader was last known
-	sending       bool   // a call of Transport.Send is in progress
-	releasing     bool   // a call of releaseHeld is in progress
-	durable       uint64 // the last durable write, from Storage.Durable
-	failure       Code   // from Storage.Durable
-	applied       Index
+	// The small fields come first: a board reaches them with shorter instructions.
+	releasing     bool // a call of releaseHeld is in progress
+	failure       Code // from Storage.Durable
 	wantsSnapshot bool
-	checkOwed     bool // a received snapshot waits to be checked
+	checkOwed     bool   // a received snapshot waits to be checked
+	jitterDraws   uint32 // since a leader was last known
+	jitter        Duration
+	durable       uint64 // the last durable write, from Storage.Durable
+	applied       Index
+	heldCount     int32
+	sentCount     int32
+	sending       *Message // of the call of Transport.Send that is in progress
+	clock         Clock
+	storage       Storage
+	transport     Transport
+	observer      Observer
 
-	heldCount int32
-	held      [maxHeld]Message // waiting for their writes, oldest first
-	sentCount int32
-	sent      [MaxMembers - 1]Message // Unmeasured Appends to report to the node as EntriesSent
-	scratch   [MaxBatch]Entry
-	change    Configuration
+	node    Node
+	input   Input
+	effects Effects
+	write   Write
+	payload Payload
+	stored  Stored
+	held    [maxHeld]Message        // waiting for their writes, oldest first
+	sent    [MaxMembers - 1]Message // Unmeasured Appends to report to the node as EntriesSent
+	scratch [MaxBatch]Entry
+	change  Configuration
 }
 
 // Bootstrap initializes an empty store as an initial member of a new cluster. It is the
@@ -154,11 +154,11 @@ func (d *Driver) Wake() { d.stepUntilIdle(d.clock.Now()) }
 // WrongCluster, WrongMember and TooLarge (the peer was built with a larger MaxBatch)
 // refuse this message only. Diverged and HasStopped mean that the node has stopped.
 func (d *Driver) Receive(m *Message, payload *Payload) Refusal {
-	if reentrant && d.sending {
+	if reentrant && d.sending != nil {
 		return d.receiveReentrant(m, payload)
 	}
-	d.input.Kind = Receive
-	d.input.Message = *m
+	assert(d.sending == nil, "on a board, Transport.Send must not call Receive") // Propose would report another step's result
+	d.input.Kind, d.input.Message = Receive, *m
 	if m.Kind == Append && m.Last > m.Index && m.Last-m.Index > MaxBatch {
 		return Refusal{Code: TooLarge, Node: m.From.ID, Index: m.Last, Term: m.Term}
 	}
@@ -169,15 +169,16 @@ func (d *Driver) Receive(m *Message, payload *Payload) Refusal {
 	return refusal
 }
 
-// receiveReentrant handles a Receive from inside Transport.Send, as when the transport
-// calls the peer directly. It saves the outer step's effects: otherwise their unsent
-// messages would be overwritten, and the same peers would always miss theirs.
+// receiveReentrant handles a Receive from inside Transport.Send. It restores the outer step's effects, or the same peers would
+// always miss their messages, and the arguments of Send, which the transport may read afterwards.
 func (d *Driver) receiveReentrant(m *Message, payload *Payload) Refusal {
-	input, effects := d.input, d.effects
-	d.sending = false
+	input, effects, outer, saved, term := d.input, d.effects, d.sending, *d.sending, d.node.term
+	d.sending = nil
 	refusal := d.Receive(m, payload)
-	d.sending = true
-	d.input, d.effects = input, effects
+	d.input, d.effects, d.sending, *outer = input, effects, outer, saved
+	if d.node.term != term || !d.loadPayload(outer) { // the payload may be gone, so the message becomes one without effect
+		*outer, d.payload = Message{Kind: PreVoteReply, Reject: true, Cluster: saved.Cluster, From: saved.From, To: saved.To, Term: term}, Payload{}
+	}
 	return refusal
 }
 
@@ -502,34 +503,36 @@ func (d *Driver) releaseHeld() {
 	d.heldCount = kept
 }
 
-// send loads a message's payload from the storage and passes both to the transport.
+// send passes a message and its payload to the transport.
 func (d *Driver) send(m *Message) {
+	if d.loadPayload(m) {
+		d.sending = m
+		d.transport.Send(m, &d.payload)
+		d.sending = nil
+	}
+}
+
+// loadPayload reads a message's payload from the storage, and reports whether it can be sent.
+func (d *Driver) loadPayload(m *Message) bool {
 	d.payload = Payload{}
 	switch {
 	case m.Kind == Append && m.Last > m.Index:
 		if !d.loadEntries(m, m.Index+1, m.Last) {
-			return
+			return false
 		}
 		d.fitAppendToLoaded(m)
 	case m.Kind == FetchEntryReply && m.Reject: // a placeholder with term 0, which no real entry has
 		d.scratch[0] = Entry{Index: m.Index, Kind: NoOp}
 		d.payload.Entries = d.scratch[:1]
-	case m.Kind == FetchEntryReply:
-		if !d.loadEntries(m, m.Index, m.Index) || d.scratch[0].Term != m.LogTerm {
-			return // the entry was removed, or is damaged here too
-		}
+	case m.Kind == FetchEntryReply: // the entry may have been removed, or be damaged here too
+		return d.loadEntries(m, m.Index, m.Index) && d.scratch[0].Term == m.LogTerm
 	case m.Kind == FetchEntry && d.applied >= m.Index:
 		d.wantsSnapshot, m.Probe = true, true // already applied: a local snapshot can replace the entry
 	case m.Kind == SnapshotChunk:
-		d.payload.Snapshot = &d.node.snapshot
-		d.payload.Chunk = d.storage.Chunk(m.Offset, m.Bytes)
-		if uint64(len(d.payload.Chunk)) != uint64(m.Bytes) {
-			return // the snapshot is damaged, and a short chunk would stop the peer
-		}
+		d.payload.Snapshot, d.payload.Chunk = &d.node.snapshot, d.storage.Chunk(m.Offset, m.Bytes)
+		return uint64(len(d.payload.Chunk)) == uint64(m.Bytes) // a short chunk, of a damaged snapshot, would stop the peer
 	}
-	d.sending = reentrant
-	d.transport.Send(m, &d.payload)
-	d.sending = false
+	return true
 }
 
 // loadEntries reads a message's entries and reports whether there are any. Reading stops

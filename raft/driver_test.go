@@ -1,6 +1,7 @@
 package raft_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -97,6 +98,60 @@ func TestAProposalKeepsItsTermThoughTheLeaderIsDeposedWhileItSends(t *testing.T)
 	_, term, refusal := old.driver.Propose([]raft.Entry{{Data: []byte("x")}})
 	tc.check(old.node().Term() == oldTerm+1, "the reply should have raised the term, which is %d", old.node().Term())
 	tc.check(refusal.Code == raft.OK && term == oldTerm, "the proposal of term %d is reported with term %d and %v", oldTerm, term, refusal)
+}
+
+// A transport whose queue is full delivers older messages before it copies the new one.
+func TestAMessageKeepsItsPayloadThoughItsSenderReceivesWhileItSends(t *testing.T) {
+	if raft.MaxMembers < 16 {
+		t.Skip("a board has one server")
+	}
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	leader.propose("a")
+	tc.deliver(kind(raft.Append))
+	replies := tc.inFlight
+	tc.inFlight = nil
+	leader.beforeNextSend = func() {
+		for _, reply := range replies {
+			leader.driver.Receive(&reply.Message, nil)
+		}
+		tc.check(len(tc.inFlight) > 0, "the replies should have made the leader send")
+		tc.inFlight = nil
+	}
+	leader.propose("b")
+	sent := tc.inFlight[0]
+	tc.check(sent.Last == leader.node().Last() && len(sent.entries) == 1 && string(sent.entries[0].Data) == "b", "it sends %s with %v", sent, sent.entries)
+}
+
+func TestALeaderThatIsDeposedWhileItSendsPassesOnNoEntriesOfItsSuccessor(t *testing.T) {
+	if raft.MaxMembers < 16 {
+		t.Skip("a board has one server")
+	}
+	tc := newTestCluster(t, 3)
+	old := tc.elect(1)
+	term, last := old.node().Term(), old.node().Last()
+	old.beforeNextSend = func() { old.receiveAppend(3, term+1, last, term, last, commands(last+1, term+1, "y")...) }
+	old.tryPropose("x")
+	tc.check(old.node().Term() == term+1, "it should have been deposed")
+	tc.deliver(func(p *packet) bool { return p.To.ID == 2 })
+	other := tc.server(2).node()
+	tc.check(other.Role() == raft.Follower && other.Last() == last, "server 2 is %v, and has entries up to %d", other.Role(), other.Last())
+}
+
+func TestOnABoardAReceiveInsideSendStopsTheProgram(t *testing.T) {
+	if raft.MaxMembers >= 16 {
+		t.Skip("a server handles it")
+	}
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	leader.beforeNextSend = func() {
+		leader.receive(raft.Message{Kind: raft.HeartbeatReply, From: memberOf(2), Term: leader.node().Term()})
+	}
+	defer func() {
+		said, _ := recover().(string)
+		tc.check(strings.Contains(said, "must not call Receive"), "the driver says %q", said)
+	}()
+	leader.tryPropose("x")
 }
 
 // With asynchronous storage, the message that is being sent is still in the queue of held ones.

@@ -23,6 +23,8 @@ type Transport interface {
 	// Send sends a message to the member in To. It must not keep either pointer after it returns, nor the
 	// payload's entries, bytes, configuration or snapshot: a queue copies them all. The only Driver method
 	// it may call is Receive, as when all servers are in one process; a queue between them keeps the stack short.
+	// After a Receive, read both arguments anew: the driver has loaded the payload again, or replaced an outdated message.
+	// On a board, and with the tag driftless_board, Send may call no Driver method: Receive panics.
 	Send(*Message, *Payload)
 }
 

@@ -25,7 +25,8 @@ type server struct {
 	corruptSnapshot bool          // its snapshot can't be read
 	machine         []string      // the commands applied
 	applied         raft.Index
-	idleTicks       int // steps that it asked for as leader, and that sent nothing
+	idleTicks       int    // steps that it asked for as leader, and that sent nothing
+	beforeNextSend  func() // runs inside Send, before the arguments are read
 }
 
 func (s *server) Now() raft.Instant                  { return s.tc.now }
@@ -90,6 +91,10 @@ func (s *server) persist() {
 }
 
 func (s *server) Send(m *raft.Message, payload *raft.Payload) {
+	if first := s.beforeNextSend; first != nil {
+		s.beforeNextSend = nil
+		first()
+	}
 	if m.Unmeasured || len(payload.Entries) > 0 && m.Kind != raft.Append && m.Kind != raft.FetchEntryReply {
 		s.tc.t.Fatalf("%+v leaves with %d entries", *m, len(payload.Entries))
 	}
