@@ -25,21 +25,32 @@ func WriteState(s State, to io.Writer) error {
 // memory.
 type StreamLoader interface {
 	Machine
-	// LoadFrom replaces the state by a saved one, which is all that the stream holds. A machine that returns damage
-	// is not used any more. It is called instead of Load.
+	// LoadFrom replaces the state by a saved one, which is all that the stream holds. It must read all of it, except
+	// a final newline. A machine that returns damage is not used any more. It is called instead of Load.
 	LoadFrom(from io.Reader) Damage
 }
 
 // LoadState has a machine load the snapshot that a stream holds: piece by piece if it is a [StreamLoader].
 func LoadState(m Machine, from io.Reader) Damage {
 	if streams, can := m.(StreamLoader); can {
-		return streams.LoadFrom(from)
+		return loadStream(streams, from)
 	}
 	saved, err := io.ReadAll(from)
 	if err != nil {
 		return Truncated
 	}
 	return m.Load(saved)
+}
+
+// loadStream accepts a final newline that is left unread: a decoder of JSON reads it only if it falls into its buffer.
+func loadStream(m StreamLoader, from io.Reader) Damage {
+	if damage := m.LoadFrom(from); damage != Intact {
+		return damage
+	}
+	if rest, err := io.ReadAll(io.LimitReader(from, 2)); err != nil || len(rest) > 0 && string(rest) != "\n" {
+		return Truncated
+	}
+	return Intact
 }
 
 // Write writes a frame around a body of the given length, which write writes. It returns how many bytes were written.

@@ -88,6 +88,25 @@ func TestAMachineThatStreamsIsNeverHeldInMemoryTwice(t *testing.T) {
 	}
 }
 
+// A shortReading machine reads the first byte of a snapshot.
+type shortReading struct{ streaming }
+
+func (*shortReading) LoadFrom(from io.Reader) statemachine.Damage {
+	from.Read(make([]byte, 1))
+	return statemachine.Intact
+}
+
+func TestALoaderMayLeaveOnlyAFinalNewlineUnread(t *testing.T) {
+	for saved, want := range map[string]statemachine.Damage{
+		"7": statemachine.Intact, "7\n": statemachine.Intact, "78": statemachine.Truncated, "7\n8": statemachine.Truncated,
+	} {
+		stream := bytes.NewBufferString(saved)
+		if got := statemachine.LoadState(new(shortReading), stream); got != want || got == statemachine.Intact && stream.Len() > 0 {
+			t.Errorf("%q: %v, with %d bytes unread; want %v", saved, got, stream.Len(), want)
+		}
+	}
+}
+
 func TestAStreamThatBreaksOffIsNotLoaded(t *testing.T) {
 	if got := statemachine.LoadState(nil, iotest.ErrReader(io.ErrClosedPipe)); got != statemachine.Truncated {
 		t.Errorf("got %v", got)
