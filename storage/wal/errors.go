@@ -34,11 +34,21 @@ type DamageError struct {
 	Found    string
 }
 
+// What a [DamageError] has found after a read error.
+const (
+	unreadableBlock = "a block that can't be read"
+	unreadableBytes = "bytes that can't be read"
+)
+
 // Error names the place, what was expected, what was found and the way out.
 func (e *DamageError) Error() string {
-	return fmt.Sprintf("wal: %v at offset %d: expected %s, found %s; move the directory away, start the server with an empty one and have the cluster "+
+	first := ""
+	if e.Found == unreadableBlock || e.Found == unreadableBytes {
+		first = "after a write error the kernel may refuse intact data, so first restart the machine; if this remains, "
+	}
+	return fmt.Sprintf("wal: %v at offset %d: expected %s, found %s; %smove the directory away, start the server with an empty one and have the cluster "+
 		"re-admit it in its own place (driftless cluster replace); don't put an older copy back, which lacks votes and entries "+
-		"that the server has acknowledged since; if a majority is damaged, driftless cluster recover reads what is whole", e.File, e.Offset, e.Expected, e.Found)
+		"that the server has acknowledged since; if a majority is damaged, driftless cluster recover reads what is whole", e.File, e.Offset, e.Expected, e.Found, first)
 }
 
 // VersionError says that a store was written in a version of the format that this program does not

@@ -221,7 +221,7 @@ func (r *recovery) readSnapshot() error {
 	for at := uint64(0); at < size; at += snapshotStep {
 		bytes, read := l.chunk(at, snapshotStep)
 		if !read {
-			return l.present.damage("bytes that can't be read")
+			return l.present.damage(unreadableBytes)
 		}
 		hash = digest(hash, bytes)
 	}

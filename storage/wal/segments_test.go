@@ -97,6 +97,7 @@ func TestALogWithAGapBeforeItsLastBatchIsRefusedWithThePlace(t *testing.T) {
 		d := damage(t, c.r.tryOpen())
 		equal(t, "found", d.Found, c.found)
 		equal(t, c.found+": the segment", d.File.Number, c.segment)
+		equal(t, c.found+": a restart is advised", strings.Contains(d.Error(), "restart the machine"), strings.Contains(c.found, "can't be read"))
 	}
 }
 

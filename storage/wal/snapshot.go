@@ -292,7 +292,7 @@ func (l *Log) Chunk(offset uint64, length uint32) []byte {
 	bytes, read := l.chunk(offset, length)
 	damage := l.present.verify(bytes, offset)
 	if !read {
-		damage = l.present.damage("bytes that can't be read")
+		damage = l.present.damage(unreadableBytes)
 	}
 	if damage != nil {
 		l.fail(damage)

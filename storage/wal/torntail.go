@@ -17,7 +17,7 @@ func (r *recovery) checkTail(s, next *loadedFile) error {
 	}
 	for _, s := range []*loadedFile{s, next} {
 		if s.unreadableEnd > l.end || s == next && s.unreadableEnd != 0 {
-			return &DamageError{s.file, s.unreadableEnd - blockBytesMin, "the end of the log", "a block that can't be read"}
+			return &DamageError{s.file, s.unreadableEnd - blockBytesMin, "the end of the log", unreadableBlock}
 		}
 	}
 	r.reportTornTail(s, l.end)
