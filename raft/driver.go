@@ -31,12 +31,12 @@ type Driver struct {
 	storage       Storage
 	transport     Transport
 	observer      Observer
+	payload       Payload
 
 	node    Node
 	input   Input
 	effects Effects
 	write   Write
-	payload Payload
 	stored  Stored
 	held    [maxHeld]Message        // waiting for their writes, oldest first
 	sent    [MaxMembers - 1]Message // Unmeasured Appends to report to the node as EntriesSent
@@ -305,12 +305,13 @@ func (d *Driver) WantsSnapshot() bool {
 
 // Next fills in the next committed entries for the state machine and returns how many. If they were compacted, it
 // returns the snapshot that the state machine must load instead. Either way, call Applied before calling Next again.
+// It returns nothing once the storage has failed.
 // Don't change the entries' data, and apply or copy it first: any other call of the driver or storage may overwrite it.
 //
 // After Start it begins with entry 1 if the log still has it, even if there is a snapshot. A state machine that has changed
 // since may apply those entries differently: then load the stored snapshot, and call Applied with its index, before Next.
 func (d *Driver) Next(into []Entry) (int, *Snapshot) {
-	if d.applied >= d.node.commit {
+	if d.applied >= d.node.commit || d.failure != OK { // a failed write may have left a superseded entry in place
 		return 0, nil
 	}
 	if _, _, _, ok := d.storage.Header(d.applied + 1); !ok {

@@ -30,6 +30,16 @@ func TestANodeWhoseStorageFailsSaysNothingMoreAndStops(t *testing.T) {
 	}
 }
 
+// A store without a cache still holds the entry that its failed write should have replaced.
+func TestNothingIsAppliedFromAStorageThatHasFailed(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.server(3)
+	s.receiveAppend(1, 1, 0, 0, 0, commands(1, 1, "superseded")...)
+	s.Fail(raft.StorageFailed)
+	s.receiveAppend(2, 2, 0, 0, 1, commands(1, 2, "committed")...)
+	tc.check(s.node().Commit() == 1 && len(s.machine) == 0, "it has committed %d, and applied %q", s.node().Commit(), s.machine)
+}
+
 // Where too many messages wait for the disk, an acknowledgement says what those
 // before it say, so that the newest is worth most.
 func TestTheNewestAcknowledgementsAreHeldWhenTheDiskIsSlow(t *testing.T) {
