@@ -123,10 +123,11 @@ func (e *experiment) checkHistory(ctx context.Context, of *clusterGeneration) er
 	if hung := g.Hung(); hung > 0 {
 		return verdict.FindingError(fmt.Sprintf("silent: %d operations had no answer within %v", hung, serverprocess.Timeout))
 	}
-	if err := g.JudgeWithUnknown(ctx, of.began, of.unsure); err != nil {
-		return verdict.FindingError(fmt.Sprintf("%v (cluster %d)", err, of.number))
+	err := g.JudgeWithUnknown(ctx, of.began, of.unsure)
+	if finding, is := errors.AsType[verdict.FindingError](err); is {
+		return verdict.FindingError(fmt.Sprintf("%v (cluster %d)", finding, of.number))
 	}
-	return nil
+	return err
 }
 
 // keysOf returns the keys that a server has applied, with their revisions.

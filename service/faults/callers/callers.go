@@ -213,6 +213,7 @@ func (g *Group) Judge(ctx context.Context, others uint64) error {
 func (g *Group) JudgeWithUnknown(ctx context.Context, others, unsure uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	var undecided error // no finding, so the other checks still count
 	for key, history := range g.histories {
 		// A read at the end reveals a change that was lost after the last read of the callers.
 		last := linearizability.KeyOperation{Invoked: g.clock.Add(1), Input: linearizability.KeyInput{Kind: linearizability.Get}}
@@ -223,8 +224,10 @@ func (g *Group) JudgeWithUnknown(ctx context.Context, others, unsure uint64) err
 		last.Returned = g.clock.Add(1)
 		last.Output = linearizability.KeyOutput{Value: string(item.Value), Revision: item.Revision, Failed: !there}
 		history = append(history, last)
-		report := linearizability.Check(&linearizability.Key, history)
-		if report.Verdict != linearizability.Linearizable {
+		switch report := linearizability.Check(&linearizability.Key, history); report.Verdict {
+		case linearizability.Undecided:
+			undecided = fmt.Errorf("no verdict: the %d operations on the key %s have too many orders to check", len(history), key)
+		case linearizability.Violated:
 			return verdict.FindingError(fmt.Sprintf("lost: %d operations on the key %s, with a read at the end: %+v", len(history), key, report))
 		}
 	}
@@ -246,7 +249,7 @@ func (g *Group) JudgeWithUnknown(ctx context.Context, others, unsure uint64) err
 	case made > told+perhaps:
 		kind = "invented"
 	default:
-		return nil
+		return undecided
 	}
 	return verdict.FindingError(fmt.Sprintf("%s: %d changes were acknowledged and %d may have been made, and the store has had %d", kind, told, perhaps, made))
 }
