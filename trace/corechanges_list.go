@@ -12,4 +12,5 @@ var listedCores = []listedCore{
 	{"fdd25baa453ebd40", "a voter with a shorter election timeout than the leader's counted for the leader's lease, which then served reads after another leader was elected"},
 	{"ffd4f0635f385a04", "a server that found a lost body while it asked for pre-votes never campaigned to get a snapshot for it, so that no server led if its log was the longest"},
 	{"f2b5e70f72699e21", "a voter whose election timeout was shorter than the leader's by less than the allowed clock error still counted for a lease"},
+	{"e4ef5496f6ad3c9e", "entries were applied from a storage that had failed, and could be ones that its failed write should have replaced"},
 }
