@@ -106,8 +106,8 @@ func (t *targetCluster) diagnoseWhileWaiting(s streams, known *clusterContext) (
 	ctx, end := context.WithCancel(context.Background())
 	var found delayDiagnosis
 	var running sync.WaitGroup
-	copied := *known // commands change theirs
-	running.Go(func() { found.run(ctx, t, &copied) })
+	target, copied := *t, *known // commands change theirs
+	running.Go(func() { found.run(ctx, &target, &copied) })
 	stopNotices := s.printDelayNotices(func() string { return t.delayNotice(found.latest()) })
 	return func() string {
 		stopNotices()
