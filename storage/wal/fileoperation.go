@@ -128,7 +128,8 @@ type Files interface {
 	List() ([]File, error)
 	// Size is the size of a file in bytes.
 	Size(File) (uint64, error)
-	// ReadAt fills the slice from an offset, as [io.ReaderAt] does.
+	// ReadAt fills the slice from an offset, as [io.ReaderAt] does. It returns io.EOF only where the file ends:
+	// [Open] takes the rest for never written.
 	ReadAt(file File, into []byte, offset uint64) (int, error)
 }
 

@@ -111,8 +111,9 @@ func (r *recovery) remove(file File) {
 type loadedFile struct {
 	file          File
 	content       []byte
-	written       uint64 // from there on all is zero: a segment's file has all of its size from the start
-	unreadableEnd uint64 // where the last block that can't be read ends, 0 if there is none
+	written       uint64   // from there on all is zero: a segment's file has all of its size from the start
+	unreadableEnd uint64   // where the last block that can't be read ends, 0 if there is none
+	unreadable    []uint64 // where each such block begins
 }
 
 // load reads a whole file. What can't be read is filled with what no header begins
@@ -134,19 +135,24 @@ func (r *recovery) load(file File) (s loadedFile, _ error) {
 		}
 	}
 	defer func() { s.written = uint64(len(trimZeros(s.content[:s.written]))) }()
-	if _, err := r.files.ReadAt(file, s.content[:s.written], 0); err == nil || errors.Is(err, io.EOF) {
+	if n, err := r.files.ReadAt(file, s.content[:s.written], 0); filled(s.content[:s.written], n, err) {
 		return s, nil
 	}
 	for at := uint64(0); at < s.written; at += blockBytesMin {
 		end := min(at+blockBytesMin, s.written)
-		if _, err := r.files.ReadAt(file, s.content[at:end], at); err != nil && !errors.Is(err, io.EOF) {
-			s.unreadableEnd = end
+		if n, err := r.files.ReadAt(file, s.content[at:end], at); !filled(s.content[at:end], n, err) && err != io.EOF { //nolint:errorlint // a wrapped one may be a connection's
+			s.unreadable, s.unreadableEnd = append(s.unreadable, at), end
 			for i := at; i < end; i++ {
 				s.content[i] = 0xff
 			}
 		}
 	}
 	return s, nil
+}
+
+// filled reports whether a read has filled its slice. It may report io.EOF with the file's last byte.
+func filled(into []byte, n int, err error) bool {
+	return n == len(into) && (err == nil || errors.Is(err, io.EOF))
 }
 
 const fileBytesMax = 1 << 31

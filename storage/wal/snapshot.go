@@ -347,7 +347,7 @@ func (m *snapshotFile) read(files Files, into []byte, offset uint64) bool {
 	if err != nil && !m.named && n == 0 {
 		n, err = files.ReadAt(File{SnapshotFile, m.number}, into, offset)
 	}
-	whole := err == nil || len(into) == 0
+	whole := filled(into, n, err) || len(into) == 0
 	for i := range m.pending {
 		p := &m.pending[i]
 		whole = whole || p.bytes != nil && p.offset <= offset+uint64(n)

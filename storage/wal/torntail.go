@@ -148,8 +148,10 @@ func (r *recovery) eraseTornTail(s *loadedFile, end uint64) {
 // hasAllBodies reports whether the bodies of a batch match their checksums. An unreadable block counts as
 // written: a crash can't cause one.
 func (r *recovery) hasAllBodies(s *loadedFile, f *parsedBatch) bool {
-	if begin := uint64(f.offset); s.unreadableEnd > begin+f.bodiesOffset() && s.unreadableEnd <= begin+f.secondCopyOffset() {
-		return true
+	for _, at := range s.unreadable {
+		if begin := uint64(f.offset); at >= begin+f.bodiesOffset() && at < begin+f.secondCopyOffset() {
+			return true
+		}
 	}
 	body := f.bodies
 	for at := f.records; len(at) > 0; {
