@@ -15,8 +15,10 @@ type HistoryStore interface {
 	// Sequence rises with each start, and regularly as the log is written.
 	Sequence() uint64
 	// ReadUserData reads the state that was made durable last, and reports whether there is any.
+	// It must leave the rest of into as it is, and all of it if it returns false.
 	ReadUserData(into []byte) bool
-	// WriteUserData makes at most HistoryBytes of state durable.
+	// WriteUserData makes at most HistoryBytes of state durable, in place of all earlier bytes.
+	// If that fails, Durable of the [Store] must report a failure.
 	WriteUserData(state []byte)
 }
 

@@ -5,7 +5,7 @@ import "github.com/driftless-raft/driftless/raft"
 // QuestionBytes is the maximum length of a read's query.
 const QuestionBytes = 32
 
-// A Client receives the results of requests. It must not call the node.
+// A Client receives the results of requests. It must not call the node or its store.
 type Client interface {
 	// Answered takes an answer, which is valid until it returns.
 	Answered(*Answer)
@@ -13,7 +13,7 @@ type Client interface {
 
 // An Answer is the result of a request.
 type Answer struct {
-	Tag     uint32 // of the request
+	Tag     uint32 // of the request; avoid 0, which also announces StoreOutdated, as Refused
 	Outcome Outcome
 	Reason  Reason  // of a refusal
 	Leader  raft.ID // after a refusal, the node to try instead; 0 if unknown

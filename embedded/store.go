@@ -8,7 +8,7 @@ type Store interface {
 	// TakeSnapshot stages the state after the entry at index and describes it
 	// for [raft.Driver.Compact], which must follow at once. It returns false
 	// if the state cannot be stored. Compact may refuse, so the current snapshot
-	// must stay as it is until a [raft.WriteSnapshot].
+	// must stay as it is until a [raft.WriteSnapshot]. Copy the state: the node reuses its bytes.
 	TakeSnapshot(index raft.Index, state []byte, taken *raft.Snapshot) bool
 	// LoadSnapshot reads the present snapshot and returns its length, or 0 if it does
 	// not fit or is damaged.

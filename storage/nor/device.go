@@ -4,10 +4,10 @@ package nor
 // machine.BlockDevice.
 type Device interface {
 	// ReadAt reads bytes from the chip, past any cache: the log finds unstable bits by
-	// reading them repeatedly, and checks a write by reading it back.
+	// reading them repeatedly, and checks a write by reading it back. It must fill p, or return an error.
 	ReadAt(p []byte, off int64) (int, error)
 	// WriteAt programs whole blocks. The log programs a block at most once
-	// between erases.
+	// between erases. A write may cross the boundary of a page: split it if the chip would wrap around.
 	WriteAt(p []byte, off int64) (int, error)
 	// Size is in bytes.
 	Size() int64

@@ -65,7 +65,7 @@ type OperationKind uint8
 const (
 	// Create makes an empty file, or empties the one there is.
 	Create OperationKind = iota + 1
-	// Allocate reserves space for Size bytes. What was never written reads as
+	// Allocate reserves space for Size bytes, and makes the file that long. What was never written reads as
 	// zeros. It fails with ErrNoSpace where the space can't be promised, or fewer than Spare
 	// bytes of the disk would stay free, and takes none then.
 	Allocate

@@ -15,7 +15,8 @@ import (
 // Open opens the store in some files, or begins one where there are none, and
 // reports what it found. It returns a *DamageError where something is lost that the
 // store may have promised, a *VersionError, an *OptionsError, or what reading has
-// failed with. What it returns as stored is durable.
+// failed with. What it returns as stored is durable. No operation of an earlier log on these files may
+// still be carried out or reported: each log numbers its operations from 1.
 func Open(options Options, files Files, executor Executor) (*Log, *Report, error) {
 	if err := options.check(); err != nil {
 		return nil, nil, err
