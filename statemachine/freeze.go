@@ -12,7 +12,7 @@ type State interface {
 type Freezer interface {
 	Machine
 	// Freeze returns the state as it is now, to be saved by another goroutine, whatever is
-	// applied meanwhile.
+	// applied or loaded meanwhile.
 	Freeze() State
 }
 

@@ -33,7 +33,7 @@ type StreamLoader interface {
 // LoadState has a machine load the snapshot that a stream holds: piece by piece if it is a [StreamLoader].
 func LoadState(m Machine, from io.Reader) Damage {
 	if streams, can := m.(StreamLoader); can {
-		return loadStream(streams, from)
+		return loadAll(streams.LoadFrom, from)
 	}
 	saved, err := io.ReadAll(from)
 	if err != nil {
@@ -42,9 +42,9 @@ func LoadState(m Machine, from io.Reader) Damage {
 	return m.Load(saved)
 }
 
-// loadStream accepts a final newline that is left unread: a decoder of JSON reads it only if it falls into its buffer.
-func loadStream(m StreamLoader, from io.Reader) Damage {
-	if damage := m.LoadFrom(from); damage != Intact {
+// loadAll accepts a final newline that is left unread: a decoder of JSON reads it only if it falls into its buffer.
+func loadAll(load func(io.Reader) Damage, from io.Reader) Damage {
+	if damage := load(from); damage != Intact {
 		return damage
 	}
 	if rest, err := io.ReadAll(io.LimitReader(from, 2)); err != nil || len(rest) > 0 && string(rest) != "\n" {
@@ -98,8 +98,8 @@ func (w *limitedWriter) check() error {
 	return w.err
 }
 
-// Read reads a frame, which is all that a stream holds, and has load read the body. The checksum is compared after
-// that: what load returns as intact may not be.
+// Read reads a frame, which is all that a stream holds, and has load read all of the body, except a final newline.
+// The checksum is compared after that: what load returns as intact may not be.
 func (f *Format) Read(from io.Reader, load func(version uint32, body io.Reader) Damage) Damage {
 	in := &checksumStream{Reader: from}
 	var head [headerBytes]byte
@@ -116,7 +116,7 @@ func (f *Format) Read(from io.Reader, load func(version uint32, body io.Reader) 
 		return Truncated
 	}
 	body := &io.LimitedReader{R: in, N: int64(binary.LittleEndian.Uint64(head[8:]))}
-	if damage := load(version, body); damage != Intact {
+	if damage := loadAll(func(body io.Reader) Damage { return load(version, body) }, body); damage != Intact {
 		return damage
 	}
 	var end [trailerBytes + 1]byte

@@ -244,3 +244,17 @@ func TestAFailedWriteIsTheErrorOfItsFrameThoughTheBodyDropsIt(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestOnlyAFinalNewlineOfABodyMayBeLeftUnread(t *testing.T) {
+	format := statemachine.Format{Name: [4]byte{'t', 'e', 's', 't'}, Version: 1}
+	for body, want := range map[string]statemachine.Damage{
+		"7": statemachine.Intact, "7\n": statemachine.Intact, "78": statemachine.Truncated, "7\n8": statemachine.Truncated,
+	} {
+		frame := make([]byte, statemachine.FrameBytes+len(body))
+		format.Seal(frame, copy(format.Frame(frame, len(body)), body))
+		got := format.Read(bytes.NewReader(frame), func(_ uint32, from io.Reader) statemachine.Damage { return new(shortReading).LoadFrom(from) })
+		if got != want {
+			t.Errorf("%q: %v; want %v", body, got, want)
+		}
+	}
+}
