@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math/bits"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -47,6 +48,7 @@ type peerLink struct {
 	queuedBytes     int      // of frames, chunk and digest
 	freeFrames      [][]byte // memory of sent frames, to be reused
 	freeBytes       int      // their capacity
+	smallFrames     uint64   // in a row
 
 	wake           chan struct{}
 	addressChanged chan struct{}
@@ -130,15 +132,20 @@ func (l *peerLink) queueMetrics() (waiting int, lost uint64) {
 
 // newFrame returns memory for a frame, reused if possible.
 func (l *peerLink) newFrame(size int) []byte {
+	if l.smallFrames++; size > smallFrameBytes {
+		l.smallFrames = 0
+	} else if l.smallFrames == smallFramesAfterBurst {
+		l.freeFrames, l.freeBytes = nil, 0
+	}
 	if n := len(l.freeFrames); n > 0 {
 		frame := l.freeFrames[n-1]
-		l.freeFrames = l.freeFrames[:n-1]
+		l.freeFrames = slices.Delete(l.freeFrames, n-1, n)
 		l.freeBytes -= cap(frame)
 		if cap(frame) >= size {
 			return frame[:cap(frame)]
 		}
 	}
-	return make([]byte, max(1<<bits.Len(uint(size-1)), 4096)) // a power of two, so that slightly longer frames can reuse it
+	return make([]byte, max(1<<bits.Len(uint(size-1)), smallFrameBytes)) // a power of two, so that slightly longer frames can reuse it
 }
 
 // dequeue returns the frames that may be sent now, and for how long the next chunk has to wait.
@@ -146,7 +153,7 @@ func (l *peerLink) dequeue(into net.Buffers, rate int) (net.Buffers, time.Durati
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	into = l.takeDigest(append(into, l.frames...))
-	l.frames = l.frames[:0]
+	l.frames = slices.Delete(l.frames, 0, len(l.frames)) // slicing would keep the frames of the longest queue alive
 	pause := time.Duration(0)
 	if l.chunk != nil {
 		now := time.Now()
@@ -159,8 +166,13 @@ func (l *peerLink) dequeue(into net.Buffers, rate int) (net.Buffers, time.Durati
 	return into, pause
 }
 
-// maxFreeBytes is how much memory a link keeps for reuse: enough for the longest frames that are in flight at a time.
-const maxFreeBytes = 4 << 20
+const (
+	// maxFreeBytes is how much memory a link keeps for reuse: enough for the longest frames that are in flight at a time.
+	maxFreeBytes = 4 << 20
+	// After smallFramesAfterBurst frames in a row of at most smallFrameBytes, the link releases that memory.
+	smallFrameBytes       = 4096
+	smallFramesAfterBurst = 256
+)
 
 // recycle takes back the memory of frames.
 func (l *peerLink) recycle(frames net.Buffers) {
@@ -297,7 +309,7 @@ func (l *peerLink) dropQueue() {
 	if l.chunk != nil {
 		frames = append(frames, l.chunk)
 	}
-	l.frames, l.chunk, l.protocol = l.frames[:0], nil, 0
+	l.frames, l.chunk, l.protocol = nil, nil, 0
 	l.dropped += uint64(len(frames))
 	l.mutex.Unlock()
 	l.recycle(frames)
@@ -391,6 +403,7 @@ func (l *peerLink) sendFrames(ctx context.Context, connection net.Conn) error {
 		if len(frames) > 0 {
 			err := l.write(connection, frames)
 			l.recycle(frames)
+			clear(frames)
 			if err != nil {
 				_ = connection.Close()
 				return errors.Join(err, <-gone)

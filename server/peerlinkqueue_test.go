@@ -2,11 +2,15 @@ package server
 
 import (
 	"fmt"
+	"io"
 	"math"
 	"net"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"weak"
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/wire"
@@ -122,6 +126,36 @@ func TestALinkReusesUpToFourMebibytesOfSentFrames(t *testing.T) {
 			t.Fatalf("of three frames %v are reused, or the last one is", reused)
 		}
 	}
+}
+
+func TestALinkReleasesTheMemoryOfABurst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const frameBytes, burst = maxFreeBytes / 8, 16
+		l := idleLink()
+		l.maxQueuedBytes = math.MaxInt
+		var frames []weak.Pointer[byte]
+		for i := range burst {
+			l.send(&raft.Message{Kind: raft.Heartbeat, Bytes: frameBytes * 3 / 4}, &raft.Payload{})
+			frames = append(frames, weak.Make(&l.frames[i][0]))
+		}
+		expectAlive := func(want int) {
+			t.Helper()
+			synctest.Wait()
+			runtime.GC()
+			if frames = slices.DeleteFunc(frames, func(p weak.Pointer[byte]) bool { return p.Value() == nil }); len(frames) != want {
+				t.Errorf("%d frames of the burst are in memory, want %d", len(frames), want)
+			}
+		}
+		near, far := net.Pipe()
+		go func() { _ = l.sendFrames(t.Context(), near) }()
+		go func() { _, _ = io.Copy(io.Discard, far) }()
+		expectAlive(maxFreeBytes / frameBytes)
+		for range smallFramesAfterBurst {
+			queueHeartbeat(l, 1)
+			synctest.Wait()
+		}
+		expectAlive(0)
+	})
 }
 
 // The race detector judges this.

@@ -1,6 +1,10 @@
 package wal
 
-import "github.com/driftless-raft/driftless/raft"
+import (
+	"slices"
+
+	"github.com/driftless-raft/driftless/raft"
+)
 
 // Bounds of what is in a header, in bytes.
 const (
@@ -93,7 +97,7 @@ func (l *Log) beginBatch() *batch {
 	var b *batch
 	if n := len(l.recycled); n > 0 {
 		b = l.recycled[n-1]
-		l.recycled = l.recycled[:n-1]
+		l.recycled = slices.Delete(l.recycled, n-1, n)
 	} else {
 		b = &batch{}
 	}
