@@ -42,7 +42,7 @@ func (w *Simulation) checkLiveness() {
 	steps := []func(*Simulation){
 		(*Simulation).expectLeader, (*Simulation).expectMembership, (*Simulation).expectAnswers, (*Simulation).expectConvergence,
 		(*Simulation).expectStableLeader, (*Simulation).isolateFollower, (*Simulation).cutLeaderToFollower,
-		(*Simulation).expectConvergence,
+		(*Simulation).expectConvergence, (*Simulation).cutCandidate,
 	}
 	if w.Workload.Custom != nil {
 		steps = steps[:4] // the others concern Raft alone
@@ -293,6 +293,27 @@ func (w *Simulation) cutLeaderToFollower() {
 	w.pass(3)
 	w.Workload.Quiet = false
 	w.expectSame(leader, term, "when a follower heard it again")
+}
+
+// cutCandidate, in one of eight runs, cuts a voter's messages while it campaigns for a transfer (§3.10). It comes
+// back in a higher term than the leader's, and its pre-votes depose no leader: the cluster must converge all the same.
+func (w *Simulation) cutCandidate() {
+	if w.Decisions.Draw(8) != 7 {
+		return
+	}
+	leader := w.EstablishedLeader()
+	follower := w.SpareFollower(leader)
+	if follower == nil {
+		return
+	}
+	for other := range w.Count {
+		w.Network.Links[follower.Slot][other].Cut = true
+	}
+	w.Workload.Quiet = true
+	w.Workload.Transfer(leader, follower.Member)
+	w.pass(2)
+	w.Network.Heal()
+	w.expectConvergence()
 }
 
 // pass lets a number of election timeouts pass.
