@@ -2,7 +2,7 @@ package raft
 
 // Observer is called after every step of a driver's node, before the effects are carried
 // out. Journals and invariant checkers implement it. It must not change its arguments or
-// the node.
+// the node, nor call a method of the driver but Node: the storage lacks the step's writes.
 type Observer interface {
 	Stepped(now Instant, in *Input, out *Effects)
 }
@@ -176,7 +176,7 @@ func (d *Driver) receiveReentrant(m *Message, payload *Payload) Refusal {
 	d.sending = nil
 	refusal := d.Receive(m, payload)
 	d.input, d.effects, d.sending, *outer = input, effects, outer, saved
-	if d.node.term != term || !d.loadPayload(outer) { // the payload may be gone, so the message becomes one without effect
+	if d.node.term != term || d.failure != OK || !d.loadPayload(outer) { // the payload may be gone, so the message becomes one without effect
 		*outer, d.payload = Message{Kind: PreVoteReply, Reject: true, Cluster: saved.Cluster, From: saved.From, To: saved.To, Term: term}, Payload{}
 	}
 	return refusal
@@ -257,8 +257,7 @@ func (d *Driver) Change(c *Configuration) (Index, Refusal) {
 // Transfer transfers leadership to a voter (§3.10). The zero Member aborts a transfer in
 // progress. It refuses with NotLeader, Transferring or NotVoter.
 func (d *Driver) Transfer(to Member) Refusal {
-	d.input.Kind = Transfer
-	d.input.Peer = to
+	d.input.Kind, d.input.Peer = Transfer, to
 	refusal, _, _ := d.step(nil)
 	return refusal
 }
@@ -284,11 +283,11 @@ func (d *Driver) Resolve(point *ReadPoint) ReadOutcome {
 // Compact reports a snapshot that the application has taken and given to its storage.
 // Only its Index, Digest and Size are used. Index must be that of the last entry applied to the saved
 // state, which the driver can't check. Once the snapshot is durable, the log is discarded up to
-// through. It refuses with SnapshotOutOfRange, SnapshotPinned or SnapshotPending.
+// through. It refuses with SnapshotOutOfRange, SnapshotPinned or SnapshotPending, so the storage
+// must keep its current snapshot until [WriteSnapshot].
 func (d *Driver) Compact(s *Snapshot, through Index) Refusal {
-	d.input.Kind = Compact
+	d.input.Kind, d.input.Index = Compact, through
 	d.input.Snapshot = *s
-	d.input.Index = through
 	refusal, _, _ := d.step(nil)
 	if refusal.Code == OK {
 		d.wantsSnapshot = false
@@ -337,7 +336,9 @@ func (d *Driver) step(payload *Payload) (Refusal, Index, ReadPoint) {
 func (d *Driver) stepUntilIdle(now Instant) {
 	for d.node.role != Stopped {
 		d.input.Kind = Tick
-		d.durable, d.failure = d.storage.Durable()
+		if d.failure == OK { // a sync that is tried again may succeed, although the first has lost the data
+			d.durable, d.failure = d.storage.Durable()
+		}
 		if d.heldCount > 0 && (!reentrant || !d.releasing) { // during its Send, a message is still in the queue
 			d.releasing = reentrant
 			d.releaseHeld()

@@ -40,6 +40,15 @@ func TestNothingIsAppliedFromAStorageThatHasFailed(t *testing.T) {
 	tc.check(s.node().Commit() == 1 && len(s.machine) == 0, "it has committed %d, and applied %q", s.node().Commit(), s.machine)
 }
 
+// A sync that is tried again may succeed although the first one has lost the data.
+func TestAFailureThatIsReportedOnlyOnceStopsTheNode(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.server(3)
+	s.failsOnce = true
+	s.receiveAppend(1, 1, 0, 0, 1, commands(1, 1, "lost")...)
+	tc.check(s.node().Stopped() == raft.StorageFailed && len(s.machine) == 0, "it is %v, and has applied %q", s.node().Role(), s.machine)
+}
+
 // Where too many messages wait for the disk, an acknowledgement says what those
 // before it say, so that the newest is worth most.
 func TestTheNewestAcknowledgementsAreHeldWhenTheDiskIsSlow(t *testing.T) {
@@ -146,6 +155,22 @@ func TestALeaderThatIsDeposedWhileItSendsPassesOnNoEntriesOfItsSuccessor(t *test
 	tc.deliver(func(p *packet) bool { return p.To.ID == 2 })
 	other := tc.server(2).node()
 	tc.check(other.Role() == raft.Follower && other.Last() == last, "server 2 is %v, and has entries up to %d", other.Role(), other.Last())
+}
+
+func TestALeaderWhoseStorageFailsWhileItSendsReadsNoEntriesFromIt(t *testing.T) {
+	if raft.MaxMembers < 16 {
+		t.Skip("a board has one server")
+	}
+	tc := newTestCluster(t, 3)
+	leader := tc.elect(1)
+	tc.inFlight = nil
+	leader.beforeNextSend = func() {
+		leader.Fail(raft.StorageFailed)
+		leader.receive(raft.Message{Kind: raft.PreVote, From: memberOf(2), Term: 1})
+	}
+	leader.tryPropose("x")
+	tc.check(leader.node().Stopped() == raft.StorageFailed, "it should have stopped")
+	leader.expectNone(raft.Append)
 }
 
 func TestOnABoardAReceiveInsideSendStopsTheProgram(t *testing.T) {

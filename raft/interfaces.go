@@ -78,7 +78,8 @@ type Write struct {
 // Storage keeps the state that must survive a restart. A write can be read back
 // immediately; Durable reports when it is durable. Storage may be synchronous (every
 // write is durable when Write returns) or asynchronous. In that case the application
-// calls [Driver.Wake] when Durable advances.
+// calls [Driver.Wake] when Durable advances, but not from inside a method of Storage: none may call the driver.
+// A store that can't read back a write must return nothing rather than what it held before.
 //
 // What a store finds when it is opened may be only in the system's cache, if the last process
 // died before its sync. Sync it, and the directory, before Durable counts it. Refuse to open if
@@ -89,13 +90,13 @@ type Storage interface {
 	// fills in zeros.
 	Stored(*Stored)
 	// Header returns the term, kind and data size of the entry at an index, and
-	// false where there is none.
+	// false where there is none. The driver takes false for compaction, so after a read error Durable must report a failure.
 	Header(Index) (Term, EntryKind, uint32, bool)
 	// Configuration fills in the ConfigurationChange at an index, and returns
 	// false where there is none.
 	Configuration(Index, *Configuration) bool
 	// Entries reads entries from first up to last into the slice, as many as fit, and
-	// returns how many. It stops after a ConfigurationChange. It stops before an entry
+	// returns how many: 0 if it does not hold first. It stops after a ConfigurationChange. It stops before an entry
 	// that is from another term, is damaged, or would take the data over maxBytes. The
 	// first entry may exceed maxBytes. The data of all of them must stay valid until the next call of the store.
 	Entries(first, last Index, maxBytes uint32, into []Entry) int
@@ -109,7 +110,7 @@ type Storage interface {
 	// it returns.
 	Write(*Write)
 	// Durable returns the highest number such that this write and all earlier ones will
-	// survive a crash, and OK. After a failure it returns another code, and the node
+	// survive a crash, and OK. From a failure on it returns another code, and the node
 	// stops: cached data cannot be trusted after a failed sync. Numbers continue from
 	// [Stored.Written]: if that begins anew when the store is opened, so must this one.
 	Durable() (uint64, Code)

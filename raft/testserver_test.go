@@ -23,6 +23,7 @@ type server struct {
 	full            bool          // nothing fits any more
 	fewBytes        bool          // the store has room for one byte
 	corruptSnapshot bool          // its snapshot can't be read
+	failsOnce       bool          // the next call of Durable reports a failure, and later ones do not
 	machine         []string      // the commands applied
 	applied         raft.Index
 	idleTicks       int    // steps that it asked for as leader, and that sent nothing
@@ -61,6 +62,14 @@ func (s *server) Write(w *raft.Write) {
 	if !s.slow {
 		s.completeAll()
 	}
+}
+
+func (s *server) Durable() (uint64, raft.Code) {
+	if s.failsOnce {
+		s.failsOnce = false
+		return 0, raft.StorageFailed
+	}
+	return s.Queue.Durable()
 }
 
 func (s *server) Room() raft.Room {
