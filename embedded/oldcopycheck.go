@@ -15,7 +15,7 @@ type HistoryStore interface {
 	// Sequence rises with each start, and regularly as the log is written.
 	Sequence() uint64
 	// ReadUserData reads the state that was made durable last, and reports whether there is any.
-	// It must leave the rest of into as it is, and all of it if it returns false.
+	// It must leave the rest of into as it is.
 	ReadUserData(into []byte) bool
 	// WriteUserData makes at most HistoryBytes of state durable, in place of all earlier bytes.
 	// If that fails, Durable of the [Store] must report a failure.
@@ -53,6 +53,9 @@ type oldCopyCheck struct {
 }
 
 // beginBoot begins a boot of the store. It returns false if the store was found to be outdated before.
+// Inlining would cost 92 bytes of flash.
+//
+//go:noinline
 func (n *Node) beginBoot() bool {
 	p, core, store := &n.oldCopyCheck, n.driver.Node(), n.deps.HistoryStore
 	*p, n.history = oldCopyCheck{}, storedHistory{}
@@ -60,7 +63,9 @@ func (n *Node) beginBoot() bool {
 	if store == nil {
 		return true
 	}
-	_ = store.ReadUserData(unsafe.Slice((*byte)(unsafe.Pointer(&n.history)), HistoryBytes))
+	if !store.ReadUserData(unsafe.Slice((*byte)(unsafe.Pointer(&n.history)), HistoryBytes)) {
+		n.history = storedHistory{} // corrupt bytes may have been read
+	}
 	if n.history.outdated != 0 {
 		n.stopOutdated()
 		return false

@@ -26,15 +26,24 @@ func newFlash() *flash.Device {
 type program int
 
 const (
-	present  program = iota
-	earlier          // 0.6.0, which knows of no history
-	returned         // the present one after 0.6.0 has used the flash, and dropped the history
+	present   program = iota
+	earlier           // 0.6.0, which knows of no history
+	returned          // the present one after 0.6.0 has used the flash, and dropped the history
+	corrupted         // the present one, whose history can't be read
 )
 
 // withoutUserData is a log that an earlier program has used.
 type withoutUserData struct{ *nor.Log }
 
 func (withoutUserData) ReadUserData([]byte) bool { return false }
+
+// withCorruptUserData is a log that notices corruption only after it has read the bytes, as package nor does.
+type withCorruptUserData struct{ *nor.Log }
+
+func (withCorruptUserData) ReadUserData(into []byte) bool {
+	into[0] = 3
+	return false
+}
 
 // openFlash opens the log in a board's flash, as when power comes.
 func (b *board) openFlash() (embedded.Store, embedded.HistoryStore) {
@@ -52,6 +61,8 @@ func (b *board) openFlash() (embedded.Store, embedded.HistoryStore) {
 		return &b.log, nil
 	case returned:
 		return &b.log, withoutUserData{&b.log}
+	case corrupted:
+		return &b.log, withCorruptUserData{&b.log}
 	}
 	return &b.log, &b.log
 }
@@ -167,6 +178,20 @@ func TestABoardWithTheFlashThatItHadIsNeverTakenForAnOutdatedOne(t *testing.T) {
 				t.Fatalf("round %d: board %d takes no part: %v", round, b.number, s.Reason)
 			}
 		}
+	}
+}
+
+func TestABoardWithACorruptHistoryIsNotTakenForAnOutdatedOne(t *testing.T) {
+	p := newFlashCluster(t, 1, 3)
+	b, _ := p.followers()
+	p.run(2 * timeout)
+	b.powerCut()
+	b.program = corrupted
+	b.powerUp()
+	p.leader().write("a", "1")
+	p.run(4 * timeout)
+	if s := b.status(); s.Reason != embedded.OK || b.held("a") != "1" {
+		t.Errorf("the board holds %q, and says: %v", b.held("a"), s.Reason)
 	}
 }
 

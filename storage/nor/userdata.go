@@ -12,7 +12,7 @@ func (l *Log) WriteUserData(data []byte) {
 	}
 }
 
-// ReadUserData reads as much of the user data as fits, and reports whether there is any.
+// ReadUserData reads as much of the user data as fits, and reports whether there is any. If not, into may hold corrupt bytes.
 // It is lost if it is corrupt, or if a program without support for it has used the flash since.
 func (l *Log) ReadUserData(into []byte) bool {
 	var h header
