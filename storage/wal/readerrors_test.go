@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
@@ -40,6 +41,29 @@ func TestAFailedReadThatWrapsEOFIsNotTheEndOfTheLog(t *testing.T) {
 		t.Fatalf("opened with %d of 2 durable entries", r.stored().Last)
 	}
 	damage(t, err)
+}
+
+// listedTwice are files whose listing repeats itself, as one in pages may.
+type listedTwice struct{ wal.Files }
+
+func (f listedTwice) List() ([]wal.File, error) {
+	files, err := f.Files.List()
+	return append(files, files...), err
+}
+
+func TestAFileThatIsListedTwiceCountsOnce(t *testing.T) {
+	r := fresh(t)
+	r.do(founded())
+	r.do(r.entries(1, "a"))
+	log, report, err := wal.Open(r.options, listedTwice{r.disk}, r.disk)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Log = log
+	equal(t, "last entry", r.stored().Last, 1)
+	if segment, _, _, _ := r.Body(1); slices.Contains(report.Removed, segment) {
+		t.Errorf("%v are removed", report.Removed)
+	}
 }
 
 // io.ReaderAt allows that.

@@ -85,7 +85,7 @@ func (r *recovery) list() error {
 		return fmt.Errorf("wal: listing the files: %w", err)
 	}
 	slices.SortFunc(files, func(a, b File) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Number, b.Number)) })
-	for _, file := range files {
+	for _, file := range slices.Compact(files) {
 		switch file.Kind {
 		case IdentityFile:
 			r.hasIdentityFile = true
