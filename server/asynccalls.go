@@ -46,7 +46,8 @@ type Calls struct {
 func (s *Server) Calls(tell func([]*Call)) *Calls { return &Calls{server: s, notify: tell} }
 
 // Start begins calls, in their order. Each has its own outcome: a command may take effect though an earlier one has failed,
-// and a read may miss a command that was not answered yet. It panics at a call that is still in flight at this server.
+// and a read may miss a command that was not answered yet. Don't start a call again before its answer, at any server:
+// it could get the answer to another command. Start panics if the call is in flight at this server.
 func (c *Calls) Start(calls []*Call) {
 	now := time.Now()
 	requests, refused := make([]*request, 0, len(calls)), []*Call(nil)
