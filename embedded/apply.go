@@ -10,7 +10,7 @@ func (n *Node) apply() {
 	for n.running {
 		count, snapshot := n.driver.Next(n.batch[:])
 		switch {
-		case snapshot != nil && snapshot.Index > n.applied:
+		case snapshot != nil:
 			n.loadSnapshot(snapshot)
 		case count == 0: // or the store has failed, which the driver will notice
 			return

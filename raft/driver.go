@@ -248,8 +248,7 @@ func (d *Driver) Propose(entries []Entry) (Index, Term, Refusal) {
 // before the call. It refuses with NotLeader, Transferring, TermNotCommitted, ChangePending,
 // BadConfiguration, NotCaughtUp, NoSlot, NoQuorum, TooMuchUncommitted or NoRoom.
 func (d *Driver) Change(c *Configuration) (Index, Refusal) {
-	d.input.Kind = Change
-	d.input.Configuration = *c
+	d.input.Kind, d.input.Configuration = Change, *c
 	refusal, first, _ := d.step(nil)
 	return first, refusal
 }
@@ -289,9 +288,7 @@ func (d *Driver) Compact(s *Snapshot, through Index) Refusal {
 	d.input.Kind, d.input.Index = Compact, through
 	d.input.Snapshot = *s
 	refusal, _, _ := d.step(nil)
-	if refusal.Code == OK {
-		d.wantsSnapshot = false
-	}
+	d.wantsSnapshot = d.wantsSnapshot && refusal.Code != OK
 	return refusal
 }
 
@@ -313,10 +310,13 @@ func (d *Driver) Next(into []Entry) (int, *Snapshot) {
 	if d.applied >= d.node.commit || d.failure != OK { // a failed write may have left a superseded entry in place
 		return 0, nil
 	}
-	if _, _, _, ok := d.storage.Header(d.applied + 1); !ok {
-		return 0, &d.node.snapshot
+	if _, _, _, ok := d.storage.Header(d.applied + 1); ok {
+		return d.storage.Entries(d.applied+1, d.node.commit, d.node.settings.MaxMessageBytes, into), nil
 	}
-	return d.storage.Entries(d.applied+1, d.node.commit, d.node.settings.MaxMessageBytes, into), nil
+	if d.applied >= d.node.snapshot.Index { // not compacted, so the read has failed
+		return 0, nil
+	}
+	return 0, &d.node.snapshot
 }
 
 // Applied reports the state machine's last applied index, so that reads can be served.

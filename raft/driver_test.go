@@ -40,6 +40,18 @@ func TestNothingIsAppliedFromAStorageThatHasFailed(t *testing.T) {
 	tc.check(s.node().Commit() == 1 && len(s.machine) == 0, "it has committed %d, and applied %q", s.node().Commit(), s.machine)
 }
 
+// The driver learns of the failure only at its next step.
+func TestAReadErrorDoesNotSendTheMachineBackToAnOlderSnapshot(t *testing.T) {
+	tc := newTestCluster(t, 3)
+	s := tc.server(3)
+	s.receiveAppend(1, 1, 0, 0, 1, commands(1, 1, "applied", "next")...)
+	s.driver.Receive(&raft.Message{Kind: raft.Append, Cluster: clusterID, From: memberOf(1), To: s.member, Term: 1, Index: 2, Last: 2, LogTerm: 1, Commit: 2}, nil)
+	s.unreadable = true
+	count, snapshot := s.driver.Next(make([]raft.Entry, 1))
+	tc.check(s.applied == 1 && s.node().Commit() == 2, "it has applied %d of %d", s.applied, s.node().Commit())
+	tc.check(count == 0 && snapshot == nil, "Next returns %d entries and the snapshot %+v", count, snapshot)
+}
+
 // A sync that is tried again may succeed although the first one has lost the data.
 func TestAFailureThatIsReportedOnlyOnceStopsTheNode(t *testing.T) {
 	tc := newTestCluster(t, 3)

@@ -90,7 +90,7 @@ type Storage interface {
 	// fills in zeros.
 	Stored(*Stored)
 	// Header returns the term, kind and data size of the entry at an index, and
-	// false where there is none. The driver takes false for compaction, so after a read error Durable must report a failure.
+	// false where there is none. The driver may take false for compaction, so after a read error Durable must report a failure.
 	Header(Index) (Term, EntryKind, uint32, bool)
 	// Configuration fills in the ConfigurationChange at an index, and returns
 	// false where there is none.

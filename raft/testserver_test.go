@@ -24,6 +24,7 @@ type server struct {
 	fewBytes        bool          // the store has room for one byte
 	corruptSnapshot bool          // its snapshot can't be read
 	failsOnce       bool          // the next call of Durable reports a failure, and later ones do not
+	unreadable      bool          // reads of the log fail, and the storage with them
 	machine         []string      // the commands applied
 	applied         raft.Index
 	idleTicks       int    // steps that it asked for as leader, and that sent nothing
@@ -35,8 +36,19 @@ func (s *server) Jitter(raft.Duration) raft.Duration { return s.jitter }
 func (s *server) CountsSuspendedTime() bool          { return !s.clockStops }
 func (s *server) node() *raft.Node                   { return s.driver.Node() }
 
+func (s *server) Header(index raft.Index) (raft.Term, raft.EntryKind, uint32, bool) {
+	if s.unreadable {
+		s.Fail(raft.StorageFailed)
+		return 0, 0, 0, false
+	}
+	return s.Queue.Header(index)
+}
+
 // Entries stops before an entry whose body is lost.
 func (s *server) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
+	if s.unreadable {
+		return 0
+	}
 	if s.damaged >= first {
 		last = min(last, s.damaged-1)
 	}
