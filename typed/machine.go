@@ -21,8 +21,9 @@ import (
 // argument alone: not on a clock, on randomness, or on the order of a map. They are never called concurrently.
 //
 // Each command, result and snapshot is decoded again, and refused if it differs from the original, as with a string that
-// is not UTF-8, a NaN or a time in a named zone. A snapshot is also refused if a pointer or map is shared between two
-// parts of the state. A server that can't take snapshots logs why. Once its log is full, it refuses commands with that reason.
+// is not UTF-8, a NaN, a time in a named zone, or a map's key that is a time outside UTC. A snapshot is also refused if a
+// pointer or map is shared between two parts of the state. A server that can't take snapshots logs why. Once its log is
+// full, it refuses commands with that reason.
 //
 // A type that encodes itself is compared by its method Equal or Cmp, or else field by field. These changes are not
 // refused: fields tagged `json:"-"` become zero, an omitted -0 becomes 0, slices that share an array become copies, a slice
