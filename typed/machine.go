@@ -31,6 +31,9 @@ import (
 // nil becomes null. Within a type that encodes itself, sharing goes unnoticed, and nil counts as empty. Its methods may
 // run concurrently, on copies.
 //
+// A loaded snapshot replaces every pointer, map and slice in the state, also one that refers to a variable outside it. So
+// reach the data only through the pointer that was given to [New]: a pointer or map that the program has kept misses later commands.
+//
 // In a command that another program has encoded, what is missing becomes zero: a field, the end of a short array, or a
 // struct that is null.
 //

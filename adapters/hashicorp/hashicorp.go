@@ -35,7 +35,8 @@ type Config struct {
 	// cluster. It must be the same on all servers, and never change: with a lower one, an FSM that skips
 	// old indexes drops acknowledged commands. A snapshot with another one is refused, and a server
 	// that differs from a majority stops. If it is above 0, a new server takes a snapshot at once and cuts its
-	// log, so that its directory holds the imported state.
+	// log, so that its directory holds the imported state. Servers do not compare what they have imported:
+	// if the first leader lacks it, its snapshot may replace that of all others.
 	IndexOffset uint64
 	// Logger receives the errors of Snapshot, Persist and Restore. By default it is [slog.Default].
 	Logger *slog.Logger
