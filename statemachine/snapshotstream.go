@@ -26,7 +26,8 @@ func WriteState(s State, to io.Writer) error {
 type StreamLoader interface {
 	Machine
 	// LoadFrom replaces the state by a saved one, which is all that the stream holds. It must read all of it, except
-	// a final newline. A machine that returns damage is not used any more. It is called instead of Load.
+	// a final newline. A decoder, as of gob over gzip, leaves the end of a few snapshots unread, and these would be refused:
+	// discard the rest with [io.Copy]. A machine that returns damage is not used any more. It is called instead of Load.
 	LoadFrom(from io.Reader) Damage
 }
 
