@@ -192,7 +192,7 @@ func (c *comparison) compareMaps(a, b reflect.Value) (first *changeError) {
 	c.note(a, 1)
 	for key, value := range a.Seq2() {
 		var change *changeError
-		if other := b.MapIndex(key); other.IsValid() && !isTimeOutsideUTC(key) {
+		if other := b.MapIndex(key); other.IsValid() && !hasTimeOutsideUTC(key) {
 			change = c.compare(addressable(value), addressable(other)).within("[…]")
 		} else {
 			change = &changeError{why: "has a key that would be decoded as another one: strings must be UTF-8, and times in UTC"}
@@ -204,14 +204,22 @@ func (c *comparison) compareMaps(a, b reflect.Value) (first *changeError) {
 	return first
 }
 
-// isTimeOutsideUTC reports whether a key is or embeds such a time. Whether it is decoded as the same key depends on the
+// hasTimeOutsideUTC reports whether a key is or holds such a time. Whether it is decoded as the same key depends on the
 // server's zone, so one server would apply a command that another rejects.
-func isTimeOutsideUTC(key reflect.Value) bool {
+func hasTimeOutsideUTC(key reflect.Value) bool {
 	if key.Kind() != reflect.Struct {
 		return false
 	}
-	t, is := reflect.TypeAssert[interface{ Location() *time.Location }](key)
-	return is && t.Location() != time.UTC
+	if isTime(key.Type()) {
+		t, _ := reflect.TypeAssert[time.Time](key.Convert(reflect.TypeFor[time.Time]()))
+		return t.Location() != time.UTC
+	}
+	for _, field := range addressable(key).Fields() {
+		if hasTimeOutsideUTC(readable(field)) {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *comparison) compareInterfaces(a, b reflect.Value) *changeError {

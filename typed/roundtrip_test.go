@@ -107,10 +107,16 @@ func TestAStateThatJSONKeepsIsSaved(t *testing.T) {
 	}
 }
 
+// A slot has a private time.
+type slot struct{ start time.Time }
+
+func (s slot) MarshalText() ([]byte, error)     { return s.start.MarshalText() }
+func (s *slot) UnmarshalText(text []byte) error { return s.start.UnmarshalText(text) }
+
 // JSON decodes such a key into the server's zone if the offset fits, and only there would it find the key again.
 func TestATimeAsAKeyIsAcceptedOnlyInUTC(t *testing.T) {
 	type day struct{ time.Time }
-	for _, m := range []*typed.Machine{typed.New(&Box[map[time.Time]int]{}), typed.New(&Box[map[day]int]{})} {
+	for _, m := range []*typed.Machine{typed.New(&Box[map[time.Time]int]{}), typed.New(&Box[map[day]int]{}), typed.New(&Box[map[slot]int]{})} {
 		for offset, want := range map[string]string{"Z": `{"result"`, "+00:00": "times in UTC", "+02:00": "times in UTC", "+05:30": "times in UTC"} {
 			if got := m.Apply(1, fmt.Appendf(nil, `{"Value":{"2026-07-01T00:00:00%s":1}}`, offset)); !strings.Contains(string(got), want) {
 				t.Errorf("%T, %s: got %s, want %q in it", m.State(), offset, got, want)
