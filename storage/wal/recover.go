@@ -17,6 +17,10 @@ import (
 // store may have promised, a *VersionError, an *OptionsError, or what reading has
 // failed with. What it returns as stored is durable. No operation of an earlier log on these files may
 // still be carried out or reported: each log numbers its operations from 1.
+//
+// The last batch may not be durable if its data can't be read. It is kept, although a crash may have
+// torn it, and a later Open that finds it torn cuts it off. To rule this out, call [Log.WriteEndMarker] and complete
+// all operations before the driver starts.
 func Open(options Options, files Files, executor Executor) (*Log, *Report, error) {
 	if err := options.check(); err != nil {
 		return nil, nil, err
