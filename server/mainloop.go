@@ -103,7 +103,10 @@ func (m *mainLoop) open() error {
 	if report.TornBytes > 0 {
 		m.config.Logger.Warn("the end of the log was dropped", "bytes", report.TornBytes)
 	}
-	return m.checkDirectory()
+	if err := m.checkDirectory(); err != nil || len(report.Damaged) == 0 {
+		return err
+	}
+	return m.confirmLastBatch()
 }
 
 // start starts the core, if the log has an identity. isNew: it was written just now.

@@ -89,6 +89,22 @@ func TestDamageToTheLastEntryOfAClosedServerIsLoggedOnceAndNotTakenForATornWrite
 	})
 }
 
+func TestTheLastBatchOfADamagedLogIsConfirmedBeforeTheCoreStarts(t *testing.T) {
+	runInVirtualTime(t, func(t *testing.T) {
+		b := buildStore(t, membersOf("vvv")).letters("a").letters("b")
+		_, last, _, _ := b.log.Body(2)
+		b.damageEntry(1).overwrite(last+2*4096, make([]byte, 2*4096)) // the end marker
+		s := b.startStepped()
+		afterCrash, err := os.ReadFile(filepath.Join(b.path, firstSegmentName))
+		mustSucceed(t, err)
+		s.stop()
+		b.file(firstSegmentName, afterCrash).overwrite(last, []byte{0xff})
+		s.restart()
+		s.equal("the last entry", s.driver.Node().Last(), 2)
+		s.stop()
+	})
+}
+
 func TestALoneServerServesAgainOnceItsEntriesCanBeRead(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		s := newSteppedServer(t, Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
