@@ -60,14 +60,54 @@ func proposeUntilFull(ctx context.Context, leader *testServer) error {
 	return errors.New("the log is never full")
 }
 
+// proposeSingly has short commands applied one at a time, so that each takes three blocks of the log.
+func proposeSingly(ctx context.Context, leader *testServer, count int) error {
+	for n := range count {
+		if _, err := leader.server.Propose(ctx, []byte{1}); err != nil {
+			return fmt.Errorf("command %d: %w", n, err)
+		}
+		time.Sleep(unit / 4)
+	}
+	return nil
+}
+
 func TestTheLogIsCutBeforeTheDiskIsFull(t *testing.T) {
 	withVolumes(t, 3, volumeBytes, func(ctx context.Context, c *testCluster) error {
+		return proposeSingly(ctx, c.leader(ctx), 700)
+	})
+}
+
+func TestTheLogIsCutWhenAnotherProgramTakesMostOfTheDisk(t *testing.T) {
+	withVolumes(t, 3, 100*volumeBytes, func(ctx context.Context, c *testCluster) error {
 		leader := c.leader(ctx)
-		for n := range 700 { // one at a time, each takes three blocks of the log
-			if _, err := leader.server.Propose(ctx, []byte{1}); err != nil {
-				return fmt.Errorf("command %d: %w", n, err)
+		if err := proposeSingly(ctx, leader, 200); err != nil {
+			return err
+		}
+		for _, s := range c.servers {
+			s.disk.resize(volumeBytes) // the log uses more than half of that
+		}
+		return proposeSingly(ctx, leader, 500)
+	})
+}
+
+func TestEntriesThatAStoppedFollowerLacksDoNotFillTheDisk(t *testing.T) {
+	withVolumes(t, 3, volumeBytes, func(ctx context.Context, c *testCluster) error {
+		leader, stopped := c.leader(ctx), c.follower(ctx)
+		stopped.crash()
+		if err := errors.Join(proposeSingly(ctx, leader, 700), stopped.start(nil)); err != nil {
+			return err
+		}
+		return catchUp(ctx, stopped, leader)
+	})
+}
+
+// No process writes enough to fill the disk, but all of them together do.
+func TestTheLogIsCutBeforeTheDiskIsFullThoughTheServerRestartsOften(t *testing.T) {
+	withVolumes(t, 1, volumeBytes, func(ctx context.Context, c *testCluster) error {
+		for range 14 {
+			if err := errors.Join(proposeSingly(ctx, c.leader(ctx), 50), c.at(1).restart(false)); err != nil {
+				return err
 			}
-			time.Sleep(unit / 4)
 		}
 		return nil
 	})

@@ -60,6 +60,37 @@ func TestAChangeInASessionIsMadeOnceOverHTTP(t *testing.T) {
 	}
 }
 
+// Sessions of both clusters are opened at the same indexes of their logs, and each sends its first command.
+func TestASessionOfAReplacedClusterGetsNoAnswerOfAnotherSessionOverHTTP(t *testing.T) {
+	t.Parallel()
+	c := servicetest.StartCluster(t, nil, nil)
+	open := func() string {
+		status, opened := curl(t, "POST", "http://"+c.Services[c.Leader()].Address()+"/v1/sessions", "")
+		if status != http.StatusOK {
+			t.Fatalf("%d %s", status, opened)
+		}
+		return strings.Trim(strings.TrimPrefix(opened, `{"session":`), "}")
+	}
+	put := func(key, session string) (int, string) {
+		return curl(t, "PUT", "http://"+c.Services[c.Follower()].Address()+"/v1/keys/"+key+"?sequence=1&session="+session, "")
+	}
+	var old []string
+	for range 8 { // the number of entries before the first session varies
+		old = append(old, open())
+	}
+	c.Replace(8)
+	for range 8 {
+		if status, body := put("fresh", open()); status != http.StatusOK {
+			t.Fatalf("a new session: %d %s", status, body)
+		}
+	}
+	for _, session := range old {
+		if status, body := put("old", session); !strings.Contains(body, "SESSION_ENDED") {
+			t.Errorf("session %s of the replaced cluster: %d %s", session, status, body)
+		}
+	}
+}
+
 func TestAStaleReadWithoutALeaderCountsTheEntriesThatItCantShow(t *testing.T) {
 	t.Parallel()
 	c := servicetest.StartCluster(t, nil, nil)

@@ -107,3 +107,18 @@ func TestARequestOverHTTPFailsSoonWhenAMajorityIsDown(t *testing.T) {
 		}
 	})
 }
+
+// A read has no effect, so the follower repeats it under the next leader.
+func TestAReadOverHTTPIsServedSoonAfterItsLeaderFallsSilent(t *testing.T) {
+	for _, request := range []string{"GET /v1/keys/name", "GET /v1/keys"} {
+		withLeader1(t, 3, func(c *VirtualCluster) {
+			expectExchanges(c, 2, []httpExchange{{"PUT /v1/keys/name", "Ada", 200, "revision"}})
+			c.Isolate(1)
+			begun := time.Now()
+			expectExchanges(c, 2, []httpExchange{{request, "", 200, "Ada"}})
+			if took := time.Since(begun); took > 4*time.Second {
+				c.Errorf("%s takes %v of virtual time", request, took)
+			}
+		})
+	}
+}

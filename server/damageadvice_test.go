@@ -1,0 +1,94 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// cutLog has the leader take a snapshot of new commands and cut its log, and returns the snapshot's file.
+func cutLog(ctx context.Context, leader *testServer) (string, error) {
+	if err := proposeMany(leader, 64); err != nil {
+		return "", err
+	}
+	if err := leader.server.Compact(ctx); err != nil {
+		return "", err
+	}
+	time.Sleep(electionTimeout)
+	names, err := filepath.Glob(filepath.Join(leader.directory(), "snapshot-*"))
+	if len(names) != 1 {
+		return "", errors.Join(err, fmt.Errorf("the snapshots are %q", names))
+	}
+	return names[0], nil
+}
+
+// expectSafeAdvice checks that an error names the damaged file, advises to replace the server, and warns of older copies.
+func expectSafeAdvice(ended error, file string) error {
+	for _, want := range []string{filepath.Base(file), "driftless cluster replace", "don't put an older copy back"} {
+		if !strings.Contains(fmt.Sprint(ended), want) {
+			return fmt.Errorf("the error does not say %q: %w", want, ended)
+		}
+	}
+	return nil
+}
+
+func TestTheAdviceForMissingAndTruncatedFilesWarnsOfOlderCopies(t *testing.T) {
+	for name, damage := range map[string]func(snapshot string) (file string, err error){
+		"the snapshot is missing":   func(snapshot string) (string, error) { return snapshot, os.Remove(snapshot) },
+		"the snapshot is truncated": func(snapshot string) (string, error) { return snapshot, os.Truncate(snapshot, 10) },
+		"the log is missing": func(snapshot string) (string, error) {
+			segments, err := filepath.Glob(filepath.Join(filepath.Dir(snapshot), "log-*"))
+			for _, segment := range segments {
+				err = errors.Join(err, os.Remove(segment))
+			}
+			return firstSegmentName, err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+				s := c.leader(ctx)
+				snapshot, err := cutLog(ctx, s)
+				if err != nil {
+					return err
+				}
+				s.crash()
+				file, err := damage(snapshot)
+				if err != nil {
+					return err
+				}
+				return expectSafeAdvice(s.start(nil), file)
+			})
+		})
+	}
+}
+
+func TestALeaderThatFindsItsSnapshotDamagedWhileSendingItWarnsOfOlderCopies(t *testing.T) {
+	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+		leader, lagging := c.leader(ctx), c.follower(ctx)
+		lagging.crash()
+		snapshot, err := cutLog(ctx, leader)
+		if err != nil {
+			return err
+		}
+		image, err := os.ReadFile(snapshot)
+		if err != nil {
+			return err
+		}
+		image[len(image)/2]++
+		if err := errors.Join(os.WriteFile(snapshot, image, 0o600), lagging.start(nil)); err != nil {
+			return err
+		}
+		select {
+		case <-leader.server.ended:
+			leader.up = false
+			return expectSafeAdvice(leader.server.Wait(), snapshot)
+		case <-time.After(time.Minute):
+			return errors.New("the leader has not noticed the damage")
+		}
+	})
+}
