@@ -447,3 +447,37 @@ func TestALeaderStoresItsCommitIndexBeforeItDropsATermRun(t *testing.T) {
 	s.Stored(&stored)
 	tc.check(s.node().Role() == raft.Leader && stored.HardState.Commit == last, "it has stored %+v", stored.HardState)
 }
+
+func TestMoreLeadersWithoutACommitThanTermRunsDoNotEndACluster(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		voters  int
+		leaders []raft.ID // in turns
+		end     func(*server)
+	}{
+		{"the leader steps down for lack of a quorum", 3, []raft.ID{1}, func(s *server) { s.tc.advance(timeout + heartbeat) }},
+		{"two leaders of five restart in turns", 5, []raft.ID{1, 2}, (*server).restart},
+		{"the leader of two voters takes a proposal before each restart", 2, []raft.ID{2}, func(s *server) {
+			s.tryPropose("x")
+			s.restart()
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			tc := newTestCluster(t, c.voters, func(tc *testCluster) { tc.entries = 4 * raft.MaxTermRuns })
+			for range raft.MaxTermRuns + 5 {
+				for _, id := range c.leaders {
+					c.end(tc.winAmong(id, cutOff()))
+					tc.inFlight = nil
+				}
+			}
+			for _, s := range tc.servers {
+				tc.check(s.node().Commit() == 0 && s.node().Term() > raft.MaxTermRuns, "many terms should have passed without a commit")
+			}
+			for _, s := range tc.servers[c.voters/2+1:] { // every election now needs the servers with many terms
+				s.crash()
+			}
+			tc.run(10 * timeout)
+			tc.checkWritable(cutOff())
+		})
+	}
+}

@@ -316,3 +316,37 @@ func TestEntriesCountAsDurableAsTheirWritesCompleteHoweverManyWaitAndAcrossAStar
 	s.persist()
 	tc.check(s.node().Durable() == 20, "after all writes")
 }
+
+func TestEveryServerKeepsUpWhetherTheTransportCallsThePeerOrQueues(t *testing.T) {
+	for _, transport := range []string{"direct", "queued"} {
+		for _, c := range []struct {
+			name   string
+			voters int
+			event  func(tc *testCluster, leader *server)
+		}{
+			{"leadership is transferred among seven", 7, func(_ *testCluster, leader *server) { leader.driver.Transfer(memberOf(7)) }},
+			{"two learners are added", 3, func(tc *testCluster, leader *server) { tc.addLearners(leader, 4, 5) }},
+			{"a follower needs a snapshot", 5, func(tc *testCluster, leader *server) {
+				tc.crash(2)
+				tc.checkWritable(cutOff())
+				leader.snapshotAt(leader.applied)
+				tc.start(tc.server(2))
+			}},
+		} {
+			t.Run(transport+"/"+c.name, func(t *testing.T) {
+				tc := newTestCluster(t, c.voters)
+				if transport == "direct" {
+					if raft.MaxMembers < 16 {
+						t.Skip("a board has one server")
+					}
+					tc.sent = func(*packet) { tc.deliver(cutOff()) }
+				}
+				tc.run(3 * timeout)
+				c.event(tc, tc.checkWritable(cutOff()))
+				tc.run(timeout)
+				leader := tc.checkWritable(cutOff())
+				tc.checkAllHaveApplied(leader.node().Last())
+			})
+		}
+	}
+}

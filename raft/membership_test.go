@@ -320,3 +320,104 @@ func TestAServerWhoseRemovalIsTruncatedIsAVoterAgain(t *testing.T) {
 	s.receive(raft.Message{Kind: raft.TimeoutNow, From: memberOf(2), Term: 2})
 	tc.check(s.node().Role() == raft.Candidate, "it does not campaign")
 }
+
+func TestAChangeThatNeedsAnAbsentVoterIsRefusedUntilItReturns(t *testing.T) {
+	for _, c := range []struct {
+		name              string
+		voters            int
+		absent, returning []raft.ID
+		wanted            raft.Configuration
+		crashed, compact  bool
+	}{
+		{"the leader of five removes itself", 5, []raft.ID{4, 5}, []raft.ID{4, 5}, membersOf([]raft.ID{2, 3, 4, 5}), true, false},
+		{"a live voter of five becomes a learner", 5, []raft.ID{2, 3}, []raft.ID{2, 3}, membersOf([]raft.ID{1, 2, 3, 4}, 5), true, false},
+		{"three live voters of five are removed", 5, []raft.ID{5}, []raft.ID{5}, membersOf([]raft.ID{1, 5}), true, false},
+		{"one of three dead voters of seven returns", 7, []raft.ID{5, 6, 7}, []raft.ID{6}, membersOf([]raft.ID{1, 2, 3, 5, 6, 7}), true, false},
+		{"a partition ends", 3, []raft.ID{2}, []raft.ID{2}, membersOf([]raft.ID{2, 3}), false, false},
+		{"the voter needs a snapshot when it returns", 4, []raft.ID{4}, []raft.ID{4}, membersOf([]raft.ID{1, 4}), true, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			tc := newTestCluster(t, c.voters)
+			leader, open := tc.elect(1), cutOff(c.absent...)
+			if c.crashed {
+				tc.crash(c.absent...)
+			}
+			tc.runWhere(2*timeout, open)
+			_, refusal := leader.driver.Change(&c.wanted)
+			tc.check(refusal.Code == raft.NoQuorum && leader.node().Last() == 1, "got %v", refusal)
+			tc.runWhere(3*timeout, open)
+			if tc.checkWritable(open); c.compact {
+				leader.snapshotAt(leader.applied)
+			}
+			for _, id := range c.returning {
+				if c.crashed {
+					tc.start(tc.server(id))
+				}
+			}
+			tc.run(timeout)
+			leader.change(c.wanted)
+			tc.run(3 * timeout)
+			tc.checkMembers(tc.checkWritable(cutOff()), &c.wanted)
+		})
+	}
+}
+
+// checkMembers checks that a server's configuration has the wanted voters and learners, in any slots.
+func (tc *testCluster) checkMembers(s *server, wanted *raft.Configuration) {
+	tc.t.Helper()
+	got, _ := s.node().Configuration()
+	var voters, learners raft.MemberSet
+	for slot, m := range wanted.Members {
+		if wanted.Voters>>slot&1 != 0 {
+			voters |= got.Find(m)
+		} else if wanted.Learners>>slot&1 != 0 {
+			learners |= got.Find(m)
+		}
+		tc.check(wanted.AllMembers()>>slot&1 == 0 || got.Find(m) != 0, "%v is no member", m)
+	}
+	tc.check(got.Voters == voters && got.Learners == learners && got.Outgoing == 0, "the configuration is %+v", *got)
+}
+
+func TestReplacingAMemberTakesTwoChangesWhenNoSlotIsFree(t *testing.T) {
+	const last = raft.MaxMembers - 1
+	for _, c := range []struct {
+		name         string
+		voters, slot int
+		next         raft.Member
+	}{
+		{"a voter by a server with another ID", raft.MaxMembers, last, memberOf(99)},
+		{"a learner by its next incarnation", 3, last, raft.Member{ID: last + 1, Incarnation: 2}},
+		{"a voter while learners hold the other slots", 3, 1, raft.Member{ID: 2, Incarnation: 2}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			tc, full := newTestCluster(t, c.voters), configurationOf(raft.MaxMembers)
+			leader := tc.elect(1)
+			if c.voters < raft.MaxMembers {
+				for id := c.voters + 1; id <= raft.MaxMembers; id++ {
+					tc.join(raft.ID(id))
+				}
+				full.Voters, full.Learners = 1<<c.voters-1, full.Voters&^(1<<c.voters-1)
+				leader.change(full)
+				tc.run(3 * heartbeat)
+			}
+			tc.servers[c.slot].crash()
+			s := tc.addServer(c.next.ID, c.next.Incarnation)
+			new(raft.Driver).Join(s, &raft.Identity{Cluster: clusterID, Self: c.next})
+			tc.start(s)
+			removed := full
+			removed.Members[c.slot], removed.Voters, removed.Learners = raft.Member{}, full.Voters&^(1<<c.slot), full.Learners&^(1<<c.slot)
+			replaced := removed
+			replaced.Members[c.slot], replaced.Learners = c.next, removed.Learners|1<<c.slot
+			_, refusal := leader.driver.Change(&replaced)
+			tc.check(refusal.Code == raft.NoSlot && refusal.Node == c.next.ID, "got %v", refusal)
+			for _, step := range []*raft.Configuration{&full, &removed, &replaced} {
+				if step != &full {
+					leader.change(*step)
+				}
+				tc.run(3 * heartbeat)
+				tc.checkMembers(leader, step)
+			}
+			tc.check(s.applied == leader.node().Last(), "the new member has applied %d entries", s.applied)
+		})
+	}
+}

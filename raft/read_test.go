@@ -397,3 +397,39 @@ func TestAStaleReadNeedsNoLeader(t *testing.T) {
 	point := tc.server(1).read(raft.Stale)
 	tc.check(tc.server(1).driver.Resolve(&point) == raft.ReadReady, "it waits")
 }
+
+// The voters with the shorter promise elect a second leader while the first still has its role.
+func TestALeaderServesNoLeaseReadAfterVotersWithOtherTimeoutsHaveReplacedIt(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		voters   int
+		patient  []raft.ID // with a longer election timeout, and cut off together
+		transfer bool      // server 1 gets its role from server 3
+	}{
+		{"two of five have the longer timeout", 5, []raft.ID{1, 2}, false},
+		{"three of seven have the longer timeout", 7, []raft.ID{1, 4, 7}, false},
+		{"leadership is transferred to the server with the longer timeout", 3, []raft.ID{1}, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			tc := newTestCluster(t, c.voters, func(tc *testCluster) { tc.settings.LeaseReads = true })
+			tc.settings.ElectionTimeout = 6 * timeout
+			for _, id := range c.patient {
+				tc.server(id).restart()
+			}
+			if c.transfer {
+				tc.elect(3).driver.Transfer(memberOf(1))
+				tc.run(3 * heartbeat)
+			} else {
+				tc.elect(1)
+			}
+			old := tc.checkWritable(cutOff())
+			tc.runWhere(3*timeout, cutOff(c.patient...))
+			next := tc.checkWritable(cutOff(c.patient...))
+			tc.check(old == tc.server(1) && old != next && old.node().Role() == raft.Leader, "there should be two leaders")
+			_, refusal := old.driver.Read(raft.Lease)
+			tc.check(refusal.Code == raft.NoLease, "the old leader answers %v", refusal)
+			_, refusal = next.driver.Read(raft.Lease)
+			tc.check(refusal.Code == raft.OK, "the new leader answers %v", refusal)
+		})
+	}
+}

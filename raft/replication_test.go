@@ -438,3 +438,45 @@ func TestAFollowerThatLosesWhatItToldOfIsSentItAgain(t *testing.T) {
 	tc.runWhere(5*timeout, cutOff(3))
 	tc.check(leader.node().Commit() == leader.node().Last(), "the leader's no-op should be committed")
 }
+
+// The servers restart with a limit that is lower than the size of the entries in their logs.
+func TestEntriesAboveALoweredMessageLimitAreStillSent(t *testing.T) {
+	large := strings.Repeat("x", 500)
+	for name, receiver := range map[string]func(*testCluster) *server{
+		"by a former follower": func(tc *testCluster) *server {
+			tc.start(tc.server(3))
+			tc.elect(2)
+			return tc.server(3)
+		},
+		"to a new learner": func(tc *testCluster) *server {
+			tc.addLearners(tc.elect(1), 4)
+			return tc.server(4)
+		},
+		"to repair a damaged entry": func(tc *testCluster) *server {
+			s := tc.server(2)
+			s.damaged, s.jitter = 3, 0 // it asks server 1
+			s.restart()
+			tc.run(3 * timeout)
+			tc.check(s.repaired == large, "it has got %d bytes", len(s.repaired))
+			return s
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tc := newTestCluster(t, 3)
+			leader := tc.elect(1)
+			tc.crash(3)
+			commands := []string{"a", large, large, "b"}
+			for _, command := range commands {
+				leader.propose(command)
+			}
+			tc.run(heartbeat)
+			tc.settings.MaxMessageBytes, tc.settings.MaxInflightBytes, tc.settings.MaxUncommittedBytes = 64, 64, 64
+			leader.restart()
+			tc.server(2).restart()
+			s := receiver(tc)
+			tc.run(3 * timeout)
+			tc.checkWritable(cutOff())
+			tc.check(slices.Equal(s.machine, append(commands, "w")), "it has applied %d commands", len(s.machine))
+		})
+	}
+}

@@ -273,3 +273,45 @@ func TestAChunkThatCannotBeReadIsNotSent(t *testing.T) {
 	tc.run(5 * heartbeat)
 	tc.check(s.applied == 7, "and be sent the snapshot when it can be read")
 }
+
+func TestASnapshotOfAnEmptyStateReachesAServerThatLacksItsEntries(t *testing.T) {
+	for name, receiver := range map[string]func(tc *testCluster, leader *server) *server{
+		"a new learner": func(tc *testCluster, leader *server) *server {
+			tc.addLearners(leader, 4)
+			return tc.server(4)
+		},
+		"its only chunk is lost at first": func(tc *testCluster, _ *server) *server {
+			tc.start(tc.server(3))
+			lost := 0
+			tc.runWhere(5*heartbeat, func(p *packet) bool {
+				if p.Kind == raft.SnapshotChunk {
+					lost++
+				}
+				return p.Kind != raft.SnapshotChunk
+			})
+			tc.check(lost > 0, "no chunk was sent")
+			return tc.server(3)
+		},
+		"the leader has loaded it at a restart": func(tc *testCluster, leader *server) *server {
+			leader.restart()
+			tc.start(tc.server(3))
+			tc.elect(1)
+			return tc.server(3)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tc, leader := withSixEntries(t, 3)
+			tc.crash(3)
+			tc.checkWritable(cutOff())
+			var empty raft.Snapshot
+			leader.TakeSnapshot(leader.applied, nil, &empty)
+			refusal := leader.driver.Compact(&empty, leader.applied)
+			tc.check(refusal.Code == raft.OK, "got %v", refusal)
+			s := receiver(tc, leader)
+			tc.run(timeout)
+			s.restart()
+			tc.checkWritable(cutOff())
+			tc.check(slices.Equal(s.machine, []string{"", "w"}), "it has applied %q", s.machine)
+		})
+	}
+}
