@@ -109,6 +109,20 @@ func TestAClusterHasAtMostTheMaximumOfMembers(t *testing.T) {
 	})
 }
 
+func TestAMemberOfAFullClusterIsReplacedInTwoChanges(t *testing.T) {
+	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
+		leader, replacement := clusterServerOf(c, 1), absentLearner(5)
+		for id := raft.ID(2); id <= raft.MaxMembers; id++ {
+			mustSucceed(c, errOf(leader.Add(c.Ctx, absentLearner(id))))
+		}
+		replacement.Incarnation++
+		mustSucceed(c, errOf(leader.Add(c.Ctx, replacement)))
+		if m := c.Status(1).Members; len(m) != raft.MaxMembers || m[4].Member != (raft.Member{ID: 5, Incarnation: 2}) {
+			c.Errorf("the members are %+v", m)
+		}
+	})
+}
+
 func TestOnlyALeaderChangesMembers(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
 		follower := clusterServerOf(c, 2)
