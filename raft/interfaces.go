@@ -3,7 +3,7 @@ package raft
 // Clock is a node's source of time and randomness.
 type Clock interface {
 	// Now is monotonic. A counter that wraps, such as a 32-bit one, must be extended to
-	// 64 bits: if time goes back, the node's timers stand still.
+	// 64 bits: if time goes back, the node's timers stand still and its lease does not end.
 	Now() Instant
 	// Jitter returns a uniformly random duration below limit. It sets the next election
 	// timeout, and picks the peer to fetch a damaged entry from. It is the only
