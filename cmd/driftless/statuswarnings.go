@@ -73,17 +73,19 @@ func snapshotLag(member, best *api.StatusResponse) string {
 		"the log is cut faster than a snapshot is sent: raise snapshot-rate, or write less for a while", member.GetLast(), best.GetFirst())
 }
 
-// silentVoters returns the voters that don't answer, and whether those that do are a majority.
+// silentVoters returns the voters that don't answer, and whether those that do are a majority. A joint configuration also
+// needs a majority without the voters that are leaving (§4.3).
 func (c *clusterStatus) silentVoters() (silent []uint32, majority bool) {
-	voters := 0
+	members, answering := map[string]int{}, map[string]int{} // by part
 	for i := range c.Servers {
-		if s := &c.Servers[i]; s.Part != "learner" {
-			if voters++; s.Role == "" {
-				silent = append(silent, s.ID)
-			}
+		s := &c.Servers[i]
+		if members[s.Part]++; s.Role != "" {
+			answering[s.Part]++
+		} else if s.Part != "learner" {
+			silent = append(silent, s.ID)
 		}
 	}
-	return silent, 2*len(silent) < voters
+	return silent, 2*len(silent) < len(c.Servers)-members["learner"] && (members["leaving"] == 0 || 2*answering["voter"] > members["voter"])
 }
 
 // neededLearners returns the learners of a cluster of three or more servers with fewer than three voters. An interrupted

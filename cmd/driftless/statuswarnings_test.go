@@ -39,6 +39,20 @@ func TestAnAdditionSaysThatTheLogIsCutBeforeTheNewServerCatchesUp(t *testing.T) 
 	}
 }
 
+func TestTheAdviceDuringARemovalNamesTheSilentVoterThatItNeeds(t *testing.T) {
+	members := []*api.Member{{Id: 1, Part: api.Member_VOTER}, {Id: 2, Part: api.Member_LEAVING}, {Id: 3, Part: api.Member_VOTER}}
+	now, err := clusterPoll{
+		{address: "a", given: true, answer: &api.StatusResponse{Cluster: 7, Id: 1, Term: 2, Role: "follower", Members: members}},
+		{address: "b", given: true, answer: &api.StatusResponse{Cluster: 7, Id: 2, Term: 2, Role: "follower", Members: members}},
+	}.status()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if said := strings.Join(now.Warnings, " "); !strings.Contains(said, "A leader needs a majority of the voters: start server 3") {
+		t.Error(said)
+	}
+}
+
 func TestTheAdviceForEmptyServersSaysThatASilentOneMayHaveACluster(t *testing.T) {
 	now, err := clusterPoll{{address: "a", given: true, answer: &api.StatusResponse{}}, {address: "b", given: true, err: errors.New("refused")}}.status()
 	if err != nil {
