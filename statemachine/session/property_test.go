@@ -127,6 +127,10 @@ func checkLoad(t *testing.T, data []byte) {
 	if s.Save(got); !slices.Equal(got, want) {
 		t.Errorf("the state is\n%x, want\n%x", got, want)
 	}
-	s.index = 1 << 40
-	s.add(s.open(t), 1)
+	// The ID is not the index if the snapshot has a higher one.
+	status, id, _ := session.ParseResponse(s.apply(s.buffer[:session.PutOpen(s.buffer[:])]))
+	if status != session.Opened {
+		t.Errorf("opening a session: %v", status)
+	}
+	s.add(id, 1)
 }
