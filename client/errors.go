@@ -106,7 +106,8 @@ func (e *Error) permanent() bool {
 	if e.Reason == protocol.NoCluster || e.Reason == protocol.WrongCluster { // another server may belong to the client's cluster
 		return e.final
 	}
-	return e.retryDelay == 0 && !e.Unknown
+	// The lost answer may be that to a read, or to the status that precedes a request: then Unknown is false.
+	return e.retryDelay == 0 && !e.Unknown && e.Reason != protocol.OutcomeUnknown
 }
 
 func init() {

@@ -41,6 +41,23 @@ func TestARequestIsRepeatedOnlyIfThatCanHelp(t *testing.T) {
 	}
 }
 
+func TestACallIsRepeatedIfAMemberLostTheAnswerToTheStatusBeforeIt(t *testing.T) {
+	for name, call := range map[string]func(*fakeCluster, *Client){
+		"a put": (*fakeCluster).put,
+		"a get": (*fakeCluster).get,
+		"a transfer": func(f *fakeCluster, c *Client) {
+			if err := c.Cluster(f.ctx, func(service api.ClusterClient) error { return errOf(service.Transfer(f.ctx, &api.TransferRequest{})) }); err != nil {
+				f.t.Error(err)
+			}
+		},
+	} {
+		runInVirtualTime(t, name, func(_ *testing.T, f *fakeCluster) {
+			f.start("a").status = inSequence(serverError(protocol.OutcomeUnknown, 0))
+			call(f, f.clientWith(&Config{Servers: []string{"a"}, Cluster: 7}))
+		})
+	}
+}
+
 func TestAnOverloadedLeaderIsAskedAgainAfterGrowingPauses(t *testing.T) {
 	for reason, refusals := range map[string]int{protocol.Busy: 9, protocol.ChangePending: 9, protocol.LogFull: 4} {
 		runInVirtualTime(t, reason, func(t *testing.T, f *fakeCluster) {
