@@ -39,7 +39,7 @@ func (c *clusterServer) Add(ctx context.Context, r *api.AddRequest) (*api.AddRes
 		switch {
 		case at < 0 && added:
 			return nil, refuse(protocol.NoSuchMember, fmt.Sprintf("another request has removed server %d again", newMember.ID))
-		case at < 0 && len(now) == raft.MaxMembers && len(wanted) < len(now):
+		case len(now) == raft.MaxMembers && len(wanted) < len(now):
 			return wanted, nil // the old member's slot is free only after its removal
 		case at < 0:
 			return append(wanted, server.MemberStatus{Member: newMember, Learner: true}), nil
