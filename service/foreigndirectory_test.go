@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -17,7 +16,8 @@ import (
 func unmarkedDirectory(t *testing.T, commands []string) string {
 	t.Helper()
 	directory, self := t.TempDir(), raft.Member{ID: 1, Incarnation: 1}
-	s, err := server.New(&server.Config{Directory: directory, ElectionTimeout: 50 * time.Millisecond}, kv.New(1))
+	// With a short election timeout a slow flush counts as a stalled disk, and the server takes a snapshot.
+	s, err := server.New(&server.Config{Directory: directory}, kv.New(1))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,19 +52,22 @@ func TestTheStoreRefusesAnUnmarkedDirectoryOfAnotherProgramAndMarksItsOwn(t *tes
 		"a put in a session":   {commands: []string{open, header + put}, marked: true},
 		"both":                 {commands: []string{"add", "\x01" + put}},
 	} {
-		directory := unmarkedDirectory(t, c.commands)
-		_, recovering := ReadForRecovery(directory)
-		s, starting := New(&Config{Server: server.Config{Directory: directory}})
-		if starting == nil {
-			_ = s.Close(t.Context())
-		}
-		for _, err := range []error{recovering, starting} {
-			if (err != nil) != c.refused || err != nil && !strings.Contains(err.Error(), "none is for the key-value store") {
-				t.Errorf("%s: %v", name, err)
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			directory := unmarkedDirectory(t, c.commands)
+			_, recovering := ReadForRecovery(directory)
+			s, starting := New(&Config{Server: server.Config{Directory: directory}})
+			if starting == nil {
+				_ = s.Close(t.Context())
 			}
-		}
-		if mark, _ := os.ReadFile(filepath.Join(directory, "package")); (string(mark) == "service") != c.marked {
-			t.Errorf("%s: the mark is %q", name, mark)
-		}
+			for _, err := range []error{recovering, starting} {
+				if (err != nil) != c.refused || err != nil && !strings.Contains(err.Error(), "none is for the key-value store") {
+					t.Error(err)
+				}
+			}
+			if mark, _ := os.ReadFile(filepath.Join(directory, "package")); (string(mark) == "service") != c.marked {
+				t.Errorf("the mark is %q", mark)
+			}
+		})
 	}
 }
