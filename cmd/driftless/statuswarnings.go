@@ -76,16 +76,26 @@ func snapshotLag(member, best *api.StatusResponse) string {
 // silentVoters returns the voters that don't answer, and whether those that do are a majority. A joint configuration also
 // needs a majority without the voters that are leaving (§4.3).
 func (c *clusterStatus) silentVoters() (silent []uint32, majority bool) {
-	members, answering := map[string]int{}, map[string]int{} // by part
 	for i := range c.Servers {
-		s := &c.Servers[i]
-		if members[s.Part]++; s.Role != "" {
-			answering[s.Part]++
-		} else if s.Part != "learner" {
+		if s := &c.Servers[i]; s.Role == "" && s.Part != "learner" {
 			silent = append(silent, s.ID)
 		}
 	}
-	return silent, 2*len(silent) < len(c.Servers)-members["learner"] && (members["leaving"] == 0 || 2*answering["voter"] > members["voter"])
+	return silent, c.majorityAnswers("voter", "leaving") && c.majorityAnswers("voter")
+}
+
+// majorityAnswers reports whether more than half of the servers with these parts answer.
+func (c *clusterStatus) majorityAnswers(parts ...string) bool {
+	members, answering := 0, 0
+	for i := range c.Servers {
+		if s := &c.Servers[i]; slices.Contains(parts, s.Part) {
+			members++
+			if s.Role != "" {
+				answering++
+			}
+		}
+	}
+	return 2*answering > members
 }
 
 // neededLearners returns the learners of a cluster of three or more servers with fewer than three voters. An interrupted
