@@ -3,7 +3,6 @@ package service
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,17 +14,6 @@ import (
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
-
-// restoreFile is in the directories of the initial members of a cluster that was created for a backup.
-const restoreFile = "restore.json"
-
-// A restoreRecord is the content of the file.
-type restoreRecord struct {
-	Cluster  uint64 `json:"cluster"`
-	Items    uint64 `json:"items"`
-	Digest   []byte `json:"digest"`
-	Complete bool   `json:"complete"`
-}
 
 // A restoreGate keeps clients from a cluster until its backup is restored: they would find keys missing, and could create
 // them. Until then only the restore changes the store, by one revision for each item. So every member can tell the end from
@@ -45,10 +33,10 @@ func (g *restoreGate) load(directory string) error {
 		return nil
 	}
 	if err == nil {
-		err = json.Unmarshal(text, record)
+		err = record.decode(text)
 	}
 	if err != nil {
-		return fmt.Errorf("service: %s can't be read: %w; delete it if the restore that created this cluster has ended", name, err)
+		return fmt.Errorf("service: %s can't be read: %w; delete it if the restore that created this cluster has ended, or else copy it from another server", name, err)
 	}
 	g.record.Store(record)
 	return nil
@@ -56,7 +44,7 @@ func (g *restoreGate) load(directory string) error {
 
 // save writes the file.
 func (g *restoreGate) save(record *restoreRecord) error {
-	text, err := json.Marshal(record)
+	text, err := record.encode()
 	if err != nil {
 		return err
 	}

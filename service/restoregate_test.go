@@ -155,11 +155,11 @@ func TestTheGateOpensWithTheLastItemOfTheRightBackup(t *testing.T) {
 		expectOutcome(c, staleReadAt1(c), protocol.Restoring, "has 1 of 2 keys")
 		expectOutcome(c, errOf(clusterServerOf(c, 1).Add(c.Ctx, absentLearner(2))), protocol.Restoring, "")
 		expectSources(protocol.BadBackup)
-		expectDataFile(c, restoreFile, `{"cluster":7,"items":2,"digest":"AQ==","complete":false}`)
+		expectDataFile(c, restoreFile, `{"cluster":7,"items":2,"digest":"AQ==","complete":false,"checksum":4209395872}`)
 		restoreKey(c.T, c.Services[1], summary, "b")
 		mustSucceed(c, staleReadAt1(c))
 		expectSources("")
-		expectDataFile(c, restoreFile, `{"cluster":7,"items":2,"digest":"AQ==","complete":true}`)
+		expectDataFile(c, restoreFile, `{"cluster":7,"items":2,"digest":"AQ==","complete":true,"checksum":2727361192}`)
 	})
 }
 
@@ -188,7 +188,7 @@ func TestARecordOfARestoreThatCantBeReadOrWrittenIsAnError(t *testing.T) {
 		expectOutcome(c, c.TryStart(1), "", restoreFile+" can't be read: read ")
 		mustSucceed(c, os.Rename(name, name+".part"))
 		mustSucceed(c, os.WriteFile(name, []byte("{"), 0o600))
-		expectOutcome(c, c.TryStart(1), "", restoreFile+" can't be read: unexpected end of JSON input; delete it if")
+		expectOutcome(c, c.TryStart(1), "", restoreFile+" can't be read: unexpected EOF; delete it if")
 		mustSucceed(c, os.Remove(name))
 		c.Start()
 		expectOutcome(c, errOf(clusterServerOf(c, 1).Bootstrap(c.Ctx, bootstrapRequest(memcluster.ID, 1, &api.BackupSummary{}))), protocol.Internal, restoreFile+" can't be written")
