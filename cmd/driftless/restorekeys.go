@@ -59,6 +59,8 @@ func (r *keyRestore) run(s streams, backup kv.View, emit func(*restoreResult) er
 			err = r.explainFailure(ctx, err, done, keys)
 		} else if err = emit(done); err == nil && isOpen {
 			err = r.checkSkipped(ctx, c, backup)
+		} else if err == nil && r.awaited != nil && done.Present > 0 {
+			err = r.checkComplete(ctx, c, backup)
 		}
 		// A cluster that was created for the backup ignores late uploads, and one without keys does no harm.
 		if r.unanswered && r.awaited == nil && len(r.present) < backup.Items() {
@@ -117,30 +119,6 @@ func summaryOf(backup kv.View) *api.BackupSummary {
 	hash := sha256.New()
 	_, _ = backup.WriteTo(hash) // a hash never fails
 	return &api.BackupSummary{Items: uint64(backup.Items()), Digest: hash.Sum(nil)}
-}
-
-// checkSkipped returns an error if a cluster that served clients during the restore has other values than the backup: a
-// key that one of them has created is not restored.
-func (r *keyRestore) checkSkipped(ctx context.Context, c *client.Client, backup kv.View) error {
-	if !r.hasOnlyNewKeys(ctx, c) {
-		return partialError{errors.New("a server is silent, or clients have deleted or overwritten keys meanwhile, which the restore may have undone: " + beginAgain)}
-	}
-	count, example := uint64(0), ""
-	for page, err := range r.readAllPages(ctx, c) {
-		if err != nil {
-			return partialError{fmt.Errorf("the keys that existed already could not be compared: %s", r.explainError(ctx, err))}
-		}
-		for _, there := range page.Items {
-			if item, known := backup.Get(there.Key); known && !bytes.Equal(item.Value, there.Value) {
-				count, example = count+1, cmp.Or(example, there.Key)
-			}
-		}
-	}
-	if count == 0 {
-		return nil
-	}
-	return partialError{fmt.Errorf("clients have written %s meanwhile, such as %q, and may not have seen the earlier values: %s",
-		plural(count, "key"), example, beginAgain)}
 }
 
 // ensureCluster creates a cluster of the servers, if any are named, unless an interrupted restore already has. Such a cluster

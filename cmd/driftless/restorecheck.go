@@ -1,0 +1,60 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
+
+// checkSkipped returns an error if a cluster that served clients during the restore has other values than the backup: a
+// key that one of them has created is not restored.
+func (r *keyRestore) checkSkipped(ctx context.Context, c *client.Client, backup kv.View) error {
+	if !r.hasOnlyNewKeys(ctx, c) {
+		return partialError{errors.New("a server is silent, or clients have deleted or overwritten keys meanwhile, which the restore may have undone: " + beginAgain)}
+	}
+	count, example := uint64(0), ""
+	for page, err := range r.readAllPages(ctx, c) {
+		if err != nil {
+			return partialError{fmt.Errorf("the keys that existed already could not be compared: %s", r.explainError(ctx, err))}
+		}
+		for _, there := range page.Items {
+			if item, known := backup.Get(there.Key); known && !bytes.Equal(item.Value, there.Value) {
+				count, example = count+1, cmp.Or(example, there.Key)
+			}
+		}
+	}
+	if count == 0 {
+		return nil
+	}
+	return partialError{fmt.Errorf("clients have written %s meanwhile, such as %q, and may not have seen the earlier values: %s",
+		plural(count, "key"), example, beginAgain)}
+}
+
+// checkComplete returns an error if a cluster that was created for the backup has served clients too early, as a server
+// without its restore.json does. Otherwise the first revisions have put the backup's items, and each of them that is gone has
+// taken a later revision. Many later writes can hide a missing item.
+func (r *keyRestore) checkComplete(ctx context.Context, c *client.Client, backup kv.View) error {
+	items := uint64(backup.Items())
+	restored, revision, foreign := uint64(0), uint64(0), false
+	for page, err := range r.readAllPages(ctx, c) {
+		if err != nil {
+			return partialError{fmt.Errorf("the keys that existed already could not be compared: %s; run the same command again", r.explainError(ctx, err))}
+		}
+		revision = page.Revision
+		for _, there := range page.Items {
+			if there.Revision <= items {
+				item, known := backup.Get(there.Key)
+				restored, foreign = restored+1, foreign || !known || !bytes.Equal(item.Value, there.Value)
+			}
+		}
+	}
+	if foreign || restored+revision < 2*items {
+		return partialError{errors.New("this cluster has served clients before the restore had ended, and lacks keys of the backup: " + beginAgain)}
+	}
+	return nil
+}
