@@ -33,6 +33,10 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 		if other != 0 {
 			return s.print(b.JSON, &membershipResult{Cluster: clusterName(other), message: fmt.Sprintf("no cluster was created: cluster %s is there already", clusterName(other))})
 		}
+		if f.Cluster == namedPlan060(b.Once, ids).Cluster {
+			fmt.Fprintf(s.err, "driftless: all clusters that 0.6.0 created with --once %s have the number %s, and can't be told apart: "+
+				"they must share neither clients nor backup-to\n", b.Once, clusterName(f.Cluster))
+		}
 		if !slices.ContainsFunc(now, func(one *api.StatusResponse) bool { return one.GetCluster() != 0 }) {
 			if _, err := b.checkNotMembers(ctx, c, b.Servers); err != nil { // it may wait, which is harmless only for a new plan
 				return err
@@ -202,8 +206,7 @@ func namedPlan(name string, ids []uint32, now []*api.StatusResponse) (f *cluster
 		}
 		cluster = cmp.Or(cluster, one.GetCluster())
 	}
-	// 0.6.0 drew the cluster's number from the name, too.
-	if f = seededPlan(ids, name, ids); f.Cluster == cluster {
+	if f = namedPlan060(name, ids); f.Cluster == cluster {
 		return f, 0, nil
 	}
 	created := cluster != 0
@@ -217,6 +220,9 @@ func namedPlan(name string, ids []uint32, now []*api.StatusResponse) (f *cluster
 	}
 	return f, 0, nil
 }
+
+// namedPlan060 returns the plan of 0.6.0, which drew the cluster's number from the name, too.
+func namedPlan060(name string, ids []uint32) *clusterPlan { return seededPlan(ids, name, ids) }
 
 // seededPlan returns the same plan whenever the seed's values are the same.
 func seededPlan(ids []uint32, seed ...any) *clusterPlan {

@@ -205,6 +205,29 @@ func TestABootstrapContinuesOneThatTheFirstReleaseHasBegun(t *testing.T) {
 	}
 }
 
+func TestARepeatedBootstrapWarnsOfANumberThatTheFirstReleaseGaveToOtherClusters(t *testing.T) {
+	t.Parallel()
+	ids := []uint32{1, 2, 3}
+	if cluster := namedPlan060("compose", ids).Cluster; cluster != 0x178495258859930f {
+		t.Errorf("the cluster of Compose is %x", cluster)
+	}
+	drawn := seededPlan(ids, "compose", ids, 7)
+	drawn.Cluster = 7
+	for plan, warned := range map[*clusterPlan]bool{namedPlan060("compose", ids): true, drawn: false} {
+		u, line := newUser(t), "cluster bootstrap --once compose"
+		for _, m := range plan.Members {
+			member := &fixedServer{}
+			member.status.Store(&api.StatusResponse{Cluster: plan.Cluster, Id: m.ID, Incarnation: m.Incarnation, Term: 1})
+			at := u.serveScripted(member)
+			u.mustRun(fmt.Sprintf("context add server%d %s", m.ID, at))
+			line += fmt.Sprintf(" %d=%s", m.ID, at)
+		}
+		if code, _, said := u.run(line); code != 0 || strings.Contains(said, "can't be told apart") != warned {
+			t.Errorf("cluster %x: exit code %d, %s", plan.Cluster, code, said)
+		}
+	}
+}
+
 func TestUpContinuesAnInterruptedJoin(t *testing.T) {
 	t.Parallel()
 	joining, c := &joiningServer{}, &localCluster{Plan: planCluster(1, 2), Bootstrapped: []uint32{1, 2}}
