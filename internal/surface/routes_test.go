@@ -146,7 +146,7 @@ func (r *reader) follow(code ast.Node, name string, seen map[types.Object]bool) 
 				}
 			}
 		case *ast.Ident:
-			if object := r.info.Uses[node]; r.functions[object] != nil && !seen[object] {
+			if object := r.info.Uses[node]; r.functions[object] != nil && !seen[object] && !writesFile(object) {
 				seen[object] = true
 				r.follow(r.functions[object], name, seen)
 			}
@@ -163,6 +163,9 @@ func (r *reader) follow(code ast.Node, name string, seen map[types.Object]bool) 
 		return true
 	})
 }
+
+// writesFile reports whether a function's JSON goes to a file, and not to a client.
+func writesFile(function types.Object) bool { return function.Name() == "save" }
 
 // call lists what a call reads of a request, or answers.
 func (r *reader) call(call *ast.CallExpr, name string) {
