@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -60,10 +59,7 @@ func (u *user) useTLS(directory string, ids ...int) {
 		places += fmt.Sprintf(" %d=%s", id, localAddress(u.port+100+id))
 	}
 	u.mustRun(fmt.Sprintf("context add tls %s --ca %[2]s/ca.pem --certificate %[2]s/client.pem", localAddress(u.port+101), filepath.Join(directory, "clients", "admin")))
-	u.until("a server listens", func() bool {
-		connection, err := net.Dial("tcp", localAddress(u.port+100+ids[0]))
-		return err == nil && connection.Close() == nil
-	})
+	u.awaitListener(localAddress(u.port + 100 + ids[0]))
 	u.mustRun("cluster bootstrap" + places)
 }
 

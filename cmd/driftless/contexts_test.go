@@ -188,6 +188,7 @@ func TestAContextDoesNotSwitchWhileItsClusterAnswersAtAnotherMember(t *testing.T
 		t.Fatal(err)
 	}
 	u.serve("--directory", u.disk(1), "--address", address(places[0]), "--peer-address", localAddress(u.port+3), "--segment-bytes", fmt.Sprint(segmentBytes))
+	u.awaitListener(address(places[0]))
 	other := user{T: t, home: t.TempDir()}
 	other.mustRun("context add test " + address(places[0]))
 	other.mustRun("cluster bootstrap " + places[0])

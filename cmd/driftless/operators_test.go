@@ -22,12 +22,18 @@ func (u *user) servers(first, count int) (places []string, ends []func()) {
 			"--segment-bytes", fmt.Sprint(segmentBytes)))
 	}
 	for _, p := range places {
-		u.until("a server listens", func() bool {
-			connection, err := net.Dial("tcp", address(p))
-			return err == nil && connection.Close() == nil
-		})
+		u.awaitListener(address(p))
 	}
 	return places, ends
+}
+
+// awaitListener waits until a server accepts connections at an address.
+func (u *user) awaitListener(address string) {
+	u.Helper()
+	u.until("a server listens", func() bool {
+		connection, err := net.Dial("tcp", address)
+		return err == nil && connection.Close() == nil
+	})
 }
 
 // startSingleServer starts a cluster of one server, and makes it the current context.
