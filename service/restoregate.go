@@ -36,7 +36,7 @@ func (g *restoreGate) load(directory string) error {
 		err = record.decode(text)
 	}
 	if err != nil {
-		return fmt.Errorf("service: %s can't be read: %w; delete it if the restore that created this cluster has ended, or else copy it from another server", name, err)
+		return fmt.Errorf("service: %s can't be read: %w; delete it if the restore that created this cluster has ended, or else empty the directories of all servers and begin again", name, err)
 	}
 	g.record.Store(record)
 	return nil

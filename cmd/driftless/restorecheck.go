@@ -43,7 +43,7 @@ func (r *keyRestore) checkComplete(ctx context.Context, c *client.Client, backup
 	restored, revision, foreign := uint64(0), uint64(0), false
 	for page, err := range r.readAllPages(ctx, c) {
 		if err != nil {
-			return partialError{fmt.Errorf("the keys that existed already could not be compared: %s; run the same command again", r.explainError(ctx, err))}
+			return partialError{fmt.Errorf("the restore has ended, but its keys could not be compared with the backup: %s", r.explainError(ctx, err))}
 		}
 		revision = page.Revision
 		for _, there := range page.Items {
@@ -54,7 +54,7 @@ func (r *keyRestore) checkComplete(ctx context.Context, c *client.Client, backup
 		}
 	}
 	if foreign || restored+revision < 2*items {
-		return partialError{errors.New("this cluster has served clients before the restore had ended, and lacks keys of the backup: " + beginAgain)}
+		return partialError{errors.New("this cluster has served clients before the restore had ended, and may lack keys of the backup: " + beginAgain)}
 	}
 	return nil
 }
