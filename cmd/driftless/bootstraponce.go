@@ -34,7 +34,7 @@ func (b *bootstrapCommand) bootstrapOnce(s streams) error {
 			return s.print(b.JSON, &membershipResult{Cluster: clusterName(other), message: fmt.Sprintf("no cluster was created: cluster %s is there already", clusterName(other))})
 		}
 		if f.Cluster == namedPlan060(b.Once, ids).Cluster {
-			fmt.Fprintf(s.err, "driftless: all clusters that 0.6.0 created with --once %s have the number %s, and can't be told apart: "+
+			fmt.Fprintf(s.err, "driftless: all clusters that 0.6.0 created with --once %s and these IDs have the number %s, and can't be told apart: "+
 				"they must share neither clients nor backup-to\n", b.Once, clusterName(f.Cluster))
 		}
 		if !slices.ContainsFunc(now, func(one *api.StatusResponse) bool { return one.GetCluster() != 0 }) {
