@@ -11,7 +11,8 @@ type Device interface {
 	WriteAt(p []byte, off int64) (int, error)
 	// Size is in bytes.
 	Size() int64
-	// WriteBlockSize is the size of a block in bytes: a power of two up to 32.
+	// WriteBlockSize is the size of a block in bytes: a power of two up to 32. Keep it while a board may
+	// go back to 0.6.0, which can drop records that were written with another size.
 	WriteBlockSize() int64
 	// EraseBlockSize is the size of a sector in bytes.
 	EraseBlockSize() int64
