@@ -50,7 +50,14 @@ func TestAWatcherThatReadsNothingGetsAnError(t *testing.T) {
 // heapMost is what three servers and their clients may take in a test.
 const heapMost = 1 << 30
 
+// collectGarbage keeps what earlier tests have left out of a measurement of the heap.
+func collectGarbage() {
+	runtime.GC()
+	runtime.GC() // a sync.Pool is emptied in two cycles
+}
+
 func TestAClientThatNeverReadsTakesLittleMemoryAndDoesNotAffectOthers(t *testing.T) {
+	collectGarbage()
 	c := servicetest.StartCluster(t, nil, nil)
 	leader := c.Leader()
 	values := api.NewKeyValueClient(c.Dial(leader))
@@ -88,6 +95,7 @@ func TestAClientThatNeverReadsTakesLittleMemoryAndDoesNotAffectOthers(t *testing
 }
 
 func TestTooManyConcurrentCommandsAreRefusedWithinTheMemoryLimit(t *testing.T) {
+	collectGarbage()
 	c := servicetest.StartCluster(t, nil, nil)
 	leader := c.Leader()
 	value := make([]byte, 4<<10)
