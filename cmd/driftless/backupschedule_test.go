@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -49,10 +48,7 @@ func (u *user) serveWithBackups(id int, settings ...string) *exec.Cmd {
 		u.Fatal(err)
 	}
 	u.Cleanup(func() { server.Process.Kill(); server.Wait() })
-	u.until("the admin port is open", func() bool { // isFree would take the port from the server
-		connection, err := net.Dial("tcp", localAddress(u.port+200+id))
-		return err == nil && connection.Close() == nil
-	})
+	u.awaitListener(localAddress(u.port + 200 + id)) // isFree would take the admin port from the server
 	return server
 }
 
