@@ -75,6 +75,22 @@ func failPower(t *trial, directory string) {
 	}
 }
 
+// restorePower replaces a file system that lost power by a copy of its image. A mount namespace that
+// another program made meanwhile keeps the first one alive, and mounting the same file would return it.
+func restorePower(t *trial, directory, image string) {
+	t.Helper()
+	t.must(syscall.Unmount(directory, 0))
+	for _, command := range [][]string{
+		{"cp", "--sparse=always", image, image + ".copy"},
+		{"mv", image + ".copy", image},
+		{"mount", "-o", "loop", image, directory},
+	} {
+		if out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", command[0], err, out)
+		}
+	}
+}
+
 func TestAcknowledgedChangesSurviveAPowerFailureOfAllServers(t *testing.T) {
 	heavy(t)
 	needsRoot(t)
@@ -104,10 +120,7 @@ func TestAcknowledgedChangesSurviveAPowerFailureOfAllServers(t *testing.T) {
 			}
 			for _, p := range t.servers {
 				t.must(p.Kill())
-				t.must(syscall.Unmount(p.Directory, 0))
-				if out, err := exec.CommandContext(t.Context(), "mount", "-o", "loop", image(p), p.Directory).CombinedOutput(); err != nil {
-					t.Fatalf("%v: %s", err, out)
-				}
+				restorePower(t, p.Directory, image(p))
 			}
 			for _, p := range t.servers {
 				t.must(p.start(t.Context()))
