@@ -25,6 +25,10 @@ const callersOfKey = 4
 // unknown outcome can only be checked as a whole.
 const historyMax = 1000
 
+// unknownMax is after how many changes of unknown outcome on one key all callers change to other keys. Each of them
+// may double the search for an order, and an outage causes many in a row.
+const unknownMax = 4
+
 // timeout is how long an operation may take on a busy machine.
 const timeout = time.Minute
 
@@ -45,19 +49,23 @@ type Group struct {
 	clock atomic.Int64 // rises with each call and each answer
 	round atomic.Int64 // of the present keys
 
-	mutex     sync.Mutex
-	histories map[string][]linearizability.KeyOperation
-	answered  int
-	unknown   int
-	hung      int            // operations without an answer until the timeout
-	changes   map[uint64]int // how often each revision was acknowledged
-	told      time.Time      // when a change was acknowledged last
-	silence   time.Duration  // the longest time between two acknowledged changes
+	mutex        sync.Mutex
+	histories    map[string][]linearizability.KeyOperation
+	answered     int
+	unknown      int
+	unknownOfKey map[string]int
+	hung         int            // operations without an answer until the timeout
+	changes      map[uint64]int // how often each revision was acknowledged
+	told         time.Time      // when a change was acknowledged last
+	silence      time.Duration  // the longest time between two acknowledged changes
 }
 
 // Work starts a number of callers.
 func Work(store Store, callers int, random *rand.Rand) *Group {
-	g := &Group{store: store, histories: map[string][]linearizability.KeyOperation{}, changes: map[uint64]int{}, told: time.Now()}
+	g := &Group{
+		store: store, histories: map[string][]linearizability.KeyOperation{},
+		unknownOfKey: map[string]int{}, changes: map[uint64]int{}, told: time.Now(),
+	}
 	var ctx context.Context
 	ctx, g.stop = context.WithCancel(context.Background())
 	for caller := range callers {
@@ -138,6 +146,9 @@ func (g *Group) recordResult(key string, o *linearizability.KeyOperation, err er
 	default:
 		g.unknown++
 		o.Unknown, o.Returned = true, linearizability.Open
+		if g.unknownOfKey[key]++; g.unknownOfKey[key] == unknownMax {
+			g.Turn()
+		}
 	}
 	g.histories[key] = append(g.histories[key], *o)
 	if len(g.histories[key]) == historyMax {
