@@ -13,7 +13,8 @@ func (l *Log) WriteUserData(data []byte) {
 }
 
 // ReadUserData reads as much of the user data as fits, and reports whether there is any. If not, into may hold corrupt bytes.
-// It is lost if it is corrupt, or if a program without support for it has used the flash since.
+// It is lost if it is corrupt, or if a program without support for it has used the flash since. Such a program drops
+// user data that no write follows, so an earlier version may be read instead.
 func (l *Log) ReadUserData(into []byte) bool {
 	var h header
 	return l.userDataAt != 0 && l.readHeader(uint32(l.userDataAt), true, &h) && l.readBody(uint32(l.userDataAt), &h, 0, into)
