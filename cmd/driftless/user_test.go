@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
 		main()
 	}
-	users.Store(rand.Uint32N(70))
+	lastPortRange.Store(rand.Uint32N(portRanges))
 	os.Exit(m.Run())
 }
 
@@ -40,12 +40,30 @@ type user struct {
 
 func newUser(t *testing.T) *user {
 	t.Helper()
-	return &user{T: t, home: t.TempDir(), port: 10000 + 300*int(users.Add(1)%70)}
+	return &user{T: t, home: t.TempDir(), port: reservePorts(t)}
 }
 
-// users counts the port ranges handed out. They lie below the ephemeral ports, are never shared by two tests at once,
-// and seldom by two processes.
-var users atomic.Uint32
+// portRanges is how many ranges of 300 ports there are. They lie below the ephemeral ports, and two processes seldom use
+// the same one at once.
+const portRanges = 70
+
+var (
+	lastPortRange  atomic.Uint32
+	portRangeInUse [portRanges]atomic.Bool
+)
+
+// reservePorts returns the first port of a range that no other test gets until this one ends.
+func reservePorts(t *testing.T) int {
+	t.Helper()
+	for range portRanges {
+		if i := lastPortRange.Add(1) % portRanges; portRangeInUse[i].CompareAndSwap(false, true) {
+			t.Cleanup(func() { portRangeInUse[i].Store(false) })
+			return 10000 + 300*int(i)
+		}
+	}
+	t.Fatal("all port ranges are in use")
+	return 0
+}
 
 func (u *user) command(arguments ...string) *exec.Cmd {
 	c := exec.Command(cmp.Or(u.program, os.Args[0]), arguments...)
