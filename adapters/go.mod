@@ -1,10 +1,10 @@
-// This module is released with the one above it, by the tag adapters/v0.7.0-dev
+// This module is released with the one above it, by the tag adapters/v0.8.0-dev
 module github.com/driftless-raft/driftless/adapters
 
 go 1.26.0
 
 require (
-	github.com/driftless-raft/driftless v0.7.0-dev
+	github.com/driftless-raft/driftless v0.8.0-dev
 	github.com/hashicorp/raft v1.8.0
 	github.com/lni/dragonboat/v4 v4.0.0-20221229082114-168790480b9e
 )

@@ -9,7 +9,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.7.0-dev"
+    app.kubernetes.io/version: "v0.8.0-dev"
 spec:
   podSelector:
     matchLabels:
@@ -37,7 +37,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.7.0-dev"
+    app.kubernetes.io/version: "v0.8.0-dev"
 spec:
   podSelector:
     matchLabels:
@@ -55,7 +55,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.7.0-dev"
+    app.kubernetes.io/version: "v0.8.0-dev"
 spec:
   maxUnavailable: 1
   selector:
@@ -73,7 +73,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.7.0-dev"
+    app.kubernetes.io/version: "v0.8.0-dev"
 automountServiceAccountToken: false
 
 ---
@@ -85,7 +85,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.7.0-dev"
+    app.kubernetes.io/version: "v0.8.0-dev"
 automountServiceAccountToken: false
 
 ---
@@ -97,7 +97,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.7.0-dev"
+    app.kubernetes.io/version: "v0.8.0-dev"
 data:
   # What all servers are told. What differs between them stands in the StatefulSet.
   driftless.yaml: |
@@ -128,7 +128,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.7.0-dev"
+    app.kubernetes.io/version: "v0.8.0-dev"
 rules:
   - apiGroups:
     - apps
@@ -169,7 +169,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.7.0-dev"
+    app.kubernetes.io/version: "v0.8.0-dev"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: driftless-rollout}
 subjects: [{kind: ServiceAccount, name: driftless-rollout}]
 
@@ -183,7 +183,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.7.0-dev"
+    app.kubernetes.io/version: "v0.8.0-dev"
 spec:
   selector:
     app.kubernetes.io/name: driftless
@@ -202,7 +202,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.7.0-dev"
+    app.kubernetes.io/version: "v0.8.0-dev"
     app.kubernetes.io/component: server
 spec:
   clusterIP: None
@@ -227,7 +227,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.7.0-dev"
+    app.kubernetes.io/version: "v0.8.0-dev"
 spec:
   replicas: 1
   progressDeadlineSeconds: 3600
@@ -245,7 +245,7 @@ spec:
       labels:
         app.kubernetes.io/name: driftless
         app.kubernetes.io/instance: driftless
-        app.kubernetes.io/version: "v0.7.0-dev"
+        app.kubernetes.io/version: "v0.8.0-dev"
         app.kubernetes.io/component: operator
         driftless/task: rollout
       annotations:
@@ -264,7 +264,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: rollout
-          image: "driftless:v0.7.0-dev"
+          image: "driftless:v0.8.0-dev"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -301,7 +301,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.7.0-dev"
+    app.kubernetes.io/version: "v0.8.0-dev"
 spec:
   replicas: 3
   serviceName: driftless-peers
@@ -372,7 +372,7 @@ spec:
               app.kubernetes.io/component: server
       containers:
         - name: driftless
-          image: "driftless:v0.7.0-dev"
+          image: "driftless:v0.8.0-dev"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -447,7 +447,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.7.0-dev"
+    app.kubernetes.io/version: "v0.8.0-dev"
 spec:
   backoffLimit: 10
   template:
@@ -455,7 +455,7 @@ spec:
       labels:
         app.kubernetes.io/name: driftless
         app.kubernetes.io/instance: driftless
-        app.kubernetes.io/version: "v0.7.0-dev"
+        app.kubernetes.io/version: "v0.8.0-dev"
         app.kubernetes.io/component: operator
     spec:
       serviceAccountName: driftless
@@ -471,7 +471,7 @@ spec:
       restartPolicy: OnFailure
       containers:
         - name: bootstrap
-          image: "driftless:v0.7.0-dev"
+          image: "driftless:v0.8.0-dev"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
