@@ -45,7 +45,7 @@ linters:
             - pkg: math/rand$
               desc: use math/rand/v2 with a seed that is printed, or draw from the decision tape
         the-simulator-is-deterministic:
-          files: ["**/sim/*.go", "!$test"]
+          files: ["**/sim/*.go", "**/sim/internal/**", "!$test"]
           deny:
             - pkg: math/rand/v2
               desc: every choice is drawn from the decision tape

@@ -20,7 +20,6 @@
 //
 // This package is only the simulator's API. The main loop is in sim/internal/simulation, fault
 // injection in sim/internal/faults, and the safety checks in sim/internal/invariants.
-// docs/layers.txt lists the other parts.
 //
 // The project's own: programs written for 0.6.0 keep working; build nothing new on it.
 package sim

@@ -17,53 +17,44 @@ import (
 	"testing"
 )
 
-// A layer is one line of docs/layers.txt.
-type layer struct {
-	name    string   // import path within the module
-	allowed []string // the packages it may import, import paths within the module
-	later   bool     // planned: not expected to exist
+// A tier is one section of docs/layers.txt.
+type tier struct {
+	name  string
+	depth int // 1 at the top
 }
 
-// parseLayers reads the format that the head of docs/layers.txt describes and
-// checks that the list itself points down only.
-func parseLayers(text string) ([]layer, error) {
-	var layers []layer
-	lineOf := map[string]int{}
-	for i, line := range strings.Split(text, "\n") {
+// tiers holds the tier of each listed folder.
+type tiers map[string]tier
+
+// parseTiers reads docs/layers.txt: each tier's name with a colon, and then its folders.
+func parseTiers(text string) (tiers, error) {
+	listed := tiers{}
+	var current tier
+	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")
-		if line = strings.TrimSpace(line); line == "" {
-			continue
-		}
-		name, allowed, found := strings.Cut(line, ":")
-		if !found {
-			return nil, fmt.Errorf("line %d: %q has no colon after the package", i+1, line)
-		}
-		entry := layer{}
-		entry.name, entry.later = strings.CutSuffix(strings.TrimSpace(name), " (later)")
-		if first, twice := lineOf[entry.name]; twice {
-			return nil, fmt.Errorf("line %d: %s is listed already, on line %d", i+1, entry.name, first)
-		}
-		lineOf[entry.name] = i + 1
-		for target := range strings.SplitSeq(allowed, ",") {
-			if target = strings.TrimSpace(target); target != "" {
-				entry.allowed = append(entry.allowed, target)
+		for word := range strings.FieldsSeq(line) {
+			if name, isHeading := strings.CutSuffix(word, ":"); isHeading {
+				current = tier{name: name, depth: current.depth + 1}
+				continue
 			}
-		}
-		layers = append(layers, entry)
-	}
-	for _, entry := range layers {
-		for _, target := range entry.allowed {
-			switch line := lineOf[target]; {
-			case line == 0:
-				return nil, fmt.Errorf("line %d: %s may import %s, which has no line of its own",
-					lineOf[entry.name], entry.name, target)
-			case line <= lineOf[entry.name]:
-				return nil, fmt.Errorf("line %d: %s may import %s, which doesn't stand below it",
-					lineOf[entry.name], entry.name, target)
+			if current.depth == 0 {
+				return nil, fmt.Errorf("%s comes before the first tier", word)
 			}
+			if first, twice := listed[word]; twice {
+				return nil, fmt.Errorf("%s is listed already, under %s", word, first.name)
+			}
+			listed[word] = current
 		}
 	}
-	return layers, nil
+	return listed, nil
+}
+
+// folderOf returns the innermost listed folder that holds a package, or "." if there is none.
+func (listed tiers) folderOf(name string) string {
+	for name != "." && listed[name].depth == 0 {
+		name = path.Dir(name)
+	}
+	return name
 }
 
 // A graph says which packages of the module a package imports outside its
@@ -96,30 +87,26 @@ func (g graph) reachable(from string) map[string]bool {
 }
 
 // layerViolations compares what is imported with what is allowed.
-func layerViolations(layers []layer, imports graph) []string {
+func layerViolations(listed tiers, imports graph) []string {
 	var found []string
-	listed := map[string]layer{}
-	for _, entry := range layers {
-		listed[entry.name] = entry
-		_, exists := imports[entry.name]
-		switch {
-		case !exists && !entry.later:
-			found = append(found, fmt.Sprintf("%s is listed but doesn't exist: mark it (later) or strike it", entry.name))
-		case exists && entry.later:
-			found = append(found, fmt.Sprintf("%s exists: strike its (later)", entry.name))
-		}
-	}
+	unused := maps.Clone(listed)
 	for _, from := range slices.Sorted(maps.Keys(imports)) {
-		entry, known := listed[from]
+		folder := listed.folderOf(from)
+		delete(unused, folder)
+		own, known := listed[folder]
 		if !known {
-			found = append(found, fmt.Sprintf("%s isn't listed: give it a line in docs/layers.txt", from))
+			found = append(found, fmt.Sprintf("%s has no tier: add it to docs/layers.txt", from))
 			continue
 		}
 		for _, to := range slices.Sorted(maps.Keys(imports[from])) {
-			if !slices.Contains(entry.allowed, to) {
-				found = append(found, fmt.Sprintf("%s imports %s: docs/layers.txt allows no such arrow", from, to))
+			if other, known := listed[listed.folderOf(to)]; known && other.depth < own.depth {
+				found = append(found, fmt.Sprintf("%s imports %s: in docs/layers.txt, %s is below %s",
+					from, to, own.name, other.name))
 			}
 		}
+	}
+	for _, folder := range slices.Sorted(maps.Keys(unused)) {
+		found = append(found, fmt.Sprintf("%s holds no package: remove it from docs/layers.txt", folder))
 	}
 	return append(found, separationViolations(imports)...)
 }
@@ -210,7 +197,7 @@ func importsByGoCommand(t *testing.T, tags string) graph {
 }
 
 func TestImportsPointDownOnly(t *testing.T) {
-	layers, err := parseLayers(readFile(t, "docs/layers.txt"))
+	layers, err := parseTiers(readFile(t, "docs/layers.txt"))
 	if err != nil {
 		t.Fatalf("docs/layers.txt: %v", err)
 	}
@@ -223,11 +210,6 @@ func TestImportsPointDownOnly(t *testing.T) {
 			}
 		}
 	}
-	arrows := 0
-	for _, targets := range imports {
-		arrows += len(targets)
-	}
-	t.Logf("%d packages, %d arrows between them, %d lines in docs/layers.txt", len(imports), arrows, len(layers))
 	for _, violation := range layerViolations(layers, imports) {
 		t.Error(violation)
 	}
@@ -244,9 +226,12 @@ func TestTheCoreImportsNothing(t *testing.T) {
 }
 
 func TestALayerViolationIsFoundByName(t *testing.T) {
-	const list = "server: wal, raft\nclient:\nhelper: sim\nsim: wal, raft\nwal: raft\nplanned (later): raft\nraft:\n"
+	const list = "top: server client sim helper wal/tool\nmiddle:\n\twal # a comment\ncore: raft\n"
 	complete := func() graph {
-		return graph{"server": {"wal": true}, "client": {}, "sim": {"raft": true}, "helper": {}, "wal": {}, "raft": {}}
+		return graph{
+			"server": {"wal": true}, "client": {}, "sim": {"raft": true}, "helper": {},
+			"wal": {}, "wal/tool": {"helper": true}, "raft": {},
+		}
 	}
 	cases := []struct {
 		name   string
@@ -255,25 +240,24 @@ func TestALayerViolationIsFoundByName(t *testing.T) {
 	}{
 		{"what is listed is allowed", func(graph) {}, nil},
 		{"an arrow up", func(g graph) { g.add("raft", "wal") }, []string{"raft imports wal"}},
-		{"an arrow not listed", func(g graph) { g.add("wal", "client") }, []string{"wal imports client", "server reaches client"}},
-		{"a package not listed", func(g graph) { g.add("util", "") }, []string{"util isn't listed"}},
-		{"a listed package that is gone", func(g graph) { delete(g, "client") }, []string{"client is listed but doesn't exist"}},
-		{"a planned package that has come", func(g graph) { g.add("planned", "raft") }, []string{"planned exists"}},
+		{"an arrow up from a subfolder", func(g graph) { g.add("wal/file", "helper") }, []string{"wal/file imports"}},
+		{"a package without a tier", func(g graph) { g.add("util", "") }, []string{"util has no tier"}},
+		{"a folder that is gone", func(g graph) { delete(g, "client") }, []string{"client holds no package"}},
 		{
 			"an implementation that imports the simulator", func(g graph) { g.add("client", "sim") },
-			[]string{"client imports sim", "client reaches sim"},
+			[]string{"client reaches sim"},
 		},
 		{
 			"an implementation that reaches the simulator through another package",
 			func(g graph) { g.add("server", "helper"); g.add("helper", "sim") },
-			[]string{"server imports helper", "server reaches sim"},
+			[]string{"server reaches sim"},
 		},
 		{
 			"a part of one implementation that imports another", func(g graph) { g.add("server/api", "client") },
-			[]string{"server/api isn't listed", "server/api reaches client"},
+			[]string{"server/api reaches client"},
 		},
 	}
-	layers, err := parseLayers(list)
+	layers, err := parseTiers(list)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -288,14 +272,10 @@ func TestALayerViolationIsFoundByName(t *testing.T) {
 
 func TestAListOfLayersThatContradictsItselfIsRefused(t *testing.T) {
 	for list, want := range map[string]string{
-		"raft: wal\nwal: raft\n":  "wal may import raft, which doesn't stand below it",
-		"raft: raft\n":            "raft may import raft, which doesn't stand below it",
-		"wal: raft\n":             "raft, which has no line",
-		"raft:\nwal:\nraft:\n":    "listed already, on line 1",
-		"raft imports nothing\n":  "no colon",
-		"# raft: wal\nwal: raft ": "raft, which has no line",
+		"top: raft\ncore: raft\n": "raft is listed already, under top",
+		"# top:\nraft\n":          "raft comes before the first tier",
 	} {
-		if _, err := parseLayers(list); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := parseTiers(list); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got error %v, want one that says %q", list, err, want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"go/types"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -94,6 +95,22 @@ func parseSource(t *testing.T, names []string, files map[string]string) *source 
 	config := types.Config{Error: func(error) {}, FakeImportC: true}
 	_, _ = config.Check("source", s.fset, s.files, &s.info)
 	return s
+}
+
+// without returns the package without the files whose names match a pattern.
+func (s *source) without(patterns ...string) *source {
+	rest := &source{fset: s.fset, info: s.info}
+	for i, file := range s.files {
+		matches := func(pattern string) bool {
+			matched, _ := filepath.Match(pattern, s.fset.File(file.Pos()).Name())
+			return matched
+		}
+		if !slices.ContainsFunc(patterns, matches) {
+			rest.files = append(rest.files, file)
+			rest.text = append(rest.text, s.text[i])
+		}
+	}
+	return rest
 }
 
 // codeLines counts the lines that hold something other than a comment.
