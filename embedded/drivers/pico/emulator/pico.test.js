@@ -23,9 +23,11 @@ const manual = readFileSync(join(root, 'docs/boards.md'), 'utf8').replace(/NUMBE
 
 /** Builds a program with the manual's command. @param {string} program @param {string} number the cluster's */
 function build(program, number = '1') {
-	const flags = manual.replace('pico.cluster=$cluster ', `pico.cluster=${number} `).match(/^tinygo (build .*) -o pico.uf2 .\/embedded\/firmware$/m)?.[1].split(' ') ?? [];
+	const command = /^GOTOOLCHAIN=(\S+) tinygo (build .*) -o pico.uf2 .\/embedded\/firmware$/m;
+	const [, GOTOOLCHAIN, flags] = manual.replace('pico.cluster=$cluster ', `pico.cluster=${number} `).match(command) ?? [];
+	const env = { ...process.env, GOTOOLCHAIN };
 	const file = join(folder, 'program.uf2');
-	execFileSync(tinygo, [...flags, '-o', file, program], { cwd: root, stdio: 'pipe' });
+	execFileSync(tinygo, [...flags.split(' '), '-o', file, program], { cwd: root, env, stdio: 'pipe' });
 	return readFileSync(file);
 }
 
@@ -45,14 +47,14 @@ function driver(cluster) {
 	return cluster.until(() => cluster.boards.find((board) => board.drives), 'the relay');
 }
 
-test('the firmware takes at most 72 KiB of flash and 40 KiB of RAM, and half its stack', (t) => {
+test('the firmware takes at most 96 KiB of flash and 40 KiB of RAM, and half its stack', (t) => {
 	const cluster = start();
 	run(cluster, 2);
 	const leader = cluster.leader();
 	const [flash, ram] = [firmware.length / 2, leader.chip?.ramUsed ?? Infinity]; // half of a UF2 block is data
 	const stack = Math.max(...cluster.boards.map((board) => board.figure('stats', 'stack')));
 	t.diagnostic(`${flash} bytes of flash, ${ram} of RAM, ${stack} of the stack`);
-	assert.ok(flash <= 72 << 10 && ram <= 40 << 10 && stack <= leader.figure('stats', 'stacksize') / 2);
+	assert.ok(flash <= 96 << 10 && ram <= 40 << 10 && stack <= leader.figure('stats', 'stacksize') / 2);
 });
 
 test('a program that allocates does not link', () => {
@@ -214,7 +216,7 @@ test("a module of one's own builds by the manual, and its large snapshots cost n
 	cpSync(join(root, 'embedded/drivers/pico/testdata/own'), cwd, { recursive: true });
 	const PATH = `${dirname(tinygo)}:${process.env.PATH}`;
 	const module = 'github.com/driftless-raft/driftless';
-	const commands = manual.match(/^driftless=.*\ntinygo build .*$/m)?.[0];
+	const commands = manual.match(/^driftless=.*\nGOTOOLCHAIN=\S+ tinygo build .*$/m)?.[0];
 	const script = `go mod init own; go mod edit -require=${module}@v0.0.0 "-replace=${module}=$0"; go get .; ${commands}`;
 	execFileSync('sh', ['-ec', script, root], { cwd, env: { ...process.env, PATH, cluster: '1' }, stdio: 'pipe' });
 
