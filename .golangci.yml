@@ -35,6 +35,7 @@ linters:
     - usestdlibvars
     # The laws that a linter can keep (internal/laws keeps the rest).
     - depguard
+    - forbidigo
 
   settings:
     depguard:
@@ -61,6 +62,10 @@ linters:
     errcheck:
       check-type-assertions: true
       exclude-functions: [fmt.Fprint, fmt.Fprintf, fmt.Fprintln] # to a terminal or a buffer
+    forbidigo:
+      forbid:
+        - pattern: ^synctest\.Test$
+          msg: use internal/virtualtime, so that CI does not retry the test
     govet:
       enable-all: true
       disable:
@@ -127,5 +132,6 @@ issues:
   max-same-issues: 0
 
 run:
+  build-tags: [slow]
   timeout: 10m
   modules-download-mode: readonly

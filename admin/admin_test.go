@@ -15,6 +15,7 @@ import (
 
 	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/trace"
 )
@@ -63,6 +64,7 @@ func TestWhatAServerExposesIsWhatThePageOfMetricsSays(t *testing.T) {
 }
 
 func TestAServerIsReadyOnceItHasALeaderAndLivesWithoutOne(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := startCluster(t, nil, 0)
 	for id := range c.admins {

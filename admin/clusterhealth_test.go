@@ -7,10 +7,10 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 // answers are what the servers of a cluster answer, by ID. A server without an answer is suspended.
@@ -110,7 +110,7 @@ var situations = []struct {
 
 func TestAllServersThatAnswerComeToTheSameVerdict(t *testing.T) {
 	for _, s := range situations {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			all := inOrder(s.size)
 			s.change(all)
 			var first *clusterHealth
@@ -201,7 +201,7 @@ func TestAdviceProtectsWhatMayBeTheLastCopyOfTheData(t *testing.T) {
 		"before you replace any":       func(a answers) { a[2].Members[2].Differs = 9 },
 		"If it has lost its disk":      func(a answers) { a[2] = &api.StatusResponse{} },
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			all := inOrder(3)
 			change(all)
 			if advice := verdictOf(t, all[2], all.statusAt).Findings[0].Advice; !strings.Contains(advice, want) {

@@ -12,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
@@ -46,6 +47,7 @@ func (c *cluster) say(summary string, ids ...raft.ID) {
 }
 
 func TestEveryConsoleShowsTheWholeClusterOverTLS(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const quota = 1 << 20
 	c := &cluster{admins: map[raft.ID]*admin.Admin{}}

@@ -19,6 +19,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 const observability = "../deploy/observability/"
@@ -202,6 +203,7 @@ func getJSON(t *testing.T, address string, into any) bool {
 }
 
 func TestEveryQueryHasAnAnswerInAPrometheusThatScrapesACluster(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for form, flags := range map[string][]string{"classic": nil, "native": {"--enable-feature=native-histograms"}} {
 		t.Run(form, func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
@@ -147,6 +148,7 @@ func TestAClientOfOneReachableServerReachesTheLeader(t *testing.T) {
 }
 
 func TestAClientThatReachesTheLeaderNeedsNoForwarding(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := startRemote(t)
 	leader, follower := r.Leader(), r.Follower()
@@ -184,6 +186,7 @@ func TestARequestToAMemberEndsWhenTheClientIsClosed(t *testing.T) {
 }
 
 func TestForwardedChangesAreAppliedOnceWhileTheLeaderChanges(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := startRemote(t)
 	c := r.through(r.Follower())
@@ -214,6 +217,7 @@ func TestForwardedChangesAreAppliedOnceWhileTheLeaderChanges(t *testing.T) {
 }
 
 func TestAClientWithForwardedRequestsFindsTheNextLeaderAfterTheOldOneWasRemoved(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := startRemote(t)
 	old, other := r.Leader(), r.Follower()

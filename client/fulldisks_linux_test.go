@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
@@ -32,6 +33,7 @@ func smallDisk(t *testing.T) string {
 }
 
 func TestAChangeFailsWithoutADeadlineWhenAllDisksAreFull(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	disks := map[raft.ID]string{1: smallDisk(t), 2: smallDisk(t), 3: smallDisk(t)}
 	cluster := servicetest.StartCluster(t, nil, func(id raft.ID, c *service.Config) {

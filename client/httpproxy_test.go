@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // greeter returns the address of a server that sends a word to each connection.
@@ -48,6 +50,7 @@ func fakeProxy(t *testing.T, text string) *url.URL {
 }
 
 func TestTheEnvironmentsProxyIsUsedIfItConnects(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for answer, expected := range map[string]string{"HTTP/1.1 200 OK\r\n\r\nproxied": "proxied", "HTTP/1.1 403 Forbidden\r\n\r\n": "direct", "": "direct"} {
 		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -58,6 +59,7 @@ func (c *cluster) burst(by *client.Client, name string) (acknowledged []string) 
 }
 
 func TestPutsOfOldAndNewClientsAreStoredAfterTheClusterWasReplaced(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := startSteadyCluster(t)
 	old := c.newClient()
@@ -106,6 +108,7 @@ func TestALockFromTheReplacedClusterIsNotHeldInTheNewOne(t *testing.T) {
 }
 
 func TestClientsUnderLoadLoseNoChangeThatBeginsAfterTheClusterWasReplaced(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := startSteadyCluster(t)
 	ctx, stop := context.WithCancel(t.Context())
@@ -178,6 +181,7 @@ func TestAWatchAfterAPageOfAReplacedClusterIsRefused(t *testing.T) {
 }
 
 func TestAWatchEndsWhenItsClusterWasReplaced(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, changes := range map[string]int{"which has not come as far": 1, "which has come as far": 7, "which has come further": 20} {
 		t.Run(name, func(t *testing.T) {
@@ -257,6 +261,7 @@ func TestAClientWithAConfiguredClusterIsRefusedByOthers(t *testing.T) {
 }
 
 func TestAClientWaitsForItsClusterThoughOneAddressBelongsToAnother(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c, other := startCluster(t, 0), startCluster(t, 0)
 	other.Replace(8)
@@ -322,6 +327,7 @@ func TestAClientIgnoresAnAddressThatNowBelongsToAnotherCluster(t *testing.T) {
 }
 
 func TestAClientChangesToTheNewClusterWithOneServerDown(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := startSteadyCluster(t)
 	old := c.newClient()

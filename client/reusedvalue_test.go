@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
 // Whether a put that was cut off has taken effect is unknown. If it has, the store holds the value that was given, and not
 // what the caller has written into the buffer since. The race detector sees every use of the buffer, too.
 func TestACallersBufferIsNotReadAfterThePutHasReturned(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := servicetest.StartCluster(t, nil, nil)
 	store := newClient(t, &client.Config{Servers: []string{c.Services[c.Leader()].Address()}})

@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
@@ -13,6 +14,7 @@ import (
 // Servers accept copies of their directories if all were taken at the same moment, as when all virtual machines are
 // rolled back. The cluster keeps its number, and assigns the same sessions again.
 func TestPutsAreStoredAfterAllServersWereRolledBack(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	directories := map[raft.ID]string{}
 	c := &cluster{Cluster: servicetest.StartCluster(t, nil, func(id raft.ID, config *service.Config) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
@@ -26,6 +27,7 @@ func TestCopiesOfASessionNumberTheirCommandsDifferently(t *testing.T) {
 }
 
 func TestABacklogOfChangesSharesALimitedNumberOfSessions(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	cluster := servicetest.StartCluster(t, nil, nil)
 	c, err := New(&Config{Servers: []string{cluster.Services[cluster.Leader()].Address()}})

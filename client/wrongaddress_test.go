@@ -11,6 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -33,6 +34,7 @@ func withWrongAddress(t *testing.T) (first, second *cluster) {
 }
 
 func TestAForwardedPutDoesNotReachAnotherCluster(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	first, second := withWrongAddress(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -51,6 +53,7 @@ func TestAForwardedPutDoesNotReachAnotherCluster(t *testing.T) {
 }
 
 func TestAnOperatorsRequestDoesNotReachAnotherCluster(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	first, second := withWrongAddress(t)
 	operator := newClient(t, &client.Config{Servers: []string{first.Services[first.Follower()].Address()}})

@@ -7,6 +7,8 @@ import (
 	"go/token"
 	"go/types"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // labs is as much of the packages of MIT's labs as mit_test.go.txt uses.
@@ -65,6 +67,7 @@ func (l labImporter) Import(path string) (*types.Package, error) {
 }
 
 func TestTheTestForMITsLabsFitsTheContractAndTheLabs(t *testing.T) {
+	slow.Test(t)
 	for _, name := range []string{"mit_test.go.txt", "../internal/surface/testdata/0.6.0/contract/mit_test.go.txt"} {
 		t.Run(name, func(t *testing.T) {
 			files := token.NewFileSet()

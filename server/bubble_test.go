@@ -3,6 +3,8 @@ package server
 import (
 	"testing"
 	"testing/synctest"
+
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 // A bubble is one of package synctest, whose time passes only while all its goroutines wait. Other goroutines use it by
@@ -26,7 +28,7 @@ func newBubble(t *testing.T) *bubble {
 	b := &bubble{work: make(chan func()), done: make(chan struct{}), ended: make(chan struct{})}
 	go func() {
 		defer close(b.ended)
-		synctest.Test(t, func(*testing.T) {
+		virtualtime.Test(t, func(*testing.T) {
 			for do := range b.work {
 				do()
 				synctest.Wait()
@@ -53,5 +55,5 @@ func (b *bubble) close() {
 func runInVirtualTime(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	skipUnderRaceDetector(t)
-	synctest.Test(t, test)
+	virtualtime.Test(t, test)
 }

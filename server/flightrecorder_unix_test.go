@@ -12,10 +12,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -51,7 +51,7 @@ func TestTheFlightRecorderResumesOnceThereIsSpace(t *testing.T) {
 	if _, err := os.Stat(full); err != nil {
 		t.Skipf("only a system with %s has a disk that is always full", full)
 	}
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		directory := t.TempDir()
 		var log bytes.Buffer
 		config := &Config{

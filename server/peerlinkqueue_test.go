@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"weak"
 
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/wire"
 )
@@ -129,7 +130,7 @@ func TestALinkReusesUpToFourMebibytesOfSentFrames(t *testing.T) {
 }
 
 func TestALinkReleasesTheMemoryOfABurst(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		const frameBytes, burst = maxFreeBytes / 8, 16
 		l := idleLink()
 		l.maxQueuedBytes = math.MaxInt

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -156,6 +157,7 @@ var processScenarios = []string{
 }
 
 func TestTheContractHoldsForServersAsProcesses(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("it takes real time")

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -13,6 +14,7 @@ import (
 )
 
 func TestOfTwoServersThatJoinWithTheSameIDOneIsRefused(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	through := c.Services[c.Leader()].Address()
@@ -69,6 +71,7 @@ func TestAServerWithoutAConfigurationReportsItsVersion(t *testing.T) {
 }
 
 func TestLeadershipIsTransferredToTheRequestedServer(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	others := []uint32{}

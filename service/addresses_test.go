@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
@@ -31,6 +32,7 @@ func TestAPlaintextLoopbackPortServesNoForeignHost(t *testing.T) {
 }
 
 func TestRequestsAreForwardedOverIPv6(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	probe, err := net.Listen("tcp", "[::1]:0")
 	if err != nil {

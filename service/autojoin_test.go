@@ -14,6 +14,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -145,6 +146,7 @@ func TestMembersCreateOneClusterOnceAllAnswer(t *testing.T) {
 }
 
 func TestASingleMemberIsAClusterAndKeepsItOverARestart(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	m := newMembers(t, 1)
 	m.start(1)
@@ -158,6 +160,7 @@ func TestASingleMemberIsAClusterAndKeepsItOverARestart(t *testing.T) {
 }
 
 func TestAMemberThatHasLostItsDiskJoinsAsANewIncarnation(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	m := startWithKey(t)
 	for id := raft.ID(1); id <= 3; id++ {
@@ -182,6 +185,7 @@ func TestAMemberThatHasLostItsDiskJoinsAsANewIncarnation(t *testing.T) {
 }
 
 func TestEmptyMembersCreateNoClusterWhileOneWithDataIsDownOrAlone(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	m := startWithKey(t)
 	for id := range m.Services {
@@ -198,6 +202,7 @@ func TestEmptyMembersCreateNoClusterWhileOneWithDataIsDownOrAlone(t *testing.T) 
 }
 
 func TestAFirstMemberWithAnOldListCreatesNoSecondCluster(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	m := startWithKey(t)
 	peerAddress := m.Services[1].Server().Address()
@@ -216,6 +221,7 @@ func TestAFirstMemberWithAnOldListCreatesNoSecondCluster(t *testing.T) {
 }
 
 func TestAReplacedDirectoryIsRefused(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	m := startWithKey(t)
 	old := m.directories[2]
@@ -232,6 +238,7 @@ func TestAReplacedDirectoryIsRefused(t *testing.T) {
 }
 
 func TestANewClusterTakesNoWriteBeforeItSurvivesALostDisk(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	m := newMembers(t, 3)
 	for id := raft.ID(2); id <= 3; id++ { // they answer, and never join
@@ -251,6 +258,7 @@ func TestANewClusterTakesNoWriteBeforeItSurvivesALostDisk(t *testing.T) {
 }
 
 func TestAClusterThatWasCompleteRestartsWithFewerVoters(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	m := startWithKey(t)
 	m.Kill(3)
@@ -274,6 +282,7 @@ func TestAnEmptyMemberDoesNotJoinAnotherKindOfMachine(t *testing.T) {
 }
 
 func TestAnEmptyMemberDoesNotJoinAnotherClusterAtAMistypedAddress(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	other := servicetest.StartCluster(t, nil, nil)
 	leader := other.Services[other.Leader()]

@@ -11,6 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -55,6 +56,7 @@ func (c cluster) atLeader(do func(api.ClusterClient) error) {
 }
 
 func TestRequestsToAddAndRemoveServersMayBeRepeated(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	newServer := c.newServer(4)
@@ -92,6 +94,7 @@ func TestRequestsToAddAndRemoveServersMayBeRepeated(t *testing.T) {
 }
 
 func TestAMemberBeyondTheMaximumIsRefused(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	for id := uint32(4); id <= raft.MaxMembers+1; id++ {
@@ -111,6 +114,7 @@ func TestAMemberBeyondTheMaximumIsRefused(t *testing.T) {
 }
 
 func TestAServerThatHasLostItsDiskJoinsAgainWithTheSameID(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	lost := c.Follower()
@@ -130,6 +134,7 @@ func reasonIn(err error) string {
 }
 
 func TestASnapshotIsStoredWhenItsRequestIsAnswered(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	leader := c.Dial(c.Leader())
@@ -147,6 +152,7 @@ func TestASnapshotIsStoredWhenItsRequestIsAnswered(t *testing.T) {
 }
 
 func TestConcurrentSnapshotRequestsAllSucceed(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	leader := c.Dial(c.Leader())
@@ -168,6 +174,7 @@ func TestConcurrentSnapshotRequestsAllSucceed(t *testing.T) {
 }
 
 func TestAServerIsHealthyWhileItHasALeader(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	c.Leader()
@@ -193,6 +200,7 @@ func TestAServerIsHealthyWhileItHasALeader(t *testing.T) {
 }
 
 func TestAWatchEndsAtAServerWithoutALeader(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	c.Leader()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -64,6 +65,7 @@ func (c *customCluster) restart(id raft.ID) {
 }
 
 func TestACustomMachinesCommandsAreAppliedOnceThoughLeadersAreKilled(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const callers, commands = 8, 60
 	c := startCustomCluster(t)
@@ -101,6 +103,7 @@ func TestACustomMachinesCommandsAreAppliedOnceThoughLeadersAreKilled(t *testing.
 }
 
 func TestMoreQueriesThanAPipelineRunsAtATimeAreAllAnswered(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	ctx, from := clientOf(t, startCustomCluster(t).addresses...)
 	var tasks sync.WaitGroup
@@ -115,6 +118,7 @@ func TestMoreQueriesThanAPipelineRunsAtATimeAreAllAnswered(t *testing.T) {
 }
 
 func TestACustomMachinesStateAndSessionsAreRestoredFromASnapshot(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := startCustomCluster(t)
 	at := "http://" + c.Services[c.Follower()].Address()
@@ -151,6 +155,7 @@ func reasonFor(err error) string {
 }
 
 func TestLongCommandsAndResultsAreRefusedByTheirCause(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := startCustomCluster(t)
 	ctx, from := clientOf(t, c.addresses...)
@@ -240,6 +245,7 @@ type importingMachine struct{ *typed.Machine }
 func (importingMachine) StartsFromImport() bool { return true }
 
 func TestANewServiceSavesTheImportOfItsMachine(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) {
 		config.Machine = importingMachine{typed.New(&Tally{Count: 100})}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -38,6 +39,7 @@ func unmarkedDirectory(t *testing.T, commands []string) string {
 }
 
 func TestTheStoreRefusesAnUnmarkedDirectoryOfAnotherProgramAndMarksItsOwn(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const put, open, header = "\x01\x01\x00kv", "\x02\x01", "\x02\x02sessionssequence"
 	for name, c := range map[string]struct {

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
@@ -22,6 +23,7 @@ func (c cluster) requestFor(server raft.ID) context.Context {
 }
 
 func TestAFollowerForwardsRequestsForAnotherServerOnce(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	leader, follower := c.Leader(), c.Follower()
@@ -78,6 +80,7 @@ func (l *cuttableListener) cut() {
 }
 
 func TestAForwardedRequestWhoseAnswerIsLostHasAnUnknownOutcome(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	listeners := map[raft.ID]*cuttableListener{}
 	c := cluster{servicetest.StartCluster(t, nil, func(id raft.ID, config *service.Config) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
@@ -62,6 +63,7 @@ func TestAChangeInASessionIsMadeOnceOverHTTP(t *testing.T) {
 
 // Sessions of both clusters are opened at the same indexes of their logs, and each sends its first command.
 func TestASessionOfAReplacedClusterGetsNoAnswerOfAnotherSessionOverHTTP(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := servicetest.StartCluster(t, nil, nil)
 	open := func() string {
@@ -92,6 +94,7 @@ func TestASessionOfAReplacedClusterGetsNoAnswerOfAnotherSessionOverHTTP(t *testi
 }
 
 func TestAStaleReadWithoutALeaderCountsTheEntriesThatItCantShow(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := servicetest.StartCluster(t, nil, nil)
 	last := c.Follower()
@@ -159,6 +162,7 @@ func TestCurlWatchesInLines(t *testing.T) {
 }
 
 func TestCurlWaitsForTheNextLeaderWhenTheOldOneHasStopped(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) { config.Server.ElectionTimeout = 0 })
 	leader, follower := c.Leader(), c.Follower()

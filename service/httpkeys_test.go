@@ -11,10 +11,11 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 func TestAPutWhoseValueNeverArrivesEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		clients := newMuxListener(&net.TCPAddr{})
 		values := &keyValueServer{}
 		values.clusterID.Store(1)

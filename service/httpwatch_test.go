@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
@@ -26,6 +27,7 @@ func watchLines(t *testing.T, url string) *bufio.Scanner {
 }
 
 func TestAWatchOfAQuietPrefixSaysHowFarItIsOnlyOnRequest(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := servicetest.StartCluster(t, nil, nil)
 	leader := c.Services[c.Leader()].Address()

@@ -4,10 +4,10 @@ import (
 	"context"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 func TestAForwardedRequestEndsWhenAnotherServerLeads(t *testing.T) {
@@ -22,7 +22,7 @@ func TestAForwardedRequestEndsWhenAnotherServerLeads(t *testing.T) {
 		"another one leads after an election":   {[]string{begun, "", other}, 2 * time.Minute},
 		"this server learns late that it leads": {[]string{"", begun, other}, 2 * time.Minute},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			began := time.Now()
 			passed, end := untilReplaced(t.Context(), begun, func(context.Context) string {
 				return c.leaders[min(int(time.Since(began)/time.Minute), len(c.leaders)-1)]

@@ -9,12 +9,14 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
 func TestAWatcherThatReadsNothingGetsAnError(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) { config.Events = 50 })
 	values := api.NewKeyValueClient(c.Dial(c.Leader()))
@@ -57,6 +59,7 @@ func collectGarbage() {
 }
 
 func TestAClientThatNeverReadsTakesLittleMemoryAndDoesNotAffectOthers(t *testing.T) {
+	slow.Test(t)
 	collectGarbage()
 	c := servicetest.StartCluster(t, nil, nil)
 	leader := c.Leader()
@@ -95,6 +98,7 @@ func TestAClientThatNeverReadsTakesLittleMemoryAndDoesNotAffectOthers(t *testing
 }
 
 func TestTooManyConcurrentCommandsAreRefusedWithinTheMemoryLimit(t *testing.T) {
+	slow.Test(t)
 	collectGarbage()
 	c := servicetest.StartCluster(t, nil, nil)
 	leader := c.Leader()

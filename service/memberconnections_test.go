@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/internal/memnet"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -64,6 +65,7 @@ func (l poweredListener) Accept() (net.Conn, error) {
 }
 
 func TestAForwardedRequestEndsWhenTheLeaderLosesItsPower(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	powerOff, cutPower := context.WithCancel(t.Context())
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -112,6 +114,7 @@ func TestAnUnreachableMemberIsDialledOften(t *testing.T) {
 }
 
 func TestASilentMemberIsGivenUpWhileThereIsTimeToTryAnother(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0") // the operating system accepts connections, but no server handles them
 	if err != nil {

@@ -4,18 +4,18 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
 
 func TestALearnerIsGivenUpWhenItIsSilentButNotWhileItReceivesASnapshot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var learners learnerProgress
 		status := server.Status{Members: []server.MemberStatus{{Learner: true, Heard: true}}}
 		for range 100 { // a snapshot counts as no progress until it is complete

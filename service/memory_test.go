@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/leaks"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -36,6 +37,7 @@ func startUnelected(t *testing.T) *Service {
 }
 
 func TestUnreadAnswersKeepNoValuesInMemory(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := startUnelected(t)
 	connection, err := grpc.NewClient("passthrough:///"+s.Address(), grpc.WithTransportCredentials(insecure.NewCredentials()),

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
@@ -56,6 +57,7 @@ func TestAHalfClosedPipelineAnswersEachRequestWithItsOwnResult(t *testing.T) {
 }
 
 func TestAServerWithoutALeaderRefusesPipelinedReadsThatMustBeFresh(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := servicetest.StartCluster(t, nil, nil)
 	c.Leader()

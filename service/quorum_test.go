@@ -9,12 +9,14 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
 // The remaining two servers would have no quorum, and could not even add the third one again.
 func TestALiveVoterIsNotRemovedRightAfterAnotherFailed(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	cluster := servicetest.StartCluster(t, nil, nil)
 	leader := cluster.Leader()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -58,6 +59,7 @@ func TestReadsSeeWhatTheirModePromises(t *testing.T) {
 }
 
 func TestReadsAreServedByLeaseUnlessAVoterHasAShorterElectionTimeout(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("leases need a clock of Linux")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/released"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
@@ -122,6 +123,7 @@ func sameMember(a, b *api.Member) bool {
 }
 
 func TestAFirstMemberOfAnEarlierReleaseFormsAClusterWithNewServers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	directories := map[raft.ID]string{5: released.Unpack(t, "0.6.0/founder"), 6: released.Unpack(t, "0.6.0/waiting"), 7: t.TempDir()}
 	c := servicetest.Open(t, directories, nil, nil)

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
@@ -113,6 +114,7 @@ func TestABackupIsRestoredToAnotherCluster(t *testing.T) {
 }
 
 func TestARestoreHasAnUnknownOutcomeIfAnyPutHas(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	backup := backupOf(t, "key", "no UTF-8: \xff") // the second is refused while the first waits for a majority
@@ -133,6 +135,7 @@ func TestARestoreHasAnUnknownOutcomeIfAnyPutHas(t *testing.T) {
 }
 
 func TestARestoreThatFailsHalfwayHasAnUnknownOutcome(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	backup := backupOf(t, "key", "no UTF-8: \xff") // which the service refuses
@@ -146,6 +149,7 @@ func TestARestoreThatFailsHalfwayHasAnUnknownOutcome(t *testing.T) {
 }
 
 func TestAnUploadIsRefusedOnceItExceedsTheQuota(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) { config.QuotaBytes = 1 << 20 })
 	stream, err := api.NewClusterClient(c.Dial(c.Leader())).Restore(t.Context())

@@ -17,6 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/leaks"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -65,6 +66,7 @@ func serveHTTP(t *testing.T, s *Service, method, path, body string) (int, string
 }
 
 func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	directory, summary := t.TempDir(), &api.BackupSummary{Items: 2, Digest: []byte{1}}
 	s := startSingleLeader(t, directory, Config{}, summary)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/simtest"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -53,7 +54,7 @@ func nextCommand(c *simtest.Client) simtest.Operation {
 }
 
 func TestCommandsWithAndWithoutASessionShareOneReplicatedStore(t *testing.T) {
-	t.Parallel()
+	slow.Seeds(t, "1-20")
 	simtest.Run(t, simtest.Subject{
 		New:  func() statemachine.Machine { return newStoreMachine(4, 16) },
 		Next: nextCommand,

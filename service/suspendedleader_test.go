@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
@@ -49,6 +50,7 @@ func (c suspendableConnection) Read(into []byte) (int, error) {
 }
 
 func TestAWriteForwardedToASuspendedLeaderIsAnsweredWhenAnotherServerLeads(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for way, ask := range map[string]func(c cluster, leader, follower raft.ID) string{
 		"PUT": func(c cluster, _, follower raft.ID) string {

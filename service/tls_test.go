@@ -26,6 +26,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
@@ -126,6 +127,7 @@ func TestClientsWithoutAValidCertificateAreRefusedAndLoggedOnce(t *testing.T) {
 }
 
 func TestANewAuthorityIsTrustedWithoutARestart(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	before, after := selfSigned(t), selfSigned(t)
 	var now atomic.Pointer[tls.Config]
@@ -154,6 +156,7 @@ func TestANewAuthorityIsTrustedWithoutARestart(t *testing.T) {
 }
 
 func TestAServerThatCantForwardARequestReturnsTheCause(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	own, other := selfSigned(t), selfSigned(t)
 	c := cluster{servicetest.StartCluster(t, own, func(_ raft.ID, config *service.Config) {

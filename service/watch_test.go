@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
@@ -22,6 +23,7 @@ func watchAt(c *servicetest.Cluster, id raft.ID, r *api.WatchRequest) (*api.Watc
 }
 
 func TestAWatchAfterARevisionThatTheStoreHasNotReachedIsRefused(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := servicetest.StartCluster(t, nil, nil)
 	put := &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "key"}}}
@@ -43,6 +45,7 @@ func TestAWatchAfterARevisionThatTheStoreHasNotReachedIsRefused(t *testing.T) {
 }
 
 func TestAWatchAtALaggingFollowerWaitsUntilItHasCaughtUp(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := servicetest.StartCluster(t, nil, nil)
 	c.Leader()
@@ -94,6 +97,7 @@ func TestARequestForAnotherClusterIsRefused(t *testing.T) {
 }
 
 func TestARemovedServerRefusesWatches(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	put := &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "key"}}}
@@ -114,6 +118,7 @@ func TestARemovedServerRefusesWatches(t *testing.T) {
 }
 
 func TestAServerThatWasRemovedWhileItWasDownSaysSo(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := cluster{servicetest.StartCluster(t, nil, nil)}
 	askLeader(c.Cluster, &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "key"}}})

@@ -17,6 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -67,6 +68,7 @@ func restartAfterSnapshot(t *testing.T, s *Service, whileStopped func(file strin
 }
 
 func TestAServiceWithANegativeNumberOfEventsClosesDespiteSavedOnes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
 	putKeys(t, s, "a", "b")
@@ -93,6 +95,7 @@ func TestAWatchResumesAfterRestarts(t *testing.T) {
 }
 
 func TestSavedEventsThatDoNotFitAreNotServed(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
 	putKeys(t, s, "a", "b")
@@ -110,6 +113,7 @@ func TestSavedEventsThatDoNotFitAreNotServed(t *testing.T) {
 }
 
 func TestSavedEventsOfAnAbandonedHistoryAreNotServed(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
 	putKeys(t, s, "abandoned")

@@ -6,10 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/internal/wasi"
 )
 
 func TestWebAssemblyComesToTheSameHash(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("what to compare with takes a while, too: go test without -short")
 	}

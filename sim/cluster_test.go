@@ -1,19 +1,21 @@
 package sim
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"path/filepath"
 	"testing"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/scenarios"
 )
 
 var (
 	update        = flag.Bool("update", false, "write what the contract's scenarios come to into contract/results")
-	contractSeeds = flag.Uint64("contract.seeds", 5, "how many seeds each of the contract's scenarios is performed with")
+	contractSeeds = flag.Uint64("contract.seeds", 0, "how many seeds each scenario runs with (default 1, with -tags=slow 5)")
 	contractBlind = flag.Bool("contract.blind", false, "let the contract's scenarios notice what they can without the simulator's oracles")
 )
 
@@ -22,7 +24,7 @@ func TestTheContractHolds(t *testing.T) {
 		t.Skip("it takes a while: go test without -short")
 	}
 	for _, store := range []options.StoreKind{options.BlockStore, options.QueueStore, options.LogStore, options.FlashStore} {
-		for seed := uint64(1); seed <= *contractSeeds; seed++ {
+		for seed := uint64(1); seed <= cmp.Or(*contractSeeds, slow.Pick[uint64](1, 5)); seed++ {
 			t.Run(fmt.Sprintf("%v/seed %d", store, seed), func(t *testing.T) {
 				results := contract.Run(t, scenarios.Runner{Store: store, Seed: seed, Blind: *contractBlind})
 				if seed == 1 {

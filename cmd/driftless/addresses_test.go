@@ -8,9 +8,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 func TestAClusterRunsOnIPv6(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	probe, err := net.Listen("tcp", "[::1]:0")
 	if err != nil {
@@ -33,6 +36,7 @@ func TestAClusterRunsOnIPv6(t *testing.T) {
 }
 
 func TestTheStatusNamesTheWayOutWhenAddressesHaveChanged(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, offsets := range map[string][2]int{"all are new": {11, 12}, "two are swapped": {2, 1}} {
 		t.Run(name, func(t *testing.T) {
@@ -61,6 +65,7 @@ func TestTheStatusNamesTheWayOutWhenAddressesHaveChanged(t *testing.T) {
 }
 
 func TestCommandsReachAClusterThroughAProxyAlone(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()

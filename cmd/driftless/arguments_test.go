@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // expect runs a command and checks its exit code, and a part of what it prints.
@@ -18,6 +20,7 @@ func (u *user) expect(line string, want int, text string) {
 }
 
 func TestTheWordsOfOtherToolsAndValuesWithADashAreUnderstood(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()
@@ -41,6 +44,7 @@ func TestTheWordsOfOtherToolsAndValuesWithADashAreUnderstood(t *testing.T) {
 }
 
 func TestAnEmptyFlagNeverSilentlyChoosesWhatIsErased(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.mustRun("context add other " + localAddress(1))

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -39,6 +40,7 @@ func (u *user) serverLogs() string {
 }
 
 func TestServersThatAreStartedByAProgramJoinByThemselves(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
 	}

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -22,6 +21,8 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/released"
+	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -55,7 +56,7 @@ func (s *slowFile) Write(piece []byte) (int, error) {
 
 func TestABackupTimesOutOnlyWithoutProgress(t *testing.T) {
 	for each, whole := range map[time.Duration]bool{9 * time.Second: true, 11 * time.Second: false} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			b := backupCommand{targetCluster: targetCluster{Timeout: 10 * time.Second, timeoutPerStep: true}}
 			ctx, end := b.withTimeout(t.Context())
 			defer end()
@@ -72,6 +73,7 @@ func TestABackupTimesOutOnlyWithoutProgress(t *testing.T) {
 }
 
 func TestAnInterruptedRestoreContinuesWithTheSameCommand(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
 	}
@@ -137,6 +139,7 @@ func (u *user) backupOf(keys ...string) (file string) {
 }
 
 func TestARestoreNamesAKeyThatAClientHasCreatedFirst(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()
@@ -149,6 +152,7 @@ func TestARestoreNamesAKeyThatAClientHasCreatedFirst(t *testing.T) {
 }
 
 func TestASecondBackupIsNotMergedWithTheOneThatCreatedTheCluster(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, _ := u.servers(1, 1)
@@ -163,6 +167,7 @@ func TestASecondBackupIsNotMergedWithTheOneThatCreatedTheCluster(t *testing.T) {
 }
 
 func TestARestoreRightAfterARestartBringsNoDeletedKeyBack(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
 	}
@@ -186,6 +191,7 @@ func TestARestoreRightAfterARestartBringsNoDeletedKeyBack(t *testing.T) {
 }
 
 func TestARestoreThatNamesTheServersOfAnotherClusterPutsNothingThere(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, _ := u.servers(1, 1)
@@ -202,6 +208,7 @@ func TestARestoreThatNamesTheServersOfAnotherClusterPutsNothingThere(t *testing.
 }
 
 func TestABackupThatCannotBeWrittenExitsWithThree(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()
@@ -215,6 +222,7 @@ func TestABackupThatCannotBeWrittenExitsWithThree(t *testing.T) {
 }
 
 func TestABackupInADirectoryIsNamedAfterItsClusterAndRevision(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()
@@ -236,6 +244,7 @@ func TestABackupInADirectoryIsNamedAfterItsClusterAndRevision(t *testing.T) {
 }
 
 func TestAWatchOfAnotherClusterIsRefused(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()
@@ -265,6 +274,7 @@ func TestABackupTakesTheNameOfNoOtherOne(t *testing.T) {
 }
 
 func TestARecoveryRefusesServersThatServeClientsAndARestoreWarns(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, _ := u.servers(1, 1)
@@ -279,6 +289,7 @@ func TestARecoveryRefusesServersThatServeClientsAndARestoreWarns(t *testing.T) {
 }
 
 func TestARepeatedRestoreLeavesAKeyThatIsDeletedMeanwhile(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, _ := u.servers(1, 1)
@@ -305,6 +316,7 @@ func TestARepeatedRestoreLeavesAKeyThatIsDeletedMeanwhile(t *testing.T) {
 }
 
 func TestClientsAreRefusedUntilAnInterruptedRestoreIsContinued(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, _ := u.servers(1, 1)
@@ -391,6 +403,7 @@ type unsyncedFile struct{ *os.File }
 func (unsyncedFile) Sync() error { return errors.New("the quota is exceeded") }
 
 func TestABackupToRedirectedOutputFailsUnlessItIsDurable(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()
@@ -422,7 +435,7 @@ func TestABackupFromAServerIsPartialIfItsLeaderHasJustBeenLost(t *testing.T) {
 		{&api.StatusResponse{Leader: 1, Last: 20, Applied: 9}, 0},
 		{&api.StatusResponse{Leader: 3, Last: 7, Applied: 7}, 0},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			ask := func(context.Context) (*api.StatusResponse, error) { return c.later, nil }
 			source := awaitApplied(t.Context(), &api.StatusResponse{Leader: 1, Last: 9, Applied: 6}, ask)
 			if left := unapplied([]*api.StatusResponse{source}); left != c.want {
@@ -433,7 +446,7 @@ func TestABackupFromAServerIsPartialIfItsLeaderHasJustBeenLost(t *testing.T) {
 }
 
 func TestABackupFromAServerWaitsForAnElectionToEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		elected := &api.StatusResponse{Leader: 3, Last: 10, Applied: 10}
 		ask := func(context.Context) (*api.StatusResponse, error) { return elected, nil }
 		if source := awaitApplied(t.Context(), &api.StatusResponse{Last: 9, Applied: 6}, ask); source != elected {

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 func TestInvalidBackupSettingsAreRefusedWithAReason(t *testing.T) {
@@ -58,6 +60,7 @@ func (u *user) filesLike(pattern string) []string {
 }
 
 func TestAServerThatIsKilledDuringABackupTakesOneThatCanBeRestored(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
 	}

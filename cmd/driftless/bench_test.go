@@ -6,6 +6,8 @@ import (
 	"errors"
 	"os"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 func TestEveryClientSendsTheGivenShareOfReads(t *testing.T) {
@@ -37,6 +39,8 @@ func TestABenchThatFailsPrintsTheErrorOfItsClients(t *testing.T) {
 }
 
 func TestABenchThatIsInterruptedLeavesNoKeys(t *testing.T) {
+	slow.Test(t)
+	needInterrupts(t)
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()

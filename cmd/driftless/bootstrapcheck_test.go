@@ -14,6 +14,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // clientOf returns a client of a server of [user.servers].
@@ -42,6 +43,7 @@ func (u *user) restartEmpty(id int) {
 }
 
 func TestNoClusterIsCreatedOnAMemberWhileItsClusterMayHaveAQuorum(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
 	}
@@ -85,6 +87,7 @@ func TestABootScriptWaitsUntilPeersCanHaveDialled(t *testing.T) {
 }
 
 func TestAClusterIsCreatedOnAMemberOnceItsPeersAreStopped(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
 	}
@@ -216,6 +219,7 @@ func (s *startingServer) Bootstrap(context.Context, *api.BootstrapRequest) (*api
 }
 
 func TestTheWaitForDialsDoesNotCountAgainstTheTimeoutOfABootstrap(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u, server := newUser(t), &startingServer{}
 	at := u.serveScripted(server)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // A lateServer is empty, and calls a function before it answers.
@@ -119,6 +120,7 @@ func TestARepeatedBootstrapGivesALearnerNoVote(t *testing.T) {
 }
 
 func TestARepeatedBootstrapRevivesNoMajorityThatHasLostItsDisks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	ids := []uint32{1, 2, 3}
 	plan := seededPlan(ids, "x", ids, 7)

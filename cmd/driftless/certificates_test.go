@@ -11,10 +11,11 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 func readText(t *testing.T, path ...string) string {
@@ -79,6 +80,7 @@ func reissue(t *testing.T, directory, name string, valid time.Duration, uses ...
 }
 
 func TestAClusterRunsOnIssuedCertificatesAndOnRenewedOnes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u, directory := newUser(t), newCertificates(t)
 	u.serve("--config", u.tlsSettings(directory, 1))
@@ -152,6 +154,7 @@ func TestCertificatesThatCannotWorkAreRefused(t *testing.T) {
 
 // With 0.6.0 a single server needs neither clientAuth nor a valid certificate for peers.
 func TestAServerThatCanWorkStartsDespiteItsCertificates(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u, directory := newUser(t), newCertificates(t)
 	file := u.tlsSettings(directory, 1)
@@ -169,7 +172,7 @@ func TestAServerThatCanWorkStartsDespiteItsCertificates(t *testing.T) {
 }
 
 func TestTheLogWarnsOfCertificatesAndAuthoritiesBeforeTheyExpire(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		const day = 24 * time.Hour
 		directory := newCertificates(t)
 		s := &settings{CA: filepath.Join(directory, "ca.pem"), Certificate: filepath.Join(directory, "servers", "127.0.0.1", "server.pem")}

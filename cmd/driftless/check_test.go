@@ -11,6 +11,7 @@ func TestADiskIsMeasuredForSomeTime(t *testing.T) {
 }
 
 func TestAnInterruptedDiskCheckLeavesNoFiles(t *testing.T) {
+	needInterrupts(t)
 	t.Parallel()
 	u := newUser(t)
 	disk := t.TempDir()

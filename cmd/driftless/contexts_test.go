@@ -13,6 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/contexts"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/statemachine/register"
@@ -31,6 +32,7 @@ func TestAContextThatLeadsNowhereIsRefused(t *testing.T) {
 }
 
 func TestAClusterOnThisMachineLeavesTheContextsOfOthersAlone(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.mustRun("context add prod 10.0.0.1:7400")
@@ -78,6 +80,7 @@ func TestAProgramOpensTheContextOfALocalCluster(t *testing.T) {
 }
 
 func TestAContextSwitchesToTheClusterThatReplacedItsOwn(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, ends := u.servers(1, 1)
@@ -114,6 +117,7 @@ func TestAContextSwitchesToTheClusterThatReplacedItsOwn(t *testing.T) {
 
 // Without a cluster, a context would accept any that answers at one of its other addresses.
 func TestAContextIsBoundToTheNextClusterBeforeItsFirstRequestThere(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, _ := u.servers(1, 1)
@@ -175,6 +179,7 @@ func TestACreatedClusterTakesOverTheContextInUseIfItHasReplacedItsCluster(t *tes
 }
 
 func TestAContextDoesNotSwitchWhileItsClusterAnswersAtAnotherMember(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, ends := u.servers(1, 2)
@@ -196,6 +201,7 @@ func TestAContextDoesNotSwitchWhileItsClusterAnswersAtAnotherMember(t *testing.T
 }
 
 func TestAContextKnowsTheClusterOfEachRevisionThatWasPrinted(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()
@@ -217,6 +223,7 @@ func TestAContextKnowsTheClusterOfEachRevisionThatWasPrinted(t *testing.T) {
 }
 
 func TestAContextKnowsTheClusterOfACustomMachine(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	s, err := service.New(&service.Config{Server: server.Config{Directory: t.TempDir()}, Machine: new(register.Machine)})
@@ -238,6 +245,7 @@ func TestAContextKnowsTheClusterOfACustomMachine(t *testing.T) {
 }
 
 func TestAListDoesNotContinueInAnotherCluster(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, ends := u.servers(1, 1)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 func TestBadBudgetsAreRefusedWithAReason(t *testing.T) {
@@ -77,6 +79,7 @@ func TestALimitIsSaidAndIsNoFailure(t *testing.T) {
 // interrupted does something while Ctrl-C is typed again and again.
 func interrupted(t *testing.T, do func()) {
 	t.Helper()
+	needInterrupts(t)
 	own, err := os.FindProcess(os.Getpid())
 	if err != nil {
 		t.Fatal(err)
@@ -148,6 +151,7 @@ func buildWithVoteBug(t *testing.T) string {
 }
 
 func TestABrokenRuleExitsWithOneAndPrintsThePath(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	program := buildWithVoteBug(t)
 	var failed *exec.ExitError

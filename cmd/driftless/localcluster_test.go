@@ -6,8 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 
+	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
@@ -69,7 +70,7 @@ func TestAResetRefusesToDeleteTheDataOfARunningNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		if err := c.awaitStopped(t.Context()); err == nil {
 			t.Error("node 3 counts as stopped")
 		}
@@ -80,6 +81,7 @@ func TestAResetRefusesToDeleteTheDataOfARunningNode(t *testing.T) {
 }
 
 func TestUpWithResetLeavesTheDataOfARunningNode(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("waits for the node to stop: go test without -short")
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // servers starts empty servers without certificates, and returns ID=ADDRESS of each.
@@ -118,6 +120,7 @@ func TestOperatorsCreateChangeBackUpAndRestoreAClusterOfServers(t *testing.T) {
 }
 
 func TestTheLastServerThatIsLeftGivesWhatItKnowsToANewCluster(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
 	}
@@ -254,6 +257,7 @@ func (u *user) watchWarning(name string) string {
 // checkWatch watches the first changes again, and interrupts the watch.
 func (u *user) checkWatch() {
 	u.Helper()
+	needInterrupts(u.T)
 	watch := u.command("kv", "watch", "a", "--after", "0")
 	out, err := watch.StdoutPipe()
 	if err == nil {

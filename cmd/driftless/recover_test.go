@@ -7,11 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
 	}
@@ -104,6 +106,7 @@ func TestARecoveryDoesNotRankADirectoryByEntriesThatItCantRead(t *testing.T) {
 }
 
 func TestTheDataOfARemovedServerIsDoubted(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, ends := u.servers(1, 2) // so that the removal needs the removed server, which then knows of it

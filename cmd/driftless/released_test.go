@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/released"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -25,6 +26,7 @@ func TestTheContextsOfAnEarlierReleaseAreKnown(t *testing.T) {
 }
 
 func TestTheFolderOfAnEarlierReleaseGoesUpAgain(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	folder := released.Unpack(t, "0.6.0/up")

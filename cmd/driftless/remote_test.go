@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
@@ -38,6 +39,7 @@ func (u *user) issueCertificate() certificate.Files {
 // The user can reach one server only, as by `kubectl port-forward`. The advertised addresses work only between the
 // servers.
 func TestAWayToOneServerIsEnoughForCommands(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	files := u.issueCertificate()

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/released"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
 	"github.com/driftless-raft/driftless/trace"
@@ -207,6 +208,7 @@ func TestAResultOfAReplayThatCannotBeWrittenExitsWithThree(t *testing.T) {
 // What is done about a failure, with the bug of the
 // dissertation's figure 3.7: a leader that counts copies of an earlier term's entry.
 func TestTheFigure8BugShrinksTo30StepsAndIsExplainedAndSaved(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("it builds the program with another core; run without -short")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/released"
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 func TestEmptyServersLeadToARestore(t *testing.T) {
@@ -31,6 +32,7 @@ func TestARestoreFromADirectoryAsksForAFile(t *testing.T) {
 }
 
 func TestASlowRestoreSaysWhatItDoes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()
@@ -71,6 +73,7 @@ func TestNamedServersWithoutAContextAskForOne(t *testing.T) {
 }
 
 func TestDeletedKeysAreRestoredWithoutNamingServers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()
@@ -90,6 +93,7 @@ func TestDeletedKeysAreRestoredWithoutNamingServers(t *testing.T) {
 }
 
 func TestNoClusterIsCreatedOnAMemberThatHasLostItsDisk(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, ends := u.servers(1, 3)

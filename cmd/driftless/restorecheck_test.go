@@ -8,6 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -68,6 +69,7 @@ func TestAContinuedRestoreFindsNothingMissing(t *testing.T) {
 }
 
 func TestAContinuedRestoreFailsIfClientsHaveTakenItsRevisions(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, write := range []string{"kv put other 1", "kv put b 1"} {
 		u := newUser(t)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -102,6 +103,7 @@ func (u *user) restoreTo(leader *scriptedLeader) string {
 }
 
 func TestARestorePutsNothingIntoAClusterThatReplacesTheOneThatItChecked(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, leader := range []*scriptedLeader{{replacedAfter: 1}, {replacedAfter: 2}, {release: 2, replacedAfter: 1}, {release: 2, replacedAfter: 2}} {
 		u := newUser(t)
@@ -130,6 +132,7 @@ func TestARestoreReportsNoEffectOnlyIfNoKeyCanHaveBeenPut(t *testing.T) {
 }
 
 func TestARestoreHasAnUnknownOutcomeIfAnUploadMayStillArrive(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	reset := status.Error(codes.Unavailable, "reset")
 	for _, failures := range [][]error{nil, {reset}, {refusalOf(protocol.Stopped, "")}, {reset, refusalOf(protocol.QuotaExceeded, "")}} {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/contexts"
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // serveLeaderless returns the address of a server of cluster 9 that has no leader, and two entries that it has not applied.
@@ -111,6 +112,7 @@ func TestAnotherClusterInTheContextDoesNotHideThatANamedServerIsAMember(t *testi
 }
 
 func TestAWatchOfANamedClusterDoesNotBindTheContextToAMinorityOfItsAddresses(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()

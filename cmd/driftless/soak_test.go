@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/internal/soak"
 )
 
@@ -43,6 +44,7 @@ func runSoak(t *testing.T, until string, arguments ...string) (code int, report 
 }
 
 func TestAnInterruptedSoakReportsAndLeavesNothingBehind(t *testing.T) {
+	slow.Test(t)
 	code, report, left := runSoak(t, "renewed", "--only", "certificates")
 	if code != exitInterrupted || report.Verdict != "interrupted" || report.Steps["certificates"] == 0 || report.Writes == 0 || len(left) != 0 {
 		t.Errorf("exit code %d, %+v, left %v", code, report, left)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 func TestTheStatusIsThatOfTheClusterThatWorks(t *testing.T) {
@@ -49,6 +50,7 @@ func (u *user) awaitStatusText(texts ...string) {
 }
 
 func TestTheStatusThroughARemovedServerSaysSo(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, _ := u.servers(1, 3)
@@ -62,6 +64,7 @@ func TestTheStatusThroughARemovedServerSaysSo(t *testing.T) {
 }
 
 func TestTheStatusWarnsOfTheQuotaAndOfCertificates(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u, directory := newUser(t), newCertificates(t)
 	u.serve("--config", u.tlsSettings(directory, 1), "--quota-bytes", "10000")
@@ -79,6 +82,7 @@ func TestTheStatusWarnsOfTheQuotaAndOfCertificates(t *testing.T) {
 }
 
 func TestTheStatusNamesTheWayOutOfFailures(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, ends := u.servers(1, 3)
@@ -96,6 +100,7 @@ func TestTheStatusNamesTheWayOutOfFailures(t *testing.T) {
 }
 
 func TestAContextWithoutCertificatesGetsAdviceOnTLS(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u, directory := newUser(t), newCertificates(t)
 	u.serve("--config", u.tlsSettings(directory, 1))

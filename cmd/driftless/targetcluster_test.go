@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/contexts"
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 func TestAnInterruptedCommandSaysWhatItMayHaveChanged(t *testing.T) {
@@ -54,6 +55,7 @@ func TestAnInterruptedWaitDoesNotReportAMissingCluster(t *testing.T) {
 }
 
 func TestServersThatAreNamedAreAskedWhateverHasBecomeOfTheContext(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, _ := u.servers(1, 1)
@@ -63,6 +65,7 @@ func TestServersThatAreNamedAreAskedWhateverHasBecomeOfTheContext(t *testing.T) 
 }
 
 func TestACommandThatWasDoneInPartSaysSo(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, ends := u.servers(1, 3)

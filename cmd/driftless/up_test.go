@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 func TestWithoutAClusterCommandsSayHowToStartOne(t *testing.T) {
@@ -56,6 +58,7 @@ func TestAClusterStartsWithOneCommandAndContinuesWithItsData(t *testing.T) {
 }
 
 func TestANodeThatIsKilledOrLosesItsDiskComesBack(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
 	}
@@ -81,6 +84,7 @@ func TestANodeThatIsKilledOrLosesItsDiskComesBack(t *testing.T) {
 }
 
 func TestTwoNodesThatLoseTheirDisksComeBackThoughOneAsksTheOther(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
 	}
@@ -112,6 +116,7 @@ func kill(t *testing.T, pid int64) {
 // serve starts a separate server, and returns a function that stops it. The test's cleanup calls that, too.
 func (u *user) serve(arguments ...string) (end func()) {
 	u.Helper()
+	needInterrupts(u.T)
 	c := u.command(append([]string{"serve"}, arguments...)...)
 	said, err := os.CreateTemp(u.home, "serve")
 	if err != nil {
@@ -141,6 +146,7 @@ func (u *user) serve(arguments ...string) (end func()) {
 }
 
 func TestAFourthServerJoinsAndIsReplacedWhenItsDiskIsLost(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
 	}

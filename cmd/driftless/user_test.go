@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -98,6 +99,14 @@ func (u *user) mustRun(line string) string {
 	return strings.TrimSpace(out)
 }
 
+// needInterrupts skips a test that stops a process as Ctrl-C does, on the system where a program cannot do that.
+func needInterrupts(t *testing.T) {
+	t.Helper()
+	if runtime.GOOS == "windows" {
+		t.Skip("os.Interrupt cannot be sent to a process on Windows")
+	}
+}
+
 // A cluster is `driftless up` in a process.
 type cluster struct {
 	*user
@@ -109,6 +118,7 @@ type cluster struct {
 // up starts a cluster and waits until it can be used.
 func (u *user) up(arguments ...string) *cluster {
 	u.Helper()
+	needInterrupts(u.T)
 	c := &cluster{user: u, process: u.command(append([]string{"up", "--json", "--port", fmt.Sprint(u.port)}, arguments...)...)}
 	var err error
 	if c.said, err = os.CreateTemp(u.home, "said"); err != nil {

@@ -7,9 +7,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 func TestACommandThatTimesOutNamesTheCause(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	places, ends := u.servers(1, 2)
@@ -51,6 +54,7 @@ func heldProxy(t *testing.T, to string) (address string, release func()) {
 }
 
 func TestTheStatusWaitsForASlowServerAndSaysSo(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()

@@ -6,10 +6,13 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // Only a build with the capacities of boards reads their flash.
 func TestWhatBoardsHaveStoredIsReadWithTheirCapacities(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("builds the package anew: go test without -short")
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/embedded/emulator/emulatortest"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -35,6 +36,7 @@ func command(t *testing.T, line string) (code int, out, err string) {
 }
 
 func TestFiveBoardsLoseNothingAcknowledgedInPowerCutsAndPartitions(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("it is about programs on boards, of which the race detector knows nothing")
 	}

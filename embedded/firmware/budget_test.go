@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/embedded/emulator/emulatortest"
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // A budget is what the firmware for seven members may take, in bytes. Growth beyond it is
@@ -34,6 +35,7 @@ func checkBudget(t *testing.T, what string, taken, most int) {
 
 // What boards use of their stacks is measured by embedded/boards.
 func TestTheFirmwareForSevenMembersKeepsToItsBudget(t *testing.T) {
+	slow.Test(t)
 	text, err := os.ReadFile("budget.json")
 	if err != nil {
 		t.Fatal(err)

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/embedded/emulator/emulatortest"
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // A node has other capacities on a board than on a server, and the host replays the
 // boards' journals: so the tests of boards are built like these.
 func TestBoards(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("it is about programs on boards, of which the race detector knows nothing")
 	}

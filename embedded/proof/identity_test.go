@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/embedded/emulator"
 	"github.com/driftless-raft/driftless/embedded/emulator/emulatortest"
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // boards are those that the proof programs run on: a 32-bit Arm and a 32-bit RISC-V.
@@ -22,6 +23,7 @@ var programs = []string{"core", "server"}
 
 // The scripts are compared with their files, which is more, by tests of their own.
 func TestEveryArchitectureComputesTheSame(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("short runs are for the race detector, and here are no goroutines")
 	}
@@ -66,6 +68,7 @@ func isHashes(output string) bool {
 func inOneLine(output string) string { return strings.Join(strings.Fields(output), " ") }
 
 func TestAStackThatOverflowsEndsTheProgram(t *testing.T) {
+	slow.Test(t)
 	for _, board := range boards {
 		t.Run(board, func(t *testing.T) {
 			program, exceptions := emulatortest.Program(t, board, "embedded/proof/overflowing"), filepath.Join(t.TempDir(), "exceptions")

@@ -13,6 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/embedded/emulator"
 	"github.com/driftless-raft/driftless/embedded/emulator/emulatortest"
 	"github.com/driftless-raft/driftless/embedded/proof"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/internal/wasi"
 )
 
@@ -51,6 +52,7 @@ func inWebAssembly(t *testing.T, name string) string {
 
 // Without this test a linker that overlooks allocations would pass for a proof.
 func TestAnAllocatingProgramDoesNotLink(t *testing.T) {
+	slow.Test(t)
 	emulatortest.Need(t)
 	emulatortest.WatchSources(t, "embedded/proof/allocating")
 	const program = "allocating/main.go"

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/script"
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // The scripts' files say what they must print wherever they are played. Package
 // raft's tests play them on the host.
 func TestTheScriptsPrintOnBoardsWhatTheirFilesSay(t *testing.T) {
+	slow.Test(t)
 	for _, board := range boards {
 		t.Run(board, func(t *testing.T) {
 			output, program := onBoard(t, board, "scripts")
@@ -21,6 +23,7 @@ func TestTheScriptsPrintOnBoardsWhatTheirFilesSay(t *testing.T) {
 }
 
 func TestTheScriptsPrintInWebAssemblyWhatTheirFilesSay(t *testing.T) {
+	slow.Test(t)
 	compareScripts(t, inWebAssembly(t, "scripts"))
 }
 

@@ -7,10 +7,12 @@ import (
 
 	"github.com/driftless-raft/driftless/embedded/emulator"
 	"github.com/driftless-raft/driftless/embedded/emulator/emulatortest"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 )
 
 func TestTheExampleIsAServer(t *testing.T) {
+	slow.Test(t)
 	program := emulatortest.Program(t, "lm3s6965evb", "examples/board")
 	board := emulatortest.Start(t, &emulator.Options{Program: program.File, Machine: "lm3s6965evb"})
 	emulatortest.Talk(t, board, "", "driftless core="+raft.Fingerprint)

@@ -3,14 +3,14 @@ package backups
 import (
 	"os"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 func TestAStaleBackupWithTheTimeOfAnIntervalNeitherStandsForItNorCountsAsASuccess(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		store := kv.New(1) // empty, at revision 2
 		put, _ := kv.Put("key", nil)
 		remove, _ := kv.Delete("key")
@@ -34,7 +34,7 @@ func TestAStaleBackupWithTheTimeOfAnIntervalNeitherStandsForItNorCountsAsASucces
 }
 
 func TestShortIntervalsGetBackupsAfterTheClockWentBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		store := kv.New(1) // empty, at revision 2
 		put, _ := kv.Put("key", nil)
 		remove, _ := kv.Delete("key")
@@ -55,7 +55,7 @@ func TestShortIntervalsGetBackupsAfterTheClockWentBack(t *testing.T) {
 }
 
 func TestTheBackupOfACopyThatIsAheadDoesNotStandForTheClustersOwn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		to := folder(t.TempDir())
 		if err := os.WriteFile(to.path(file{testCluster, time.Now(), 9, goodSuffix}.name()), nil, 0o600); err != nil {
 			t.Fatal(err)

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -123,7 +124,7 @@ func expectTimes(t *testing.T, to Destination, want ...string) {
 }
 
 func TestAClusterGetsOneBackupPerIntervalThroughElectionsAndRestarts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		to := folder(t.TempDir())
 		firstConfig, first := leaderConfig(t, to, storeOf())
 		secondConfig, second := leaderConfig(t, to, storeOf())
@@ -152,7 +153,7 @@ func TestAClusterGetsOneBackupPerIntervalThroughElectionsAndRestarts(t *testing.
 }
 
 func TestNoBackupIsTakenDuringARestore(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		config, from := leaderConfig(t, folder(t.TempDir()), storeOf())
 		from.restoring.Store(true)
 		s, _ := start(t, config)
@@ -179,7 +180,7 @@ func TestALeaderWhoseDataMayBeWrongDeletesNoBackups(t *testing.T) {
 		{[]*api.Member{agrees, {Part: api.Member_LEARNER, Differs: 9}}, []string{"00:00.disputed", "01:00.disputed"}, 2},
 		{[]*api.Member{agrees, differs, agrees}, []string{"01:00"}, 0},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			config, from := leaderConfig(t, folder(t.TempDir()), storeOf())
 			config.Keep, from.members = 1, c.members
 			s, _ := start(t, config)
@@ -192,7 +193,7 @@ func TestALeaderWhoseDataMayBeWrongDeletesNoBackups(t *testing.T) {
 }
 
 func TestABackupThatMayBeWrongIsNoSuccessAndDisplacesNoGoodOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		config, from := leaderConfig(t, folder(t.TempDir()), storeOf())
 		config.Keep = 2
 		first := time.Now().Unix()
@@ -225,7 +226,7 @@ func (s stoppingSource) Status(ctx context.Context, r *api.StatusRequest) (*api.
 }
 
 func TestALeaderThatHasStoppedDuringItsBackupKeepsOnlyTheOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		to := folder(t.TempDir())
 		config, from := leaderConfig(t, to, storeOf())
 		config.Keep, config.Source = 1, stoppingSource{from, to}
@@ -245,7 +246,7 @@ func TestBackupsAreKeptByCountOrAge(t *testing.T) {
 		{2, time.Second, []string{"03:00", "04:00"}},
 		{1, 150 * time.Minute, []string{"02:00", "03:00", "04:00"}},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			config, _ := leaderConfig(t, folder(t.TempDir()), storeOf())
 			config.Keep, config.KeepFor = c.keep, c.keepFor
 			start(t, config)
@@ -256,7 +257,7 @@ func TestBackupsAreKeptByCountOrAge(t *testing.T) {
 }
 
 func TestAClockThatJumpsAheadDoesNotExpireTheBackupsOfKeepFor(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		config, _ := leaderConfig(t, folder(t.TempDir()), storeOf())
 		config.Keep, config.KeepFor = 1, 3*time.Hour
 		_, stop := start(t, config)
@@ -279,7 +280,7 @@ func TestABackupByAClockThatWasBehindStaysWhileItIsAmongTheNewest(t *testing.T) 
 }
 
 func TestOnlyWhatANewBackupReplacesIsDeleted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		to, old := folder(t.TempDir()), time.Now().Add(-48*time.Hour)
 		replaced := file{testCluster, old, 0, goodSuffix}.name()
 		kept := []string{
@@ -327,7 +328,7 @@ func (f faulty) remove(ctx context.Context, name string) error {
 }
 
 func TestWhileTheDiskIsFullTheLastBackupStaysAndFailuresAreCounted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var full atomic.Bool
 		config, _ := leaderConfig(t, faulty{Destination: folder(t.TempDir()), writing: func(all []byte) ([]byte, error) {
 			if full.Load() {
@@ -350,7 +351,7 @@ func TestWhileTheDiskIsFullTheLastBackupStaysAndFailuresAreCounted(t *testing.T)
 }
 
 func TestBackupsContinueIfOldOnesCannotBeDeleted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		config, _ := leaderConfig(t, faulty{Destination: folder(t.TempDir()), removing: func() error { return os.ErrPermission }}, storeOf())
 		config.Keep = 1
 		s, _ := start(t, config)
@@ -362,7 +363,7 @@ func TestBackupsContinueIfOldOnesCannotBeDeleted(t *testing.T) {
 }
 
 func TestASlowLeaderThatWasReplacedAddsNoSecondBackup(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		to := folder(t.TempDir())
 		slow, first := leaderConfig(t, faulty{Destination: to, writing: func(all []byte) ([]byte, error) {
 			time.Sleep(10 * time.Minute)

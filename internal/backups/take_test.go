@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -121,7 +121,7 @@ func (r racing) rename(_ context.Context, from, to string) error {
 }
 
 func TestALeaderThatCannotReadItsCopyLeavesAnotherLeadersBackupOfThatName(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		to := folder(t.TempDir())
 		next, _ := leaderConfig(t, to, storeOf())
 		config, _ := leaderConfig(t, racing{unreadable{to}, func() { start(t, next) }}, storeOf())

@@ -3,10 +3,11 @@ package clientconn
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc/connectivity"
+
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 const idle, connecting, ready = connectivity.Idle, connectivity.Connecting, connectivity.Ready
@@ -44,7 +45,7 @@ func TestConnectDoesNotWaitForAConnectionThatHasFallenBackToIdle(t *testing.T) {
 		{[]connectivity.State{connectivity.Shutdown}, false, 0},
 		{[]connectivity.State{connecting}, false, time.Minute},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			begun := time.Now()

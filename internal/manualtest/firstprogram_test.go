@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 const module = "github.com/driftless-raft/driftless"
@@ -42,6 +44,7 @@ func freePorts(t *testing.T) *strings.Replacer {
 }
 
 func TestTheFirstProgramWorksAsThePageSays(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("builds a program: go test without -short")
 	}
@@ -71,5 +74,5 @@ func TestTheFirstProgramWorksAsThePageSays(t *testing.T) {
 
 // awaitJoins returns a command that waits until servers have logged so many times that they have joined.
 func awaitJoins(count int) string {
-	return fmt.Sprintf("touch ../log; grep -m %d 'INFO joined' <(tail --pid $$ -n +1 -f ../log 2>/dev/null) >/dev/null\n", count)
+	return fmt.Sprintf("touch ../log; until (($(grep -c 'INFO joined' ../log) >= %d)); do sleep 0.1; done\n", count)
 }

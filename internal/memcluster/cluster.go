@@ -21,6 +21,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/memnet"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -51,7 +52,7 @@ func VirtualTime(t *testing.T, test func(t *testing.T)) {
 	if raceDetector {
 		t.Skip("the race detector and virtual time don't go together: go.dev/issue/78156")
 	}
-	synctest.Test(t, test)
+	virtualtime.Test(t, test)
 }
 
 // A Service is a *service.Service.

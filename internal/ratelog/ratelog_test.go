@@ -9,14 +9,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/ratelog"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 func TestTheSameWarningIsLoggedOnceAnHour(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var output bytes.Buffer
 		var warnings ratelog.Logger
 		logger := slog.New(slog.NewTextHandler(&output, nil))
@@ -48,7 +48,7 @@ func TestAWarningAboutAnotherPortIsTheSame(t *testing.T) {
 }
 
 func TestDifferentWarningsAreLimitedToo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var output bytes.Buffer
 		var warnings ratelog.Logger
 		logger := slog.New(slog.NewTextHandler(&output, nil))

@@ -10,11 +10,12 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/driftless-raft/driftless/internal/sampling"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 func TestSoManyRequestsASecondAreFollowedHoweverManyThereAre(t *testing.T) {
 	for second, want := range map[float64]int64{0: 0, 0.1: 1, 2: 20, 1e6: 1000} { // there are 1,000 moments with 10 requests each
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			sampler := sampling.New(second)
 			var followed atomic.Int64
 			for range 1000 {

@@ -8,12 +8,12 @@ import (
 	"regexp"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/serverprocess"
 	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 // A faultyStore is a store in memory that has one fault from its 20th change on.
@@ -166,7 +166,7 @@ func TestEachFaultOfAStoreIsFound(t *testing.T) {
 		"watches end without an error": "silent: a watch has ended",
 	} {
 		t.Run(fault, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
 				_, err := tryClients(t, &faultyStore{fault: fault})
 				expectFinding(t, err, pattern)
 			})
@@ -176,7 +176,7 @@ func TestEachFaultOfAStoreIsFound(t *testing.T) {
 
 func TestErrorsThatAStoreMayReturnAreCountedAndAreNoFindings(t *testing.T) {
 	for fault, reason := range map[string]string{"leaves outcomes unknown": "OUTCOME_UNKNOWN", "watches end with an error": "watch FORGOTTEN"} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			noticed, err := tryClients(t, &faultyStore{fault: fault})
 			if err != nil || noticed.Errors[reason] == 0 || noticed.Writes < 20 || noticed.Reads < 20 || noticed.Events < 20 {
 				t.Errorf("%s: %+v, %v", fault, noticed, err)
@@ -198,7 +198,7 @@ func TestAValueThatIsStillToBeWrittenIsInvented(t *testing.T) {
 }
 
 func TestTheWaitOfAHeldWriterIsReported(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		s := &faultyStore{}
 		c := &clients{store: func() store { return s }}
 		ctx, end := context.WithCancelCause(t.Context())
@@ -213,7 +213,7 @@ func TestTheWaitOfAHeldWriterIsReported(t *testing.T) {
 }
 
 func TestFullDisksMustBeRefusedWithTheReason(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		s, r := &faultyStore{}, newRun(&Options{})
 		r.clients.store = func() store { return s }
 		expectFinding(t, r.fillAll(t.Context(), nil), "silent: all disks are full")

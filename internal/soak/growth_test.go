@@ -2,8 +2,9 @@ package soak
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 // lifeOf returns a life with a sample every 10 seconds, in which one resource changes.
@@ -19,7 +20,7 @@ func lifeOf(samples, resource int, use func(at int) int64) *processSamples {
 }
 
 func TestALeakOfEachResourceIsFoundInBoundedMemory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		for i, resource := range resources {
 			for _, samples := range []int{40, samplesMax + 1, 10_000} {
 				l := lifeOf(samples, i, func(at int) int64 { return int64(at) * 8 * resource.tolerance / int64(samples) })
@@ -34,7 +35,7 @@ func TestALeakOfEachResourceIsFoundInBoundedMemory(t *testing.T) {
 }
 
 func TestUseThatIsBoundedIsNoLeak(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		for name, use := range map[string]func(at int) int64{
 			"a cache that fills":    func(at int) int64 { return int64(min(at, 150)) << 10 },
 			"a log that is cut":     func(at int) int64 { return int64(at%70) << 10 },
@@ -48,7 +49,7 @@ func TestUseThatIsBoundedIsNoLeak(t *testing.T) {
 }
 
 func TestGrowthIsSkippedIfNoServerHasLivedLongEnough(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		r := newRun(&Options{})
 		r.longest = lifeOf(20, 0, func(at int) int64 { return int64(at) << 20 })
 		if err := r.judgeGrowth(); err != nil || r.report.Skipped["growth"] == "" {

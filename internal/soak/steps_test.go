@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -51,7 +51,7 @@ func TestAClusterIsHealthyOnlyIfAllServersAre(t *testing.T) {
 }
 
 func TestACommandThatKeepsFailingIsAFinding(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		expectFinding(t, newRun(&Options{}).retry(t.Context(), func() error { return errors.New("refused") }), "stuck: refused")
 	})
 }

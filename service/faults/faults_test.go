@@ -9,10 +9,12 @@ import (
 	"os"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
 func TestNoAcknowledgedChangeIsLostUnderFaults(t *testing.T) {
+	slow.Test(t)
 	arguments := []string{
 		"--json", "--timeout=200ms", "--troubles=9", "--kills=3",
 		"--only=leader_killed,follower_stopped,leader_cut_off,leader_dumb,dead_replaced,dead_removed,restored,spoiled_entry,old_disk_others_behind",

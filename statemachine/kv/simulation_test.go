@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/simtest"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -11,6 +12,7 @@ import (
 )
 
 func TestTheStoreIsLinearizableUnderAllOfTheSimulator(t *testing.T) {
+	slow.Seeds(t, "1-20")
 	simtest.Run(t, simtest.Subject{
 		New:     func() statemachine.Machine { return kv.New(remembered) },
 		Next:    nextWish,

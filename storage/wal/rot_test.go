@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/disk"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -132,6 +133,7 @@ func TestAHeaderThatFellUponACopyOfAnotherLeavesTheOtherCopyGood(t *testing.T) {
 }
 
 func TestNoByteOfASealedLogCanRotWithoutBeingRecoveredOrRepairable(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("short runs are for the race detector, and here are no goroutines")
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 const root = "../.."
@@ -164,6 +166,7 @@ func TestASetStandsForItsOracles(t *testing.T) {
 }
 
 func TestABugIsFoundAndWhatBreaksNothingIsNot(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("it builds the harness four times")
 	}

@@ -140,7 +140,7 @@ const testTimeout = 10 * time.Minute
 // returns the first failure. It is an error if they fail without the bug, too.
 func (w *mutantBuilder) runTests(mutant *build, pkg, test string) (f finding, failed bool, err error) {
 	program := filepath.Join(filepath.Dir(mutant.program), "tests")
-	if _, err := w.goCommand("test", "-c", "-vet=off", "-overlay", mutant.overlay, "-o", program, "./"+pkg); err != nil {
+	if _, err := w.goCommand("test", "-c", "-tags=slow", "-vet=off", "-overlay", mutant.overlay, "-o", program, "./"+pkg); err != nil {
 		return finding{}, false, fmt.Errorf("the tests of %s do not compile:\n%w", pkg, err)
 	}
 	flags := []string{"-test.short", "-test.timeout=" + testTimeout.String()}
@@ -159,7 +159,7 @@ func (w *mutantBuilder) runTests(mutant *build, pkg, test string) (f finding, fa
 		name = string(match[1])
 		flags = append(flags, "-test.run=^"+name+"$")
 	}
-	if _, err := w.goCommand(append([]string{"test", "-vet=off", "./" + pkg}, flags...)...); err != nil {
+	if _, err := w.goCommand(append([]string{"test", "-tags=slow", "-vet=off", "./" + pkg}, flags...)...); err != nil {
 		return finding{}, false, fmt.Errorf("the tests of %s fail without the bug, too (%s)", pkg, name)
 	}
 	spent := command.ProcessState.UserTime() + command.ProcessState.SystemTime()

@@ -7,11 +7,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 var every = flag.Bool("every", false, "try every lab, and not only the first: each builds the simulator thrice")
 
 func TestEveryLabFailsAsItIsHandedOutAndPassesWithTheTrueCode(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("it builds the simulator with a bug")
 	}

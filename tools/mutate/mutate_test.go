@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 func TestMain(m *testing.M) {
@@ -83,7 +85,9 @@ func Compare(a, b int) [2]bool { return [2]bool{a > b, a <= b} }
 // The test fails if the results differ from those of the same code, written out.
 const everyKindTest = `package low
 
-import "testing"
+import (
+	"testing"
+)
 
 type counter struct{ calls int }
 
@@ -123,6 +127,7 @@ func TestEachKindOfMutationChangesWhatTheCodeDoesOnlyIfItIsChosen(t *testing.T) 
 const counting = "package low\n\nvar A, B, C int\n\nfunc Count() {\n\tA++\n\tB++\n\tC++\n}\n"
 
 func TestASurvivorOfAllTestSetsFailsTheRunUntilItIsListed(t *testing.T) {
+	slow.Test(t)
 	o := inModule(t, map[string]string{
 		"low/low.go":        counting,
 		"low/low_test.go":   "package low\nimport \"testing\"\nfunc TestA(t *testing.T) { if Count(); A == 0 { t.Fail() } }\nfunc TestNothing(*testing.T) {}",
@@ -141,6 +146,7 @@ func TestASurvivorOfAllTestSetsFailsTheRunUntilItIsListed(t *testing.T) {
 }
 
 func TestATestThatFailsByChanceCatchesNothing(t *testing.T) {
+	slow.Test(t)
 	// The test takes its results from a pipe: first the one without a mutation, then the one with it.
 	o := inModule(t, map[string]string{
 		"low/low.go": "package low\nvar A int\nfunc Count() { A++ }",

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 func shell(t *testing.T, script string, limit cost) (outcome, error) {
@@ -51,6 +53,7 @@ func TestMutatedCodeHasBoundedMemoryOneDirectoryAndNoNetwork(t *testing.T) {
 }
 
 func TestAProcessThatSpinsOrWaitsForEverHangs(t *testing.T) {
+	slow.Test(t)
 	needSandbox(t)
 	for script, limit := range map[string]cost{"while :; do :; done": {0, time.Hour}, "sleep 1000": {time.Hour, time.Second}} {
 		if result, err := shell(t, script, limit); err != nil || !result.hung || !result.failed {

@@ -56,7 +56,7 @@ func (r *runner) suiteOf(ctx context.Context, set testSet) *suite {
 	if r.suites[key] == nil {
 		s := &suite{testSet: set, runner: r, program: filepath.Join(r.State, key+".test")}
 		s.imports = sync.OnceValues(func() ([]string, error) {
-			out, err := output(ctx, r.module.root, "go", "list", "-deps", "-test", "-f", "{{.ImportPath}}", "./"+set.folder)
+			out, err := output(ctx, r.module.root, "go", "list", "-tags=slow", "-deps", "-test", "-f", "{{.ImportPath}}", "./"+set.folder)
 			return strings.Fields(out), err
 		})
 		s.tests = sync.OnceValues(func() ([]*test, error) { return s.prepare(ctx) })
@@ -68,7 +68,7 @@ func (r *runner) suiteOf(ctx context.Context, set testSet) *suite {
 // prepare builds the tests, and runs each without a mutation.
 func (s *suite) prepare(ctx context.Context) ([]*test, error) {
 	_, err := output(ctx, s.module.root, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-race="+strconv.FormatBool(s.race),
-		"-overlay="+s.overlay, "-o="+s.program, "./"+s.folder)
+		"-tags=slow", "-overlay="+s.overlay, "-o="+s.program, "./"+s.folder)
 	if err != nil {
 		return nil, err
 	}

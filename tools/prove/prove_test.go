@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // edited returns a copy of package spec with a piece of one file replaced.
@@ -59,6 +61,7 @@ func TestEveryActionIsTranslatedAndTheLemmasAreListed(t *testing.T) {
 }
 
 func TestWhatTheProofWouldNotSeeIsRefused(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("it translates the specification many times; run without -short")
 	}

@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 func TestAnInvalidRequestGetsAnErrorAndChangesNothing(t *testing.T) {
@@ -29,6 +31,7 @@ func TestAnInvalidRequestGetsAnErrorAndChangesNothing(t *testing.T) {
 }
 
 func TestASessionEndsWhereItCouldNotBeOpenedAgain(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("it plays for more than an hour of the cluster's time")
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/simulation"
@@ -42,6 +43,7 @@ func aFailure(t *testing.T, seed uint64) *simulation.Result {
 }
 
 func TestAFailureShrinksToAFewStepsThatBreakTheSameRule(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("shrinking takes a while")
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
@@ -34,6 +35,7 @@ func TestASweepTellsInWhichSeedsARareEventOccurred(t *testing.T) {
 }
 
 func TestRareEventsOccurInAFewHundredSeeds(t *testing.T) {
+	slow.Test(t)
 	skipShort(t)
 	sum := Sweep(context.Background(), 1, 600, func(seed uint64) options.Options { return options.FromSeed(seed, 0) }, nil)
 	rarer := map[string]bool{ // which take hundreds or thousands

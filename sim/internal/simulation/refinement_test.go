@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/invariants"
@@ -29,7 +30,7 @@ func TestFollowingTheSpecificationChangesNothingElse(t *testing.T) {
 
 func TestEveryStepIsExplained(t *testing.T) {
 	skipShort(t)
-	sum := Sweep(context.Background(), 1, 200, func(seed uint64) options.Options {
+	sum := Sweep(context.Background(), 1, slow.Pick[uint64](40, 200), func(seed uint64) options.Options {
 		o := options.FromSeed(seed, 0)
 		o.Spec = true
 		return o

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"
@@ -87,7 +88,7 @@ func TestAllRulesHoldWithEveryNumberOfNodes(t *testing.T) {
 	skipShort(t)
 	for _, nodes := range []int{1, 2, 3, 4, 5, 6, 7, 16} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
-			sum := Sweep(context.Background(), 1, 30, expand(nodes), nil)
+			sum := Sweep(context.Background(), 1, slow.Pick[uint64](5, 30), expand(nodes), nil)
 			if sum.First != nil {
 				t.Errorf("seed %d breaks %s: %s", sum.First.Seed, sum.First.Failure.Rule, sum.First.Failure.What)
 			}
@@ -96,6 +97,7 @@ func TestAllRulesHoldWithEveryNumberOfNodes(t *testing.T) {
 }
 
 func TestWhatTheOraclesWatchDoesHappen(t *testing.T) {
+	slow.Test(t)
 	skipShort(t)
 	sum := Sweep(context.Background(), 1, 300, expand(0), nil)
 	for i, count := range sum.Coverage {
@@ -119,8 +121,9 @@ func TestJudgingHistoriesChangesNothingElse(t *testing.T) {
 
 func TestNoSearchOfAHistoryIsGivenUp(t *testing.T) {
 	skipShort(t)
-	sum := Sweep(context.Background(), 1, 300, func(seed uint64) options.Options { return options.FromSeed(seed, 0) }, nil)
-	if sum.Undecided != 0 || sum.Searches < 300 {
+	seeds := slow.Pick[uint64](30, 300)
+	sum := Sweep(context.Background(), 1, seeds, func(seed uint64) options.Options { return options.FromSeed(seed, 0) }, nil)
+	if sum.Undecided != 0 || sum.Searches < seeds {
 		t.Errorf("%d of %d searches were given up", sum.Undecided, sum.Searches)
 	}
 }

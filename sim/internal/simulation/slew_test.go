@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/platform"
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
@@ -32,6 +33,7 @@ func firstBrokenRule(t *testing.T, o *options.Options) string {
 }
 
 func TestLeasesHoldUnderSlewingOnlyIfItIsAllowedFor(t *testing.T) {
+	slow.Test(t)
 	skipShort(t)
 	const quartzPPM = 500
 	for by, slewPPM := range map[string]uint32{"chrony": 83_333, "the tick": 100_000, "all means": platform.MaxSlewPPM} {

@@ -10,10 +10,11 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 func TestErrorsOfTheSystemAreToldApart(t *testing.T) {
@@ -30,7 +31,7 @@ func TestErrorsOfTheSystemAreToldApart(t *testing.T) {
 }
 
 func TestAChangeIsTriedAtGrowingIntervalsUntilItsTimeout(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		begun, tries := time.Now(), 0
 		const timeout = (127 + 2*100) * time.Millisecond
 		err := retryWhileHeld(timeout, func() error {

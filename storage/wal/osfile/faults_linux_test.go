@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -339,7 +340,7 @@ func TestAWorkerSaysHowLongASyncTook(t *testing.T) {
 }
 
 func TestASyncIsReportedBeforeTheNextOperationBegins(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		w := &Worker{directory: withSegments(t), waiting: make(chan wal.Operation, 2), done: make(chan Completion)}
 		w.Submit(wal.Operation{Kind: wal.Sync, File: openSegment})
 		w.Submit(wal.Operation{Kind: wal.Remove, File: closedSegment})

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -27,7 +28,7 @@ type obsoleteFile struct {
 }
 
 func withObsoleteFile(t *testing.T, test func(*obsoleteFile)) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		d, err := Open(t.TempDir())
 		if err != nil {
 			t.Fatal(err)

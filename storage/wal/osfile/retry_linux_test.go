@@ -5,11 +5,11 @@ import (
 	"os"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -35,7 +35,7 @@ func TestNamesThatAreHeldForAMomentAreChangedAfterwards(t *testing.T) {
 	defer setImmutable(d.handle, false)
 	temporary, snapshot := wal.File{Kind: wal.TemporaryFile, Number: 1}, wal.File{Kind: wal.SnapshotFile, Number: 1}
 	create := func() error { return d.execute(&wal.Operation{Kind: wal.Create, File: temporary}) }
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		if err := create(); !errors.Is(err, syscall.EPERM) {
 			t.Errorf("in a directory that is held for good: %v", err)
 		}

@@ -8,14 +8,14 @@ import (
 	"runtime"
 	"sync"
 	"testing"
-	"testing/synctest"
 
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 func TestAWorkerReportsAFileThatItCannotRemoveAndLeavesNoGoroutine(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		d, err := osfile.Open(t.TempDir())
 		if err != nil {
 			t.Fatal(err)
