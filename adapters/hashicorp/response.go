@@ -40,7 +40,7 @@ func encode(response any) []byte {
 // checkEncoding returns an error if JSON has made a refusal look like a success, or has changed a string.
 func checkEncoding(response any, encoded []byte) error {
 	v := reflect.ValueOf(response)
-	if field := (errorSearch{encoded, map[reference]bool{}}).find(v, false); field != "" {
+	if field := (errorSearch{encoded, visited{}}).find(v, false); field != "" {
 		return fmt.Errorf("the FSM returned an error in the field %s, which JSON omits", field)
 	}
 	if encodesItself(response) {
@@ -49,8 +49,7 @@ func checkEncoding(response any, encoded []byte) error {
 	if v = reflect.Indirect(v); v.Kind() == reflect.Struct && !v.IsZero() && !slices.ContainsFunc(reflect.VisibleFields(v.Type()), reflect.StructField.IsExported) {
 		return fmt.Errorf("JSON omits all fields of %v, since none is exported", v.Type())
 	}
-	// Marshal writes this escape for an invalid byte, and a real U+FFFD as it is.
-	if bytes.Contains(bytes.ReplaceAll(encoded, []byte(`\\`), nil), []byte(`\ufffd`)) {
+	if changesString(response, encoded) {
 		return errors.New("a string is not UTF-8, and JSON would change it")
 	}
 	return nil
@@ -67,9 +66,11 @@ func encodesItself(value any) bool {
 // An errorSearch looks for errors that the JSON of a response lacks.
 type errorSearch struct {
 	encoded []byte
-	// seen has the pointers, slices and maps that were followed: a promoted field that JSON skips may have a cycle.
-	seen map[reference]bool
+	visited
 }
+
+// visited has the pointers, slices and maps that were followed: a promoted field that JSON skips may have a cycle.
+type visited map[reference]bool
 
 type reference struct {
 	reflect.Type
@@ -79,7 +80,7 @@ type reference struct {
 }
 
 // visit reports whether a value is reached for the first time.
-func (s errorSearch) visit(v reflect.Value, omitted bool) bool {
+func (s visited) visit(v reflect.Value, omitted bool) bool {
 	r := reference{Type: v.Type(), omitted: omitted}
 	switch v.Kind() {
 	case reflect.Slice:
@@ -89,8 +90,8 @@ func (s errorSearch) visit(v reflect.Value, omitted bool) bool {
 	default:
 		return true
 	}
-	seen := s.seen[r]
-	s.seen[r] = true
+	seen := s[r]
+	s[r] = true
 	return !seen
 }
 

@@ -2,6 +2,7 @@ package hashicorp_test
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -61,6 +62,15 @@ type shadowedCycle struct {
 	Next int
 }
 
+type rawText []byte
+
+func (r rawText) MarshalText() ([]byte, error) { return r, nil }
+
+// A binaryID is a string that need not be UTF-8, since it encodes itself as bytes.
+type binaryID string
+
+func (b binaryID) MarshalJSON() ([]byte, error) { return json.Marshal([]byte(b)) }
+
 func responseTo(response any) string {
 	return string(hashicorp.New(hashicorp.Config{FSM: echo{response: response}}).Apply(1, nil))
 }
@@ -88,6 +98,10 @@ func TestAResponseThatJSONWouldFalsifyIsReplacedByTheReason(t *testing.T) {
 		{&struct{ refused bool }{true}, "none is exported"},
 		{[]string{"M\xfcller"}, "not UTF-8"},
 		{[]string{"\\\xfc"}, "not UTF-8"},
+		{map[string]int{"\xfc": 1}, "not UTF-8"},
+		{&embeddedOutcome{Name: "\xfc"}, "not UTF-8"},
+		{[]any{rawText("\xfc")}, "not UTF-8"},
+		{[]describedOutcome{{Err: errors.New("\xfc")}}, "not UTF-8"},
 	} {
 		if got := responseTo(c.response); !strings.Contains(got, c.want) {
 			t.Errorf("%#v became %s, want %q", c.response, got, c.want)
@@ -111,6 +125,8 @@ func TestAResponseThatJSONKeepsStaysJSON(t *testing.T) {
 		}{io.EOF},
 		struct{ Err error }{io.EOF},
 		[]string{"\ufffd", `\ufffd`},
+		[]any{"\ufffd", []byte("\xfc"), binaryID("\xfc"), cycle, json.RawMessage(`"\ufffd"`)},
+		struct{ Shown, hidden string }{"\ufffd", "\xfc"},
 		json.RawMessage(`"\ufffd"`),
 	} {
 		if want, err := json.Marshal(response); err != nil || responseTo(response) != string(want) {
