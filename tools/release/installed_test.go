@@ -1,3 +1,5 @@
+//go:build slow
+
 package main
 
 import (
@@ -99,10 +101,16 @@ func worksUnpacked(t *testing.T, dist string, p platform) {
 	if simulator := read(t, filepath.Join(m.home, "played", "playground.wasm.gz")); len(simulator) > 1_600_000 {
 		t.Errorf("the playground's simulator has %d bytes", len(simulator))
 	}
+	m.storesAKey()
+}
+
+// storesAKey does what the README tells a new user to do.
+func (m *machine) storesAKey() {
+	m.Helper()
 	m.start("up --json", `"leader":(\d)`)
 	m.run("kv put hello world --timeout 1m")
 	if got := m.run("kv get hello --timeout 1m"); strings.TrimSpace(got) != "world" {
-		t.Errorf("kv get hello: %q", got)
+		m.Errorf("kv get hello: got %q, want %q", got, "world")
 	}
 	m.run("cluster status")
 }

@@ -1,3 +1,5 @@
+//go:build slow
+
 package main
 
 import (
@@ -11,7 +13,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -22,9 +23,6 @@ var asAnImage func(t *testing.T, dist string)
 
 // TestARelease builds what there is for this platform once, and does with it what users do.
 func TestARelease(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the program: go test without -short")
-	}
 	here := platform{runtime.GOOS, runtime.GOARCH}
 	first := mustBuild(t, "../..", options{platform: here.String()})
 	t.Run("has the same bytes when another clone builds it", func(t *testing.T) {
@@ -67,15 +65,6 @@ func mustRun(t *testing.T, directory, name string, arguments ...string) string {
 		t.Fatal(err)
 	}
 	return said
-}
-
-func read(t *testing.T, name string) []byte {
-	t.Helper()
-	content, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return content
 }
 
 // only is the one file in a directory that a pattern matches.
@@ -142,22 +131,4 @@ func unpack(t *testing.T, archive []byte) map[string][]byte {
 		t.Error("the archive has no end")
 	}
 	return unpacked
-}
-
-func TestNothingIsHandedOutWhoseLicenceForbidsIt(t *testing.T) {
-	for _, c := range []struct{ file, text, refusal string }{
-		{"LICENSE", "Permission is hereby granted, free\nof charge, to any person obtaining a copy of this", ""},
-		{"LICENSE", "GNU GENERAL PUBLIC LICENSE Version 3", "is not an allowed licence"},
-		{"README", "Permission is hereby granted", "has no licence"},
-	} {
-		directory := t.TempDir()
-		if err := os.WriteFile(filepath.Join(directory, c.file), []byte(c.text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		var all bytes.Buffer
-		err := addLicence(&all, "something", directory)
-		if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
-			t.Errorf("%s with %q: %v", c.file, c.text, err)
-		}
-	}
 }

@@ -8,13 +8,12 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write the version of internal/version/VERSION into the chart, the manifests and adapters/go.mod")
+var update = flag.Bool("update", false, "write the version of internal/version/VERSION into the chart and the manifests")
 
 // places are where the version is written beside internal/version/VERSION: in what people install from a
 // clone, without any program that could ask for it.
 var places = map[string]*regexp.Regexp{
 	chart + "/Chart.yaml": regexp.MustCompile(`(?m)^(version: |appVersion: v)(.*)$`),
-	"adapters/go.mod":     regexp.MustCompile(`(?m)(adapters/v|/driftless v)(\S*)$`),
 	plainManifests:        regexp.MustCompile(`(app\.kubernetes\.io/version: "v|image: "driftless:v)([^"]*)"`),
 }
 
@@ -57,4 +56,26 @@ func TestTheChangelogHasASectionForAVersionOnceItIsReleased(t *testing.T) {
 	case !dev && strings.TrimSpace(unreleased) != "":
 		t.Errorf("there are changes after %s: write the next number with -dev into internal/version/VERSION", number)
 	}
+}
+
+// A version with -dev is never tagged, so nobody could install a module that requires it.
+func TestTheAdaptersRequireAVersionThatExists(t *testing.T) {
+	want := "v" + strings.TrimSpace(string(read(t, "../../internal/version/VERSION")))
+	if strings.HasSuffix(want, "-dev") {
+		released := strings.Fields(string(read(t, "../compat/released.txt")))
+		want = "-" + released[len(released)-1][:12]
+	}
+	got := regexp.MustCompile(`/driftless v\S+`).FindString(string(read(t, "../../adapters/go.mod")))
+	if !strings.HasSuffix(got, want) {
+		t.Errorf("adapters/go.mod requires %q, want a version that ends with %q: see go doc ./tools/release", got, want)
+	}
+}
+
+func read(t *testing.T, name string) []byte {
+	t.Helper()
+	content, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return content
 }
