@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -110,6 +111,30 @@ func since(released []release, name string) (first, meaning string) {
 	return first, meaning
 }
 
+// closedSince says which release has the interface or the gRPC service that a method belongs to, if any has.
+func closedSince(released []release, method string) string {
+	owner := ownerOf(method)
+	for _, r := range released {
+		if isInterface(r.list[owner]) {
+			return r.name
+		}
+		for name, meaning := range r.list {
+			if strings.HasPrefix(meaning, "rpc(") && ownerOf(name) == owner {
+				return r.name
+			}
+		}
+	}
+	return ""
+}
+
+// ownerOf returns a name without its last part.
+func ownerOf(name string) string { return name[:max(0, strings.LastIndex(name, "."))] }
+
+func isInterface(meaning string) bool {
+	kind, _, _ := strings.Cut(meaning, "; ")
+	return strings.HasPrefix(kind, "type") && strings.HasSuffix(kind, " interface")
+}
+
 // additions returns the entries for next: new names, and released names with
 // looser restrictions. A hand-written entry stays while it matches the code.
 func (p Promises) additions(released []release, next Promises) Promises {
@@ -143,6 +168,9 @@ func (p Promises) violations(released []release, next Promises) []string {
 		case first != "" && !there:
 			complain(line(name, meaning), "is promised since release %s, and is gone: programs that use it break. "+
 				"Bring it back, if need be as a second name for what replaced it", first)
+		case first == "" && there && closedSince(released, name) != "":
+			complain(line(name, now), "is added to an interface or a service of release %s: programs that implement it break. "+
+				"Put the method into a new interface, and the call into a new service", closedSince(released, name))
 		case there && (isListed && now == listed || !isListed && first != "" && now == meaning):
 		case first != "" && !isCompatible(meaning, now):
 			complain(line(name, meaning), "is promised since release %s, and is now %s: programs that use it break. "+

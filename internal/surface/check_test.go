@@ -75,6 +75,24 @@ func TestABrokenPromiseIsFound(t *testing.T) {
 	}
 }
 
+func TestOnlyWhatNobodyImplementsMayGainAMethod(t *testing.T) {
+	released := []release{{"0.7.0", Promises{
+		"api.Client": "type interface", "typed.State": "type[T any] interface; needs Apply", "api.Item": "type struct",
+		"v1.Cluster.Add": "rpc(v1.A) returns (v1.B)",
+	}}}
+	for added, want := range map[string]bool{
+		"api.Client.Lock": true, "typed.State.Lock": true, "v1.Cluster.Lock": true,
+		"api.Item.Lock": false, "api.Locker.Lock": false, "v1.Locks.Lock": false, "v1.LockRequest": false,
+	} {
+		now := maps.Clone(released[0].list)
+		now[added] = "method func()"
+		found := now.violations(released, now.additions(released, nil))
+		if got := len(found) > 0; got != want {
+			t.Errorf("%s is refused after an update: got %v, want %v: %q", added, got, want, found)
+		}
+	}
+}
+
 func TestAnUpdatePromisesWhatIsNewAndExcusesNothing(t *testing.T) {
 	released := []release{{"0.6.0", Promises{"get": "func()", "set": "func()", "gone": "func()", "limit": "number; up to 9", "same": "text"}}}
 	now := Promises{"get": "func(int)", "set": "func(any)", "add": "func()", "limit": "number", "same": "text"}

@@ -19,6 +19,9 @@
 // else stays as it is. If a change can harm no program nevertheless, such as a longer default
 // timeout, write the line as it is now into next by hand, and say why in the commit.
 //
+// A released interface or gRPC service never gains a method, since programs implement them, if
+// only as fakes in tests. No line in next excuses that. New calls go into a new service.
+//
 // The comment of each package ends with a sentence that says what importing it leads to: see
 // [Stable], [Experimental] and [Own]. Only stable packages promise what is added to them.
 //
@@ -27,6 +30,7 @@
 // Programs as they were written for a release are in testdata/VERSION, and are compiled and run
 // with the packages of today: the examples of that time, and others that use the store through
 // each of its ports. They print nothing that is said to people, which may be said better.
+// These programs and the list of the module adapters are checked only with -tags slow.
 package surface
 
-//go:generate go test ../../admin ../../cmd/driftless ../../service . -run Promises$ -update
+//go:generate go test -tags slow ../../admin ../../cmd/driftless ../../service . -run Promises$ -update

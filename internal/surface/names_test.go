@@ -131,8 +131,8 @@ func (d *describer) declared(object *types.TypeName, to Promises) {
 }
 
 // port describes an interface. One that others may implement needs the same methods of them for
-// ever. Some can't be implemented by others; and those by which gRPC's clients are called get a
-// method with each new one of the service, as their users know.
+// ever. The released lines of sealed interfaces and of gRPC's list no methods; [closedSince] keeps
+// those from growing, too.
 func (d *describer) port(i *types.Interface, kind, name string, to Promises) {
 	if !i.IsMethodSet() {
 		to.Add(name, kind+d.text(i))
@@ -214,8 +214,12 @@ func TestGoKeepsItsPromises(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("emulated boards are left out there: run it on another system, or in WSL")
 	}
-	m := compile(t)
-	released := Released(t, "go")
+	compile(t).names(t, Released(t, "go")).Check(t, "go", *update)
+}
+
+// names lists what the packages of a module promise.
+func (m *module) names(t *testing.T, released Promises) Promises {
+	t.Helper()
 	var packages []*types.Package
 	for _, one := range m.importable {
 		name := strings.TrimPrefix(one.ImportPath, modulePath)
@@ -239,12 +243,12 @@ func TestGoKeepsItsPromises(t *testing.T) {
 			if known && unstable && isCompatible(before, meaning) {
 				meaning = before
 			}
-			if known || !unstable {
+			if known || !unstable || isInterface(released[ownerOf(name)]) {
 				now[name] = meaning
 			}
 		}
 	}
-	now.Check(t, "go", *update)
+	return now
 }
 
 // A contract's scenarios are chosen, and left out, by their names.

@@ -30,11 +30,14 @@ const (
 )
 
 // A goPackage is what the go command says of a package.
-type goPackage struct{ ImportPath, Name, Dir, Export string }
+type goPackage struct {
+	ImportPath, Name, Dir, Export string
+	DepOnly                       bool // it is of another module
+}
 
 // importable says whether programs outside of this repository can import a package.
 func (p *goPackage) importable() bool {
-	return strings.HasPrefix(p.ImportPath, modulePath) && p.Name != "main" && !strings.Contains(p.ImportPath, "/internal/")
+	return !p.DepOnly && p.Name != "main" && !strings.Contains(p.ImportPath, "/internal/")
 }
 
 // A module is what the compiler knows of all packages.
@@ -44,9 +47,12 @@ type module struct {
 	compiled   types.Importer
 }
 
-// compileOnce asks the go command to compile what has changed.
-var compileOnce = sync.OnceValues(func() (*module, error) {
-	command := exec.Command("go", "list", "-export", "-deps", "-json=ImportPath,Name,Dir,Export", root+"/...")
+var compileOnce = sync.OnceValues(func() (*module, error) { return compileModule(root) })
+
+// compileModule asks the go command to compile what has changed in the module in a folder.
+func compileModule(folder string) (*module, error) {
+	command := exec.Command("go", "list", "-export", "-deps", "-json=ImportPath,Name,Dir,Export,DepOnly", "./...")
+	command.Dir = folder
 	var complaints bytes.Buffer
 	command.Stderr = &complaints
 	listed, err := command.Output()
@@ -68,7 +74,7 @@ var compileOnce = sync.OnceValues(func() (*module, error) {
 	}
 	m.compiled = importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(m.exports[path]) })
 	return m, nil
-})
+}
 
 // compile returns what there is, and has the go command run the test again when a file has
 // changed: it remembers which folders a test has read, but not what other commands have.
