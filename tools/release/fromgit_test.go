@@ -3,11 +3,14 @@
 package main
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 )
+
+var fromGit = flag.Bool("from-git", false, "also install the modules from a git URL")
 
 const modulePath = "github.com/driftless-raft/driftless"
 
@@ -15,6 +18,9 @@ const modulePath = "github.com/driftless-raft/driftless"
 // commit that is checked out, and no tags.
 func useLocalRepository(t *testing.T) {
 	t.Helper()
+	if !*fromGit {
+		t.Skip("it downloads and builds for a minute: run it with -from-git")
+	}
 	repository := t.TempDir()
 	mustRun(t, repository, "git", "init", "--quiet", "--bare", "--initial-branch=main")
 	mustRun(t, ".", "git", "push", "--quiet", "--no-follow-tags", repository, "HEAD:refs/heads/main")

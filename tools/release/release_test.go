@@ -23,6 +23,9 @@ var asAnImage func(t *testing.T, dist string)
 
 // TestARelease builds what there is for this platform once, and does with it what users do.
 func TestARelease(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the program: go test without -short")
+	}
 	here := platform{runtime.GOOS, runtime.GOARCH}
 	first := mustBuild(t, "../..", options{platform: here.String()})
 	t.Run("has the same bytes when another clone builds it", func(t *testing.T) {
