@@ -57,32 +57,39 @@ func parsed[M proto.Message](t testing.TB, text []byte, into M) M {
 
 func TestAClusterOfAnEarlierReleaseKeepsItsData(t *testing.T) {
 	t.Parallel()
-	directories := map[raft.ID]string{}
-	for id, name := range map[raft.ID]string{1: "server1", 2: "server2", 4: "server4"} {
-		directories[id] = released.Unpack(t, "0.6.0/"+name)
-	}
-	var before released.Cluster
-	released.Expect(t, "0.6.0/cluster", &before)
-	c := servicetest.Open(t, directories, nil, nil)
-	all := compare(c, &before, nil)
-
-	// A member may go back to 0.6.0, which ignores sessions over HTTP.
-	if status, answer := curl(t, "POST", "http://"+c.Services[c.Leader()].Address()+"/v1/sessions", ""); status != 409 {
-		t.Errorf("a session over HTTP: %d %s", status, answer)
-	}
-
-	// A session without a command so far applies its first one once.
-	put := &api.PutRequest{Key: "later", Value: []byte("1"), Session: &api.Session{Id: before.Opened, Sequence: 1}}
-	for range 2 {
-		answer := askLeader(c, &api.Question{Request: &api.Question_Put{Put: put}})
-		if revision := answer.GetPut().GetRevision(); revision != all.GetRevision()+1 {
-			t.Errorf("the next put has revision %d, and the store had %d: %v", revision, all.GetRevision(), answer)
+	released.ForEach(t, func(t *testing.T, release string) {
+		t.Parallel()
+		directories := map[raft.ID]string{}
+		for id, name := range map[raft.ID]string{1: "server1", 2: "server2", 4: "server4"} {
+			directories[id] = released.Unpack(t, release+"/"+name)
 		}
-	}
-	for id := range directories {
-		c.Restart(id)
-	}
-	compare(c, &before, &api.Item{Key: put.GetKey(), Value: put.GetValue(), Revision: all.GetRevision() + 1})
+		var before released.Cluster
+		released.Expect(t, release+"/cluster", &before)
+		c := servicetest.Open(t, directories, nil, nil)
+		all := compare(c, &before, nil)
+
+		// A member may go back to 0.6.0, which ignores sessions over HTTP.
+		want := 200
+		if release == "0.6.0" {
+			want = 409
+		}
+		if got, answer := curl(t, "POST", "http://"+c.Services[c.Leader()].Address()+"/v1/sessions", ""); got != want {
+			t.Errorf("a session over HTTP: got %d %s, want %d", got, answer, want)
+		}
+
+		// A session without a command so far applies its first one once.
+		put := &api.PutRequest{Key: "later", Value: []byte("1"), Session: &api.Session{Id: before.Opened, Sequence: 1}}
+		for range 2 {
+			answer := askLeader(c, &api.Question{Request: &api.Question_Put{Put: put}})
+			if revision := answer.GetPut().GetRevision(); revision != all.GetRevision()+1 {
+				t.Errorf("the next put has revision %d, and the store had %d: %v", revision, all.GetRevision(), answer)
+			}
+		}
+		for id := range directories {
+			c.Restart(id)
+		}
+		compare(c, &before, &api.Item{Key: put.GetKey(), Value: put.GetValue(), Revision: all.GetRevision() + 1})
+	})
 }
 
 // compare repeats the recorded requests and compares the answers. One item may have been added since. It returns all
@@ -101,7 +108,7 @@ func compare(c *servicetest.Cluster, before *released.Cluster, later *api.Item) 
 	for _, exchange := range before.Said {
 		question, want := parsed(c, exchange.Question, &api.Question{}), parsed(c, exchange.Answer, &api.Answer{})
 		if items := want.GetRange(); items != nil {
-			all = items
+			all, items.Cluster = items, 0 // as ask returns it
 			if later != nil {
 				items.Revision, items.Items = later.GetRevision(), append(items.GetItems(), later)
 				slices.SortFunc(items.GetItems(), func(a, b *api.Item) int { return cmp.Compare(a.GetKey(), b.GetKey()) })
@@ -125,20 +132,23 @@ func sameMember(a, b *api.Member) bool {
 func TestAFirstMemberOfAnEarlierReleaseFormsAClusterWithNewServers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	directories := map[raft.ID]string{5: released.Unpack(t, "0.6.0/founder"), 6: released.Unpack(t, "0.6.0/waiting"), 7: t.TempDir()}
-	c := servicetest.Open(t, directories, nil, nil)
-	founders := []*api.Member{{Id: 5, Incarnation: 105}, {Id: 6, Incarnation: 106}, {Id: 7, Incarnation: 107}}
-	for _, id := range []raft.ID{6, 7} {
-		if _, err := api.NewClusterClient(c.Dial(id)).Bootstrap(t.Context(), &api.BootstrapRequest{Cluster: 77, Id: uint32(id), Members: founders}); err != nil {
-			t.Fatal(err)
+	released.ForEach(t, func(t *testing.T, release string) {
+		t.Parallel()
+		directories := map[raft.ID]string{5: released.Unpack(t, release+"/founder"), 6: released.Unpack(t, release+"/waiting"), 7: t.TempDir()}
+		c := servicetest.Open(t, directories, nil, nil)
+		founders := []*api.Member{{Id: 5, Incarnation: 105}, {Id: 6, Incarnation: 106}, {Id: 7, Incarnation: 107}}
+		for _, id := range []raft.ID{6, 7} {
+			if _, err := api.NewClusterClient(c.Dial(id)).Bootstrap(t.Context(), &api.BootstrapRequest{Cluster: 77, Id: uint32(id), Members: founders}); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	put := &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "first"}}}
-	if answer := askLeader(c, put); answer.GetPut().GetRevision() == 0 {
-		t.Errorf("the first put is answered by %v", answer)
-	}
-	now, err := c.Services[5].Server().Status(t.Context())
-	if err != nil || now.Identity.Cluster != 77 || now.Identity.Self != (raft.Member{ID: 5, Incarnation: 105}) {
-		t.Errorf("the founder is %+v, %v", now.Identity, err)
-	}
+		put := &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "first"}}}
+		if answer := askLeader(c, put); answer.GetPut().GetRevision() == 0 {
+			t.Errorf("the first put is answered by %v", answer)
+		}
+		now, err := c.Services[5].Server().Status(t.Context())
+		if err != nil || now.Identity.Cluster != 77 || now.Identity.Self != (raft.Member{ID: 5, Incarnation: 105}) {
+			t.Errorf("the founder is %+v, %v", now.Identity, err)
+		}
+	})
 }

@@ -16,15 +16,15 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// releasedJournals are what the flight recorders of three servers of release 0.6.0 have
+// releasedJournals are what the flight recorders of three servers of a release have
 // written. A change of the core that makes them come out otherwise makes all recordings
 // useless that users have: it should be worth that.
-func releasedJournals(t *testing.T) []string {
+func releasedJournals(t *testing.T, release string) []string {
 	t.Helper()
 	if raft.MaxMembers < 16 {
 		t.Skip("it takes the capacities of servers: go test without -tags driftless_board")
 	}
-	names, err := filepath.Glob(filepath.Join(released.Unpack(t, "0.6.0/journals"), "node*", "*"))
+	names, err := filepath.Glob(filepath.Join(released.Unpack(t, release+"/journals"), "node*", "*"))
 	if err != nil || len(names) < 3 {
 		t.Fatalf("%q, %v", names, err)
 	}
@@ -32,20 +32,23 @@ func releasedJournals(t *testing.T) []string {
 }
 
 func TestJournalsOfEarlierReleasesAreReplayed(t *testing.T) {
-	inputs := uint64(0)
-	for _, name := range releasedJournals(t) {
-		file, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
+	cores := map[string]string{"0.6.0": "4fea409e36fa47b4", "0.7.0": "e4ef5496f6ad3c9e"}
+	released.ForEach(t, func(t *testing.T, release string) {
+		inputs := uint64(0)
+		for _, name := range releasedJournals(t, release) {
+			file, err := os.ReadFile(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			replayed, err := ReplayJournal(bytes.NewReader(file), nil)
+			if inputs += replayed.Inputs; err != nil || replayed.Unlike > 0 || replayed.Core != cores[release] {
+				t.Errorf("%s: %v", name, err)
+			}
 		}
-		replayed, err := ReplayJournal(bytes.NewReader(file), nil)
-		if inputs += replayed.Inputs; err != nil || replayed.Unlike > 0 || replayed.Core != "4fea409e36fa47b4" {
-			t.Errorf("%s: %v", name, err)
+		if inputs < 100 {
+			t.Errorf("they have %d inputs", inputs)
 		}
-	}
-	if inputs < 100 {
-		t.Errorf("they have %d inputs", inputs)
-	}
+	})
 }
 
 // merged merges journals, and returns all events.
@@ -60,7 +63,7 @@ func merged(t *testing.T, names []string) []string {
 }
 
 func TestJournalsOfSeveralReleasesAreOneTrace(t *testing.T) {
-	names := releasedJournals(t)
+	names := releasedJournals(t, "0.6.0")
 	old := merged(t, names)
 	if !slices.ContainsFunc(old, func(e string) bool { return strings.Contains(e, "leader term 2") }) {
 		t.Errorf("no server takes over in %d events", len(old))
@@ -111,28 +114,30 @@ func recordedAnew(t *testing.T, name string) string {
 }
 
 func TestJournalsOfBoardsOfEarlierReleasesAreReplayed(t *testing.T) {
-	names, err := filepath.Glob(filepath.Join(released.Unpack(t, "0.6.0/board-journals"), "*"))
-	if err != nil || len(names) != 3 {
-		t.Fatalf("%q, %v", names, err)
-	}
-	inputs, err := Merge(names, func(*Event) {})
-	var difference *DifferenceError
-	switch {
-	case inputs < 100:
-		t.Errorf("%d inputs are replayed, %v", inputs, err)
-	case raft.MaxMembers == 7 && err != nil:
-		t.Error(err)
-	case raft.MaxMembers > 7 && (!errors.As(err, &difference) || !strings.Contains(difference.Why, "-tags driftless_board")):
-		t.Errorf("a server's core has more places for messages under way than a board's, but the error does not say so: %v", err)
-	}
+	released.ForEach(t, func(t *testing.T, release string) {
+		names, err := filepath.Glob(filepath.Join(released.Unpack(t, release+"/board-journals"), "*"))
+		if err != nil || len(names) != 3 {
+			t.Fatalf("%q, %v", names, err)
+		}
+		inputs, err := Merge(names, func(*Event) {})
+		var difference *DifferenceError
+		switch {
+		case inputs < 100:
+			t.Errorf("%d inputs are replayed, %v", inputs, err)
+		case raft.MaxMembers == 7 && err != nil:
+			t.Error(err)
+		case raft.MaxMembers > 7 && (!errors.As(err, &difference) || !strings.Contains(difference.Why, "-tags driftless_board")):
+			t.Errorf("a server's core has more places for messages under way than a board's, but the error does not say so: %v", err)
+		}
+	})
 }
 
 var update = flag.Bool("update", false, "write the samples anew")
 
-// Version 2 of journals began with commit e75e9dd.
+// The sample holds the steps of a journal of version 1, so both must give the same events.
 func TestAJournalOfVersion2IsReplayed(t *testing.T) {
 	const sample = "testdata/version2.journal"
-	names := releasedJournals(t)
+	names := releasedJournals(t, "0.6.0")
 	if *update {
 		file, err := os.ReadFile(recordedAnew(t, names[0]))
 		if err = errors.Join(err, os.MkdirAll("testdata", 0o755), os.WriteFile(sample, file, 0o644)); err != nil {

@@ -11,39 +11,41 @@ import (
 
 // What is written again as the same bytes was read whole.
 func TestTapesAndTracesOfAnEarlierReleaseAreReadWhole(t *testing.T) {
-	for _, name := range []string{"played", "whole", "short"} {
-		saved := released.Read(t, "0.6.0/"+name+".tape")
-		tape, err := trace.ReadTape(bytes.NewReader(saved))
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
+	released.ForEach(t, func(t *testing.T, release string) {
+		for _, name := range []string{"played", "whole", "short"} {
+			saved := released.Read(t, release+"/"+name+".tape")
+			tape, err := trace.ReadTape(bytes.NewReader(saved))
+			if err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
+			var again bytes.Buffer
+			if err := tape.Write(&again); err != nil {
+				t.Fatal(err)
+			}
+			if !bytes.Equal(again.Bytes(), saved) {
+				t.Errorf("%s: the tape of %d bytes was read as %+v", name, len(saved), tape)
+			}
+			if replayed, err := sim.Replay(tape, sim.ReplayOptions{}); err != nil || replayed.Events == 0 {
+				t.Errorf("%s: it can't be replayed: %v", name, err)
+			}
 		}
-		var again bytes.Buffer
-		if err := tape.Write(&again); err != nil {
+
+		saved := released.Read(t, release+"/played.trace")
+		var events []trace.Event
+		heading, err := trace.ReadLines(bytes.NewReader(saved), func(e *trace.Event) bool {
+			events = append(events, *e)
+			return true
+		})
+		if err != nil {
 			t.Fatal(err)
 		}
-		if !bytes.Equal(again.Bytes(), saved) {
-			t.Errorf("%s: the tape of %d bytes was read as %+v", name, len(saved), tape)
+		var again bytes.Buffer
+		lines := trace.NewLines(&again, heading)
+		for i := range events {
+			lines.WriteEvent(&events[i])
 		}
-		if replayed, err := sim.Replay(tape, sim.ReplayOptions{}); err != nil || replayed.Events == 0 {
-			t.Errorf("%s: it can't be replayed: %v", name, err)
+		if err := lines.Close(); err != nil || !bytes.Equal(again.Bytes(), saved) {
+			t.Errorf("the trace was read as %+v with %d events: %v", heading, len(events), err)
 		}
-	}
-
-	saved := released.Read(t, "0.6.0/played.trace")
-	var events []trace.Event
-	heading, err := trace.ReadLines(bytes.NewReader(saved), func(e *trace.Event) bool {
-		events = append(events, *e)
-		return true
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var again bytes.Buffer
-	lines := trace.NewLines(&again, heading)
-	for i := range events {
-		lines.WriteEvent(&events[i])
-	}
-	if err := lines.Close(); err != nil || !bytes.Equal(again.Bytes(), saved) {
-		t.Errorf("the trace was read as %+v with %d events: %v", heading, len(events), err)
-	}
 }

@@ -16,51 +16,59 @@ import (
 
 func TestTheContextsOfAnEarlierReleaseAreKnown(t *testing.T) {
 	t.Parallel()
-	u := newUser(t)
-	u.home = released.Unpack(t, "0.6.0/state")
-	var now, before any
-	released.Expect(t, "0.6.0/contexts", &before)
-	if err := json.Unmarshal([]byte(u.mustRun("context list --json")), &now); err != nil || !reflect.DeepEqual(now, before) {
-		t.Errorf("the contexts are\n%v, and were\n%v", now, before)
-	}
+	released.ForEach(t, func(t *testing.T, release string) {
+		t.Parallel()
+		u := newUser(t)
+		u.home = released.Unpack(t, release+"/state")
+		var now, before any
+		released.Expect(t, release+"/contexts", &before)
+		if err := json.Unmarshal([]byte(u.mustRun("context list --json")), &now); err != nil || !reflect.DeepEqual(now, before) {
+			t.Errorf("the contexts are\n%v, and were\n%v", now, before)
+		}
+	})
 }
 
 func TestTheFolderOfAnEarlierReleaseGoesUpAgain(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	u := newUser(t)
-	folder := released.Unpack(t, "0.6.0/up")
-	for _, later := range []string{"1", "2"} {
-		c := u.up("--dir", folder)
-		if got := u.mustRun("kv get hello"); got != "world" {
-			t.Errorf("the key that was put holds %q", got)
+	released.ForEach(t, func(t *testing.T, release string) {
+		u := newUser(t) // not in parallel: the folders name the same ports
+		folder := released.Unpack(t, release+"/up")
+		for _, later := range []string{"1", "2"} {
+			c := u.up("--dir", folder)
+			if got := u.mustRun("kv get hello"); got != "world" {
+				t.Errorf("the key that was put holds %q", got)
+			}
+			if code, out, _ := u.run("kv get other"); code != exitFailed || out != "" {
+				t.Errorf("the key that was deleted holds %q, exit code %d", out, code)
+			}
+			u.mustRun("kv put later " + later)
+			c.stop()
 		}
-		if code, out, _ := u.run("kv get other"); code != exitFailed || out != "" {
-			t.Errorf("the key that was deleted holds %q, exit code %d", out, code)
-		}
-		u.mustRun("kv put later " + later)
-		c.stop()
-	}
+	})
 }
 
 func TestABackupOfAnEarlierReleaseIsRestoredWhole(t *testing.T) {
 	t.Parallel()
-	u := newUser(t)
-	u.startSingleServer()
-	saved := released.Read(t, "0.6.0/backup")
-	file := filepath.Join(u.home, "backup")
-	if err := os.WriteFile(file, saved, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	u.mustRun("cluster restore " + file)
-	u.mustRun("cluster backup " + file + "-again")
-	again, err := os.ReadFile(file + "-again")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, want := valuesIn(t, again), valuesIn(t, saved); !maps.Equal(got, want) || len(want) != 26 {
-		t.Errorf("the store holds\n%q, and the backup\n%q", got, want)
-	}
+	released.ForEach(t, func(t *testing.T, release string) {
+		t.Parallel()
+		u := newUser(t)
+		u.startSingleServer()
+		saved := released.Read(t, release+"/backup")
+		file := filepath.Join(u.home, "backup")
+		if err := os.WriteFile(file, saved, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		u.mustRun("cluster restore " + file)
+		u.mustRun("cluster backup " + file + "-again")
+		again, err := os.ReadFile(file + "-again")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, want := valuesIn(t, again), valuesIn(t, saved); !maps.Equal(got, want) || len(want) != 26 {
+			t.Errorf("the store holds\n%q, and the backup\n%q", got, want)
+		}
+	})
 }
 
 // valuesIn are the keys of a backup with their values.

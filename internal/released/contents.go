@@ -29,6 +29,7 @@ type Log struct {
 type Frame struct {
 	Message raft.Message
 	Payload raft.Payload
+	BootID  uint32 `json:",omitempty"` // that a board has appended
 	Bytes   []byte
 }
 

@@ -26,6 +26,18 @@ import (
 //go:embed testdata
 var samples embed.FS
 
+// ForEach runs a test once for each release that has samples. Each has all the kinds of samples that earlier ones have.
+func ForEach(t *testing.T, test func(t *testing.T, release string)) {
+	t.Helper()
+	folders, err := samples.ReadDir("testdata")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, folder := range folders {
+		t.Run(folder.Name(), func(t *testing.T) { test(t, folder.Name()) })
+	}
+}
+
 // Unpack extracts a directory sample into a temporary folder and returns its
 // path.
 func Unpack(t testing.TB, name string) string {
@@ -69,7 +81,7 @@ func unpack(path string, entry *tar.Header, from io.Reader) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = nil
 	}
-	return errors.Join(err, file.Truncate(entry.Size), file.Close())
+	return errors.Join(err, file.Truncate(entry.Size), file.Close(), os.Chtimes(path, entry.ModTime, entry.ModTime))
 }
 
 // Read returns the bytes of a sample.

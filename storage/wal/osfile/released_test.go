@@ -26,11 +26,15 @@ func reopen(t *testing.T, path string) (*machine, *wal.Report) {
 }
 
 func TestTheLogsOfEveryReleaseOpenWholeAndTakeWrites(t *testing.T) {
+	released.ForEach(t, logsOpenWholeAndTakeWrites)
+}
+
+func logsOpenWholeAndTakeWrites(t *testing.T, release string) {
 	for _, name := range []string{"server1", "server2", "server4", "founder", "waiting"} {
 		t.Run(name, func(t *testing.T) {
-			path := released.Unpack(t, "0.6.0/"+name)
+			path := released.Unpack(t, release+"/"+name)
 			var want released.Log
-			released.Expect(t, "0.6.0/"+name, &want)
+			released.Expect(t, release+"/"+name, &want)
 			m, report := reopen(t, path)
 			if got := released.ReadLog(m); !reflect.DeepEqual(got, want) || len(report.Damaged) > 0 || report.TornBytes > 0 {
 				t.Fatalf("opened as\n%+v, and held\n%+v; %+v", got, want, report)

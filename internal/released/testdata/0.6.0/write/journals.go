@@ -66,7 +66,7 @@ func writeBoardJournals(out string) {
 		}
 		file, err := os.Create(filepath.Join(out, "board-journals", fmt.Sprint("board", id)))
 		check(err)
-		journal := trace.NewJournal(file, "0.6.0")
+		journal := trace.NewJournal(file, os.Getenv("RELEASE"))
 		ends = append(ends, journal.Close, file.Close)
 		return journal
 	}})

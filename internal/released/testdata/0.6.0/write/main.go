@@ -1,5 +1,5 @@
-// Command write makes the samples of release 0.6.0. internal/released/make copies it into that release's
-// sources and builds it there: it is no part of later ones.
+// Command write makes the samples of release 0.6.0. internal/released/make copies it into a release's
+// sources and builds it there, together with the files that later releases add.
 //
 //	write DRIFTLESS OUT    # all but the flash of boards; DRIFTLESS is the release's program
 //	write board OUT        # the flash and the journals of boards, built with -tags driftless_board
@@ -20,6 +20,9 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
+// additions write the samples that later releases add.
+var additions []func(*writer)
+
 func main() {
 	driftless, out := os.Args[1], os.Args[2]
 	if driftless == "board" {
@@ -27,13 +30,17 @@ func main() {
 		writeBoardJournals(out)
 		return
 	}
-	w := &writer{driftless: driftless, out: out}
+	w := &writer{driftless: driftless, out: out, state: filepath.Join(out, "state")}
 	w.servers()
 	w.local()
+	w.state = filepath.Join(out, "..", "state") // the sample of contexts is complete
 	w.journals()
 	writeFrames(out)
 	writeTapes(out)
 	w.trace()
+	for _, add := range additions {
+		add(w)
+	}
 }
 
 // check ends the program if something has gone wrong.
@@ -44,7 +51,7 @@ func check(err error) {
 }
 
 // A writer runs the release's program as its users do.
-type writer struct{ driftless, out string }
+type writer struct{ driftless, out, state string }
 
 func (w *writer) path(elements ...string) string {
 	return filepath.Join(append([]string{w.out}, elements...)...)
@@ -52,7 +59,7 @@ func (w *writer) path(elements ...string) string {
 
 func (w *writer) command(arguments ...string) *exec.Cmd {
 	c := exec.Command(w.driftless, arguments...)
-	c.Env = append(os.Environ(), "XDG_STATE_HOME="+w.path("state"))
+	c.Env = append(os.Environ(), "XDG_STATE_HOME="+w.state)
 	c.Stderr = os.Stderr
 	return c
 }

@@ -1,0 +1,98 @@
+package service_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/released"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/servicetest"
+	"github.com/driftless-raft/driftless/typed"
+)
+
+// These tests are about the files beside the log, which began with 0.7.0.
+
+func TestAReleasedDirectoryStillSaysWhyItIsUnfitForRecovery(t *testing.T) {
+	t.Parallel()
+	for sample, want := range map[string]string{
+		"removed":   "removed from the cluster, or replaced",
+		"restoring": "only 0 of the 26 keys",
+	} {
+		directory := released.Unpack(t, "0.7.0/"+sample)
+		if err := os.Remove(filepath.Join(directory, "history.json")); err != nil { // its own warning would come first
+			t.Fatal(err)
+		}
+		got, err := service.ReadForRecovery(directory)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(fmt.Sprint(got.Warning), want) {
+			t.Errorf("%s: got the warning %v, want %q", sample, got.Warning, want)
+		}
+	}
+}
+
+func TestAWatchResumesWithTheEventsThatAReleaseSaved(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the checksum of the events covers the nanoseconds of file times, which Windows rounds")
+	}
+	t.Parallel()
+	c := servicetest.Open(t, map[raft.ID]string{1: released.Unpack(t, "0.7.0/restored")}, nil, nil)
+	all := askLeader(c, &api.Question{Request: &api.Question_Range{Range: &api.RangeRequest{}}}).GetRange()
+	stream, err := api.NewKeyValueClient(c.Dial(1)).Watch(t.Context(), &api.WatchRequest{After: new(uint64(0))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var events []*api.Event
+	for len(events) < 26 {
+		response, err := stream.Recv()
+		if err != nil {
+			t.Fatalf("got %d events and %v, want the 26 of the restore", len(events), err)
+		}
+		events = append(events, response.GetEvents()...)
+	}
+	for _, want := range all.GetItems() {
+		if got := events[want.GetRevision()-1].GetItem(); !proto.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	}
+}
+
+// A releasedSum is the state of the sample "custom".
+type releasedSum struct{ Total int }
+
+func (s *releasedSum) Apply(n int) (int, error) {
+	s.Total += n
+	return s.Total, nil
+}
+
+func (s *releasedSum) Query(struct{}) (int, error) { return s.Total, nil }
+
+// Server 3 had miscounted. It answers only if today's digest of its data is the one that the release has stored.
+func TestReleasedServersOfATypedMachineKeepTheirState(t *testing.T) {
+	t.Parallel()
+	folder, directories := released.Unpack(t, "0.7.0/custom"), map[raft.ID]string{}
+	for id := raft.ID(1); id <= 3; id++ {
+		directories[id] = filepath.Join(folder, fmt.Sprint(id))
+	}
+	c := servicetest.Open(t, directories, nil, func(_ raft.ID, config *service.Config) {
+		config.Machine, config.Server.StableResponses = typed.New(&releasedSum{}), true
+	})
+	for id, s := range c.Services {
+		c.Until(fmt.Sprintf("server %d serves reads", id), func() bool {
+			return s.Server().Read(t.Context(), raft.Linearizable, func() {}) == nil
+		})
+		const want = `{"result":42}`
+		if _, got := curl(t, "POST", "http://"+s.Address()+"/v1/query", "{}"); strings.TrimSpace(got) != want {
+			t.Errorf("server %d: got %s, want %s", id, got, want)
+		}
+	}
+}
