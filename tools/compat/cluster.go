@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/driftless-raft/driftless/internal/serverprocess"
@@ -40,13 +41,25 @@ type member struct {
 	serverprocess.Process
 	cluster   *cluster
 	directory string
+	home      string   // its working directory; empty: that of this process
 	settings  []string // flags beside the addresses
+}
+
+// Subnets are counted through, since random ones would collide among hundreds of clusters.
+var (
+	firstSubnet = rand.Uint32N(250 * 250)
+	subnets     atomic.Uint32
+)
+
+func nextSubnet() string {
+	number := firstSubnet + subnets.Add(1)
+	return fmt.Sprintf("127.%d.%d", 1+number/250%250, number%250)
 }
 
 // newCluster makes an empty cluster in a folder. Each has addresses of its own in 127.0.0.0/8, which
 // no other program takes while a server is restarted.
 func newCluster(folder string) (*cluster, error) {
-	c := &cluster{folder: folder, subnet: fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250)), logs: serverprocess.NewLogs()}
+	c := &cluster{folder: folder, subnet: nextSubnet(), logs: serverprocess.NewLogs()}
 	free, err := net.Listen("tcp", c.at(1, clientPort))
 	if err != nil {
 		return nil, fmt.Errorf("servers need loopback addresses beside 127.0.0.1, as Linux has them: %w", err)
@@ -94,7 +107,7 @@ func (m *member) start(ctx context.Context, program string) error {
 func (m *member) launch(ctx context.Context, environment []string, words ...string) error {
 	before := m.Logs.Length()
 	command := exec.Command(words[0], append(words[1:], "--with-parent")...)
-	command.Env = append(withoutSettings(os.Environ()), environment...)
+	command.Dir, command.Env = m.home, append(withoutSettings(os.Environ()), environment...)
 	if err := m.Launch(command); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
@@ -31,9 +32,14 @@ var machineCommands = []command{
 	{line: "frobnicate"},
 }
 
+// defaultPorts is held while 'check ports' may run: two at once would find each other's listeners.
+var defaultPorts sync.Mutex
+
 // local compares the commands that need no cluster, and checks that both
 // releases can resume each other's `driftless up` cluster.
 func (t *comparison) local(ctx context.Context) error {
+	defaultPorts.Lock()
+	defer defaultPorts.Unlock()
 	t.logf("commands for this machine, and 'driftless up'")
 	c, err := newCluster(filepath.Join(t.folder, "local"))
 	if err != nil {

@@ -6,6 +6,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/verdict"
@@ -70,6 +72,8 @@ var checks = []check{
 	{"sessions", (*comparison).sessions, true},
 	{"settings", (*comparison).configure, true},
 	{"local", (*comparison).local, true},
+	{"manual", (*comparison).manual, true},
+	{"api", (*comparison).api, false},
 	{"manifests", (*comparison).manifests, true},
 	{"chart", (*comparison).chart, false},
 	{"upgrade", (*comparison).upgrade, true},
@@ -95,7 +99,7 @@ type comparison struct {
 
 // logf prints a progress message.
 func (t *comparison) logf(format string, values ...any) {
-	fmt.Fprintf(t.terminal, "compat: "+format+"\n", values...)
+	fmt.Fprintf(t.terminal, "compat: %s: %s\n", t.old.name, fmt.Sprintf(format, values...))
 }
 
 // record adds one result with its differences, if any.
@@ -140,13 +144,18 @@ func (o *options) compare(ctx context.Context, r *report, folder string, termina
 		return err
 	}
 	today := &release{name: "today's", source: repository}
-	for _, one := range old {
-		t := &comparison{options: o, old: one, new: today, folder: filepath.Join(folder, one.name), terminal: terminal, report: r}
-		if err := t.run(ctx, repository); err != nil {
-			return err
-		}
+	// Releases are compared at the same time, since much of a comparison is waiting for elections.
+	reports, failures := make([]report, len(old)), make([]error, len(old))
+	var tasks sync.WaitGroup
+	for i, one := range old {
+		t := &comparison{options: o, old: one, new: today, folder: filepath.Join(folder, one.name), terminal: terminal, report: &reports[i]}
+		tasks.Go(func() { failures[i] = t.run(ctx, repository) })
 	}
-	return nil
+	tasks.Wait()
+	for i := range reports {
+		r.Results = append(r.Results, reports[i].Results...)
+	}
+	return cmp.Or(failures...)
 }
 
 // run runs the selected checks, and continues after findings.
@@ -161,9 +170,12 @@ func (t *comparison) run(ctx context.Context, repository string) error {
 		var err error
 		judged := len(t.report.Results)
 		for _, r := range []*release{t.old, t.new} {
-			if c.programs && r.program == "" && err == nil {
-				t.logf("building %s programs", r.name)
-				err = r.build(ctx, repository, filepath.Join(t.folder, "programs", r.name))
+			if c.programs && err == nil {
+				r.built.Do(func() {
+					t.logf("building %s programs", r.name)
+					r.buildError = r.build(ctx, repository, filepath.Join(t.folder, "programs", r.name))
+				})
+				err = r.buildError
 			}
 		}
 		if err == nil {

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 )
 
 //go:embed released.txt
@@ -22,6 +23,9 @@ type release struct {
 
 	program string // driftless
 	caller  string // internal/clientprocess/program, with this release's client library
+
+	built      sync.Once // today's programs serve all comparisons
+	buildError error
 }
 
 // releases reads the list of released programs, or of the one with a name.
@@ -90,8 +94,8 @@ func (r *release) build(ctx context.Context, repository, folder string) error {
 	}
 	program, caller := filepath.Join(folder, "driftless"), filepath.Join(folder, "caller")
 	for path, source := range map[string]string{program: "./cmd/driftless", caller: "./" + callerSource + "/program"} {
-		// No other flags: dependencies are those that this program was built with, and in the cache.
-		if _, err := output(ctx, r.source, []string{"GOWORK=off"}, "go", "build", "-buildvcs=false", "-o", path, source); err != nil {
+		// No flags for the compiler: dependencies are those that this program was built with, and in the cache.
+		if _, err := output(ctx, r.source, withoutWorkspace, "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", path, source); err != nil {
 			return err
 		}
 	}

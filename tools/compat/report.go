@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
@@ -21,6 +23,9 @@ type result struct {
 	What        string   `json:"what"`
 	Differences []string `json:"differences,omitempty"` // none: it passed
 	Elsewhere   string   `json:"elsewhere,omitempty"`   // what makes this comparison instead
+
+	// NotRun has the command lines that can't run here, by the reason.
+	NotRun map[string][]string `json:"not_run,omitempty"`
 }
 
 func (r *report) failed() int {
@@ -46,6 +51,7 @@ func (r *report) WriteText(out io.Writer) {
 		}
 		if len(one.Differences) == 0 {
 			fmt.Fprintf(out, "passed  %s: %s\n", one.Release, one.What)
+			one.writeNotRun(out)
 			continue
 		}
 		fmt.Fprintf(out, "FAILED  %s: %s\n", one.Release, one.What)
@@ -56,6 +62,7 @@ func (r *report) WriteText(out io.Writer) {
 			}
 			fmt.Fprintf(out, "        %s\n", difference)
 		}
+		one.writeNotRun(out)
 	}
 	fmt.Fprintf(out, "%d passed, %d failed, in %.0f s\n", len(r.Results)-r.failed(), r.failed(), r.Seconds)
 	if r.Verdict == verdict.Interrupted {
@@ -63,5 +70,11 @@ func (r *report) WriteText(out io.Writer) {
 	}
 	if r.Evidence != "" {
 		fmt.Fprintf(out, "The servers' logs and data are in %s\n", r.Evidence)
+	}
+}
+
+func (r *result) writeNotRun(out io.Writer) {
+	for _, reason := range slices.Sorted(maps.Keys(r.NotRun)) {
+		fmt.Fprintf(out, "        %d not run: %s\n", len(r.NotRun[reason]), reason)
 	}
 }

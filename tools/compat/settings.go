@@ -33,6 +33,8 @@ func settingsOf(c *cluster) []settings {
 		"advertise": c.at(1, clientPort), "peer-advertise": c.at(1, peerPort), "peers": "1=" + c.at(1, peerPort) + ",2=" + c.at(2, peerPort), "plaintext": "true",
 		"election-timeout": "700ms", "heartbeat": "100ms", "lease-reads": "true", "clock-error": "400", "snapshot-rate": "1048576", "events": "2000",
 		"admin-address": c.at(1, adminPort), "trace-collector": "http://" + c.at(1, 4317), "trace-rate": "0.5",
+		"backup-to": filepath.Join(c.folder, "backups"), "backup-every": "2h", "backup-keep": "3", "backup-keep-for": "48h",
+		"hosts": "store.example", "origins": "https://page.example", "quota-bytes": "67108864", "trust-vm-clock": "true",
 	})
 	maps.Copy(all[1], settings{"join": c.at(1, clientPort), "id": "2", "learner": "true", "wait": "true"})
 	maps.Copy(all[2], settings{"join": c.at(1, clientPort), "id": "2", "replace": "true"})
@@ -178,6 +180,7 @@ func (t *comparison) misconfigure(ctx context.Context, names []string) error {
 	for _, s := range settingsOf(c) {
 		maps.Copy(all, s)
 	}
+	maps.DeleteFunc(all, func(name, _ string) bool { return !slices.Contains(names, name) }) // those of later releases
 	file := filepath.Join(c.folder, "settings.yaml")
 	if _, _, err := ways["a file"](all, file); err != nil {
 		return err

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+const (
+	modulePath = "github.com/driftless-raft/driftless"
+	// apidiffFolder pins apidiff, and has a file of accepted differences for each release.
+	apidiffFolder = "tools/compat/apidiff"
+)
+
+var withoutWorkspace = []string{"GOWORK=off"}
+
+// api has apidiff compare the exported names of the release's modules with today's.
+func (t *comparison) api(ctx context.Context) error {
+	t.logf("Go packages")
+	apidiff, err := output(ctx, filepath.Join(t.new.source, apidiffFolder), withoutWorkspace, "go", "tool", "-n", "apidiff")
+	if err != nil {
+		return err
+	}
+	var changes, modules []string
+	for _, module := range []string{".", "adapters"} {
+		if _, err := os.Stat(filepath.Join(t.old.source, module, "go.mod")); errors.Is(err, fs.ErrNotExist) {
+			continue // it came with a later release
+		}
+		if module != "." {
+			err := t.buildWithToday(ctx, module)
+			t.recordError("its module "+module+" compiles with today's main module", err)
+			if err != nil {
+				continue
+			}
+		}
+		found, err := t.incompatibleChanges(ctx, apidiff, module)
+		if err != nil {
+			return err
+		}
+		changes, modules = append(changes, found...), append(modules, path.Join("driftless", module))
+	}
+	list := path.Join(apidiffFolder, t.old.name+".txt")
+	accepted, err := os.ReadFile(filepath.Join(t.new.source, list))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	what := fmt.Sprintf("apidiff finds %d changes in %s, which %s must explain", len(changes), strings.Join(modules, " and "), list)
+	t.record(what, unexplained(changes, string(accepted)))
+	return nil
+}
+
+// buildWithToday compiles a released module for a user who has upgraded only the main one. It may import internal
+// packages, which apidiff leaves out.
+func (t *comparison) buildWithToday(ctx context.Context, module string) error {
+	folder := filepath.Join(t.old.source, module)
+	_, err := output(ctx, folder, withoutWorkspace, "go", "mod", "edit", "-replace="+modulePath+"="+t.new.source)
+	if err == nil {
+		_, err = output(ctx, folder, withoutWorkspace, "go", "build", "-mod=mod", "./...")
+	}
+	return err
+}
+
+// incompatibleChanges returns what apidiff says of the module in a folder. Packages are named from the repository's root.
+func (t *comparison) incompatibleChanges(ctx context.Context, apidiff, module string) ([]string, error) {
+	name, exported := path.Join(modulePath, module), filepath.Join(t.folder, "exported")
+	_, err := output(ctx, filepath.Join(t.old.source, module), withoutWorkspace, apidiff, "-m", "-w", exported, name)
+	if err != nil {
+		return nil, t.baselineError(err)
+	}
+	said, err := output(ctx, filepath.Join(t.new.source, module), withoutWorkspace, apidiff, "-m", "-incompatible", exported, name)
+	shorten := strings.NewReplacer(modulePath+"/", "", "- ./", strings.TrimPrefix(module+"/", "./"), "- ", "")
+	var changes []string
+	for line := range strings.Lines(said) {
+		changes = append(changes, strings.TrimSpace(shorten.Replace(line)))
+	}
+	return changes, err
+}
+
+// unexplained compares changes with a list of accepted ones. Each paragraph of the list is a reason, in lines that
+// begin with #, and the changes that it explains. A line accepts one change; "…" at its end stands for any text.
+func unexplained(changes []string, list string) (found []string) {
+	changes = slices.Clone(changes)
+	for paragraph := range strings.SplitSeq(list, "\n\n") {
+		for line := range strings.Lines(paragraph) {
+			if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "#") {
+				continue
+			}
+			start, open := strings.CutSuffix(line, "…")
+			i := slices.IndexFunc(changes, func(c string) bool { return c == line || open && strings.HasPrefix(c, start) })
+			switch {
+			case i < 0:
+				found = append(found, "accepted, but no longer so: "+line)
+			case strings.HasPrefix(paragraph, "#"):
+				changes = slices.Delete(changes, i, i+1)
+			}
+		}
+	}
+	return append(changes, found...)
+}

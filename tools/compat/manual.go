@@ -1,0 +1,88 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// linesAtOnce is above the number of processors, because a line mostly waits for its cluster's first election.
+const linesAtOnce = 6
+
+// manual runs the command lines of the release's manual with its own program and with today's, and compares.
+func (t *comparison) manual(ctx context.Context) error {
+	t.logf("the command lines of its manual")
+	m, err := readManual(os.DirFS(t.old.source))
+	if err != nil {
+		return err
+	}
+	files, err := t.writeManualFiles(ctx, m.settings)
+	if err != nil {
+		return t.baselineError(err)
+	}
+	notRun, ran := map[string][]string{}, 0
+	differences, failures := make([][]string, len(m.lines)), make([]error, len(m.lines))
+	var tasks sync.WaitGroup
+	turns := make(chan struct{}, linesAtOnce)
+	for i, line := range m.lines {
+		p := planFor(line.text)
+		if p.notRun == "" {
+			ran++
+		} else {
+			notRun[p.notRun] = append(notRun[p.notRun], line.page+": "+line.text)
+			if !strings.HasPrefix(line.text, "driftless ") {
+				continue
+			}
+			p = helpPlan(line.text)
+		}
+		turns <- struct{}{}
+		tasks.Go(func() {
+			differences[i], failures[i] = t.compareLine(ctx, filepath.Join(t.folder, "manual", fmt.Sprint(i)), line, p, files)
+			<-turns
+		})
+	}
+	tasks.Wait()
+	if err := errors.Join(failures...); err != nil {
+		return t.baselineError(err)
+	}
+	if ran == 0 {
+		return fmt.Errorf("the manual of %s has no command line that can run here", t.old.name)
+	}
+	t.report.Results = append(t.report.Results, result{
+		Release: t.old.name, What: fmt.Sprintf("%d of the %d command lines of its manual", ran, len(m.lines)),
+		Differences: slices.Concat(differences...), NotRun: notRun,
+	})
+	return nil
+}
+
+// helpPlan has a line parsed and not run: unknown commands and flags are refused before --help is looked at.
+func helpPlan(line string) *plan {
+	if strings.HasSuffix(line, "--from") {
+		return &plan{flags: "HOST:PORT --help"}
+	}
+	return &plan{flags: "--help"}
+}
+
+// compareLine runs a line with both programs. It is an error if the release's own fails, since two programs that
+// both lack what a line needs would agree.
+func (t *comparison) compareLine(ctx context.Context, folder string, line manualLine, p *plan, files *manualFiles) ([]string, error) {
+	name := line.page + ": " + line.text
+	was, err := tryLine(ctx, filepath.Join(folder, "old"), t.old.program, line.text, p, files)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	is, err := tryLine(ctx, filepath.Join(folder, "new"), t.new.program, line.text, p, files)
+	if err != nil {
+		return []string{fmt.Sprintf("%s: %v", name, err)}, nil
+	}
+	was.name = name
+	if differences := was.differences(is); len(differences) > 0 {
+		return differences, nil
+	}
+	return nil, os.RemoveAll(folder) // the servers of all lines together reserve gigabytes
+}

@@ -1,0 +1,139 @@
+package main
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+)
+
+// manualFiles are the files that a manual's reader has. The release's own program has written them.
+type manualFiles struct {
+	program      string // of the release
+	settings     string
+	backup, tape []byte
+	directories  []string // of three stopped servers
+}
+
+func (t *comparison) writeManualFiles(ctx context.Context, settings string) (_ *manualFiles, err error) {
+	s, err := newSetup(filepath.Join(t.folder, "manual", "files"), t.old.program)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, s.cluster.close()) }()
+	if err := s.prepare(ctx, &plan{members: []int{1, 2, 3}, before: "kv put saved yes"}); err != nil {
+		return nil, err
+	}
+	if err := s.mustRun(ctx, "cluster backup saved.backup"); err != nil {
+		return nil, err
+	}
+	f := &manualFiles{program: t.old.program, settings: settings}
+	for _, m := range s.cluster.members[:3] {
+		if err := m.stop(ctx); err != nil {
+			return nil, err
+		}
+		f.directories = append(f.directories, m.directory)
+	}
+	if f.backup, err = os.ReadFile(filepath.Join(s.home, "saved.backup")); err != nil {
+		return nil, err
+	}
+	// The program writes a tape only of a seed that fails, and a release has none.
+	f.tape, err = readCompressed(filepath.Join(t.new.source, "internal/released/testdata", t.old.name, "played.tape.gz"))
+	return f, err
+}
+
+func readCompressed(name string) ([]byte, error) {
+	packed, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	from, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(from)
+}
+
+var nodeDirectory = regexp.MustCompile(`^node-[1-3]/$`)
+
+// provide puts the files that a line reads where it names them.
+func (f *manualFiles) provide(s *setup, line string) (err error) {
+	words := strings.Fields(line)
+	for i, word := range words[1:] {
+		switch path, previous := filepath.Join(s.home, strings.TrimPrefix(word, s.home)), words[i]; {
+		case strings.HasSuffix(word, ".tape") || word == "TAPE":
+			err = writeFile(path, f.tape)
+		case previous == "restore" && word != "-":
+			err = writeFile(path, f.backup)
+		case previous == "recover" && word != "--help":
+			err = os.CopyFS(path, os.DirFS(f.directories[0]))
+		case strings.HasPrefix(word, "./driftless-"):
+			err = os.Symlink(f.program, path)
+		case nodeDirectory.MatchString(word):
+			err = os.CopyFS(path, os.DirFS(f.directories[word[len("node-")]-'1']))
+		case previous == "disk" && !strings.HasPrefix(word, "-"), previous == "backup" && strings.HasSuffix(word, "/"):
+			err = os.MkdirAll(path, 0o700)
+		case strings.HasSuffix(word, "driftless.yaml"):
+			err = f.writeSettings(s, path, strings.Contains(line, "--join"))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return s.writeCertificates(s.home, line)
+}
+
+// writeSettings writes the manual's settings file, which is that of server 1, and the certificates that it names.
+func (f *manualFiles) writeSettings(s *setup, path string, joins bool) error {
+	text, err := relocate(f.settings, s.cluster.subnet, s.home)
+	if err != nil {
+		return err
+	}
+	if joins {
+		text = strings.ReplaceAll(text, s.cluster.subnet+".1:", s.cluster.subnet+".4:")
+	}
+	return errors.Join(writeFile(path, []byte(text)), s.writeCertificates(filepath.Dir(path), text))
+}
+
+var certificateName = regexp.MustCompile(`[\w/-]+\.(pem|key)\b`)
+
+// writeCertificates writes the certificates and keys that a text names. Their names say what they are.
+func (s *setup) writeCertificates(folder, text string) (err error) {
+	var hosts []string
+	for _, m := range s.cluster.members {
+		hosts = append(hosts, fmt.Sprintf("%s.%d", s.cluster.subnet, m.Number))
+	}
+	for _, name := range certificateName.FindAllString(text, -1) {
+		of := "clients"
+		if strings.HasPrefix(name, "peer") {
+			of = "peers"
+		}
+		if s.certificates[of] == nil {
+			authority, err := certificate.NewAuthority(of)
+			if err != nil {
+				return err
+			}
+			if s.certificates[of], err = authority.Issue("admin", hosts...); err != nil {
+				return err
+			}
+			s.certificates[of+" ca"] = authority.PEM()
+		}
+		if strings.HasSuffix(name, "ca.pem") {
+			of += " ca"
+		}
+		err = errors.Join(err, writeFile(filepath.Join(folder, name), s.certificates[of]))
+	}
+	return err
+}
+
+func writeFile(path string, content []byte) error {
+	return errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600))
+}

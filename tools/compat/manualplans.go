@@ -1,0 +1,108 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// A plan says what the lines of a manual that match a pattern take for granted, or why they can't run here.
+type plan struct {
+	pattern string
+	notRun  string // the reason
+
+	members []int  // servers that are a cluster, with some keys
+	empty   []int  // servers that wait
+	lost    int    // a member that is killed
+	before  string // a command that has run
+	up      bool   // 'driftless up' is running
+	secure  bool   // servers and clients have certificates
+
+	flags string // are appended, mostly to make a long run short
+	lines int    // of output, after which the command is interrupted
+}
+
+// plans are tried in order. A line of the program that needs something and has no plan fails with the release's own
+// program, which ends the check without a verdict.
+var plans = []plan{
+	{pattern: `--help$`},
+	{pattern: `^driftless (kv (put|get|del|cas)|context (add|use|remove)|config check|completion|replay|explain|serve|` +
+		`certificates|cluster (bootstrap|add|replace|promote|remove|backup|restore|recover|rollout))$`, notRun: incomplete},
+	{pattern: `^driftless (kv get --stale 0|cluster backup --from)$`, notRun: incomplete},
+	{pattern: `^driftless (playground|soak)`, notRun: "they take minutes; only their words are checked"},
+	{pattern: `^driftless check ports`, notRun: "they use fixed ports, and the check local runs them"},
+
+	{pattern: `^driftless up`, flags: "--json --port={port}", lines: 1},
+	{pattern: `^driftless stop`, up: true},
+	{pattern: `^driftless sim .*--for`, flags: "--for=100ms"},
+	{pattern: `^driftless sim`, flags: "--seeds=1-2"},
+	{pattern: `^driftless explain --seed \d+-`, flags: "--seed=1-2"},
+	{pattern: `^driftless explore .*--strategy`, flags: "--walks=2"},
+	{pattern: `^driftless explore`, flags: "--nodes=2 --elections=1"},
+	{pattern: `^driftless check disk`, flags: "--for=50ms"},
+	{pattern: `^driftless certificates --renew`, before: "certificates --client admin"},
+
+	{pattern: `^driftless serve .*--replace`, members: []int{1, 2, 3}, lost: 2, secure: true},
+	{pattern: `^driftless serve .*--join`, members: []int{1}, secure: true},
+	{pattern: `^driftless .*(driftless\.yaml|\.pem)`, secure: true},
+	{pattern: `^driftless cluster (bootstrap|restore) .*3=`, empty: []int{1, 2, 3}},
+	{pattern: `^driftless cluster bootstrap`, empty: []int{1}},
+	{pattern: `^driftless cluster add`, members: []int{1}, empty: []int{4}},
+	{pattern: `^driftless cluster replace`, members: []int{1, 2, 3}, lost: 2, empty: []int{2, 4, 5}},
+	{pattern: `^driftless cluster promote`, members: []int{1}, empty: []int{2}, before: "cluster add 2={2} --learner"},
+	{pattern: `^driftless cluster remove`, members: []int{1, 2, 4, 5}},
+	{pattern: `^driftless cluster (transfer|backup .*--from)`, members: []int{1, 2}},
+	{pattern: `^driftless cluster recover`},
+	{pattern: `^driftless kv watch`, members: []int{1}, flags: "--after=0", lines: 2},
+	{pattern: `^driftless bench`, members: []int{1}, flags: "--for=1s --clients=2"},
+	{pattern: `^driftless (kv|cluster) `, members: []int{1}},
+	{pattern: `^driftless `},
+
+	{pattern: `^curl .*/v1/watch`, members: []int{1}, lines: 1},
+	{pattern: `^curl .*(:7[45]00|ADMIN-ADDRESS)/`, members: []int{1}},
+	{pattern: `^(curl|\./queue) `, notRun: "they need a program that the reader has written"},
+	{pattern: `^(kubectl|helm|upgrade|docker|terraform|aws) `, notRun: "they need Kubernetes, Docker or a cloud"},
+	{pattern: `^(\w+=\S+ )?(go|tinygo|\w+/\S+)( |$)`, notRun: "they build or test source code"},
+}
+
+const incomplete = "they name a command without its arguments; only their words are checked"
+
+func planFor(line string) *plan {
+	for i := range plans {
+		if regexp.MustCompile(plans[i].pattern).MatchString(line) {
+			return &plans[i]
+		}
+	}
+	return &plan{notRun: "they are commands of the shell or the system"}
+}
+
+// places replace the hosts, the absolute paths and the placeholders of the pages. {net} is a cluster's subnet.
+var places = [][2]string{
+	{`driftless-(\d)\.driftless-peers[\w.]*`, "{net}.$1"},
+	{`10\.0\.\d\.(\d)`, "{net}.$1"},
+	{`\b(127\.0\.0\.1|localhost|host):`, "{net}.1:"},
+	{`(\d)=…`, "$1={net}.$1:7400"},
+	{`HOST:PORT`, "{net}.2:7400"},
+	{`ADMIN-ADDRESS`, "{net}.1:7500"},
+	{`\bID\b`, "2"},
+	{`\bCOMMAND\b`, "serve"},
+	{`(replay|explain) FILE$`, "$1 TAPE"},
+	{` /`, " {home}/"},
+}
+
+// address matches what could make a program connect to somewhere.
+var address = regexp.MustCompile(`\w+://\S*|[^\s=,]+:\d+`)
+
+// relocate returns a line, or a settings file, with a cluster's addresses and with paths below a folder. It refuses
+// one that would still name any other host.
+func relocate(text, subnet, home string) (string, error) {
+	for _, place := range places {
+		text = regexp.MustCompile(place[0]).ReplaceAllString(text, place[1])
+	}
+	for _, found := range address.FindAllString(text, -1) {
+		if !strings.HasPrefix(strings.TrimPrefix(found, "http://"), "{net}.") {
+			return "", fmt.Errorf("%s is not on this machine: give it a place in tools/compat/manualplans.go", found)
+		}
+	}
+	return strings.NewReplacer("{net}", subnet, "{home}", home).Replace(text), nil
+}
