@@ -93,3 +93,16 @@ func TestABackupOfALaterReleaseIsRefusedByItsVersion(t *testing.T) {
 	}
 	checkUsageError(t, "cluster restore "+file, "has backup format version 2")
 }
+
+func TestAReleasedContextStaysBoundToItsCluster(t *testing.T) {
+	t.Setenv("XDG_STATE_HOME", released.Unpack(t, "0.7.0/state"))
+	var want struct {
+		Status struct {
+			Cluster uint64 `json:"cluster,string"`
+		}
+	}
+	released.Expect(t, "0.7.0/cluster", &want)
+	if got, err := loadContext("store"); err != nil || got.Cluster != want.Status.Cluster {
+		t.Errorf("got %+v and %v, want the cluster %d", got, err, want.Status.Cluster)
+	}
+}
