@@ -24,7 +24,7 @@ cat a.backup |
 driftless v1
 ~~~
 `, "~", "`")
-	m, err := readManual(fstest.MapFS{"README.md": {}, "docs/page.md": {Data: []byte(page)}})
+	m, err := readManual(fstest.MapFS{"README.md": {}, "docs/cli.md": {Data: []byte(page)}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -54,7 +54,7 @@ var plans = []plan{
 	{pattern: `^driftless cluster (transfer|backup .*--from)`, members: []int{1, 2}},
 	{pattern: `^driftless cluster recover`},
 	{pattern: `^driftless kv watch`, members: []int{1}, flags: "--after=0", lines: 2},
-	{pattern: `^driftless bench`, members: []int{1}, flags: "--for=1s --clients=2"},
+	{pattern: `^driftless bench`, members: []int{1}, flags: "--for=200ms"},
 	{pattern: `^driftless (kv|cluster) `, members: []int{1}},
 	{pattern: `^driftless `},
 

@@ -58,8 +58,8 @@ func runSession(ctx context.Context, folder string, programs, serving *release) 
 	if s.calls, err = u.call(ctx, programs.caller); err != nil {
 		return s, err
 	}
-	// The benchmark's writes vary, so it runs last.
-	measured, err := u.runAll(ctx, []command{{line: "bench --clients=2 --for=1s --reads=50 --bytes=16 --json", loose: true, retry: true}})
+	// The benchmark's writes vary, so it runs last. Few clients would take seconds to delete its 1,000 keys.
+	measured, err := u.runAll(ctx, []command{{line: "bench --clients=64 --for=200ms --reads=50 --bytes=16 --json", loose: true, retry: true}})
 	if err != nil {
 		return s, err
 	}
