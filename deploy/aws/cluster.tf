@@ -59,3 +59,13 @@ resource "aws_eks_pod_identity_association" "this" {
   service_account = each.value.account
   role_arn        = aws_iam_role.of[each.key].arn
 }
+
+# The values of 0.6.0 take backups with a CronJob, which has its own account. An account can have one association, and
+# in a state of 0.6.0 that is this["backups"], which must therefore be replaced first.
+resource "aws_eks_pod_identity_association" "carrier" {
+  cluster_name    = aws_eks_cluster.driftless.name
+  namespace       = var.namespace
+  service_account = "driftless-backup"
+  role_arn        = aws_iam_role.of["carrier"].arn
+  depends_on      = [aws_eks_pod_identity_association.this]
+}

@@ -41,10 +41,11 @@ variable "instance_type" {
   default     = "m7i-flex.large"
 }
 
+# A fixed default would age into extended support, which costs extra, and raising it would upgrade existing clusters.
 variable "kubernetes_version" {
-  description = "The version of Kubernetes, 1.32 or newer."
+  description = "The version of Kubernetes, 1.32 or newer. Without it, EKS chooses for a new cluster, and an existing one keeps its own."
   type        = string
-  default     = "1.35"
+  default     = null
 }
 
 output "connect" {

@@ -6,6 +6,7 @@ locals {
     volumes   = { service = "pods.eks", policies = ["AmazonEBSCSIDriverPolicyV2"] }
     snapshots = { service = "dlm", policies = ["service-role/AWSDataLifecycleManagerServiceRole"] }
     backups   = { service = "pods.eks", policies = [] }
+    carrier   = { service = "pods.eks", policies = [] }
   }
   attached = merge([for role, is in local.roles : { for policy in is.policies : "${role} ${policy}" => { role = role, policy = policy } }]...)
 }
@@ -56,8 +57,20 @@ resource "aws_iam_role_policy" "backups" {
   policy = jsonencode({
     Version = "2012-10-17"
     Statement = [
-      { Effect = "Allow", Resource = aws_s3_bucket.backups.arn, Action = ["s3:ListBucket", "s3:ListBucketMultipartUploads"] },
+      { Effect = "Allow", Resource = aws_s3_bucket.backups.arn, Action = ["s3:GetBucketLocation", "s3:ListBucket", "s3:ListBucketMultipartUploads"] },
       { Effect = "Allow", Resource = "${aws_s3_bucket.backups.arn}/*", Action = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"] },
+      { Effect = "Allow", Resource = aws_kms_key.data.arn, Action = ["kms:Decrypt", "kms:GenerateDataKey"] },
+    ]
+  })
+}
+
+# The CronJob of the chart's backup.schedule can add backups, and can neither read nor delete any.
+resource "aws_iam_role_policy" "carrier" {
+  role = aws_iam_role.of["carrier"].name
+  policy = jsonencode({
+    Version = "2012-10-17"
+    Statement = [
+      { Effect = "Allow", Resource = "${aws_s3_bucket.backups.arn}/*", Action = ["s3:PutObject", "s3:AbortMultipartUpload"] },
       { Effect = "Allow", Resource = aws_kms_key.data.arn, Action = ["kms:Decrypt", "kms:GenerateDataKey"] },
     ]
   })

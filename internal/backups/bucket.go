@@ -72,7 +72,10 @@ func (b *bucket) write(ctx context.Context, name string, from io.Reader) error {
 	if added, is := parseName(name); is {
 		b.abortUploads(ctx, added.cluster)
 	}
-	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, from, -1, minio.PutObjectOptions{PartSize: uploadPartBytes, SendContentMd5: true})
+	// The library sends Google a single stream, whose MD5 it can't know beforehand. Reading the backup back checks it anyway.
+	inParts := !s3utils.IsGoogleEndpoint(*b.client.EndpointURL())
+	options := minio.PutObjectOptions{PartSize: uploadPartBytes, SendContentMd5: inParts}
+	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, from, -1, options)
 	return err
 }
 
