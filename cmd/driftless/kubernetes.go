@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -23,7 +24,7 @@ const (
 
 var errNoSuchObject = errors.New("no such object")
 
-// A kubernetesAPI is the API server as a pod reaches it, limited to the pod's namespace. Five kinds of request don't
+// A kubernetesAPI is the API server as a pod reaches it, limited to the pod's namespace. Six kinds of request don't
 // justify client-go, which is larger than the rest of the program.
 type kubernetesAPI struct {
 	client    *http.Client
@@ -96,17 +97,27 @@ func (k *kubernetesAPI) request(ctx context.Context, method, path, body string, 
 	return answer.Decode(into)
 }
 
-// A statefulSet holds the fields that a rollout needs.
-type statefulSet struct {
-	Metadata struct {
-		Generation  int64
-		Annotations map[string]string
+func (k *kubernetesAPI) statefulSet(ctx context.Context, name string) (*statefulSet, error) {
+	var set statefulSet
+	return &set, k.request(ctx, http.MethodGet, k.statefulSetPath(name), "", &set)
+}
+
+// change writes to a StatefulSet, unless somebody else has done so since it was read.
+func (k *kubernetesAPI) change(ctx context.Context, set *statefulSet, c *statefulSetChange) error {
+	path, version := k.statefulSetPath(set.Metadata.Name), set.Metadata.ResourceVersion
+	if c.currentRevision != "" {
+		const patch = `{"metadata":{"resourceVersion":%q},"status":{"currentRevision":%q}}`
+		return k.request(ctx, http.MethodPatch, path+"/status", fmt.Sprintf(patch, version, c.currentRevision), nil)
 	}
-	Spec   struct{ Replicas uint32 }
-	Status struct {
-		ObservedGeneration int64
-		UpdateRevision     string
+	saved, rolling := "null", "null"
+	if c.savedPartition > 0 {
+		saved = fmt.Sprintf(`"%d"`, c.savedPartition)
 	}
+	if c.partition > 0 {
+		rolling = fmt.Sprintf(`{"partition":%d}`, c.partition)
+	}
+	const patch = `{"metadata":{"resourceVersion":%q,"annotations":{%q:%s}},"spec":{"updateStrategy":{"rollingUpdate":%s}}}`
+	return k.request(ctx, http.MethodPatch, path, fmt.Sprintf(patch, version, partitionAnnotation, saved, rolling), nil)
 }
 
 // A serverPod is the state of one server's pod.
@@ -116,6 +127,7 @@ type serverPod struct {
 	present   bool // it exists, and is not being deleted
 	running   bool // its container runs
 	ready     bool
+	stuck     bool // it finds no node, or its container fails to start
 	outdated  bool // the rollout is to replace it
 }
 
@@ -130,7 +142,10 @@ func (k *kubernetesAPI) pod(ctx context.Context, set string, id uint32, revision
 			Conditions        []struct{ Type, Status string }
 			ContainerStatuses []struct {
 				Name  string
-				State struct{ Running *struct{} }
+				State struct {
+					Running, Terminated *struct{}
+					Waiting             struct{ Reason string }
+				}
 			}
 		}
 	}
@@ -143,9 +158,13 @@ func (k *kubernetesAPI) pod(ctx context.Context, set string, id uint32, revision
 	p.outdated = object.Metadata.Labels["controller-revision-hash"] != revision
 	for _, c := range object.Status.Conditions {
 		p.ready = p.ready || c.Type == "Ready" && c.Status == "True"
+		p.stuck = p.stuck || c.Type == "PodScheduled" && c.Status == "False"
 	}
 	for _, c := range object.Status.ContainerStatuses {
-		p.running = p.running || c.Name == "driftless" && c.State.Running != nil
+		if c.Name == "driftless" {
+			failing := !slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, c.State.Waiting.Reason)
+			p.running, p.stuck = c.State.Running != nil, p.present && (failing || c.State.Terminated != nil)
+		}
 	}
 	return p, err
 }

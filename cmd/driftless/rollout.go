@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"os"
 	"os/signal"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -18,21 +16,20 @@ import (
 )
 
 // Kubernetes' own rolling update of a StatefulSet with the policy Parallel deletes a pod whatever the state of the pods
-// with lower numbers, and ignores the disruption budget. So the chart's StatefulSet is OnDelete, and this command
+// with lower numbers, and ignores the disruption budget. So the chart turns that update off, and this command
 // replaces the pods. It keeps no state: each step is decided from what Kubernetes and the servers say then.
 
 const (
 	rolloutInterval    = 2 * time.Second
 	rolloutStepTimeout = time.Minute
-	// keepAnnotation is the number of servers, from the first on, that stay as they are. It is part of the StatefulSet
-	// so that it changes together with the pods' template.
-	keepAnnotation = "driftless/keep"
 )
 
 type rolloutCommand struct {
-	StatefulSet  string `arg:"" help:"Name of the servers' StatefulSet."`
-	ReadyAddress string `default:":7500" placeholder:"HOST:PORT" help:"Address that answers HTTP with 200 while all pods are ready and none is left to replace (${default})."`
-	Prepare      bool   `help:"Only remove the settings of Kubernetes' own rolling update from the StatefulSet, and exit."`
+	StatefulSet  string        `arg:"" help:"Name of the servers' StatefulSet."`
+	ReadyAddress string        `default:":7500" placeholder:"HOST:PORT" help:"Address that answers HTTP with 200 while all pods are ready and none is left to replace (${default})."`
+	Prepare      bool          `help:"Only remove the settings of Kubernetes' own rolling update from the StatefulSet, and exit."`
+	Hold         bool          `help:"Only save a partition that an operator has set, so that an upgrade does not overwrite it, and exit."`
+	Await        time.Duration `placeholder:"DURATION" help:"Replace nothing, and exit with 0 when the rollout is complete or needs an operator, or after this time."`
 }
 
 // Run replaces outdated pods until a signal ends the process.
@@ -43,22 +40,20 @@ func (r *rolloutCommand) Run(s streams) error {
 	if err != nil {
 		return s.fail(exitUsage, err)
 	}
-	if r.Prepare {
+	switch {
+	case r.Prepare:
 		err = r.prepare(ctx, kubernetes)
-	} else {
+	case r.Hold:
+		err = r.hold(ctx, kubernetes)
+	case r.Await != 0:
+		r.await(ctx, kubernetes, s)
+	default:
 		err = r.follow(ctx, kubernetes, s)
 	}
 	if err != nil {
 		return s.fail(exitFailed, err)
 	}
 	return nil
-}
-
-// prepare removes a default that Kubernetes refuses together with OnDelete, and that server-side apply can't remove.
-func (r *rolloutCommand) prepare(ctx context.Context, k *kubernetesAPI) error {
-	ctx, cancel := context.WithTimeout(ctx, rolloutStepTimeout)
-	defer cancel()
-	return k.request(ctx, http.MethodPatch, k.statefulSetPath(r.StatefulSet), `{"spec":{"updateStrategy":{"rollingUpdate":null}}}`, nil)
 }
 
 // follow takes one step after the other and prints each change of state. Helm and Argo CD wait for its readiness.
@@ -79,15 +74,9 @@ func (r *rolloutCommand) follow(ctx context.Context, k *kubernetesAPI, s streams
 	defer probes.Close() //nolint:errcheck // the process ends
 
 	for last := ""; ; {
-		replaced, err := r.step(ctx, k)
-		complete.Store(replaced == nil && err == nil)
-		state := "all pods are up to date and ready"
-		if err != nil {
-			state = "waiting: " + err.Error()
-		} else if replaced != nil {
-			state = "replacing " + replaced.name
-		}
-		if state != last && ctx.Err() == nil {
+		action, err := r.step(ctx, k)
+		complete.Store(action.none() && err == nil)
+		if state := rolloutState(action, err); state != last && ctx.Err() == nil {
 			last = state
 			fmt.Fprintln(s.err, time.Now().UTC().Format(time.RFC3339), state)
 		}
@@ -97,44 +86,129 @@ func (r *rolloutCommand) follow(ctx context.Context, k *kubernetesAPI, s streams
 	}
 }
 
-// step replaces at most one pod, and returns it. An error names the obstacle; neither means that nothing is left to do.
-func (r *rolloutCommand) step(ctx context.Context, k *kubernetesAPI) (*serverPod, error) {
-	ctx, cancel := context.WithTimeout(ctx, rolloutStepTimeout)
-	defer cancel()
-	pods, err := r.pods(ctx, k)
-	if err != nil {
-		return nil, err
-	}
-	next, err := nextPod(pods, func() (*clusterStatus, error) { return currentStatus(ctx) })
-	if next == nil {
-		return nil, err
-	}
-	return next, k.remove(ctx, next)
+// A rolloutAction is the next thing to do. At most one field is set.
+type rolloutAction struct {
+	change  *statefulSetChange
+	replace *serverPod
 }
 
-// pods returns the pods that the StatefulSet is to have, in the order of their IDs.
-func (r *rolloutCommand) pods(ctx context.Context, k *kubernetesAPI) ([]serverPod, error) {
-	var set statefulSet
-	if err := k.request(ctx, http.MethodGet, k.statefulSetPath(r.StatefulSet), "", &set); err != nil {
-		return nil, err
+func (a rolloutAction) none() bool { return a == rolloutAction{} }
+
+// A stuckError is an obstacle that is unlikely to pass without an operator.
+type stuckError struct{ error }
+
+func rolloutState(action rolloutAction, obstacle error) string {
+	switch {
+	case obstacle != nil:
+		return "waiting: " + obstacle.Error()
+	case action.none():
+		return "all pods are up to date and ready"
+	case action.replace != nil:
+		return "replacing " + action.replace.name
+	case action.change.currentRevision != "":
+		return "new pods get revision " + action.change.currentRevision
+	default:
+		return fmt.Sprintf("the partition is %d, as an operator has set it", action.change.partition)
 	}
-	if set.Status.ObservedGeneration < set.Metadata.Generation {
-		return nil, errors.New("the StatefulSet has just changed")
+}
+
+// step takes at most one action, and returns it. An error names the obstacle; neither means that nothing is left to do.
+func (r *rolloutCommand) step(ctx context.Context, k *kubernetesAPI) (rolloutAction, error) {
+	ctx, cancel := context.WithTimeout(ctx, rolloutStepTimeout)
+	defer cancel()
+	set, action, err := r.plan(ctx, k)
+	switch {
+	case action.change != nil:
+		err = k.change(ctx, set, action.change)
+	case action.replace != nil:
+		err = k.remove(ctx, action.replace)
 	}
-	keep, err := strconv.ParseUint(cmp.Or(set.Metadata.Annotations[keepAnnotation], "0"), 10, 32)
+	return action, err
+}
+
+// plan reads the StatefulSet and the pods that it is to have, and decides on the next action.
+func (r *rolloutCommand) plan(ctx context.Context, k *kubernetesAPI) (*statefulSet, rolloutAction, error) {
+	set, err := k.statefulSet(ctx, r.StatefulSet)
 	if err != nil {
-		return nil, fmt.Errorf("the annotation %s must be a number of servers: %w", keepAnnotation, err)
+		return nil, rolloutAction{}, err
+	}
+	kept, err := set.kept()
+	if err != nil {
+		return nil, rolloutAction{}, err
 	}
 	var pods []serverPod
 	for id := uint32(1); id <= set.Spec.Replicas; id++ {
 		p, err := k.pod(ctx, r.StatefulSet, id, set.Status.UpdateRevision)
 		if err != nil {
-			return nil, err
+			return nil, rolloutAction{}, err
 		}
-		p.outdated = p.outdated && uint64(id) > keep
+		p.outdated = p.outdated && id > kept
 		pods = append(pods, p)
 	}
-	return pods, nil
+	ask := func() (*clusterStatus, error) { return currentStatus(ctx) }
+	action, err := nextAction(os.Getenv(rolloutVariable), set, pods, ask)
+	return set, action, err
+}
+
+// nextAction decides for the rollout of this name. The pods are in the order of their IDs.
+func nextAction(name string, set *statefulSet, pods []serverPod, ask func() (*clusterStatus, error)) (rolloutAction, error) {
+	switch {
+	case set.Status.ObservedGeneration < set.Metadata.Generation:
+		return rolloutAction{}, errors.New("the StatefulSet has just changed")
+	case set.held() && set.advanceRevision() != nil:
+		return rolloutAction{change: set.advanceRevision()}, nil
+	}
+	action, err := nextReplacement(set, pods, ask)
+	if err == nil && set.Metadata.Annotations[rolloutAnnotation] != name {
+		// The pod of the previous upgrade runs until the new one is ready, and may still have the old settings. It does
+		// name obstacles, because 'kubectl logs' shows the older pod of a Deployment.
+		return rolloutAction{}, errors.New("the next step is up to the newest pod of this Deployment")
+	}
+	return action, err
+}
+
+// nextReplacement decides who replaces which pod: the rollout itself, or Kubernetes under an operator's partition.
+func nextReplacement(set *statefulSet, pods []serverPod, ask func() (*clusterStatus, error)) (rolloutAction, error) {
+	if !set.held() && !set.onDelete() {
+		return leaveToKubernetes(set, pods)
+	}
+	next, err := nextPod(pods, ask)
+	if next == nil || set.operatorsPartition() == 0 {
+		return rolloutAction{replace: next}, err
+	}
+	if slices.ContainsFunc(pods[next.id:], func(p serverPod) bool { return p.outdated }) {
+		return rolloutAction{}, fmt.Errorf("server %d is missing, and with a partition Kubernetes would replace another first", next.id)
+	}
+	kept, err := set.kept()
+	if err != nil {
+		return rolloutAction{}, err
+	}
+	return rolloutAction{change: &statefulSetChange{partition: kept, savedPartition: kept}}, nil
+}
+
+// leaveToKubernetes decides while an operator's partition is in force. It replaces no pod, since Kubernetes might take
+// another at the same moment.
+func leaveToKubernetes(set *statefulSet, pods []serverPod) (rolloutAction, error) {
+	if change := set.followOperator(); change != nil {
+		return rolloutAction{change: change}, nil
+	}
+	for i := range pods {
+		if p := &pods[i]; !p.present || !p.ready {
+			return rolloutAction{}, notReady(p)
+		}
+	}
+	if slices.ContainsFunc(pods, func(p serverPod) bool { return p.outdated }) {
+		return rolloutAction{}, fmt.Errorf("the partition is %d, so Kubernetes replaces the pods", set.partition())
+	}
+	return rolloutAction{}, nil
+}
+
+func notReady(p *serverPod) error {
+	err := fmt.Errorf("pod %s is not ready", p.name)
+	if p.stuck {
+		return stuckError{err}
+	}
+	return err
 }
 
 // currentStatus asks the servers of the current context. It reads the context anew, since an upgrade may change it.
@@ -154,11 +228,14 @@ func currentStatus(ctx context.Context) (*clusterStatus, error) {
 // nextPod chooses the pod to replace: one whose server does not run, or else one that leaves no other server missing.
 // An error names the obstacle; neither means that nothing is left to do.
 func nextPod(pods []serverPod, ask func() (*clusterStatus, error)) (*serverPod, error) {
+	if next := podToRegainQuorum(pods); next != nil {
+		return next, nil
+	}
 	var next *serverPod
 	for i := range pods {
 		switch p := &pods[i]; {
 		case !p.present, !p.outdated && !p.ready: // the new template may be the cause, so no other pod gets it
-			return nil, fmt.Errorf("pod %s is not ready", p.name)
+			return nil, notReady(p)
 		case p.outdated && (next == nil || next.running):
 			next = p
 		}
@@ -168,7 +245,8 @@ func nextPod(pods []serverPod, ask func() (*clusterStatus, error)) (*serverPod, 
 	}
 	status, err := ask()
 	if err != nil {
-		return nil, fmt.Errorf("no server answers (after a change of tls.source, delete the servers' pods together): %w", err)
+		err = fmt.Errorf("no server answers (after a change of tls.source, delete the servers' pods together): %w", err)
+		return nil, stuckError{err}
 	}
 	if status.Leader == 0 || !status.Settled {
 		return nil, errors.New("the cluster has no leader, or its members are being changed")
@@ -176,11 +254,35 @@ func nextPod(pods []serverPod, ask func() (*clusterStatus, error)) (*serverPod, 
 	switch missing := missingServers(pods, status); {
 	case len(missing) == 0:
 		return next, nil
-	case len(missing) == 1 && int(missing[0]) <= len(pods) && pods[missing[0]-1].outdated:
+	case len(missing) == 1 && int(missing[0]) <= len(pods) && pods[missing[0]-1].outdated && !catchesUp(status, missing[0]):
 		return &pods[missing[0]-1], nil
 	default:
 		return nil, fmt.Errorf("these servers are missing: %v; see 'driftless cluster status'", missing)
 	}
+}
+
+// catchesUp reports whether a missing server is a learner that follows the leader. An upgrade that also adds servers
+// starts them with the old revision, and one that is interrupted while it joins gets no vote.
+func catchesUp(status *clusterStatus, id uint32) bool {
+	for i := range status.Servers {
+		if s := &status.Servers[i]; s.ID == id {
+			return s.Part == "learner" && s.Term == status.Term
+		}
+	}
+	return false
+}
+
+// podToRegainQuorum returns an outdated pod that does not run, if no pod is ready and all updated ones run. Those can't
+// become ready alone, so waiting for them would never end. This repairs pods that were deleted right after an upgrade,
+// and came back before the revision was advanced.
+func podToRegainQuorum(pods []serverPod) *serverPod {
+	if slices.ContainsFunc(pods, func(p serverPod) bool { return p.ready || !p.present || !p.outdated && !p.running }) {
+		return nil
+	}
+	if i := slices.IndexFunc(pods, func(p serverPod) bool { return !p.running }); i >= 0 {
+		return &pods[i]
+	}
+	return nil
 }
 
 // missingServers lists the servers that a majority can't rely on. Readiness alone does not tell: the pod of a lost

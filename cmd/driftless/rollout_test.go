@@ -27,7 +27,10 @@ func rolloutScene(scene string) ([]serverPod, *clusterStatus) {
 		}
 		status.Servers = append(status.Servers, server)
 		if !has("x") {
-			pods = append(pods, serverPod{id: id, name: fmt.Sprint("pod-", id), present: !has("d"), running: !has("c"), ready: !has("uc"), outdated: has("o")})
+			pods = append(pods, serverPod{
+				id: id, name: fmt.Sprint("pod-", id), present: !has("d"), running: !has("c"),
+				ready: !has("uc"), stuck: has("c"), outdated: has("o"),
+			})
 		}
 	}
 	return pods, status
@@ -56,6 +59,11 @@ func TestARolloutReplacesAPodOnlyIfNoOtherServerIsMissing(t *testing.T) {
 		"oe o o":       "pod-1",
 		"oc o o":       "pod-1",
 		"oc oc ou":     "pod-1",
+		"u oc oc":      "pod-2",
+		"c oc oc":      "wait",
+		"u oc o":       "wait",
+		"o o o oul":    "wait",
+		"o o o ouls":   "pod-4",
 		"oc o c":       "wait",
 		"o o s":        "wait",
 		"os ou o":      "wait",

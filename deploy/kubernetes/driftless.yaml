@@ -26,7 +26,6 @@ spec:
               app.kubernetes.io/instance: driftless
               app.kubernetes.io/component: server
     - ports: [{port: clients}]
-
 ---
 # Source: driftless/templates/protection.yaml
 # Nobody connects to the pods of jobs.
@@ -63,7 +62,6 @@ spec:
       app.kubernetes.io/name: driftless
       app.kubernetes.io/instance: driftless
       app.kubernetes.io/component: server
-
 ---
 # Source: driftless/templates/protection.yaml
 apiVersion: v1
@@ -75,7 +73,6 @@ metadata:
     app.kubernetes.io/instance: driftless
     app.kubernetes.io/version: "v0.8.0-dev"
 automountServiceAccountToken: false
-
 ---
 # Source: driftless/templates/rollout.yaml
 apiVersion: v1
@@ -87,7 +84,6 @@ metadata:
     app.kubernetes.io/instance: driftless
     app.kubernetes.io/version: "v0.8.0-dev"
 automountServiceAccountToken: false
-
 ---
 # Source: driftless/templates/settings.yaml
 apiVersion: v1
@@ -159,7 +155,15 @@ rules:
     - pods/eviction
     verbs:
     - create
-
+  - apiGroups:
+    - apps
+    resourceNames:
+    - driftless
+    resources:
+    - statefulsets
+    - statefulsets/status
+    verbs:
+    - patch
 ---
 # Source: driftless/templates/rollout.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -172,7 +176,6 @@ metadata:
     app.kubernetes.io/version: "v0.8.0-dev"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: driftless-rollout}
 subjects: [{kind: ServiceAccount, name: driftless-rollout}]
-
 ---
 # Source: driftless/templates/services.yaml
 # For clients: the servers that have a leader and are caught up.
@@ -191,7 +194,6 @@ spec:
     app.kubernetes.io/component: server
   ports:
     - {name: clients, port: 7400, targetPort: clients}
-
 ---
 # Source: driftless/templates/services.yaml
 # For the servers, who must find each other before there is a leader, and for monitoring.
@@ -231,10 +233,11 @@ metadata:
 spec:
   replicas: 1
   progressDeadlineSeconds: 3600
-  # Recreate would wait for ever for a pod on a lost node. Two at once are safe.
+  # Recreate would wait for ever for a pod on a lost node. Helm 3 waits for replicas minus maxUnavailable pods, so
+  # that must be 0. The old pod then runs until the new one is ready, but replaces nothing.
   strategy:
     type: RollingUpdate
-    rollingUpdate: {maxUnavailable: 1, maxSurge: 0}
+    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
   selector:
     matchLabels:
       app.kubernetes.io/name: driftless
@@ -248,9 +251,6 @@ spec:
         app.kubernetes.io/version: "v0.8.0-dev"
         app.kubernetes.io/component: operator
         driftless/task: rollout
-      annotations:
-        # A new pod for each change, so that the readiness of before is not taken for the end of the rollout.
-        checksum/values: 9740b769d24da35455435b9666dd22d5ec12b134c06be3846510eadf21ca7ad6
     spec:
       serviceAccountName: driftless-rollout
       automountServiceAccountToken: true
@@ -277,6 +277,8 @@ spec:
             - {name: settings, mountPath: /etc/driftless, readOnly: true}
           env:
             - {name: XDG_STATE_HOME, value: /etc}
+            # A new pod for each change, so that the readiness of before is not taken for the end of the rollout.
+            - {name: ROLLOUT, value: "ad51c075c0336df3-0.8.0-dev"}
           args: [cluster, rollout, driftless]
           readinessProbe:
             httpGet: {path: /, port: 7500}
@@ -302,6 +304,11 @@ metadata:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
     app.kubernetes.io/version: "v0.8.0-dev"
+  annotations:
+    driftless/rollout: "ad51c075c0336df3-0.8.0-dev"
+    driftless/keep-first: "0"
+    # The program of 0.7 would evict the same pod again and again. It expects a number here, so it logs this and waits.
+    driftless/keep: see the log of the newest rollout pod; if that is of 0.7, too, set rollout.strategy=OnDelete
 spec:
   replicas: 3
   serviceName: driftless-peers
@@ -310,8 +317,7 @@ spec:
   # No server is ready without a majority, so they must start together.
   podManagementPolicy: Parallel
   # Kubernetes' own update would delete a pod while another is missing: the Deployment beside this replaces them.
-  # The null removes the default of a StatefulSet that was created without a strategy.
-  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 1000}}
   selector:
     matchLabels:
       app.kubernetes.io/name: driftless

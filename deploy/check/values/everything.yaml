@@ -6,7 +6,9 @@ settings: {election-timeout: 1s, lease-reads: true, log-level: debug, segment-by
 rollout: {keep: 2}
 tls: {source: cert-manager, issuer: {kind: ClusterIssuer, name: ours}}
 storage: {size: 20Gi, className: driftless, createClass: true}
-backup: {credentialsSecret: s3, claim: backups, schedule: "@daily", carrier: {image: "registry.example/carrier:1", command: [carry, /backup/driftless]}}
+serviceAccount: {annotations: {eks.amazonaws.com/role-arn: "arn:aws:iam::123456789012:role/backups"}}
+backup: {region: eu-west-1, credentialsSecret: s3, claim: backups,
+  schedule: "@daily", carrier: {image: "registry.example/carrier:1", command: [carry, /backup/driftless]}}
 antiAffinity: preferred
 nodeSelector: {disk: fast}
 tolerations: [{key: only, operator: Equal, value: driftless}]

@@ -17,7 +17,8 @@ image:
 bootstrap: true
 
 # Before an upgrade to fewer servers, have those leave the cluster that will be gone. Set it to false with
-# Argo CD, which runs the job before there is anything to upgrade.
+# Argo CD, which runs the job before there is anything to upgrade. That also leaves out the jobs that run
+# with each rollout.
 scaleDownHook: true
 
 # A pod of the chart replaces the servers' pods in an upgrade, each only while no other server is missing. It
@@ -26,6 +27,10 @@ scaleDownHook: true
 rollout:
   enabled: true
   keep: 0                 # so many servers, from the first on, stay as they are
+  # 'helm upgrade' waits at most so long for the pods, also without --wait. Keep it below Helm's --timeout.
+  waitSeconds: 240
+  # Of the StatefulSet: RollingUpdate, or OnDelete, which an image of 0.7 needs. "" chooses by the image.
+  strategy: ""
 
 # Settings of 'driftless serve', by the names in docs/cli.md. Addresses, directories,
 # certificates and membership are the chart's own.
@@ -58,6 +63,7 @@ storage:
 backup:
   # For the backups that the servers take and verify themselves, by settings.backup-to:
   credentialsSecret: ""   # a Secret whose keys become variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION
+  region: ""              # the bucket's; on EKS only this overrides the cluster's region
   claim: ""               # a ReadWriteMany claim, mounted at /backups
   # For any other storage, a CronJob writes /backup/driftless, and a container of yours copies it. These
   # backups are not verified, and no alert watches them. Give each copy a new name, or the backup of an
@@ -65,6 +71,10 @@ backup:
   schedule: ""            # such as "17 * * * *"; "": no backups
   carrier: {}             # that container's image, command and env
   size: 10Gi              # room for the file
+
+# For the accounts of the servers and of the backups' CronJob, such as {eks.amazonaws.com/role-arn: ARN}.
+serviceAccount:
+  annotations: {}
 
 resources:
   requests: {cpu: 250m, memory: 512Mi, ephemeral-storage: 100Mi}

@@ -18,7 +18,7 @@ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 
 // A single server, because the volumes here can't be shared between nodes.
 func TestServersGetTheirQuotaAndTheDestinationOfBackups(t *testing.T) {
-	_, this, _ := releases(t)
+	this := releaseNamed(t, "this")
 	i := inNamespace(t, "saved")
 	var signed atomic.Bool
 	bucket := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -20,16 +20,13 @@ var times = flag.Int("times", 1, "how often a pod is deleted, and a node lost")
 // A release is a version of the program, and the chart that comes with it.
 type release struct{ chart, version string }
 
-// releases are the last one, this one, and one that would come after it.
-func releases(t *testing.T) (last, this, next release) {
-	all := strings.Fields(os.Getenv("RELEASES"))
-	if len(all) != 3 {
+// releaseNamed returns a release of tools/compat/released.txt, "this" one, or the "next" that would come after it.
+func releaseNamed(t *testing.T, name string) release {
+	if os.Getenv("RELEASES") == "" {
 		t.Skip("needs a Kubernetes and images: deploy/test/kubernetes/run")
 	}
-	of := func(directory string) release {
-		return release{directory + "/deploy/helm/driftless", strings.TrimSpace(read(t, directory+"/dist/version"))}
-	}
-	return of(all[0]), of(all[1]), of(all[2])
+	directory := os.Getenv("RELEASES") + "/" + name
+	return release{directory + "/deploy/helm/driftless", strings.TrimSpace(read(t, directory+"/dist/version"))}
 }
 
 func read(t *testing.T, path string) string {
@@ -44,7 +41,7 @@ func read(t *testing.T, path string) string {
 const settings = "--set=tls.source=secret,tls.clientSecret=clients,tls.peerSecret=peers,storage.size=1Gi,antiAffinity=preferred"
 
 func TestAnInstalledClusterOutlivesWhatHappensToClusters(t *testing.T) {
-	last, this, next := releases(t)
+	first, this, next := releaseNamed(t, "0.6.0"), releaseNamed(t, "this"), releaseNamed(t, "next")
 	i := &installation{T: t, namespace: "default"}
 	var err error
 	if i.authority, err = certificate.NewAuthority("test"); err != nil {
@@ -52,7 +49,7 @@ func TestAnInstalledClusterOutlivesWhatHappensToClusters(t *testing.T) {
 	}
 	i.secrets("default", "first")
 	begun := time.Now()
-	i.mustRun("helm", "install", "driftless", last.chart, "--wait", "--timeout=10m", "--set=image.tag="+last.version, settings)
+	i.mustRun("helm", "install", "driftless", first.chart, "--wait", "--timeout=10m", "--set=image.tag="+first.version, settings)
 	t.Logf("installed, and all pods ready, after %.1f s", time.Since(begun).Seconds())
 	i.mustRun("helm", "test", "driftless")
 	i.connect()
@@ -100,14 +97,14 @@ func (i *installation) metrics(server uint32) string {
 func (i *installation) rules() uint32 { return i.status(i.awaitHealthy(3)).GetRelease() }
 
 func (i *installation) upgrades(this, next release) {
-	i.survives("upgrade from the last release while a voter is missing", 1, func(uint32) {
+	i.survives("upgrade from the first release while a voter is missing", 1, func(uint32) {
 		bringBack := i.takeAway(1)
 		i.spares([]uint32{2, 3}, "pod driftless-1 is not ready", func() { i.upgrade(this) })
 		bringBack()
 		i.awaitRollout()
 	})
 
-	i.survives("rollback to the last release", 1, func(uint32) {
+	i.survives("rollback to the first release", 1, func(uint32) {
 		i.mustRun("helm", "rollback", "driftless", "--wait", "--timeout=10m")
 		i.checkUpToDate()
 	})

@@ -36,6 +36,8 @@ type installation struct {
 	clients   *callers.Group
 	others    uint64 // how many changes the store has seen that were not the clients'
 	events    []event
+
+	helmProgram string // helm, which is Helm 4, or helm3
 }
 
 // inNamespace gives a test a namespace, and ends what runs there afterwards.
@@ -58,6 +60,12 @@ func inNamespace(t *testing.T, name string) *installation {
 func (i *installation) kubectl(arguments ...string) string {
 	i.Helper()
 	return i.mustRun("kubectl", append([]string{"--namespace=" + i.namespace}, arguments...)...)
+}
+
+// helm runs a command of the installation's Helm in its namespace that must succeed.
+func (i *installation) helm(arguments ...string) {
+	i.Helper()
+	i.mustRun(i.helmProgram, append(arguments, "--namespace="+i.namespace)...)
 }
 
 // An event is something that has happened to the cluster, maybe several times.

@@ -6,7 +6,7 @@ import (
 )
 
 func TestUpgradesRepairAFirstInstallationThatHasFailed(t *testing.T) {
-	_, this, _ := releases(t)
+	this := releaseNamed(t, "this")
 	i := inNamespace(t, "repaired")
 	helm := func(what, version string) {
 		i.mustRun("helm", what, "driftless", this.chart, "--namespace=repaired", "--set=storage.size=1Gi,antiAffinity=preferred,image.tag="+version)

@@ -74,7 +74,7 @@ func (i *installation) rollouts() {
 			return i.leader(3) == 1
 		})
 		filter("--insert")
-		i.spares([]uint32{1, 2}, "missing: [3]", func() { i.kubectl("annotate", "statefulset/driftless", "driftless/keep-") })
+		i.spares([]uint32{1, 2}, "missing: [3]", func() { i.kubectl("annotate", "statefulset/driftless", "driftless/keep-first-") })
 		filter("--delete")
 		i.upgrade(i.release, "--wait", "--set=rollout.keep=0")
 		i.checkUpToDate()
@@ -96,15 +96,21 @@ func (i *installation) rollouts() {
 
 // Argo CD does the same: it renders the chart without a look at the cluster, and applies the result.
 func TestAppliedManifestsTakeNoSecondServerAway(t *testing.T) {
-	last, this, _ := releases(t)
-	i := inNamespace(t, "applied")
-	apply := func(chart, version string, bootstrap bool) {
-		manifests := i.mustRun("helm", "template", "driftless", chart, "--namespace=applied", "--no-hooks",
-			fmt.Sprintf("--set=storage.size=1Gi,image.tag=%s,bootstrap=%t", version, bootstrap))
-		i.mustRunWithInput(manifests, "kubectl", "apply", "--namespace=applied", "--filename=-")
+	for _, name := range []string{"0.6.0", "0.7.0"} {
+		t.Run("from "+name, func(t *testing.T) { applyManifestsOver(t, name) })
 	}
-	apply(last.chart, last.version, true)
-	i.kubectl("rollout", "status", "statefulset/driftless", "--timeout=10m")
+}
+
+func applyManifestsOver(t *testing.T, name string) {
+	old, this := releaseNamed(t, name), releaseNamed(t, "this")
+	i := inNamespace(t, "applied-"+strings.ReplaceAll(name, ".", "-"))
+	apply := func(chart, version string, bootstrap bool) {
+		manifests := i.mustRun("helm", "template", "driftless", chart, "--namespace="+i.namespace, "--no-hooks",
+			fmt.Sprintf("--set=storage.size=1Gi,image.tag=%s,bootstrap=%t", version, bootstrap))
+		i.mustRunWithInput(manifests, "kubectl", "apply", "--namespace="+i.namespace, "--filename=-")
+	}
+	apply(old.chart, old.version, true)
+	i.kubectl("wait", "--for=jsonpath={.status.readyReplicas}=3", "statefulset/driftless", "--timeout=10m")
 
 	bringBack := i.takeAway(1)
 	i.spares([]uint32{2, 3}, "pod driftless-1 is not ready", func() { apply(this.chart, this.version, false) })

@@ -21,7 +21,7 @@ spec:
 `
 
 func TestTLSIsTurnedOnAndOffInARunningRelease(t *testing.T) {
-	_, this, _ := releases(t)
+	this := releaseNamed(t, "this")
 	i := inNamespace(t, "secured")
 	var err error
 	if i.authority, err = certificate.NewAuthority("test"); err != nil {

@@ -19,16 +19,50 @@ app.kubernetes.io/name: driftless
 app.kubernetes.io/instance: {{ .Release.Name }}
 app.kubernetes.io/version: {{ include "driftless.tag" . | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+helm.sh/chart: {{ include "driftless.chart" . }}
+{{- end -}}
+
+{{- /* Flux appends +DIGEST to the version, and a label may have neither a plus nor more than 63 characters. */ -}}
+{{- define "driftless.chart" -}}
+{{- printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63 | trimAll "-_." -}}
 {{- end -}}
 
 {{- define "driftless.tag" -}}{{ .Values.image.tag | default .Chart.AppVersion }}{{- end -}}
 
-{{- /* Not empty if the chart replaces pods itself. 'helm upgrade --reuse-values' from 0.6.0 has no such value, and
-images up to 0.6 have no such command. */ -}}
+{{- /* The release of the image if it is 0.6 (or older) or 0.7. A tag need not name it, so an image that stays is taken to
+be as old as the chart that installed it. */ -}}
+{{- define "driftless.oldImage" -}}
+{{- $tag := include "driftless.tag" . -}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "driftless.name" .) -}}
+{{- $chart := dig "metadata" "labels" "helm.sh/chart" "" $live -}}
+{{- if regexMatch `^v?0\.[1-6]\.[0-9]+$` $tag -}}0.6
+{{- else if regexMatch `^v?0\.7\.[0-9]+` $tag -}}0.7
+{{- else if and (ne $tag .Chart.AppVersion) (eq $tag (dig "metadata" "labels" "app.kubernetes.io/version" "" $live)) -}}
+{{- if eq $chart "driftless-0.1.0" -}}0.6
+{{- else if hasPrefix "driftless-0.7." $chart -}}0.7
+{{- else -}}{{ dig "metadata" "annotations" "driftless/old-image" "" $live }}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- /* The StatefulSet's strategy if the chart replaces pods itself, or else nothing. Images up to 0.6 have no command for
+it, and those of 0.7 need OnDelete. 'helm upgrade --reuse-values' from an earlier chart lacks these values. */ -}}
 {{- define "driftless.rollout" -}}
-{{- $tooOld := regexMatch `^v?0\.[1-6]\.[0-9]+$` (include "driftless.tag" .) -}}
-{{- if and (ne (.Values.rollout).enabled false) (not $tooOld) }}true{{ end -}}
+{{- if ne (.Values.rollout).enabled false -}}
+{{- $byImage := dict "0.6" "" "0.7" "OnDelete" "" "RollingUpdate" -}}
+{{- (.Values.rollout).strategy | default (get $byImage (include "driftless.oldImage" .)) -}}
+{{- end -}}
+{{- end -}}
+
+{{- /* A partition above all pods, as in cmd/driftless/rolloutpartition.go, which explains it. */ -}}
+{{- define "driftless.heldPartition" -}}1000{{- end -}}
+
+{{- /* What tells one rollout from the next. */ -}}
+{{- define "driftless.rolloutName" -}}{{ toJson .Values | sha256sum | trunc 16 }}-{{ .Chart.Version }}{{- end -}}
+
+{{- /* Not empty if jobs run before and after upgrades. Until there is a cluster, the image may be a wrong one. */ -}}
+{{- define "driftless.hooks" -}}
+{{- if and (ne .Values.scaleDownHook false) (not (include "driftless.unfounded" .)) }}true{{ end -}}
 {{- end -}}
 
 {{- /* Where the servers are: the domain under which each has its name, and that of them all. */ -}}

@@ -8,6 +8,9 @@ kind: ServiceAccount
 metadata:
   name: {{ $name }}
   labels: {{- include "driftless.labels" $ | nindent 4 }}
+  {{- with ($.Values.serviceAccount).annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 automountServiceAccountToken: false
 ---
 apiVersion: batch/v1

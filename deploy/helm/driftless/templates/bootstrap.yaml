@@ -16,7 +16,7 @@ spec:
       labels:
         {{- /* Kubernetes refuses any change of a job's pods. Argo CD applies this job with each chart, so the label
         stays that of the first one. */}}
-        {{- include "driftless.labels" . | replace (printf "driftless-%s" .Chart.Version) "driftless-0.1.0" | nindent 8 }}
+        {{- include "driftless.labels" . | replace (include "driftless.chart" .) "driftless-0.1.0" | nindent 8 }}
         app.kubernetes.io/component: operator
     spec:
       {{- include "driftless.pod" . | nindent 6 }}

@@ -35,7 +35,7 @@ metadata:
     {{- with .Values.prometheusRule.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
-spec: {{- .Files.Get "files/alerts.yaml" | replace `job=~".+"` (printf "job=%q" $cluster) | nindent 2 }}
+spec: {{- .Files.Get "files/alerts.yaml" | required "the chart lacks files/alerts.yaml" | replace `job=~".+"` (printf "job=%q" $cluster) | nindent 2 }}
 {{- end }}
 {{- if .Values.dashboard.enabled }}
 ---
@@ -48,5 +48,5 @@ metadata:
     {{- include "driftless.labels" . | nindent 4 }}
     grafana_dashboard: "1"
 data:
-  driftless.json: {{ .Files.Get "files/dashboard.json" | toJson }}
+  driftless.json: {{ .Files.Get "files/dashboard.json" | required "the chart lacks files/dashboard.json" | toJson }}
 {{- end }}

@@ -3,6 +3,9 @@ kind: ServiceAccount
 metadata:
   name: {{ include "driftless.name" . }}
   labels: {{- include "driftless.labels" . | nindent 4 }}
+  {{- with (.Values.serviceAccount).annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 automountServiceAccountToken: false
 ---
 apiVersion: policy/v1

@@ -1,16 +1,20 @@
 {{- $servers := include "driftless.name" . }}
 {{- $rolling := dig "spec" "updateStrategy" "rollingUpdate" nil (lookup "apps/v1" "StatefulSet" .Release.Namespace $servers) }}
-{{- if and (include "driftless.rollout" .) $rolling }}
-{{- if $rolling.partition }}
-{{- fail (printf "the StatefulSet %s has a partition, and this chart has rollout.keep instead: finish or roll back that upgrade, and set the partition to 0 first" $servers) }}
+{{- $strategy := include "driftless.rollout" . }}
+{{- $notHeld := and $rolling (ne (toString $rolling.partition) (include "driftless.heldPartition" .)) }}
+{{- /* A rollback runs the hooks that were rendered with its target, so this one can't depend on today's partition. */}}
+{{- if or (and $strategy $notHeld) (and (eq $strategy "RollingUpdate") (include "driftless.hooks" .)) }}
+{{- if and (eq $strategy "OnDelete") $rolling.partition }}
+{{- fail (printf "the StatefulSet %s has a partition, which the strategy OnDelete does not allow: set the partition to 0 first, and use rollout.keep" $servers) }}
 {{- end }}
 {{- $name := printf "%s-prepare" $servers }}
 {{- $hook := dict "helm.sh/hook" "pre-upgrade,pre-rollback" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
-{{- $rules := list (dict "apiGroups" (list "apps") "resources" (list "statefulsets") "resourceNames" (list $servers) "verbs" (list "patch")) }}
+{{- $resources := list "statefulsets" "statefulsets/status" }}
+{{- $rules := list (dict "apiGroups" (list "apps") "resources" $resources "resourceNames" (list $servers) "verbs" (list "get" "patch")) }}
 {{- include "driftless.account" (merge (dict "account" $name "rules" $rules "annotations" $hook) .) }}
 ---
-# Only for a StatefulSet that Kubernetes has been updating itself, as with the chart of 0.6.0. It has a default
-# that is refused together with OnDelete, and that server-side apply can't remove.
+# Makes way for the chart's update strategy. Helm would overwrite a partition that an operator has set, or refuse to, and
+# server-side apply can't remove the default partition, which is refused together with OnDelete.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -31,5 +35,5 @@ spec:
         - name: prepare
           {{- include "driftless.container" . | nindent 10 }}
           {{- include "driftless.smallResources" . | nindent 10 }}
-          args: [cluster, rollout, {{ $servers }}, --prepare]
+          args: [cluster, rollout, {{ $servers }}, {{ ternary "--prepare" "--hold" (eq $strategy "OnDelete") }}]
 {{- end }}

@@ -9,6 +9,10 @@
   (dict "apiGroups" (list "apps") "resources" (list "statefulsets") "resourceNames" (list $servers) "verbs" (list "get"))
   (dict "apiGroups" (list "") "resources" (list "pods") "resourceNames" $pods "verbs" (list "get" "delete"))
   (dict "apiGroups" (list "") "resources" (list "pods/eviction") "resourceNames" $pods "verbs" (list "create")) }}
+{{- if eq (include "driftless.rollout" .) "RollingUpdate" }}
+{{- $resources := list "statefulsets" "statefulsets/status" }}
+{{- $rules = append $rules (dict "apiGroups" (list "apps") "resources" $resources "resourceNames" (list $servers) "verbs" (list "patch")) }}
+{{- end }}
 {{- include "driftless.account" (merge (dict "account" $name "rules" $rules) .) }}
 ---
 # Replaces the servers' outdated pods, each only while no other server is missing. It is ready when all are
@@ -21,10 +25,11 @@ metadata:
 spec:
   replicas: 1
   progressDeadlineSeconds: 3600
-  # Recreate would wait for ever for a pod on a lost node. Two at once are safe.
+  # Recreate would wait for ever for a pod on a lost node. Helm 3 waits for replicas minus maxUnavailable pods, so
+  # that must be 0. The old pod then runs until the new one is ready, but replaces nothing.
   strategy:
     type: RollingUpdate
-    rollingUpdate: {maxUnavailable: 1, maxSurge: 0}
+    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
   selector:
     matchLabels:
       app.kubernetes.io/name: driftless
@@ -36,9 +41,6 @@ spec:
         {{- include "driftless.labels" . | nindent 8 }}
         app.kubernetes.io/component: operator
         driftless/task: rollout
-      annotations:
-        # A new pod for each change, so that the readiness of before is not taken for the end of the rollout.
-        checksum/values: {{ toJson .Values | sha256sum }}
     spec:
       {{- include "driftless.pod" (merge (dict "account" $name "token" true) .) | nindent 6 }}
       containers:
@@ -46,6 +48,8 @@ spec:
           {{- include "driftless.operator" . | nindent 10 }}
           env:
             - {name: XDG_STATE_HOME, value: /etc}
+            # A new pod for each change, so that the readiness of before is not taken for the end of the rollout.
+            - {name: ROLLOUT, value: {{ include "driftless.rolloutName" . | quote }}}
           args: [cluster, rollout, {{ $servers }}]
           readinessProbe:
             httpGet: {path: /, port: 7500}

@@ -1,4 +1,4 @@
-{{- if and (ne .Values.scaleDownHook false) (not (include "driftless.unfounded" .)) }}
+{{- if include "driftless.hooks" . }}
 {{- $hook := merge (dict "hook" true) . }}
 # Before there are fewer pods, the cluster has fewer members: those that will be gone hand over
 # and leave while they can still be counted. Nothing happens where none is to go.

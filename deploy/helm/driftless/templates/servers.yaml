@@ -1,11 +1,21 @@
+{{- $strategy := include "driftless.rollout" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ include "driftless.name" . }}
   labels: {{- include "driftless.labels" . | nindent 4 }}
-  {{- with (.Values.rollout).keep }}
-  annotations: {driftless/keep: {{ quote . }}}
-  {{- end }}
+  annotations:
+    {{- with include "driftless.oldImage" . }}
+    driftless/old-image: {{ quote . }}
+    {{- end }}
+    driftless/rollout: {{ include "driftless.rolloutName" . | quote }}
+    {{- if eq $strategy "OnDelete" }}
+    driftless/keep: {{ (.Values.rollout).keep | default 0 | quote }}
+    {{- else if $strategy }}
+    driftless/keep-first: {{ (.Values.rollout).keep | default 0 | quote }}
+    # The program of 0.7 would evict the same pod again and again. It expects a number here, so it logs this and waits.
+    driftless/keep: see the log of the newest rollout pod; if that is of 0.7, too, set rollout.strategy=OnDelete
+    {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "driftless.name" . }}-peers
@@ -13,10 +23,14 @@ spec:
   ordinals: {start: 1}
   # No server is ready without a majority, so they must start together.
   podManagementPolicy: Parallel
-  {{- if include "driftless.rollout" . }}
+  {{- if $strategy }}
   # Kubernetes' own update would delete a pod while another is missing: the Deployment beside this replaces them.
+  {{- if eq $strategy "OnDelete" }}
   # The null removes the default of a StatefulSet that was created without a strategy.
   updateStrategy: {type: OnDelete, rollingUpdate: null}
+  {{- else }}
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: {{ include "driftless.heldPartition" . }}}}
+  {{- end }}
   {{- end }}
   selector:
     matchLabels: {{- include "driftless.selector" . | nindent 6 }}
@@ -85,6 +99,10 @@ spec:
             - name: MEMORY
               valueFrom: {resourceFieldRef: {resource: limits.memory, divisor: 1Mi}}
             - {name: GOMEMLIMIT, value: $(MEMORY)000000}
+            {{- with .Values.backup.region }}
+            # EKS adds its own region here unless there is one, and that would override a Secret's.
+            - {name: AWS_REGION, value: {{ quote . }}}
+            {{- end }}
           {{- with .Values.backup.credentialsSecret }}
           envFrom: [{secretRef: {name: {{ quote . }}}}]
           {{- end }}

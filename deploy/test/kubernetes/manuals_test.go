@@ -1,0 +1,171 @@
+package kubernetes
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// withEachHelm installs a release with Helm 3 and with Helm 4. They wait differently, and Helm 4 applies on the server,
+// where fields have owners.
+func withEachHelm(t *testing.T, name string, test func(i *installation, old, this string)) {
+	old, this := releaseNamed(t, name), releaseNamed(t, "this")
+	t.Parallel()
+	for _, helm := range []string{"helm3", "helm"} {
+		t.Run(helm, func(t *testing.T) {
+			t.Parallel()
+			i := inNamespace(t, helm+"-from-"+strings.ReplaceAll(name, ".", "-"))
+			i.helmProgram, i.release = helm, this
+			i.helm("install", "driftless", old.chart, "--wait", "--set=storage.size=1Gi,image.tag="+old.version)
+			// Helm 3 does not wait for the chart of 0.7.0.
+			i.kubectl("wait", "--for=jsonpath={.status.readyReplicas}=3", "statefulset/driftless", "--timeout=5m")
+			i.runInPod(1, "kv", "put", "kept", "always", "--timeout=1m")
+			test(i, old.version, this.version)
+			if got := i.runInPod(1, "kv", "get", "kept", "--timeout=1m"); got != "always" {
+				t.Errorf("the key has the value %q, want always", got)
+			}
+		})
+	}
+}
+
+// then runs a step that builds on the earlier ones.
+func (i *installation) then(claim string, step func()) {
+	outer := i.T
+	passed := outer.Run(claim, func(t *testing.T) { i.T = t; step() })
+	if i.T = outer; !passed {
+		outer.FailNow()
+	}
+}
+
+// upgradeImage upgrades to today's chart as both manuals do, within Helm's own timeout.
+func (i *installation) upgradeImage(tag string, more ...string) {
+	i.Helper()
+	i.helm(append([]string{"upgrade", "driftless", i.release.chart, "--reset-then-reuse-values", "--set=image.tag=" + tag}, more...)...)
+}
+
+// expectImages checks, without waiting, that the servers are ready and have these tags.
+func (i *installation) expectImages(tags ...string) {
+	i.Helper()
+	got := i.kubectl("get", "pods", "--selector=app.kubernetes.io/component=server",
+		`--output=jsonpath={range .items[*]}{.spec.containers[0].image} ready={.status.containerStatuses[0].ready}{"\n"}{end}`)
+	if want := "driftless:" + strings.Join(tags, " ready=true\ndriftless:") + " ready=true"; got != want {
+		i.Fatalf("the servers are\n%s\nwant\n%s", got, want)
+	}
+}
+
+// expectAfterStatus checks the servers as soon as 'kubectl rollout status' returns.
+func (i *installation) expectAfterStatus(of string, tags ...string) {
+	i.Helper()
+	i.kubectl("rollout", "status", of, "--timeout=5m")
+	i.expectImages(tags...)
+}
+
+func (i *installation) setPartition(to int) {
+	i.Helper()
+	i.kubectl("patch", "statefulset", "driftless", "--patch", fmt.Sprintf(`{"spec":{"updateStrategy":{"rollingUpdate":{"partition":%d}}}}`, to))
+}
+
+// deleteServer deletes a pod, and waits until its successor is ready.
+func (i *installation) deleteServer(pod string) {
+	i.Helper()
+	i.kubectl("delete", "pod", pod)
+	i.kubectl("wait", "--for=create", "pod/"+pod, "--timeout=5m")
+	i.kubectl("wait", "--for=condition=Ready", "pod/"+pod, "--timeout=5m")
+}
+
+func TestTheUpgradesInTheManualOf060Work(t *testing.T) {
+	const servers = "statefulset/driftless"
+	next := releaseNamed(t, "next").version
+	withEachHelm(t, "0.6.0", func(i *installation, old, this string) {
+		i.then("rollout status tells when the upgrade is done", func() {
+			i.upgradeImage(this)
+			i.expectAfterStatus(servers, this, this, this)
+		})
+		i.then("a rollback returns to the old chart", func() {
+			i.helm("rollback", "driftless")
+			i.expectAfterStatus(servers, old, old, old)
+		})
+		i.then("the new chart runs the old image", func() {
+			i.upgradeImage(old, "--wait")
+			i.upgradeImage(old, "--wait") // now without the old chart's labels to go by
+			i.expectAfterStatus(servers, old, old, old)
+		})
+		i.then("a partition from before the upgrade keeps two servers", func() {
+			i.setPartition(2)
+			i.upgradeImage(this)
+			i.expectAfterStatus(servers, old, old, this)
+		})
+		i.then("a deleted pod below the partition returns as it was", func() {
+			i.deleteServer("driftless-1")
+			i.expectImages(old, old, this)
+		})
+		i.then("partition 0 completes the upgrade", func() {
+			i.setPartition(0)
+			i.expectAfterStatus(servers, this, this, this)
+		})
+		i.then("the next upgrade takes over from Kubernetes again", func() {
+			i.upgradeImage(this)
+			if got := i.kubectl("get", servers, "--output=jsonpath={.spec.updateStrategy.rollingUpdate.partition}"); got != "1000" {
+				i.Errorf("the partition is %q, want 1000", got)
+			}
+		})
+		i.then("a partition keeps two servers of the new chart", func() {
+			i.setPartition(2)
+			i.upgradeImage(next)
+			i.expectAfterStatus(servers, this, this, next)
+		})
+		i.then("a rollback ends the trial", func() {
+			i.helm("rollback", "driftless")
+			i.setPartition(0)
+			i.expectAfterStatus(servers, this, this, this)
+		})
+		i.then("an upgrade without hooks follows a trial", func() {
+			i.until("the partition has no owner", func() bool {
+				return i.kubectl("get", servers, "--output=jsonpath={.spec.updateStrategy.rollingUpdate}") == ""
+			})
+			i.upgradeImage(next, "--no-hooks", "--wait")
+			i.expectImages(next, next, next)
+		})
+	})
+}
+
+func TestTheUpgradesInTheManualOf070Work(t *testing.T) {
+	const rollout = "deployment/driftless-rollout"
+	withEachHelm(t, "0.7.0", func(i *installation, old, this string) {
+		i.then("rollout status tells when the upgrade is done", func() {
+			i.upgradeImage(this, "--set=rollout.waitSeconds=0")
+			i.expectAfterStatus(rollout, this, this, this)
+		})
+		i.then("a rollback returns to the old chart", func() {
+			i.helm("rollback", "driftless")
+			i.expectAfterStatus(rollout, old, old, old)
+		})
+		i.then("the new chart replaces pods with the old image", func() {
+			i.upgradeImage(old, "--wait", "--set=settings.events=9001")
+			i.checkUpToDate()
+		})
+		i.then("rollout.keep keeps two servers", func() {
+			i.upgradeImage(this, "--set=rollout.keep=2")
+			i.expectAfterStatus(rollout, old, old, this)
+		})
+		i.then("a kept pod that is deleted returns with the new release", func() {
+			i.deleteServer("driftless-1")
+			i.expectImages(this, old, this)
+		})
+		i.then("Helm waits for the rest", func() {
+			i.upgradeImage(this, "--wait", "--set=rollout.keep=0,rollout.waitSeconds=0")
+			i.expectImages(this, this, this)
+		})
+		i.then("Helm reports an upgrade whose pods don't start", func() {
+			_, err := runCommand("", i.helmProgram, "upgrade", "driftless", i.release.chart, "--namespace="+i.namespace,
+				"--reset-then-reuse-values", "--set=image.tag=wrong", "--no-hooks", "--wait", "--timeout=15s")
+			if err == nil || !strings.Contains(err.Error(), "deadline") {
+				i.Errorf("the upgrade ends with %v, want a timeout", err)
+			}
+		})
+		i.then("Kubernetes' own update can be chosen", func() {
+			i.upgradeImage(old, "--set=rollout.enabled=false")
+			i.expectAfterStatus("statefulset/driftless", old, old, old)
+		})
+	})
+}
