@@ -50,7 +50,8 @@ func (t *comparison) api(ctx context.Context) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	what := fmt.Sprintf("apidiff finds %d changes in %s, which %s must explain", len(changes), strings.Join(modules, " and "), list)
+	what := fmt.Sprintf("apidiff finds %d changes in %s, which %s must explain",
+		len(changes), strings.Join(modules, " and "), list)
 	t.record(what, unexplained(changes, string(accepted)))
 	return nil
 }
@@ -73,7 +74,8 @@ func (t *comparison) incompatibleChanges(ctx context.Context, apidiff, module st
 	if err != nil {
 		return nil, t.baselineError(err)
 	}
-	said, err := output(ctx, filepath.Join(t.new.source, module), withoutWorkspace, apidiff, "-m", "-incompatible", exported, name)
+	today := filepath.Join(t.new.source, module)
+	said, err := output(ctx, today, withoutWorkspace, apidiff, "-m", "-incompatible", exported, name)
 	shorten := strings.NewReplacer(modulePath+"/", "", "- ./", strings.TrimPrefix(module+"/", "./"), "- ", "")
 	var changes []string
 	for line := range strings.Lines(said) {

@@ -148,7 +148,10 @@ func (o *options) compare(ctx context.Context, r *report, folder string, termina
 	reports, failures := make([]report, len(old)), make([]error, len(old))
 	var tasks sync.WaitGroup
 	for i, one := range old {
-		t := &comparison{options: o, old: one, new: today, folder: filepath.Join(folder, one.name), terminal: terminal, report: &reports[i]}
+		t := &comparison{
+			options: o, old: one, new: today,
+			folder: filepath.Join(folder, one.name), terminal: terminal, report: &reports[i],
+		}
 		tasks.Go(func() { failures[i] = t.run(ctx, repository) })
 	}
 	tasks.Wait()

@@ -70,7 +70,9 @@ func helpPlan(line string) *plan {
 
 // compareLine runs a line with both programs. It is an error if the release's own fails, since two programs that
 // both lack what a line needs would agree.
-func (t *comparison) compareLine(ctx context.Context, folder string, line manualLine, p *plan, files *manualFiles) ([]string, error) {
+func (t *comparison) compareLine(
+	ctx context.Context, folder string, line manualLine, p *plan, files *manualFiles,
+) ([]string, error) {
 	name := line.page + ": " + line.text
 	was, err := tryLine(ctx, filepath.Join(folder, "old"), t.old.program, line.text, p, files)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/driftless-raft/driftless/internal/serverprocess"
@@ -228,6 +229,6 @@ func (s *setup) leftBehind(ctx context.Context, hasCluster bool) (map[string]any
 		members = append(members, server.text("id")+" "+server.text("part"))
 	}
 	slices.Sort(members)
-	left["the list of keys"], left["the list of members"] = keys.text, strings.Join(members, ", ")
+	left["the list of keys"], left["the list of members"] = strconv.Quote(keys.text), strings.Join(members, ", ")
 	return left, nil
 }
