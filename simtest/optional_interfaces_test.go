@@ -5,6 +5,7 @@ import (
 	"maps"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/simtest"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -66,7 +67,7 @@ func TestALoadThatKeepsPartsOfTheEarlierStateIsFound(t *testing.T) {
 	for _, mistake := range []string{"", "Load merges", "LoadFrom merges"} {
 		s := subject()
 		s.New = func() statemachine.Machine { return &mergingNotes{newNotes(), mistake} }
-		for seed := range uint64(10) {
+		for seed := range slow.Pick[uint64](2, 10) {
 			if err := simtest.Check(s, seed+1, seed+1); (err == nil) != (mistake == "") {
 				t.Errorf("seed %d, with the mistake %q: %v", seed+1, mistake, err)
 			}

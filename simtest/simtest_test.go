@@ -9,6 +9,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/simtest"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -206,6 +207,7 @@ func expect(t *testing.T, s simtest.Subject, rule, says string) {
 }
 
 func TestEveryBrokenSubjectIsFound(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("short runs are for the race detector, and here are no goroutines")
 	}

@@ -3,6 +3,8 @@ package spec
 import (
 	"math/rand/v2"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // A walk takes actions at random, in about the order that a cluster would, with
@@ -233,7 +235,7 @@ func TestNoSequenceOfActionsBreaksAGuarantee(t *testing.T) {
 		t.Skip("short runs are for the race detector, and here are no goroutines")
 	}
 	taken := map[string]int{}
-	for seed := range uint64(800) {
+	for seed := range slow.Pick[uint64](200, 800) {
 		w := newWalk(seed, taken, (*State).Init)
 		for step := range 1500 {
 			w.act()

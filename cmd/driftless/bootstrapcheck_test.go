@@ -69,6 +69,7 @@ func TestNoClusterIsCreatedOnAMemberWhileItsClusterMayHaveAQuorum(t *testing.T) 
 }
 
 func TestABootScriptWaitsUntilPeersCanHaveDialled(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
 	}

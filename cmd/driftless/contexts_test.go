@@ -139,6 +139,7 @@ func TestAContextIsBoundToTheNextClusterBeforeItsFirstRequestThere(t *testing.T)
 }
 
 func TestACreatedClusterTakesOverTheContextInUseIfItHasReplacedItsCluster(t *testing.T) {
+	slow.Test(t)
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	u := newUser(t)
 	places, _ := u.servers(1, 1)

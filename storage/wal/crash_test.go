@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/disk"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -81,7 +82,7 @@ func (r *rig) runUntil(p pace, operations int) bool {
 // operations, and leaves of what was not synced whatever the disk likes.
 func TestACrashAtAnyPointLeavesAPrefixOfTheWrites(t *testing.T) {
 	states := prefixes(t)
-	seeds := 12
+	seeds := slow.Pick(5, 12)
 	if testing.Short() {
 		seeds = 5
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/disk"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -145,6 +146,7 @@ func (h *history) crash() {
 }
 
 func TestALongHistoryWithCrashesKeepsAPrefixOfItsWritesAcrossSegments(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("short runs are for the race detector, and here are no goroutines")
 	}

@@ -3,13 +3,14 @@ package simulation
 import (
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
 func TestPerformingAllThatHappenedIsTheSameRun(t *testing.T) {
 	skipShort(t)
-	for seed := uint64(1); seed <= 20; seed++ {
+	for seed := uint64(1); seed <= slow.Pick[uint64](4, 20); seed++ {
 		options := options.FromSeed(seed, 0)
 		w := Simulation{Recorder: &Recorder{}}
 		tape := decisions.Random(seed)

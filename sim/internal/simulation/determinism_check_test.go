@@ -4,11 +4,13 @@ import (
 	"context"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )
 
 func TestOneSeedOfTwentyIsRunAgain(t *testing.T) {
+	slow.Test(t)
 	sum := Sweep(context.Background(), 1, 200, func(seed uint64) options.Options { return options.FromSeed(seed, 3) }, nil)
 	if sum.Reruns < 4 || sum.Reruns > 20 || sum.RerunMessages < sum.Messages/100 || sum.Failed != 0 {
 		t.Errorf("of %d seeds %d were run again with %d of %d messages, and %d failed",

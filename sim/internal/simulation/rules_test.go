@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )
@@ -42,6 +43,7 @@ func rulesInSource(t *testing.T) map[string]bool {
 }
 
 func TestEveryRuleIsCountedAndEvaluated(t *testing.T) {
+	slow.Test(t)
 	expand := func(seed uint64) options.Options {
 		o := options.FromSeed(seed, 0)
 		o.Spec = true

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/runhash"
 )
@@ -21,6 +22,7 @@ func TestASurveyCountsEachStateOnce(t *testing.T) {
 }
 
 func TestASurveyThatIsFullSaysSo(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("it takes 128 MiB: go test without -short")
 	}
