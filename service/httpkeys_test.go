@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -38,6 +39,7 @@ func TestAPutWhoseValueNeverArrivesEnds(t *testing.T) {
 		_ = client.Close()
 		_ = s.Close()
 		<-ended
+		time.Sleep(time.Minute) // Time stands still after the test, and Go 1.27 waits before it closes this connection.
 	})
 }
 
