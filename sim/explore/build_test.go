@@ -28,7 +28,7 @@ func build(t *testing.T, overlay string) (file string) {
 		t.Skip("building takes a while: go test without -short")
 	}
 	file = filepath.Join(t.TempDir(), "explore.test")
-	command := exec.Command("go", "test", "-c", "-o", file, "-overlay="+overlay, ".")
+	command := exec.Command("go", "test", "-c", "-tags=slow", "-o", file, "-overlay="+overlay, ".")
 	if output, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", command, err, output)
 	}
