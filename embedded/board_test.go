@@ -235,21 +235,6 @@ func (b *board) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
 	b.journal.Stepped(b.core, now, in, out)
 }
 
-// fields lists a node's state.
-type fields []uint64
-
-// Visit implements [raft.Visitor].
-func (f *fields) Visit(field, element int, value uint64) uint64 {
-	*f = append(*f, uint64(field), uint64(element), value)
-	return value
-}
-
-func fieldsOf(n *raft.Node) fields {
-	var f fields
-	n.Fields(&f)
-	return f
-}
-
 // Close implements [lockstep.Server]. No frame may have been refused, and what the board's
 // core did must be what the same core does when it is given the same again.
 func (b *board) Close() error {
@@ -263,7 +248,7 @@ func (b *board) Close() error {
 	if err != nil {
 		return fmt.Errorf("the journal: %w", err)
 	}
-	if replayed.Inputs == 0 || !slices.Equal(fieldsOf(&replayed.Node), fieldsOf(b.core)) {
+	if replayed.Inputs == 0 || replayed.Node != *b.core {
 		return fmt.Errorf("the journal, of %d inputs, leads to another state", replayed.Inputs)
 	}
 	return nil

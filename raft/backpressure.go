@@ -1,63 +1,64 @@
 package raft
 
 // uncommittedSizes counts the bytes of uncommitted entries, so that a leader with slow
-// followers refuses proposals instead of piling them up. It is a ring with one record per
+// followers refuses proposals instead of piling them up. It is a queue with one record per
 // appended batch: the batch's last index, and the running total of bytes up to it.
 type uncommittedSizes struct {
 	released      Index  // entries up to here are no longer counted
 	releasedBytes uint32 // the running total, modulo 2³², up to released
 	totalBytes    uint32 // the running total up to the end of the log
-	head          uint32
 	count         uint32
 	index         [maxUncommitted]Index
 	total         [maxUncommitted]uint32
 }
 
 func (u *uncommittedSizes) reset(index Index) {
-	u.released, u.releasedBytes, u.totalBytes, u.head, u.count = index, 0, 0, 0, 0
+	*u = uncommittedSizes{}
+	u.released = index
 }
-
-// position is where the i-th oldest record is in the ring.
-func (u *uncommittedSizes) position(i uint32) uint32 { return (u.head + i) % maxUncommitted }
 
 // bytes is the number of bytes counted.
 func (u *uncommittedSizes) bytes() uint32 { return u.totalBytes - u.releasedBytes }
 
-// add counts the entries up to last. If the ring is full they are merged into the newest
+// add counts the entries up to last. If the queue is full they are merged into the newest
 // record, which only delays its release.
 func (u *uncommittedSizes) add(last Index, bytes uint32) {
 	u.totalBytes += bytes
 	if u.count < maxUncommitted {
 		u.count++
 	}
-	newest := u.position(u.count - 1)
+	newest := u.count - 1
 	u.index[newest], u.total[newest] = last, u.totalBytes
 }
 
 // release stops counting committed entries.
 func (u *uncommittedSizes) release(commit Index) {
-	for u.count > 0 && u.index[u.head] <= commit {
-		u.released, u.releasedBytes = u.index[u.head], u.total[u.head]
-		u.head = u.position(1)
-		u.count--
+	done := uint32(0)
+	for done < u.count && u.index[done] <= commit {
+		u.released, u.releasedBytes = u.index[done], u.total[done]
+		done++
 	}
+	dropOldest(u.index[:u.count], done)
+	dropOldest(u.total[:u.count], done)
+	u.count -= done
 }
 
 // truncate stops counting the entries from an index on. A batch that is cut in two keeps
 // all its bytes until it is released: the count may be too high, never too low.
 func (u *uncommittedSizes) truncate(from Index) {
-	for u.count > 0 && u.index[u.position(u.count-1)] >= from {
+	for u.count > 0 && u.index[u.count-1] >= from {
 		below, bytes := u.released, u.releasedBytes
 		if u.count > 1 {
-			before := u.position(u.count - 2)
+			before := u.count - 2
 			below, bytes = u.index[before], u.total[before]
 		}
 		if below+1 < from {
-			u.index[u.position(u.count-1)] = from - 1
+			u.index[u.count-1] = from - 1
 			return
 		}
 		u.totalBytes = bytes
 		u.count--
+		u.index[u.count], u.total[u.count] = 0, 0
 	}
 }
 
@@ -67,18 +68,17 @@ func (u *uncommittedSizes) truncate(from Index) {
 func (u *uncommittedSizes) fit(prev, last Index, maxBytes uint32) (Index, uint32, bool) {
 	from, start := uint32(0), u.releasedBytes
 	if prev != u.released {
-		for from < u.count && u.index[u.position(from)] < prev {
+		for from < u.count && u.index[from] < prev {
 			from++
 		}
-		if from == u.count || u.index[u.position(from)] != prev {
+		if from == u.count || u.index[from] != prev {
 			return 0, 0, false
 		}
-		start = u.total[u.position(from)]
+		start = u.total[from]
 		from++
 	}
 	fits, bytes := prev, uint32(0)
-	for i := from; i < u.count; i++ {
-		at := u.position(i)
+	for at := from; at < u.count; at++ {
 		if u.index[at] > last || u.total[at]-start > maxBytes {
 			break
 		}

@@ -14,32 +14,32 @@ type writeProgress struct {
 	pendingSince Instant // since when the node has waited for the next completion
 	durable      Index   // the log is durable up to here
 
-	// A ring of the pending log writes: the number and the last index of each.
-	head   uint32
+	// A queue of the pending log writes: the number and the last index of each.
 	count  uint32
 	number [maxWrites]uint64
 	last   [maxWrites]Index
 }
 
-func (w *writeProgress) position(i uint32) uint32 { return (w.head + i) % maxWrites }
-
-// record notes that a write makes the log durable up to last. If the ring is full it
+// record notes that a write makes the log durable up to last. If the queue is full it
 // replaces the newest record, whose entries then count as durable a little later.
 func (w *writeProgress) record(number uint64, last Index) {
 	if w.count < maxWrites {
 		w.count++
 	}
-	newest := w.position(w.count - 1)
+	newest := w.count - 1
 	w.number[newest], w.last[newest] = number, last
 }
 
 // persist notes that all writes up to a number are durable.
 func (w *writeProgress) persist(number uint64) {
-	for w.count > 0 && w.number[w.head] <= number {
-		w.durable = w.last[w.head]
-		w.head = w.position(1)
-		w.count--
+	done := uint32(0)
+	for done < w.count && w.number[done] <= number {
+		w.durable = w.last[done]
+		done++
 	}
+	dropOldest(w.number[:w.count], done)
+	dropOldest(w.last[:w.count], done)
+	w.count -= done
 }
 
 // truncateAfter notes that the entries above an index have been removed or replaced.
@@ -54,8 +54,8 @@ func (w *writeProgress) truncateAfter(index Index) {
 // already is.
 func (w *writeProgress) writeNumberFor(index Index) uint64 {
 	for i := uint32(0); i < w.count && index > w.durable; i++ {
-		if at := w.position(i); w.last[at] >= index {
-			return w.number[at]
+		if w.last[i] >= index {
+			return w.number[i]
 		}
 	}
 	return 0

@@ -14,7 +14,8 @@ type termRuns struct {
 
 // reset makes the log empty after base.
 func (l *termRuns) reset(base Index, term Term) {
-	l.base, l.baseTerm, l.last, l.count = base, term, base, 0
+	*l = termRuns{}
+	l.base, l.baseTerm, l.last = base, term, base
 }
 
 // lastTerm is the term of the last entry.
@@ -84,6 +85,7 @@ func (l *termRuns) extend(last Index, term Term) {
 func (l *termRuns) truncate(from Index) {
 	for l.count > 0 && l.first[l.count-1] >= from {
 		l.count--
+		l.first[l.count], l.term[l.count] = 0, 0
 	}
 	l.last = from - 1
 }
@@ -97,8 +99,8 @@ func (l *termRuns) compact(through Index) {
 	} else {
 		l.first[r] = through + 1
 	}
-	copy(l.first[:], l.first[r:l.count])
-	copy(l.term[:], l.term[r:l.count])
+	dropOldest(l.first[:l.count], r)
+	dropOldest(l.term[:l.count], r)
 	l.count -= r
 	l.base, l.baseTerm = through, term
 }

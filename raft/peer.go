@@ -28,8 +28,7 @@ type peer struct {
 	singleEntry bool   // a batch did not fit: try one entry
 	attempt     uint16 // how often the leader has started over with this peer, modulo 2¹⁶
 
-	// A ring of the Appends in flight: the size and the last index of each.
-	head  uint8
+	// A queue of the Appends in flight: the size and the last index of each.
 	count uint8
 	bytes uint32 // the sum of the sizes
 	size  [maxInflight]uint32
@@ -83,8 +82,7 @@ func (p *peer) canSend(maxBytes uint32) bool {
 
 // addInflight notes that entries up to last are in flight.
 func (p *peer) addInflight(last Index, bytes uint32) {
-	at := (p.head + p.count) % maxInflight
-	p.last[at], p.size[at] = last, bytes
+	p.last[p.count], p.size[p.count] = last, bytes
 	p.count++
 	p.bytes += bytes
 	p.next = last + 1
@@ -92,18 +90,27 @@ func (p *peer) addInflight(last Index, bytes uint32) {
 
 // freeInflight notes that entries up to an index have been acknowledged.
 func (p *peer) freeInflight(index Index) {
-	for p.count > 0 && p.last[p.head] <= index {
-		p.bytes -= p.size[p.head]
-		p.head = (p.head + 1) % maxInflight
-		p.count--
+	done := uint8(0)
+	for done < p.count && p.last[done] <= index {
+		p.bytes -= p.size[done]
+		done++
 	}
+	p.dropInflight(done)
+}
+
+// dropInflight forgets the oldest Appends in flight.
+func (p *peer) dropInflight(count uint8) {
+	dropOldest(p.size[:p.count], uint32(count))
+	dropOldest(p.last[:p.count], uint32(count))
+	p.count -= count
 }
 
 // probe starts a new attempt at next, with one Append at a time.
 func (p *peer) probe(next Index) {
 	p.attempt++
 	p.mode, p.paused, p.next = probing, false, max(next, p.match+1)
-	p.head, p.count, p.bytes, p.snapshotOffset = 0, 0, 0, 0
+	p.bytes, p.snapshotOffset = 0, 0
+	p.dropInflight(p.count)
 }
 
 // stream starts a new attempt at next, with many Appends in flight.

@@ -48,9 +48,9 @@ func (n *Node) Fields(v Visitor) {
 	n.previousConfig.visit(v, 132)
 	n.snapshot.visit(v, 136)
 	r.snapshot.visit(v, 148)
-	visitRing(v, 160, 0, 0, &n.log.count, n.log.first[:], n.log.term[:])
-	visitRing(v, 163, 0, n.uncommitted.head, &n.uncommitted.count, n.uncommitted.index[:], n.uncommitted.total[:])
-	visitRing(v, 166, 0, w.head, &w.count, w.number[:], w.last[:])
+	visitQueue(v, 160, 0, &n.log.count, n.log.first[:], n.log.term[:])
+	visitQueue(v, 163, 0, &n.uncommitted.count, n.uncommitted.index[:], n.uncommitted.total[:])
+	visitQueue(v, 166, 0, &w.count, w.number[:], w.last[:])
 	for slot := range n.peers {
 		p := &n.peers[slot]
 		visit(v, 176, slot, []*uint64{&h.echoedRound[slot], &p.readRequest, &p.readRound, &p.sentInRound, &h.echoedStart[slot]})
@@ -79,7 +79,7 @@ func (p *peer) visit(v Visitor, slot int) {
 	visit(v, 198, slot, []*uint16{&p.attempt})
 	visit(v, 199, slot, []*sendMode{&p.mode})
 	visitFlags(v, 200, slot, []*bool{&p.paused, &p.full, &p.singleEntry})
-	visitRing(v, 208, slot, p.head, &p.count, p.size[:], p.last[:])
+	visitQueue(v, 208, slot, &p.count, p.size[:], p.last[:])
 }
 
 func (s *Snapshot) visit(v Visitor, first int) {
@@ -124,13 +124,12 @@ func visitMembers(v Visitor, first, element int, members []*Member) {
 	}
 }
 
-// visitRing visits a ring buffer of two parallel arrays: its length, then its elements,
+// visitQueue visits a queue of two parallel arrays: its length, then its elements,
 // oldest first.
-func visitRing[C, A, B number](v Visitor, field, element int, head C, count *C, a []A, b []B) {
+func visitQueue[C, A, B number](v Visitor, field, element int, count *C, a []A, b []B) {
 	*count = min(C(v.Visit(field, element, uint64(*count))), C(len(a)))
 	for i := C(0); i < *count; i++ {
-		at := (head + i) % C(len(a))
-		visit(v, field+1, element<<8|int(i), []*A{&a[at]})
-		visit(v, field+2, element<<8|int(i), []*B{&b[at]})
+		visit(v, field+1, element<<8|int(i), []*A{&a[i]})
+		visit(v, field+2, element<<8|int(i), []*B{&b[i]})
 	}
 }

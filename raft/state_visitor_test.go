@@ -33,6 +33,24 @@ func fieldsOf(n *raft.Node) *fieldRecorder {
 	return f
 }
 
+// savedFields gives a node the values that a fieldRecorder has kept.
+type savedFields []uint64
+
+// Visit implements [raft.Visitor].
+func (s *savedFields) Visit(int, int, uint64) uint64 {
+	value := (*s)[0]
+	*s = (*s)[1:]
+	return value
+}
+
+// expectEqualWhenReloaded loads the node's state as the replay of a journal does. Programs compare the two by ==.
+func (s *server) expectEqualWhenReloaded() {
+	saved, loaded := savedFields(fieldsOf(s.node()).values), new(raft.Node)
+	if loaded.Fields(&saved); *loaded != *s.node() {
+		s.tc.t.Errorf("server %d, saved and loaded: got %+v, want %+v", s.member.ID, *loaded, *s.node())
+	}
+}
+
 // leaves calls do with the memory of every field that is no structure and no padding.
 func leaves(v reflect.Value, name string, do func(name string, memory []byte)) {
 	switch v.Kind() {

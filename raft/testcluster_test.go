@@ -62,6 +62,7 @@ func newTestCluster(t testing.TB, count int, adjust ...func(*testCluster)) *test
 			t.Fatalf("bootstrap of %d: %v", id, refusal)
 		}
 		tc.start(s)
+		t.Cleanup(s.expectEqualWhenReloaded)
 	}
 	return tc
 }
