@@ -16,7 +16,6 @@ type Observer interface {
 // application only waits: for Deadline, a message or the storage.
 type Driver struct {
 	// The small fields come first: a board reaches them with shorter instructions.
-	releasing     bool // a call of releaseHeld is in progress
 	failure       Code // from Storage.Durable
 	wantsSnapshot bool
 	checkOwed     bool   // a received snapshot waits to be checked
@@ -24,7 +23,6 @@ type Driver struct {
 	jitter        Duration
 	durable       uint64 // the last durable write, from Storage.Durable
 	applied       Index
-	heldCount     int32
 	sentCount     int32
 	sending       *Message // of the call of Transport.Send that is in progress
 	clock         Clock
@@ -38,7 +36,7 @@ type Driver struct {
 	effects Effects
 	write   Write
 	stored  Stored
-	held    [maxHeld]Message        // waiting for their writes, oldest first
+	held    heldMessages
 	sent    [MaxMembers - 1]Message // Unmeasured Appends to report to the node as EntriesSent
 	scratch [MaxBatch]Entry
 	change  Configuration
@@ -72,7 +70,8 @@ func (d *Driver) writeIdentity(storage Storage, identity *Identity, configuratio
 	case identity.Self.ID == 0:
 		return Refusal{Code: BadConfiguration}
 	}
-	d.node.snapshot = Snapshot{Configuration: *configuration} // only now: a refusal must leave a running node as it was
+	// The node is changed only now, because a refusal must leave a running one as it was.
+	d.node.snapshot = Snapshot{Configuration: *configuration}
 	d.write = Write{Number: d.stored.Written + 1, Kind: WriteIdentity, Identity: *identity, Snapshot: &d.node.snapshot}
 	storage.Write(&d.write)
 	return Refusal{}
@@ -89,7 +88,9 @@ func (d *Driver) Start(settings *Settings, clock Clock, storage Storage, transpo
 		return Refusal{Code: ClockUnfit}
 	}
 	d.clock, d.storage, d.transport = clock, storage, transport
-	d.applied, d.heldCount, d.sentCount, d.checkOwed, d.wantsSnapshot = 0, 0, 0, false, false
+	d.applied = 0
+	d.wantsSnapshot = false
+	d.dropPendingWork()
 	storage.Stored(&d.stored)
 	durable, code := storage.Durable()
 	if code != OK {
@@ -117,7 +118,8 @@ func (d *Driver) drawJitter() {
 	const many = 32
 	limit := d.node.settings.ElectionTimeout
 	d.jitter = d.clock.Jitter(limit)
-	if d.jitterDraws++; d.node.leader != (Member{}) {
+	d.jitterDraws++
+	if d.node.leader != (Member{}) {
 		d.jitterDraws = 0
 	} else if d.jitterDraws > many && d.node.selfSlot != 0 {
 		d.jitter = (d.jitter + limit/MaxMembers*Duration(d.node.selfSlot.lowest())) % limit
@@ -157,8 +159,10 @@ func (d *Driver) Receive(m *Message, payload *Payload) Refusal {
 	if reentrant && d.sending != nil {
 		return d.receiveReentrant(m, payload)
 	}
-	assert(d.sending == nil, "on a board, Transport.Send must not call Receive") // Propose would report another step's result
-	d.input.Kind, d.input.Message = Receive, *m
+	// Without receiveReentrant, Propose would report the result of another step.
+	assert(d.sending == nil, "on a board, Transport.Send must not call Receive")
+	d.input.Kind = Receive
+	d.input.Message = *m
 	if m.Kind == Append && m.Last > m.Index && m.Last-m.Index > MaxBatch {
 		return Refusal{Code: TooLarge, Node: m.From.ID, Index: m.Last, Term: m.Term}
 	}
@@ -167,63 +171,6 @@ func (d *Driver) Receive(m *Message, payload *Payload) Refusal {
 	}
 	refusal, _, _ := d.step(payload)
 	return refusal
-}
-
-// receiveReentrant handles a Receive from inside Transport.Send. It restores the outer step's effects, or the same peers would
-// always miss their messages, and the arguments of Send, which the transport may read afterwards.
-func (d *Driver) receiveReentrant(m *Message, payload *Payload) Refusal {
-	input, effects, outer, saved, term := d.input, d.effects, d.sending, *d.sending, d.node.term
-	d.sending = nil
-	refusal := d.Receive(m, payload)
-	d.input, d.effects, d.sending, *outer = input, effects, outer, saved
-	if d.node.term != term || d.failure != OK || !d.loadPayload(outer) { // the payload may be gone, so the message becomes one without effect
-		*outer, d.payload = Message{Kind: PreVoteReply, Reject: true, Cluster: saved.Cluster, From: saved.From, To: saved.To, Term: term}, Payload{}
-	}
-	return refusal
-}
-
-// acceptPayload checks that the payload matches the message, and copies its configuration
-// or snapshot metadata into the input.
-func (d *Driver) acceptPayload(payload *Payload) bool {
-	m := &d.input.Message
-	switch m.Kind {
-	case Append:
-		count := m.Last - m.Index
-		if count == 0 {
-			return true
-		}
-		if payload == nil || count > MaxBatch || uint64(len(payload.Entries)) != uint64(count) {
-			return false
-		}
-		return d.acceptEntries(payload.Entries)
-	case SnapshotChunk:
-		if payload == nil || payload.Snapshot == nil || uint64(len(payload.Chunk)) != uint64(m.Bytes) {
-			return false
-		}
-		d.input.Snapshot = *payload.Snapshot
-	case FetchEntryReply:
-		return payload != nil && len(payload.Entries) == 1 && payload.Entries[0].Index == m.Index && payload.Entries[0].Term == m.LogTerm
-	}
-	return true
-}
-
-func (d *Driver) acceptEntries(entries []Entry) bool {
-	m := &d.input.Message
-	bytes := uint32(0)
-	for i := range entries {
-		e := &entries[i]
-		last := i == len(entries)-1
-		configured := e.Kind == ConfigurationChange
-		if e.Index != m.Index+1+Index(i) || e.Term != m.EntryTerm ||
-			configured != (last && m.Configured) || configured && e.Configuration == nil {
-			return false
-		}
-		if configured {
-			d.input.Configuration = *e.Configuration
-		}
-		bytes += uint32(len(e.Data))
-	}
-	return bytes == m.Bytes
 }
 
 // Propose appends commands to the leader's log. It returns the index of the first and their term;
@@ -235,7 +182,8 @@ func (d *Driver) Propose(entries []Entry) (Index, Term, Refusal) {
 	for i := range entries {
 		bytes += uint64(len(entries[i].Data))
 	}
-	d.input.Kind, d.payload = Propose, Payload{Entries: entries}
+	d.input.Kind = Propose
+	d.payload = Payload{Entries: entries}
 	d.input.Count = uint32(min(len(entries), MaxBatch+1))
 	d.input.Bytes = uint32(min(bytes, 1<<32-1))
 	term := d.node.term // a reply that is received inside Send may raise it
@@ -248,7 +196,8 @@ func (d *Driver) Propose(entries []Entry) (Index, Term, Refusal) {
 // before the call. It refuses with NotLeader, Transferring, TermNotCommitted, ChangePending,
 // BadConfiguration, NotCaughtUp, NoSlot, NoQuorum, TooMuchUncommitted or NoRoom.
 func (d *Driver) Change(c *Configuration) (Index, Refusal) {
-	d.input.Kind, d.input.Configuration = Change, *c
+	d.input.Kind = Change
+	d.input.Configuration = *c
 	refusal, first, _ := d.step(nil)
 	return first, refusal
 }
@@ -256,7 +205,8 @@ func (d *Driver) Change(c *Configuration) (Index, Refusal) {
 // Transfer transfers leadership to a voter (§3.10). The zero Member aborts a transfer in
 // progress. It refuses with NotLeader, Transferring or NotVoter.
 func (d *Driver) Transfer(to Member) Refusal {
-	d.input.Kind, d.input.Peer = Transfer, to
+	d.input.Kind = Transfer
+	d.input.Peer = to
 	refusal, _, _ := d.step(nil)
 	return refusal
 }
@@ -264,7 +214,8 @@ func (d *Driver) Transfer(to Member) Refusal {
 // Read starts a read and returns the point it must wait for: see [Driver.Resolve]. It
 // refuses with NotLeader, NoLeader or NoLease. An undefined mode may give a stale read.
 func (d *Driver) Read(mode ReadMode) (ReadPoint, Refusal) {
-	d.input.Kind, d.input.Mode = Read, mode
+	d.input.Kind = Read
+	d.input.Mode = mode
 	refusal, _, point := d.step(nil)
 	return point, refusal
 }
@@ -285,10 +236,13 @@ func (d *Driver) Resolve(point *ReadPoint) ReadOutcome {
 // through. It refuses with SnapshotOutOfRange, SnapshotPinned or SnapshotPending, so the storage
 // must keep its current snapshot until [WriteSnapshot].
 func (d *Driver) Compact(s *Snapshot, through Index) Refusal {
-	d.input.Kind, d.input.Index = Compact, through
+	d.input.Kind = Compact
+	d.input.Index = through
 	d.input.Snapshot = *s
 	refusal, _, _ := d.step(nil)
-	d.wantsSnapshot = d.wantsSnapshot && refusal.Code != OK
+	if refusal.Code == OK {
+		d.wantsSnapshot = false
+	}
 	return refusal
 }
 
@@ -339,10 +293,8 @@ func (d *Driver) stepUntilIdle(now Instant) {
 		if d.failure == OK { // a sync that is tried again may succeed, although the first has lost the data
 			d.durable, d.failure = d.storage.Durable()
 		}
-		if d.heldCount > 0 && (!reentrant || !d.releasing) { // during its Send, a message is still in the queue
-			d.releasing = reentrant
+		if d.held.count > 0 {
 			d.releaseHeld()
-			d.releasing = false
 		}
 		switch {
 		case d.failure != OK:
@@ -362,7 +314,14 @@ func (d *Driver) stepUntilIdle(now Instant) {
 		}
 		d.stepOnce(now, nil)
 	}
-	d.heldCount, d.sentCount, d.checkOwed = 0, 0, false
+	d.dropPendingWork()
+}
+
+// dropPendingWork forgets what the driver still had to do for a node that has stopped.
+func (d *Driver) dropPendingWork() {
+	d.held.count = 0
+	d.sentCount = 0
+	d.checkOwed = false
 }
 
 // stepOnce runs a single step and carries out its effects.
@@ -377,15 +336,16 @@ func (d *Driver) stepOnce(now Instant, payload *Payload) {
 	if out.JitterUsed {
 		d.drawJitter()
 	}
-	d.wantsSnapshot = d.wantsSnapshot || out.WantSnapshot
-	d.checkOwed = d.checkOwed || out.Check
+	if out.WantSnapshot {
+		d.wantsSnapshot = true
+	}
+	if out.Check {
+		d.checkOwed = true
+	}
 	if d.node.writes.issued >= out.FirstWrite {
 		d.submitWrites(payload)
 	}
-	// If a message that is received inside Send raises the term, the log may no longer hold what the others describe.
-	for i, term := int32(0), d.node.term; i < out.Count && (!reentrant || d.node.term == term); i++ {
-		d.sendWhenDurable(&out.Messages[i])
-	}
+	d.sendMessages()
 }
 
 // submitWrites passes a step's writes to the storage, in the order that Effects gives.
@@ -450,115 +410,4 @@ func (d *Driver) appendedEntries(payload *Payload) []Entry {
 		e.Index, e.Term, e.Kind = out.AppendFirst+Index(i), d.node.term, Command
 	}
 	return payload.Entries
-}
-
-// sendWhenDurable sends a message, or holds it until the write it depends on is durable.
-func (d *Driver) sendWhenDurable(m *Message) {
-	if d.failure != OK {
-		return // what is durable is unknown now; stepUntilIdle stops the node
-	}
-	if m.After <= d.durable {
-		d.send(m)
-		return
-	}
-	// A leader's term is already durable, so messages with entries are never held. If
-	// they were, the log could change before their entries are read.
-	assert(m.Kind != Append && m.Kind != SnapshotChunk, "entries were about to leave before their term was durable")
-	if d.heldCount == maxHeld && !d.dropOlderReply(m) {
-		return // dropping is safe: the network could lose it too
-	}
-	d.held[d.heldCount] = *m
-	d.heldCount++
-}
-
-// dropOlderReply makes room to hold an acknowledgement by dropping an older one that it
-// supersedes. It is rarely needed, and inlining would cost 216 bytes of a board's flash.
-//
-//go:noinline
-func (d *Driver) dropOlderReply(m *Message) bool {
-	for i := range d.held {
-		old := &d.held[i]
-		if m.Kind == AppendReply && old.Kind == AppendReply && old.To == m.To && old.Term == m.Term && !old.Reject && !m.Reject {
-			copy(d.held[i:], d.held[i+1:])
-			d.heldCount--
-			return true
-		}
-	}
-	return false
-}
-
-// releaseHeld sends, in order, the held messages whose writes are now durable. If the
-// storage has failed it drops them all.
-func (d *Driver) releaseHeld() {
-	if d.failure != OK {
-		d.heldCount = 0
-	}
-	kept := int32(0)
-	for i := int32(0); i < d.heldCount; i++ {
-		if d.held[i].After <= d.durable {
-			d.send(&d.held[i])
-			continue
-		}
-		d.held[kept] = d.held[i]
-		kept++
-	}
-	d.heldCount = kept
-}
-
-// send passes a message and its payload to the transport.
-func (d *Driver) send(m *Message) {
-	if d.loadPayload(m) {
-		d.sending = m
-		d.transport.Send(m, &d.payload)
-		d.sending = nil
-	}
-}
-
-// loadPayload reads a message's payload from the storage, and reports whether it can be sent.
-func (d *Driver) loadPayload(m *Message) bool {
-	d.payload = Payload{}
-	switch {
-	case m.Kind == Append && m.Last > m.Index:
-		if !d.loadEntries(m, m.Index+1, m.Last) {
-			return false
-		}
-		d.fitAppendToLoaded(m)
-	case m.Kind == FetchEntryReply && m.Reject: // a placeholder with term 0, which no real entry has
-		d.scratch[0] = Entry{Index: m.Index, Kind: NoOp}
-		d.payload.Entries = d.scratch[:1]
-	case m.Kind == FetchEntryReply: // the entry may have been removed, or be damaged here too
-		return d.loadEntries(m, m.Index, m.Index) && d.scratch[0].Term == m.LogTerm
-	case m.Kind == FetchEntry && d.applied >= m.Index:
-		d.wantsSnapshot, m.Probe = true, true // already applied: a local snapshot can replace the entry
-	case m.Kind == SnapshotChunk:
-		d.payload.Snapshot, d.payload.Chunk = &d.node.snapshot, d.storage.Chunk(m.Offset, m.Bytes)
-		return uint64(len(d.payload.Chunk)) == uint64(m.Bytes) // a short chunk, of a damaged snapshot, would stop the peer
-	}
-	return true
-}
-
-// loadEntries reads a message's entries and reports whether there are any. Reading stops
-// at a damaged entry, which may be the first.
-func (d *Driver) loadEntries(m *Message, first, last Index) bool {
-	count := d.storage.Entries(first, last, d.node.settings.MaxMessageBytes, d.scratch[:last+1-first])
-	d.payload.Entries = d.scratch[:count]
-	m.Bytes = 0
-	for i := range d.payload.Entries {
-		m.Bytes += uint32(len(d.payload.Entries[i].Data))
-	}
-	return count > 0
-}
-
-// fitAppendToLoaded corrects an Append to the entries that were loaded. There are fewer than the
-// node asked for if one is damaged, or if the node did not know their sizes. In the
-// second case the node gets an EntriesSent input.
-func (d *Driver) fitAppendToLoaded(m *Message) {
-	entries := d.payload.Entries
-	m.Last = m.Index + Index(len(entries))
-	m.Configured = entries[len(entries)-1].Kind == ConfigurationChange
-	if m.Unmeasured {
-		m.Unmeasured = false
-		d.sent[d.sentCount] = *m
-		d.sentCount++
-	}
 }

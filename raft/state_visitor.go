@@ -67,8 +67,8 @@ func (d *Driver) Fields(v Visitor) []Message {
 	visit(v, 224, 0, []*uint64{(*uint64)(&d.applied), &d.durable, (*uint64)(&d.jitter)})
 	visit(v, 227, 0, []*Code{&d.failure})
 	visitFlags(v, 228, 0, []*bool{&d.wantsSnapshot, &d.checkOwed})
-	d.heldCount = int32(min(v.Visit(230, 0, uint64(d.heldCount)), maxHeld))
-	return d.held[:d.heldCount]
+	d.held.count = int32(min(v.Visit(230, 0, uint64(d.held.count)), maxHeld))
+	return d.held.messages[:d.held.count]
 }
 
 func (p *peer) visit(v Visitor, slot int) {

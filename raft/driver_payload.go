@@ -1,0 +1,99 @@
+package raft
+
+// The node never sees payloads. The driver checks those that arrive, and reads those that leave from the storage.
+
+// acceptPayload checks that the payload matches the message, and copies its configuration
+// or snapshot metadata into the input.
+func (d *Driver) acceptPayload(payload *Payload) bool {
+	m := &d.input.Message
+	switch m.Kind {
+	case Append:
+		count := m.Last - m.Index
+		if count == 0 {
+			return true
+		}
+		if payload == nil || count > MaxBatch || uint64(len(payload.Entries)) != uint64(count) {
+			return false
+		}
+		return d.acceptEntries(payload.Entries)
+	case SnapshotChunk:
+		if payload == nil || payload.Snapshot == nil || uint64(len(payload.Chunk)) != uint64(m.Bytes) {
+			return false
+		}
+		d.input.Snapshot = *payload.Snapshot
+	case FetchEntryReply:
+		if payload == nil || len(payload.Entries) != 1 {
+			return false
+		}
+		return payload.Entries[0].Index == m.Index && payload.Entries[0].Term == m.LogTerm
+	}
+	return true
+}
+
+func (d *Driver) acceptEntries(entries []Entry) bool {
+	m := &d.input.Message
+	bytes := uint32(0)
+	for i := range entries {
+		e := &entries[i]
+		last := i == len(entries)-1
+		configured := e.Kind == ConfigurationChange
+		if e.Index != m.Index+1+Index(i) || e.Term != m.EntryTerm ||
+			configured != (last && m.Configured) || configured && e.Configuration == nil {
+			return false
+		}
+		if configured {
+			d.input.Configuration = *e.Configuration
+		}
+		bytes += uint32(len(e.Data))
+	}
+	return bytes == m.Bytes
+}
+
+// loadPayload reads a message's payload from the storage, and reports whether it can be sent.
+func (d *Driver) loadPayload(m *Message) bool {
+	d.payload = Payload{}
+	switch {
+	case m.Kind == Append && m.Last > m.Index:
+		if !d.loadEntries(m, m.Index+1, m.Last) {
+			return false
+		}
+		d.fitAppendToLoaded(m)
+	case m.Kind == FetchEntryReply && m.Reject: // a placeholder with term 0, which no real entry has
+		d.scratch[0] = Entry{Index: m.Index, Kind: NoOp}
+		d.payload.Entries = d.scratch[:1]
+	case m.Kind == FetchEntryReply: // the entry may have been removed, or be damaged here too
+		return d.loadEntries(m, m.Index, m.Index) && d.scratch[0].Term == m.LogTerm
+	case m.Kind == FetchEntry && d.applied >= m.Index:
+		d.wantsSnapshot, m.Probe = true, true // already applied: a local snapshot can replace the entry
+	case m.Kind == SnapshotChunk:
+		d.payload.Snapshot, d.payload.Chunk = &d.node.snapshot, d.storage.Chunk(m.Offset, m.Bytes)
+		return uint64(len(d.payload.Chunk)) == uint64(m.Bytes) // a short chunk, of a damaged snapshot, would stop the peer
+	}
+	return true
+}
+
+// loadEntries reads a message's entries and reports whether there are any. Reading stops
+// at a damaged entry, which may be the first.
+func (d *Driver) loadEntries(m *Message, first, last Index) bool {
+	count := d.storage.Entries(first, last, d.node.settings.MaxMessageBytes, d.scratch[:last+1-first])
+	d.payload.Entries = d.scratch[:count]
+	m.Bytes = 0
+	for i := range d.payload.Entries {
+		m.Bytes += uint32(len(d.payload.Entries[i].Data))
+	}
+	return count > 0
+}
+
+// fitAppendToLoaded corrects an Append to the entries that were loaded. There are fewer than the
+// node asked for if one is damaged, or if the node did not know their sizes. In the
+// second case the node gets an EntriesSent input.
+func (d *Driver) fitAppendToLoaded(m *Message) {
+	entries := d.payload.Entries
+	m.Last = m.Index + Index(len(entries))
+	m.Configured = entries[len(entries)-1].Kind == ConfigurationChange
+	if m.Unmeasured {
+		m.Unmeasured = false
+		d.sent[d.sentCount] = *m
+		d.sentCount++
+	}
+}

@@ -1,0 +1,136 @@
+package raft
+
+// sendMessages sends the messages of the last step, or holds them.
+func (d *Driver) sendMessages() {
+	term := d.node.term
+	for i := int32(0); i < d.effects.Count; i++ {
+		if reentrant && d.node.term != term {
+			// A message that was received inside Send has raised the term. The log may no longer hold what the
+			// remaining messages describe.
+			return
+		}
+		d.sendWhenDurable(&d.effects.Messages[i])
+	}
+}
+
+// sendWhenDurable sends a message, or holds it until the write it depends on is durable.
+func (d *Driver) sendWhenDurable(m *Message) {
+	if d.failure != OK {
+		return // what is durable is unknown now; stepUntilIdle stops the node
+	}
+	if m.After <= d.durable {
+		d.send(m)
+		return
+	}
+	// A leader's term is already durable, so messages with entries are never held. If
+	// they were, the log could change before their entries are read.
+	assert(m.Kind != Append && m.Kind != SnapshotChunk, "entries were about to leave before their term was durable")
+	d.held.add(m)
+}
+
+// heldMessages are the messages that wait for their writes, oldest first.
+type heldMessages struct {
+	releasing bool // a call of releaseHeld is in progress
+	count     int32
+	messages  [maxHeld]Message
+}
+
+// add holds a message if there is room. Dropping it is safe, because the network could lose it too.
+func (h *heldMessages) add(m *Message) {
+	if h.count == maxHeld && !h.dropOlderReply(m) {
+		return
+	}
+	h.messages[h.count] = *m
+	h.count++
+}
+
+// dropOlderReply makes room to hold an acknowledgement by dropping an older one that it
+// supersedes. It is rarely needed, and inlining would cost 216 bytes of a board's flash.
+//
+//go:noinline
+func (h *heldMessages) dropOlderReply(m *Message) bool {
+	if m.Kind != AppendReply || m.Reject {
+		return false
+	}
+	for i := range h.messages {
+		old := &h.messages[i]
+		if old.Kind == AppendReply && !old.Reject && old.To == m.To && old.Term == m.Term {
+			copy(h.messages[i:], h.messages[i+1:])
+			h.count--
+			return true
+		}
+	}
+	return false
+}
+
+// releaseHeld sends, in order, the held messages whose writes are now durable. If the
+// storage has failed it drops them all.
+func (d *Driver) releaseHeld() {
+	h := &d.held
+	if reentrant && h.releasing {
+		return // during its Send a message is still held, and would be sent twice
+	}
+	if d.failure != OK {
+		h.count = 0
+	}
+	h.releasing = true
+	kept := int32(0)
+	for i := int32(0); i < h.count; i++ {
+		if h.messages[i].After <= d.durable {
+			d.send(&h.messages[i])
+			continue
+		}
+		h.messages[kept] = h.messages[i]
+		kept++
+	}
+	h.count = kept
+	h.releasing = false
+}
+
+// send passes a message and its payload to the transport.
+func (d *Driver) send(m *Message) {
+	if d.loadPayload(m) {
+		d.sending = m
+		d.transport.Send(m, &d.payload)
+		d.sending = nil
+	}
+}
+
+// An interruptedSend is what a Receive from inside Transport.Send overwrites, and the outer step still needs.
+type interruptedSend struct {
+	input   Input
+	effects Effects  // without them, the same peers would always miss their messages
+	place   *Message // the argument of Send, which the transport may read afterwards
+	message Message  // what was in that place
+	term    Term
+}
+
+// receiveReentrant handles a Receive from inside Transport.Send.
+func (d *Driver) receiveReentrant(m *Message, payload *Payload) Refusal {
+	outer := interruptedSend{
+		input:   d.input,
+		effects: d.effects,
+		place:   d.sending,
+		message: *d.sending,
+		term:    d.node.term,
+	}
+	d.sending = nil
+	refusal := d.Receive(m, payload)
+	d.resumeSend(&outer)
+	return refusal
+}
+
+// resumeSend restores the outer step and the arguments of its Send.
+func (d *Driver) resumeSend(outer *interruptedSend) {
+	d.input = outer.input
+	d.effects = outer.effects
+	d.sending = outer.place
+	*d.sending = outer.message
+	if d.node.term == outer.term && d.failure == OK && d.loadPayload(d.sending) {
+		return
+	}
+	// The payload may be gone, and a call of Send can't be taken back. So its message becomes one without effect.
+	m := &outer.message
+	*d.sending = Message{Kind: PreVoteReply, Reject: true, Cluster: m.Cluster, From: m.From, To: m.To, Term: outer.term}
+	d.payload = Payload{}
+}
