@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/sampling"
 )
@@ -37,7 +38,12 @@ type Config struct {
 	// span context of the caller.
 	Tracing   trace.TracerProvider
 	TraceRate float64
+
+	environmentSlot
 }
+
+// environmentSlot lets [Config] carry an environment without exporting a name.
+type environmentSlot = environment.Slot
 
 // A Client talks to one cluster. Its methods may be called by any goroutine.
 type Client struct {
@@ -59,7 +65,7 @@ func New(config *Config) (*Client, error) {
 	if len(config.Servers) == 0 {
 		return nil, errNoServers
 	}
-	dial, err := dialerFor(config.Proxy)
+	dial, err := dialerFor(environment.Of(config).Dial, config.Proxy)
 	if err != nil {
 		return nil, err
 	}

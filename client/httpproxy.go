@@ -19,46 +19,44 @@ import (
 type dialer func(ctx context.Context, address string) (net.Conn, error)
 
 // dialerFor returns the dialer for [Config.Proxy]. gRPC's own uses the environment's proxy or none, and can't try both.
-func dialerFor(setting string) (dialer, error) {
+func dialerFor(direct dialer, setting string) (dialer, error) {
 	switch setting {
 	case "":
-		return dialByEnvironment, nil
+		return direct.dialByEnvironment, nil
 	case clientconn.NoProxy:
-		return dialDirectly, nil
+		return direct, nil
 	}
 	proxy, err := url.Parse(setting)
 	if err != nil || proxy.Scheme != "http" || proxy.Host == "" {
 		return nil, errors.New("driftless: the proxy must be none, or a URL such as http://proxy.example.com:3128") // the setting may hold a password
 	}
-	return func(ctx context.Context, address string) (net.Conn, error) { return dialThrough(ctx, proxy, address) }, nil
-}
-
-func dialDirectly(ctx context.Context, address string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", address)
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		return direct.dialThrough(ctx, proxy, address)
+	}, nil
 }
 
 // dialByEnvironment uses the proxy of HTTPS_PROXY, and connects directly if that fails or is silent for three quarters of the
 // time: most such proxies are meant for the internet.
-func dialByEnvironment(ctx context.Context, address string) (net.Conn, error) {
+func (direct dialer) dialByEnvironment(ctx context.Context, address string) (net.Conn, error) {
 	proxy := clientconn.EnvironmentProxy(address)
 	if proxy == nil {
-		return dialDirectly(ctx, address)
+		return direct(ctx, address)
 	}
-	return dialThroughOrDirectly(ctx, proxy, address)
+	return direct.dialThroughOrDirectly(ctx, proxy, address)
 }
 
-func dialThroughOrDirectly(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
+func (direct dialer) dialThroughOrDirectly(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
 	limited := ctx
 	if deadline, is := ctx.Deadline(); is {
 		var cancel context.CancelFunc
 		limited, cancel = context.WithTimeout(ctx, time.Until(deadline)/4*3)
 		defer cancel()
 	}
-	connection, proxyErr := dialThrough(limited, proxy, address)
+	connection, proxyErr := direct.dialThrough(limited, proxy, address)
 	if proxyErr == nil {
 		return connection, nil
 	}
-	connection, err := dialDirectly(ctx, address)
+	connection, err := direct(ctx, address)
 	if err != nil {
 		return nil, fmt.Errorf("%w; and by HTTPS_PROXY, %w", err, proxyErr)
 	}
@@ -66,8 +64,8 @@ func dialThroughOrDirectly(ctx context.Context, proxy *url.URL, address string) 
 }
 
 // dialThrough opens a tunnel by CONNECT (RFC 9110, section 9.3.6).
-func dialThrough(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
-	connection, err := dialDirectly(ctx, net.JoinHostPort(proxy.Hostname(), cmp.Or(proxy.Port(), "443"))) // gRPC's default port
+func (direct dialer) dialThrough(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
+	connection, err := direct(ctx, net.JoinHostPort(proxy.Hostname(), cmp.Or(proxy.Port(), "443"))) // gRPC's default port
 	if err != nil {
 		return nil, fmt.Errorf("the proxy %s can't be reached: %w", proxy.Host, err)
 	}

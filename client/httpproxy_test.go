@@ -13,8 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
+
+var direct dialer = environment.Environment{}.Dial
 
 // greeter returns the address of a server that sends a word to each connection.
 func greeter(t *testing.T, word string) string {
@@ -54,7 +57,7 @@ func TestTheEnvironmentsProxyIsUsedIfItConnects(t *testing.T) {
 	t.Parallel()
 	for answer, expected := range map[string]string{"HTTP/1.1 200 OK\r\n\r\nproxied": "proxied", "HTTP/1.1 403 Forbidden\r\n\r\n": "direct", "": "direct"} {
 		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
-		connection, err := dialThroughOrDirectly(ctx, fakeProxy(t, answer), greeter(t, "direct"))
+		connection, err := direct.dialThroughOrDirectly(ctx, fakeProxy(t, answer), greeter(t, "direct"))
 		if cancel(); err != nil {
 			t.Fatalf("after %q: %v", answer, err)
 		}
@@ -65,7 +68,7 @@ func TestTheEnvironmentsProxyIsUsedIfItConnects(t *testing.T) {
 func TestAConfiguredProxyIsNeverBypassedAndErrorsNameIt(t *testing.T) {
 	t.Parallel()
 	proxy := fakeProxy(t, "HTTP/1.1 403 Forbidden\r\n\r\n")
-	dial, err := dialerFor(proxy.String())
+	dial, err := dialerFor(direct, proxy.String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +93,7 @@ func expectGreeting(t *testing.T, connection net.Conn, err error, want string) {
 
 func TestALocalServerIsDialledDirectlyUnlessAProxyIsConfigured(t *testing.T) {
 	for setting, want := range map[string]string{"": "direct", "none": "direct", fakeProxy(t, "HTTP/1.1 200 OK\r\n\r\nproxied").String(): "proxied"} {
-		dial, err := dialerFor(setting)
+		dial, err := dialerFor(direct, setting)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -112,11 +115,11 @@ func (c *nearDeadlineContext) Deadline() (time.Time, bool) {
 }
 
 func TestASilentProxyLeavesTimeForADirectConnection(t *testing.T) {
-	connection, err := dialThroughOrDirectly(t.Context(), fakeProxy(t, "HTTP/1.1 200 OK\r\n\r\nproxied"), greeter(t, "direct"))
+	connection, err := direct.dialThroughOrDirectly(t.Context(), fakeProxy(t, "HTTP/1.1 200 OK\r\n\r\nproxied"), greeter(t, "direct"))
 	expectGreeting(t, connection, err, "proxied")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	connection, err = dialThroughOrDirectly(&nearDeadlineContext{Context: ctx}, fakeProxy(t, ""), greeter(t, "direct"))
+	connection, err = direct.dialThroughOrDirectly(&nearDeadlineContext{Context: ctx}, fakeProxy(t, ""), greeter(t, "direct"))
 	expectGreeting(t, connection, err, "direct")
 }
 
@@ -124,7 +127,7 @@ func TestAnErrorNamesBothTheDirectAttemptAndTheProxy(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	proxy, address := fakeProxy(t, ""), greeter(t, "direct")
-	_, err := dialThroughOrDirectly(ctx, proxy, address)
+	_, err := direct.dialThroughOrDirectly(ctx, proxy, address)
 	if err == nil || !strings.Contains(err.Error(), address) || !strings.Contains(err.Error(), "; and by HTTPS_PROXY, the proxy "+proxy.Host+" can't be reached: ") {
 		t.Errorf("got %v", err)
 	}
@@ -144,7 +147,7 @@ func TestAFailedTunnelIsClosedAndItsErrorSaysWhy(t *testing.T) {
 		closed := make(chan error, 1)
 		go func() { closed <- answerConnect(listener, answer, cancel) }()
 		proxy := &url.URL{Scheme: "http", Host: listener.Addr().String()}
-		if _, err := dialThrough(ctx, proxy, "server:7400"); err == nil || err.Error() != "the proxy "+proxy.Host+" does not connect to server:7400: "+want {
+		if _, err := direct.dialThrough(ctx, proxy, "server:7400"); err == nil || err.Error() != "the proxy "+proxy.Host+" does not connect to server:7400: "+want {
 			t.Errorf("after %q: %v", answer, err)
 		}
 		if err := <-closed; err != nil {

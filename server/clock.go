@@ -1,44 +1,10 @@
 package server
 
 import (
-	"math/rand/v2"
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
 )
-
-// A clock is the system's, with its randomness for election timeouts.
-//
-// Leases need a clock that continues while the machine is suspended. Go's does not, and the other one costs a system
-// call each time it is read, several for every message. So it is used only for leases.
-type clock struct {
-	leases bool
-	begun  time.Time
-}
-
-func newClock(leases bool) clock { return clock{leases, time.Now()} }
-
-// Now implements [raft.Clock].
-func (c clock) Now() raft.Instant {
-	if c.leases {
-		return bootTime()
-	}
-	return raft.Instant(time.Since(c.begun)) + 1
-}
-
-// CountsSuspendedTime implements [raft.Clock].
-func (c clock) CountsSuspendedTime() bool { return c.leases && hasBootTime }
-
-// Jitter implements [raft.Clock].
-func (clock) Jitter(limit raft.Duration) raft.Duration {
-	return raft.Duration(rand.Uint64N(uint64(limit)))
-}
-
-// lag returns by how much the time of day has advanced more than Go's monotonic clock.
-func (c clock) lag() time.Duration {
-	now := time.Now()
-	return now.Round(0).Sub(c.begun) - now.Sub(c.begun)
-}
 
 // A clockStop is the last sign that the clock has stood still: the time of day has advanced without it. That is so after a
 // suspend, and when a process is restored from a checkpoint. A time that was set looks the same.
@@ -53,8 +19,8 @@ const lagJitter = 50 * time.Millisecond
 // lastClockStop returns when the clock was last found to have stood still, or 0. Ages that begin earlier can't be measured.
 func (m *mainLoop) lastClockStop() raft.Instant {
 	stop := &m.reads.clockStop
-	if lag := m.config.environment.clockLag(); (lag - stop.lag).Abs() > lagJitter {
-		*stop = clockStop{lag, m.config.environment.clock.Now()}
+	if lag := m.config.host.clockLag(); (lag - stop.lag).Abs() > lagJitter {
+		*stop = clockStop{lag, m.config.host.clock.Now()}
 	}
 	return stop.noticedAt
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/wire"
@@ -74,7 +75,8 @@ type Config struct {
 	// Tracer receives sampled commands, elections and snapshots. It is optional.
 	Tracer Tracer
 
-	environment environment
+	environmentSlot
+	host host
 }
 
 const (
@@ -126,8 +128,7 @@ func (c *Config) setDefaultsAndCheck() error {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	c.environment.useMemoryNetwork(c.Listener)
-	c.environment.setDefaults(c.LeaseReads)
+	c.host.setDefaults(environment.Of(c), c.LeaseReads)
 	switch {
 	case c.Directory == "":
 		return &ConfigError{"Directory", `""`, "the path of a directory"}

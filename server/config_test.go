@@ -17,8 +17,8 @@ func TestSettingsHaveTheDocumentedDefaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := fmt.Sprintln(c.Address, c.ElectionTimeout, c.Heartbeat, c.CommandBytes, c.MaxClockErrorPPM, c.SnapshotRate>>20, c.JournalBytes>>20)
-	if want := "127.0.0.1:0 500ms 100ms 1048576 500 64 64\n"; got != want || c.Logger == nil || c.environment.clock == nil {
-		t.Errorf("got %s, logger %v, clock %v; want %s", got, c.Logger, c.environment.clock, want)
+	if want := "127.0.0.1:0 500ms 100ms 1048576 500 64 64\n"; got != want || c.Logger == nil || c.host.clock == nil {
+		t.Errorf("got %s, logger %v, clock %v; want %s", got, c.Logger, c.host.clock, want)
 	}
 }
 

@@ -58,7 +58,7 @@ func TestTheFlightRecorderResumesOnceThereIsSpace(t *testing.T) {
 			Directory: directory, Listener: &pipeListener{closed: make(chan struct{})},
 			JournalBytes: 8 * 64 << 10, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 		}
-		config.environment.clock = bubbleClock{time.Now()}
+		config.host.clock = bubbleClock{time.Now()}
 		s, err := New(config, contract.NewMachine())
 		if err != nil {
 			t.Fatal(err)

@@ -12,7 +12,7 @@ var errClockMayStop = errors.New("it may be a virtual machine, whose clock can s
 // distrustsClock reports whether lease reads must be served as linearizable ones. A leader whose clock has stopped would
 // use its lease after another leader was elected. A voter whose clock has stopped only protects its leader for longer.
 func (c *Config) distrustsClock() bool {
-	return c.LeaseReads && c.environment.clockMayStop && !c.TrustVMClock
+	return c.LeaseReads && c.host.clockMayStop && !c.TrustVMClock
 }
 
 // clockErrorPPM returns the bound for the core: the configured drift, and what a time service may add to it. Only the
@@ -30,7 +30,7 @@ func (c *Config) warnOfPlatform() {
 	if c.distrustsClock() {
 		c.Logger.Warn("no read is served by lease", "from", "this machine", "error", errClockMayStop)
 	}
-	if kind := c.environment.sharedFileSystem(c.Directory); kind != "" {
+	if kind := c.host.sharedFileSystem(c.Directory); kind != "" {
 		c.Logger.Warn("the data directory may be on a network file system", "kind", kind,
 			"advice", "use a local disk or a block volume: only the file system's locks keep a second machine out, and they can be off or expire")
 	}

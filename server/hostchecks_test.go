@@ -39,7 +39,7 @@ func (c *testCluster) isolateSlowLeader(ctx context.Context, config *Config, ppm
 	s.crash()
 	config.Listener, config.Peers = c.listen("1"), map[raft.ID]string{2: "2", 3: "3"}
 	config.ElectionTimeout = unit * time.Duration(contract.ElectionTimeout)
-	config.environment.clock, config.environment.dial = clock, c.dial
+	config.host.clock, config.host.dial = clock, c.dial
 	if err := s.run(config); err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func TestALeaseEndsBeforeSlewedVotersMayVote(t *testing.T) {
 func TestALeaderWhoseClockMayStopServesNoStaleReadUnlessItIsTrusted(t *testing.T) {
 	for _, trusted := range []bool{false, true} {
 		withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
-			config := &Config{TrustVMClock: trusted, environment: environment{clockMayStop: true}}
+			config := &Config{TrustVMClock: trusted, host: host{clockMayStop: true}}
 			if err := c.isolateSlowLeader(ctx, config, 1_000_000); err != nil {
 				return err
 			}
@@ -111,8 +111,8 @@ func TestAServerWarnsOfAClockAndAFileSystemThatItCannotRelyOn(t *testing.T) {
 	withTimeline(t, func(l *timeline) {
 		warn := func(leases, mayStop, trusted bool, fileSystem string) {
 			c := Config{Directory: "data", Logger: l.logger(), LeaseReads: leases, TrustVMClock: trusted}
-			c.environment.clockMayStop = mayStop
-			c.environment.sharedFileSystem = func(directory string) string { return map[string]string{"data": fileSystem}[directory] }
+			c.host.clockMayStop = mayStop
+			c.host.sharedFileSystem = func(directory string) string { return map[string]string{"data": fileSystem}[directory] }
 			c.warnOfPlatform()
 		}
 		warn(false, true, false, "")

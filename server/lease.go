@@ -48,7 +48,7 @@ func (p leaseTimeouts) checkLease(leader leaseTimeouts) error {
 // canUseLease reports whether all voters that may have granted this leader's lease protect it for long enough. A voter
 // that was never reached has granted nothing.
 func (m *mainLoop) canUseLease() bool {
-	if stop := m.lastClockStop(); stop != 0 && m.config.environment.clock.Now()-stop < raft.Instant(m.config.ElectionTimeout) {
+	if stop := m.lastClockStop(); stop != 0 && m.config.host.clock.Now()-stop < raft.Instant(m.config.ElectionTimeout) {
 		return false // the lease may be from before
 	}
 	configuration, _ := m.driver.Node().Configuration()

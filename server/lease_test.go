@@ -60,7 +60,7 @@ func TestOnlyAVoterWithAShorterTimeoutPreventsLeaseReads(t *testing.T) {
 }
 
 func TestALeaseReadNeedsARoundIfTheClockMayStop(t *testing.T) {
-	withScriptedServer(t, func(c *Config) { c.environment.clockMayStop = true }, func(s *scriptedServer) {
+	withScriptedServer(t, func(c *Config) { c.host.clockMayStop = true }, func(s *scriptedServer) {
 		s.expectCount(1, `msg="no read is served by lease" from="this machine"`)
 		s.lead("vvv")
 		s.leadFor(scriptedHeartbeat, 2)

@@ -112,7 +112,7 @@ func (m *mainLoop) open() error {
 // start starts the core, if the log has an identity. isNew: it was written just now.
 func (m *mainLoop) start(isNew bool) error {
 	settings := m.config.settings()
-	refusal := m.driver.Start(&settings, m.config.environment.clock, m.log, m)
+	refusal := m.driver.Start(&settings, m.config.host.clock, m.log, m)
 	if refusal.Code == raft.EmptyStore {
 		m.clearLeftoverMismatch()
 		return nil
@@ -324,10 +324,10 @@ func (m *mainLoop) markLogEnd() {
 func (m *mainLoop) sleepTime() time.Duration {
 	sleep := time.Hour
 	if m.running && m.oldCopyCheck.pending() {
-		return max(0, time.Duration(m.oldCopyCheck.until-m.config.environment.clock.Now()))
+		return max(0, time.Duration(m.oldCopyCheck.until-m.config.host.clock.Now()))
 	}
 	if m.running {
-		if deadline, now := m.driver.Deadline(), m.config.environment.clock.Now(); deadline <= now {
+		if deadline, now := m.driver.Deadline(), m.config.host.clock.Now(); deadline <= now {
 			return 0
 		} else if until := time.Duration(deadline - now); until > 0 && until < sleep {
 			sleep = until
@@ -370,7 +370,7 @@ func (m *mainLoop) failure() error {
 	}
 	if m.needsNewerProgram() {
 		return fmt.Errorf("server: the cluster requires release %d, and this program supports releases up to %d: install a newer one",
-			m.state.clusterVersion, m.config.environment.newestClusterVersion)
+			m.state.clusterVersion, m.config.host.newestClusterVersion)
 	}
 	if m.running && m.driver.Node().Role() == raft.Stopped {
 		err := &Error{Code: m.driver.Node().Stopped(), Err: m.snapshot.unreadable}
@@ -382,7 +382,7 @@ func (m *mainLoop) failure() error {
 
 // needsNewerProgram reports whether the cluster version is newer than this program supports.
 func (m *mainLoop) needsNewerProgram() bool {
-	return m.state.clusterVersion > m.config.environment.newestClusterVersion
+	return m.state.clusterVersion > m.config.host.newestClusterVersion
 }
 
 // apply applies the committed entries and answers their commands. It stops at an entry that raises the cluster version

@@ -44,7 +44,7 @@ func (a *oldCopyCheck) pending() bool { return a.detected != nil || a.Pending() 
 func (m *mainLoop) awaitOldCopyCheck() {
 	m.apply() // first, since it may take long, and the wait for peers has a limit
 	m.connectMembers()
-	m.oldCopyCheck.until = m.oldCopyCheck.Wait(m.config.environment.clock.Now(), raft.Duration(m.config.ElectionTimeout))
+	m.oldCopyCheck.until = m.oldCopyCheck.Wait(m.config.host.clock.Now(), raft.Duration(m.config.ElectionTimeout))
 	m.log.Flush()
 }
 

@@ -158,7 +158,7 @@ func TestAPeerThatIsNoMemberInTheLogIsAskedWhatItRemembers(t *testing.T) {
 			sentMore := make(chan bool, 9)
 			s := buildStore(t, membersOf("vvv")).startStepped(func(s *steppedServer) {
 				s.settings.Peers = map[raft.ID]string{9: c.address}
-				s.settings.environment.dial = answerWithRecord(c.peer.ID, oldcopy.PeerRecord{Index: c.index}, sentMore)
+				s.settings.host.dial = answerWithRecord(c.peer.ID, oldcopy.PeerRecord{Index: c.index}, sentMore)
 			})
 			s.dialBack(&handshake{identity: raft.Identity{Self: c.peer}, addresses: addresses{peer: c.address}})
 			s.resume()

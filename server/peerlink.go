@@ -321,7 +321,7 @@ func (l *peerLink) dropQueue() {
 func (l *peerLink) connect(parent context.Context) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(parent, l.config.ioTimeout())
 	defer cancel()
-	plain, err := l.config.environment.dial(ctx, l.currentAddress())
+	plain, err := l.config.host.dial(ctx, l.currentAddress())
 	if err != nil {
 		return nil, err
 	}

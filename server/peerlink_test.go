@@ -18,8 +18,8 @@ func TestCloseDoesNotWaitForAHandshake(t *testing.T) {
 		config := &Config{
 			Directory: t.TempDir(), Listener: &pipeListener{closed: make(chan struct{})}, Peers: map[raft.ID]string{2: "2"}, ElectionTimeout: time.Minute,
 		}
-		config.environment.clock = bubbleClock{time.Now()}
-		config.environment.dial = func(context.Context, string) (net.Conn, error) {
+		config.host.clock = bubbleClock{time.Now()}
+		config.host.dial = func(context.Context, string) (net.Conn, error) {
 			near, far := net.Pipe()
 			go func() { _, _ = io.Copy(io.Discard, far) }()
 			return near, nil
@@ -45,7 +45,7 @@ func TestCloseDoesNotWaitForAHandshake(t *testing.T) {
 func TestAPeerThatClosesEachConnectionIsDialledLessOften(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		config, calls := &Config{Directory: "none"}, 0
-		config.environment.dial = func(context.Context, string) (net.Conn, error) {
+		config.host.dial = func(context.Context, string) (net.Conn, error) {
 			calls++
 			near, far := net.Pipe()
 			go func() {

@@ -115,7 +115,7 @@ func withScriptedLink(t *testing.T, do func(*scriptedLink)) {
 		ctx, cancel := context.WithCancel(context.Background())
 		p := &scriptedLink{timeline: l, peers: map[string]func(net.Conn){}, context: &countingContext{Context: ctx}, cancel: cancel}
 		config := &Config{ElectionTimeout: 640 * time.Millisecond, SnapshotRate: 1 << 20, Logger: l.logger()}
-		config.environment.dial = func(attempt context.Context, address string) (net.Conn, error) {
+		config.host.dial = func(attempt context.Context, address string) (net.Conn, error) {
 			l.note("dial %s", address)
 			play := p.peers[address]
 			if p.dialled = attempt; play == nil {
@@ -190,7 +190,7 @@ func TestALeaderDialsWhileAnEmptyServerWaitsForItAndBeforeItIsForgotten(t *testi
 			defer cancel()
 			l, last, longest := idleLink(), time.Now(), time.Duration(0)
 			l.config.Logger, l.config.ElectionTimeout = slog.New(slog.DiscardHandler), c.timeout
-			l.config.environment.dial = func(ctx context.Context, _ string) (net.Conn, error) {
+			l.config.host.dial = func(ctx context.Context, _ string) (net.Conn, error) {
 				if longest, last = max(longest, time.Since(last)), time.Now(); c.silent {
 					<-ctx.Done()
 				}
@@ -419,7 +419,7 @@ func TestAnAddressMayChangeWhileALinkDials(t *testing.T) {
 	defer cancel()
 	l, dials := idleLink(), 0
 	l.config.Logger = slog.New(slog.DiscardHandler) // without an election timeout it does not pause
-	l.config.environment.dial = func(context.Context, string) (net.Conn, error) {
+	l.config.host.dial = func(context.Context, string) (net.Conn, error) {
 		if dials++; dials == 50 {
 			cancel()
 		}

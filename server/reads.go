@@ -61,7 +61,7 @@ func (m *mainLoop) readPoint(mode raft.ReadMode) (raft.ReadPoint, *Error) {
 // isFresh reports whether everything that was committed until the given time ago is applied.
 func (m *mainLoop) isFresh(staleness time.Duration) bool {
 	since, index := m.driver.Node().Fresh()
-	isRecent := since != 0 && m.config.environment.clock.Now()-since <= raft.Instant(staleness)
+	isRecent := since != 0 && m.config.host.clock.Now()-since <= raft.Instant(staleness)
 	return since >= m.lastClockStop() && isRecent && m.state.applied >= index
 }
 

@@ -85,7 +85,7 @@ func TestAReadWithinATimeIsServedAloneWhileTheStateIsFresh(t *testing.T) {
 type suspendedTime struct{ atomic.Int64 }
 
 func (s *suspendedTime) adapt(c *Config) {
-	c.environment.clockLag = func() time.Duration { return time.Duration(s.Load()) }
+	c.host.clockLag = func() time.Duration { return time.Duration(s.Load()) }
 }
 
 func TestAReadWithinATimeAsksTheLeaderAfterTheMachineWasSuspended(t *testing.T) {

@@ -38,11 +38,11 @@ func startServer(directory string, earlier bool, config *Config) (*runningServer
 	registers, ledger := contract.NewMachine(), newLedger()
 	s := &runningServer{server: auditedServer{ledger: ledger}, machine: &recordingMachine{Machine: registers, registers: registers, ledger: ledger}}
 	config.Directory = directory
-	config.LeaseReads = hasBootTime || config.environment.clock != nil
-	config.TrustVMClock = config.TrustVMClock || config.environment.clock == nil // processes of tests may run in one
+	config.LeaseReads = hasBootTime || config.host.clock != nil
+	config.TrustVMClock = config.TrustVMClock || config.host.clock == nil // processes of tests may run in one
 	config.Storage = wal.Options{SegmentBytes: max(config.Storage.SegmentBytes, 64<<10), Entries: 4096}
 	config.Logger = slog.New(logWatcher{s.machine})
-	config.environment.disk = func(d *osfile.Directory) disk {
+	config.host.disk = func(d *osfile.Directory) disk {
 		s.disk = newTestDisk(d)
 		if on, is := volumes.Load(directory); is {
 			s.disk.volume, _ = on.(*volume)
@@ -53,7 +53,7 @@ func startServer(directory string, earlier bool, config *Config) (*runningServer
 	config.Version = "earlier"
 	if !earlier {
 		config.Version = "newest"
-		config.environment.newestClusterVersion = newestClusterVersion + 1 // a cluster version without changes
+		config.host.newestClusterVersion = newestClusterVersion + 1 // a cluster version without changes
 	}
 	var err error
 	s.server.Server, err = New(config, s.machine)

@@ -59,7 +59,7 @@ func withScriptedServer(t *testing.T, adapt func(*Config), do func(s *scriptedSe
 			Directory: t.TempDir(), ElectionTimeout: scriptedTimeout, ClientAddress: "client-1", Version: "version-1", LeaseReads: true,
 			Storage: wal.Options{SegmentBytes: 256 << 10, BlockBytes: 512, Entries: 4096}, Tracer: s, Logger: s.logger(),
 		}
-		s.settings.environment = environment{clock: s.clock, dial: s.answerDial, sharedFileSystem: localFileSystem, disk: func(d *osfile.Directory) disk {
+		s.settings.host = host{clock: s.clock, dial: s.answerDial, sharedFileSystem: localFileSystem, disk: func(d *osfile.Directory) disk {
 			s.disk = newSyncCountingDisk(d)
 			return s.disk
 		}}

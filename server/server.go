@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -58,13 +59,13 @@ func (s *Server) open(machine statemachine.Machine) error {
 	if err := s.config.setDefaultsAndCheck(); err != nil {
 		return err
 	}
-	directory, err := osfile.Open(s.config.Directory)
+	directory, err := environment.In(environment.Of(&s.config), osfile.Open)(s.config.Directory)
 	if err != nil {
 		return err
 	}
 	s.config.warnOfPlatform()
 	s.loop = &mainLoop{
-		config: &s.config, directory: directory, disk: s.config.environment.disk(directory), state: newReplicatedState(machine), warnings: &s.warnings,
+		config: &s.config, directory: directory, disk: s.config.host.disk(directory), state: newReplicatedState(machine), warnings: &s.warnings,
 		traced: tracedCommands{tracer: s.config.Tracer}, sent: lastSentMessages{snapshots: map[raft.Member]raft.Index{}}, lastContact: map[raft.ID]time.Time{},
 	}
 	m := s.loop
@@ -108,7 +109,7 @@ func (s *Server) start() error {
 // listen opens the listener, if Config has none, and determines the address that peers are told.
 func (s *Server) listen() error {
 	if s.listener == nil {
-		listener, err := net.Listen("tcp", s.config.Address)
+		listener, err := environment.Of(&s.config).Listen(s.config.Address)
 		if err != nil {
 			return fmt.Errorf("server: can't listen for peers: %w", err)
 		}

@@ -135,7 +135,7 @@ func TestAServerThatCannotContinueSaysWhy(t *testing.T) {
 }
 
 func TestNothingIsAppliedAfterAClusterVersionThatIsTooNew(t *testing.T) {
-	withScriptedServer(t, func(c *Config) { c.environment.newestClusterVersion = 2 }, func(s *scriptedServer) {
+	withScriptedServer(t, func(c *Config) { c.host.newestClusterVersion = 2 }, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(2)}, commandEntry("before"), raft.Entry{Data: encodeClusterVersionCommand(3)}, commandEntry("after"))
 		s.ending().is("server: the cluster requires release 3, and this program supports releases up to 2: install a newer one")

@@ -68,7 +68,7 @@ func (s *Server) Status(ctx context.Context) (Status, error) {
 
 func (m *mainLoop) status() Status {
 	m.log.Stored(&m.stored)
-	status := Status{Identity: m.stored.Identity, Release: m.state.clusterVersion, NewestRelease: m.config.environment.newestClusterVersion}
+	status := Status{Identity: m.stored.Identity, Release: m.state.clusterVersion, NewestRelease: m.config.host.newestClusterVersion}
 	if status.Identity.Cluster == 0 {
 		r := &m.refusedPeers // as of the beginning of this round: a stall since is not subtracted yet
 		status.DialledBy, status.JustStarted = r.recent(r.awakeAt), r.awakeAt.Sub(r.listeningSince) < m.config.longestDialGap()

@@ -68,7 +68,7 @@ func (b *storeBuilder) startStepped(changes ...func(*steppedServer)) *steppedSer
 func newSteppedServer(t *testing.T, settings Config) *steppedServer {
 	s := &steppedServer{timeline: newTimeline(t), settings: settings, resume: func() {}, stop: func() {}}
 	s.settings.ElectionTimeout, s.settings.JournalBytes, s.settings.Logger = steppedTimeout, -1, s.logger()
-	s.settings.environment = environment{clock: newExactClock(), disk: s.device.attach, sharedFileSystem: localFileSystem}
+	s.settings.host = host{clock: newExactClock(), disk: s.device.attach, sharedFileSystem: localFileSystem}
 	t.Cleanup(func() { s.stop() })
 	return s
 }
@@ -79,8 +79,8 @@ func (s *steppedServer) launch() {
 	config, stopping := s.settings, make(chan struct{})
 	listener := &pipeListener{closed: make(chan struct{})}
 	config.Listener = listener
-	if config.environment.dial == nil {
-		config.environment.dial = func(_ context.Context, address string) (net.Conn, error) {
+	if config.host.dial == nil {
+		config.host.dial = func(_ context.Context, address string) (net.Conn, error) {
 			s.note("dial %s", address)
 			<-stopping
 			return nil, net.ErrClosed

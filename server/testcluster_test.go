@@ -66,8 +66,8 @@ func (s *testServer) open() error {
 	for other := 1; other <= len(s.cluster.servers); other++ {
 		config.Peers[raft.ID(other)] = fmt.Sprint(other)
 	}
-	config.environment.clock = bubbleClock{time.Now()}
-	config.environment.dial = s.cluster.dial
+	config.host.clock = bubbleClock{time.Now()}
+	config.host.dial = s.cluster.dial
 	config.Storage.SegmentBytes = s.segmentBytes
 	return s.run(config)
 }

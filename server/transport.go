@@ -27,7 +27,7 @@ func (m *mainLoop) setIdentity(identity *raft.Identity) {
 	own := *identity
 	at := addresses{m.config.Advertise, m.config.ClientAddress}
 	m.transport.handshake = &handshake{
-		oldest: oldestProtocol, newest: newestProtocol, identity: own, newestClusterVersion: m.config.environment.newestClusterVersion, addresses: at,
+		oldest: oldestProtocol, newest: newestProtocol, identity: own, newestClusterVersion: m.config.host.newestClusterVersion, addresses: at,
 		info: peerInfo{version: m.config.Version},
 	}
 	m.addresses.handshakes[own.Self.ID], m.addresses.latest[own.Self.ID] = m.transport.handshake, at
@@ -162,7 +162,7 @@ func (m *mainLoop) observe(in *inboundMessage) {
 	case message.Kind == raft.Vote && message.Force:
 		m.transferTerm = message.Term
 	case message.Kind == raft.Heartbeat:
-		m.clockDrift.addHeartbeat(message, m.now, m.config.environment.clock.Now())
+		m.clockDrift.addHeartbeat(message, m.now, m.config.host.clock.Now())
 	case message.Kind == raft.SnapshotChunk && message.Offset == 0:
 		m.snapshot.arrivingSince = m.now
 	}

@@ -83,7 +83,7 @@ func (s *Status) finalClusterVersion() (uint32, error) {
 // chooseFirstClusterVersion has the first leader of a new cluster set the newest version that all initial members
 // support. None of them has run an older program there that it could go back to.
 func (m *mainLoop) chooseFirstClusterVersion() {
-	version, complete := m.config.environment.newestClusterVersion, true
+	version, complete := m.config.host.newestClusterVersion, true
 	configuration, _ := m.driver.Node().Configuration()
 	for slot, member := range configuration.Members {
 		if configuration.AllMembers()>>slot&1 == 0 {

@@ -343,7 +343,7 @@ func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
 
 func TestTheFirstLeaderProposesTheNewestClusterVersionOfAllInitialMembers(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
-		s := buildStore(t, membersOf("vvv")).startStepped(func(s *steppedServer) { s.settings.environment.newestClusterVersion = 4 })
+		s := buildStore(t, membersOf("vvv")).startStepped(func(s *steppedServer) { s.settings.host.newestClusterVersion = 4 })
 		s.electByTimeout()
 		for _, c := range []struct {
 			supported    []uint32 // by servers 2 and 3, as far as they have connected

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/internal/memnet"
@@ -92,14 +93,16 @@ func TestAFollowerServesAReadByLeaseAsALinearizableOne(t *testing.T) {
 	})
 }
 
-// It runs in real time, because leases are measured by the system's clock.
 func TestALeaderThatAllowsLeasesServesAReadByLease(t *testing.T) {
 	t.Parallel()
 	network := memnet.New()
-	s, err := New(&Config{Listener: network.Listen(memcluster.Address(1)), Server: server.Config{
+	config := Config{Listener: network.Listen(memcluster.Address(1)), Server: server.Config{
 		Directory: t.TempDir(), Listener: network.Listen(memcluster.PeerAddress(1)), Storage: wal.Options{SegmentBytes: 2 << 20, Entries: 1 << 14},
 		JournalBytes: -1, ElectionTimeout: 20 * time.Millisecond, LeaseReads: true, TrustVMClock: true,
-	}})
+	}}
+	env := environment.Environment{Dialer: network.Dialer(memcluster.Host(1)), Clock: environment.NewVirtualClock()}
+	environment.Set(&config.Server, env)
+	s, err := New(&config)
 	if err != nil {
 		t.Fatal(err)
 	}

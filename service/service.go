@@ -21,8 +21,9 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/clientconn"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
-	"github.com/driftless-raft/driftless/internal/memnet"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -125,7 +126,7 @@ func New(config *Config) (*Service, error) {
 			c.Address = "127.0.0.1:0"
 		}
 		var err error
-		if listener, err = net.Listen("tcp", c.Address); err != nil {
+		if listener, err = environment.Of(&c.Server).Listen(c.Address); err != nil {
 			return nil, fmt.Errorf("service: can't listen for clients: %w", err)
 		}
 	}
@@ -189,10 +190,7 @@ func (s *Service) serve(c *Config, keyValue *keyValueServer) {
 	}
 	keyValue.ended = ended
 	check := clusterIDCheck{keyValue}
-	options := check.dialOptions()
-	if dial := memnet.DialerOf(c.Listener); dial != nil {
-		options = append(options, grpc.WithContextDialer(dial))
-	}
+	options := append(check.dialOptions(), clientconn.DialIn(environment.Of(&c.Server)))
 	s.connections = newMemberConnections(c.ForwardTLS, options...)
 	// Forwarded requests carry this server's certificate, which is an operator's: so the client is authorized first.
 	authorized, forwarded := operatorNames(c.Operators), &grpcForwarder{keyValue: keyValue, connections: s.connections, ownAddress: c.Server.ClientAddress}

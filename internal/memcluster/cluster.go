@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/memnet"
 	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/raft"
@@ -117,6 +118,8 @@ func (c *Cluster[S]) TryStart(id raft.ID) error {
 		Directory: c.Directory(id), Listener: c.Network.Listen(PeerAddress(id)), Peers: map[raft.ID]string{},
 		Storage: wal.Options{SegmentBytes: 2 << 20, Entries: 1 << 14}, JournalBytes: -1, Logger: slog.New(c.Logged(id).Handler()),
 	}
+	env := environment.Environment{Dialer: c.Network.Dialer(Host(id)), Clock: environment.NewVirtualClock()}
+	environment.Set(&config, env)
 	for peer := raft.ID(1); int(peer) <= c.size; peer++ {
 		config.Peers[peer] = PeerAddress(peer)
 	}

@@ -24,6 +24,7 @@ import (
 	"os"
 	"sync"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -32,8 +33,8 @@ import (
 // until Perform.
 type Directory struct {
 	path    string
-	root    *os.Root // by which files can be renamed and removed while they are open, on Windows, too
-	handle  *os.File // the directory's
+	files   environment.FileSystem
+	root    environment.Directory
 	locks   locks
 	waiting []wal.Operation
 
@@ -42,48 +43,42 @@ type Directory struct {
 	reclaimer *reclaimer // of the Worker whose operation it is, or nil
 
 	mutex sync.Mutex // of open: a Worker writes while the log's owner reads
-	open  map[wal.File]*os.File
+	open  map[wal.File]environment.File
 }
 
 // Open opens a directory, and makes it if there is none. It returns a *LockedError
 // where another process has it open.
-func Open(path string) (*Directory, error) {
-	if err := os.MkdirAll(path, 0o750); err != nil {
+func Open(path string) (*Directory, error) { return openIn(environment.SystemFiles{}, path) }
+
+func init() {
+	environment.Register(Open, func(e environment.Environment) func(string) (*Directory, error) {
+		return func(path string) (*Directory, error) { return openIn(e.Files(), path) }
+	})
+}
+
+func openIn(files environment.FileSystem, path string) (*Directory, error) {
+	if err := files.MkdirAll(path, 0o750); err != nil {
 		return nil, fmt.Errorf("osfile: making the directory of a store: %w", err)
 	}
-	taken, err := lockDirectory(path, true)
+	taken, err := lockDirectory(files, path, true)
 	if err != nil {
 		return nil, err
 	}
-	if err := syncParents(path); err != nil {
+	if err := syncParents(files, path); err != nil {
 		return nil, errors.Join(fmt.Errorf("osfile: making the directory of a store durable: %w", err), taken.release())
 	}
-	d, err := newDirectory(path)
+	root, err := files.OpenDirectory(path)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("osfile: opening the directory of a store: %w", err), taken.release())
 	}
-	d.locks = taken
-	return d, nil
-}
-
-// newDirectory opens a directory.
-func newDirectory(path string) (*Directory, error) {
-	handle, err := openDirectory(path)
-	if err != nil {
-		return nil, err
-	}
-	root, err := os.OpenRoot(path)
-	if err != nil {
-		return nil, errors.Join(err, handle.Close())
-	}
-	return &Directory{path: path, root: root, handle: handle, open: map[wal.File]*os.File{}}, nil
+	return &Directory{path: path, files: files, root: root, locks: taken, open: map[wal.File]environment.File{}}, nil
 }
 
 // Close closes all files. Operations that wait are not carried out.
 func (d *Directory) Close() error {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
-	err := errors.Join(d.root.Close(), d.handle.Close())
+	err := d.root.Close()
 	for file, handle := range d.open {
 		err = errors.Join(err, handle.Close())
 		delete(d.open, file)
@@ -147,7 +142,7 @@ func (d *Directory) attempt(o *wal.Operation) error {
 	case wal.Remove:
 		return d.remove(o.File)
 	case wal.SyncDirectory:
-		return d.handle.Sync()
+		return d.root.Sync()
 	}
 	handle, err := d.handleOf(o.File)
 	if err != nil {
@@ -155,18 +150,18 @@ func (d *Directory) attempt(o *wal.Operation) error {
 	}
 	switch o.Kind {
 	case wal.Allocate:
-		if free, known := freeBytes(d.path); known && o.Spare > 0 && free < o.Size+o.Spare {
+		if free, known := d.files.FreeBytes(d.path); known && o.Spare > 0 && free < o.Size+o.Spare {
 			return fmt.Errorf("%w: %d bytes are free, of which %d are kept for a snapshot", wal.ErrNoSpace, free, o.Spare)
 		}
-		return allocate(handle, int64(o.Size))
+		return handle.Allocate(int64(o.Size))
 	case wal.Write:
 		_, err = handle.WriteAt(o.Bytes, int64(o.Offset))
 		if o.File.Kind == wal.TemporaryFile { // a snapshot: one sync of all of it would hold up the log for seconds
-			startWriteback(handle, int64(o.Offset), int64(len(o.Bytes)))
+			handle.StartWriteback(int64(o.Offset), int64(len(o.Bytes)))
 		}
 		return err
 	case wal.Sync:
-		return syncData(handle)
+		return handle.SyncData()
 	}
 	return fmt.Errorf("osfile: %v is no operation", o.Kind)
 }
@@ -215,7 +210,7 @@ func (d *Directory) remove(file wal.File) error {
 	case d.reclaimer == nil || !d.reclaimer.accepts(handle):
 		return handle.Close()
 	}
-	if err := d.handle.Sync(); err != nil { // else a crash could bring the file back with a part of its contents
+	if err := d.root.Sync(); err != nil { // else a crash could bring the file back with a part of its contents
 		return errors.Join(err, handle.Close())
 	}
 	d.reclaimer.files <- handle
@@ -230,7 +225,7 @@ func (d *Directory) closeFile(file wal.File) error {
 }
 
 // takeHandle returns the handle of an open file, which the caller must close, or nil.
-func (d *Directory) takeHandle(file wal.File) *os.File {
+func (d *Directory) takeHandle(file wal.File) environment.File {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	handle := d.open[file]
@@ -239,7 +234,7 @@ func (d *Directory) takeHandle(file wal.File) *os.File {
 }
 
 // handleOf is the file's handle. Files stay open until they are removed.
-func (d *Directory) handleOf(file wal.File) (*os.File, error) {
+func (d *Directory) handleOf(file wal.File) (environment.File, error) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	if handle := d.open[file]; handle != nil {
@@ -270,19 +265,19 @@ func (d *Directory) Settle() error {
 		if err := handle.Sync(); err != nil {
 			return err
 		}
-		if err := dropCache(handle); err != nil {
+		if err := handle.DropCache(); err != nil {
 			return err
 		}
 	}
-	return d.handle.Sync()
+	return d.root.Sync()
 }
 
 // List implements [wal.Files].
-func (d *Directory) List() ([]wal.File, error) { return list(d.path) }
+func (d *Directory) List() ([]wal.File, error) { return list(d.files, d.path) }
 
 // list returns the files of a store in a directory.
-func list(path string) ([]wal.File, error) {
-	entries, err := os.ReadDir(path)
+func list(system environment.FileSystem, path string) ([]wal.File, error) {
+	entries, err := system.ReadDir(path)
 	if err != nil {
 		return nil, err
 	}
@@ -318,7 +313,7 @@ func (d *Directory) Written(file wal.File) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return min(dataEnd(handle, size), size), nil
+	return min(handle.DataEnd(size), size), nil
 }
 
 // ReadAt implements [wal.Files].

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
@@ -55,15 +56,19 @@ func TestAHandleThatFailsIsTheErrorOfEachCall(t *testing.T) {
 				f.Errorf("call %d returns %v", i, err)
 			}
 		}
-		if _, err := lockDirectory(filepath.Join(f.directory.path, "missing"), false); !errors.Is(err, os.ErrNotExist) {
+		if _, err := lockDirectory(f.directory.files, filepath.Join(f.directory.path, "missing"), false); !errors.Is(err, os.ErrNotExist) {
 			f.Errorf("locking a missing directory: %v", err)
 		}
 	})
 }
 
+type unsyncable struct{ environment.Directory }
+
+func (unsyncable) Sync() error { return os.ErrClosed }
+
 func TestAFileIsNotFreedInStepsUnlessItsRemovalIsDurable(t *testing.T) {
 	withObsoleteFile(t, func(f *obsoleteFile) {
-		f.directory.handle.Close()
+		f.directory.root = unsyncable{f.directory.root}
 		if err := f.directory.remove(f.name); !errors.Is(err, os.ErrClosed) {
 			f.Errorf("got %v", err)
 		}
@@ -87,7 +92,7 @@ func TestOnlySoManyLargeFilesWaitToBeFreedAndOnlyOnADiskWithRoom(t *testing.T) {
 	} {
 		withObsoleteFile(t, func(f *obsoleteFile) {
 			defer f.handle.Close()
-			r := &reclaimer{free: func() (uint64, bool) { return c.free, c.known }, files: make(chan *os.File, reclaimFilesMax)}
+			r := &reclaimer{free: func() (uint64, bool) { return c.free, c.known }, files: make(chan environment.File, reclaimFilesMax)}
 			for range c.waiting {
 				r.files <- nil
 			}
@@ -104,7 +109,7 @@ func TestAFileThatWasNeverWrittenHasNoDataAndEndsBeforeTheLargestOffset(t *testi
 		if _, err := f.directory.ReadAt(f.name, make([]byte, 1), 1<<63); !errors.Is(err, io.EOF) {
 			f.Errorf("reading far beyond its end: %v", err)
 		}
-		if _, err := f.handle.Seek(0, unix.SEEK_DATA); err == nil {
+		if _, err := f.handle.(environment.SystemFile).Seek(0, unix.SEEK_DATA); err == nil {
 			f.Skip("this file system knows no holes")
 		}
 		if end, err := f.directory.Written(f.name); end != 0 || err != nil {

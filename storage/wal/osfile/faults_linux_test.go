@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
@@ -145,15 +146,16 @@ func TestASmallFileThatCannotBeWrittenKeepsItsContentAndLeavesNoPart(t *testing.
 	}
 	for _, call := range []uint32{unix.SYS_FALLOCATE, unix.SYS_WRITE, unix.SYS_FSYNC, unix.SYS_RENAMEAT} {
 		err := fault{call, unix.ENOSPC, 0}.during(t, func() error { return d.WriteFile("notes", []byte("newer")) })
-		content, _ := d.root.ReadFile("notes")
-		if _, part := d.root.Stat("notes.part"); !errors.Is(err, unix.ENOSPC) || string(content) != "olinr" || part == nil {
+		content, _ := os.ReadFile(filepath.Join(d.path, "notes"))
+		_, part := os.Stat(filepath.Join(d.path, "notes.part"))
+		if !errors.Is(err, unix.ENOSPC) || string(content) != "olinr" || part == nil {
 			t.Errorf("call %d fails: got %v, the content %q, and for the part %v", call, err, content, part)
 		}
 	}
 }
 
 func TestAReaderDoesNotTakeAFailedReadForTheEndOfACutSegment(t *testing.T) {
-	r := &Reader{path: withSegments(t).path}
+	r := &Reader{path: withSegments(t).path, files: environment.SystemFiles{}}
 	r.Cut(openSegment, 1)
 	err := fault{unix.SYS_PREAD64, unix.EIO, 0}.during(t, func() error {
 		_, err := r.ReadAt(openSegment, make([]byte, 1), 0)
@@ -242,7 +244,7 @@ func TestAStoreThatLacksDescriptorsNamesTheStepAndReleasesItsLocks(t *testing.T)
 	if !strings.Contains(texts, "opening the directory of a store") {
 		t.Errorf("the errors are\n%s", texts)
 	}
-	if _, err := newDirectory(filepath.Join(d.path, "missing")); !errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrInvalid) {
+	if _, err := d.files.OpenDirectory(filepath.Join(d.path, "missing")); !errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrInvalid) {
 		t.Errorf("entering a directory that has gone: %v", err)
 	}
 }
@@ -256,7 +258,7 @@ func TestAClosedHandleIsReportedAndAFileWithoutOneIsRemoved(t *testing.T) {
 			t.Errorf("call %d returns %v", i, err)
 		}
 	}
-	if err := syncData(nil); !errors.Is(err, os.ErrInvalid) {
+	if err := new(environment.SystemFile).SyncData(); !errors.Is(err, os.ErrInvalid) {
 		t.Errorf("a sync without a file: %v", err)
 	}
 	if err := d.remove(closedSegment); err != nil {
@@ -266,7 +268,7 @@ func TestAClosedHandleIsReportedAndAFileWithoutOneIsRemoved(t *testing.T) {
 
 func TestAFileThatCannotBeShrunkDoesNotHoldUpTheReclaimer(t *testing.T) {
 	withObsoleteFile(t, func(f *obsoleteFile) {
-		readOnly, err := f.directory.root.Open(f.name.String())
+		readOnly, err := f.directory.root.OpenFile(f.name.String(), os.O_RDONLY, 0)
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -356,7 +358,7 @@ func TestASyncIsReportedBeforeTheNextOperationBegins(t *testing.T) {
 }
 
 func TestAReaderKeepsNoFileOpen(t *testing.T) {
-	r := &Reader{path: withSegments(t).path}
+	r := &Reader{path: withSegments(t).path, files: environment.SystemFiles{}}
 	before, _ := os.ReadDir("/proc/self/fd")
 	_, err := r.ReadAt(openSegment, make([]byte, 1), 0)
 	if after, _ := os.ReadDir("/proc/self/fd"); err != nil || len(after) > len(before) {

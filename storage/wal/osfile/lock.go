@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"runtime"
 
-	"github.com/driftless-raft/driftless/internal/lock"
+	"github.com/driftless-raft/driftless/internal/environment"
 )
 
 // lockFile is locked as well as its directory, since network file systems pass only the locks of files on to other
@@ -30,18 +30,18 @@ func (e *LockedError) Error() string {
 func (e *LockedError) Unwrap() error { return e.Err }
 
 // locks are the open files that keep other processes out of a directory.
-type locks []*os.File
+type locks []environment.File
 
 // lockDirectory takes the locks of a directory. Unless it is for writing, it creates nothing.
-func lockDirectory(path string, writing bool) (locks, error) {
+func lockDirectory(files environment.FileSystem, path string, writing bool) (locks, error) {
 	var held locks
 	if runtime.GOOS != "windows" { // releases up to 0.6.0 lock the file on Windows, and only the directory elsewhere
-		directory, err := os.Open(path)
+		directory, err := environment.Open(files, path)
 		if err != nil {
 			return nil, fmt.Errorf("osfile: opening the directory of a store: %w", err)
 		}
 		held = append(held, directory)
-		if err := lock.Take(directory); err != nil {
+		if err := directory.Lock(); err != nil {
 			return nil, errors.Join(&LockedError{path, err}, held.release())
 		}
 	}
@@ -49,7 +49,7 @@ func lockDirectory(path string, writing bool) (locks, error) {
 	if writing {
 		flags = os.O_RDWR | os.O_CREATE
 	}
-	file, err := os.OpenFile(filepath.Join(path, lockFile), flags, 0o640)
+	file, err := files.OpenFile(filepath.Join(path, lockFile), flags, 0o640)
 	switch {
 	case !writing && errors.Is(err, fs.ErrNotExist):
 		return held, nil
@@ -59,7 +59,7 @@ func lockDirectory(path string, writing bool) (locks, error) {
 		return nil, errors.Join(fmt.Errorf("osfile: opening the directory of a store: %w", err), held.release())
 	}
 	held = append(held, file)
-	if err := lock.TakeAcrossMachines(file, writing); err != nil {
+	if err := file.LockAcrossMachines(writing); err != nil {
 		return nil, errors.Join(&LockedError{path, err}, held.release())
 	}
 	return held, nil
@@ -67,7 +67,7 @@ func lockDirectory(path string, writing bool) (locks, error) {
 
 func (l locks) release() (err error) {
 	for _, file := range l {
-		err = errors.Join(err, lock.Release(file))
+		err = errors.Join(err, file.Release())
 	}
 	return err
 }

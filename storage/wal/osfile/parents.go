@@ -4,24 +4,26 @@ import (
 	"errors"
 	"path/filepath"
 	"syscall"
+
+	"github.com/driftless-raft/driftless/internal/environment"
 )
 
 // syncParents makes the name of a store's directory durable, and the names of all directories above it: this process
 // or another may have made, copied or moved them a moment ago.
-func syncParents(path string) error {
+func syncParents(files environment.FileSystem, path string) error {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return err
 	}
-	if resolved, err := filepath.EvalSymlinks(path); err == nil && resolved != path {
-		return errors.Join(syncAbove(resolved), syncAbove(path)) // a link may be new as well
+	if resolved, err := files.EvalSymlinks(path); err == nil && resolved != path {
+		return errors.Join(syncAbove(files, resolved), syncAbove(files, path)) // a link may be new as well
 	}
-	return syncAbove(path)
+	return syncAbove(files, path)
 }
 
-func syncAbove(path string) error {
+func syncAbove(files environment.FileSystem, path string) error {
 	for parent := filepath.Dir(path); parent != path; path, parent = parent, filepath.Dir(parent) {
-		handle, err := openDirectory(parent)
+		handle, err := files.OpenDirectory(parent)
 		if err != nil {
 			continue // the store's user need not have the right to read it
 		}

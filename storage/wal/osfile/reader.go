@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -15,23 +15,32 @@ import (
 // a server has left. It is a [wal.Files] and a [wal.Executor] that carries nothing out.
 type Reader struct {
 	path  string
+	files environment.FileSystem
 	locks locks
 	cut   wal.File // the last segment that is shown, if Cut has said so
 	end   uint64   // and where it ends
 }
 
 // Read opens a directory for reading only. It returns a *LockedError where another process has it open.
-func Read(path string) (*Reader, error) {
-	if info, err := os.Stat(path); err != nil {
+func Read(path string) (*Reader, error) { return readIn(environment.SystemFiles{}, path) }
+
+func init() {
+	environment.Register(Read, func(e environment.Environment) func(string) (*Reader, error) {
+		return func(path string) (*Reader, error) { return readIn(e.Files(), path) }
+	})
+}
+
+func readIn(files environment.FileSystem, path string) (*Reader, error) {
+	if info, err := files.Stat(path); err != nil {
 		return nil, err
 	} else if !info.IsDir() {
 		return nil, fmt.Errorf("osfile: %s is no directory", path)
 	}
-	taken, err := lockDirectory(path, false)
+	taken, err := lockDirectory(files, path, false)
 	if err != nil {
 		return nil, err
 	}
-	return &Reader{path: path, locks: taken}, nil
+	return &Reader{path: path, files: files, locks: taken}, nil
 }
 
 // Cut has the log end at an offset of a segment, as if nothing had been written since: for what is before
@@ -49,7 +58,7 @@ func (*Reader) Settle() error { return nil }
 
 // List implements [wal.Files].
 func (r *Reader) List() ([]wal.File, error) {
-	files, err := list(r.path)
+	files, err := list(r.files, r.path)
 	return slices.DeleteFunc(files, func(f wal.File) bool {
 		return r.cut != (wal.File{}) && f.Kind == wal.SegmentFile && f.Number > r.cut.Number
 	}), err
@@ -60,7 +69,7 @@ const sizeUnit = 64 << 10
 
 // Size implements [wal.Files].
 func (r *Reader) Size(file wal.File) (uint64, error) {
-	info, err := os.Stat(filepath.Join(r.path, file.String()))
+	info, err := r.files.Stat(filepath.Join(r.path, file.String()))
 	if err != nil {
 		return 0, err
 	}
@@ -75,7 +84,7 @@ func (r *Reader) ReadAt(file wal.File, into []byte, offset uint64) (int, error) 
 	if offset > 1<<62 {
 		return 0, io.EOF
 	}
-	handle, err := os.Open(filepath.Join(r.path, file.String()))
+	handle, err := environment.Open(r.files, filepath.Join(r.path, file.String()))
 	if err != nil {
 		return 0, err
 	}

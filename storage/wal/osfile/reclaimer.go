@@ -1,15 +1,16 @@
 package osfile
 
 import (
-	"os"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/environment"
 )
 
 // A reclaimer frees the space of removed files in small steps. A snapshot makes gigabytes obsolete at once, on all
 // servers, and a disk that discards so many blocks can hold up syncs for longer than an election timeout.
 type reclaimer struct {
 	free     func() (bytes uint64, known bool) // of the disk
-	files    chan *os.File
+	files    chan environment.File
 	stopping chan struct{}
 	stopped  chan struct{}
 }
@@ -22,7 +23,7 @@ const (
 )
 
 func startReclaimer(free func() (uint64, bool)) *reclaimer {
-	r := &reclaimer{free, make(chan *os.File, reclaimFilesMax), make(chan struct{}), make(chan struct{})}
+	r := &reclaimer{free, make(chan environment.File, reclaimFilesMax), make(chan struct{}), make(chan struct{})}
 	go func() {
 		defer close(r.stopped)
 		for file := range r.files {
@@ -35,9 +36,9 @@ func startReclaimer(free func() (uint64, bool)) *reclaimer {
 
 // accepts reports whether a removed file is to be freed in steps. One that has a hard link, or that another
 // program is copying, must keep its contents.
-func (r *reclaimer) accepts(file *os.File) bool {
+func (r *reclaimer) accepts(file environment.File) bool {
 	info, err := file.Stat()
-	return err == nil && len(r.files) < reclaimFilesMax && r.canWait(info.Size()) && isLastReference(file)
+	return err == nil && len(r.files) < reclaimFilesMax && r.canWait(info.Size()) && file.IsLastReference()
 }
 
 // canWait reports whether so many bytes take more than a step, and the disk is far from needing them.
@@ -46,7 +47,7 @@ func (r *reclaimer) canWait(size int64) bool {
 	return size > reclaimBytes && known && free > 1<<30+4*uint64(size)
 }
 
-func (r *reclaimer) shrink(file *os.File) {
+func (r *reclaimer) shrink(file environment.File) {
 	info, err := file.Stat()
 	if err != nil {
 		return

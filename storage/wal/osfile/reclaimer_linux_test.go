@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
@@ -23,7 +24,7 @@ type obsoleteFile struct {
 	*testing.T
 	directory *Directory
 	name      wal.File
-	handle    *os.File
+	handle    environment.File
 	free      atomic.Uint64
 }
 

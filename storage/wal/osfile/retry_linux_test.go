@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
@@ -29,10 +30,10 @@ func TestNamesThatAreHeldForAMomentAreChangedAfterwards(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
-	if err := setImmutable(d.handle, true); err != nil {
+	if err := setImmutable(d.locks[0].(environment.SystemFile).File, true); err != nil {
 		t.Skipf("it takes root, and a file system with chattr: %v", err)
 	}
-	defer setImmutable(d.handle, false)
+	defer setImmutable(d.locks[0].(environment.SystemFile).File, false)
 	temporary, snapshot := wal.File{Kind: wal.TemporaryFile, Number: 1}, wal.File{Kind: wal.SnapshotFile, Number: 1}
 	create := func() error { return d.execute(&wal.Operation{Kind: wal.Create, File: temporary}) }
 	virtualtime.Test(t, func(t *testing.T) {
@@ -46,8 +47,8 @@ func TestNamesThatAreHeldForAMomentAreChangedAfterwards(t *testing.T) {
 			func() error { return d.WriteFile("other", []byte{1}) },
 		} {
 			released := make(chan error, 1)
-			time.AfterFunc(time.Second, func() { released <- setImmutable(d.handle, false) })
-			if err := errors.Join(change(), <-released, setImmutable(d.handle, true)); err != nil {
+			time.AfterFunc(time.Second, func() { released <- setImmutable(d.locks[0].(environment.SystemFile).File, false) })
+			if err := errors.Join(change(), <-released, setImmutable(d.locks[0].(environment.SystemFile).File, true)); err != nil {
 				t.Error(err)
 			}
 		}

@@ -3,16 +3,9 @@ package osfile
 import (
 	"errors"
 	"os"
-	"syscall"
 
 	"golang.org/x/sys/windows"
 )
-
-// openDirectory opens a directory for writing, since Windows syncs nothing else. Only with
-// this flag does it open a directory at all.
-func openDirectory(path string) (*os.File, error) {
-	return os.OpenFile(path, os.O_RDWR|syscall.FILE_FLAG_BACKUP_SEMANTICS, 0)
-}
 
 // mayBeHeld reports whether an error is what another program causes by having a file open.
 func mayBeHeld(err error) bool {

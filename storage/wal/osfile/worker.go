@@ -77,7 +77,7 @@ func (w *Worker) execute(r *reclaimer, o *wal.Operation) Completion {
 func (w *Worker) Submit(o wal.Operation) { w.waiting <- o }
 
 // Free is how many bytes of the disk are free, and whether that is known.
-func (w *Worker) Free() (uint64, bool) { return freeBytes(w.directory.path) }
+func (w *Worker) Free() (uint64, bool) { return w.directory.files.FreeBytes(w.directory.path) }
 
 // Done receives completed operations, in the order of their numbers. It is closed
 // when the worker has stopped.

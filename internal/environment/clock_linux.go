@@ -1,4 +1,4 @@
-package server
+package environment
 
 import (
 	"syscall"
@@ -16,7 +16,7 @@ const (
 func bootTime() raft.Instant {
 	var t syscall.Timespec
 	if _, _, code := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, clockBootTime, uintptr(unsafe.Pointer(&t)), 0); code != 0 {
-		panic("server: the system has no CLOCK_BOOTTIME: " + code.Error()) // since Linux 2.6.39 it has
+		panic("environment: the system has no CLOCK_BOOTTIME: " + code.Error()) // since Linux 2.6.39 it has
 	}
 	return raft.Instant(t.Nano())
 }

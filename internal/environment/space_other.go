@@ -1,6 +1,6 @@
 //go:build !darwin && !linux && !windows
 
-package osfile
+package environment
 
 // freeBytes is not known here.
 func freeBytes(string) (uint64, bool) { return 0, false }

@@ -1,6 +1,6 @@
 //go:build !linux || !(amd64 || arm64 || loong64 || ppc64le || riscv64 || s390x)
 
-package osfile
+package environment
 
 import "os"
 

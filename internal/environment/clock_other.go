@@ -1,6 +1,6 @@
 //go:build !linux
 
-package server
+package environment
 
 import "github.com/driftless-raft/driftless/raft"
 

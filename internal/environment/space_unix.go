@@ -1,6 +1,6 @@
 //go:build darwin || linux
 
-package osfile
+package environment
 
 import "syscall"
 

@@ -1,4 +1,4 @@
-package server
+package environment
 
 import (
 	"errors"
@@ -13,9 +13,7 @@ func TestTheSystemEndsALinkAfterTwoSecondsWithoutAcknowledgement(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	var w environment
-	w.setDefaults(false)
-	connection, err := w.dial(t.Context(), listener.Addr().String())
+	connection, err := Environment{}.DialPeer(t.Context(), listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
