@@ -69,7 +69,7 @@ var errNoAnswer = errors.New("no answer")
 func inVirtualTime(t *testing.T, test func(*testing.T, *fakeCluster)) {
 	t.Helper()
 	memcluster.VirtualTime(t, func(t *testing.T) {
-		limit := time.AfterFunc(time.Minute, func() { panic(t.Name() + " does not end") })
+		limit := time.AfterFunc(2*time.Minute, func() { panic(t.Name() + " does not end") })
 		t.Cleanup(func() { limit.Stop() })
 		test(t, newFakeCluster(t))
 	})

@@ -15,6 +15,7 @@ import (
 func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.Answer, error)) (*api.Answer, *Error) {
 	var last *Error
 	var fullSince time.Time // the leader's log; zero: it is not full
+	var bootstrap bootstrapWait
 	unknown := false
 	for overload := retryPause; ; {
 		s, searching, err := c.servers.leader(ctx)
@@ -40,8 +41,10 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 			return nil, gaveUp(outcome.Cause(ctx), last, unknown)
 		case last.permanent(), !fullSince.IsZero() && time.Since(fullSince) >= logFullTimeout:
 			c.servers.endSearch(searching)
-			last.Unknown = unknown
-			return nil, last
+			if !bootstrap.pause(ctx, last) {
+				last.Unknown = unknown
+				return nil, last
+			}
 		case last.overloaded():
 			c.servers.leaderFound(s, searching)
 			overload = min(2*overload, time.Second)
@@ -57,6 +60,7 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 
 // retryAtAnyServer makes attempts at one server after another until one succeeds or no further one can.
 func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*api.Answer, error)) (*api.Answer, *Error) {
+	var bootstrap bootstrapWait
 	for failed := (*server)(nil); ; {
 		s, err := c.servers.next(failed)
 		if err != nil {
@@ -69,7 +73,7 @@ func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*a
 		}
 		last := errorOf(failure)
 		c.servers.handleClusterRefusal(s, last)
-		if last.permanent() {
+		if last.permanent() && !bootstrap.pause(ctx, last) {
 			return nil, last
 		}
 		if pause(ctx, max(last.retryDelay, retryPause)) != nil {
