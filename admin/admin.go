@@ -31,7 +31,7 @@ type Config struct {
 	// Listener replaces the one at Address. The Admin closes it.
 	Listener net.Listener
 	// Hosts are further names that requests may have in their Host header if the port is on the loopback interface,
-	// where only IP addresses and localhost are accepted by default. "*" allows all.
+	// where names that a web site could have are refused by default. "*" allows all.
 	Hosts []string
 
 	// Directory is the server's data directory. Empty: no disk metrics and no flight recorder are served.
@@ -186,7 +186,7 @@ func listPathsIfUnknown(mux *http.ServeMux) http.Handler {
 // checkHost refuses requests whose Host header names another site.
 func (a *Admin) checkHost(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := hostcheck.Check(a.listener.Addr(), a.config.Hosts, r.Host); err != nil && r.TLS == nil {
+		if err := hostcheck.Check(a.listener.Addr(), a.config.Hosts, r); err != nil && r.TLS == nil {
 			respond(w, http.StatusForbidden, err.Error()+"\n")
 			return
 		}

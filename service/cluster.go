@@ -46,7 +46,7 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 	response := apistatus.Of(&status)
 	response.Address, response.Program, response.Process = c.address(), c.keyValue.custom != nil, c.process
 	response.Removed = c.removed.Load() && status.Leader.ID == 0 // the monitor notices only later that it was added again
-	response.QuotaBytes, response.JustStarted = uint64(c.keyValue.quota), status.JustStarted
+	response.QuotaBytes, response.JustStarted = uint64(c.keyValue.quotaBytes()), status.JustStarted
 	for _, address := range status.DialledBy {
 		response.DialledBy = append(response.DialledBy, strings.ToValidUTF8(address, "?")) // or no status could be sent
 	}

@@ -109,7 +109,7 @@ func withHostCheck(next http.Handler, c *Config, listener net.Addr) http.Handler
 	}
 	allowed := append([]string{c.Address, c.Server.ClientAddress}, c.Hosts...)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := hostcheck.Check(listener, allowed, r.Host); err != nil {
+		if err := hostcheck.Check(listener, allowed, r); err != nil {
 			respondError(w, refuse(protocol.WrongHost, err.Error()))
 			return
 		}

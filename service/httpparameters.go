@@ -20,8 +20,24 @@ import (
 // parameters are those of all paths of the gateway.
 var parameters = []string{"after", "cluster", "keys", "lease", "limit", "prefix", "raw", "revision", "sequence", "session", "stale"}
 
+// safeguardParameter matches the names by which other stores, or a slip, ask for a condition, a session or an expiry.
+// They are compared without hyphens and underscores.
+var safeguardParameter = regexp.MustCompile(`(?i)^(` +
+	`(if|prev|expected|mod|modify|create|last)?(rev|revision|index)|rev[ios]+ns?|resourceversion|` +
+	`(if|prev|expected)(version|value|exists?|notexists?|absent|match|nonematch)|expected|cas|etag|nx|xx|dryrun|` +
+	`cluster|session|sequence|seq|acquire|` +
+	`ttl(ms|seconds)?|expir(y|es?|ation)(at|in)?|lease(id)?)$`)
+
+// resemblesSafeguard reports whether a parameter that the gateway does not know is probably meant to limit a change.
+// Others, such as the ID of a request, do no harm when they are ignored.
+func resemblesSafeguard(name string) bool {
+	// A query that was joined or escaped wrongly has names such as "?revision" and "revision=7".
+	word, _, _ := strings.Cut(strings.Trim(name, "?[] "), "=")
+	return safeguardParameter.MatchString(strings.NewReplacer("-", "", "_", "").Replace(word))
+}
+
 // checkParameters refuses queries that can't be parsed: [url.URL.Query] drops the invalid parts, so that a change could be
-// made without its condition. For the same reason, changes must not have unknown parameters.
+// made without its condition. For the same reason, it refuses a change with a safeguard that would be ignored.
 func checkParameters(r *http.Request) error {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -39,7 +55,7 @@ func checkParameters(r *http.Request) error {
 		return refuse(protocol.BadRequest, "nothing was changed: a change concerns one key, and keys don't expire")
 	}
 	for name := range query {
-		if !slices.Contains(parameters, name) {
+		if !slices.Contains(parameters, name) && resemblesSafeguard(name) {
 			return refuse(protocol.BadRequest, fmt.Sprintf("unknown parameter %q, and nothing was changed: a condition is ?revision=NUMBER", name))
 		}
 	}

@@ -21,6 +21,11 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 			"GET /v1/keys/a?stale&stale=1s":              "stale has several values",
 			"PUT /v1/keys/a?sequence=1&sequence=2":       "sequence has several values",
 			"PUT /v1/keys/a?Revision=0":                  "unknown parameter",
+			"PUT /v1/keys/a?rev=1":                       "unknown parameter",
+			"PUT /v1/keys/a?ttl=5":                       "unknown parameter",
+			"PUT /v1/keys/a?prev_index=1":                "unknown parameter",
+			"PUT /v1/keys/a??revision=1":                 "unknown parameter",
+			"PUT /v1/keys/a?revision%3D1":                "unknown parameter",
 			"PUT /v1/keys/a?revision=0&lease=30":         "keys don't expire",
 			"DELETE /v1/keys/a?prefix":                   "concerns one key",
 			"PUT /v1/keys/a\nContent-Range: bytes 1-1/2": "send the whole value",
@@ -55,6 +60,15 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 			{"GET /v1/keys?stale=1ms", "", 200, `"items"`},
 			{"GET /v1/keys?stale=24h", "", 200, `"items"`},
 		}...))
+	})
+}
+
+func TestAHarmlessParameterStopsNoChange(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		expectExchanges(c, 1, []httpExchange{
+			{"PUT /v1/keys/a?request_id=abc&reviewer=ada", "x", 200, `"revision":1`},
+			{"DELETE /v1/keys/a?_=1700000", "", 200, `"revision":2`},
+		})
 	})
 }
 

@@ -64,15 +64,16 @@ type Config struct {
 	// "*" allows all.
 	Origins []string
 	// Hosts are the names that HTTP requests may have in their Host header if the service listens on the loopback
-	// interface without TLS, for reverse proxies. Its own names, localhost and IP addresses are always allowed. "*"
-	// allows all.
+	// interface without TLS, for reverse proxies. Its own names, IP addresses and names that no web site can have are
+	// always allowed. "*" allows all.
 	Hosts []string
 	// Warnings returns sentences for operators, which are part of each status. Nil: none.
 	Warnings func() []string
 
 	// QuotaBytes limits the store, by the size of its backup: while this server leads, it refuses writes that would
-	// add to more. By default a quarter of the memory of the machine, of its control group or of GOMEMLIMIT,
-	// whichever is least. Negative: no limit. It does not apply to a Machine.
+	// add to more. By default it is the size at which the measured heap would take three quarters of the memory, and at
+	// least a quarter of the memory: that of the machine, of its control group or of GOMEMLIMIT, whichever is least.
+	// Negative: no limit. It does not apply to a Machine.
 	QuotaBytes int64
 	// Events is how many changes the service keeps for watchers, by default 10,000.
 	Events int

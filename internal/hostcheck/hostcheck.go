@@ -5,8 +5,10 @@ package hostcheck
 import (
 	"fmt"
 	"net"
+	"net/http"
 	"net/netip"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 )
@@ -21,19 +23,37 @@ func Validate(allowed []string) error {
 	return nil
 }
 
-// Check returns an error if a request that came to a listener without TLS must be refused because of its Host header. IP
-// addresses and localhost are always allowed, and every name if the listener is not on the loopback interface. An allowed
-// name may have a port, which is ignored.
-func Check(listener net.Addr, allowed []string, host string) error {
+// healthChecks are the paths that tell only whether a server is well, and that load balancers ask under any name.
+var healthChecks = []string{"/health", "/livez", "/readyz"}
+
+// Check returns an error if a request that came to a listener without TLS must be refused because of its Host header.
+// That is so only if a web site's page could have sent it to the loopback interface. An allowed name may have a port,
+// which is ignored.
+func Check(listener net.Addr, allowed []string, r *http.Request) error {
 	if at, _ := netip.ParseAddrPort(listener.String()); !at.Addr().IsLoopback() { // nor is one that can't be parsed
 		return nil
 	}
-	name := nameOf(host)
-	if _, err := netip.ParseAddr(name); err == nil || name == "" || name == "localhost" || strings.HasSuffix(name, ".localhost") ||
+	name := nameOf(r.Host)
+	fromProxy := r.Header.Get("Via") != "" // Browsers forbid pages to set it, unlike X-Forwarded-For.
+	if isPrivate(name) || fromProxy || slices.Contains(healthChecks, r.URL.Path) ||
 		slices.ContainsFunc(allowed, func(a string) bool { return a == "*" || nameOf(a) == name }) {
 		return nil
 	}
 	return fmt.Errorf("requests for the host %q are refused on a plaintext loopback port: if a reverse proxy sends them, add that name to the setting hosts", name)
+}
+
+// isPrivate reports whether a name can't be that of a stranger's web site: it is an IP address, this machine's own, or
+// one that the public DNS does not supply.
+func isPrivate(name string) bool {
+	if _, err := netip.ParseAddr(name); err == nil || !strings.Contains(name, ".") {
+		return true
+	}
+	if strings.HasSuffix(name, ".localhost") || strings.HasSuffix(name, ".internal") ||
+		strings.HasSuffix(name, ".cluster.local") {
+		return true
+	}
+	own, err := os.Hostname()
+	return err == nil && name == nameOf(own)
 }
 
 func nameOf(host string) string {

@@ -2,6 +2,8 @@ package hostcheck
 
 import (
 	"net"
+	"net/http"
+	"net/url"
 	"testing"
 )
 
@@ -9,18 +11,43 @@ func TestOnlyLocalAndAllowedNamesReachALoopbackPort(t *testing.T) {
 	for host, allowed := range map[string]bool{
 		"": true, "localhost": true, "LOCALHOST.:7400": true, "a.localhost:1": true, "127.0.0.1:7400": true, "[::1]:7400": true, "[::1]": true,
 		"10.0.0.1": true, "store.example:443": true, "Store.Example": true,
-		"other.example": false, "localhost.example:7400": false, "127.0.0.1.example": false, "notlocalhost": false, "a.store.example": false,
+		"other.example": false, "localhost.example:7400": false, "127.0.0.1.example": false, "a.store.example": false,
+		"upstream": true, "host.docker.internal:7400": true, "a.svc.cluster.local": true,
+		"a.notlocalhost": false, "internal.example": false,
 	} {
 		for _, ip := range []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback} {
-			if err := Check(&net.TCPAddr{IP: ip}, []string{"store.example"}, host); (err == nil) != allowed {
+			if err := Check(&net.TCPAddr{IP: ip}, []string{"store.example"}, requestFor(host, "/v1/keys/a")); (err == nil) != allowed {
 				t.Errorf("%q at %v: %v", host, ip, err)
 			}
-			if err := Check(&net.TCPAddr{IP: ip}, []string{"*"}, host); err != nil {
+			if err := Check(&net.TCPAddr{IP: ip}, []string{"*"}, requestFor(host, "/v1/keys/a")); err != nil {
 				t.Errorf("with all names allowed: %v", err)
 			}
 		}
-		if err := Check(&net.TCPAddr{IP: net.IPv4zero}, nil, host); err != nil {
+		if err := Check(&net.TCPAddr{IP: net.IPv4zero}, nil, requestFor(host, "/v1/keys/a")); err != nil {
 			t.Errorf("on all interfaces: %v", err)
+		}
+	}
+}
+
+func requestFor(host, path string) *http.Request {
+	return &http.Request{Host: host, URL: &url.URL{Path: path}, Header: http.Header{}}
+}
+
+func TestHealthChecksAndProxiesMayUseAnyName(t *testing.T) {
+	for _, c := range []struct {
+		path, header string
+		admitted     bool
+	}{
+		{path: "/health", admitted: true},
+		{path: "/readyz", admitted: true},
+		{path: "/v1/keys/a", header: "Via", admitted: true},
+		{path: "/v1/keys/a", header: "X-Forwarded-For"},
+		{path: "/v1/keys/health"},
+	} {
+		r := requestFor("other.example", c.path)
+		r.Header.Set(c.header, "1.1 proxy")
+		if err := Check(&net.TCPAddr{IP: net.IPv6loopback}, nil, r); (err == nil) != c.admitted {
+			t.Errorf("got %v, want %+v", err, c)
 		}
 	}
 }
