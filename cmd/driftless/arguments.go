@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -9,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
 // subcommand returns the command below a node that has a name or an alias, or nil.
@@ -105,15 +108,53 @@ func separateValues(command *kong.Node, words []string) ([]string, error) {
 	return slices.Concat(flags, []string{"--"}, values), nil
 }
 
+// decodeText decodes a text of the command line, the environment or the settings file. Only paths and the items of lists
+// are changed. Kong's own decoder goes through JSON, which replaces invalid UTF-8.
+func decodeText(c *kong.DecodeContext, target reflect.Value) error {
+	token, err := c.Scan.PopValue("string")
+	if err != nil {
+		return err
+	}
+	switch text := token.String(); {
+	case isPath(c.Value):
+		target.SetString(userfile.ExpandHome(text))
+	case c.Value.Flag != nil && c.Value.IsCumulative():
+		target.SetString(trimItem(text))
+	default:
+		target.SetString(text)
+	}
+	return nil
+}
+
+// isPath reports whether a flag or an argument names a file or a directory.
+func isPath(value *kong.Value) bool {
+	return slices.Contains([]string{"FILE", "DIR", "DIR|URL"}, value.Tag.PlaceHolder) ||
+		value.Name == "file" || value.Name == "directory"
+}
+
+// trimItem removes the spaces around an item of a list. A blank item stays: an empty name among the operators would be
+// that of every certificate without one.
+func trimItem(item string) string { return cmp.Or(strings.TrimSpace(item), item) }
+
+// splitList returns the items of a list with commas.
+func splitList(list string) (items []string) {
+	for item := range strings.SplitSeq(list, ",") {
+		items = append(items, trimItem(item))
+	}
+	return items
+}
+
 var leadingZeros = regexp.MustCompile(`^([-+]?)0+([0-9])`)
 
 // decimal makes kong read 010 as ten, and not as an octal number, for all types of the same kind as an integer type.
+// It also drops spaces, which the IDs in a list of peers may have around them.
 func decimal(integer reflect.Type) kong.Option {
 	usual := kong.NewRegistry().RegisterDefaults().ForType(integer)
 	return kong.KindMapper(integer.Kind(), kong.MapperFunc(func(c *kong.DecodeContext, target reflect.Value) error {
-		if token := c.Scan.Peek(); leadingZeros.MatchString(token.String()) {
+		token := c.Scan.Peek()
+		if number := leadingZeros.ReplaceAllString(trimItem(token.String()), "$1$2"); number != token.String() {
 			c.Scan.Pop()
-			c.Scan.PushTyped(leadingZeros.ReplaceAllString(token.String(), "$1$2"), token.Type)
+			c.Scan.PushTyped(number, token.Type)
 		}
 		return usual.Decode(c, target)
 	}))

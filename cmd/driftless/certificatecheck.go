@@ -59,6 +59,10 @@ func (c *certificateInUse) problems(now time.Time) []certificateProblem {
 		found = append(found, certificateProblem{forwarding, fmt.Sprintf(
 			"the certificate %s lacks the extended key usage clientAuth, so other servers refuse it: issue it with serverAuth and clientAuth", c.file)})
 	}
+	if count := c.reloader.UnreadableAuthorities(); count > 0 {
+		found = append(found, certificateProblem{impaired, fmt.Sprintf(
+			"%s has %s that can't be read: copy the file again", c.authorityFile, plural(uint64(count), "certificate"))})
+	}
 	// While an authority is being replaced, the file holds the old one and the new one.
 	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 	authority := slices.MaxFunc(authorities, byExpiry)

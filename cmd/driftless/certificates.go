@@ -17,6 +17,7 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/internal/contexts"
+	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
 // certificatesCommand is `driftless certificates`.
@@ -117,7 +118,7 @@ func (c *certificatesCommand) Run(s streams) error {
 // requests returns the certificates that the flags name and, with --renew, the others in the directory.
 func (c *certificatesCommand) requests() (orders []certificateRequest, err error) {
 	for _, list := range c.Server {
-		hosts := strings.Split(list, ",")
+		hosts := splitList(list)
 		directory := filepath.Join(c.Dir, "servers", strings.ReplaceAll(hosts[0], ":", "_")) // Windows allows no colons
 		orders = append(orders,
 			certificateRequest{filepath.Join(directory, "server.pem"), "ca", serverCommonName, hosts},
@@ -133,7 +134,7 @@ func (c *certificatesCommand) requests() (orders []certificateRequest, err error
 		if slices.ContainsFunc(orders, func(o certificateRequest) bool { return o.file == file }) {
 			continue
 		}
-		old, err := tls.LoadX509KeyPair(file, file)
+		old, err := userfile.ReadKeyPair(file, file)
 		if err != nil {
 			return nil, fmt.Errorf("%s can't be renewed: %w; name it with --server or --client", file, err)
 		}
@@ -201,7 +202,7 @@ func (c *certificatesCommand) issue(authority *certificate.Authority, order *cer
 	if err != nil {
 		return issuedCertificate{}, err
 	}
-	trusted, err := os.ReadFile(filepath.Join(c.Dir, order.authority+".pem")) // it may list an earlier authority, too
+	trusted, err := userfile.ReadPEM(filepath.Join(c.Dir, order.authority+".pem")) // it may list an earlier authority, too
 	if err == nil {
 		err = replaceFile(filepath.Join(filepath.Dir(order.file), order.authority+".pem"), trusted)
 	}

@@ -152,6 +152,29 @@ func TestCertificatesThatCannotWorkAreRefused(t *testing.T) {
 	}
 }
 
+func TestOnlyAStrictCheckRefusesACertificateThatServesButCannotForward(t *testing.T) {
+	t.Parallel()
+	u, directory := newUser(t), newCertificates(t)
+	reissue(t, directory, "server", time.Hour, x509.ExtKeyUsageServerAuth)
+	for line, want := range map[string]int{"config check ": exitOK, "config check --strict ": exitUsage} {
+		if code, _, said := u.run(line + u.tlsSettings(directory, 1)); code != want || !strings.Contains(said, "clientAuth") {
+			t.Errorf("%s: got exit code %d, %s; want %d and a warning", line, code, said, want)
+		}
+	}
+}
+
+func TestADamagedAuthorityInABundleIsWarnedOf(t *testing.T) {
+	t.Parallel()
+	u, directory := newUser(t), filepath.Join(newCertificates(t), "servers", "127.0.0.1")
+	authority := readText(t, filepath.Join(directory, "ca.pem"))
+	writeText(t, filepath.Join(directory, "ca.pem"), "\ufeff"+authority+authority[:100])
+	writeText(t, filepath.Join(directory, "f.yaml"), "directory: /data\nca: ca.pem\ncertificate: server.pem\n")
+	const want = "ca.pem has 1 certificate that can't be read"
+	if code, _, said := u.run("config check " + filepath.Join(directory, "f.yaml")); code != exitOK || !strings.Contains(said, want) {
+		t.Errorf("got exit code %d, %s; want 0 and %q", code, said, want)
+	}
+}
+
 // With 0.6.0 a single server needs neither clientAuth nor a valid certificate for peers.
 func TestAServerThatCanWorkStartsDespiteItsCertificates(t *testing.T) {
 	slow.Test(t)
@@ -163,9 +186,6 @@ func TestAServerThatCanWorkStartsDespiteItsCertificates(t *testing.T) {
 	u.mustRun("kv put a 1")
 	end()
 	reissue(t, directory, "server", time.Hour, x509.ExtKeyUsageServerAuth)
-	if code, _, said := u.run("config check " + file); code != exitUsage || !strings.Contains(said, "clientAuth") {
-		t.Errorf("config check: exit code %d, %s", code, said)
-	}
 	reissue(t, directory, "peer", -time.Minute)
 	u.serve("--config", file)
 	u.until("the server answers", func() bool { _, out, _ := u.run("kv get a"); return out == "1" })

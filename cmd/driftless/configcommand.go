@@ -20,6 +20,7 @@ type configCommand struct {
 type configCheck struct {
 	File     settingsFile `arg:"" placeholder:"FILE" help:"Settings file (YAML)."`
 	JSON     bool         `help:"Print one JSON object instead of a sentence."`
+	Strict   bool         `help:"Exit with code 2 after a warning, too."`
 	settings `embed:""`
 }
 
@@ -31,12 +32,15 @@ func (c *configCheck) Run(s streams) error {
 	if _, err := c.configuration(slog.New(slog.DiscardHandler)); err != nil {
 		return s.fail(exitUsage, err)
 	}
-	if err := c.certificates.check(time.Now(), impaired); err != nil {
+	if err := c.certificates.check(time.Now(), unusableWithPeers); err != nil {
 		return s.fail(exitUsage, err)
 	}
-	warnings := append(c.certificates.warnings(), c.warnings...)
+	warnings := append(c.certificates.warnings(), c.settingWarnings()...)
 	for _, warning := range warnings {
 		fmt.Fprintln(s.err, "driftless: "+warning)
+	}
+	if c.Strict && len(warnings) > 0 {
+		return exitError(exitUsage)
 	}
 	return s.print(c.JSON, &configCheckResult{string(c.File), warnings})
 }

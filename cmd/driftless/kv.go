@@ -89,30 +89,6 @@ func (s streams) printWrite(asJSON bool, c *writeResult) error {
 	return nil
 }
 
-// inputBytesMax limits how much is read from standard input. The store's own limit is checked later.
-const inputBytesMax = 8 << 20
-
-// value returns the argument or, without one, standard input. It refuses empty input that could replace another value.
-func (s streams) value(given *string, replaces bool) ([]byte, error) {
-	if given != nil {
-		if *given == "-" { // for backups it means standard input, but 0.6.0 stores it
-			fmt.Fprintln(s.err, `driftless: the value is the text "-": omit it to read standard input`)
-		}
-		return []byte(*given), nil
-	}
-	if input, is := s.in.(*os.File); is && isTerminal(input) {
-		fmt.Fprintln(s.err, "Type the value; Ctrl-D on a line of its own ends it.")
-	}
-	value, err := io.ReadAll(io.LimitReader(s.in, inputBytesMax))
-	if err != nil {
-		return nil, fmt.Errorf("the value can't be read from standard input: %w", err)
-	}
-	if len(value) == 0 && replaces { // probably an unset variable in a script
-		return nil, errors.New("no value was given, and standard input is empty: to store an empty value, write ''")
-	}
-	return value, nil
-}
-
 type putCommand struct {
 	Key           string  `arg:"" help:"Key: 1 to 1,024 bytes of UTF-8."`
 	Value         *string `arg:"" optional:"" help:"Value of up to 1 MiB; read from standard input if omitted. Quote variables: an unset one is no value."`
@@ -121,19 +97,25 @@ type putCommand struct {
 
 // Help returns the long description for `driftless kv put --help`.
 func (putCommand) Help() string {
-	return `Empty standard input is refused: '' stores an empty value. In a 'while read' loop, an omitted
-value would be read from the loop's input. A value that looks like a flag goes after --.
+	return `Empty standard input replaces a value only if it is an empty file: '' stores an empty value.
+In a 'while read' loop, an omitted value would be read from the loop's input.
+A value that looks like a flag goes after --.
 If a program that writes to standard input fails half way, its part is stored: write to a file first.`
 }
 
 // Run stores a value.
 func (p *putCommand) Run(s streams) error {
-	value, err := s.value(p.Value, true)
+	value, unintended, err := s.value(p.Value)
 	if err != nil {
-		return s.fail(exitUsage, err)
+		return err
 	}
 	return p.withClient(s, func(ctx context.Context, c *client.Client, _ *clusterContext) error {
-		revision, err := c.Put(ctx, p.Key, value)
+		var revision uint64
+		if unintended {
+			revision, err = putEmptyWithoutLoss(ctx, s, c, p.Key)
+		} else {
+			revision, err = c.Put(ctx, p.Key, value)
+		}
 		if err != nil {
 			return err
 		}
@@ -171,17 +153,11 @@ func (g *getCommand) Run(s streams) error {
 		if err != nil {
 			return err
 		}
-		entries := g.missedEntries(ctx, c, known)
-		switch {
-		case !there && entries > 0:
-			return partialError{fmt.Errorf("there is no key %q; %s", g.Key, unappliedWarning(entries))}
-		case !there:
+		g.warnOfMissedEntries(ctx, s, c, known)
+		if !there {
 			return s.fail(exitFailed, fmt.Errorf("there is no key %q", g.Key))
 		}
-		if err := g.show(s, &found); err != nil || entries == 0 {
-			return err
-		}
-		return partialError{errors.New(unappliedWarning(entries))}
+		return g.show(s, &found)
 	})
 }
 
@@ -226,9 +202,12 @@ type casCommand struct {
 
 // Run stores a value on a condition.
 func (p *casCommand) Run(s streams) error {
-	value, err := s.value(p.Value, p.Expected != 0)
+	value, unintended, err := s.value(p.Value)
 	if err != nil {
-		return s.fail(exitUsage, err)
+		return err
+	}
+	if unintended && p.Expected != 0 { // The revision shows that the caller knows the value that is replaced.
+		fmt.Fprintln(s.err, "driftless: "+emptyValueWarning)
 	}
 	p.hasRevision = p.Expected != 0
 	return p.withClient(s, func(ctx context.Context, c *client.Client, known *clusterContext) error {
@@ -291,9 +270,7 @@ func (l *listCommand) Run(s streams) error {
 			if page.More {
 				continue
 			}
-			if entries := l.missedEntries(ctx, c, known); entries > 0 {
-				return partialError{errors.New(unappliedWarning(entries))}
-			}
+			l.warnOfMissedEntries(ctx, s, c, known)
 			return nil
 		}
 	})

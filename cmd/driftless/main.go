@@ -83,20 +83,11 @@ func commandLine(s streams) (*kong.Kong, error) {
 		kong.Bind(s),
 		kong.Vars{"timeout": "Time to keep trying; 0 sets no limit"}, // commands with a timeout per step override it
 		kong.PostBuild(nameVariables),
-		kong.KindMapper(reflect.String, kong.MapperFunc(verbatim)),
+		kong.KindMapper(reflect.String, kong.MapperFunc(decodeText)),
 		decimal(reflect.TypeFor[int]()), decimal(reflect.TypeFor[int64]()), decimal(reflect.TypeFor[uint32]()), decimal(reflect.TypeFor[uint64]()),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
 		kong.Exit(func(code int) { panic(exitError(code)) }),
 	)
-}
-
-// verbatim decodes a string unchanged. Kong's decoder goes through JSON, which replaces invalid UTF-8.
-func verbatim(c *kong.DecodeContext, target reflect.Value) error {
-	text, err := c.Scan.PopValue("string")
-	if err == nil {
-		target.SetString(text.String())
-	}
-	return err
 }
 
 // runCommand parses the arguments, runs the command and returns the exit code, also for kong's own exits (--help).

@@ -42,11 +42,14 @@ func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
 		t.Errorf("cluster status: exit code %d, %s", code, status)
 	}
 	file := filepath.Join(u.home, "left.backup")
-	for partial, whole := range map[string]int{
-		"cluster backup --json " + file + " --from " + address(left[0]): exitOK, "kv list --stale=0s": exitOK, "kv get missing --stale=0s": exitFailed,
+	backupCode := map[bool]int{false: exitOK, true: exitUnknown}[behind]
+	for partial, want := range map[string]int{
+		"cluster backup --json " + file + " --from " + address(left[0]): backupCode,
+		"kv list --stale=0s":        exitOK,
+		"kv get missing --stale=0s": exitFailed,
 	} {
 		code, _, said := u.run(partial)
-		if behind && (code != exitUnknown || !strings.Contains(said, "acknowledged changes")) || !behind && code != whole {
+		if code != want || behind != strings.Contains(said, "acknowledged changes") {
 			t.Errorf("%s, where the server holds what it has not applied: %v: exit code %d, %s", partial, behind, code, said)
 		}
 	}

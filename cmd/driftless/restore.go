@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -47,29 +49,49 @@ func (r *restoreResult) writeText(out io.Writer) {
 
 // read loads and checks the whole backup, so that nothing of a damaged one is restored.
 func (r *restoreCommand) read(s streams) (kv.View, error) {
-	var saved []byte
-	there, err := os.Stat(r.File)
-	switch {
-	case r.File == "-":
-		saved, err = io.ReadAll(s.in)
-	case err == nil && there.IsDir():
-		err = fmt.Errorf("%s is a directory: name one of its .backup files", r.File)
-	default:
-		saved, err = os.ReadFile(r.File)
+	from := &errorKeepingReader{Reader: s.in}
+	if r.File != "-" {
+		if there, err := os.Stat(r.File); err == nil && there.IsDir() {
+			return kv.View{}, fmt.Errorf("%s is a directory: name one of its .backup files", r.File)
+		}
+		file, err := os.Open(r.File)
+		if err != nil {
+			return kv.View{}, err
+		}
+		defer file.Close() //nolint:errcheck // it was only read
+		from.Reader = file
 	}
-	if err != nil {
-		return kv.View{}, err
+	buffered, all := bufio.NewReader(from), kv.New(1)
+	head, _ := buffered.Peek(statemachine.FrameBytes) // Loading reports a shorter file.
+	version := statemachine.VersionOf(head)
+	damage := all.LoadStream(buffered)
+	if from.err != nil {
+		return kv.View{}, from.err
 	}
-	all := kv.New(1)
-	switch damage := all.Load(saved); damage {
+	switch damage {
 	case statemachine.Intact:
 		return all.View(), nil
 	case statemachine.UnknownVersion:
 		return kv.View{}, fmt.Errorf("%s has backup format version %d, which this program does not support: restore it with the program that wrote it, or a newer one",
-			r.File, statemachine.VersionOf(saved))
+			r.File, version)
 	default:
 		return kv.View{}, fmt.Errorf("%s is not a backup: %v", r.File, damage)
 	}
+}
+
+// An errorKeepingReader tells a file that can't be read from a damaged one, which loading a store does not.
+type errorKeepingReader struct {
+	io.Reader
+	err error
+}
+
+// Read implements [io.Reader].
+func (r *errorKeepingReader) Read(into []byte) (int, error) {
+	n, err := r.Reader.Read(into)
+	if err != nil && !errors.Is(err, io.EOF) {
+		r.err = err
+	}
+	return n, err
 }
 
 // Run restores a backup. A cluster created for it gets a new number, so that its servers can't be mixed up with those

@@ -2,9 +2,13 @@ package main
 
 import (
 	"bufio"
+	"errors"
+	"fmt"
+	"io"
 	"os"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/released"
@@ -29,6 +33,26 @@ func TestEmptyServersLeadToARestore(t *testing.T) {
 
 func TestARestoreFromADirectoryAsksForAFile(t *testing.T) {
 	checkUsageError(t, "cluster restore "+t.TempDir(), "name one of its .backup files")
+}
+
+func TestAFileThatIsNoBackupIsRefusedByItsFirstBytes(t *testing.T) {
+	input := io.MultiReader(strings.NewReader(strings.Repeat("x", 8192)), iotest.ErrReader(errors.New("read too far")))
+	_, err := (&restoreCommand{File: "-"}).read(streams{in: input})
+	if want := "is not a backup"; !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}
+
+func TestNoClusterIsCreatedForABackupThatExceedsTheQuota(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u := newUser(t)
+	at := localAddress(u.port + 101)
+	u.serve("--directory", u.disk(1), "--address", at, "--peer-address", localAddress(u.port+1), "--quota-bytes", "10")
+	u.awaitListener(at)
+	u.mustRun("context add new " + at)
+	u.expect("cluster restore "+u.backupOf("a")+" 1="+at, exitRefused, "the servers' quota is 10")
+	u.mustRun("cluster bootstrap 1=" + at)
 }
 
 func TestASlowRestoreSaysWhatItDoes(t *testing.T) {

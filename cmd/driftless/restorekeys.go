@@ -148,6 +148,9 @@ func (r *keyRestore) ensureCluster(ctx context.Context, c *client.Client, backup
 			}
 		}
 	}
+	if err := r.checkQuotas(ctx, c, backup); err != nil {
+		return err
+	}
 	plan, err := r.createCluster(ctx, c, summary)
 	if err == nil {
 		r.cluster, r.awaited = plan.Cluster, plan.restore

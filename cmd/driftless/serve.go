@@ -59,7 +59,7 @@ var errOrphaned = errors.New("standard input has ended")
 // Run serves until a signal arrives or the server fails.
 func (c *serveCommand) Run(s streams) error {
 	logger, level := c.logger(s.err)
-	for _, warning := range c.warnings {
+	for _, warning := range c.settingWarnings() {
 		logger.Warn("a setting needs attention", "problem", warning)
 	}
 	configuration, err := c.configuration(logger)

@@ -12,6 +12,8 @@ import (
 
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v4"
+
+	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
 // A settingsFile is the path of a file in YAML whose fields are [settings].
@@ -41,7 +43,7 @@ func isSetting(flag *kong.Flag) bool { return flag.Group != nil }
 // or by variables, has precedence over the file.
 func (settingsFile) BeforeResolve(ctx *kong.Context, path *kong.Path) error {
 	name := ctx.Value(path).String()
-	text, err := os.ReadFile(name)
+	text, err := userfile.ReadText(name)
 	if err != nil {
 		return fmt.Errorf("the settings can't be read: %w", err)
 	}
@@ -94,6 +96,9 @@ func parseSettings(name string, text []byte, command *kong.Node) (map[string]str
 	for i := 0; i < len(root.Content); i += 2 {
 		field, value := root.Content[i].Value, root.Content[i+1]
 		text, err := flatten(value)
+		if value.Tag == "!!null" && !namesOldFolder(name, field, text) {
+			text = ""
+		}
 		if value.Kind == yaml.SequenceNode && slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return f.Name == field && f.IsSlice() }) {
 			text, err = flattenList(value)
 		}

@@ -11,11 +11,13 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/driftless-raft/driftless/internal/backups"
+	"github.com/driftless-raft/driftless/internal/userfile"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 // resolvePaths makes the relative paths of a settings file relative to that file. Version 0.6.0 took them relative to
-// the working directory, so a path that exists there is kept, with a warning. So are then those that exist nowhere.
+// the working directory, so a path that exists there is kept, with a warning. So are then those that exist nowhere,
+// and one that can't be created beside the file.
 func resolvePaths(file string, fields map[string]string, command *kong.Node) (warnings []string) {
 	base := filepath.Dir(file)
 	if sameFile(base, ".") || base == "/dev" || strings.HasSuffix(base, "/fd") { // a pipe has no directory
@@ -24,7 +26,7 @@ func resolvePaths(file string, fields map[string]string, command *kong.Node) (wa
 	kept, missing := map[string]bool{}, map[string]bool{}
 	for _, flag := range command.Flags {
 		path := fields[flag.Name]
-		if path == "" || filepath.IsAbs(path) || backups.IsURL(path) || !slices.Contains([]string{"FILE", "DIR", "DIR|URL"}, flag.PlaceHolder) {
+		if path == "" || filepath.IsAbs(path) || backups.IsURL(path) || !isPath(flag.Value) {
 			continue
 		}
 		switch beside := filepath.Join(base, path); {
@@ -34,20 +36,59 @@ func resolvePaths(file string, fields map[string]string, command *kong.Node) (wa
 			kept[flag.Name] = true
 		case exists(beside):
 			fields[flag.Name] = beside
+		case userfile.StartsAtHome(path): // It is expanded like a flag.
 		default:
 			missing[flag.Name] = true
 		}
 	}
+	keepsAll := len(kept) > 0
 	for name := range missing {
-		if len(kept) > 0 {
+		beside := filepath.Join(base, fields[name])
+		if keepsAll || name == "directory" && !canCreate(beside) {
 			kept[name] = true
-		} else {
-			fields[name] = filepath.Join(base, fields[name])
+			continue
+		}
+		if fields[name] = beside; name == "directory" {
+			whole, _ := filepath.Abs(beside) // the working directory exists
+			warnings = append(warnings, fmt.Sprintf("directory: the data goes to %s, beside the settings file, "+
+				"and not to the working directory as in 0.6.0: write the whole path", whole))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(kept)) {
 		whole, _ := filepath.Abs(fields[name]) // the working directory exists
 		warnings = append(warnings, fmt.Sprintf("%s: %s is taken from the working directory, as in 0.6.0, instead of that of %s: write %s", name, fields[name], file, whole))
+	}
+	return warnings
+}
+
+// canCreate reports whether a directory that does not exist could be created. Only trying shows that on every system.
+func canCreate(directory string) bool {
+	parent := filepath.Dir(directory)
+	for !exists(parent) && parent != filepath.Dir(parent) {
+		parent = filepath.Dir(parent)
+	}
+	trial, err := os.MkdirTemp(parent, ".driftless-")
+	if err == nil {
+		_ = os.Remove(trial) // An empty directory does no harm.
+	}
+	return err == nil
+}
+
+// namesOldFolder reports whether a null in a settings file is the name of a folder. Released programs took it for one,
+// and what they have stored there must stay in use.
+func namesOldFolder(file, setting, null string) bool {
+	return (setting == "directory" || setting == "backup-to") && null != "" &&
+		(exists(null) || exists(filepath.Join(filepath.Dir(file), null)))
+}
+
+// settingWarnings returns the warnings about the settings file, and about folders that were probably not meant.
+func (s *settings) settingWarnings() []string {
+	warnings := slices.Clone(s.warnings)
+	for _, path := range []string{s.Directory, s.BackupTo} {
+		if slices.Contains(strings.Split(filepath.ToSlash(path), "/"), "~") || strings.EqualFold(filepath.Base(path), "null") {
+			warnings = append(warnings, fmt.Sprintf(
+				"%s is used as it is written, with ~ or null as the name of a folder: move that, and write the whole path", path))
+		}
 	}
 	return warnings
 }

@@ -23,6 +23,14 @@ func unapplied(answers []*api.StatusResponse) uint64 {
 	return last - min(last, applied)
 }
 
+// warnOfMissedEntries warns if a stale read may have missed acknowledged changes. That is no failure: the caller has
+// accepted old data, and an outage is when it needs them.
+func (f *freshnessFlags) warnOfMissedEntries(ctx context.Context, s streams, c *client.Client, known *clusterContext) {
+	if entries := f.missedEntries(ctx, c, known); entries > 0 {
+		fmt.Fprintln(s.err, "driftless: "+unappliedWarning(entries))
+	}
+}
+
 // missedEntries returns how many unapplied entries a stale read may have missed. Other reads miss none.
 func (f *freshnessFlags) missedEntries(ctx context.Context, c *client.Client, known *clusterContext) uint64 {
 	if f.Stale == nil {

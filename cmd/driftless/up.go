@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -212,22 +213,39 @@ func (r *readyCluster) writeText(out io.Writer) {
 	if at := slices.IndexFunc(r.Nodes, func(n readyNode) bool { return n.ID == r.Leader }); at >= 0 {
 		leads = r.Nodes[at]
 	}
+	r.suggestCommands(out, runtime.GOOS, leads)
+	fmt.Fprint(out, "\nCtrl-C stops the cluster.\n\n")
+}
+
+// suggestCommands writes commands to try that work on an operating system.
+func (r *readyCluster) suggestCommands(out io.Writer, system string, leader readyNode) {
 	fmt.Fprintf(out, `
 Try in another terminal:
 
   %[1]s kv put hello world
   %[1]s kv get hello
   %[1]s cluster status
-  curl -K %[2]s https://%[3]s/v1/keys/hello
-`, invocation(), shellQuote(r.curl), leads.Clients)
-	if len(r.Nodes) > 2 {
-		fmt.Fprintf(out, "  kill -9 %d    # node %d, which leads: the others continue without it\n", leads.Process, leads.ID)
+`, invocation())
+	if system == "windows" { // Its curl takes no client certificate in PEM, and cmd.exe knows no comments with #.
+		if len(r.Nodes) > 2 {
+			fmt.Fprintf(out, "\nKill the leader, and the others continue:\n\n  taskkill /F /PID %d\n", leader.Process)
+		}
+		return
 	}
-	fmt.Fprint(out, "\nCtrl-C stops the cluster.\n\n")
+	fmt.Fprintf(out, "  curl -K %s https://%s/v1/keys/hello\n", shellQuote(r.curl), leader.Clients)
+	if len(r.Nodes) > 2 {
+		fmt.Fprintf(out, "  kill -9 %d    # node %d, which leads: the others continue without it\n", leader.Process, leader.ID)
+	}
 }
 
 // shellQuote quotes a path for a shell, if necessary.
 func shellQuote(path string) string {
+	if runtime.GOOS == "windows" { // cmd.exe knows no single quotes.
+		if strings.ContainsAny(path, " &()^") {
+			return `"` + path + `"`
+		}
+		return path
+	}
 	if strings.ContainsAny(path, " '\"$&()*;<>?[]\\`{|}~") {
 		return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 	}

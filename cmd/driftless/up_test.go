@@ -220,3 +220,11 @@ func TestAResetDeletesNoDirectoryThatItsNameWouldMatch(t *testing.T) {
 		t.Errorf("error %v; the other cluster exists: %t", err, exists(other.path("cluster.json")))
 	}
 }
+
+func TestTheSuggestedCommandsExistOnWindows(t *testing.T) {
+	var out strings.Builder
+	(&readyCluster{Nodes: make([]readyNode, 3)}).suggestCommands(&out, "windows", readyNode{Process: 42})
+	if got := out.String(); !strings.Contains(got, "taskkill /F /PID 42\n") || strings.Contains(got, "curl") {
+		t.Errorf("got %s; want taskkill, and no curl", got)
+	}
+}

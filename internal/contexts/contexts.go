@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +15,8 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+
+	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
 // A Context is a name for a cluster's addresses and credentials. Each is a JSON file in the user's state
@@ -76,7 +77,7 @@ func Current() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	name, err := os.ReadFile(path)
+	name, err := userfile.ReadText(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
@@ -99,7 +100,7 @@ func Load(name string) (*Context, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := os.ReadFile(path)
+	text, err := userfile.ReadText(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("there is no context %q: 'driftless context list' lists them", name)
 	}
@@ -115,7 +116,10 @@ func Load(name string) (*Context, error) {
 	if len(c.Servers) == 0 {
 		return nil, fmt.Errorf("%s: servers is missing", path)
 	}
-	pinned, err := os.ReadFile(ClusterNumberPath(path))
+	for _, file := range []*string{&c.CA, &c.Certificate, &c.Key, &c.Directory} {
+		*file = userfile.ExpandHome(*file)
+	}
+	pinned, err := userfile.ReadText(ClusterNumberPath(path))
 	if err == nil {
 		number, members, _ := strings.Cut(strings.TrimSpace(string(pinned)), "\n")
 		c.Members = strings.Fields(members)
@@ -135,18 +139,13 @@ func (c *Context) TLS() (*tls.Config, error) {
 	if c.CA == "" {
 		return nil, nil
 	}
-	authority, err := os.ReadFile(c.CA)
+	authorities, err := userfile.ReadAuthorities(c.CA)
 	if err != nil {
 		return nil, err
 	}
-	settings := &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: x509.NewCertPool()}
-	if !settings.RootCAs.AppendCertsFromPEM(authority) {
-		return nil, fmt.Errorf("%s contains no PEM certificate", c.CA)
-	}
-	own, err := tls.LoadX509KeyPair(c.Certificate, cmp.Or(c.Key, c.Certificate))
+	own, err := userfile.ReadKeyPair(c.Certificate, cmp.Or(c.Key, c.Certificate))
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", c.Certificate, err)
+		return nil, err
 	}
-	settings.Certificates = []tls.Certificate{own}
-	return settings, nil
+	return &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: authorities.Pool(), Certificates: []tls.Certificate{own}}, nil
 }

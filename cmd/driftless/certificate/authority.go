@@ -5,7 +5,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -13,6 +12,8 @@ import (
 	"math/big"
 	"net"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
 // An Authority signs certificates.
@@ -46,7 +47,7 @@ func NewAuthority(name string) (*Authority, error) {
 
 // LoadAuthority reads an authority from the files of its certificate and its key.
 func LoadAuthority(certificateFile, keyFile string) (*Authority, error) {
-	pair, err := tls.LoadX509KeyPair(certificateFile, keyFile)
+	pair, err := userfile.ReadKeyPair(certificateFile, keyFile)
 	if err != nil {
 		return nil, fmt.Errorf("the authority in %s and %s can't be read: %w", certificateFile, keyFile, err)
 	}

@@ -3,12 +3,13 @@ package certificate
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"sync"
+
+	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
 // Files are the paths of a certificate, its key, and the trusted authority.
@@ -37,7 +38,7 @@ type Reloader struct {
 type content struct {
 	own         tls.Certificate
 	trusted     *x509.CertPool
-	authorities []*x509.Certificate // those in trusted
+	authorities userfile.Authorities // those in trusted
 }
 
 // Open reads the files, and returns an error if they are invalid. If they become invalid later, the previous
@@ -70,24 +71,12 @@ func (k *Reloader) stat() ([]os.FileInfo, error) {
 }
 
 func (f *Files) read() (content, error) {
-	authority, err := os.ReadFile(f.Authority)
+	authorities, err := userfile.ReadAuthorities(f.Authority)
 	if err != nil {
 		return content{}, err
 	}
-	c := content{trusted: x509.NewCertPool()}
-	for block, rest := pem.Decode(authority); block != nil; block, rest = pem.Decode(rest) {
-		if one, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
-			c.trusted.AddCert(one)
-			c.authorities = append(c.authorities, one)
-		}
-	}
-	if len(c.authorities) == 0 {
-		return content{}, fmt.Errorf("%s contains no PEM certificate", f.Authority)
-	}
-	if c.own, err = tls.LoadX509KeyPair(f.Certificate, f.Key); err != nil {
-		return content{}, fmt.Errorf("%s: %w", f.Certificate, err)
-	}
-	return c, nil
+	own, err := userfile.ReadKeyPair(f.Certificate, f.Key)
+	return content{own: own, trusted: authorities.Pool(), authorities: authorities}, err
 }
 
 // current returns the files' contents, and reloads them if they have changed. Connections are rare enough to check for
@@ -117,8 +106,11 @@ func (k *Reloader) current() content {
 // InUse returns the certificate that is presented now, and the authorities that are trusted.
 func (k *Reloader) InUse() (own *x509.Certificate, authorities []*x509.Certificate) {
 	now := k.current()
-	return now.own.Leaf, now.authorities
+	return now.own.Leaf, now.authorities.Certificates
 }
+
+// UnreadableAuthorities returns how many certificates in the file of the authorities are damaged, and so not trusted.
+func (k *Reloader) UnreadableAuthorities() int { return k.current().authorities.Unreadable }
 
 func unchanged(a, b os.FileInfo) bool {
 	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/internal/slow"
+)
+
+func TestEmptyInputIsRefusedOnlyIfItWouldBlindlyReplaceAValue(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	fileAtItsEnd := func(text string) io.Reader {
+		file, err := os.Create(filepath.Join(t.TempDir(), "input"))
+		if err == nil {
+			_, err = file.WriteString(text)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = file.Close() })
+		return file
+	}
+	u.mustRun("kv put lock me")
+	u.mustRun("kv put key precious")
+	for _, step := range []struct {
+		name, line string
+		input      io.Reader
+		code       int
+		value      string
+	}{
+		{name: "a swap", line: "cas lock 1", input: strings.NewReader("")},
+		{name: "a new key", line: "put new"},
+		{name: "an empty key", line: "put new"},
+		{name: "no input", line: "put key", code: exitUsage, value: "precious"},
+		{name: "the end of a loop's input", line: "put key", input: fileAtItsEnd("a\n"), code: exitUsage, value: "precious"},
+		{name: "an empty file", line: "put key", input: fileAtItsEnd("")},
+	} {
+		words := strings.Fields(step.line)
+		c := u.command(append(words, "--timeout", testTimeout.String())...)
+		c.Stdin = step.input
+		said, _ := c.CombinedOutput()
+		if code, value := c.ProcessState.ExitCode(), u.mustRun("kv get "+words[1]); code != step.code || value != step.value {
+			t.Errorf("%s: got exit code %d and value %q, want %d and %q: %s", step.name, code, value, step.code, step.value, said)
+		}
+	}
+}

@@ -1,0 +1,42 @@
+// Package userfile reads the small files that people write and copy by hand: settings, contexts and certificates.
+//
+// It accepts them as editors and shells save them. Every error names the file that is at fault, and a large file that
+// was named by mistake is refused without being read to its end.
+package userfile
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+const (
+	// textBytesMax is the size of the largest text. A bundle of all public authorities has a fiftieth of it.
+	textBytesMax = 16 << 20
+	// headBytes is how much is read before a file is taken for binary. A shorter one is left to its parser, which can
+	// say more about it.
+	headBytes = 64 << 10
+)
+
+// ReadText returns the text of a file in UTF-8, without a byte order mark. The file may be in UTF-16 if it has that mark.
+func ReadText(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close() //nolint:errcheck // it was only read
+	decoded := bufio.NewReaderSize(transform.NewReader(file, unicode.BOMOverride(transform.Nop)), headBytes)
+	if head, err := decoded.Peek(headBytes); err == nil && bytes.IndexByte(head, 0) >= 0 {
+		return nil, fmt.Errorf("%s is not a text file", path)
+	}
+	text, err := io.ReadAll(io.LimitReader(decoded, textBytesMax+1))
+	if len(text) > textBytesMax {
+		return nil, fmt.Errorf("%s has more than %d MiB: it must be the wrong file", path, textBytesMax>>20)
+	}
+	return text, err
+}
