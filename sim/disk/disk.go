@@ -26,6 +26,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/powercut"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -40,9 +41,9 @@ type Fate uint8
 
 // The fates, to be combined. A sector may always have become durable.
 const (
-	Lost    Fate = 1 << iota // it holds what it held when it was last durable
-	Torn                     // a part of it, from the start, is new
-	Garbage                  // it holds anything
+	Lost    = Fate(powercut.Lost)    // it holds what it held when it was last durable
+	Torn    = Fate(powercut.Torn)    // a part of it, from the start, is new
+	Garbage = Fate(powercut.Garbage) // it holds anything
 
 	AnyFate = Lost | Torn | Garbage
 )
@@ -294,7 +295,7 @@ func (d *Disk) syncDirectory() error {
 // loseChanges makes some of the changes of the directory durable.
 func (d *Disk) loseChanges() {
 	for len(d.changes) > 0 {
-		d.resolveChange(d.choices.Draw(2) == 0)
+		d.resolveChange(powercut.KeepsName(d.choices))
 	}
 }
 

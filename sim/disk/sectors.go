@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/powercut"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -161,7 +162,7 @@ func (f *inode) resize() {
 func (d *Disk) syncPartly(f *inode) {
 	f.diverged = f.diverged || len(f.stable) < len(f.cache) || slices.Contains(f.dirty, true)
 	if len(f.stable) < len(f.cache) {
-		if d.choices.Draw(2) != 0 {
+		if !powercut.KeepsSize(d.choices) {
 			clear(f.dirty) // it is as long as it was
 			return
 		}
@@ -180,28 +181,13 @@ func (d *Disk) drawFate(f *inode, s int) {
 	sector := d.options.SectorBytes
 	to := f.stable[s*sector : min((s+1)*sector, len(f.stable))]
 	from := f.cache[s*sector:][:len(to)]
-	possible, count := [4]Fate{}, uint64(1)
-	for _, fate := range [...]Fate{Lost, Torn, Garbage} {
-		if d.options.Fates&fate != 0 {
-			possible[count] = fate
-			count++
-		}
-	}
-	switch possible[d.choices.Draw(count)] {
-	case Lost:
+	switch powercut.Sector(d.choices, powercut.Fate(d.options.Fates), to, from) {
+	case powercut.Lost:
 		d.losses.Lost++
-	case Torn:
+	case powercut.Torn:
 		d.losses.Torn++
-		copy(to, from[:d.choices.Draw(uint64(len(from)))])
-	case Garbage:
+	case powercut.Garbage:
 		d.losses.Garbage++
-		state := d.choices.Draw(1 << 32)
-		for i := range to { // a linear congruential generator: anything will do
-			state = state*6364136223846793005 + 1442695040888963407
-			to[i] = byte(state >> 56)
-		}
-	default:
-		copy(to, from)
 	}
 }
 
