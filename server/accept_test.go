@@ -104,7 +104,7 @@ func TestAPeersGenerationIsStoredAtOnceAndItsIndexWhenItLeaves(t *testing.T) {
 			return func() {
 				s.sleep(0)
 				var state storedHistory
-				text, _ := new(directoryHistoryFile).read(s.config.Directory)
+				text, _ := new(directoryHistoryFile).read(directoryAt(s.config.Directory))
 				s.equal("the file", json.Unmarshal(text, &state), nil)
 				s.equal("stored", state.Peers, []storedPeer{{ID: 2, Incarnation: 1, BootID: 5, Count: count, Index: index}})
 			}

@@ -4,23 +4,16 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// mismatchFile is in the directory of a server that has stopped because its data differs from that of a majority. It
-// holds the majority's digest, as it is sent. After a restart the server serves no reads until it has applied that
-// entry, and continues only if it has the majority's digest then. That is so if memory was damaged, and not if the log
-// or the snapshot is wrong.
-const mismatchFile = "differs"
-
 var errUnverified = errors.New("the data of this server differed from that of a majority, and it has not repeated its log yet")
 
-// loadMismatch reads the file, if there is one.
+// loadMismatch reads [datadir.Mismatch], if there is one.
 func (m *mainLoop) loadMismatch() {
-	frame, _ := os.ReadFile(filepath.Join(m.config.Directory, mismatchFile)) // without the file the peers' digests show the same
+	frame, _ := m.directory.Read(datadir.Mismatch) // without the file the peers' digests show the same
 	if c := decodeIndexDigest(frame); c != nil {
 		m.divergence.unverified = *c
 	}
@@ -83,7 +76,7 @@ func (m *mainLoop) clearLeftoverMismatch() {
 
 // storeMismatch writes the file.
 func (m *mainLoop) storeMismatch(majority indexDigest) {
-	m.warnOfMismatchFile(m.directory.WriteFile(mismatchFile, majority.encode(nil)))
+	m.warnOfMismatchFile(m.directory.Write(datadir.Mismatch, majority.encode(nil)))
 }
 
 // verifyDigest compares this server's digest with the majority's, once that entry or a later snapshot is applied.
@@ -95,13 +88,11 @@ func (m *mainLoop) verifyDigest() {
 	}
 }
 
-// clearMismatch lets the server continue normally. The file is emptied before it is removed, because that is durable at
-// once. If it came back after a power failure, together with a later snapshot, the server would be taken for one with
-// wrong data.
+// clearMismatch lets the server continue normally. The removal must be durable: if the file came back after a power
+// failure, together with a later snapshot, the server would be taken for one with wrong data.
 func (m *mainLoop) clearMismatch() {
 	m.divergence.unverified = indexDigest{}
-	err := m.directory.WriteFile(mismatchFile, nil)
-	m.warnOfMismatchFile(errors.Join(err, os.Remove(filepath.Join(m.config.Directory, mismatchFile))))
+	m.warnOfMismatchFile(m.directory.Remove(datadir.Mismatch))
 }
 
 // warnOfMismatchFile logs that the file could not be written. After a restart the server then needs its peers to find

@@ -8,16 +8,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
 )
 
 func TestARestartedServerContinuesOnceItHasTheDigestOfTheMajority(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		b := storeWithDigests(t)
-		s := b.file(mismatchFile, b.digestFrom(2, 5, digest{}).encode(nil)).startStepped()
+		s := b.file(datadir.Mismatch, b.digestFrom(2, 5, digest{}).encode(nil)).startStepped()
 		for _, applied := range []raft.Index{4, 5, 6} {
 			s.commitUpTo(applied)
-			_, err := os.Stat(filepath.Join(b.path, mismatchFile))
+			_, err := os.Stat(filepath.Join(b.path, datadir.Mismatch))
 			if waits := applied < 5; s.failure() != nil || (err == nil) != waits || (s.divergence.unverified.index != 0) != waits {
 				t.Errorf("at %d: failure %v, file %v, unverified %+v", applied, s.failure(), err, s.divergence.unverified)
 			}
@@ -29,13 +30,13 @@ func TestARestartedServerContinuesOnceItHasTheDigestOfTheMajority(t *testing.T) 
 func TestARestartedServerStopsAgainUnlessItHasTheDigestOfTheMajority(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		differs, skips := storeWithDigests(t), storeWithDigests(t).snapshot(6)
-		differs.file(mismatchFile, differs.digestFrom(2, 5, digest{state: 1}).encode(nil))
-		skips.file(mismatchFile, (&indexDigest{5, skips.stateAt(6).digest}).encode(nil))
+		differs.file(datadir.Mismatch, differs.digestFrom(2, 5, digest{state: 1}).encode(nil))
+		skips.file(datadir.Mismatch, (&indexDigest{5, skips.stateAt(6).digest}).encode(nil))
 		for _, b := range []*storeBuilder{differs.hardState(1, 10), skips} {
 			s := b.startStepped()
 			s.stop()
 			err := s.server.Wait()
-			_, missing := os.Stat(filepath.Join(b.path, mismatchFile))
+			_, missing := os.Stat(filepath.Join(b.path, datadir.Mismatch))
 			if !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "at index 5, as before it was started again. "+howToReplace) || missing != nil {
 				t.Errorf("the server ends with %v; its file: %v", err, missing)
 			}
@@ -65,7 +66,7 @@ func TestAMismatchThatCanNotBeStoredIsLogged(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		b := storeWithDigests(t)
 		s := b.startStepped()
-		mustSucceed(t, os.Mkdir(filepath.Join(b.path, mismatchFile+".part"), 0o700))
+		mustSucceed(t, os.Mkdir(filepath.Join(b.path, datadir.Mismatch+".part"), 0o700))
 		s.storeMismatch(indexDigest{index: 5})
 		s.expectLogged("without the file", `WARN msg="the result of comparing this server's data can't be stored" error=`)
 	})
@@ -73,7 +74,7 @@ func TestAMismatchThatCanNotBeStoredIsLogged(t *testing.T) {
 
 func TestTheMismatchOfADeletedLogDoesNotStopANewMember(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
-		s.must(os.WriteFile(filepath.Join(s.settings.Directory, mismatchFile), (&indexDigest{1, digest{commands: 1}}).encode(nil), 0o600))
+		s.must(os.WriteFile(filepath.Join(s.settings.Directory, datadir.Mismatch), (&indexDigest{1, digest{commands: 1}}).encode(nil), 0o600))
 		s.restart()
 		s.follow("vvv")
 		s.commitEntries(commandEntry("first"), commandEntry("later"))
@@ -96,7 +97,7 @@ func TestAMismatchStaysStoredUntilTheLeadersSnapshotIsDurable(t *testing.T) {
 				}
 			}
 			s.apply()
-			_, missing := os.Stat(filepath.Join(s.config.Directory, mismatchFile))
+			_, missing := os.Stat(filepath.Join(s.config.Directory, datadir.Mismatch))
 			s.log.Stored(&s.stored)
 			durable, _ := s.log.Durable()
 			s.equal("applied, durable, the file is gone", []any{s.state.applied, durable == s.stored.Written, missing != nil}, []any{20, works, works})

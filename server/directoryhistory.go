@@ -13,19 +13,15 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
-
-// historyFile tells an old copy of a data directory from the present one: see package oldcopy. It holds the directory's
-// own history, and what this server remembers of its peers' directories.
-const historyFile = "history.json"
 
 // maxBoots is how many starts of a server its history holds.
 const maxBoots = 256
 
-// A directoryHistory holds the contents of historyFile, and what is not written yet. An oldCopyCheck compares it with
+// A directoryHistory holds the contents of datadir.History, and what is not written yet. An oldCopyCheck compares it with
 // what peers remember.
 type directoryHistory struct {
 	logger   *slog.Logger
@@ -95,16 +91,16 @@ type storedPeer struct {
 
 // open reads the file, if there is one for this identity. Directories of programs up to 0.6.0 have none. Peers that are
 // no longer members are dropped.
-func (h *directoryHistory) open(directory *osfile.Directory, c *Config, identity *raft.Identity, members *raft.Configuration) {
+func (h *directoryHistory) open(directory *datadir.Directory, c *Config, identity *raft.Identity, members *raft.Configuration) {
 	h.file, h.logger, h.identity = directoryHistoryFile{directory: directory}, c.Logger, *identity
 	h.own, h.peers = oldcopy.History{Boots: make([]oldcopy.Boot, 0, maxBoots)}, map[raft.Member]*peerDirectory{}
 	h.found = map[uint64]storedEnd{}
-	stored, err := h.file.load(c.Directory)
+	stored, err := h.file.load(directory)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
 	if err != nil {
-		h.logger.Warn("the history of this directory can't be read", "file", historyFile, "error", err)
+		h.logger.Warn("the history of this directory can't be read", "file", datadir.History, "error", err)
 		return
 	}
 	if stored.identity() != *identity {
@@ -246,10 +242,10 @@ func (h *directoryHistory) write(own *oldcopy.History) error {
 	}
 	if err != nil {
 		if !h.failed {
-			h.logger.Warn("the history of this directory can't be written", "file", historyFile, "error", err)
+			h.logger.Warn("the history of this directory can't be written", "file", datadir.History, "error", err)
 		}
 		h.failed = true
-		return fmt.Errorf("%s can't be written: %w", historyFile, err)
+		return fmt.Errorf("%s can't be written: %w", datadir.History, err)
 	}
 	h.written, h.failed = text, false
 	return nil

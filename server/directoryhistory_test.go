@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -54,7 +55,7 @@ func openHistory(t *testing.T, text string) *historyOnDisk {
 	t.Helper()
 	directory, path := openEmptyDirectory(t)
 	if text != "" {
-		mustSucceed(t, os.WriteFile(filepath.Join(path, historyFile), []byte(text), 0o600))
+		mustSucceed(t, os.WriteFile(filepath.Join(path, datadir.History), []byte(text), 0o600))
 	}
 	h := &historyOnDisk{timeline: newTimeline(t), path: path}
 	h.open(directory, &Config{Directory: path, Logger: h.timeline.logger()}, &identityOfServer1, membersOf("vvv"))
@@ -63,7 +64,7 @@ func openHistory(t *testing.T, text string) *historyOnDisk {
 
 func (h *historyOnDisk) expectStored(want string) {
 	h.t.Helper()
-	if got, err := new(directoryHistoryFile).read(h.path); err != nil || string(got) != want {
+	if got, err := new(directoryHistoryFile).read(directoryAt(h.path)); err != nil || string(got) != want {
 		h.t.Errorf("stored %s, %v; want %s", got, err, want)
 	}
 }
@@ -131,7 +132,7 @@ func TestAHistoryThatCanNotBeWrittenKeepsItsGenerationAndIsLoggedOnce(t *testing
 	runInVirtualTime(t, func(t *testing.T) {
 		h := openHistory(t, "")
 		for range 2 {
-			mustSucceed(t, h.advance(), os.Remove(filepath.Join(h.path, historyFile)))
+			mustSucceed(t, h.advance(), os.Remove(filepath.Join(h.path, datadir.History)))
 			before, allow := h.generation(), refuseNewHistoryFile(t, h.path)
 			mustSucceed(t, h.save()) // nothing has changed, so nothing is written
 			for range 2 {
@@ -191,7 +192,7 @@ func TestTheHistoryIsUsedByTwoGoroutinesAtOnce(t *testing.T) {
 			other.Wait()
 		}
 	}
-	if stored, err := new(directoryHistoryFile).load(h.path); err != nil || stored.Count != 8*rounds || len(stored.Boots) != 1 || stored.Refused != "why" {
+	if stored, err := new(directoryHistoryFile).load(directoryAt(h.path)); err != nil || stored.Count != 8*rounds || len(stored.Boots) != 1 || stored.Refused != "why" {
 		t.Errorf("stored %+v, %v", stored, err)
 	}
 }

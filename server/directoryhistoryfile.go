@@ -5,10 +5,8 @@ import (
 	"encoding/json"
 	"hash/crc32"
 	"io"
-	"os"
-	"path/filepath"
 
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
+	"github.com/driftless-raft/driftless/internal/datadir"
 )
 
 // historySlotBytes holds maxBoots boots and some dozen peers. Slots grow if that is not enough.
@@ -18,7 +16,7 @@ const historySlotBytes = 32 << 10
 // halves, each one line of JSON that is padded with spaces. They are overwritten in turns, so a crash damages at most the
 // older one.
 type directoryHistoryFile struct {
-	directory *osfile.Directory
+	directory *datadir.Directory
 	slotBytes int    // 0: the file has no slots yet
 	sequence  uint64 // of the newer slot, whose position is sequence%2
 }
@@ -35,7 +33,7 @@ func (s *historySlot) checksum() uint32 {
 }
 
 // load decodes the newest history in the file.
-func (f *directoryHistoryFile) load(directory string) (stored storedHistory, err error) {
+func (f *directoryHistoryFile) load(directory *datadir.Directory) (stored storedHistory, err error) {
 	text, err := f.read(directory)
 	if err == nil {
 		err = json.Unmarshal(text, &stored)
@@ -44,8 +42,8 @@ func (f *directoryHistoryFile) load(directory string) (stored storedHistory, err
 }
 
 // read returns the newest history in the file.
-func (f *directoryHistoryFile) read(directory string) ([]byte, error) {
-	file, err := os.Open(filepath.Join(directory, historyFile))
+func (f *directoryHistoryFile) read(directory *datadir.Directory) ([]byte, error) {
+	file, err := directory.Reader(datadir.History)
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +97,7 @@ func (f *directoryHistoryFile) write(history []byte) error {
 		return err
 	}
 	position := int(slot.Sequence % 2)
-	if len(text) < f.slotBytes && f.directory.Overwrite(historyFile, paddedLine(text, f.slotBytes), int64(position*f.slotBytes)) == nil {
+	if len(text) < f.slotBytes && f.directory.Overwrite(datadir.History, paddedLine(text, f.slotBytes), int64(position*f.slotBytes)) == nil {
 		f.sequence++
 		return nil
 	}
@@ -110,7 +108,7 @@ func (f *directoryHistoryFile) write(history []byte) error {
 	if size != f.slotBytes {
 		f.slotBytes = 0 // after an error it is unknown which of the two files has the name
 	}
-	if err := f.directory.WriteFile(historyFile, bytes.Repeat(paddedLine(text, size), 2)); err != nil {
+	if err := f.directory.Write(datadir.History, bytes.Repeat(paddedLine(text, size), 2)); err != nil {
 		return err
 	}
 	f.slotBytes, f.sequence = size, slot.Sequence

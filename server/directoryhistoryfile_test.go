@@ -10,30 +10,31 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
 )
 
 func TestAHistorySurvivesAWriteThatIsTornAnywhere(t *testing.T) {
 	t.Parallel()
 	path := t.TempDir()
-	directory, err := osfile.Open(path)
+	directory, err := datadir.Open(environment.Environment{}, path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer directory.Close()
 	previous := `{"cluster":1,"id":2,"count":3}` // the format without slots
-	if err := directory.WriteFile(historyFile, []byte(previous)); err != nil {
+	if err := directory.Write(datadir.History, []byte(previous)); err != nil {
 		t.Fatal(err)
 	}
 	for i, length := range []int{1, 20, 3, 2 * historySlotBytes, 4, 5} {
 		next := fmt.Sprintf(`{"count":%d,"refused":%q}`, i, strings.Repeat("x", length))
 		slots := directoryHistoryFile{directory: directory}
-		if got, err := slots.read(path); err != nil || string(got) != previous {
+		if got, err := slots.read(directoryAt(path)); err != nil || string(got) != previous {
 			t.Fatalf("write %d is read as %.50s, %v", i-1, got, err)
 		}
-		before, err := os.ReadFile(filepath.Join(path, historyFile))
+		before, err := os.ReadFile(filepath.Join(path, datadir.History))
 		err = errors.Join(err, slots.write([]byte(next)))
-		after, unread := os.ReadFile(filepath.Join(path, historyFile))
+		after, unread := os.ReadFile(filepath.Join(path, datadir.History))
 		if err := errors.Join(err, unread); err != nil {
 			t.Fatal(err)
 		}
@@ -85,7 +86,7 @@ func TestTheNewerIntactSlotInItsOwnHalfIsRead(t *testing.T) {
 // refuseNewHistoryFile keeps the file from being replaced, as a full disk does, until the result is called.
 func refuseNewHistoryFile(t *testing.T, directory string) (allow func()) {
 	t.Helper()
-	part := filepath.Join(directory, historyFile+".part")
+	part := filepath.Join(directory, datadir.History+".part")
 	mustSucceed(t, os.Mkdir(part, 0o700))
 	return func() { mustSucceed(t, os.Remove(part)) }
 }
@@ -100,7 +101,7 @@ func TestHistoriesAreWrittenInPlaceToTheTwoSlotsInTurns(t *testing.T) {
 		if err := slots.write([]byte("no JSON")); err == nil {
 			t.Error("a history that could not be read again is accepted")
 		}
-		file, err := os.ReadFile(filepath.Join(path, historyFile))
+		file, err := os.ReadFile(filepath.Join(path, datadir.History))
 		got, want := strings.ReplaceAll(string(file), " ", ""), strings.ReplaceAll(slotText(2, "2")+slotText(3, "3"), " ", "")
 		if err != nil || got != want || len(file) != 2*historySlotBytes {
 			t.Errorf("the file has %d bytes: %q, %v; want %q", len(file), got, err, want)
@@ -123,7 +124,7 @@ func TestSlotsGrowForAHistoryThatLeavesNoRoomForTheLineEnd(t *testing.T) {
 		history = `"` + strings.Repeat(string(letter), historySlotBytes-len(`{"sequence":2,"checksum":1234567890,"history":""}`)) + `"`
 	}
 	mustSucceed(t, slots.write([]byte(history)))
-	if got, err := new(directoryHistoryFile).read(path); err != nil || string(got) != history {
+	if got, err := new(directoryHistoryFile).read(directoryAt(path)); err != nil || string(got) != history {
 		t.Errorf("read %.50q, %v", got, err)
 	}
 }

@@ -4,11 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
@@ -69,11 +68,11 @@ func (m *mainLoop) updateHistory() {
 	}
 	m.historySchedule.advancedFor, m.historySchedule.advancedAt = now, m.now
 	m.background.tasks.Go(func() { // the disk may be slow
-		err := checkNotEmptied(m.config.Directory)
+		err := checkNotEmptied(m.directory)
 		if err == nil {
 			err = m.history.advance()
 		}
-		if err == nil && lacksSegments(m.config.Directory) { // to stop would lose them for good, perhaps on all servers
+		if err == nil && lacksSegments(m.directory) { // to stop would lose them for good, perhaps on all servers
 			m.config.Logger.Error("the files of the log were removed", "directory", m.config.Directory)
 		}
 		_ = m.background.events.push(event{history: &historyWritten{err}}) // it fails only when the server ends
@@ -82,17 +81,17 @@ func (m *mainLoop) updateHistory() {
 
 // checkNotEmptied returns an error if a directory is there without its log. A path that leads nowhere proves nothing: the
 // directory may have been renamed, or the program may have changed its working directory.
-func checkNotEmptied(directory string) error {
-	_, err := os.Stat(filepath.Join(directory, wal.File{Kind: wal.IdentityFile}.String()))
-	if _, unreachable := os.Stat(directory); unreachable == nil && errors.Is(err, fs.ErrNotExist) {
+func checkNotEmptied(directory *datadir.Directory) error {
+	_, err := directory.Stat(wal.File{Kind: wal.IdentityFile}.String())
+	if _, unreachable := directory.Stat(""); unreachable == nil && errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
 }
 
 // lacksSegments reports whether a directory can be listed, and has no segment of a log.
-func lacksSegments(directory string) bool {
-	entries, err := os.ReadDir(directory)
+func lacksSegments(directory *datadir.Directory) bool {
+	entries, err := directory.List()
 	return err == nil && !slices.ContainsFunc(entries, func(entry fs.DirEntry) bool {
 		file, is := wal.ParseFile(entry.Name())
 		return is && file.Kind == wal.SegmentFile

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/datadir"
 )
 
 // updateHistoryAfter lets time pass, and has the server advance its generation if that is due.
@@ -56,12 +58,12 @@ func TestAGenerationThatCouldNotBeWrittenIsTriedAgainWithoutFurtherWrites(t *tes
 		b := buildStore(t, membersOf("vvv")).letters("abc")
 		s := b.startStepped()
 		s.commitUpTo(3)
-		file := filepath.Join(b.path, historyFile)
+		file := filepath.Join(b.path, datadir.History)
 		mustSucceed(t, errors.Join(os.Remove(file), os.MkdirAll(filepath.Join(file, "obstacle"), 0o700)))
 		s.updateHistoryAfter(generationInterval)
 		mustSucceed(t, os.RemoveAll(file))
 		s.updateHistoryAfter(generationInterval)
-		if stored, err := new(directoryHistoryFile).load(b.path); err != nil || stored.Committed != 3 {
+		if stored, err := new(directoryHistoryFile).load(directoryAt(b.path)); err != nil || stored.Committed != 3 {
 			t.Errorf("the history names the committed entry %d: %v", stored.Committed, err)
 		}
 	})
@@ -96,13 +98,13 @@ func TestRemovedFilesAreNoticedWithTheNextGeneration(t *testing.T) {
 
 func TestAPathThatCanNotBeFollowedIsNotAnEmptiedDirectory(t *testing.T) {
 	directory := t.TempDir()
-	if err := checkNotEmptied(filepath.Join(directory, "renamed")); err != nil {
+	if err := checkNotEmptied(directoryAt(filepath.Join(directory, "renamed"))); err != nil {
 		t.Errorf("without the directory: %v", err)
 	}
 	if err := os.Symlink("identity", filepath.Join(directory, "identity")); err != nil {
 		t.Skipf("it takes a symbolic link: %v", err)
 	}
-	if err := checkNotEmptied(directory); err != nil {
+	if err := checkNotEmptied(directoryAt(directory)); err != nil {
 		t.Errorf("with a file that can't be examined: %v", err)
 	}
 }

@@ -2,20 +2,15 @@ package server
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// ownerFile names the kind of machine for which a directory's log was begun. A log does not say which machine its commands
-// are for. The wrong one would ignore or misread them, and drop them with its first snapshot.
-const ownerFile = "package"
-
-// The contents of the file.
+// The contents of [datadir.Owner].
 const (
 	serverOwner = "server"
 	storeOwner  = "service"
@@ -41,21 +36,21 @@ func (r *replicatedState) owner() string {
 }
 
 // storedOwner returns the content of the file, if there is one. One that was written by hand may end in a newline.
-func storedOwner(directory string) string {
-	content, _ := os.ReadFile(filepath.Join(directory, ownerFile))
+func storedOwner(directory *datadir.Directory) string {
+	content, _ := directory.Read(datadir.Owner)
 	return strings.TrimSpace(string(content))
 }
 
 // checkOwner returns an error if a directory with a log is known to be of another kind of machine. Those of 0.6.0 don't
 // say, but that release had no custom machines.
-func (r *replicatedState) checkOwner(directory string) error {
+func (r *replicatedState) checkOwner(directory *datadir.Directory) error {
 	owner := storedOwner(directory)
 	switch found, known := ownerNames[owner]; {
 	case known && owner != r.owner():
 		return fmt.Errorf("server: %s holds the data of %s, not of %s: open it with the program that wrote it", directory, found, ownerNames[r.owner()])
 	case !known && r.owner() == customOwner:
 		return fmt.Errorf("server: %s holds a log, and no file %q says that it was written with Config.Machine: "+
-			"if it was, write %q into that file; otherwise choose another directory", directory, ownerFile, customOwner)
+			"if it was, write %q into that file; otherwise choose another directory", directory, datadir.Owner, customOwner)
 	}
 	return nil
 }
@@ -67,7 +62,7 @@ type commandClassifier interface {
 
 // checkUnmarkedLog keeps the store from a directory of 0.6.0 that has commands, but none of the store. A snapshot needs no
 // such check, since it names its format. isProven: the commands are the store's, and the file is missing.
-func (r *replicatedState) checkUnmarkedLog(directory string, log *wal.Log, stored *raft.Stored) (isProven bool, err error) {
+func (r *replicatedState) checkUnmarkedLog(directory *datadir.Directory, log *wal.Log, stored *raft.Stored) (isProven bool, err error) {
 	store, is := r.program.(commandClassifier)
 	if !is || !r.framed || storedOwner(directory) == storeOwner || stored.Snapshot.Index > 0 {
 		return false, nil
@@ -91,19 +86,19 @@ func (r *replicatedState) checkUnmarkedLog(directory string, log *wal.Log, store
 	}
 	if own == 0 && foreign > 0 { // the store of 0.6.0 may have both: it ignored what was proposed through Service.Server
 		return false, fmt.Errorf("server: %s holds %d commands, and none is for %s: open it with the program that wrote it, or write %q into its file %q to drop them",
-			directory, foreign, ownerNames[storeOwner], storeOwner, ownerFile)
+			directory, foreign, ownerNames[storeOwner], storeOwner, datadir.Owner)
 	}
 	return own > 0 && foreign == 0, nil
 }
 
 // checkDirectory returns an error if the log is that of another kind of machine.
 func (m *mainLoop) checkDirectory() error {
-	if err := m.state.checkOwner(m.config.Directory); err != nil {
+	if err := m.state.checkOwner(m.directory); err != nil {
 		return err
 	}
-	isProven, err := m.state.checkUnmarkedLog(m.config.Directory, m.log, &m.stored)
+	isProven, err := m.state.checkUnmarkedLog(m.directory, m.log, &m.stored)
 	if isProven {
-		_ = m.directory.WriteFile(ownerFile, []byte(storeOwner)) // a full disk must not prevent the start
+		_ = m.directory.Write(datadir.Owner, []byte(storeOwner)) // a full disk must not prevent the start
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -23,7 +24,7 @@ type customMachine struct {
 func TestADirectoryIsRefusedByEveryKindOfMachineThatHasNotWrittenIt(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.stop()
-		config, file := s.settings, filepath.Join(s.settings.Directory, ownerFile)
+		config, file := s.settings, filepath.Join(s.settings.Directory, datadir.Owner)
 		config.Listener = &pipeListener{closed: make(chan struct{})}
 		opened, err := New(&config, new(framedMachine))
 		if err == nil {
@@ -51,9 +52,9 @@ func TestADirectoryIsRefusedByEveryKindOfMachineThatHasNotWrittenIt(t *testing.T
 
 func TestACustomMachineThatHasLostItsFileIsNotifiedHowToKeepItsData(t *testing.T) {
 	directory, state := t.TempDir(), newReplicatedState(new(customMachine))
-	if err := state.checkOwner(directory); err == nil || !strings.Contains(err.Error(), `write "service-machine" into that file`) {
+	if err := state.checkOwner(directoryAt(directory)); err == nil || !strings.Contains(err.Error(), `write "service-machine" into that file`) {
 		t.Errorf("without the file: %v", err)
 	}
-	mustSucceed(t, os.WriteFile(filepath.Join(directory, ownerFile), []byte("service-machine\n"), 0o600))
-	mustSucceed(t, state.checkOwner(directory))
+	mustSucceed(t, os.WriteFile(filepath.Join(directory, datadir.Owner), []byte("service-machine\n"), 0o600))
+	mustSucceed(t, state.checkOwner(directoryAt(directory)))
 }

@@ -45,11 +45,11 @@ func TestRemovedSegmentsAreNoticed(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(directory, file.String()), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if lacks := lacksSegments(directory); lacks != (file.Kind != wal.SegmentFile) {
+		if lacks := lacksSegments(directoryAt(directory)); lacks != (file.Kind != wal.SegmentFile) {
 			t.Errorf("with %v: %v", file, lacks)
 		}
 	}
-	if lacksSegments(directory + ".moved") {
+	if lacksSegments(directoryAt(directory + ".moved")) {
 		t.Error("a path that leads nowhere proves nothing")
 	}
 }

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -48,7 +48,20 @@ var ErrNoStore = errors.New("the directory has no log of a cluster member")
 //
 // It refuses a directory of package service, which wraps the commands of its machine: see service.ReadForRecovery.
 func ReadForRecovery(directory string, machine statemachine.Machine, committed func()) (*RecoveredData, error) {
-	files, err := osfile.Read(directory)
+	return recovery{}.read(directory, machine, committed)
+}
+
+// A recovery reads directories in an environment.
+type recovery struct{ env environment.Environment }
+
+func init() {
+	type function = func(string, statemachine.Machine, func()) (*RecoveredData, error)
+	environment.Register(ReadForRecovery, func(env environment.Environment) function { return recovery{env}.read })
+}
+
+func (r recovery) read(path string, machine statemachine.Machine, committed func()) (*RecoveredData, error) {
+	directory := datadir.At(r.env, path)
+	files, err := environment.In(r.env, osfile.Read)(path)
 	if err != nil {
 		return nil, fmt.Errorf("server: %s can't be read: %w", directory, err)
 	}
@@ -94,11 +107,11 @@ func ReadForRecovery(directory string, machine statemachine.Machine, committed f
 }
 
 // recordedWarning returns what other servers have found against a directory.
-func recordedWarning(directory string, history *storedHistory) error {
+func recordedWarning(directory *datadir.Directory, history *storedHistory) error {
 	if history.Refused != "" {
 		return fmt.Errorf("it is an old copy: %s", history.Refused)
 	}
-	if frame, _ := os.ReadFile(filepath.Join(directory, mismatchFile)); decodeIndexDigest(frame) != nil {
+	if frame, _ := directory.Read(datadir.Mismatch); decodeIndexDigest(frame) != nil {
 		return errors.New("its data differed from that of a majority")
 	}
 	if history.Disputed != 0 {

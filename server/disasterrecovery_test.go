@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -131,7 +132,7 @@ func TestRecoveryNamesTheGravestReasonToDistrustADirectory(t *testing.T) {
 		{removed, `{"cluster":7,` + behind + `}`, new(indexDigest).encode(nil), "its data differed from that of a majority"},
 		{removed, `{"cluster":7,"refused":"why"}`, new(indexDigest).encode(nil), "it is an old copy: why"},
 	} {
-		found, _, err := c.store.file(historyFile, []byte(c.history)).file(mismatchFile, c.differs).readForRecovery()
+		found, _, err := c.store.file(datadir.History, []byte(c.history)).file(datadir.Mismatch, c.differs).readForRecovery()
 		if err != nil || fmt.Sprint(found.Warning) != c.want {
 			t.Errorf("with %s: %+v, %v; want %s", c.history, found, err, c.want)
 		}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -174,11 +176,11 @@ func TestNothingIsComparedBeforeTheClusterVersionIsInForce(t *testing.T) {
 
 // tamper changes what a stopped server has stored, as a software fault might.
 func tamper(folder string, change func(*mainLoop) error) error {
-	directory, err := osfile.Open(folder)
+	directory, err := datadir.Open(environment.Environment{}, folder)
 	if err != nil {
 		return err
 	}
-	m := mainLoop{config: &Config{Directory: folder}, directory: directory, disk: osfile.NewWorker(directory), state: newReplicatedState(nil)}
+	m := mainLoop{config: &Config{Directory: folder}, directory: directory, disk: osfile.NewWorker(directory.Log()), state: newReplicatedState(nil)}
 	err = errors.Join(m.config.setDefaultsAndCheck(), m.open())
 	if err == nil {
 		err = change(&m)

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -155,7 +156,7 @@ func TestAServerStopsOnlyIfAMajorityAgreesOnAnIncompatibleDigest(t *testing.T) {
 			for _, d := range c.digests {
 				s.receiveDigest(d)
 			}
-			err, path := s.failure(), filepath.Join(b.path, mismatchFile)
+			err, path := s.failure(), filepath.Join(b.path, datadir.Mismatch)
 			stored, _ := os.ReadFile(path)
 			mustSucceed(t, os.RemoveAll(path))
 			if c.want == "" {

@@ -9,8 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 // mustSucceed ends a test if a step of its set-up has failed.
@@ -95,11 +96,13 @@ func (c *exactClock) Now() raft.Instant {
 func localFileSystem(string) string { return "" }
 
 // openEmptyDirectory returns an empty directory, and its path.
-func openEmptyDirectory(t *testing.T) (*osfile.Directory, string) {
+func openEmptyDirectory(t *testing.T) (*datadir.Directory, string) {
 	t.Helper()
 	path := t.TempDir()
-	directory, err := osfile.Open(path)
+	directory, err := datadir.Open(environment.Environment{}, path)
 	mustSucceed(t, err)
 	t.Cleanup(func() { directory.Close() })
 	return directory, path
 }
+
+func directoryAt(path string) *datadir.Directory { return datadir.At(environment.Environment{}, path) }

@@ -3,10 +3,8 @@ package server
 import (
 	"errors"
 	"fmt"
-	"io/fs"
+	"io"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/trace"
 )
@@ -22,7 +22,7 @@ import (
 // `driftless replay` gives the inputs to a core again. The recorder never blocks the server: if the disk is too slow, it
 // drops what does not fit and starts another file.
 type flightRecorder struct {
-	directory string
+	directory *datadir.Directory
 	maxBytes  int64 // of all files together
 	version   string
 	logger    *slog.Logger
@@ -39,7 +39,6 @@ type flightRecorder struct {
 }
 
 const (
-	journalPrefix   = "journal-"
 	journalShare    = 8    // a file has at most an eighth of maxBytes
 	journalFiles    = 1000 // at most: a server that restarts often leaves many small ones
 	journalRetry    = time.Second
@@ -104,7 +103,7 @@ func (r *flightRecorder) write(s *journalWriter, number uint64) {
 	}
 	s.failed.Store(true)
 	if r.size(number) == 0 {
-		_ = os.Remove(r.name(number)) // empty files would replace others
+		_ = r.directory.Remove(r.name(number)) // empty files would replace others
 	}
 	if !r.failing.Swap(true) {
 		r.logger.Warn("nothing is recorded for now", "error", err)
@@ -128,9 +127,9 @@ func (r *flightRecorder) save(s *journalWriter, number uint64) error {
 }
 
 // create creates a file, and removes old ones.
-func (r *flightRecorder) create(number uint64) (*os.File, error) {
+func (r *flightRecorder) create(number uint64) (io.WriteCloser, error) {
 	r.trim(number)
-	return os.OpenFile(r.name(number), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
+	return r.directory.Create(r.name(number))
 }
 
 // setLowSpace removes all earlier files for the log, and keeps only the present one, until there is space again.
@@ -155,7 +154,7 @@ func (r *flightRecorder) trim(number uint64) {
 		others = others[:len(others)-1]
 	}
 	for _, old := range others {
-		if err := os.Remove(r.name(old)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := r.directory.Remove(r.name(old)); err != nil {
 			r.logger.Warn("an old journal remains", "error", err)
 		}
 	}
@@ -163,7 +162,7 @@ func (r *flightRecorder) trim(number uint64) {
 
 // size returns a file's size, or 0 if there is none.
 func (r *flightRecorder) size(number uint64) int64 {
-	info, err := os.Stat(r.name(number))
+	info, err := r.directory.Stat(r.name(number))
 	if err != nil {
 		return 0
 	}
@@ -180,15 +179,15 @@ func (r *flightRecorder) end() {
 }
 
 func (r *flightRecorder) name(number uint64) string {
-	return filepath.Join(r.directory, fmt.Sprintf("%s%016x", journalPrefix, number))
+	return fmt.Sprintf("%s%016x", datadir.JournalPrefix, number)
 }
 
 // files returns the numbers of the existing files, the oldest first.
 func (r *flightRecorder) files() []uint64 {
-	entries, _ := os.ReadDir(r.directory) // if it can't be read, no file can be made there either
+	entries, _ := r.directory.List() // if it can't be read, no file can be made there either
 	var numbers []uint64
 	for _, e := range entries {
-		digits, is := strings.CutPrefix(e.Name(), journalPrefix)
+		digits, is := strings.CutPrefix(e.Name(), datadir.JournalPrefix)
 		if number, err := strconv.ParseUint(digits, 16, 64); is && err == nil {
 			numbers = append(numbers, number)
 		}
@@ -200,11 +199,11 @@ func (r *flightRecorder) files() []uint64 {
 // Journals returns the files of the flight recorder in a server's directory, the oldest first. The newest lacks about
 // the last second. Empty files, which a crash can leave, are omitted.
 func Journals(directory string) []string {
-	r := flightRecorder{directory: directory}
+	r := flightRecorder{directory: datadir.At(environment.Environment{}, directory)}
 	var paths []string
 	for _, number := range r.files() {
 		if r.size(number) > 0 {
-			paths = append(paths, r.name(number))
+			paths = append(paths, r.directory.Path(r.name(number)))
 		}
 	}
 	return paths

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/trace"
 )
@@ -38,7 +39,7 @@ func TestTheJournalsOfAllServersMergeInOrder(t *testing.T) {
 		c.leader(ctx)
 		for _, s := range c.servers {
 			s.crash()
-			files, err := filepath.Glob(filepath.Join(s.directory(), journalPrefix+"*"))
+			files, err := filepath.Glob(filepath.Join(s.directory(), datadir.JournalPrefix+"*"))
 			if err != nil {
 				return err
 			}
@@ -90,9 +91,9 @@ func TestTheFlightRecorderStaysWithinItsSize(t *testing.T) {
 		size, first := int64(0), false
 		entries, err := os.ReadDir(directory)
 		for _, e := range entries {
-			if info, err := e.Info(); err == nil && strings.HasPrefix(e.Name(), journalPrefix) {
+			if info, err := e.Info(); err == nil && strings.HasPrefix(e.Name(), datadir.JournalPrefix) {
 				size += info.Size()
-				first = first || e.Name() == journalPrefix+"0000000000000001"
+				first = first || e.Name() == datadir.JournalPrefix+"0000000000000001"
 			}
 		}
 		if err != nil || first || size < most/2 || size > most+most/4 {
@@ -155,7 +156,7 @@ func TestAnEmptyJournalLeftByACrashDoesNotHideTheOthers(t *testing.T) {
 		s := startRecording(buildStore(t, membersOf("vvv")), 1<<20)
 		s.recordInput(0)
 		s.stop()
-		mustSucceed(t, os.WriteFile(s.recorder.name(2), nil, 0o600))
+		mustSucceed(t, os.WriteFile(s.directory.Path(s.recorder.name(2)), nil, 0o600))
 		if inputs, err := trace.Merge(Journals(s.config.Directory), func(*trace.Event) {}); err != nil || inputs != 1 {
 			t.Errorf("replayed %d inputs, want 1: %v", inputs, err)
 		}
@@ -252,10 +253,10 @@ func TestTheRecorderPausesForASecondAfterTheDiskWasTooSlow(t *testing.T) {
 func recorderWithFiles(t *testing.T, sizes ...int) (*flightRecorder, *timeline) {
 	t.Helper()
 	log := newTimeline(t)
-	r := &flightRecorder{directory: t.TempDir(), maxBytes: 800, logger: log.logger()}
+	r := &flightRecorder{directory: directoryAt(t.TempDir()), maxBytes: 800, logger: log.logger()}
 	for _, size := range sizes {
 		r.number++
-		mustSucceed(t, os.WriteFile(r.name(r.number), make([]byte, size), 0o600))
+		mustSucceed(t, os.WriteFile(r.directory.Path(r.name(r.number)), make([]byte, size), 0o600))
 	}
 	return r, log
 }
@@ -273,7 +274,7 @@ func TestANewJournalRemovesTheOldestThatExceedTheSize(t *testing.T) {
 func TestTheNumberOfJournalsIsLimited(t *testing.T) {
 	r, _ := recorderWithFiles(t, 0)
 	for number := uint64(2); number <= journalFiles; number++ {
-		if err := os.Link(r.name(1), r.name(number)); err != nil { // faster than a new file
+		if err := os.Link(r.directory.Path(r.name(1)), r.directory.Path(r.name(number))); err != nil { // faster than a new file
 			t.Skipf("it takes hard links: %v", err)
 		}
 	}
@@ -285,8 +286,8 @@ func TestTheNumberOfJournalsIsLimited(t *testing.T) {
 
 func TestAnOldJournalThatCanNotBeRemovedIsLogged(t *testing.T) {
 	r, log := recorderWithFiles(t, 0, 0, 999)
-	mustSucceed(t, os.Remove(r.name(1)), os.MkdirAll(filepath.Join(r.name(1), "content"), 0o700))
-	mustSucceed(t, os.Rename(r.name(2), filepath.Join(r.directory, "journal-2"))) // it is listed, and then not found
+	mustSucceed(t, os.Remove(r.directory.Path(r.name(1))), os.MkdirAll(filepath.Join(r.directory.Path(r.name(1)), "content"), 0o700))
+	mustSucceed(t, os.Rename(r.directory.Path(r.name(2)), filepath.Join(r.directory.String(), "journal-2"))) // it is listed, and then not found
 	r.trim(4)
 	log.expectLogged("after two failed removals", `WARN msg="an old journal remains" error=`)
 }
@@ -298,7 +299,7 @@ func TestEarlierJournalsAreRemovedWhenSpaceBecomesLow(t *testing.T) {
 		size int // of the earlier file
 		kept bool
 	}{{true, 1, false}, {true, 1, true}, {false, 999, true}, {true, 1, false}} {
-		mustSucceed(t, os.WriteFile(r.name(1), make([]byte, step.size), 0o600))
+		mustSucceed(t, os.WriteFile(r.directory.Path(r.name(1)), make([]byte, step.size), 0o600))
 		r.setLowSpace(step.low)
 		r.writers.Wait()
 		if got := r.files(); slices.Contains(got, 1) != step.kept || !slices.Contains(got, 2) {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -22,7 +23,7 @@ import (
 func TestABlockedJournalFileDoesNotBlockTheServer(t *testing.T) {
 	directory := t.TempDir()
 	s := startSingleServer(t, directory, &Config{JournalBytes: 8 * 64 << 10, ElectionTimeout: time.Second})
-	second := filepath.Join(directory, journalPrefix+"0000000000000002")
+	second := filepath.Join(directory, datadir.JournalPrefix+"0000000000000002")
 	if err := syscall.Mkfifo(second, 0o600); err != nil { // it can't be opened before it has a reader
 		t.Fatal(err)
 	}
@@ -67,7 +68,7 @@ func TestTheFlightRecorderResumesOnceThereIsSpace(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, number := range "234" {
-			if err := os.Symlink(full, filepath.Join(directory, journalPrefix+"000000000000000"+string(number))); err != nil {
+			if err := os.Symlink(full, filepath.Join(directory, datadir.JournalPrefix+"000000000000000"+string(number))); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -86,7 +87,7 @@ func TestTheFlightRecorderResumesOnceThereIsSpace(t *testing.T) {
 		for _, path := range Journals(directory) {
 			names = append(names, filepath.Base(path))
 		}
-		if len(names) < 2 || names[0] != journalPrefix+"0000000000000001" || names[1] != journalPrefix+"0000000000000005" {
+		if len(names) < 2 || names[0] != datadir.JournalPrefix+"0000000000000001" || names[1] != datadir.JournalPrefix+"0000000000000005" {
 			t.Errorf("these were recorded: %v", names)
 		}
 		if said := strings.Count(log.String(), "nothing is recorded"); said != 1 {
@@ -105,7 +106,7 @@ func TestJournalsThatCanNotBeWrittenAreRemovedAndLoggedOnce(t *testing.T) {
 			r := s.recorder
 			for _, first := range []uint64{2, 5} {
 				s.recordInput(journalFlush)
-				mustSucceed(t, os.Symlink(target, r.name(first)), os.Symlink(target, r.name(first+1)))
+				mustSucceed(t, os.Symlink(target, r.directory.Path(r.name(first))), os.Symlink(target, r.directory.Path(r.name(first+1))))
 				r.end()
 				for r.number < first+2 && time.Since(s.lastRoleAt) < time.Minute {
 					s.recordInput(journalRetry)
@@ -120,7 +121,7 @@ func TestJournalsThatCanNotBeWrittenAreRemovedAndLoggedOnce(t *testing.T) {
 			s.expectJournals(target, 1, 4, 7)
 			descriptors, _ := filepath.Glob("/proc/self/fd/*")
 			for _, descriptor := range descriptors {
-				if name, _ := os.Readlink(descriptor); strings.HasPrefix(name, r.directory) {
+				if name, _ := os.Readlink(descriptor); strings.HasPrefix(name, r.directory.String()) {
 					t.Errorf("%s is still open", name)
 				}
 			}

@@ -6,21 +6,15 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"sync"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// initialMembersFile holds the addresses of the other initial members. The first leader writes the addresses into the log, and
-// from then on the log counts. Servers that all restart before need the file to find each other.
-const initialMembersFile = "founders.json"
-
-// initialMembers are the contents of the file.
+// initialMembers are the contents of [datadir.Founders].
 type initialMembers struct {
-	directory *osfile.Directory
+	directory *datadir.Directory
 	mutex     sync.Mutex
 	addresses map[raft.ID]initialMemberAddresses
 }
@@ -31,9 +25,9 @@ type initialMemberAddresses struct {
 }
 
 // open reads the file, if there is one. The server also starts without it.
-func (f *initialMembers) open(directory *osfile.Directory, c *Config) {
+func (f *initialMembers) open(directory *datadir.Directory, c *Config) {
 	f.directory = directory
-	text, err := os.ReadFile(filepath.Join(c.Directory, initialMembersFile))
+	text, err := directory.Read(datadir.Founders)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
@@ -41,7 +35,7 @@ func (f *initialMembers) open(directory *osfile.Directory, c *Config) {
 		err = json.Unmarshal(text, &f.addresses)
 	}
 	if err != nil {
-		c.Logger.Warn("the founders' addresses can't be read", "file", initialMembersFile, "error", err)
+		c.Logger.Warn("the founders' addresses can't be read", "file", datadir.Founders, "error", err)
 	}
 }
 
@@ -54,7 +48,7 @@ func (f *initialMembers) add(id raft.ID, a addresses) error {
 	all[id] = initialMemberAddresses{a.peer, a.client}
 	text, err := json.Marshal(all)
 	if err == nil {
-		err = f.directory.WriteFile(initialMembersFile, text)
+		err = f.directory.Write(datadir.Founders, text)
 	}
 	if err != nil {
 		return fmt.Errorf("the address of server %d can't be stored: %w", id, err)

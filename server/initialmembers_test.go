@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/driftless-raft/driftless/internal/datadir"
 )
 
 // initialMembersIn returns a new directory's path, and a function that reads the directory and says what was logged.
@@ -45,7 +47,7 @@ func TestAddressesOfInitialMembersAreReadAgainAfterARestart(t *testing.T) {
 func TestADamagedFileOfInitialMembersIsReplaced(t *testing.T) {
 	path, open := initialMembersIn(t)
 	for text, reported := range map[string]bool{`{"2":`: true, "null": false} {
-		if err := os.WriteFile(filepath.Join(path, initialMembersFile), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(path, datadir.Founders), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		f, logged := open()

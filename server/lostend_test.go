@@ -102,7 +102,7 @@ func TestTheHistoryOfAnIdleServerNamesItsLastEntry(t *testing.T) {
 		s.completeWrites()
 		s.commitUpTo(2)
 		s.updateHistoryAfter(generationInterval)
-		if stored, err := new(directoryHistoryFile).load(s.config.Directory); err != nil || stored.Committed != 2 {
+		if stored, err := new(directoryHistoryFile).load(directoryAt(s.config.Directory)); err != nil || stored.Committed != 2 {
 			t.Errorf("stored %+v, %v", stored, err)
 		}
 	})

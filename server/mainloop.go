@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -20,7 +21,7 @@ import (
 // with the goroutines of connections.
 type mainLoop struct {
 	config     *Config
-	directory  *osfile.Directory
+	directory  *datadir.Directory
 	disk       disk
 	log        *wal.Log
 	driver     raft.Driver
@@ -89,7 +90,7 @@ func (m *mainLoop) open() error {
 	options := m.config.Storage
 	options.SnapshotLater = true // start loads it
 	options.Salt = rand.Uint64()
-	log, report, err := wal.Open(options, m.directory, m.disk)
+	log, report, err := wal.Open(options, m.directory.Log(), m.disk)
 	if err != nil {
 		return err
 	}
@@ -136,7 +137,7 @@ func (m *mainLoop) start(isNew bool) error {
 	m.readLoggedMetadata()
 	m.loadMismatch()
 	if m.config.JournalBytes > 0 {
-		m.recorder = &flightRecorder{directory: m.config.Directory, maxBytes: m.config.JournalBytes, version: m.config.Version, logger: m.config.Logger}
+		m.recorder = &flightRecorder{directory: m.directory, maxBytes: m.config.JournalBytes, version: m.config.Version, logger: m.config.Logger}
 		m.recorder.start(m.driver.Node())
 		m.driver.Observe(m.recorder)
 	}

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -200,7 +202,7 @@ func TestDiskOperationsThatEndTogetherAreAllTakenIn(t *testing.T) {
 func TestTheLeadersSnapshotIsLoadedReportedAndCompared(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.must(os.MkdirAll(filepath.Join(s.settings.Directory, mismatchFile, "can't be written"), 0o700))
+		s.must(os.MkdirAll(filepath.Join(s.settings.Directory, datadir.Mismatch, "can't be written"), 0o700))
 		same := s.sendSnapshot(5, raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)}, commandEntry("a"))
 		s.write(2, same.encode(nil))
 		f := s.currentMetrics()
@@ -234,13 +236,16 @@ func TestAFullDiskIsReportedAndLeavesRoomForALeadersFirstEntry(t *testing.T) {
 
 func TestACloseRightAfterAStartWritesTheEndMarker(t *testing.T) {
 	b := buildStore(t, membersOf("vvv")).letters("a")
-	var err error
+	b.disk.Stop()
+	mustSucceed(t, b.directory.Close())
+	directory, err := datadir.Open(environment.Environment{}, b.path)
+	mustSucceed(t, err)
 	options := wal.Options{SegmentBytes: builtSegmentBytes}
-	b.log, _, err = wal.Open(options, b.directory, &b.disk) // as after a crash: there is no marker
+	b.log, _, err = wal.Open(options, directory.Log(), b.disk.attach(directory.Log())) // as after a crash: there is no marker
 	mustSucceed(t, err)
 	config := &Config{Directory: b.path, ElectionTimeout: time.Minute, Logger: slog.New(slog.DiscardHandler)}
-	m := &mainLoop{config: config, directory: b.directory, log: b.log, disk: &b.disk, running: true}
-	m.history.open(b.directory, config, &identityOfServer1, b.initial)
+	m := &mainLoop{config: config, directory: directory, log: b.log, disk: &b.disk, running: true}
+	m.history.open(directory, config, &identityOfServer1, b.initial)
 	mustSucceed(t, m.close())
 
 	b.directory, err = osfile.Open(b.path)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -46,12 +47,12 @@ func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin
 			refusal = &Error{Code: raft.NotEmpty}
 			return
 		}
-		history, _ := new(directoryHistoryFile).load(m.config.Directory) // openHistory warns if it can't be read
-		if history.Refused != "" && history.identity() == *identity {    // start would fail, with the identity stored
+		history, _ := new(directoryHistoryFile).load(m.directory)     // openHistory warns if it can't be read
+		if history.Refused != "" && history.identity() == *identity { // start would fail, with the identity stored
 			refusal = &Error{Err: oldCopyError(history.Refused, history.ID)}
 			return
 		}
-		if refusal = m.directory.WriteFile(ownerFile, []byte(m.state.owner())); refusal != nil {
+		if refusal = m.directory.Write(datadir.Owner, []byte(m.state.owner())); refusal != nil {
 			return
 		}
 		if r := begin(m); r.Code != raft.OK {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -136,7 +137,7 @@ func TestALocatedAddressOverridesTheSettingsIfItCanBeStored(t *testing.T) {
 		s.equal("the address", s.currentMetrics().Members[1].Address, "located")
 		s.settings.Peers = nil
 		s.restart()
-		file := filepath.Join(s.settings.Directory, initialMembersFile)
+		file := filepath.Join(s.settings.Directory, datadir.Founders)
 		s.equal("after a restart", s.currentMetrics().Members[1].Address, "located")
 		s.must(errors.Join(os.Remove(file), os.MkdirAll(filepath.Join(file, "in its place"), 0o700)))
 		err := s.Locate(s.t.Context(), 2, "lost", "")
@@ -148,7 +149,7 @@ func TestARefusedLocateStoresNoAddress(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.must(s.stop())
 		s.begin(func(ctx context.Context) error { return s.Locate(ctx, 2, "late", "") }).is(outcomeClosed)
-		_, err := os.Stat(filepath.Join(s.settings.Directory, initialMembersFile))
+		_, err := os.Stat(filepath.Join(s.settings.Directory, datadir.Founders))
 		s.equal("there is no file", errors.Is(err, os.ErrNotExist), true)
 	})
 }

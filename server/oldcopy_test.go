@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/datadir"
 )
 
 // copyDisk copies the server's directory, whether the server runs or not.
@@ -234,7 +235,7 @@ func TestADirectoryWithoutAHistoryIsAcceptedUnlessAPeerRemembersOne(t *testing.T
 		}
 		for _, s := range c.servers {
 			s.crash()
-			if err := os.Remove(filepath.Join(s.directory(), historyFile)); err != nil {
+			if err := os.Remove(filepath.Join(s.directory(), datadir.History)); err != nil {
 				return err
 			}
 		}
@@ -248,7 +249,7 @@ func TestADirectoryWithoutAHistoryIsAcceptedUnlessAPeerRemembersOne(t *testing.T
 		}
 		s := c.follower(ctx)
 		s.crash()
-		if err := os.WriteFile(filepath.Join(s.directory(), historyFile), []byte("{damaged"), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(s.directory(), datadir.History), []byte("{damaged"), 0o600); err != nil {
 			return err
 		}
 		return s.expectOldCopy(ctx)
@@ -260,7 +261,7 @@ func TestAServerStartsWhereItsHistoryCanNotBeWritten(t *testing.T) {
 		s := c.follower(ctx)
 		for _, one := range c.servers { // as before the first start of this release
 			one.crash()
-			if err := os.Remove(filepath.Join(one.directory(), historyFile)); err != nil {
+			if err := os.Remove(filepath.Join(one.directory(), datadir.History)); err != nil {
 				return err
 			}
 		}
@@ -274,7 +275,7 @@ func TestAServerStartsWhereItsHistoryCanNotBeWritten(t *testing.T) {
 		for range 2 {
 			s.crash()
 			// A directory in the place of the file that is written first: as good as a full disk.
-			if err := os.MkdirAll(filepath.Join(s.directory(), historyFile+".part", "full"), 0o700); err != nil {
+			if err := os.MkdirAll(filepath.Join(s.directory(), datadir.History+".part", "full"), 0o700); err != nil {
 				return err
 			}
 			if err := errors.Join(s.start(nil), c.proposeFor(ctx, generationInterval+time.Second)); err != nil {
@@ -282,7 +283,7 @@ func TestAServerStartsWhereItsHistoryCanNotBeWritten(t *testing.T) {
 			}
 		}
 		before := s.server.loop.history.generation()
-		if err := errors.Join(os.RemoveAll(filepath.Join(s.directory(), historyFile+".part")), c.proposeFor(ctx, 2*generationInterval)); err != nil {
+		if err := errors.Join(os.RemoveAll(filepath.Join(s.directory(), datadir.History+".part")), c.proposeFor(ctx, 2*generationInterval)); err != nil {
 			return err
 		}
 		if s.server.loop.history.generation() == before {

@@ -6,9 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -157,8 +156,8 @@ func (m *mainLoop) openHistory(isNew bool) error {
 // checkLogEnd returns an error if the log lacks entries that were committed here. It comes before anything is added to the log,
 // so that missing files can be put back.
 func (m *mainLoop) checkLogEnd() error {
-	history, _ := new(directoryHistoryFile).load(m.config.Directory) // openHistory warns if it can't be read
-	_, err := os.Stat(filepath.Join(m.config.Directory, wal.File{Kind: wal.IdentityFile}.String()))
+	history, _ := new(directoryHistoryFile).load(m.directory) // openHistory warns if it can't be read
+	_, err := m.directory.Stat(wal.File{Kind: wal.IdentityFile}.String())
 	// A log of zeros opens as an empty one, like a creation that a crash has interrupted. A removed log leaves no identity file.
 	wiped := m.stored.Identity == raft.Identity{} && err == nil
 	if why := lostEnd(history.Committed, m.stored.Last); why != nil && (wiped || history.identity() == m.stored.Identity) {
@@ -172,7 +171,7 @@ func lostEnd(committed, last raft.Index) error {
 	if committed <= last {
 		return nil
 	}
-	return fmt.Errorf("its log has lost its end: %s says that it had the committed entry %d, and it ends at %d", historyFile, committed, last)
+	return fmt.Errorf("its log has lost its end: %s says that it had the committed entry %d, and it ends at %d", datadir.History, committed, last)
 }
 
 // recordAcknowledged has a leader remember which committed entries its peers have acknowledged.

@@ -5,12 +5,13 @@ import (
 	"os"
 	"testing"
 
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
 )
 
 func TestAnAddressThatCannotBeStoredIsNotUsed(t *testing.T) {
 	path := t.TempDir()
-	directory, err := osfile.Open(path)
+	directory, err := datadir.Open(environment.Environment{}, path)
 	if err != nil {
 		t.Fatal(err)
 	}

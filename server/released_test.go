@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/released"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -25,12 +26,12 @@ func TestAReleasedHistoryIsReadWhole(t *testing.T) {
 	var log released.Log
 	released.Expect(t, "0.7.0/server1", &log)
 	var h directoryHistory
-	h.open(nil, config, &log.Stored.Identity, &log.Stored.Snapshot.Configuration)
+	h.open(directoryAt(config.Directory), config, &log.Stored.Identity, &log.Stored.Snapshot.Configuration)
 	got, err := json.Marshal(h.stored(&h.own))
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, err := new(directoryHistoryFile).read(config.Directory)
+	want, err := new(directoryHistoryFile).read(directoryAt(config.Directory))
 	if err != nil || len(h.peers) == 0 || !bytes.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s (%v)", got, want, err)
 	}
@@ -38,7 +39,8 @@ func TestAReleasedHistoryIsReadWhole(t *testing.T) {
 
 func TestAReleasedFounderKnowsWhereTheOthersAre(t *testing.T) {
 	var founders initialMembers
-	founders.open(nil, releasedDirectory(t, "0.7.0/founder"))
+	config := releasedDirectory(t, "0.7.0/founder")
+	founders.open(directoryAt(config.Directory), config)
 	for id, want := range map[raft.ID]string{6: "127.0.0.1:2936", 7: "127.0.0.1:2937"} {
 		if got := founders.addressesOf(id).peer; got != want {
 			t.Errorf("server %d: got %q, want %q", id, got, want)
@@ -47,7 +49,7 @@ func TestAReleasedFounderKnowsWhereTheOthersAre(t *testing.T) {
 }
 
 func TestAReleasedDigestOfTheMajorityIsReadWhole(t *testing.T) {
-	want, err := os.ReadFile(filepath.Join(released.Unpack(t, "0.7.0/custom"), "3", mismatchFile))
+	want, err := os.ReadFile(filepath.Join(released.Unpack(t, "0.7.0/custom"), "3", datadir.Mismatch))
 	if err != nil {
 		t.Fatal(err)
 	}

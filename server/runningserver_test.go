@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/leaks"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -112,7 +113,7 @@ func configuration(voters, learners []contract.Member) *raft.Configuration {
 
 // replay replays the recordings of a server, and expects the same results.
 func replay(directory string) error {
-	if files, err := filepath.Glob(filepath.Join(directory, journalPrefix+"*")); len(files) == 0 {
+	if files, err := filepath.Glob(filepath.Join(directory, datadir.JournalPrefix+"*")); len(files) == 0 {
 		return errors.Join(fmt.Errorf("nothing was recorded in %s", directory), err)
 	}
 	for _, name := range Journals(directory) {

@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 // A Server is one member of a cluster, or about to become one. Its methods may be called
@@ -59,13 +59,14 @@ func (s *Server) open(machine statemachine.Machine) error {
 	if err := s.config.setDefaultsAndCheck(); err != nil {
 		return err
 	}
-	directory, err := environment.In(environment.Of(&s.config), osfile.Open)(s.config.Directory)
+	directory, err := datadir.Open(environment.Of(&s.config), s.config.Directory)
 	if err != nil {
 		return err
 	}
 	s.config.warnOfPlatform()
 	s.loop = &mainLoop{
-		config: &s.config, directory: directory, disk: s.config.host.disk(directory), state: newReplicatedState(machine), warnings: &s.warnings,
+		config: &s.config, directory: directory, disk: s.config.host.disk(directory.Log()),
+		state: newReplicatedState(machine), warnings: &s.warnings,
 		traced: tracedCommands{tracer: s.config.Tracer}, sent: lastSentMessages{snapshots: map[raft.Member]raft.Index{}}, lastContact: map[raft.ID]time.Time{},
 	}
 	m := s.loop

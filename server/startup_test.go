@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -153,7 +154,7 @@ func TestASnapshotThatCannotBeLoadedEndsTheServer(t *testing.T) {
 func (s *scriptedServer) restartUnverified(majority indexDigest) {
 	s.t.Helper()
 	s.settings.Peers = map[raft.ID]string{2: "peer-2", 3: "peer-3"}
-	s.must(os.WriteFile(filepath.Join(s.settings.Directory, mismatchFile), majority.encode(nil), 0o600))
+	s.must(os.WriteFile(filepath.Join(s.settings.Directory, datadir.Mismatch), majority.encode(nil), 0o600))
 	s.restart()
 	s.connect(2)
 	s.read(raft.Stale).is("refused: no leader is known: " + errUnverified.Error())

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -133,7 +134,7 @@ func TestAMachineThatWasRolledBackToBeforeAFinalUpgradeElectsNoLeader(t *testing
 			s.crash()
 		}
 		// Without their histories the two can't compare their directories, as if one ran 0.6.0.
-		forget := func(s *testServer) error { return os.Remove(filepath.Join(s.directory(), historyFile)) }
+		forget := func(s *testServer) error { return os.Remove(filepath.Join(s.directory(), datadir.History)) }
 		c.at(3).earlier = true
 		if err := errors.Join(c.at(3).restoreDisk(), forget(c.at(2)), forget(c.at(3)), c.at(2).start(nil), c.at(3).start(nil)); err != nil {
 			return err

@@ -2,7 +2,6 @@ package server
 
 import (
 	"fmt"
-	"path/filepath"
 	"sync"
 )
 
@@ -10,32 +9,21 @@ import (
 // changed. It is not stored, since another version of the program may have another first state.
 var lastDigests sync.Map
 
-// resolvedPath returns the same for all spellings of a path, as far as the system can resolve them.
-func resolvedPath(path string) string {
-	if absolute, err := filepath.Abs(path); err == nil {
-		path = absolute
-	}
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
-	}
-	return path
-}
-
 // rememberLastState notes the machine's digest for [mainLoop.checkFirstState].
 func (m *mainLoop) rememberLastState() {
-	lastDigests.Delete(resolvedPath(m.config.Directory))
+	lastDigests.Delete(m.directory.Resolved())
 	if m.snapshot.unreadable != nil { // the machine must not be used any more
 		return
 	}
 	if last := m.state.stateDigest(); last != m.state.firstDigest {
-		lastDigests.Store(resolvedPath(m.config.Directory), last)
+		lastDigests.Store(m.directory.Resolved(), last)
 	}
 }
 
 // checkFirstState returns an error if the log would be applied to a machine that has applied it before.
 func (m *mainLoop) checkFirstState() error {
 	replays := m.stored.Last > 0 && m.stored.Snapshot.Index == 0
-	if last, known := lastDigests.Load(resolvedPath(m.config.Directory)); replays && known && last == m.state.firstDigest {
+	if last, known := lastDigests.Load(m.directory.Resolved()); replays && known && last == m.state.firstDigest {
 		return fmt.Errorf("server: the machine has served %s before, and would apply its commands twice: make a new one, in its first state", m.config.Directory)
 	}
 	return nil

@@ -5,11 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
 	"net"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -18,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -32,7 +30,6 @@ type autoJoin struct {
 	*clusterServer
 	members        []string // sorted
 	ownAddress     string
-	marker         string                // the path of votersMarker
 	notReadyReason atomic.Pointer[error] // why the last step has failed
 	done           chan struct{}
 	err            error // set before done is closed
@@ -44,14 +41,9 @@ const (
 	joinTimeout   = 10 * time.Second // then the next step looks for the leader again, and continues
 )
 
-const (
-	// votersMin is how many voters survive the loss of one. A new cluster takes no writes before it has as many, or all
-	// its members.
-	votersMin = 3
-	// votersMarker is an empty file in the data directory: the cluster has had them. It takes writes from then on, also while
-	// a member is being replaced.
-	votersMarker = "members-joined"
-)
+// votersMin is how many voters survive the loss of one. A new cluster takes no writes before it has as many, or all
+// its members.
+const votersMin = 3
 
 var (
 	errNoLeader    = errors.New("no leader is known: most servers of the cluster must run, and be among Config.Members")
@@ -61,8 +53,7 @@ var (
 
 func newAutoJoin(c *clusterServer) *autoJoin {
 	a := &autoJoin{clusterServer: c, members: c.config.Members, ownAddress: c.config.Server.ClientAddress, done: make(chan struct{})}
-	a.marker = filepath.Join(c.config.Server.Directory, votersMarker)
-	_, missing := os.Stat(a.marker)
+	_, missing := c.config.directory().Stat(datadir.VotersJoined)
 	c.keyValue.awaitsVoters.Store(missing != nil)
 	a.notReadyReason.Store(&errNoLeader)
 	return a
@@ -112,7 +103,7 @@ func (a *autoJoin) wait(ctx context.Context) error {
 func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 	if own.Identity.Cluster == 0 { // a directory that was not emptied wholly may have the marker of an earlier cluster
 		a.keyValue.awaitsVoters.Store(true)
-		if err := os.Remove(a.marker); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := a.config.directory().Remove(datadir.VotersJoined); err != nil {
 			return err
 		}
 	}
@@ -123,7 +114,7 @@ func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 		}
 	}
 	if own.Settled && voters >= min(len(a.members), votersMin) && a.keyValue.awaitsVoters.Swap(false) {
-		_ = os.WriteFile(a.marker, nil, 0o600) // without it, the next start counts the voters again
+		_ = a.config.directory().Write(datadir.VotersJoined, nil) // without it, the next start counts the voters again
 	}
 	if own.Leader.ID != 0 && voter(own, own.Identity.Self.ID) == own.Identity.Self {
 		if !own.Settled { // until then the cluster does not survive the loss of another server

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/internal/memnet"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -31,7 +32,7 @@ func withMemberList(size raft.ID) func(raft.ID, *Config) {
 
 // manualAutoJoin returns an autoJoin for a service without one, whose steps the test takes.
 func manualAutoJoin(c *VirtualCluster, id raft.ID, members []string) *autoJoin {
-	return &autoJoin{clusterServer: clusterServerOf(c, id), members: members, ownAddress: memcluster.Address(id), marker: filepath.Join(c.Directory(id), votersMarker)}
+	return &autoJoin{clusterServer: clusterServerOf(c, id), members: members, ownAddress: memcluster.Address(id)}
 }
 
 func TestMembersFormAClusterAndRememberThatItWasComplete(t *testing.T) {
@@ -113,10 +114,10 @@ func TestANewClusterIsReadyWithThreeCommittedVotersOrAll(t *testing.T) {
 			own.Members[len(own.Members)-1].Voter = step.learners == 0
 			a.keyValue.awaitsVoters.Store(true)
 			expectOutcome(c, a.step(c.Ctx, own), "", step.want)
-			if marked := os.Remove(a.marker) == nil; marked != (step.want == "") || a.keyValue.awaitsVoters.Load() == marked {
+			if marked := os.Remove(a.config.directory().Path(datadir.VotersJoined)) == nil; marked != (step.want == "") || a.keyValue.awaitsVoters.Load() == marked {
 				c.Errorf("%+v: marked as complete: %t, refuses writes: %t", step, marked, a.keyValue.awaitsVoters.Load())
 			}
-			if _ = a.step(c.Ctx, own); os.Remove(a.marker) == nil {
+			if _ = a.step(c.Ctx, own); os.Remove(a.config.directory().Path(datadir.VotersJoined)) == nil {
 				c.Errorf("%+v: the next step has written the marker", step)
 			}
 		}
@@ -126,7 +127,7 @@ func TestANewClusterIsReadyWithThreeCommittedVotersOrAll(t *testing.T) {
 func TestTheMarkerOfAnEarlierClusterDoesNotLetASingleVoterTakeWrites(t *testing.T) {
 	WithServices(t, 3, withMemberList(3), func(c *VirtualCluster) {
 		mustSucceed(c, os.MkdirAll(c.Directory(1), 0o750))
-		mustSucceed(c, os.WriteFile(filepath.Join(c.Directory(1), votersMarker), nil, 0o600))
+		mustSucceed(c, os.WriteFile(filepath.Join(c.Directory(1), datadir.VotersJoined), nil, 0o600))
 		newScriptedMember(c, 2, answeringStatus(&api.StatusResponse{}))
 		newScriptedMember(c, 3, answeringStatus(&api.StatusResponse{}))
 		c.Start(1)

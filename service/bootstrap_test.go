@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -75,7 +76,7 @@ func TestABootstrapStoresTheAddressesOfOthersUntilThereIsALeader(t *testing.T) {
 		mustSucceed(c, c.Services[1].Ready(c.Ctx))
 		mustSucceed(c, bootstrap(7, ":3"))
 		expectDataFile(c, "founders.json", `{"3":{"peers":"192.0.2.3:1","clients":"192.0.2.3:7400"}}`)
-		expectDataFile(c, restoreFile, "")
+		expectDataFile(c, datadir.Restore, "")
 	})
 }
 

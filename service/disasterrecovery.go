@@ -3,9 +3,9 @@ package service
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -20,14 +20,24 @@ type RecoveredData struct {
 // ReadForRecovery reads the store from the directory of a stopped server, without changing anything there. See
 // [server.ReadForRecovery].
 func ReadForRecovery(directory string) (*RecoveredData, error) {
-	m := newStoreMachine(1, sessionsMax)
+	return readForRecovery(environment.Environment{}, directory)
+}
+
+func init() {
+	environment.Register(ReadForRecovery, func(env environment.Environment) func(string) (*RecoveredData, error) {
+		return func(path string) (*RecoveredData, error) { return readForRecovery(env, path) }
+	})
+}
+
+func readForRecovery(env environment.Environment, path string) (*RecoveredData, error) {
+	directory, m := datadir.At(env, path), newStoreMachine(1, sessionsMax)
 	s := &RecoveredData{}
-	found, err := server.ReadForRecovery(directory, m, func() { s.CommittedView = m.store.View() })
+	found, err := environment.In(env, server.ReadForRecovery)(path, m, func() { s.CommittedView = m.store.View() })
 	if err != nil {
 		return nil, err
 	}
 	s.RecoveredData, s.LatestView = *found, m.store.View()
-	if marked, _ := os.ReadFile(filepath.Join(directory, removedFile)); s.Warning == nil && string(marked) == fmt.Sprint(s.Identity) {
+	if marked, _ := directory.Read(datadir.Removed); s.Warning == nil && string(marked) == fmt.Sprint(s.Identity) {
 		s.Warning = errors.New("its server was removed from the cluster, or replaced")
 	}
 	var gate restoreGate

@@ -3,22 +3,19 @@ package service
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/datadir"
 )
 
 // monitorInterval is how often a service looks for conditions that an operator should know of.
 const monitorInterval = 2 * time.Second
 
-// removedFile holds the identity of a server that others have told of its removal. Its own log may not show that.
-const removedFile = "removed"
-
 // monitor logs when the store nears its quota, and when the server was removed from its cluster. It also frees saved
 // events that are no longer needed.
 func (s *Service) monitor(ctx context.Context) {
 	keyValue, warned := s.cluster.keyValue, sizeWarnings{}
-	directory, mayBeMarked, isMarked := s.cluster.config.Server.Directory, true, false
+	directory, mayBeMarked, isMarked := s.cluster.config.directory(), true, false
 	for pause(ctx, monitorInterval) == nil {
 		keyValue.dropSavedEvents(s.cluster.config.Events)
 		warned = s.warnOfSize(ctx, warned)
@@ -30,7 +27,7 @@ func (s *Service) monitor(ctx context.Context) {
 		if status.Leader.ID != 0 {
 			s.cluster.removed.Store(false)
 			if mayBeMarked {
-				_ = os.Remove(filepath.Join(directory, removedFile))
+				_ = directory.Remove(datadir.Removed)
 				mayBeMarked, isMarked = false, false
 			}
 		} else if !s.cluster.removed.Load() && s.isRemoved(ctx, &status) {
@@ -38,7 +35,7 @@ func (s *Service) monitor(ctx context.Context) {
 			s.logger.WarnContext(ctx, "this server was removed from its cluster, or replaced: stop it, and empty its directory before it joins again")
 		}
 		if s.cluster.removed.Load() && !isMarked { // without the file, a recovery does not warn
-			mayBeMarked, isMarked = true, writeFileAtomically(directory, removedFile, fmt.Append(nil, status.Identity)) == nil
+			mayBeMarked, isMarked = true, directory.Write(datadir.Removed, fmt.Append(nil, status.Identity)) == nil
 		}
 	}
 }

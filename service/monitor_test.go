@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -68,7 +69,7 @@ func TestAServerReportsItsRemovalUntilItHasALeaderAgain(t *testing.T) {
 
 func TestARemovalIsStoredOnceTheDiskTakesIt(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
-		leader, marker := newScriptedMember(c, 1, answeringStatus(statusOfMember(1, 1, 1, 2))), filepath.Join(c.Directory(2), removedFile)
+		leader, marker := newScriptedMember(c, 1, answeringStatus(statusOfMember(1, 1, 1, 2))), filepath.Join(c.Directory(2), datadir.Removed)
 		c.Kill(1)
 		time.Sleep(2 * monitorInterval)
 		mustSucceed(c, os.MkdirAll(filepath.Join(marker, "obstacle"), 0o700))

@@ -6,11 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
@@ -19,16 +18,16 @@ import (
 // them. Until then only the restore changes the store, by one revision for each item. So every member can tell the end from
 // its own store, and no message is needed that one of them could miss.
 type restoreGate struct {
-	directory string
+	directory *datadir.Directory
 	record    atomic.Pointer[restoreRecord] // nil: the server was not bootstrapped for a backup
 	puts      atomic.Int64                  // of a restore, that were admitted and have not ended
 }
 
 // load reads the file, if there is one.
-func (g *restoreGate) load(directory string) error {
+func (g *restoreGate) load(directory *datadir.Directory) error {
 	g.directory = directory
-	name, record := filepath.Join(directory, restoreFile), &restoreRecord{}
-	text, err := os.ReadFile(name)
+	name, record := directory.Path(datadir.Restore), &restoreRecord{}
+	text, err := directory.Read(datadir.Restore)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -48,15 +47,14 @@ func (g *restoreGate) save(record *restoreRecord) error {
 	if err != nil {
 		return err
 	}
-	return writeFileAtomically(g.directory, restoreFile, text)
+	return g.directory.Write(datadir.Restore, text)
 }
 
-// expectBackup records the backup that clients have to wait for. It is called before the server is bootstrapped, which
-// syncs the directory.
+// expectBackup records the backup that clients have to wait for. It is called before the server is bootstrapped.
 func (g *restoreGate) expectBackup(cluster uint64, backup *api.BackupSummary) error {
 	record := &restoreRecord{Cluster: cluster, Items: backup.GetItems(), Digest: backup.GetDigest()}
 	if err := g.save(record); err != nil {
-		return refuse(protocol.Internal, fmt.Sprintf("%s can't be written: %v", restoreFile, err))
+		return refuse(protocol.Internal, fmt.Sprintf("%s can't be written: %v", datadir.Restore, err))
 	}
 	g.record.Store(record)
 	return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/leaks"
 	"github.com/driftless-raft/driftless/internal/memcluster"
@@ -157,11 +158,11 @@ func TestTheGateOpensWithTheLastItemOfTheRightBackup(t *testing.T) {
 		expectOutcome(c, staleReadAt1(c), protocol.Restoring, "has 1 of 2 keys")
 		expectOutcome(c, errOf(clusterServerOf(c, 1).Add(c.Ctx, absentLearner(2))), protocol.Restoring, "")
 		expectSources(protocol.BadBackup)
-		expectDataFile(c, restoreFile, `{"cluster":7,"items":2,"digest":"AQ==","complete":false,"checksum":4209395872}`)
+		expectDataFile(c, datadir.Restore, `{"cluster":7,"items":2,"digest":"AQ==","complete":false,"checksum":4209395872}`)
 		restoreKey(c.T, c.Services[1], summary, "b")
 		mustSucceed(c, staleReadAt1(c))
 		expectSources("")
-		expectDataFile(c, restoreFile, `{"cluster":7,"items":2,"digest":"AQ==","complete":true,"checksum":2727361192}`)
+		expectDataFile(c, datadir.Restore, `{"cluster":7,"items":2,"digest":"AQ==","complete":true,"checksum":2727361192}`)
 	})
 }
 
@@ -176,7 +177,7 @@ func TestOnlyAnIncompleteRestoreOfItsClusterKeepsAServerFromStaleReads(t *testin
 			`{"cluster":8,"items":1}`: "", `{"cluster":7,"items":1,"complete":true}`: "",
 			`{"cluster":7,"items":1}`: protocol.NoLeader, // the restore may have ended at the others
 		} {
-			mustSucceed(c, os.WriteFile(filepath.Join(c.Directory(1), restoreFile), []byte(record), 0o600))
+			mustSucceed(c, os.WriteFile(filepath.Join(c.Directory(1), datadir.Restore), []byte(record), 0o600))
 			c.Restart(1)
 			expectOutcome(c, staleReadAt1(c), reason, "")
 		}
@@ -185,15 +186,15 @@ func TestOnlyAnIncompleteRestoreOfItsClusterKeepsAServerFromStaleReads(t *testin
 
 func TestARecordOfARestoreThatCantBeReadOrWrittenIsAnError(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
-		name := filepath.Join(c.Directory(1), restoreFile)
+		name := filepath.Join(c.Directory(1), datadir.Restore)
 		mustSucceed(c, os.MkdirAll(name, 0o700))
-		expectOutcome(c, c.TryStart(1), "", restoreFile+" can't be read: read ")
+		expectOutcome(c, c.TryStart(1), "", datadir.Restore+" can't be read: read ")
 		mustSucceed(c, os.Rename(name, name+".part"))
 		mustSucceed(c, os.WriteFile(name, []byte("{"), 0o600))
-		expectOutcome(c, c.TryStart(1), "", restoreFile+" can't be read: unexpected EOF; delete it if")
+		expectOutcome(c, c.TryStart(1), "", datadir.Restore+" can't be read: unexpected EOF; delete it if")
 		mustSucceed(c, os.Remove(name))
 		c.Start()
-		expectOutcome(c, errOf(clusterServerOf(c, 1).Bootstrap(c.Ctx, bootstrapRequest(memcluster.ID, 1, &api.BackupSummary{}))), protocol.Internal, restoreFile+" can't be written")
+		expectOutcome(c, errOf(clusterServerOf(c, 1).Bootstrap(c.Ctx, bootstrapRequest(memcluster.ID, 1, &api.BackupSummary{}))), protocol.Internal, datadir.Restore+" can't be written")
 		if time.Sleep(time.Second); c.Status(1).Identity.Cluster != 0 {
 			c.Errorf("the server has become %+v", c.Status(1).Identity)
 		}

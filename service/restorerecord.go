@@ -7,10 +7,7 @@ import (
 	"hash/crc32"
 )
 
-// restoreFile is in the directories of the initial members of a cluster that was created for a backup.
-const restoreFile = "restore.json"
-
-// A restoreRecord is the content of the file.
+// A restoreRecord is the content of [datadir.Restore].
 type restoreRecord struct {
 	Cluster  uint64 `json:"cluster"`
 	Items    uint64 `json:"items"`

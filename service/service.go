@@ -22,6 +22,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/clientconn"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/server"
@@ -159,6 +160,11 @@ func (c *Config) prepare() error {
 	return cmp.Or(hostcheck.ValidateOrigins(c.Origins), hostcheck.Validate(c.Hosts), c.completeMembers())
 }
 
+// directory returns the data directory, which the server creates and locks.
+func (c *Config) directory() *datadir.Directory {
+	return datadir.At(environment.Of(&c.Server), c.Server.Directory)
+}
+
 // startServer starts the server with the store, or with the custom machine.
 func (k *keyValueServer) startServer(c *Config) (err error) {
 	if c.Machine != nil {
@@ -166,10 +172,10 @@ func (k *keyValueServer) startServer(c *Config) (err error) {
 		k.server, err = server.New(&c.Server, k.custom)
 		return err
 	}
-	if err := k.gate.load(c.Server.Directory); err != nil {
+	if err := k.gate.load(c.directory()); err != nil {
 		return err
 	}
-	k.savedHistory.Store(loadEvents(c.Server.Directory))
+	k.savedHistory.Store(loadEvents(c.directory()))
 	k.quota = quotaOf(c.QuotaBytes)
 	c.Server.StableResponses = true // they change only with a release
 	k.machine = newStoreMachine(c.Events, sessionsMax)
@@ -276,7 +282,7 @@ func (s *Service) Close(ctx context.Context) error {
 		s.closeErr = s.server.Close(ctx)
 		s.cancel()
 		if c := s.cluster.config; ctx.Err() == nil && s.closeErr == nil {
-			if err := s.cluster.keyValue.saveEvents(c.Server.Directory, c.Events); err != nil {
+			if err := s.cluster.keyValue.saveEvents(c.directory(), c.Events); err != nil {
 				s.logger.WarnContext(ctx, "recent changes can't be saved for watchers", "error", err)
 			}
 		}

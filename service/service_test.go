@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/reflection/grpc_reflection_v1"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/memcluster"
 	"github.com/driftless-raft/driftless/internal/memnet"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -236,11 +237,11 @@ func TestOnlyAnOrderlyCloseSavesTheChangesForWatchers(t *testing.T) {
 		}
 		putKeys(c.T, c.Services[1], "key")
 		c.Kill(1)
-		expectDataFile(c, eventsFile, "")
+		expectDataFile(c, datadir.Events, "")
 		failure = errors.New("the listener has failed")
 		restart()
 		expectOutcome(c, c.Services[1].Close(c.Ctx), "", "the listener has failed")
-		expectDataFile(c, eventsFile, "")
+		expectDataFile(c, datadir.Events, "")
 		failure = nil
 		restart()
 		mustSucceed(c, errOf(clusterServerOf(c, 1).Snapshot(c.Ctx, nil)))
@@ -250,7 +251,7 @@ func TestOnlyAnOrderlyCloseSavesTheChangesForWatchers(t *testing.T) {
 		if keys, reason := watchedKeys(c.T, c.Services[1], "", 0); len(keys) != 4 {
 			c.Errorf("after a restart a watcher sees %q, %s", keys, reason)
 		}
-		mustSucceed(c, os.Mkdir(filepath.Join(c.Directory(1), eventsFile+".part"), 0o700))
+		mustSucceed(c, os.Mkdir(filepath.Join(c.Directory(1), datadir.Events+".part"), 0o700))
 		mustSucceed(c, c.Services[1].Close(c.Ctx))
 		expectLogged(c, 1, `level=WARN msg="recent changes can't be saved for watchers" error=`, 1)
 	})

@@ -5,21 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
-
-// eventsFile holds the changes that a server remembered for watchers when it was closed: an [api.WatchResponse], and its
-// CRC-32, little endian, continued from [directoryChecksum]. Snapshots don't hold them, so after a rolling restart no server
-// would. A file that is missing or damaged only makes watchers read again.
-const eventsFile = "events"
 
 // savedEventsBytesMax limits the keys and values in the file.
 const savedEventsBytesMax = 64 << 20
@@ -30,19 +24,20 @@ type savedWatchHistory struct {
 	events  []kv.Event
 }
 
-// loadEvents returns the events of the file, or nil.
-func loadEvents(directory string) *savedWatchHistory {
-	content, _ := os.ReadFile(filepath.Join(directory, eventsFile))
+// loadEvents returns the events of [datadir.Events], or nil. The file holds an [api.WatchResponse], and its CRC-32,
+// little endian, continued from [directoryChecksum].
+func loadEvents(directory *datadir.Directory) *savedWatchHistory {
+	content, _ := directory.Read(datadir.Events)
 	return decodeEvents(content, directoryChecksum(directory))
 }
 
 // directoryChecksum covers the names, sizes and times of the directory's other files. If an older copy is written over them,
 // the events are of a history that was abandoned.
-func directoryChecksum(directory string) uint32 {
+func directoryChecksum(directory *datadir.Directory) uint32 {
 	sum := crc32.NewIEEE()
-	files, _ := os.ReadDir(directory) // with fewer files the checksum differs
+	files, _ := directory.List() // with fewer files the checksum differs
 	for _, file := range files {
-		if info, err := file.Info(); err == nil && !file.IsDir() && !strings.HasPrefix(file.Name(), eventsFile) {
+		if info, err := file.Info(); err == nil && !file.IsDir() && !strings.HasPrefix(file.Name(), datadir.Events) {
 			fmt.Fprintln(sum, file.Name(), info.Size(), info.ModTime().UnixNano())
 		}
 	}
@@ -95,7 +90,7 @@ func (k *keyValueServer) dropSavedEvents(remembered int) {
 }
 
 // saveEvents writes the file after the server has ended.
-func (k *keyValueServer) saveEvents(directory string, remembered int) error {
+func (k *keyValueServer) saveEvents(directory *datadir.Directory, remembered int) error {
 	revision := k.machine.view().Revision()
 	events, err := k.events(nil, revision-min(revision, uint64(remembered)), remembered)
 	if forgotten, is := errors.AsType[*kv.CompactedError](err); is {
@@ -109,7 +104,7 @@ func (k *keyValueServer) saveEvents(directory string, remembered int) error {
 	if err != nil {
 		return err
 	}
-	return writeFileAtomically(directory, eventsFile, binary.LittleEndian.AppendUint32(content, crc32.Update(directoryChecksum(directory), crc32.IEEETable, content)))
+	return directory.Write(datadir.Events, binary.LittleEndian.AppendUint32(content, crc32.Update(directoryChecksum(directory), crc32.IEEETable, content)))
 }
 
 // latestEvents returns the last events, back to the one with which their keys and values reach a number of bytes.

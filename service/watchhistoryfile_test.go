@@ -15,6 +15,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/slow"
@@ -63,7 +65,7 @@ func restartAfterSnapshot(t *testing.T, s *Service, whileStopped func(file strin
 		t.Fatal(err)
 	}
 	directory := s.cluster.config.Server.Directory
-	whileStopped(filepath.Join(directory, eventsFile))
+	whileStopped(filepath.Join(directory, datadir.Events))
 	return startSingleLeader(t, directory, Config{Events: s.cluster.config.Events}, nil)
 }
 
@@ -252,11 +254,11 @@ func TestTheFileOfEventsHoldsTheLatestChangesThatAreRemembered(t *testing.T) {
 		"of an unknown cluster": {unknown, 4, 0, 0},
 	} {
 		directory := t.TempDir()
-		if err := c.store.saveEvents(directory, c.remembered); err != nil {
+		if err := c.store.saveEvents(directoryAt(directory), c.remembered); err != nil {
 			t.Fatal(err)
 		}
 		files, _ := os.ReadDir(directory)
-		switch saved := loadEvents(directory); {
+		switch saved := loadEvents(directoryAt(directory)); {
 		case saved == nil && c.first == 0 && len(files) == 0:
 		case saved == nil:
 			t.Errorf("%s: nothing is loaded from the files %v", name, files)
@@ -268,16 +270,16 @@ func TestTheFileOfEventsHoldsTheLatestChangesThatAreRemembered(t *testing.T) {
 
 func TestTheFileOfEventsIsVoidOnceAnotherFileOfTheDirectoryChanges(t *testing.T) {
 	directory := t.TempDir()
-	if err := errors.Join(storeAtRevision(1, 1).saveEvents(directory, 1), os.Mkdir(filepath.Join(directory, "folder"), 0o700)); err != nil {
+	if err := errors.Join(storeAtRevision(1, 1).saveEvents(directoryAt(directory), 1), os.Mkdir(filepath.Join(directory, "folder"), 0o700)); err != nil {
 		t.Fatal(err)
 	}
-	if loadEvents(directory) == nil {
+	if loadEvents(directoryAt(directory)) == nil {
 		t.Error("a new folder made the file void")
 	}
 	if err := os.WriteFile(filepath.Join(directory, "segment"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if saved := loadEvents(directory); saved != nil {
+	if saved := loadEvents(directoryAt(directory)); saved != nil {
 		t.Errorf("got %v", saved)
 	}
 }
@@ -303,7 +305,7 @@ func TestAFileOfEventsWithAValidChecksumMustHoldConsecutiveChanges(t *testing.T)
 func TestEventsThatCantBeEncodedAreReportedAndNotSaved(t *testing.T) {
 	k, directory := unreplicatedStore(1), t.TempDir()
 	k.storeDirectly("\xff", nil)
-	err := k.saveEvents(directory, 1)
+	err := k.saveEvents(directoryAt(directory), 1)
 	if files, _ := os.ReadDir(directory); err == nil || len(files) > 0 {
 		t.Errorf("got %v and the files %v", err, files)
 	}
@@ -316,3 +318,5 @@ func TestOnlyTheLatestEventsAreSavedIfAllWouldExceedTheLimit(t *testing.T) {
 		}
 	}
 }
+
+func directoryAt(path string) *datadir.Directory { return datadir.At(environment.Environment{}, path) }

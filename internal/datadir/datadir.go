@@ -1,0 +1,145 @@
+// Package datadir owns a server's data directory. table.go lists every file in it, with its format, its durability, whose
+// it is, and what its absence or damage means. Packages server and service encode the contents.
+//
+// Invariants:
+//
+//   - A file is written only if the table lists it, and only in the way that the table says.
+//   - When Write, Overwrite or Remove succeeds, the change is durable, unless the file is listed as unsynced.
+//   - Overwrite and Remove need no free space.
+//   - Names and formats are released, and never change.
+package datadir
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
+)
+
+// A Directory is a data directory. Its methods may be called by any goroutine, but by one at a time for each file.
+type Directory struct {
+	files environment.FileSystem
+	path  string
+	// These two are nil unless it was opened.
+	log  *osfile.Directory
+	root environment.Directory
+}
+
+// At returns the directory at a path, without creating or locking it.
+func At(env environment.Environment, path string) *Directory {
+	return &Directory{files: env.Files(), path: path}
+}
+
+// Open creates a directory if necessary, and locks it until Close. Durable changes then reach it even if the path
+// no longer does.
+func Open(env environment.Environment, path string) (*Directory, error) {
+	log, err := environment.In(env, osfile.Open)(path)
+	if err != nil {
+		return nil, err
+	}
+	root, err := env.Files().OpenDirectory(path)
+	if err != nil {
+		return nil, errors.Join(err, log.Close())
+	}
+	return &Directory{files: env.Files(), path: path, log: log, root: root}, nil
+}
+
+// Log returns the log's files in a directory that was opened.
+func (d *Directory) Log() *osfile.Directory { return d.log }
+
+// Close undoes Open.
+func (d *Directory) Close() error { return errors.Join(d.root.Close(), d.log.Close()) }
+
+// String returns the path as it was given.
+func (d *Directory) String() string { return d.path }
+
+// Path returns that of a file.
+func (d *Directory) Path(name string) string { return filepath.Join(d.path, name) }
+
+// Resolved returns the same for all spellings of the path, as far as the system can resolve them.
+func (d *Directory) Resolved() string {
+	path := d.path
+	if absolute, err := filepath.Abs(path); err == nil {
+		path = absolute
+	}
+	if target, err := d.files.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	return path
+}
+
+// List returns all entries, sorted by name.
+func (d *Directory) List() ([]fs.DirEntry, error) { return d.files.ReadDir(d.path) }
+
+// Stat describes a file, or the directory itself for the empty name.
+func (d *Directory) Stat(name string) (fs.FileInfo, error) { return d.files.Stat(d.Path(name)) }
+
+// Read returns the contents of a file.
+func (d *Directory) Read(name string) ([]byte, error) {
+	return environment.ReadFile(d.files, d.Path(name))
+}
+
+// Reader opens a file for reading.
+func (d *Directory) Reader(name string) (environment.File, error) {
+	return environment.Open(d.files, d.Path(name))
+}
+
+// Write replaces a file as a whole or not at all.
+func (d *Directory) Write(name string, content []byte) error {
+	if err := checkWritten(name, replaced, inPlace); err != nil {
+		return err
+	}
+	if d.log != nil {
+		return d.log.WriteFile(name, content)
+	}
+	return d.changeDurably(func(root environment.Directory) error { return environment.ReplaceFile(root, name, content) })
+}
+
+// Overwrite replaces a part of a file, in a directory that was opened. A crash may leave the part damaged.
+func (d *Directory) Overwrite(name string, content []byte, offset int64) error {
+	if err := checkWritten(name, inPlace); err != nil {
+		return err
+	}
+	return d.log.Overwrite(name, content, offset)
+}
+
+// Create begins a file that is never synced.
+func (d *Directory) Create(name string) (io.WriteCloser, error) {
+	if err := checkWritten(name, unsynced); err != nil {
+		return nil, err
+	}
+	return d.files.OpenFile(d.Path(name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
+}
+
+// Remove removes a file, if it is there.
+func (d *Directory) Remove(name string) error {
+	err := checkWritten(name, replaced)
+	if err == nil {
+		err = d.changeDurably(func(root environment.Directory) error { return root.Remove(name) })
+	} else if checkWritten(name, unsynced) == nil {
+		err = d.files.Remove(d.Path(name))
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+func (d *Directory) changeDurably(change func(environment.Directory) error) error {
+	root := d.root
+	if root == nil {
+		var err error
+		if root, err = d.files.OpenDirectory(d.path); err != nil {
+			return err
+		}
+		defer root.Close() //nolint:errcheck // the sync reports what has failed
+	}
+	if err := change(root); err != nil {
+		return err
+	}
+	return root.Sync()
+}

@@ -1,0 +1,90 @@
+package datadir
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/memfs"
+)
+
+func open(t *testing.T, disk *memfs.Disk) *Directory {
+	t.Helper()
+	d, err := Open(environment.Environment{FileSystem: disk.Mount()}, "/var/data")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+func withFile(t *testing.T, seed uint64, name string) (*memfs.Disk, *Directory) {
+	t.Helper()
+	disk := memfs.New(seed)
+	d := open(t, disk)
+	if err := d.Write(name, []byte("old")); err != nil {
+		t.Fatal(err)
+	}
+	return disk, d
+}
+
+func TestAPowerCutLeavesAChangeWholeOrUndoneAndKeepsOneThatHasReturned(t *testing.T) {
+	for want, change := range map[string]func(*Directory) error{
+		"newer": func(d *Directory) error { return d.Write(Restore, []byte("newer")) },
+		"":      func(d *Directory) error { return d.Remove(Restore) },
+	} {
+		for seed := range uint64(400) {
+			disk, d := withFile(t, seed, Restore)
+			if seed >= 200 {
+				d = At(environment.Environment{FileSystem: d.files}, d.path)
+			}
+			operationsLeft := int(seed % 10)
+			disk.SetFailure(func(memfs.Operation) error {
+				if operationsLeft--; operationsLeft < 0 {
+					disk.Kill()
+				}
+				return nil
+			})
+			err := change(d)
+			disk.SetFailure(nil)
+			disk.PowerCut()
+			got, _ := open(t, disk).Read(Restore)
+			if mayBeUndone := operationsLeft < 0 && err != nil; string(got) != want && (!mayBeUndone || string(got) != "old") {
+				t.Fatalf("seed %d: after the result %v the file holds %q, want %q", seed, err, got, want)
+			}
+		}
+	}
+}
+
+func TestTheHistoryCanBeOverwrittenOnAFullDisk(t *testing.T) {
+	disk, d := withFile(t, 1, History)
+	disk.SetFree(0)
+	err := d.Overwrite(History, []byte("new"), 0)
+	disk.PowerCut()
+	if got, _ := open(t, disk).Read(History); err != nil || string(got) != "new" {
+		t.Errorf("got %q (%v), want %q", got, err, "new")
+	}
+}
+
+func TestAFileIsChangedOnlyAsTheTableSays(t *testing.T) {
+	_, d := withFile(t, 1, Restore)
+	_, created := d.Create(Restore)
+	for i, err := range []error{created, d.Overwrite(Restore, nil, 0), d.Write("notes", nil), d.Remove("identity")} {
+		if want := "the table has no file"; !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("call %d: got %v, want %q", i, err, want)
+		}
+	}
+}
+
+func TestTheManualHasTheTable(t *testing.T) {
+	var want strings.Builder
+	for _, r := range table {
+		fmt.Fprintf(&want, "| `%s` | %s | %s | %s | %s | %s |\n",
+			r.pattern, r.format, r.durability, r.belongsTo, r.ifAbsent, r.ifDamaged)
+	}
+	manual, err := os.ReadFile("../../docs/wal.md")
+	if !strings.Contains(string(manual), "---|\n"+want.String()+"\n") {
+		t.Errorf("docs/wal.md (%v) should have the rows\n%s", err, &want)
+	}
+}

@@ -1,0 +1,141 @@
+package datadir
+
+import (
+	"fmt"
+	"path"
+	"slices"
+)
+
+// The names of the files beside the log.
+const (
+	// History tells an old copy of a directory from the present one: see package oldcopy. It holds the directory's own
+	// history, and what the server remembers of its peers' directories.
+	History = "history.json"
+	// Founders holds the addresses of the other initial members. The first leader writes the addresses into the log, and
+	// from then on the log counts. Servers that all restart before need the file to find each other.
+	Founders = "founders.json"
+	// Owner names the kind of machine for which the log was begun. A log does not say which machine its commands are for.
+	// The wrong one would ignore or misread them, and drop them with its first snapshot.
+	Owner = "package"
+	// Mismatch is left by a server that has stopped because its data differs from that of a majority. After a restart the
+	// server serves no reads until it has applied that entry, and continues only if it has the majority's digest then.
+	// That is so if memory was damaged, and not if the log or the snapshot is wrong.
+	Mismatch = "differs"
+	// Restore is in the directories of the initial members of a cluster that was created for a backup.
+	Restore = "restore.json"
+	// VotersJoined says that a cluster that has created itself has had enough voters. It takes writes from then on, also
+	// while a member is being replaced.
+	VotersJoined = "members-joined"
+	// Removed is written by a server that others have told of its removal. Its own log may not show that.
+	Removed = "removed"
+	// Events holds the changes that a server remembered for watchers when it was closed. Snapshots don't hold them, so
+	// after a rolling restart no server would.
+	Events = "events"
+	// JournalPrefix begins the names of the flight recorder's files.
+	JournalPrefix = "journal-"
+)
+
+// A durability says how a file is written.
+type durability string
+
+const (
+	byTheLog durability = "by the log"
+	replaced durability = "replaced"
+	inPlace  durability = "in place"
+	unsynced durability = "unsynced"
+)
+
+// A row describes a kind of file. A test keeps docs/wal.md equal to these texts.
+type row struct {
+	pattern    string // for [path.Match]
+	format     string
+	durability durability
+	belongsTo  string // and how a file that an earlier member has left is told apart
+	ifAbsent   string
+	ifDamaged  string
+}
+
+var table = []row{
+	{
+		pattern: "identity", format: "the cluster and the member", durability: byTheLog,
+		belongsTo: "the member it names",
+		ifAbsent:  "written again from the log", ifDamaged: "written again from the log",
+	},
+	{
+		pattern: "log-*", format: "a segment of the log, 64 MiB by default", durability: byTheLog,
+		belongsTo: "the member it names",
+		ifAbsent:  "the start is refused, unless the store is empty",
+		ifDamaged: "repaired from peers, or the start is refused",
+	},
+	{
+		pattern: "snapshot-*", format: "a snapshot's bytes", durability: byTheLog,
+		belongsTo: "the log, which describes it",
+		ifAbsent:  "the start is refused; a running server stops", ifDamaged: "as if absent",
+	},
+	{
+		pattern: "temporary-*", format: "an incomplete file", durability: byTheLog,
+		belongsTo: "the process; removed at the next start",
+		ifAbsent:  "normal", ifDamaged: "never read",
+	},
+	{
+		pattern: "lock", format: "empty", durability: byTheLog,
+		belongsTo: "the process that has locked it",
+		ifAbsent:  "created", ifDamaged: "never read",
+	},
+	{
+		pattern: History, format: "starts and peers' progress: two halves of JSON with CRC-32", durability: inPlace,
+		belongsTo: "the member it names",
+		ifAbsent:  "a new history begins, without memory of peers",
+		ifDamaged: "the other half counts; without one, a warning, and as if absent",
+	},
+	{
+		pattern: Founders, format: "addresses of the initial members: JSON", durability: replaced,
+		belongsTo: "the directory; the log overrides it",
+		ifAbsent:  "addresses come from the log and the settings", ifDamaged: "a warning, and as if absent",
+	},
+	{
+		pattern: Owner, format: "the kind of state machine: one word", durability: replaced,
+		belongsTo: "the log; rewritten for a new one",
+		ifAbsent:  "taken for a log of 0.6.0, which `Config.Machine` refuses", ifDamaged: "as if absent",
+	},
+	{
+		pattern: Mismatch, format: "an index and the majority's digest: binary", durability: replaced,
+		belongsTo: "the log; removed if there is none",
+		ifAbsent:  "the data is not in doubt", ifDamaged: "as if absent; a wrong digest stops the server",
+	},
+	{
+		pattern: Restore, format: "the backup to wait for: JSON with CRC-32", durability: replaced,
+		belongsTo: "the cluster it names",
+		ifAbsent:  "clients wait for no restore", ifDamaged: "the start is refused",
+	},
+	{
+		pattern: VotersJoined, format: "empty", durability: replaced,
+		belongsTo: "the log; removed if there is none",
+		ifAbsent:  "with `Config.Members`, writes wait for three voters, or all", ifDamaged: "never read",
+	},
+	{
+		pattern: Removed, format: "the identity of a removed server: text", durability: replaced,
+		belongsTo: "the member it names",
+		ifAbsent:  "a recovery may not warn of the removal", ifDamaged: "as if absent",
+	},
+	{
+		pattern: Events, format: "recent changes for watchers: protobuf with CRC-32", durability: replaced,
+		belongsTo: "the cluster it names, and the other files as they were",
+		ifAbsent:  "watchers may have to read again", ifDamaged: "as if absent",
+	},
+	{
+		pattern: JournalPrefix + "*", format: "the flight recorder's inputs of the core", durability: unsynced,
+		belongsTo: "the member it names",
+		ifAbsent:  "less can be replayed", ifDamaged: "less can be replayed",
+	},
+}
+
+// checkWritten returns an error unless the table has a file written in one of some ways.
+func checkWritten(name string, ways ...durability) error {
+	for i := range table {
+		if matches, _ := path.Match(table[i].pattern, name); matches && slices.Contains(ways, table[i].durability) {
+			return nil
+		}
+	}
+	return fmt.Errorf("datadir: the table has no file %q with a durability among %q", name, ways)
+}
