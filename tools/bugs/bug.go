@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/driftless-raft/driftless/tools/internal/patch"
 )
 
 // A bug is one diff with what its header says about it.
@@ -19,7 +21,7 @@ type bug struct {
 	source   string
 	seed     uint64 // a seed that shows it, where the first one is far away; else 0
 	test     string // the test that notices it, where the simulator can't; empty: any of its package
-	patch    patch
+	patch    patch.Patch
 }
 
 // A kind is what a diff breaks.
@@ -63,7 +65,7 @@ func readBug(file string) (*bug, error) {
 	b := &bug{file: file}
 	head, diff := splitHeader(string(text))
 	b.parseHeader(head)
-	if b.patch, err = parsePatch(diff); err != nil {
+	if b.patch, err = patch.Parse(diff); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	if b.name == "" {

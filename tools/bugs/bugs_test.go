@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/slow"
+
+	"github.com/driftless-raft/driftless/tools/internal/patch"
 )
 
 const root = "../.."
@@ -20,7 +22,7 @@ func TestEveryDiffAppliesAndSaysWhatItIsAbout(t *testing.T) {
 			t.Error(failure)
 		}
 		for _, b := range bugs {
-			if _, err := b.patch.apply(root); err != nil {
+			if _, err := b.patch.Apply(root); err != nil {
 				t.Errorf("%s: %v", b.file, err)
 			}
 			if b.name+".diff" != filepath.Base(b.file) {
@@ -32,7 +34,7 @@ func TestEveryDiffAppliesAndSaysWhatItIsAbout(t *testing.T) {
 			if directory == "corpus" && (b.source == "" || len(b.expected) == 0) {
 				t.Errorf("%s: the source is %q, expected are %q", b.file, b.source, b.expected)
 			}
-			if b.test != "" && !hasTest(filepath.Dir(b.patch[0].to), b.test) {
+			if b.test != "" && !hasTest(filepath.Dir(b.patch.FirstFile()), b.test) {
 				t.Errorf("%s names %s, which is no test of the package that it changes", b.file, b.test)
 			}
 			if _, unknown := oraclesOf(b.expected); len(unknown) > 0 {
@@ -111,12 +113,12 @@ func TestADiffAppliesWhereItsLinesHaveMovedAndNowhereElse(t *testing.T) {
 		"--- a/dir/file.go\n+++ b/dir/file.go\n@@ -6,2 +6,2 @@\n-four\n+4\n one\n--- a/dir/file.go\n+++ b/dir/file.go\n@@ -1 +1 @@\n-new\n+old\n": "old\none\ntwo\nthree\n\n4\none\nthree\n",
 	} {
 		_, lines := splitHeader(diff)
-		p, err := parsePatch(lines)
+		p, err := patch.Parse(lines)
 		if err != nil {
 			t.Errorf("%q: %v", diff, err)
 			continue
 		}
-		files, err := p.apply(place)
+		files, err := p.Apply(place)
 		got := ""
 		for _, text := range files {
 			got = string(text)

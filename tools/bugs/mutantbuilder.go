@@ -153,7 +153,7 @@ func (w *mutantBuilder) build(b *bug) (*build, error) {
 
 // prepare applies a bug's diff to copies of the files that it changes.
 func (w *mutantBuilder) prepare(b *bug) (*build, error) {
-	files, err := b.patch.apply(w.root)
+	files, err := b.patch.Apply(w.root)
 	if err != nil {
 		return nil, err
 	}

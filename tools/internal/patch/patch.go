@@ -1,4 +1,5 @@
-package main
+// Package patch applies unified diffs in memory, for tools that build the repository with a bug in it. It writes no file.
+package patch
 
 import (
 	"errors"
@@ -11,8 +12,8 @@ import (
 	"strings"
 )
 
-// A patch is a unified diff of some files.
-type patch []filePatch
+// A Patch is a unified diff of some files.
+type Patch []filePatch
 
 // A filePatch changes one file. A file that is added has no old name, one that is
 // removed no new one.
@@ -29,9 +30,9 @@ type hunk struct {
 
 var hunkHead = regexp.MustCompile(`^@@ -(\d+)(?:,(\d+))? \+(\d+)(?:,(\d+))? @@`)
 
-// parsePatch reads a unified diff.
-func parsePatch(lines []string) (patch, error) {
-	var p patch
+// Parse reads a unified diff.
+func Parse(lines []string) (Patch, error) {
+	var p Patch
 	for i := 0; i < len(lines); {
 		line := lines[i]
 		switch {
@@ -106,9 +107,12 @@ func parseHunk(lines []string) (hunk, int, error) {
 	return h, at, nil
 }
 
-// apply returns the patched contents of the files below root, by name; nil for a removed
+// FirstFile returns the new name of the first file.
+func (p Patch) FirstFile() string { return p[0].to }
+
+// Apply returns the patched contents of the files below root, by name; nil for a removed
 // file.
-func (p patch) apply(root string) (map[string][]byte, error) {
+func (p Patch) Apply(root string) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	for i := range p {
 		f := &p[i]
