@@ -5,87 +5,164 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
 )
 
-// bufferBytes is how much may be unread before a write waits.
-const bufferBytes = 256 << 10
+const (
+	// bufferBytes is how much may be unread before a write waits.
+	bufferBytes = 256 << 10
+	// packetBytes is how much arrives at once, so that a long write trickles through a narrow link.
+	packetBytes = 16 << 10
+)
 
 // A connection is one end of a stream. Unlike those of [net.Pipe] it has a buffer, so both ends may write first.
 type connection struct {
 	network         *Network
+	process         *Process
 	local, remote   string
-	link            [2]string
+	outbound        *link
 	other           *connection
 	changed         *sync.Cond // of both ends
 	unread          bytes.Buffer
-	closed          bool
+	packets         []packet // of which unread consists
 	readBy, writeBy time.Time
+
+	closed    bool
+	silenced  bool
+	failure   error     // why this end's host has forgotten the connection, without telling the other
+	expiresAt time.Time // when it will, since nothing is acknowledged; or zero
 }
 
-// connect returns both ends of a new connection. The caller holds the mutex.
-func (n *Network) connect(from, to string) (near, far *connection) {
-	changed, between := sync.NewCond(&n.mutex), link(hostOf(from), hostOf(to))
-	near = &connection{network: n, local: from, remote: to, link: between, changed: changed}
-	far = &connection{network: n, local: to, remote: from, link: between, changed: changed, other: near}
-	near.other, n.open[near], n.open[far] = far, true, true
-	return near, far
+type packet struct {
+	bytes     int
+	arrivesAt time.Time
+}
+
+// connect returns the dialler's end of a new connection. The caller holds the mutex.
+func (n *Network) connect(from *Process, to *Listener) *connection {
+	changed, local := sync.NewCond(&n.mutex), net.JoinHostPort(from.host, "50000")
+	near := &connection{network: n, process: from, local: local, remote: to.address, changed: changed}
+	far := &connection{network: n, process: to.process, local: to.address, remote: local, changed: changed}
+	near.other, near.outbound = far, n.link(from.host, to.process.host)
+	far.other, far.outbound = near, n.link(to.process.host, from.host)
+	n.open, to.waiting = append(n.open, near, far), append(to.waiting, far)
+	to.changed.Broadcast()
+	return near
 }
 
 // Read implements [net.Conn].
 func (c *connection) Read(into []byte) (int, error) {
 	c.network.mutex.Lock()
 	defer c.network.mutex.Unlock()
-	for ; ; c.wait(c.readBy) {
-		switch {
-		case c.closed:
-			return 0, net.ErrClosed
-		case passed(c.readBy):
-			return 0, os.ErrDeadlineExceeded
-		case c.network.cut[c.link]:
-		case c.unread.Len() > 0:
-			c.changed.Broadcast()
-			return c.unread.Read(into)
+	for {
+		var arrivesAt time.Time
+		switch err := c.check(c.readBy); {
+		case err != nil:
+			return 0, err
+		case c.other.outbound.Cut || c.silenced || c.other.failure != nil:
+		case len(c.packets) > 0 && passed(c.packets[0].arrivesAt):
+			return c.receive(into), nil
+		case len(c.packets) > 0:
+			arrivesAt = c.packets[0].arrivesAt
 		case c.other.closed:
 			return 0, io.EOF
 		}
+		wait(c.changed, c.readBy, c.expiresAt, arrivesAt)
 	}
+}
+
+// receive takes what has arrived.
+func (c *connection) receive(into []byte) (read int) {
+	if c.unread.Len() == bufferBytes {
+		c.changed.Broadcast()
+	}
+	for read < len(into) && len(c.packets) > 0 && passed(c.packets[0].arrivesAt) {
+		first := &c.packets[0]
+		taken := copy(into[read:], c.unread.Next(min(first.bytes, len(into)-read)))
+		read += taken
+		if first.bytes -= taken; first.bytes == 0 {
+			c.packets = c.packets[1:]
+		}
+	}
+	return read
 }
 
 // Write implements [net.Conn].
 func (c *connection) Write(from []byte) (written int, err error) {
 	c.network.mutex.Lock()
 	defer c.network.mutex.Unlock()
-	for ; ; c.wait(c.writeBy) {
-		switch {
-		case c.closed:
-			return written, net.ErrClosed
-		case passed(c.writeBy):
-			return written, os.ErrDeadlineExceeded
-		case c.other.closed && !c.network.cut[c.link]:
+	for ; ; wait(c.changed, c.writeBy, c.expiresAt) {
+		if err := c.check(c.writeBy); err != nil {
+			return written, err
+		}
+		if c.other.closed && c.other.failure == nil && c.answered() {
 			return written, syscall.EPIPE
 		}
-		if fits := min(len(from)-written, bufferBytes-c.other.unread.Len()); fits > 0 {
-			c.other.unread.Write(from[written : written+fits])
-			written += fits
-			c.changed.Broadcast()
+		fits := min(len(from)-written, bufferBytes-c.other.unread.Len())
+		for data := range slices.Chunk(from[written:written+fits], packetBytes) {
+			c.send(data)
 		}
-		if written == len(from) {
+		if written += fits; written == len(from) {
 			return written, nil
 		}
 	}
 }
 
-func passed(deadline time.Time) bool { return !deadline.IsZero() && !time.Now().Before(deadline) }
-
-// wait waits for a change of either end, or for a deadline.
-func (c *connection) wait(deadline time.Time) {
-	if !deadline.IsZero() {
-		defer time.AfterFunc(time.Until(deadline), func() { wake(c.changed) }).Stop()
+func (c *connection) send(data []byte) {
+	arrivesAt := c.outbound.carry(len(data))
+	if c.network.Latency != nil {
+		arrivesAt = arrivesAt.Add(c.network.Latency(c.local, c.remote, data))
 	}
-	c.changed.Wait()
+	c.other.unread.Write(data)
+	c.other.packets = append(c.other.packets, packet{len(data), arrivesAt})
+	c.expire()
+	c.changed.Broadcast()
+}
+
+// check returns why a read or a write with a deadline must fail now, or nil.
+func (c *connection) check(deadline time.Time) error {
+	switch c.expire(); {
+	case c.closed:
+		return net.ErrClosed
+	case passed(deadline):
+		return os.ErrDeadlineExceeded
+	}
+	return c.failure
+}
+
+// answered reports whether the other end's host would answer a packet.
+func (c *connection) answered() bool {
+	return !c.silenced && c.network.answers(c.process.host, c.other.process.host)
+}
+
+// expire fails the connection if it has been silent for too long, or has sent to a host that no longer knows it.
+func (c *connection) expire() {
+	switch {
+	case c.failure != nil:
+	case passed(c.expiresAt):
+		c.fail(syscall.ETIMEDOUT)
+	case c.other.failure != nil && c.other.unread.Len() > 0 && c.answered():
+		c.fail(syscall.ECONNRESET)
+	}
+}
+
+func (c *connection) fail(why error) {
+	c.failure, c.expiresAt = why, time.Now()
+	c.other.noteSilence()
+}
+
+// noteSilence starts or stops the time after which the connection expires.
+func (c *connection) noteSilence() {
+	switch {
+	case c.answered() && c.other.failure == nil:
+		c.expiresAt = time.Time{}
+	case c.expiresAt.IsZero() && c.network.MaxSilence != nil:
+		c.expiresAt = time.Now().Add(c.network.MaxSilence(c.remote))
+	}
+	c.changed.Broadcast()
 }
 
 // Close implements [net.Conn].
@@ -98,7 +175,7 @@ func (c *connection) Close() error {
 
 func (c *connection) close() {
 	c.closed = true
-	delete(c.network.open, c)
+	c.network.open = slices.DeleteFunc(c.network.open, func(open *connection) bool { return open == c })
 	c.changed.Broadcast()
 }
 

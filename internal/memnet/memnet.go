@@ -1,95 +1,55 @@
-// Package memnet is a network in memory, for tests. All its waiting is of the kind that lets the virtual time of package
-// synctest pass. Addresses are a host and a port, and no name is resolved.
+// Package memnet is a network in memory, for tests and simulation. It behaves as TCP does towards a program, on links that
+// can be cut, slow or narrow. Addresses are a host and a port, and no name is resolved.
+//
+// Invariants:
+//
+//   - What a connection delivers is a prefix of what was written to it.
+//   - All waiting is of the kind that lets the virtual time of package synctest pass.
+//   - It draws no random numbers, and treats connections in the order of their creation.
 package memnet
 
 import (
 	"context"
-	"fmt"
 	"net"
-	"net/netip"
 	"sync"
-	"syscall"
+	"time"
 )
 
 // A Dialer connects to an address.
 type Dialer = func(ctx context.Context, address string) (net.Conn, error)
 
-// DialerOf returns the dialer of a listener's host if it is a [Listener] or embeds one, and otherwise nil. That is how a
-// server that is given such a listener comes to use its network.
-func DialerOf(listener net.Listener) Dialer {
-	if l, is := listener.(interface{ dialer() Dialer }); is {
-		return l.dialer()
-	}
-	return nil
-}
-
-// A Network connects hosts. Its methods may be called by any goroutine.
+// A Network connects hosts. Its methods may be called by any goroutine. Its fields are optional, and set before its use.
 type Network struct {
-	mutex     sync.Mutex // also of all listeners and connections
-	healed    *sync.Cond
+	// Latency sees all data that is sent from one address to another, and returns how long it takes on a sound link.
+	// It must not call the network.
+	Latency func(from, to string, data []byte) time.Duration
+	// MaxSilence returns after how long without an acknowledgement a host gives up its connection to an address.
+	MaxSilence func(remote string) time.Duration
+
+	mutex     sync.Mutex // also of all processes, listeners and connections
+	changed   *sync.Cond // a link or a host
 	listeners map[string]*Listener
-	cut       map[[2]string]bool
+	links     map[[2]string]*link
+	off       map[string]bool // hosts without power
 	dials     map[string]int
-	open      map[*connection]bool
+	open      []*connection // the oldest first
 }
 
 // New returns a network without listeners.
 func New() *Network {
-	n := &Network{listeners: map[string]*Listener{}, cut: map[[2]string]bool{}, dials: map[string]int{}, open: map[*connection]bool{}}
-	n.healed = sync.NewCond(&n.mutex)
+	n := &Network{
+		listeners: map[string]*Listener{}, links: map[[2]string]*link{},
+		off: map[string]bool{}, dials: map[string]int{},
+	}
+	n.changed = sync.NewCond(&n.mutex)
 	return n
 }
 
-// Listen listens at an address, in place of an earlier listener.
-func (n *Network) Listen(address string) *Listener {
-	n.mutex.Lock()
-	defer n.mutex.Unlock()
-	l := &Listener{network: n, address: address, changed: sync.NewCond(&n.mutex)}
-	n.listeners[address] = l
-	return l
-}
+// Listen is [Process.Listen] for a process that is never killed.
+func (n *Network) Listen(address string) *Listener { return n.Process(hostOf(address)).Listen(address) }
 
-// Dialer returns the dialer of a host. It is refused at once where nothing listens, and waits while the link is cut.
-func (n *Network) Dialer(host string) Dialer {
-	return func(ctx context.Context, address string) (net.Conn, error) {
-		defer context.AfterFunc(ctx, func() { wake(n.healed) })()
-		n.mutex.Lock()
-		defer n.mutex.Unlock()
-		n.dials[address]++
-		for n.cut[link(host, hostOf(address))] && ctx.Err() == nil {
-			n.healed.Wait()
-		}
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
-		l := n.listeners[address]
-		if l == nil || l.closed {
-			return nil, fmt.Errorf("dial %s: %w", address, syscall.ECONNREFUSED)
-		}
-		near, far := n.connect(net.JoinHostPort(host, "50000"), address)
-		l.waiting = append(l.waiting, far)
-		l.changed.Broadcast()
-		return near, nil
-	}
-}
-
-// Cut lets nothing pass between two hosts, in either direction. As with TCP, what is sent meanwhile arrives after Heal.
-func (n *Network) Cut(a, b string) {
-	n.mutex.Lock()
-	defer n.mutex.Unlock()
-	n.cut[link(a, b)] = true
-}
-
-// Heal ends all cuts.
-func (n *Network) Heal() {
-	n.mutex.Lock()
-	defer n.mutex.Unlock()
-	clear(n.cut)
-	n.healed.Broadcast()
-	for c := range n.open {
-		c.changed.Broadcast()
-	}
-}
+// Dialer returns [Process.Dial] of a process that is never killed.
+func (n *Network) Dialer(host string) Dialer { return n.Process(host).Dial }
 
 // Dials returns how often an address has been dialled.
 func (n *Network) Dials(address string) int {
@@ -102,15 +62,13 @@ func (n *Network) Dials(address string) int {
 func (n *Network) Open(host, address string) (count int) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
-	for c := range n.open {
-		if hostOf(c.local) == host && c.remote == address {
+	for _, c := range n.open {
+		if c.process.host == host && c.remote == address {
 			count++
 		}
 	}
 	return count
 }
-
-func link(a, b string) [2]string { return [2]string{min(a, b), max(a, b)} }
 
 func hostOf(address string) string {
 	host, _, _ := net.SplitHostPort(address)
@@ -123,57 +81,18 @@ func wake(waiting *sync.Cond) {
 	waiting.Broadcast()
 }
 
-// A Listener accepts connections of a [Network].
-type Listener struct {
-	network *Network
-	address string
-	changed *sync.Cond
-	waiting []*connection
-	closed  bool
-}
-
-func (l *Listener) dialer() Dialer { return l.network.Dialer(hostOf(l.address)) }
-
-// Accept implements [net.Listener].
-func (l *Listener) Accept() (net.Conn, error) {
-	l.network.mutex.Lock()
-	defer l.network.mutex.Unlock()
-	for len(l.waiting) == 0 {
-		if l.closed {
-			return nil, net.ErrClosed
+// wait waits for a change, or for the first of some times. Those that are zero don't count.
+func wait(changed *sync.Cond, times ...time.Time) {
+	var first time.Time
+	for _, at := range times {
+		if !at.IsZero() && (first.IsZero() || at.Before(first)) {
+			first = at
 		}
-		l.changed.Wait()
 	}
-	next := l.waiting[0]
-	l.waiting = l.waiting[1:]
-	return next, nil
+	if !first.IsZero() {
+		defer time.AfterFunc(time.Until(first), func() { wake(changed) }).Stop()
+	}
+	changed.Wait()
 }
 
-// Close implements [net.Listener].
-func (l *Listener) Close() error {
-	l.network.mutex.Lock()
-	defer l.network.mutex.Unlock()
-	for _, c := range l.waiting {
-		c.close()
-	}
-	l.waiting, l.closed = nil, true
-	l.changed.Broadcast()
-	return nil
-}
-
-// Addr implements [net.Listener]. It is a [net.TCPAddr] if the host is an IP address.
-func (l *Listener) Addr() net.Addr { return addressOf(l.address) }
-
-func addressOf(address string) net.Addr {
-	if parsed, err := netip.ParseAddrPort(address); err == nil {
-		return net.TCPAddrFromAddrPort(parsed)
-	}
-	return namedAddress(address)
-}
-
-type namedAddress string
-
-// Network implements [net.Addr].
-func (namedAddress) Network() string { return "tcp" }
-
-func (a namedAddress) String() string { return string(a) }
+func passed(deadline time.Time) bool { return !deadline.IsZero() && !time.Now().Before(deadline) }

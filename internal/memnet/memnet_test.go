@@ -15,7 +15,7 @@ import (
 func connected(t *testing.T, n *Network) (near, far net.Conn) {
 	t.Helper()
 	listener := n.Listen("b:1")
-	near, err := DialerOf(n.Listen("a:1"))(t.Context(), "b:1")
+	near, err := n.Dialer("a")(t.Context(), "b:1")
 	if err != nil {
 		t.Fatal(err)
 	}
