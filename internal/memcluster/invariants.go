@@ -25,7 +25,7 @@ func inspect(s Service) inspected {
 // ExpectIdleAndEqual waits until the counters of running services are zero, and compares their states.
 func ExpectIdleAndEqual[S Service](t testing.TB, services map[raft.ID]S) {
 	for id, s := range services {
-		expectZero(t, fmt.Sprint("server ", id), func() map[string]int64 { return inUse(s) })
+		expectZero(t, fmt.Sprint("server ", id), func() map[string]int64 { return InUse(s) })
 	}
 	expectEqualStates(t, services)
 }
@@ -35,8 +35,8 @@ func ExpectNoConnections(t testing.TB, s Service) {
 	expectZero(t, "a closed service", func() map[string]int64 { return map[string]int64{"connections": inspect(s).OpenConnections()} })
 }
 
-// inUse returns the counters of a service and its server, or none if the server has ended.
-func inUse(s Service) map[string]int64 {
+// InUse returns the counters of a service and its server, or none if the server has ended.
+func InUse(s Service) map[string]int64 {
 	metrics, err := s.Server().Metrics(context.Background())
 	if err != nil {
 		return nil
@@ -60,6 +60,9 @@ func expectZero(t testing.TB, owner string, counters func() map[string]int64) {
 		}
 	}
 }
+
+// StateHash returns a hash of what a service has applied.
+func StateHash(s Service) (string, error) { return inspect(s).StateHash(context.Background()) }
 
 // A position is an index in the log of a cluster.
 type position struct {
@@ -95,7 +98,7 @@ func stateOf(s Service) (at position, hash string, known bool) {
 	if err != nil {
 		return position{}, "", false
 	}
-	if hash, err = inspect(s).StateHash(ctx); err != nil {
+	if hash, err = StateHash(s); err != nil {
 		return position{}, "", false
 	}
 	after, err := s.Server().Status(ctx)

@@ -1,0 +1,220 @@
+// Package faults carries out the faults of a plan, and is the operator who creates and repairs the cluster.
+//
+// Invariants:
+//
+//   - A fault ends by itself, and leaves nothing to repair.
+//   - Data is destroyed at one server at a time, and only after the last loss was repaired. So no acknowledged write may
+//     be lost, unless the whole cluster is.
+//   - The operator acts through package operator, as the commands do, and by what the manual says.
+package faults
+
+import (
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/workload"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// An overlap says what may happen during a fault.
+type overlap int
+
+const (
+	// withAll: anything.
+	withAll overlap = iota
+	// withOperator: anything but another such fault. It ends when the cluster is healthy.
+	withOperator
+	// alone: nothing, because the product promises the outcome only if the rest of the cluster is well.
+	alone
+)
+
+var kinds = map[plan.Kind]struct {
+	inject  func(*fault)
+	overlap overlap
+}{
+	plan.Crash:      {(*fault).crash, withAll},
+	plan.PowerCut:   {(*fault).cutPower, withAll},
+	plan.Restart:    {(*fault).restart, withAll},
+	plan.Pause:      {(*fault).pause, withAll},
+	plan.ClockDrift: {(*fault).driftClocks, withAll},
+	plan.Suspend:    {(*fault).suspend, withAll},
+	plan.Outage:     {(*fault).outage, alone},
+	plan.Diverge:    {(*fault).diverge, alone},
+	plan.Stranger:   {(*fault).lendAddress, withOperator},
+
+	plan.CutLinks:    {(*fault).cutLinks, withAll},
+	plan.OneWayLinks: {(*fault).cutOneWay, withAll},
+	plan.SlowLinks:   {(*fault).slowLinks, withAll},
+	plan.NarrowLinks: {(*fault).narrowLinks, withAll},
+	plan.DeadLinks:   {(*fault).silenceLinks, withAll},
+	plan.ResetLinks:  {(*fault).resetLinks, withAll},
+
+	plan.SlowDisk:    {(*fault).slowDisks, withAll},
+	plan.HungDisk:    {(*fault).hangDisks, withAll},
+	plan.FullDisk:    {(*fault).fillDisks, withAll},
+	plan.FailingDisk: {(*fault).failDisk, withAll},
+	plan.WipedDisk:   {(*fault).wipeDisk, withOperator},
+	plan.OldDisk:     {(*fault).rollBackDisk, alone},
+	plan.DamagedFile: {(*fault).damageFile, alone},
+
+	plan.Recreate: {(*fault).recreate, withOperator},
+}
+
+// An injector is what the faults of a run share.
+type injector struct {
+	*world.World
+	clients  *workload.Workload
+	previous *world.Machine // the server that was hit last
+	busy     chan struct{}  // full while the operator creates or repairs the cluster
+	running  sync.WaitGroup
+}
+
+// Run creates the cluster and injects the plan's faults. It returns when all have ended.
+func Run(w *world.World, clients *workload.Workload) {
+	in := &injector{World: w, clients: clients, busy: make(chan struct{}, 1)}
+	in.employAll()
+	in.busy <- struct{}{}
+	in.running.Go(func() {
+		in.newFault(plan.Fault{Details: w.Plan.Seed}).bootstrap()
+		w.AwaitHealth()
+		<-in.busy
+	})
+	if !w.Plan.Timing.FaultsAtOnce {
+		in.running.Wait()
+	}
+	for _, planned := range w.Plan.Faults {
+		time.Sleep(planned.After)
+		in.start(in.newFault(planned))
+	}
+	in.running.Wait()
+}
+
+// employAll starts the first members of a cluster.
+func (in *injector) employAll() {
+	for n, m := range in.Machines[:in.Plan.Cluster.Servers] {
+		m.Employ(uint32(n + 1))
+	}
+}
+
+func (in *injector) start(f *fault) {
+	switch kind := kinds[f.Kind]; kind.overlap {
+	case withAll:
+		if kind.inject == nil {
+			return
+		}
+		in.running.Go(func() { f.run(kind.inject) })
+	case withOperator:
+		in.busy <- struct{}{}
+		in.running.Go(func() {
+			f.run(kind.inject)
+			in.AwaitHealth()
+			<-in.busy
+		})
+	case alone:
+		in.running.Wait()
+		in.AwaitHealth()
+		f.run(kind.inject)
+		in.AwaitHealth()
+	}
+}
+
+// A fault is one that is being injected.
+type fault struct {
+	*injector
+	plan.Fault
+	random  *rand.Rand       // for its details
+	servers []*world.Machine // that it hits. For a client they are the leader, from which the client is parted
+	host    string           // of the first of them, or of the client
+}
+
+func (in *injector) newFault(planned plan.Fault) *fault {
+	return &fault{injector: in, Fault: planned, random: rand.New(rand.NewPCG(planned.Details, 1))}
+}
+
+// run injects the fault into a burst of requests, and records it.
+func (f *fault) run(inject func(*fault)) {
+	hosts := f.resolveTarget()
+	f.clients.Burst()
+	time.Sleep(rand.N(40 * time.Millisecond))
+	f.Logf("fault", "BEGINS %v: %v", f.Fault, hosts)
+	at := len(f.Result.Injections)
+	f.Result.Injections = append(f.Result.Injections,
+		result.Injection{Number: f.Number, Kind: string(f.Kind), Hosts: hosts, Began: f.Now()})
+	inject(f)
+	f.Result.Injections[at].Ended = f.Now()
+	f.Logf("fault", "ENDS %v", f.Fault)
+	f.clients.Burst()
+}
+
+// resolveTarget chooses whom the fault hits, and returns their hosts. Any member stands in for one that there is not.
+func (f *fault) resolveTarget() (hosts []string) {
+	leader, members := f.Leader(), f.Members()
+	if len(members) == 0 { // the cluster is being replaced
+		members = f.Machines[:f.Plan.Cluster.Servers]
+	}
+	candidates := slices.DeleteFunc(slices.Clone(members), func(m *world.Machine) bool {
+		if f.Target == plan.Previous {
+			return m != f.previous
+		}
+		return (m == leader) == (f.Target == plan.Follower)
+	})
+	if len(candidates) == 0 {
+		candidates = members
+	}
+	f.previous = plan.OneOf(f.random, candidates...)
+	f.servers, f.host = []*world.Machine{f.previous}, f.previous.Host
+	switch f.Target {
+	case plan.All:
+		f.servers = members
+	case plan.Client:
+		f.host = plan.OneOf(f.random, workload.Hosts[0], workload.Hosts[1], operatorHost)
+		return []string{f.host}
+	}
+	return hostsOf(f.servers)
+}
+
+func hostsOf(machines []*world.Machine) (hosts []string) {
+	for _, m := range machines {
+		hosts = append(hosts, m.Host)
+	}
+	return hosts
+}
+
+func without(machines []*world.Machine, one *world.Machine) []*world.Machine {
+	return slices.DeleteFunc(slices.Clone(machines), func(m *world.Machine) bool { return m == one })
+}
+
+// last waits for as long as the fault lasts.
+func (f *fault) last() {
+	f.Disturb(f.Lasts)
+	time.Sleep(f.Lasts)
+}
+
+// during does something to each server that is hit, and undoes it when the fault has lasted.
+func (f *fault) during(do func(*world.Machine) (undo func())) {
+	defer doAll(f.servers, do)()
+	f.last()
+}
+
+func doAll[T any](all []T, do func(T) (undo func())) (undoAll func()) {
+	var undos []func()
+	for _, one := range all {
+		undos = append(undos, do(one))
+	}
+	return func() {
+		for _, undo := range undos {
+			undo()
+		}
+	}
+}
+
+func (f *fault) oneIn(n int) bool { return f.random.IntN(n) == 0 }
+
+// upTo returns a duration up to one of some limits.
+func (f *fault) upTo(limits ...time.Duration) time.Duration {
+	return 1 + time.Duration(f.random.Int64N(int64(plan.OneOf(f.random, limits...))))
+}

@@ -1,0 +1,111 @@
+package faults
+
+import (
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/memnet"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/workload"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// A direction leads from one host to another.
+type direction struct{ from, to string }
+
+// directions returns those from the target to the hosts from which the fault parts it.
+func (f *fault) directions() (outward []direction) {
+	peers := hostsOf(without(f.Machines, f.servers[0]))
+	everyone := slices.Concat(peers, workload.Hosts, []string{operatorHost})
+	near, far := []string{f.host}, peers
+	switch shape := f.random.IntN(6); {
+	case f.Target == plan.Client && shape < 4:
+		far = hostsOf(f.servers)
+	case f.Target == plan.Client:
+		far = hostsOf(f.Machines)
+	case shape == 0:
+		far = peers[:1]
+	case shape == 1 || f.Plan.Cluster.Servers == 1:
+		far = everyone
+	case shape == 2 && f.Plan.Cluster.Servers > 3:
+		near, far = append(near, peers[0]), peers[1:]
+	}
+	f.Logf("fault", "%s between %v and %v", f.Kind, near, far)
+	for _, from := range near {
+		for _, to := range far {
+			outward = append(outward, direction{from, to})
+		}
+	}
+	return outward
+}
+
+func reversed(directions []direction) (back []direction) {
+	for _, d := range directions {
+		back = append(back, direction{d.to, d.from})
+	}
+	return back
+}
+
+func bothWays(directions []direction) []direction { return append(reversed(directions), directions...) }
+
+func (f *fault) impair(directions []direction, how memnet.Impairment) (repair func()) {
+	f.Logf("fault", "LINKS %+v %v", how, directions)
+	return doAll(directions, func(d direction) func() { return f.Network.Impair(d.from, d.to, how) })
+}
+
+// isolate cuts a server off from the others. Clients still reach it.
+func (f *fault) isolate(m *world.Machine) (repair func()) {
+	var outward []direction
+	for _, other := range without(f.Machines, m) {
+		outward = append(outward, direction{m.Host, other.Host})
+	}
+	return f.impair(bothWays(outward), memnet.Impairment{Cut: true})
+}
+
+func (f *fault) cutLinks() {
+	defer f.impair(bothWays(f.directions()), memnet.Impairment{Cut: true})()
+	f.last()
+}
+
+func (f *fault) cutOneWay() {
+	outward := f.directions()
+	defer f.impair(plan.OneOf(f.random, outward, reversed(outward)), memnet.Impairment{Cut: true})()
+	f.last()
+}
+
+func (f *fault) slowLinks() {
+	delay := f.upTo(100*time.Millisecond, time.Second)
+	repair := f.impair(bothWays(f.directions()), memnet.Impairment{Delay: delay})
+	f.last()
+	repair()
+	time.Sleep(delay) // what is under way stays late
+}
+
+// narrowLinks leaves links as little as 50 kB a second.
+func (f *fault) narrowLinks() {
+	defer f.impair(bothWays(f.directions()), memnet.Impairment{ByteTime: f.upTo(20 * time.Microsecond)})()
+	f.last()
+}
+
+// silenceLinks lets nothing pass on the present connections, for good. The product has to notice that.
+func (f *fault) silenceLinks() {
+	for _, d := range f.directions() {
+		f.Network.Silence(d.from, d.to)
+	}
+	f.last()
+}
+
+// resetLinks breaks connections a few times, in the middle of requests.
+func (f *fault) resetLinks() {
+	const times = 3
+	directions := f.directions()
+	f.Disturb(f.Lasts)
+	for range times {
+		for _, d := range directions {
+			f.Network.Reset(d.from, d.to)
+		}
+		time.Sleep(f.Lasts / times)
+		f.clients.Burst()
+		time.Sleep(f.upTo(40 * time.Millisecond))
+	}
+}

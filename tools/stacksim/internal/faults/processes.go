@@ -1,0 +1,125 @@
+package faults
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+func (f *fault) crash()    { f.bringDown((*world.Machine).Kill) }
+func (f *fault) cutPower() { f.bringDown((*world.Machine).PowerOff) }
+
+// bringDown ends servers, often between two writes to a disk. Some lose their power once more while they start, which
+// also takes what a killed process had left in the cache.
+func (f *fault) bringDown(end func(*world.Machine) (release func())) {
+	if f.oneIn(2) {
+		f.servers[0].AwaitDiskWrites(1+f.random.IntN(12), time.Second)
+	}
+	f.during(end)
+	if f.oneIn(3) {
+		f.servers[0].AwaitDiskWrites(1+f.random.IntN(30), time.Second)
+		doAll(f.servers, (*world.Machine).PowerOff)()
+	}
+}
+
+// restart stops servers in good order. Some are killed before they are done.
+func (f *fault) restart() {
+	var all sync.WaitGroup
+	for _, m := range f.servers {
+		all.Go(func() {
+			defer m.Stop()()
+			f.last()
+		})
+	}
+	if f.oneIn(4) {
+		f.servers[0].AwaitDiskWrites(1+f.random.IntN(10), 100*time.Millisecond)
+		f.servers[0].PowerOff()()
+	}
+	all.Wait()
+}
+
+// duringProcess is during for the servers that run.
+func (f *fault) duringProcess(do func(*world.Process) (undo func())) {
+	f.during(func(m *world.Machine) func() {
+		if m.Process == nil {
+			return func() {}
+		}
+		return do(m.Process)
+	})
+}
+
+// pause is SIGSTOP: the clock goes on, and the system still acknowledges what arrives.
+func (f *fault) pause() {
+	f.duringProcess(func(p *world.Process) func() {
+		p.Pause(f.Lasts)
+		return func() {}
+	})
+}
+
+// suspend is a pause during which the monotonic clock stands still, so that only the time of day shows it.
+func (f *fault) suspend() {
+	f.duringProcess(func(p *world.Process) func() {
+		p.Pause(f.Lasts + time.Microsecond)
+		p.Clock.SetDrift(-999_999)
+		p.Clock.StepTimeOfDay(f.Lasts)
+		return func() { p.Clock.SetDrift(0) }
+	})
+}
+
+// driftClocks slews clocks by nearly as much as leases allow for.
+func (f *fault) driftClocks() {
+	f.History.ClockSlewed = true
+	f.duringProcess(func(p *world.Process) func() {
+		p.Clock.SetDrift(plan.OneOf(f.random, -200_000, -500, 500, 200_000))
+		return func() { p.Clock.SetDrift(0) }
+	})
+}
+
+// outage takes one server away until all clients and watchers are served without it.
+func (f *fault) outage() {
+	hang := func(m *world.Machine) (resume func()) {
+		f.Logf(m.Name, "DISK HANGS")
+		m.Disk.Hang()
+		return m.Disk.Resume
+	}
+	defer plan.OneOf(f.random, (*world.Machine).PowerOff, f.isolate, hang)(f.servers[0])()
+	f.clients.AwaitService()
+}
+
+// diverge changes the state of one server's machine behind the log's back. That server must stop, and no other.
+func (f *fault) diverge() {
+	m := f.servers[0]
+	m.BadData = true
+	m.Process.Diverge()
+	f.awaitRefusal(m, server.ErrDiverged)
+	f.replace(m)
+}
+
+// lendAddress has a server of another cluster run at a member's addresses. No request may take effect there.
+func (f *fault) lendAddress() {
+	f.clients.AwaitService() // until a client has been served, it takes any cluster for its own
+	m := f.servers[0]
+	defer m.Kill()()
+	stranger := m.Stranger()
+	stranger.Employ(m.ID)
+	defer stranger.Retire()
+	creation := &api.BootstrapRequest{Cluster: ^f.Cluster, Id: m.ID, Members: []*api.Member{{Id: m.ID, Incarnation: 1}}}
+	f.Await(result.Recovers, "the stranger's cluster", func() error {
+		_, err := stranger.Metrics()
+		if err == nil {
+			_, err = stranger.Process.Service.Cluster().Bootstrap(context.Background(), creation)
+		}
+		return err
+	})
+	f.last()
+	now := world.Must(stranger.Process.Service.Cluster().Status(context.Background(), &api.StatusRequest{}))
+	if now.GetRevision() > 0 {
+		f.Fail(result.OneCluster, "another cluster at %s has taken %d writes", m.Address(), now.GetRevision())
+	}
+}

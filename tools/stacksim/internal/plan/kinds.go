@@ -1,0 +1,113 @@
+package plan
+
+// A Kind is a kind of fault. Package world has a function for each, which explains it.
+type Kind string
+
+// The faults of processes and machines.
+const (
+	Crash      Kind = "crash"
+	PowerCut   Kind = "power-cut"
+	Restart    Kind = "restart"
+	Pause      Kind = "pause"
+	ClockDrift Kind = "clock-drift"
+	Suspend    Kind = "suspend"
+	Outage     Kind = "outage"
+	Diverge    Kind = "diverge"
+	Stranger   Kind = "stranger"
+)
+
+// The faults of links.
+const (
+	CutLinks    Kind = "cut-links"
+	OneWayLinks Kind = "one-way-links"
+	SlowLinks   Kind = "slow-links"
+	NarrowLinks Kind = "narrow-links"
+	DeadLinks   Kind = "dead-links"
+	ResetLinks  Kind = "reset-links"
+)
+
+// The faults of disks.
+const (
+	SlowDisk    Kind = "slow-disk"
+	HungDisk    Kind = "hung-disk"
+	FullDisk    Kind = "full-disk"
+	FailingDisk Kind = "failing-disk"
+	WipedDisk   Kind = "wiped-disk"
+	OldDisk     Kind = "old-disk"
+	DamagedFile Kind = "damaged-file"
+)
+
+// What an operator does.
+const (
+	Transfer    Kind = "transfer"
+	Snapshot    Kind = "snapshot"
+	Finalize    Kind = "finalize"
+	Backup      Kind = "backup"
+	Rebootstrap Kind = "bootstrap-again"
+	Move        Kind = "move"
+	AddRemove   Kind = "add-and-remove"
+	Restore     Kind = "restore"
+	Recover     Kind = "recover"
+	Recreate    Kind = "recreate"
+)
+
+// A need is what a kind of fault requires of a cluster.
+type need func(*Cluster) bool
+
+func spareVoter(c *Cluster) bool { return c.Servers >= 3 }
+func operated(c *Cluster) bool   { return !c.AutoJoin }
+func store(c *Cluster) bool      { return c.Machine == Store }
+func digests(c *Cluster) bool    { return c.Machine == Streaming }
+
+var (
+	oneServer  = []Target{Leader, Leader, Follower, Previous}
+	anyServers = []Target{Leader, Leader, Follower, Previous, Previous, All}
+	anyHost    = []Target{Leader, Leader, Leader, Follower, Previous, Client, Client}
+	allServers = []Target{All}
+)
+
+// A choice says how a kind is drawn.
+type choice struct {
+	kind    Kind
+	weight  int
+	targets []Target
+	needs   []need
+}
+
+var choices = []choice{
+	{Crash, 8, anyServers, nil},
+	{PowerCut, 10, anyServers, nil},
+	{Restart, 6, anyServers, nil},
+	{Pause, 6, oneServer, nil},
+	{ClockDrift, 2, anyServers, nil},
+	{Suspend, 2, oneServer, nil},
+	{Outage, 2, oneServer, []need{spareVoter}},
+	{Diverge, 4, oneServer, []need{spareVoter, digests}},
+	{Stranger, 3, oneServer, []need{spareVoter}},
+
+	{CutLinks, 10, anyHost, nil},
+	{OneWayLinks, 6, anyHost, nil},
+	{SlowLinks, 4, anyHost, nil},
+	{NarrowLinks, 2, anyHost, nil},
+	{DeadLinks, 3, anyHost, nil},
+	{ResetLinks, 5, anyHost, nil},
+
+	{SlowDisk, 4, anyServers, nil},
+	{HungDisk, 4, anyServers, nil},
+	{FullDisk, 4, anyServers, nil},
+	{FailingDisk, 3, oneServer, nil},
+	{WipedDisk, 5, oneServer, []need{spareVoter}},
+	{OldDisk, 4, oneServer, []need{spareVoter}},
+	{DamagedFile, 3, oneServer, []need{spareVoter}},
+
+	{Transfer, 4, oneServer, []need{spareVoter}},
+	{Snapshot, 4, anyServers, nil},
+	{Finalize, 1, allServers, nil},
+	{Backup, 3, oneServer, []need{store}},
+	{Rebootstrap, 2, allServers, []need{operated}},
+	{Move, 3, oneServer, []need{operated, spareVoter}},
+	{AddRemove, 4, oneServer, []need{operated}},
+	{Restore, 6, allServers, []need{operated, store}},
+	{Recover, 4, allServers, []need{operated, store}},
+	{Recreate, 2, allServers, nil},
+}

@@ -1,0 +1,114 @@
+// Package plan describes a run as data: the cluster, its load and its faults.
+//
+// Invariants:
+//
+//   - A plan and a build decide a run completely.
+//   - Any subset of a plan's faults is a valid plan, because each fault includes its own repair. That is how a failure
+//     is shrunk.
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// A Plan is all that decides a run.
+type Plan struct {
+	Seed uint64
+	// Schedule chooses among the runs with the same faults. They differ in requests, delays and the order of goroutines.
+	Schedule uint64
+	Cluster  Cluster
+	Load     Load
+	Timing   Timing
+	Faults   []Fault
+}
+
+// A Machine is a kind of state machine.
+type Machine string
+
+// The machines.
+const (
+	Store     Machine = "store"
+	Custom    Machine = "custom"    // with only the required methods
+	Streaming Machine = "streaming" // a custom one that also freezes, streams and digests its state
+)
+
+// A Cluster is how the servers are configured.
+type Cluster struct {
+	Servers    int
+	Machine    Machine
+	AutoJoin   bool // the servers create and join the cluster without an operator
+	TLS        bool
+	Tracing    bool
+	Journal    bool
+	Leases     bool
+	LogEntries uint32
+	Events     int
+	QuotaBytes int64
+}
+
+// A Load is what the clients do.
+type Load struct {
+	Keys       int
+	ValueBytes int           // the length of the occasional long value
+	Think      time.Duration // the longest pause of a caller while no fault begins or ends
+}
+
+// A Timing is how long things take without a fault.
+type Timing struct {
+	Network, Sync time.Duration // at most, apart from outliers
+	// At one in DelayOneIn locks and selects, a goroutine is delayed for up to DelayMax. 0: at none.
+	DelayOneIn int
+	DelayMax   time.Duration
+	// FaultsAtOnce: faults begin while the cluster is being created.
+	FaultsAtOnce bool
+}
+
+// A Target says whom a fault hits. It is resolved when the fault begins.
+type Target string
+
+// The targets.
+const (
+	Leader   Target = "the leader"
+	Follower Target = "a follower"
+	Previous Target = "the server that was hit last"
+	All      Target = "all servers"
+	Client   Target = "a client"
+)
+
+// A Fault is something that goes wrong for a while, or that an operator does.
+type Fault struct {
+	Number int // in the seed's whole plan, from 1
+	Kind   Kind
+	Target Target
+	After  time.Duration // the previous fault has begun or, if that one runs alone, ended
+	Lasts  time.Duration
+	// Details seeds the choices that are left to the fault, so that they stay the same when other faults are removed.
+	Details uint64
+}
+
+func (f Fault) String() string {
+	return fmt.Sprintf("fault %d: %s, at %s, for %v", f.Number, f.Kind, f.Target, f.Lasts)
+}
+
+// Only returns the plan with only the faults of some numbers.
+func (p Plan) Only(numbers []int) Plan {
+	p.Faults = slices.DeleteFunc(slices.Clone(p.Faults), func(f Fault) bool {
+		return !slices.Contains(numbers, f.Number)
+	})
+	return p
+}
+
+// Numbers returns the numbers of the faults.
+func (p Plan) Numbers() (numbers []int) {
+	for _, f := range p.Faults {
+		numbers = append(numbers, f.Number)
+	}
+	return numbers
+}
+
+// Has reports whether the plan has a fault of a kind.
+func (p Plan) Has(kind Kind) bool {
+	return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == kind })
+}

@@ -1,0 +1,12 @@
+//go:build stacksim
+
+package seeded
+
+import "runtime"
+
+func init() {
+	edited.run = runtime.SeededRun
+	edited.setProcess = runtime.SeededSetProcess
+	edited.goroutines = runtime.SeededGoroutines
+	edited.collect = runtime.SeededCollect
+}

@@ -1,0 +1,113 @@
+// Package seeded runs a function in virtual time on the runtime that package overlay has edited.
+//
+// Invariants, within [Run]:
+//
+//   - The seed decides the order of goroutines and every random number, also those of math/rand/v2 and crypto/rand.
+//   - One goroutine runs at a time, until it waits or, if it belongs to a [Process], reaches a lock or a select. So the
+//     simulator's own state needs no locks.
+//   - Garbage is collected only by [Collect].
+package seeded
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"runtime"
+	"runtime/debug"
+	"time"
+	"unsafe"
+)
+
+// edited has the functions that the overlay adds to the runtime. They are nil in any other build.
+var edited struct {
+	run        func(seed uint64, checkpoint func(process unsafe.Pointer), main func())
+	setProcess func(process unsafe.Pointer)
+	goroutines func() int
+	collect    func()
+}
+
+// Options say how goroutines are scheduled.
+type Options struct {
+	Seed uint64
+	// At one in DelayOneIn locks and selects, a goroutine of a process sleeps for up to DelayMax. 0: at none.
+	DelayOneIn int
+	DelayMax   time.Duration
+	// Spinning is called by a goroutine that keeps running while no time passes. It must not return.
+	Spinning func()
+}
+
+const (
+	// yieldOneIn is how rarely a goroutine lets others go first, as if it were preempted.
+	yieldOneIn = 16
+	// spinCheckpoints is more locks and selects than most seeds have in all.
+	spinCheckpoints = 2_000_000
+)
+
+// Run calls a function, which must end all goroutines that it starts, or the program. A program can call Run once.
+func Run(options Options, main func()) error {
+	if edited.run == nil || runtime.GOMAXPROCS(0) != 1 || debug.SetGCPercent(-1) != -1 {
+		return errors.New("this program needs an edited runtime, GOMAXPROCS=1 and GOGC=off: go run ./tools/stacksim")
+	}
+	s := &scheduler{Options: options}
+	edited.run(options.Seed, func(process unsafe.Pointer) { s.checkpoint((*Process)(process)) }, main)
+	return nil
+}
+
+// Collect collects garbage once all other goroutines wait. Only one goroutine may call it.
+func Collect() { edited.collect() }
+
+// Goroutines returns how many goroutines there are beside the caller.
+func Goroutines() int { return edited.goroutines() }
+
+type scheduler struct {
+	Options
+	now         time.Time
+	checkpoints int // since time last passed
+}
+
+// checkpoint is called before a goroutine of a process locks or selects.
+func (s *scheduler) checkpoint(p *Process) {
+	if now := time.Now(); !now.Equal(s.now) {
+		s.now, s.checkpoints = now, 0
+	}
+	if s.checkpoints++; s.checkpoints == spinCheckpoints {
+		s.Spinning()
+	}
+	switch {
+	case s.DelayOneIn > 0 && rand.N(s.DelayOneIn) == 0:
+		time.Sleep(rand.N(s.DelayMax))
+	case rand.N(yieldOneIn) == 0:
+		runtime.Gosched()
+	}
+	for time.Now().Before(p.pausedUntil) {
+		time.Sleep(time.Until(p.pausedUntil))
+	}
+}
+
+// A Process is a goroutine with all its descendants.
+type Process struct{ pausedUntil time.Time }
+
+// Enter moves the calling goroutine into the process.
+func (p *Process) Enter() { edited.setProcess(unsafe.Pointer(p)) }
+
+// Leave takes the calling goroutine out of its process, so that nothing delays it.
+func Leave() { edited.setProcess(nil) }
+
+// Pause stops each goroutine at its next lock or select for a while. It can reach no disk, link or clock without one.
+func (p *Process) Pause(duration time.Duration) {
+	if until := time.Now().Add(duration); until.After(p.pausedUntil) {
+		p.pausedUntil = until
+	}
+}
+
+// Sleep waits for a duration, and returns false if the context ends first.
+func Sleep(ctx context.Context, duration time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(duration):
+	}
+	return ctx.Err() == nil
+}
+
+// OneOf returns a random one of some values.
+func OneOf[T any](values ...T) T { return values[rand.N(len(values))] }

@@ -1,0 +1,71 @@
+// Command worker runs one plan. It reads the plan from its input and writes the result to its output, both as JSON, and
+// the merged log to its error output. Only tools/stacksim can build it properly.
+//
+// Each run has a process of its own, because packages keep state that would carry over to the next.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"time"
+
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/faults"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/workload"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// collectEvery is the virtual time between two collections of garbage.
+const collectEvery = 4 * time.Second
+
+func main() {
+	var p plan.Plan
+	if err := json.NewDecoder(os.Stdin).Decode(&p); err != nil {
+		exit(err)
+	}
+	var w *world.World
+	options := seeded.Options{
+		Seed: rand.NewPCG(p.Seed, p.Schedule).Uint64(), DelayOneIn: p.Timing.DelayOneIn, DelayMax: p.Timing.DelayMax,
+		Spinning: func() {
+			w.LogStacks()
+			w.Fail(result.NoSpin, "goroutines keep running while no time passes: the log ends with their stacks")
+		},
+	}
+	exit(seeded.Run(options, func() {
+		w = world.New(p, os.Stderr, func(r *result.Result) { exit(json.NewEncoder(os.Stdout).Encode(r)) })
+		run(w)
+	}))
+}
+
+func exit(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "worker:", err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+// run takes a world through its faults, and then demands that all is well.
+func run(w *world.World) {
+	ctx, stopCollecting := context.WithCancel(context.Background())
+	go func() {
+		for seeded.Sleep(ctx, collectEvery) {
+			seeded.Collect()
+		}
+	}()
+	clients := workload.Start(w)
+	w.Elected = clients.Burst
+	faults.Run(w, clients)
+	w.AwaitHealth()
+	clients.AwaitService()
+	clients.Stop()
+	w.CheckIdleAndEqual()
+	stopCollecting()
+	w.ShutDown()
+	w.End()
+}

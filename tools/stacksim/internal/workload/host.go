@@ -1,0 +1,101 @@
+package workload
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/keepalive"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/clientconn"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/memnet"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// A host is a client's machine, with the connections that its callers share.
+type host struct {
+	*Workload
+	address string
+	dial    memnet.Dialer
+	tls     *tls.Config
+	client  *client.Client
+	grpc    map[string]*grpc.ClientConn // by address
+	http    *http.Client
+}
+
+func (l *Workload) newHost(address string) *host {
+	l.process.Enter() // for the goroutines of the connections
+	defer seeded.Leave()
+	h := &host{
+		Workload: l, address: address, dial: l.world.Connect(address).Dial, tls: l.world.TLS("client"),
+		grpc: map[string]*grpc.ClientConn{},
+	}
+	h.client = h.newClient(l.world.Addresses(), 0)
+	security := insecure.NewCredentials()
+	if h.tls != nil {
+		security = clientconn.Credentials(h.tls)
+	}
+	for _, m := range l.world.Machines {
+		h.grpc[m.Address()] = world.Must(grpc.NewClient("passthrough:///"+m.Address(),
+			grpc.WithContextDialer(h.dial), grpc.WithTransportCredentials(security),
+			grpc.WithStaticStreamWindowSize(1<<20), // which saves a ping with each answer
+			grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: time.Second}),
+		))
+	}
+	h.http = &http.Client{Transport: &http.Transport{
+		TLSClientConfig: h.tls.Clone(), TLSHandshakeTimeout: 5 * time.Second,
+		DialContext: func(ctx context.Context, _, to string) (net.Conn, error) { return h.dial(ctx, to) },
+	}}
+	return h
+}
+
+func (h *host) newClient(servers []string, cluster uint64) *client.Client {
+	config := &client.Config{
+		Servers: servers, Cluster: cluster, TLS: h.tls, Proxy: clientconn.NoProxy,
+		Tracing: h.world.Tracing(), TraceRate: 5,
+	}
+	environment.Set(config, environment.Environment{Dialer: h.dial})
+	return world.Must(client.New(config))
+}
+
+// close ignores errors, since the world checks that no connection stays open.
+func (h *host) close() {
+	_ = h.client.Close()
+	for _, connection := range h.grpc {
+		_ = connection.Close()
+	}
+	h.http.CloseIdleConnections()
+}
+
+// anyServer returns the address of a random member or, while there is none, of a former one.
+func (l *Workload) anyServer() string {
+	if members := l.world.Members(); len(members) > 0 {
+		return seeded.OneOf(members...).Address()
+	}
+	return seeded.OneOf(l.world.Addresses()...)
+}
+
+var errClusterUnknown = errors.New("not sent, since the cluster's number is not known yet")
+
+// clusterFor returns the cluster that a request names, or 0. Any cluster serves a request that names none, so it must
+// name one if it depends on a revision, or if an address may pass to a stranger.
+func (l *Workload) clusterFor(r *request) (uint64, error) {
+	l.lastCluster = cmp.Or(l.world.Cluster, l.lastCluster)
+	switch {
+	case r.Input.Expected == 0 && !l.world.Plan.Has(plan.Stranger):
+		return seeded.OneOf(l.lastCluster, 0), nil
+	case l.lastCluster == 0:
+		return 0, errClusterUnknown
+	}
+	return l.lastCluster, nil
+}

@@ -1,0 +1,64 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+)
+
+// A mistake spoils a write over HTTP in a way that the manual says is refused.
+type mistake func(*http.Request)
+
+func withQuery(text string) mistake {
+	return func(r *http.Request) { r.URL.RawQuery += "&" + text }
+}
+
+func withHeader(name, value string) mistake {
+	return func(r *http.Request) { r.Header.Set(name, value) }
+}
+
+var mistakes = []mistake{
+	withQuery("revison=1"),
+	withQuery("revision="),
+	withQuery("revision=%zz"),
+	withQuery("revision=1&revision=2"),
+	withQuery("session=1"),
+	withQuery("session=1&sequence=1&sequence=2"),
+	withQuery("session=4000000000&sequence=1"),
+	withQuery("cluster=prod"),
+	withHeader("Driftless-Cluster", "1"),
+	withHeader("If-Match", "newest"),
+	withHeader("If-None-Match", `"1"`),
+	func(r *http.Request) { r.Method = http.MethodPatch },
+	func(r *http.Request) { r.URL.Path = "/v2" + r.URL.Path },
+	func(r *http.Request) { r.URL.Path += strings.Repeat("k", protocol.KeyBytesMax) },
+	func(r *http.Request) { // a browser only asks whether it may send it
+		r.Header.Set("Origin", seeded.OneOf("https://example.com", "https://example.org"))
+		r.Header.Set("Access-Control-Request-Method", r.Method)
+		r.Method = http.MethodOptions
+	},
+}
+
+// sendMistake is a route that spoils each write. That counts as refused whatever the answer is, so the checks notice if
+// it takes effect. Reads go as they are.
+func (h *host) sendMistake(ctx context.Context, r *request) (history.Outcome, error) {
+	cluster, err := h.clusterFor(r)
+	if err != nil {
+		return history.Refused, err
+	}
+	t, to := httpTransport{h}, destination{address: h.anyServer(), cluster: cluster}
+	if !r.writes() {
+		err = t.send(ctx, to, r)
+		return outcomeOf(err), err
+	}
+	sent := t.encode(to, r)
+	seeded.OneOf(mistakes...)(sent)
+	_, _, err = t.roundTrip(ctx, sent)
+	return history.Refused, errors.Join(fmt.Errorf("%s %s with %v is invalid", sent.Method, sent.URL, sent.Header), err)
+}

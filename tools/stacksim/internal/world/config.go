@@ -1,0 +1,78 @@
+package world
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+	"github.com/driftless-raft/driftless/storage/wal"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+)
+
+// OperatorName is in the certificates of the operator and the servers.
+const OperatorName = "operator"
+
+// config returns the settings of a process's service.
+func (p *Process) config() *service.Config {
+	m, w := p.machine, p.machine.world
+	cluster := &w.Plan.Cluster
+	config := &service.Config{
+		Address: m.Address(), QuotaBytes: cluster.QuotaBytes, Events: cluster.Events,
+		Tracing: w.Tracing(), TraceRate: 5, Origins: []string{"https://example.com"},
+		Server: server.Config{
+			Directory: m.Directory(), Address: m.Host + peerPort, Logger: p.logger(), JournalBytes: -1,
+			LeaseReads: cluster.Leases, TrustVMClock: true,
+			Storage: wal.Options{SegmentBytes: 2 << 20, Entries: cluster.LogEntries},
+		},
+	}
+	if cluster.Journal {
+		config.Server.JournalBytes = 128 << 10
+	}
+	if cluster.AutoJoin && !m.stranger {
+		config.Members, config.Server.Address = w.Addresses(), ""
+	}
+	if cluster.TLS {
+		config.TLS, config.Server.TLS, config.Operators = m.tls.Clone(), m.tls.Clone(), []string{OperatorName}
+	}
+	if cluster.Machine != plan.Store {
+		p.custom = &customMachine{store: kv.New(1), applied: p.applied}
+		config.Machine = p.custom
+	}
+	if cluster.Machine == plan.Streaming {
+		config.Machine = &streamingMachine{p.custom}
+	}
+	environment.Set(&config.Server, environment.Environment{
+		FileSystem: m.Disk.Mount(), Clock: p.Clock, Dialer: p.network.Dial,
+		Listener: func(address string) (net.Listener, error) { return p.network.Listen(address), nil },
+	})
+	return config
+}
+
+// TLS returns settings for both ends of a connection, with a new certificate; or nil if the plan has no TLS.
+func (w *World) TLS(name string, hosts ...string) *tls.Config {
+	if w.authority == nil {
+		return nil
+	}
+	issued, trusted := Must(w.authority.Issue(name, hosts...)), x509.NewCertPool()
+	trusted.AppendCertsFromPEM(w.authority.PEM())
+	return &tls.Config{
+		Certificates: []tls.Certificate{Must(tls.X509KeyPair(issued, issued))},
+		RootCAs:      trusted, ClientCAs: trusted, ClientAuth: tls.RequireAndVerifyClientCert,
+		CurvePreferences: []tls.CurveID{tls.CurveP256}, // it is the cheapest
+	}
+}
+
+// Tracing returns a provider that samples all spans and exports none, or nil if the plan has no tracing.
+func (w *World) Tracing() trace.TracerProvider {
+	if !w.Plan.Cluster.Tracing {
+		return nil
+	}
+	return sdktrace.NewTracerProvider()
+}

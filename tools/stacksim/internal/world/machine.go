@@ -1,0 +1,170 @@
+package world
+
+import (
+	"crypto/tls"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/memfs"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+)
+
+const (
+	clientPort = ":7400"
+	peerPort   = ":7300"
+	// restartDelay is how long a server that has ended by itself stays down.
+	restartDelay = 700 * time.Millisecond
+)
+
+// A Machine runs a server unless it is spare or held down.
+type Machine struct {
+	Name, Host string
+	Disk       *memfs.Disk
+	// ID is that of its member, or 0 if it is spare.
+	ID uint32
+	// Process is nil while the server is down.
+	Process *Process
+	// DiskDelay is the longest time that is added to each operation of the disk.
+	DiskDelay time.Duration
+	// BadData says that the server's data is wrong, so that it may end. Refusals are the errors with which it has.
+	BadData  bool
+	Refusals []error
+
+	world      *World
+	stranger   bool
+	tls        *tls.Config
+	holds      int
+	powerCuts  int
+	diskFaults int
+	diskWrite  chan struct{} // closed before the next operation that changes the disk; or nil
+}
+
+func (w *World) newMachine(name, host string) *Machine {
+	m := &Machine{Name: name, Host: host, Disk: memfs.New(rand.Uint64()), world: w, tls: w.TLS(OperatorName, host)}
+	m.Disk.SetDelay(m.delayOf)
+	return m
+}
+
+// Stranger returns a spare machine at the same addresses, which has nothing to do with the cluster.
+func (m *Machine) Stranger() *Machine {
+	stranger := m.world.newMachine("stranger", m.Host)
+	stranger.stranger = true
+	return stranger
+}
+
+// Address returns the server's address for clients.
+func (m *Machine) Address() string { return m.Host + clientPort }
+
+// Directory returns the server's data directory.
+func (m *Machine) Directory() string { return "/data/" + m.Name }
+
+func (m *Machine) delayOf(o memfs.Operation) time.Duration {
+	m.world.hash([]byte(o.Path))
+	if o.Kind == memfs.Read {
+		return 0
+	}
+	if m.diskWrite != nil {
+		close(m.diskWrite)
+		m.diskWrite = nil
+	}
+	if o.Kind == memfs.Sync {
+		return latency(m.world.Plan.Timing.Sync) + rand.N(1+m.DiskDelay)
+	}
+	return latency(20*time.Microsecond) + rand.N(1+m.DiskDelay/10)
+}
+
+// AwaitDiskWrites returns just before the last of some changes of the disk takes effect, or after a time limit. A crash
+// at a random time would rarely fall between two steps of a sequence.
+func (m *Machine) AwaitDiskWrites(count int, limit time.Duration) {
+	late := time.After(limit)
+	for range count {
+		if m.diskWrite == nil {
+			m.diskWrite = make(chan struct{})
+		}
+		select {
+		case <-m.diskWrite:
+		case <-late:
+			return
+		}
+	}
+}
+
+// Employ starts the server of a spare machine, which is to become a member.
+func (m *Machine) Employ(id uint32) {
+	m.ID = id
+	m.start()
+}
+
+// Retire makes the machine a spare one, with an empty disk.
+func (m *Machine) Retire() {
+	m.ID = 0
+	m.Wipe()
+}
+
+// Wipe kills the server, and empties its disk.
+func (m *Machine) Wipe() {
+	defer m.Kill()()
+	m.world.Logf(m.Name, "DISK WIPED")
+	m.Disk.Wipe()
+	m.BadData, m.Refusals = false, nil
+}
+
+// hold keeps a server from starting until it is released. Holds may overlap.
+func (m *Machine) hold() (release func()) {
+	m.holds++
+	return func() {
+		m.holds--
+		m.start()
+	}
+}
+
+// Kill is kill -9. The server stays down until it is released.
+func (m *Machine) Kill() (release func()) {
+	release = m.hold()
+	if p := m.Process; p != nil {
+		p.kill()
+		m.world.Logf(m.Name, "KILLED")
+	}
+	return release
+}
+
+// PowerOff is Kill, but loses what was not synced, and closes no connection.
+func (m *Machine) PowerOff() (powerOn func()) {
+	m.world.Logf(m.Name, "POWER OFF")
+	m.powerCuts++
+	m.world.Network.PowerOff(m.Host)
+	release := m.Kill()
+	m.Disk.PowerCut()
+	return func() {
+		if m.powerCuts--; m.powerCuts == 0 {
+			m.world.Network.PowerOn(m.Host)
+		}
+		release()
+	}
+}
+
+// Stop has the server close, and waits for that. It stays down until it is released.
+func (m *Machine) Stop() (release func()) {
+	release = m.hold()
+	if p := m.Process; p != nil {
+		m.world.Logf(m.Name, "STOPPING")
+		p.stop()
+		m.world.Await(result.Recovers, m.Name+" to stop", func() error {
+			if p.alive() {
+				return errors.New("Service.Close does not return")
+			}
+			return nil
+		})
+	}
+	return release
+}
+
+// BeginDiskFault says that the disk returns errors for a while. A server that runs meanwhile may end.
+func (m *Machine) BeginDiskFault() (end func()) {
+	m.diskFaults++
+	if m.Process != nil {
+		m.Process.metDiskFault = true
+	}
+	return func() { m.diskFaults-- }
+}

@@ -1,0 +1,110 @@
+package world
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/memnet"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+)
+
+// closeTimeout is how long a server has to stop in good order.
+const closeTimeout = 10 * time.Second
+
+// A Process is one run of a server's program.
+type Process struct {
+	seeded.Process
+	Clock *environment.VirtualClock
+	// Service is nil until it has started.
+	Service *service.Service
+
+	machine      *Machine
+	network      *memnet.Process
+	custom       *customMachine // nil for the store
+	stop, abort  context.CancelFunc
+	metDiskFault bool
+}
+
+// start starts a process if the machine should have one.
+func (m *Machine) start() {
+	if m.Process != nil || m.holds > 0 || m.ID == 0 {
+		return
+	}
+	p := &Process{
+		Clock: environment.NewVirtualClock(), machine: m, network: m.world.Network.Process(m.Host),
+		metDiskFault: m.diskFaults > 0,
+	}
+	aborted, abort := context.WithCancel(context.Background())
+	stopped, stop := context.WithCancel(aborted)
+	p.abort, p.stop, m.Process = abort, stop, p
+	config := p.config()
+	m.world.Logf(m.Name, "STARTED")
+	m.world.Result.Events["starts of servers"]++
+	go func() {
+		p.Enter()
+		err := p.serve(stopped, aborted, config)
+		seeded.Leave()
+		if p.alive() {
+			p.exit(err)
+		}
+	}()
+}
+
+func (p *Process) alive() bool { return p.machine.Process == p }
+
+// serve runs a service until it ends or is stopped.
+func (p *Process) serve(stopped, aborted context.Context, config *service.Config) (err error) {
+	if p.Service, err = service.New(config); err != nil {
+		return err
+	}
+	ended := make(chan error, 1)
+	go func() {
+		ended <- p.Service.Wait()
+		p.stop()
+	}()
+	<-stopped.Done()
+	ctx, cancel := context.WithTimeout(aborted, closeTimeout)
+	defer cancel()
+	err = p.Service.Close(ctx)
+	return cmp.Or(<-ended, err)
+}
+
+// kill takes the disk and the network away from the process. Only then is its service closed, to end its goroutines.
+func (p *Process) kill() {
+	p.machine.Process = nil
+	p.network.Kill()
+	p.machine.Disk.Kill()
+	go p.abort() // a paused goroutine may hold a lock of the context
+}
+
+// exit judges why a process has ended, and what it has left open.
+func (p *Process) exit(err error) {
+	m, w := p.machine, p.machine.world
+	w.Logf(m.Name, "ENDED: %v", err)
+	switch {
+	case err == nil:
+	case m.BadData:
+		m.Refusals = append(m.Refusals, err)
+	case p.metDiskFault && !errors.Is(err, server.ErrOldCopy) && !errors.Is(err, server.ErrDiverged):
+		w.Result.Exemptions[result.StoppedByDisk]++
+	default:
+		w.Fail(result.KeepsRunning, "the server of %s has ended: %v", m.Name, err)
+	}
+	if open := m.Disk.OpenFiles(); len(open) > 0 {
+		w.Fail(result.NoLeak, "the server of %s has ended, and left open %q", m.Name, open)
+	}
+	if w.ending {
+		m.Process = nil // it keeps its connections, for the check that it closes them
+		return
+	}
+	p.kill()
+	if err != nil {
+		time.AfterFunc(restartDelay, m.hold())
+	}
+}

@@ -1,0 +1,85 @@
+package world
+
+import (
+	"fmt"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/internal/memnet"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+)
+
+// lingerTime is longer than a goroutine or connection may outlive its owner. Package net/http waits before it closes some.
+const lingerTime = time.Minute
+
+// CheckIdleAndEqual checks a healthy cluster whose clients have ended.
+func (w *World) CheckIdleAndEqual() {
+	for _, m := range w.Members() {
+		w.Await(result.NoLeak, m.Name+" to count no requests", func() error {
+			if _, err := m.Metrics(); err != nil {
+				return err
+			}
+			for name, count := range memcluster.InUse(m.Process.Service) {
+				if count != 0 {
+					return fmt.Errorf("it counts %d %s", count, name)
+				}
+			}
+			return nil
+		})
+	}
+	w.Await(result.ReplicasEqual, "equal states", func() error {
+		holders := map[string][]string{}
+		for _, m := range w.Members() {
+			if err := m.catchUp(); err != nil {
+				return err
+			}
+			state, err := memcluster.StateHash(m.Process.Service)
+			if err != nil {
+				return err
+			}
+			holders[state] = append(holders[state], m.Name)
+		}
+		if len(holders) > 1 {
+			return fmt.Errorf("their hashes are %v", holders)
+		}
+		return nil
+	})
+}
+
+// Connect returns the network for a client's or an operator's program, which must close all its connections.
+func (w *World) Connect(host string) *memnet.Process {
+	p := w.Network.Process(host)
+	w.mustClose = append(w.mustClose, p)
+	return p
+}
+
+// ShutDown stops all servers, and checks that nothing is left of any program. The caller must be the simulator's only
+// goroutine.
+func (w *World) ShutDown() {
+	w.Result.Simulated, w.ending = w.Now(), true
+	for _, m := range w.Members() {
+		if m.Process != nil {
+			w.mustClose = append(w.mustClose, m.Process.network)
+		}
+		m.Stop()
+	}
+	time.Sleep(lingerTime)
+	if count := seeded.Goroutines(); count > 0 {
+		w.LogStacks()
+		w.Fail(result.NoLeak, "%d goroutines are left %v after all programs were closed", count, lingerTime)
+	}
+	for _, p := range w.mustClose {
+		if open := p.Unclosed(); len(open) > 0 {
+			w.Fail(result.NoLeak, "a closed program has left open %s", strings.Join(open, ", "))
+		}
+	}
+}
+
+// LogStacks adds the stacks of all goroutines to the log, the caller's first. They have addresses, so they are not hashed.
+func (w *World) LogStacks() {
+	stacks := make([]byte, 1<<20)
+	_, _ = w.log.Write(stacks[:runtime.Stack(stacks, true)]) // as in Logf
+}

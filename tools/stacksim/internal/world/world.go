@@ -1,0 +1,155 @@
+// Package world has the machines of a run: each with a disk, a clock, a place in the network, and a real service that is
+// started again whenever it ends. It also keeps the run's log, hash and result.
+//
+// Invariants:
+//
+//   - It runs within seeded.Run, and so needs no locks.
+//   - Nothing reaches a real file or socket. Addresses are those reserved for documentation.
+//   - From the instant at which a process is killed, nothing that it sends, writes or logs counts.
+//   - Looking at a run does not change it: the log is always written, if only to be hashed.
+package world
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/internal/memnet"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+)
+
+// A World is all that one run has.
+type World struct {
+	Plan    plan.Plan
+	Network *memnet.Network
+	History *history.History
+	Result  result.Result
+	// Machines are those of the first members, and a spare one.
+	Machines []*Machine
+	// Cluster is the number of the present cluster, or 0 until that has been healthy.
+	Cluster uint64
+	// Elected is called when a server becomes the leader.
+	Elected func()
+
+	begun          time.Time
+	disturbedUntil time.Time
+	log            io.Writer
+	end            func(*result.Result)
+	authority      *certificate.Authority // nil without TLS
+	mustClose      []*memnet.Process
+	ending         bool // the servers are being stopped for good
+}
+
+// New returns a world whose machines are all spare. The function gets the result, and must not return.
+func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
+	w := &World{Plan: p, Network: memnet.New(), History: history.New(), begun: time.Now(), log: log, end: end}
+	w.Result.Events, w.Result.Exemptions = result.Counts{}, result.Counts{}
+	w.Network.MaxSilence = maxSilence
+	w.Network.Latency = func(_, to string, data []byte) time.Duration {
+		w.hash([]byte(to))
+		w.hash(data)
+		return latency(p.Timing.Network)
+	}
+	if p.Cluster.TLS {
+		w.authority = Must(certificate.NewAuthority("stacksim"))
+	}
+	for id := range raft.ID(p.Cluster.Servers + 1) {
+		w.Machines = append(w.Machines, w.newMachine(fmt.Sprint("machine-", uint32(id+1)), memcluster.Host(id+1)))
+	}
+	return w
+}
+
+// Must returns a value, for calls that fail only if the simulator itself is wrong.
+func Must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// maxSilence returns when the system gives up a connection: soon if it leads to a peer, and else by Go's keep-alive.
+func maxSilence(remote string) time.Duration {
+	if strings.HasSuffix(remote, peerPort) {
+		return environment.MaxPeerSilence
+	}
+	return 150 * time.Second
+}
+
+// latency is mostly below the usual one, and now and then ten times as long.
+func latency(usual time.Duration) time.Duration {
+	if rand.N(100) == 0 {
+		usual *= 10
+	}
+	return 1 + rand.N(usual)
+}
+
+// Now returns the time since the run began.
+func (w *World) Now() time.Duration { return time.Since(w.begun) }
+
+// Addresses returns the client addresses of the first members, which are those that clients are given.
+func (w *World) Addresses() (addresses []string) {
+	for _, m := range w.Machines[:w.Plan.Cluster.Servers] {
+		addresses = append(addresses, m.Address())
+	}
+	return addresses
+}
+
+// Members returns the machines that the operator means to be in the cluster.
+func (w *World) Members() []*Machine {
+	return slices.DeleteFunc(slices.Clone(w.Machines), func(m *Machine) bool { return m.ID == 0 })
+}
+
+// Spare returns a machine that is no member.
+func (w *World) Spare() *Machine {
+	return w.Machines[slices.IndexFunc(w.Machines, func(m *Machine) bool { return m.ID == 0 })]
+}
+
+// Fail ends the run with a violation.
+func (w *World) Fail(rule result.Rule, format string, values ...any) {
+	w.Result.Violation = result.Violated(rule, w.Now(), format, values...)
+	w.End()
+}
+
+// End checks the history, and ends the run. A wrong answer to a client is reported rather than any other violation,
+// which may be only its consequence.
+func (w *World) End() {
+	seeded.Leave()
+	r := &w.Result
+	r.Simulated = cmp.Or(r.Simulated, w.Now())
+	r.Violation = cmp.Or(w.History.Check(r.Events, r.Exemptions), r.Violation)
+	w.end(r)
+}
+
+// recoveryTime is how long after the last fault anything may take.
+const recoveryTime = 45 * time.Second
+
+// Disturb says that a fault will last for some time, during which nothing needs to succeed.
+func (w *World) Disturb(duration time.Duration) {
+	if until := time.Now().Add(duration); until.After(w.disturbedUntil) {
+		w.disturbedUntil = until
+	}
+}
+
+// Await repeats an attempt until it succeeds. The run fails if it still does not when it has had recoveryTime.
+func (w *World) Await(rule result.Rule, what string, attempt func() error) {
+	for begun := time.Now(); ; time.Sleep(min(50*time.Millisecond+time.Since(begun)/8, time.Second)) {
+		err := attempt()
+		if err == nil {
+			return
+		}
+		if min(time.Since(begun), time.Since(w.disturbedUntil)) > recoveryTime {
+			w.Fail(rule, "waited in vain for %s, since %v: %v", what, begun.Sub(w.begun), err)
+		}
+	}
+}

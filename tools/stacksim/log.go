@@ -1,0 +1,48 @@
+package main
+
+import (
+	"strings"
+	"time"
+)
+
+// timeOf returns the time with which a line of a run's log begins. Those of stack traces have none.
+func timeOf(line string) (at time.Duration, known bool) {
+	seconds, _, _ := strings.Cut(strings.TrimLeft(line, " "), " ")
+	at, err := time.ParseDuration(seconds + "s")
+	return at, err == nil
+}
+
+func lastTime(log string) (last time.Duration) {
+	for line := range strings.Lines(log) {
+		if at, known := timeOf(line); known {
+			last = at
+		}
+	}
+	return last
+}
+
+// commonLines returns the lines with which two logs both begin.
+func commonLines(a, b string) string {
+	length := 0
+	for line := range strings.Lines(a) {
+		if !strings.HasPrefix(b[length:], line) {
+			break
+		}
+		length += len(line)
+	}
+	return a[:length]
+}
+
+// excerpt returns the last lines of a log up to a time, and the beginning of any stack traces.
+func excerpt(log string, until time.Duration) string {
+	const linesMax = 60
+	var before, stacks []string
+	for line := range strings.Lines(log) {
+		if at, known := timeOf(line); !known {
+			stacks = append(stacks, line)
+		} else if at <= until+time.Microsecond { // the log rounds
+			before = append(before, line)
+		}
+	}
+	return strings.Join(append(before[max(0, len(before)-linesMax):], stacks[:min(len(stacks), linesMax)]...), "")
+}

@@ -1,0 +1,144 @@
+// Command stacksim runs the real server, service, client and operators' procedures from a seed, under faults, and checks
+// what the clients see. docs/stacksim.md describes its use.
+//
+// This package builds a worker, hands it plans, and reports. The packages in internal are:
+//
+//	overlay   the edits that make Go's runtime deterministic
+//	seeded    that runtime, as the others use it
+//	plan      a run as data, drawn from a seed
+//	world     machines, processes and the merged log
+//	faults    what each fault does, and the operator
+//	workload  callers and watchers
+//	history   what they have seen, and its checks
+//	result    the rules, the exemptions, and the outcome of a run
+//	worker    the program that runs one plan
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/driftless-raft/driftless/internal/seedrange"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+)
+
+// The exit codes, beside kong's for bad usage.
+const (
+	exitFailed = 1 // a seed has broken a rule
+	exitBroken = 3 // the simulator could not be built, or was interrupted
+)
+
+// options is the command line.
+type options struct {
+	Seeds    seeds         `default:"1-100" placeholder:"A-B" help:"Seed, or range of seeds (${default})."`
+	Twice    uint64        `placeholder:"N" help:"Run every Nth seed twice, and compare the hashes."`
+	Stop     bool          `help:"Start no further seed after a failure."`
+	Budget   time.Duration `help:"Start no further seed after this much processor time."`
+	Jobs     int           `help:"Seeds to run at a time (as many as there are processors)."`
+	Timeout  time.Duration `default:"2m" help:"Real time after which a run counts as spinning (${default})."`
+	Shrink   bool          `default:"true" negatable:"" help:"Remove the faults that the first failure does not need."`
+	Faults   []int         `placeholder:"N" help:"Inject only the faults with these numbers; 0 for none."`
+	Schedule uint64        `placeholder:"N" help:"Choose other requests and delays for the same faults."`
+	Logs     bool          `help:"Print the whole log of each seed, to the error output."`
+	Patch    string        `xor:"build" placeholder:"FILE" help:"Build with this unified diff applied."`
+	Cover    bool          `xor:"build" help:"Measure the statement coverage of server, service and client."`
+	Profile  string        `placeholder:"FILE" help:"With --cover, write the profile for go tool cover."`
+	JSON     bool          `help:"Print a JSON object for each failed seed, and then the summary."`
+}
+
+type seeds struct{ first, last uint64 }
+
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (s *seeds) UnmarshalText(text []byte) (err error) {
+	if s.first, s.last, err = seedrange.Parse(string(text)); err != nil {
+		return fmt.Errorf("%q is neither a seed, such as 17, nor a range, such as 1-300", text)
+	}
+	return nil
+}
+
+func main() {
+	var o options
+	kong.Parse(&o, kong.Name("stacksim"), kong.Description("Run real servers and clients from a seed, under faults."))
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	found, err := o.run(ctx, os.Stdout)
+	stop()
+	switch {
+	case err != nil:
+		fmt.Fprintln(os.Stderr, "stacksim:", err)
+		os.Exit(exitBroken)
+	case found.Failed > 0:
+		os.Exit(exitFailed)
+	}
+}
+
+func (o *options) run(ctx context.Context, out io.Writer) (*summary, error) {
+	directory, err := os.MkdirTemp("", "stacksim")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(directory) //nolint:errcheck // it is temporary
+	b, err := newBuilder(ctx, directory)
+	if err != nil {
+		return nil, err
+	}
+	fmt.Fprintln(os.Stderr, "Building the simulator, which takes minutes the first time …")
+	w := &worker{timeout: o.Timeout, directory: directory}
+	if w.program, err = b.build(ctx, o.Patch, coverageFlags(o.Cover)...); err != nil {
+		return nil, err
+	}
+	r := newReport(o, out)
+	if err := o.sweep(ctx, w.run, r.add); err != nil {
+		return nil, err
+	}
+	if o.Cover {
+		if r.Coverage, err = b.coverage(ctx, o.Profile); err != nil {
+			return nil, err
+		}
+	}
+	if r.first != nil && o.Shrink {
+		fmt.Fprintf(os.Stderr, "Shrinking seed %d …\n", r.first.plan.Seed)
+		if r.first, err = shrink(ctx, w.run, r.first); err != nil {
+			return nil, err
+		}
+	}
+	r.finish()
+	return &r.summary, nil
+}
+
+// plan returns that of a seed, as the options change it.
+func (o *options) plan(seed uint64) plan.Plan {
+	p := plan.Draw(seed)
+	if p.Schedule = o.Schedule; o.Faults != nil {
+		return p.Only(o.Faults)
+	}
+	return p
+}
+
+// replay returns the command that runs a plan again.
+func (o *options) replay(p plan.Plan, rule result.Rule) string {
+	command := fmt.Sprint("go run ./tools/stacksim --no-shrink --logs --seeds ", p.Seed)
+	if len(p.Faults) < len(plan.Draw(p.Seed).Faults) {
+		numbers := strings.ReplaceAll(strings.Trim(fmt.Sprint(p.Numbers()), "[]"), " ", ",")
+		command += " --faults " + cmp.Or(numbers, "0")
+	}
+	if p.Schedule != 0 {
+		command += fmt.Sprint(" --schedule ", p.Schedule)
+	}
+	if rule == result.Deterministic {
+		command += " --twice 1"
+	}
+	if o.Patch != "" {
+		command += fmt.Sprintf(" --patch %q", o.Patch)
+	}
+	return command
+}

@@ -1,0 +1,151 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"hash"
+	"hash/fnv"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+)
+
+// A summary is the last line of --json.
+type summary struct {
+	Seeds            int                `json:"seeds"`
+	Failed           int                `json:"failed"`
+	Reruns           int                `json:"reruns"` // seeds that were run twice
+	Hash             string             `json:"hash"`   // of the hashes of all seeds, in their order
+	SimulatedSeconds float64            `json:"simulated_seconds"`
+	CPUSeconds       float64            `json:"cpu_seconds"` // without building, second runs and shrinking
+	Faults           result.Counts      `json:"faults"`
+	Events           result.Counts      `json:"events"`
+	Exemptions       result.Counts      `json:"exemptions"`
+	Coverage         map[string]float64 `json:"coverage,omitempty"` // in percent
+	*failure                            // the first, shrunk
+}
+
+// A failure is a line of --json for a seed that has broken a rule.
+type failure struct {
+	Seed      uint64      `json:"seed"`
+	Rule      result.Rule `json:"rule"`
+	What      string      `json:"what"`
+	AtSeconds float64     `json:"at_seconds"`
+	Plan      []string    `json:"plan"` // its faults
+	Replay    string      `json:"replay"`
+}
+
+// A report adds up runs, and prints them.
+type report struct {
+	summary
+	options *options
+	out     io.Writer
+	hash    hash.Hash64
+	first   *run // that has failed
+}
+
+func newReport(o *options, out io.Writer) *report {
+	empty := summary{Faults: result.Counts{}, Events: result.Counts{}, Exemptions: result.Counts{}}
+	return &report{summary: empty, options: o, out: out, hash: fnv.New64a()}
+}
+
+func (r *report) add(one *run) {
+	r.Seeds++
+	r.SimulatedSeconds += one.Simulated.Seconds()
+	r.CPUSeconds += one.cpu.Seconds()
+	r.Events.Add(one.Events)
+	r.Exemptions.Add(one.Exemptions)
+	fmt.Fprintln(r.hash, one.Hash)
+	for _, injected := range one.Injections {
+		r.Faults[injected.Kind]++
+	}
+	if one.repeated {
+		r.Reruns++
+	}
+	if r.options.Logs {
+		fmt.Fprintf(os.Stderr, "Seed %d: %s\n%s", one.plan.Seed, settingsOf(one.plan), one.log)
+	}
+	if one.Violation == nil {
+		return
+	}
+	r.Failed++
+	r.first = cmp.Or(r.first, one)
+	if f := r.failureOf(one); r.options.JSON {
+		r.printJSON(f)
+	} else {
+		fmt.Fprintln(r.out, f.sentence())
+	}
+}
+
+func settingsOf(p plan.Plan) string { return fmt.Sprintf("%+v %+v %+v", p.Cluster, p.Load, p.Timing) }
+
+func (r *report) failureOf(one *run) *failure {
+	v := one.Violation
+	f := &failure{one.plan.Seed, v.Rule, v.What, v.At.Seconds(), []string{}, r.options.replay(one.plan, v.Rule)}
+	for _, planned := range one.plan.Faults {
+		line := planned.String()
+		for _, injected := range one.Injections {
+			if injected.Number == planned.Number {
+				line += fmt.Sprintf(": %s, from %.3f s", strings.Join(injected.Hosts, " "), injected.Began.Seconds())
+			}
+		}
+		f.Plan = append(f.Plan, line)
+	}
+	return f
+}
+
+func (f *failure) sentence() string {
+	return fmt.Sprintf("Seed %d breaks the rule %s at %.3f s: %s", f.Seed, f.Rule, f.AtSeconds, f.What)
+}
+
+// finish explains the first failure, and prints the summary.
+func (r *report) finish() {
+	r.Hash = fmt.Sprintf("%016x", r.hash.Sum64())
+	if r.first != nil {
+		r.failure = r.failureOf(r.first)
+	}
+	if r.options.JSON {
+		r.printJSON(r.summary)
+		return
+	}
+	printTable(r.out, "Events", r.Events)
+	printTable(r.out, "Exemptions", r.Exemptions)
+	printTable(r.out, "Statements covered, in percent", r.Coverage)
+	if r.first != nil {
+		r.explain()
+	}
+	fmt.Fprintf(r.out, "\n%d seeds, %d run twice, %d failed, hash %s\n", r.Seeds, r.Reruns, r.Failed, r.Hash)
+	fmt.Fprintf(r.out, "%.0f simulated seconds in %.1f processor seconds, %.0f in each\n",
+		r.SimulatedSeconds, r.CPUSeconds, r.SimulatedSeconds/r.CPUSeconds)
+}
+
+func (r *report) explain() {
+	if !r.options.Logs {
+		fmt.Fprintf(r.out, "\nThe log before the failure:\n%s", excerpt(r.first.log, r.first.Violation.At))
+	}
+	fmt.Fprintf(r.out, "\n%s\nSettings: %s\n", r.sentence(), settingsOf(r.first.plan))
+	fmt.Fprintf(r.out, "With %d of its %d faults:\n", len(r.Plan), len(plan.Draw(r.Seed).Faults))
+	for _, line := range r.Plan {
+		fmt.Fprintln(r.out, " ", line)
+	}
+	fmt.Fprintln(r.out, "Repeat it:", r.Replay)
+}
+
+func (r *report) printJSON(value any) {
+	_ = json.NewEncoder(r.out).Encode(value) // like the text, it goes to a terminal or a pipe
+}
+
+func printTable[Number any](out io.Writer, title string, rows map[string]Number) {
+	if len(rows) > 0 {
+		fmt.Fprintf(out, "%s:\n", title)
+	}
+	for _, name := range slices.Sorted(maps.Keys(rows)) {
+		fmt.Fprintf(out, "%9v  %s\n", rows[name], name)
+	}
+}

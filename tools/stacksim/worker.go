@@ -1,0 +1,88 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+)
+
+// A run is a plan with what came of it.
+type run struct {
+	result.Result
+	plan     plan.Plan
+	log      string
+	cpu      time.Duration
+	repeated bool // it was run twice. The times are those of the first
+}
+
+// A runner runs a plan. An error says nothing about the product.
+type runner func(context.Context, plan.Plan) (*run, error)
+
+// A worker is the built program.
+type worker struct {
+	program   string
+	directory string // for the counters of coverage
+	timeout   time.Duration
+}
+
+var panicLine = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
+
+// run is a runner.
+func (w *worker) run(ctx context.Context, p plan.Plan) (*run, error) {
+	input, err := json.Marshal(p)
+	if err != nil {
+		return nil, err
+	}
+	limited, cancel := context.WithTimeout(ctx, w.timeout)
+	defer cancel()
+	var log strings.Builder
+	command := exec.CommandContext(limited, w.program)
+	command.Stdin, command.Stderr = bytes.NewReader(input), &log
+	// It inherits no variable, since Go, gRPC and OpenTelemetry read many that would change the run.
+	command.Env = []string{"GOMAXPROCS=1", "GOGC=off", "TZ=UTC", "GOCOVERDIR=" + w.directory}
+	// On this signal Go prints the stack of the goroutine that runs.
+	command.Cancel, command.WaitDelay = func() error { return command.Process.Signal(syscall.SIGQUIT) }, 10*time.Second
+	output, err := command.Output()
+	if ctx.Err() != nil || command.ProcessState == nil {
+		return nil, cmp.Or(context.Cause(ctx), err)
+	}
+	r := &run{plan: p, log: log.String(), cpu: command.ProcessState.UserTime() + command.ProcessState.SystemTime()}
+	switch {
+	case err == nil:
+		return r, json.Unmarshal(output, &r.Result)
+	case limited.Err() != nil:
+		r.Violation = result.Violated(result.NoSpin, lastTime(r.log), "it was stopped after %v of real time", w.timeout)
+	case panicLine.MatchString(r.log):
+		r.Violation = result.Violated(result.NoPanic, lastTime(r.log), "%s", panicLine.FindString(r.log))
+	default:
+		return nil, fmt.Errorf("the worker of seed %d has failed: %w\n%s", p.Seed, err, excerpt(r.log, lastTime(r.log)))
+	}
+	return r, nil
+}
+
+// twice runs a plan twice. If the runs differ, that is the violation, since no other could be repeated.
+func (runOnce runner) twice(ctx context.Context, p plan.Plan) (*run, error) {
+	first, err := runOnce(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	second, err := runOnce(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	if first.repeated = true; first.Hash != second.Hash {
+		first.Violation = result.Violated(result.Deterministic, lastTime(commonLines(first.log, second.log)),
+			"two runs have the hashes %016x and %016x, and their logs are equal up to here", first.Hash, second.Hash)
+	}
+	return first, nil
+}
