@@ -86,7 +86,10 @@ func logged(call *ast.CallExpr) *event {
 func events(t *testing.T) []*event {
 	t.Helper()
 	var files []string
-	for _, pattern := range []string{"../server/*.go", "../service/*.go", "*.go", "../cmd/driftless/*.go", "../internal/backups/*.go"} {
+	for _, pattern := range []string{
+		"../server/*.go", "../service/*.go", "*.go", "../cmd/driftless/internal/*/*.go",
+		"../internal/operator/*.go", "../internal/backups/*.go",
+	} {
 		some, err := filepath.Glob(pattern)
 		if err != nil || len(some) == 0 {
 			t.Fatal(pattern, err)

@@ -37,7 +37,7 @@
 //
 // HTTP and the command line only convert arguments and results. To offer the operation there, add a handler that calls
 // the unary method to service/httpkeys.go, with its route in http.go, and a command that calls the client to
-// cmd/driftless/kv.go.
+// cmd/driftless/internal/keys/commands.go.
 //
 // # Compatibility
 //

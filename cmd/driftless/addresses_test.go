@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
 
@@ -50,12 +51,12 @@ func TestTheStatusNamesTheWayOutWhenAddressesHaveChanged(t *testing.T) {
 				ends[0]()
 				ends[1]()
 				for i, offset := range offsets {
-					ends[i] = u.serve(append(more, "--directory", u.disk(i+1), "--address", localAddress(u.port+100+offset), "--peer-address", localAddress(u.port+offset))...)
+					ends[i] = u.serve(append(more, "--directory", u.disk(i+1), "--address", addressOf(u.port+100+offset), "--peer-address", addressOf(u.port+offset))...)
 				}
 			}
 			restart()
-			u.mustRun(fmt.Sprintf("context add new %s %s", localAddress(u.port+100+offsets[0]), localAddress(u.port+100+offsets[1])))
-			peers := fmt.Sprintf("1=%s,2=%s", localAddress(u.port+offsets[0]), localAddress(u.port+offsets[1]))
+			u.mustRun(fmt.Sprintf("context add new %s %s", addressOf(u.port+100+offsets[0]), addressOf(u.port+100+offsets[1])))
+			peers := fmt.Sprintf("1=%s,2=%s", addressOf(u.port+offsets[0]), addressOf(u.port+offsets[1]))
 			u.awaitStatusText("no leader", "--peers "+peers)
 			restart("--peers", peers)
 			u.awaitStatusText("leads in term", "2 of 2")
@@ -70,7 +71,7 @@ func TestCommandsReachAClusterThroughAProxyAlone(t *testing.T) {
 	u := newUser(t)
 	u.startSingleServer()
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		onward, err := net.Dial("tcp", localAddress(u.port+101))
+		onward, err := net.Dial("tcp", addressOf(u.port+101))
 		if err != nil {
 			return
 		}
@@ -86,8 +87,8 @@ func TestCommandsReachAClusterThroughAProxyAlone(t *testing.T) {
 		_, _ = io.Copy(onward, buffered)
 	}))
 	defer proxy.Close()
-	u.mustRun("context add far " + localAddress(u.port+150))
+	u.mustRun("context add far " + addressOf(u.port+150))
 	u.mustRun("kv put a 1 --proxy " + proxy.URL)
-	u.expect("kv get a --proxy none", exitUsage, "can be reached")
-	u.expect("kv get a --proxy nonsense", exitUsage, "the proxy must be")
+	u.expect("kv get a --proxy none", cli.ExitUsage, "can be reached")
+	u.expect("kv get a --proxy nonsense", cli.ExitUsage, "the proxy must be")
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
 
@@ -25,41 +27,41 @@ func TestTheWordsOfOtherToolsAndValuesWithADashAreUnderstood(t *testing.T) {
 	u := newUser(t)
 	u.startSingleServer()
 	u.mustRun("kv put first 1")
-	u.expect("kv set n -5 --timeout 1m --json", exitOK, `"revision":2`)
-	u.expect("kv put n -h", exitUsage, "after --")
-	u.expect("kv put n --help", exitUsage, "after --")
-	u.expect("kv put n -json", exitUsage, "after --")
-	u.expect("kv put n --timeout", exitUsage, "--timeout")
-	u.expect("get n", exitOK, "-5")
-	u.expect("put -1 -----BEGIN", exitOK, "revision 3")
-	u.expect("kv put n -- -h", exitOK, "revision 4")
-	u.expect("kv put help -", exitOK, "revision 5")
-	u.expect("ls", exitOK, "-1\t-----BEGIN\nfirst\t1\nhelp\t-\nn\t-h\n")
-	u.expect("kv put -- n --", exitOK, "revision 6")
-	u.expect("kv list -- n", exitOK, "n\t--\n")
-	u.expect("kv rm n", exitOK, "removed")
-	u.expect("kv delete -1", exitOK, "removed")
-	u.expect("status", exitOK, "server 1 leads")
-	u.expect("stop", exitUsage, "not started by 'driftless up'")
+	u.expect("kv set n -5 --timeout 1m --json", cli.ExitOK, `"revision":2`)
+	u.expect("kv put n -h", cli.ExitUsage, "after --")
+	u.expect("kv put n --help", cli.ExitUsage, "after --")
+	u.expect("kv put n -json", cli.ExitUsage, "after --")
+	u.expect("kv put n --timeout", cli.ExitUsage, "--timeout")
+	u.expect("get n", cli.ExitOK, "-5")
+	u.expect("put -1 -----BEGIN", cli.ExitOK, "revision 3")
+	u.expect("kv put n -- -h", cli.ExitOK, "revision 4")
+	u.expect("kv put help -", cli.ExitOK, "revision 5")
+	u.expect("ls", cli.ExitOK, "-1\t-----BEGIN\nfirst\t1\nhelp\t-\nn\t-h\n")
+	u.expect("kv put -- n --", cli.ExitOK, "revision 6")
+	u.expect("kv list -- n", cli.ExitOK, "n\t--\n")
+	u.expect("kv rm n", cli.ExitOK, "removed")
+	u.expect("kv delete -1", cli.ExitOK, "removed")
+	u.expect("status", cli.ExitOK, "server 1 leads")
+	u.expect("stop", cli.ExitUsage, "not started by 'driftless up'")
 }
 
 func TestAnEmptyFlagNeverSilentlyChoosesWhatIsErased(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
-	u.mustRun("context add other " + localAddress(1))
+	u.mustRun("context add other " + addressOf(1))
 	u.startSingleServer()
 	u.mustRun("kv put a 1")
-	u.expect("kv put a 1 --context=", exitOK, "--context is empty")
-	u.expect("kv get a --context=", exitOK, "1")
-	u.expect("cluster recover "+u.disk(2)+" --backup=", exitUsage, "--backup is empty")
-	u.expect("kv watch --after 1 --context=missing --cluster=", exitUsage, "--cluster is empty")
-	u.expect("cluster restore -", exitUsage, "not a backup")
+	u.expect("kv put a 1 --context=", cli.ExitOK, "--context is empty")
+	u.expect("kv get a --context=", cli.ExitOK, "1")
+	u.expect("cluster recover "+u.disk(2)+" --backup=", cli.ExitUsage, "--backup is empty")
+	u.expect("kv watch --after 1 --context=missing --cluster=", cli.ExitUsage, "--cluster is empty")
+	u.expect("cluster restore -", cli.ExitUsage, "not a backup")
 
-	writeText(t, filepath.Join(u.home, "driftless", "local", "pid", "a"), "") // so that no cluster starts if the flag is accepted
-	u.expect("up --reset --dir=", exitUsage, "--dir is empty")
+	clitest.WriteText(t, filepath.Join(u.home, "driftless", "local", "pid", "a"), "") // so that no cluster starts if the flag is accepted
+	u.expect("up --reset --dir=", cli.ExitUsage, "--dir is empty")
 	u.mustRun("context remove other")
-	u.expect("kv del a --context=", exitOK, "removed")
+	u.expect("kv del a --context=", cli.ExitOK, "removed")
 }
 
 func TestCommandsNameTheClusterThatRunsAndStopIt(t *testing.T) {
@@ -67,20 +69,20 @@ func TestCommandsNameTheClusterThatRunsAndStopIt(t *testing.T) {
 	u := newUser(t)
 	first := u.up("--nodes", "1", "--dir", filepath.Join(u.home, "first"))
 	second := u.up("--nodes", "1", "--dir", filepath.Join(u.home, "second"))
-	u.expect("stop", exitOK, "second has stopped")
+	u.expect("stop", cli.ExitOK, "second has stopped")
 	if !second.isGone() || first.isGone() {
 		t.Fatal("the wrong cluster runs")
 	}
-	u.expect("kv get a", exitUsage, "'driftless context use first'")
-	u.expect("context rm second", exitOK, "No context is in use")
-	u.expect("context remove second", exitUsage, "there is no context")
-	u.expect("kv put a 1", exitUsage, "'driftless context use first'")
-	u.expect("stop --dir "+first.Directory, exitOK, "first has stopped")
-	u.expect("stop --dir "+first.Directory, exitUsage, "no cluster is running")
+	u.expect("kv get a", cli.ExitUsage, "'driftless context use first'")
+	u.expect("context rm second", cli.ExitOK, "No context is in use")
+	u.expect("context remove second", cli.ExitUsage, "there is no context")
+	u.expect("kv put a 1", cli.ExitUsage, "'driftless context use first'")
+	u.expect("stop --dir "+first.Directory, cli.ExitOK, "first has stopped")
+	u.expect("stop --dir "+first.Directory, cli.ExitUsage, "no cluster is running")
 }
 
 func FuzzNormalizingACommandLineLosesNoValue(f *testing.F) {
-	k, err := commandLine(streams{out: io.Discard, err: os.Stderr})
+	k, err := commandLine(cli.Streams{Out: io.Discard, Err: os.Stderr})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -97,11 +99,4 @@ func FuzzNormalizingACommandLineLosesNoValue(f *testing.F) {
 			t.Errorf("%q became %q", words, normal)
 		}
 	})
-}
-
-func TestNumbersWithLeadingZerosAreDecimal(t *testing.T) {
-	s := parseServe(t, "--config", writeSettings(t, "directory: d\njoin: a:1\nid: 010\npeers: {09: 'a:1'}"), "--events", "0x10", "--journal-bytes=-010", "--quota-bytes", "00")
-	if s.ID != 10 || s.Peers[9] == "" || s.Events != 16 || s.JournalBytes != -10 || s.QuotaBytes != 0 {
-		t.Errorf("%+v", s)
-	}
 }

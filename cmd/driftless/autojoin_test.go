@@ -8,17 +8,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/slow"
-	"github.com/driftless-raft/driftless/raft"
 )
 
 // retryingServer starts a server as the Helm chart does, and returns how to end it.
 func (u *user) retryingServer(id, through int) (end func()) {
 	u.Helper()
-	return u.serve("--directory", u.disk(id), "--address", localAddress(u.port+100+id), "--peer-address", localAddress(u.port+id),
-		"--segment-bytes", fmt.Sprint(segmentBytes), "--peers", fmt.Sprintf("1=%s,2=%s,3=%s", localAddress(u.port+1), localAddress(u.port+2), localAddress(u.port+3)),
-		"--wait", "--id", fmt.Sprint(id), "--join", localAddress(u.port+100+through))
+	return u.serve("--directory", u.disk(id), "--address", addressOf(u.port+100+id), "--peer-address", addressOf(u.port+id),
+		"--segment-bytes", testSegmentBytes, "--peers", fmt.Sprintf("1=%s,2=%s,3=%s", addressOf(u.port+1), addressOf(u.port+2), addressOf(u.port+3)),
+		"--wait", "--id", fmt.Sprint(id), "--join", addressOf(u.port+100+through))
 }
 
 // serverLogs returns the logs of all servers.
@@ -48,10 +46,10 @@ func TestServersThatAreStartedByAProgramJoinByThemselves(t *testing.T) {
 	u := newUser(t)
 	var initial []string
 	for id := 1; id <= 3; id++ {
-		initial = append(initial, fmt.Sprintf("%d=%s", id, localAddress(u.port+100+id)))
+		initial = append(initial, fmt.Sprintf("%d=%s", id, addressOf(u.port+100+id)))
 	}
 	all := " " + strings.Join(initial, " ")
-	u.mustRun("context add test " + localAddress(u.port+101) + " " + localAddress(u.port+102))
+	u.mustRun("context add test " + addressOf(u.port+101) + " " + addressOf(u.port+102))
 	u.retryingServer(1, 2)
 	u.retryingServer(2, 1)
 	end := u.retryingServer(3, 1)
@@ -91,18 +89,4 @@ func TestServersThatAreStartedByAProgramJoinByThemselves(t *testing.T) {
 	})
 	u.mustRun("cluster replace " + initial[2])
 	u.awaitVoters(4)
-}
-
-func TestAFollowerThatLagsDoesNotMakeAMemberGiveUpItsDirectory(t *testing.T) {
-	own := &raft.Identity{Cluster: 7, Self: raft.Member{ID: 2, Incarnation: 9}}
-	for _, c := range []struct {
-		asked    uint32
-		last     uint64
-		replaced bool
-	}{{3, 99, false}, {3, 100, true}, {1, 99, true}} {
-		answer := &api.StatusResponse{Cluster: 7, Id: c.asked, Leader: 1, Last: c.last, Members: []*api.Member{{Id: 1}, {Id: 2, Incarnation: 8}, {Id: 3}}}
-		if _, err := leaderIfNotMember(own, 100, answer); err == nil || strings.Contains(err.Error(), "was replaced") != c.replaced {
-			t.Errorf("%+v: %v", c, err)
-		}
-	}
 }

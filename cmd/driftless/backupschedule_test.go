@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
 
@@ -43,14 +45,14 @@ func (u *user) serveWithBackups(id int, settings ...string) *exec.Cmd {
 	u.Helper()
 	server := u.command(append([]string{
 		"serve", "--directory", filepath.Join(u.home, fmt.Sprint("data", id)), "--backup-to", filepath.Join(u.home, "backups"),
-		"--peer-address", localAddress(u.port + id), "--address", localAddress(u.port + 100 + id), "--admin-address", localAddress(u.port + 200 + id),
+		"--peer-address", addressOf(u.port + id), "--address", addressOf(u.port + 100 + id), "--admin-address", addressOf(u.port + 200 + id),
 	}, settings...)...)
 	server.Stderr = u.Output()
 	if err := server.Start(); err != nil {
 		u.Fatal(err)
 	}
 	u.Cleanup(func() { server.Process.Kill(); server.Wait() })
-	u.awaitListener(localAddress(u.port + 200 + id)) // isFree would take the admin port from the server
+	u.awaitListener(addressOf(u.port + 200 + id)) // localstate.IsFree would take the admin port from the server
 	return server
 }
 
@@ -67,7 +69,7 @@ func TestAServerThatIsKilledDuringABackupTakesOneThatCanBeRestored(t *testing.T)
 	t.Parallel()
 	u := newUser(t)
 	kill := func(server *exec.Cmd) { server.Process.Kill(); server.Wait() }
-	first, century := localAddress(u.port+101), "--backup-every=876000h"
+	first, century := addressOf(u.port+101), "--backup-every=876000h"
 	server := u.serveWithBackups(1, "--backup-to=")
 	u.mustRun("context add old " + first)
 	u.mustRun("cluster bootstrap 1=" + first)
@@ -83,7 +85,7 @@ func TestAServerThatIsKilledDuringABackupTakesOneThatCanBeRestored(t *testing.T)
 
 	server = u.serveWithBackups(1, century)
 	lastSuccess := func() string {
-		_, after, _ := strings.Cut(page(t, localAddress(u.port+201), "/metrics"), "\ndriftless_backup_last_success_timestamp_seconds ")
+		_, after, _ := strings.Cut(clitest.Page(t, addressOf(u.port+201), "/metrics"), "\ndriftless_backup_last_success_timestamp_seconds ")
 		value, _, _ := strings.Cut(after, "\n")
 		return value
 	}
@@ -97,7 +99,7 @@ func TestAServerThatIsKilledDuringABackupTakesOneThatCanBeRestored(t *testing.T)
 		t.Fatalf("the last success was %s, and is %s after a restart; there are %q", before, after, all)
 	}
 
-	second := localAddress(u.port + 102)
+	second := addressOf(u.port + 102)
 	u.serveWithBackups(2, century, "--backup-keep=1")
 	u.mustRun("context add new " + second)
 	u.mustRun("cluster restore " + all[0] + " 1=" + second + " --context new")
@@ -111,17 +113,15 @@ func TestAServerThatIsKilledDuringABackupTakesOneThatCanBeRestored(t *testing.T)
 }
 
 func TestALinkDoesNotHideThatABackupIsInTheDataDirectory(t *testing.T) {
-	data, link := followLinks(t.TempDir()), filepath.Join(t.TempDir(), "link")
+	data, link := cli.FollowLinks(t.TempDir()), filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(data, link); err != nil {
 		t.Skipf("it takes a symbolic link: %v", err)
 	}
-	for i, err := range []error{
-		(&backupSettings{BackupTo: filepath.Join(data, "backups")}).checkBackups(link),
-		(&recoverCommand{Directory: link, Backup: filepath.Join(data, "saved")}).Validate(),
-		(&recoverCommand{Directory: data, Backup: filepath.Join(link, "saved")}).Validate(),
+	for _, line := range []string{
+		"serve --directory " + link + " --backup-to " + filepath.Join(data, "backups"),
+		"cluster recover " + link + " --backup " + filepath.Join(data, "saved"),
+		"cluster recover " + data + " --backup " + filepath.Join(link, "saved"),
 	} {
-		if err == nil || !strings.Contains(err.Error(), "in the data directory") {
-			t.Errorf("case %d: got %v", i, err)
-		}
+		checkUsageError(t, line, "in the data directory")
 	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -13,20 +12,12 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/scripted"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
-
-// clientOf returns a client of a server of [user.servers].
-func (u *user) clientOf(place string) *client.Client {
-	u.Helper()
-	c, err := client.New(&client.Config{Servers: []string{address(place)}})
-	if err != nil {
-		u.Fatal(err)
-	}
-	u.Cleanup(func() { _ = c.Close() })
-	return c
-}
 
 // restartEmpty starts a stopped server again without its disk, and waits until its peers have dialled it.
 func (u *user) restartEmpty(id int) {
@@ -35,9 +26,9 @@ func (u *user) restartEmpty(id int) {
 		u.Fatal(err)
 	}
 	places, _ := u.servers(id, 1)
-	c := u.clientOf(places[0])
+	c := scripted.ClientOf(u.T, address(places[0]))
 	u.until("the empty server is dialled", func() bool {
-		now, _ := statusAt(u.Context(), c.At, address(places[0]))
+		now, _ := clusterview.StatusAt(u.Context(), c.At, address(places[0]))
 		return len(now.GetDialledBy()) > 0
 	})
 }
@@ -59,32 +50,13 @@ func TestNoClusterIsCreatedOnAMemberWhileItsClusterMayHaveAQuorum(t *testing.T) 
 
 	byName := strings.Replace(places[1], "127.0.0.1", "localhost", 1)
 	for _, line := range []string{"cluster bootstrap " + places[1], "cluster bootstrap --once x " + places[1], "cluster restore " + backup + " " + byName} {
-		u.expect(line, exitRefused, "cluster replace 2=")
+		u.expect(line, cli.ExitRefused, "cluster replace 2=")
 	}
 	ends[2]() // it may only be rebooting
-	u.expect("cluster restore "+backup+" "+places[1], exitRefused, "stop its server at "+address(places[0]))
+	u.expect("cluster restore "+backup+" "+places[1], cli.ExitRefused, "stop its server at "+address(places[0]))
 
 	u.restartEmpty(3) // now the old cluster is lost
 	u.mustRun("cluster restore " + backup + " " + places[1] + " " + places[2])
-}
-
-func TestABootScriptWaitsUntilPeersCanHaveDialled(t *testing.T) {
-	slow.Test(t)
-	if testing.Short() {
-		t.Skip("takes some seconds: go test without -short")
-	}
-	t.Parallel()
-	u := newUser(t)
-	places, _ := u.servers(1, 3) // they may be a minority of seven
-	c := u.clientOf(places[0])
-	script := &targetCluster{servers: []serverAddress{{1, address(places[0])}, {2, address(places[1])}, {3, address(places[2])}}}
-	script.Context = t.Name() // there is no such context
-	if _, err := script.checkNotMembers(t.Context(), c, script.servers); err != nil {
-		t.Fatal(err)
-	}
-	if now, err := awaitStatus(t.Context(), c, address(places[0])); err != nil || now.GetJustStarted() {
-		t.Errorf("%v: %v", err, now)
-	}
 }
 
 func TestAClusterIsCreatedOnAMemberOnceItsPeersAreStopped(t *testing.T) {
@@ -102,35 +74,6 @@ func TestAClusterIsCreatedOnAMemberOnceItsPeersAreStopped(t *testing.T) {
 	ends[0]()
 	ends[2]()
 	u.mustRun("cluster bootstrap " + places[1])
-}
-
-// A wipedMember is empty, and is dialled by its cluster. It fails one request for its status.
-type wipedMember struct {
-	api.UnimplementedClusterServer
-	dialer       string
-	untilFailure atomic.Int32
-}
-
-func (w *wipedMember) Status(context.Context, *api.StatusRequest) (*api.StatusResponse, error) {
-	if w.untilFailure.Add(-1) == 0 {
-		return nil, status.Error(codes.Unavailable, "it restarts")
-	}
-	return &api.StatusResponse{Address: "two", DialledBy: []string{w.dialer}}, nil
-}
-
-func TestAMemberThatMissesOneRequestIsNotTakenForANewServer(t *testing.T) {
-	t.Parallel()
-	u, peer := newUser(t), &fixedServer{}
-	peer.status.Store(&api.StatusResponse{Cluster: 7, Members: []*api.Member{{Id: 1, Address: "one"}, {Id: 2, Address: "two"}, {Id: 3, Address: "three"}}})
-	wiped := &wipedMember{dialer: u.serveScripted(peer)}
-	at := u.serveScripted(wiped)
-	script := &targetCluster{Context: t.Name(), servers: []serverAddress{{2, at}}}
-	for request := range int32(3) {
-		wiped.untilFailure.Store(request)
-		if _, err := script.checkNotMembers(t.Context(), u.clientOf("2="+at), script.servers); err == nil {
-			t.Errorf("a second cluster is created if request %d fails", request)
-		}
-	}
 }
 
 // A rebootedServer is empty, and restarts after some statuses. Peers dial the new process once it has answered one.
@@ -161,41 +104,16 @@ func (r *rebootedServer) Bootstrap(_ context.Context, request *api.BootstrapRequ
 
 func TestABootstrapThatStallsCreatesNoClusterOnAMemberThatHasLostItsDiskSince(t *testing.T) {
 	t.Parallel()
-	u, peer := newUser(t), &fixedServer{}
-	peer.status.Store(&api.StatusResponse{Cluster: 7, Members: []*api.Member{{Id: 1, Address: "one"}, {Id: 2, Address: "two"}, {Id: 3, Address: "three"}}})
-	wiped := &rebootedServer{dialer: u.serveScripted(peer)}
-	at := u.serveScripted(wiped)
-	u.mustRun("context add one " + u.serveScripted(&restartedServer{}))
+	u, peer := newUser(t), &scripted.Fixed{}
+	peer.Answer.Store(&api.StatusResponse{Cluster: 7, Members: []*api.Member{{Id: 1, Address: "one"}, {Id: 2, Address: "two"}, {Id: 3, Address: "three"}}})
+	wiped := &rebootedServer{dialer: scripted.Serve(t, peer)}
+	at := scripted.Serve(t, wiped)
+	u.mustRun("context add one " + scripted.Serve(t, &scripted.Restarted{}))
 	for statuses := int32(1); statuses < 4; statuses++ {
 		wiped.untilRestart.Store(statuses)
 		if code, _, said := u.run("cluster bootstrap 2=" + at); wiped.bootstrapped.Swap(false) || code == 0 {
 			t.Errorf("a restart after %d statuses: exit code %d, %s", statuses, code, said)
 		}
-	}
-}
-
-func TestABootScriptDoesNotCountTheTimeInWhichItWasFrozenAsWaitingForPeers(t *testing.T) {
-	woken, starting := time.Now(), []*api.StatusResponse{{}, {JustStarted: true}}
-	wait := dialWait{begun: woken.Add(-time.Minute), rounds: 1}
-	if wait.isOver(woken, starting, nil) {
-		t.Error("a cluster is created on a server that has not listened for its peers yet")
-	}
-	if !wait.isOver(woken, starting[:1], nil) || !wait.isOver(woken, starting, errors.New("dialled")) {
-		t.Error("it still waits although the servers have listened, or are still dialled")
-	}
-	if wait.rounds = 100; !wait.isOver(woken, starting, nil) {
-		t.Error("the wait for a server with a long election timeout has no limit")
-	}
-}
-
-func TestAnEmptyServerAtTheAddressOfADialerDoesNotProveThatItsClusterIsLost(t *testing.T) {
-	t.Parallel()
-	u, wiped := newUser(t), &fixedServer{}
-	at := u.serveScripted(wiped)
-	own := &api.StatusResponse{DialledBy: []string{at}} // each machine has the same loopback address for its clients
-	wiped.status.Store(own)
-	if _, err := checkNotDialled(t.Context(), u.clientOf("1="+at), []string{at}, []*api.StatusResponse{own}); err == nil {
-		t.Error("a cluster would be created")
 	}
 }
 
@@ -223,8 +141,8 @@ func TestTheWaitForDialsDoesNotCountAgainstTheTimeoutOfABootstrap(t *testing.T) 
 	slow.Test(t)
 	t.Parallel()
 	u, server := newUser(t), &startingServer{}
-	at := u.serveScripted(server)
+	at := scripted.Serve(t, server)
 	u.mustRun("context add one " + at)
-	server.startingFor.Store(int32(3 * time.Second / dialWaitPause))
+	server.startingFor.Store(int32(3 * time.Second / operator.DialWaitPause))
 	u.mustRun("cluster bootstrap --timeout 2s 1=" + at)
 }

@@ -1,11 +1,8 @@
 package main
 
 import (
-	"bytes"
-	"context"
 	"crypto/x509"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -13,43 +10,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/internal/slow"
-	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
-func readText(t *testing.T, path ...string) string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(path...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
-}
-
-func writeText(t *testing.T, path, text string) {
-	t.Helper()
-	if err := replaceFile(path, []byte(text)); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// newCertificates runs `driftless certificates` for a server on this machine and a client named admin.
-func newCertificates(t *testing.T) (directory string) {
-	t.Helper()
-	directory = filepath.Join(t.TempDir(), "certificates")
-	if code, _, said := command(t, "certificates --server 127.0.0.1,localhost --client admin --dir "+directory); code != exitOK {
-		t.Fatalf("exit code %d, %s", code, said)
-	}
-	return directory
-}
-
-// tlsSettings writes the settings of a server that uses [newCertificates].
+// tlsSettings writes the settings of a server that uses [clitest.NewCertificates].
 func (u *user) tlsSettings(directory string, id int) string {
 	u.Helper()
-	return writeSettings(u.T, fmt.Sprintf("directory: %s\naddress: %s\npeer-address: %s\nsegment-bytes: 4194304\noperators: driftless-server,admin\n"+
+	return clitest.WriteSettings(u.T, fmt.Sprintf("directory: %s\naddress: %s\npeer-address: %s\nsegment-bytes: 4194304\noperators: driftless-server,admin\n"+
 		"ca: %[4]s/ca.pem\ncertificate: %[4]s/server.pem\npeer-ca: %[4]s/peer-ca.pem\npeer-certificate: %[4]s/peer.pem\n",
-		u.disk(id), localAddress(u.port+100+id), localAddress(u.port+id), filepath.Join(directory, "servers", "127.0.0.1")))
+		u.disk(id), addressOf(u.port+100+id), addressOf(u.port+id), filepath.Join(directory, "servers", "127.0.0.1")))
 }
 
 // useTLS adds a context for servers with [user.tlsSettings], and creates their cluster.
@@ -57,66 +28,51 @@ func (u *user) useTLS(directory string, ids ...int) {
 	u.Helper()
 	places := ""
 	for _, id := range ids {
-		places += fmt.Sprintf(" %d=%s", id, localAddress(u.port+100+id))
+		places += fmt.Sprintf(" %d=%s", id, addressOf(u.port+100+id))
 	}
-	u.mustRun(fmt.Sprintf("context add tls %s --ca %[2]s/ca.pem --certificate %[2]s/client.pem", localAddress(u.port+101), filepath.Join(directory, "clients", "admin")))
-	u.awaitListener(localAddress(u.port + 100 + ids[0]))
+	u.mustRun(fmt.Sprintf("context add tls %s --ca %[2]s/ca.pem --certificate %[2]s/client.pem", addressOf(u.port+101), filepath.Join(directory, "clients", "admin")))
+	u.awaitListener(addressOf(u.port + 100 + ids[0]))
 	u.mustRun("cluster bootstrap" + places)
-}
-
-// reissue replaces server.pem or peer.pem of [newCertificates].
-func reissue(t *testing.T, directory, name string, valid time.Duration, uses ...x509.ExtKeyUsage) {
-	t.Helper()
-	signer := filepath.Join(directory, map[string]string{"server": "ca", "peer": "peer-ca"}[name])
-	authority, err := certificate.LoadAuthority(signer+".pem", signer+".key")
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, err := authority.IssueFor(valid, uses, serverCommonName, "127.0.0.1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	writeText(t, filepath.Join(directory, "servers", "127.0.0.1", name+".pem"), string(text))
 }
 
 func TestAClusterRunsOnIssuedCertificatesAndOnRenewedOnes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	u, directory := newUser(t), newCertificates(t)
+	u, directory := newUser(t), clitest.NewCertificates(t)
 	u.serve("--config", u.tlsSettings(directory, 1))
 	u.serve("--config", u.tlsSettings(directory, 2))
 	u.useTLS(directory, 1, 2)
 	u.mustRun("kv put a 1")
 	before := map[string]string{}
 	for _, name := range []string{"ca.pem", "ca.key", "peer-ca.pem", "peer-ca.key", "servers/127.0.0.1/server.pem", "servers/127.0.0.1/peer.pem", "clients/admin/client.pem"} {
-		before[name] = readText(t, directory, name)
+		before[name] = clitest.ReadText(t, directory, name)
 	}
-	if code, _, said := command(t, "certificates --renew --dir "+directory); code != exitOK {
+	if code, _, said := command(t, "certificates --renew --dir "+directory); code != cli.ExitOK {
 		t.Fatalf("exit code %d, %s", code, said)
 	}
 	for name, text := range before {
-		if renewed := readText(t, directory, name) != text; renewed != strings.Contains(name, "/") {
+		if renewed := clitest.ReadText(t, directory, name) != text; renewed != strings.Contains(name, "/") {
 			t.Errorf("%s: renewed is %v", name, renewed)
 		}
 		if info, err := os.Stat(filepath.Join(directory, name)); err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
 			t.Errorf("%s: %v, %v", name, info, err)
 		}
 	}
-	u.serve("--config", u.tlsSettings(directory, 3), "--join", localAddress(u.port+101), "--id", "3")
+	u.serve("--config", u.tlsSettings(directory, 3), "--join", addressOf(u.port+101), "--id", "3")
 	u.awaitVoters(3)
 }
 
 func TestAnAuthorityIsNeverReplaced(t *testing.T) {
 	t.Parallel()
 	for _, lost := range [][]string{{"ca.key"}, {"peer-ca.pem"}, {"ca.key", "ca.pem"}} {
-		directory := newCertificates(t)
+		directory := clitest.NewCertificates(t)
 		for _, name := range lost {
 			if err := os.Remove(filepath.Join(directory, name)); err != nil {
 				t.Fatal(err)
 			}
 		}
 		code, _, said := command(t, "certificates --client other --dir "+directory)
-		if code != exitRefused || !strings.Contains(said, lost[0]) || exists(filepath.Join(directory, lost[0])) {
+		if code != cli.ExitRefused || !strings.Contains(said, lost[0]) || cli.Exists(filepath.Join(directory, lost[0])) {
 			t.Errorf("without %v: exit code %d, %s", lost, code, said)
 		}
 	}
@@ -142,10 +98,10 @@ func TestCertificatesThatCannotWorkAreRefused(t *testing.T) {
 		{"peer", time.Hour, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, "peer.pem lacks the extended key usage serverAuth"},
 		{"peer", time.Hour, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}, "peer.pem lacks the extended key usage clientAuth"},
 	} {
-		u, directory := newUser(t), newCertificates(t)
-		reissue(t, directory, test.name, test.valid, test.uses...)
+		u, directory := newUser(t), clitest.NewCertificates(t)
+		clitest.Reissue(t, directory, test.name, test.valid, test.uses...)
 		for _, line := range []string{"config check ", "serve --with-parent --config "} { // which ends at once if it does start
-			if code, _, said := u.run(line + u.tlsSettings(directory, 1)); code != exitUsage || !strings.Contains(said, test.why) {
+			if code, _, said := u.run(line + u.tlsSettings(directory, 1)); code != cli.ExitUsage || !strings.Contains(said, test.why) {
 				t.Errorf("%s: exit code %d, %s; want %q", line, code, said, test.why)
 			}
 		}
@@ -154,9 +110,9 @@ func TestCertificatesThatCannotWorkAreRefused(t *testing.T) {
 
 func TestOnlyAStrictCheckRefusesACertificateThatServesButCannotForward(t *testing.T) {
 	t.Parallel()
-	u, directory := newUser(t), newCertificates(t)
-	reissue(t, directory, "server", time.Hour, x509.ExtKeyUsageServerAuth)
-	for line, want := range map[string]int{"config check ": exitOK, "config check --strict ": exitUsage} {
+	u, directory := newUser(t), clitest.NewCertificates(t)
+	clitest.Reissue(t, directory, "server", time.Hour, x509.ExtKeyUsageServerAuth)
+	for line, want := range map[string]int{"config check ": cli.ExitOK, "config check --strict ": cli.ExitUsage} {
 		if code, _, said := u.run(line + u.tlsSettings(directory, 1)); code != want || !strings.Contains(said, "clientAuth") {
 			t.Errorf("%s: got exit code %d, %s; want %d and a warning", line, code, said, want)
 		}
@@ -165,12 +121,12 @@ func TestOnlyAStrictCheckRefusesACertificateThatServesButCannotForward(t *testin
 
 func TestADamagedAuthorityInABundleIsWarnedOf(t *testing.T) {
 	t.Parallel()
-	u, directory := newUser(t), filepath.Join(newCertificates(t), "servers", "127.0.0.1")
-	authority := readText(t, filepath.Join(directory, "ca.pem"))
-	writeText(t, filepath.Join(directory, "ca.pem"), "\ufeff"+authority+authority[:100])
-	writeText(t, filepath.Join(directory, "f.yaml"), "directory: /data\nca: ca.pem\ncertificate: server.pem\n")
+	u, directory := newUser(t), filepath.Join(clitest.NewCertificates(t), "servers", "127.0.0.1")
+	authority := clitest.ReadText(t, filepath.Join(directory, "ca.pem"))
+	clitest.WriteText(t, filepath.Join(directory, "ca.pem"), "\ufeff"+authority+authority[:100])
+	clitest.WriteText(t, filepath.Join(directory, "f.yaml"), "directory: /data\nca: ca.pem\ncertificate: server.pem\n")
 	const want = "ca.pem has 1 certificate that can't be read"
-	if code, _, said := u.run("config check " + filepath.Join(directory, "f.yaml")); code != exitOK || !strings.Contains(said, want) {
+	if code, _, said := u.run("config check " + filepath.Join(directory, "f.yaml")); code != cli.ExitOK || !strings.Contains(said, want) {
 		t.Errorf("got exit code %d, %s; want 0 and %q", code, said, want)
 	}
 }
@@ -179,44 +135,14 @@ func TestADamagedAuthorityInABundleIsWarnedOf(t *testing.T) {
 func TestAServerThatCanWorkStartsDespiteItsCertificates(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	u, directory := newUser(t), newCertificates(t)
+	u, directory := newUser(t), clitest.NewCertificates(t)
 	file := u.tlsSettings(directory, 1)
 	end := u.serve("--config", file)
 	u.useTLS(directory, 1)
 	u.mustRun("kv put a 1")
 	end()
-	reissue(t, directory, "server", time.Hour, x509.ExtKeyUsageServerAuth)
-	reissue(t, directory, "peer", -time.Minute)
+	clitest.Reissue(t, directory, "server", time.Hour, x509.ExtKeyUsageServerAuth)
+	clitest.Reissue(t, directory, "peer", -time.Minute)
 	u.serve("--config", file)
 	u.until("the server answers", func() bool { _, out, _ := u.run("kv get a"); return out == "1" })
-}
-
-func TestTheLogWarnsOfCertificatesAndAuthoritiesBeforeTheyExpire(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		const day = 24 * time.Hour
-		directory := newCertificates(t)
-		s := &settings{CA: filepath.Join(directory, "ca.pem"), Certificate: filepath.Join(directory, "servers", "127.0.0.1", "server.pem")}
-		var log bytes.Buffer
-		logger := slog.New(slog.NewTextHandler(&log, nil))
-		if _, err := s.configuration(logger); err != nil {
-			t.Fatal(err)
-		}
-		expect := func(after, during time.Duration, lines int, want string) {
-			t.Helper()
-			time.Sleep(after)
-			ctx, end := context.WithTimeout(t.Context(), during)
-			defer end()
-			log.Reset()
-			s.certificates.logProblems(ctx, logger)
-			if strings.Count(log.String(), "\n") != lines || !strings.Contains(log.String(), want) {
-				t.Errorf("at %v: want %d lines with %q, got\n%s", time.Now(), lines, want, &log)
-			}
-		}
-		expect(334*day, time.Hour, 0, "")
-		expect(day-2*time.Hour, 26*time.Hour, 2, `WARN msg="a certificate expires soon"`)
-		expect(29*day-2*time.Hour, 2*time.Hour, 2, `ERROR msg="a certificate is not valid"`)
-		reissue(t, directory, "server", 20*365*day)
-		expect(0, time.Hour, 0, "")
-		expect(9*365*day-day, time.Hour, 2, "ca.pem expires at")
-	})
 }

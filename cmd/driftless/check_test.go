@@ -3,6 +3,8 @@ package main
 import (
 	"os"
 	"testing"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 )
 
 func TestADiskIsMeasuredForSomeTime(t *testing.T) {
@@ -31,7 +33,7 @@ func TestAnInterruptedDiskCheckLeavesNoFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = measuring.Wait() // its exit code tells
-	if code := measuring.ProcessState.ExitCode(); code != exitInterrupted || files() > 0 {
+	if code := measuring.ProcessState.ExitCode(); code != cli.ExitInterrupted || files() > 0 {
 		t.Errorf("exit code %d, %d files are left", code, files())
 	}
 }

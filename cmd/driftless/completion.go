@@ -7,6 +7,9 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 )
 
 // completionCommand is `driftless completion`.
@@ -43,8 +46,8 @@ compdef _driftless driftless
 }
 
 // Run prints a shell's completion script.
-func (c *completionCommand) Run(s streams) error {
-	_, err := fmt.Fprint(s.out, completionScripts[c.Shell])
+func (c *completionCommand) Run(s cli.Streams) error {
+	_, err := fmt.Fprint(s.Out, completionScripts[c.Shell])
 	return err
 }
 
@@ -54,30 +57,30 @@ type completeCommand struct {
 }
 
 // Run prints the completions of the last word, one per line.
-func (c *completeCommand) Run(s streams, k *kong.Kong) error {
+func (c *completeCommand) Run(s cli.Streams, k *kong.Kong) error {
 	if len(c.Words) == 0 {
 		return nil
 	}
 	last := len(c.Words) - 1
-	out := bufio.NewWriter(s.out)
+	out := bufio.NewWriter(s.Out)
 	for _, one := range completions(k.Model.Node, c.Words[:last]) {
 		if strings.HasPrefix(one, c.Words[last]) && strings.HasPrefix(one, "-") == strings.HasPrefix(c.Words[last], "-") {
 			fmt.Fprintln(out, one)
 		}
 	}
-	return flush(out)
+	return cli.Flush(out)
 }
 
 // completions returns what can follow the words so far: commands and flags, or the names of contexts.
 func completions(node *kong.Node, words []string) []string {
 	for _, word := range words {
-		if next := subcommand(node, word); next != nil {
+		if next := cli.Subcommand(node, word); next != nil {
 			node = next
 		}
 	}
 	var offered []string
-	if slices.Contains([]string{"context use", "context remove"}, commandPath(node)) || len(words) > 0 && words[len(words)-1] == "--context" {
-		offered, _ = contextList() // after an error none is offered
+	if slices.Contains([]string{"context use", "context remove"}, cli.CommandPath(node)) || len(words) > 0 && words[len(words)-1] == "--context" {
+		offered, _ = connect.ContextList() // after an error none is offered
 	}
 	for _, child := range node.Children {
 		if !child.Hidden {

@@ -1,10 +1,14 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+)
 
 func TestShellsAreOfferedWhatThereIs(t *testing.T) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
-	if code, _, err := command(t, "context add prod here:1"); code != exitOK {
+	if code, _, err := command(t, "context add prod here:1"); code != cli.ExitOK {
 		t.Fatal(err)
 	}
 	for words, want := range map[string]string{
@@ -18,7 +22,7 @@ func TestShellsAreOfferedWhatThereIs(t *testing.T) {
 		"complete -- kv get --context p": "prod\n",
 		"complete -- kv put key val --j": "--json\n",
 	} {
-		if code, out, _ := command(t, words); code != exitOK || out != want {
+		if code, out, _ := command(t, words); code != cli.ExitOK || out != want {
 			t.Errorf("driftless %s: exit code %d, %q; want %q", words, code, out, want)
 		}
 	}

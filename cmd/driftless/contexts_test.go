@@ -12,8 +12,13 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/contexts"
+	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/statemachine/register"
@@ -36,7 +41,7 @@ func TestAClusterOnThisMachineLeavesTheContextsOfOthersAlone(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
 	u.mustRun("context add prod 10.0.0.1:7400")
-	if code, _, said := u.run("context add prod 10.0.0.1:7400 10.0.0.2:7400"); code != exitOK || !strings.Contains(said, "prod was 10.0.0.1:7400 before") {
+	if code, _, said := u.run("context add prod 10.0.0.1:7400 10.0.0.2:7400"); code != cli.ExitOK || !strings.Contains(said, "prod was 10.0.0.1:7400 before") {
 		t.Errorf("a context that is replaced: exit code %d, %s", code, said)
 	}
 	u.mustRun("context add prod 10.0.0.1:7400")
@@ -106,7 +111,7 @@ func TestAContextSwitchesToTheClusterThatReplacedItsOwn(t *testing.T) {
 	other.mustRun("cluster bootstrap " + places[0])
 	other.mustRun("kv put a 2")
 
-	if code, _, said := u.run("kv cas a 1 3"); code != exitRefused || !strings.Contains(said, "instead of cluster") {
+	if code, _, said := u.run("kv cas a 1 3"); code != cli.ExitRefused || !strings.Contains(said, "instead of cluster") {
 		t.Errorf("with another cluster at the address a revision of the old one counts: exit code %d, %s", code, said)
 	}
 	if value := u.mustRun("kv get a"); value != "2" {
@@ -130,7 +135,7 @@ func TestAContextIsBoundToTheNextClusterBeforeItsFirstRequestThere(t *testing.T)
 		}
 	}
 	u.mustRun("cluster bootstrap " + places[0])
-	other.expect("kv cas a 1 3", exitRefused, "instead of cluster")
+	other.expect("kv cas a 1 3", cli.ExitRefused, "instead of cluster")
 	created, _ := os.ReadFile(pin(*u))
 	switched, _ := os.ReadFile(pin(other))
 	if number, _, _ := strings.Cut(string(created), "\n"); len(number) != 16 || string(switched) != string(created) {
@@ -143,7 +148,7 @@ func TestACreatedClusterTakesOverTheContextInUseIfItHasReplacedItsCluster(t *tes
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	u := newUser(t)
 	places, _ := u.servers(1, 1)
-	running, a, b, unused := address(places[0]), localAddress(u.port+2), localAddress(u.port+3), localAddress(u.port+4)
+	running, a, b, unused := address(places[0]), addressOf(u.port+2), addressOf(u.port+3), addressOf(u.port+4)
 	u.mustRun("context add old " + running)
 	u.mustRun("cluster bootstrap " + places[0])
 	from, err := client.New(&client.Config{Servers: []string{running}})
@@ -151,7 +156,7 @@ func TestACreatedClusterTakesOverTheContextInUseIfItHasReplacedItsCluster(t *tes
 		t.Fatal(err)
 	}
 	defer from.Close()
-	status, err := awaitStatus(t.Context(), from, running)
+	status, err := clusterview.AwaitStatus(t.Context(), from, running)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -168,12 +173,12 @@ func TestACreatedClusterTakesOverTheContextInUseIfItHasReplacedItsCluster(t *tes
 		"another-member":  {[]string{a}, []string{a, running}, "another-member", old},
 		"another-context": {[]string{a}, nil, "staging", old},
 	} {
-		known := &clusterContext{contexts.Context{Name: name, Servers: c.servers}}
-		if err := cmp.Or(known.save(), known.writePin(old, c.members)); err != nil {
+		known := &connect.Context{Context: contexts.Context{Name: name, Servers: c.servers}}
+		if err := cmp.Or(known.Save(), known.WritePin(old, c.members)); err != nil {
 			t.Fatal(err)
 		}
-		(&targetCluster{Context: c.used, servers: []serverAddress{{1, a}, {2, b}}}).pinCreatedCluster(t.Context(), from, created)
-		if now, err := loadContext(name); err != nil || now.Cluster != c.want {
+		(&connect.Flags{Context: c.used, Needs: connect.Needs{NamedServers: []operator.Server{{ID: 1, Address: a}, {ID: 2, Address: b}}}}).PinCreatedCluster(t.Context(), from, created)
+		if now, err := connect.LoadContext(name); err != nil || now.Cluster != c.want {
 			t.Errorf("%s: %+v, %v; want cluster %d", name, now, err, c.want)
 		}
 	}
@@ -193,12 +198,12 @@ func TestAContextDoesNotSwitchWhileItsClusterAnswersAtAnotherMember(t *testing.T
 	if err := os.RemoveAll(u.disk(1)); err != nil {
 		t.Fatal(err)
 	}
-	u.serve("--directory", u.disk(1), "--address", address(places[0]), "--peer-address", localAddress(u.port+3), "--segment-bytes", fmt.Sprint(segmentBytes))
+	u.serve("--directory", u.disk(1), "--address", address(places[0]), "--peer-address", addressOf(u.port+3), "--segment-bytes", testSegmentBytes)
 	u.awaitListener(address(places[0]))
 	other := user{T: t, home: t.TempDir()}
 	other.mustRun("context add test " + address(places[0]))
 	other.mustRun("cluster bootstrap " + places[0])
-	u.expect("kv put order paid", exitRefused, "still answers at "+address(places[1]))
+	u.expect("kv put order paid", cli.ExitRefused, "still answers at "+address(places[1]))
 }
 
 func TestAContextKnowsTheClusterOfEachRevisionThatWasPrinted(t *testing.T) {
@@ -208,7 +213,7 @@ func TestAContextKnowsTheClusterOfEachRevisionThatWasPrinted(t *testing.T) {
 	u.startSingleServer()
 	u.mustRun("kv put a 1")
 	for _, line := range []string{"kv cas a 0 2 --timeout 1m", "kv watch --after 0"} {
-		u.mustRun("context add one " + localAddress(u.port+101))
+		u.mustRun("context add one " + addressOf(u.port+101))
 		printing := u.command(strings.Fields(line)...)
 		out, err := printing.StdoutPipe()
 		if err := cmp.Or(err, printing.Start()); err != nil {
@@ -240,7 +245,7 @@ func TestAContextKnowsTheClusterOfACustomMachine(t *testing.T) {
 	u.mustRun("cluster status")
 	status, err := s.Cluster().Status(t.Context(), &api.StatusRequest{})
 	pinned, missing := os.ReadFile(contexts.ClusterNumberPath(filepath.Join(u.home, "driftless", "contexts", "own.json")))
-	if err := cmp.Or(err, missing); err != nil || !strings.HasPrefix(string(pinned), clusterName(status.GetCluster())+"\n") {
+	if err := cmp.Or(err, missing); err != nil || !strings.HasPrefix(string(pinned), wording.ClusterName(status.GetCluster())+"\n") {
 		t.Errorf("the context names %q instead of %x: %v", pinned, status.GetCluster(), err)
 	}
 }
@@ -271,7 +276,7 @@ func TestAListDoesNotContinueInAnotherCluster(t *testing.T) {
 	u.mustRun("cluster bootstrap " + places[0])
 	_, _ = io.Copy(io.Discard, out)
 	_ = listing.Wait() // its exit code tells
-	if code := listing.ProcessState.ExitCode(); code != exitUnknown {
+	if code := listing.ProcessState.ExitCode(); code != cli.ExitUnknown {
 		t.Errorf("exit code %d", code)
 	}
 }

@@ -18,6 +18,9 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/serve"
 )
 
 var update = flag.Bool("update", false, "write docs/cli.md anew")
@@ -25,16 +28,16 @@ var update = flag.Bool("update", false, "write docs/cli.md anew")
 // printed is what each command prints with --json. Its fields are explained where the type
 // is declared.
 var printed = map[string]string{
-	"bench": "benchResult", "soak": "Report", "certificates": "certificatesResult",
-	"up": "readyCluster", "version": "versionReport", "sim": "simReport", "replay": "replayResult", "explain": "explainResult", "explore": "exploreResult",
+	"bench": "BenchResult", "soak": "Report", "certificates": "certificatesResult",
+	"up": "ReadyCluster", "version": "versionReport", "sim": "SimReport", "replay": "ReplayResult", "explain": "ExplainResult", "explore": "exploreResult",
 	"kv put": "writeResult", "kv get": "item", "kv del": "writeResult", "kv cas": "writeResult", "kv list": "item", "kv watch": "item",
-	"cluster status": "clusterStatus", "cluster bootstrap": "membershipResult", "cluster add": "membershipResult", "cluster replace": "membershipResult",
-	"cluster finalize-upgrade": "finalizeResult", "cluster promote": "membershipResult", "cluster remove": "membershipResult", "cluster transfer": "membershipResult", "cluster snapshot": "snapshotResult",
-	"cluster backup": "backupResult", "cluster restore": "restoreResult", "cluster recover": "recoverResult", "config check": "configCheckResult", "context list": "contextListResult", "context use": "contextResult", "context add": "contextResult",
+	"cluster status": "Status", "cluster bootstrap": "MembershipResult", "cluster add": "MembershipResult", "cluster replace": "MembershipResult",
+	"cluster finalize-upgrade": "FinalizeResult", "cluster promote": "MembershipResult", "cluster remove": "MembershipResult", "cluster transfer": "MembershipResult", "cluster snapshot": "SnapshotResult",
+	"cluster backup": "BackupResult", "cluster restore": "RestoreResult", "cluster recover": "RecoverResult", "config check": "configCheckResult", "context list": "contextListResult", "context use": "contextResult", "context add": "contextResult",
 	"check disk": "diskReport", "check clock": "clockReport", "check ports": "portsReport",
 }
 
-// A source is the declarations of this package, with their comments.
+// A source is the declarations of the commands, with their comments.
 type source struct {
 	structs map[string]*ast.StructType
 	codes   []string // rows of the table of exit codes
@@ -42,12 +45,14 @@ type source struct {
 
 func readSource(t *testing.T) *source {
 	t.Helper()
-	files, err := filepath.Glob("*.go")
+	files, err := filepath.Glob("internal/*/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
+	procedures, _ := filepath.Glob("../../internal/operator/*.go")                       // The pattern is valid.
+	files = append(append(files, procedures...), "../../internal/clusterview/status.go") // Of equal names, the last counts.
 	s := &source{structs: map[string]*ast.StructType{}}
-	for _, name := range append(files, "../../internal/contexts/contexts.go", "../../internal/soak/report.go") {
+	for _, name := range append(files, "version.go", "../../internal/contexts/contexts.go", "../../internal/soak/report.go") {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
@@ -59,7 +64,7 @@ func readSource(t *testing.T) *source {
 					s.structs[declared.Name.Name] = body
 				}
 			case *ast.ValueSpec:
-				if value, is := one(declared.Values).(*ast.BasicLit); is && strings.HasPrefix(declared.Names[0].Name, "exit") {
+				if value, is := one(declared.Values).(*ast.BasicLit); is && strings.HasPrefix(declared.Names[0].Name, "Exit") {
 					s.codes = append(s.codes, fmt.Sprintf("| %s | %s |", value.Value, strings.TrimSpace(declared.Comment.Text())))
 				}
 			}
@@ -181,12 +186,12 @@ type referencePage struct {
 // reference returns docs/cli.md.
 func reference(t *testing.T) []byte {
 	t.Helper()
-	k, err := commandLine(streams{out: io.Discard, err: os.Stderr})
+	k, err := commandLine(cli.Streams{Out: io.Discard, Err: os.Stderr})
 	if err != nil {
 		t.Fatal(err)
 	}
 	page := &referencePage{source: readSource(t), described: map[string]string{}, meanings: map[string]string{}}
-	page.common = slices.DeleteFunc(slices.Clone(commandNode(k, "kv del").Flags), func(f *kong.Flag) bool { return f.Name == "json" })
+	page.common = slices.DeleteFunc(slices.Clone(cli.CommandNode(k, "kv del").Flags), func(f *kong.Flag) bool { return f.Name == "json" })
 	common := ""
 	for _, flag := range page.common {
 		common += fmt.Sprintf("- `%s` %s", flag.Summary(), flag.Help)
@@ -198,7 +203,7 @@ func reference(t *testing.T) []byte {
 	fmt.Fprintf(page, strings.ReplaceAll(referenceHead, "´", "`"), strings.Join(page.source.codes, "\n"), common)
 	for _, leaf := range k.Model.Leaves(true) {
 		page.writeCommand(leaf)
-		if path := commandPath(leaf); hasFlag(leaf, "json") != (printed[path] != "") {
+		if path := cli.CommandPath(leaf); hasFlag(leaf, "json") != (printed[path] != "") {
 			t.Errorf("driftless %s: --json and the table 'printed' disagree", path)
 		} else if printed[path] != "" {
 			page.writeJSON(t, path)
@@ -213,7 +218,7 @@ func hasFlag(leaf *kong.Node, name string) bool {
 
 // writeCommand writes a command's summary, arguments and flags.
 func (p *referencePage) writeCommand(leaf *kong.Node) {
-	path := commandPath(leaf)
+	path := cli.CommandPath(leaf)
 	fmt.Fprintf(p, "\n## `driftless %s`\n\n%s", path, leaf.Help)
 	if len(leaf.Aliases) > 0 {
 		fmt.Fprintf(p, " Also `%s`.", strings.Join(leaf.Aliases, "`, `"))
@@ -229,7 +234,7 @@ func (p *referencePage) writeCommand(leaf *kong.Node) {
 	}
 	for _, flag := range leaf.Flags {
 		common := slices.ContainsFunc(p.common, func(c *kong.Flag) bool { return c.Name == flag.Name && c.Help == flag.Help })
-		if !common && !flag.Hidden && flag.Name != "any-core" && flag.Name != "json" && (!isSetting(flag) || path == "serve") {
+		if !common && !flag.Hidden && flag.Name != "any-core" && flag.Name != "json" && (!serve.IsSetting(flag) || path == "serve") {
 			rows += fmt.Sprintf("- `%s` %s\n", strings.ReplaceAll(flag.Summary(), ",...", ""), firstSentence(flag.Help))
 		}
 	}
@@ -246,7 +251,7 @@ func firstSentence(text string) string {
 	return strings.TrimSuffix(first, ".") + "."
 }
 
-// writeJSON writes the fields that a command prints, or names the command that has the same.
+// cli.WriteJSON writes the fields that a command prints, or names the command that has the same.
 func (p *referencePage) writeJSON(t *testing.T, path string) {
 	t.Helper()
 	if first := p.described[printed[path]]; first != "" {

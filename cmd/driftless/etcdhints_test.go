@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 )
 
 func TestAHabitFromEtcdGetsAHint(t *testing.T) {
@@ -27,7 +29,7 @@ func TestAHabitFromEtcdGetsAHint(t *testing.T) {
 		checkUsageError(t, line, hint)
 	}
 	for _, line := range []string{"kv get key backup", "backups", "cluster snapshot --bogus", "serve --cert a.pem", "del --prefix a"} {
-		if code, _, said := command(t, line); code != exitUsage || strings.Count(said, "\n") != 2 {
+		if code, _, said := command(t, line); code != cli.ExitUsage || strings.Count(said, "\n") != 2 {
 			t.Errorf("driftless %s needs no hint: exit code %d, %s", line, code, said)
 		}
 	}

@@ -9,13 +9,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/simulate"
 	"github.com/driftless-raft/driftless/raft"
 )
 
 func TestWhateverWasRecordedIsExplained(t *testing.T) {
 	directory := t.TempDir()
 	tape := aTape(t, raft.Fingerprint)
-	if code, _, err := command(t, "replay --trace "+directory+"/run.trace --journal "+directory+" "+tape); code != exitOK {
+	if code, _, err := command(t, "replay --trace "+directory+"/run.trace --journal "+directory+" "+tape); code != cli.ExitOK {
 		t.Fatal(err)
 	}
 	report := filepath.Join(directory, "report.html")
@@ -25,8 +27,8 @@ func TestWhateverWasRecordedIsExplained(t *testing.T) {
 		archived(t, directory+"/server-1.journal") + " " + archived(t, directory+"/server-2.journal"),
 	} {
 		code, out, err := command(t, "explain --json -o "+report+" "+what)
-		var r explainResult
-		if failure := json.Unmarshal([]byte(out), &r); failure != nil || code != exitOK || r.Report != report {
+		var r simulate.ExplainResult
+		if failure := json.Unmarshal([]byte(out), &r); failure != nil || code != cli.ExitOK || r.Report != report {
 			t.Errorf("%s: exit code %d, %v, %s, %s", what, code, failure, out, err)
 		}
 		page, failure := os.ReadFile(report)
@@ -42,7 +44,7 @@ func TestAReportHasTheNameOfWhatItIsAbout(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(directory)
-	if code, _, err := command(t, "replay --journal . "+aTape(t, raft.Fingerprint)); code != exitOK {
+	if code, _, err := command(t, "replay --journal . "+aTape(t, raft.Fingerprint)); code != cli.ExitOK {
 		t.Fatal(err)
 	}
 	if err := os.Rename("server-1.journal", "journal-0000000000000001"); err != nil {
@@ -50,7 +52,7 @@ func TestAReportHasTheNameOfWhatItIsAbout(t *testing.T) {
 	}
 	for what, name := range map[string]string{"--seed 0": "seed-0.html", ".": "node1.html"} {
 		code, out, err := command(t, "explain "+what)
-		if _, failure := os.Stat(name); failure != nil || code != exitOK {
+		if _, failure := os.Stat(name); failure != nil || code != cli.ExitOK {
 			t.Errorf("driftless explain %s: exit code %d, %s%s, %v", what, code, out, err, failure)
 		}
 	}
@@ -97,7 +99,7 @@ func TestWhatCannotBeExplainedExitsWithTwoAndSaysWhy(t *testing.T) {
 }
 
 func TestAReportThatCannotBeWrittenExitsWithThree(t *testing.T) {
-	if code, _, err := command(t, "explain --seed 7 -o /nowhere/at/all.html"); code != exitOutput {
+	if code, _, err := command(t, "explain --seed 7 -o /nowhere/at/all.html"); code != cli.ExitOutput {
 		t.Errorf("exit code %d, %q", code, err)
 	}
 }

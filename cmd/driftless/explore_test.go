@@ -2,16 +2,13 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"os"
-	"os/exec"
 	"os/signal"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 )
 
 func TestBadBudgetsAreRefusedWithAReason(t *testing.T) {
@@ -58,7 +55,7 @@ func TestAnExplorationIsOneObjectWithAllThatIsPromised(t *testing.T) {
 			t.Errorf("%s is %v, want a number above 0", key, object[key])
 		}
 	}
-	if path, is := object["path"].([]any); !is || len(path) != 0 || code != exitOK {
+	if path, is := object["path"].([]any); !is || len(path) != 0 || code != cli.ExitOK {
 		t.Errorf("exit code %d, path %v: want 0 and an empty list", code, object["path"])
 	}
 }
@@ -67,11 +64,11 @@ func TestALimitIsSaidAndIsNoFailure(t *testing.T) {
 	const far = "explore --elections 4 --proposals 4 --drops 2 "
 	for limit, flag := range map[string]string{"time": "--time-limit 1ms", "memory": "--memory-limit 0.01"} {
 		code, object := runExplore(t, far+flag)
-		if code != exitOK || object["limit"] != limit || object["complete"] != false || object["distinct"].(float64) == 0 {
+		if code != cli.ExitOK || object["limit"] != limit || object["complete"] != false || object["distinct"].(float64) == 0 {
 			t.Errorf("%s: exit code %d, %v", flag, code, object)
 		}
 	}
-	if code, object := runExplore(t, far+"--strategy pct --walks 3"); code != exitOK || object["walks"] != 3.0 || object["complete"] != false {
+	if code, object := runExplore(t, far+"--strategy pct --walks 3"); code != cli.ExitOK || object["walks"] != 3.0 || object["complete"] != false {
 		t.Errorf("three walks: exit code %d, %v", code, object)
 	}
 }
@@ -114,7 +111,7 @@ func TestAnInterruptedExplorationPrintsWhatItReached(t *testing.T) {
 	var code int
 	var object map[string]any
 	interrupted(t, func() { code, object = runExplore(t, "explore --elections 4 --proposals 4 --drops 2 --time-limit 1m") })
-	if code != exitInterrupted || object["limit"] != "interrupted" || object["distinct"].(float64) == 0 {
+	if code != cli.ExitInterrupted || object["limit"] != "interrupted" || object["distinct"].(float64) == 0 {
 		t.Errorf("exit code %d, %v", code, object)
 	}
 }
@@ -125,49 +122,7 @@ func TestAnExplorationThatCannotBeWrittenIsNoSuccess(t *testing.T) {
 		t.Fatal(failure)
 	}
 	defer stderr.Close()
-	if code := run([]string{"explore", "--elections", "1"}, streams{out: fullDisk{}, err: stderr}); code != exitOutput {
-		t.Errorf("exit code %d, want %d", code, exitOutput)
-	}
-}
-
-// buildWithVoteBug builds the command with a core that looks at no log when it votes, and
-// returns the program.
-func buildWithVoteBug(t *testing.T) string {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("building takes a while: go test without -short")
-	}
-	root, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	folder := t.TempDir()
-	files := mutated(t, root, folder, "raft/election.go", `return m\.LogTerm > (\w+) \|\| .*`, "return m.Term > $1")
-	program := filepath.Join(folder, "driftless")
-	if output, err := exec.Command("go", "build", "-overlay", overlayOf(t, folder, files), "-o", program, ".").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, output)
-	}
-	return program
-}
-
-func TestABrokenRuleExitsWithOneAndPrintsThePath(t *testing.T) {
-	slow.Test(t)
-	t.Parallel()
-	program := buildWithVoteBug(t)
-	var failed *exec.ExitError
-	out, err := exec.Command(program, "explore", "--json").Output()
-	if !errors.As(err, &failed) || failed.ExitCode() != exitFailed {
-		t.Fatalf("%v, want exit code %d", err, exitFailed)
-	}
-	var r exploreResult
-	if err := json.Unmarshal(out, &r); err != nil {
-		t.Fatalf("%v in %q", err, out)
-	}
-	if r.Violations != 1 || r.Rule != "leader-completeness" || len(r.Path) != 14 || r.What == "" || r.Complete {
-		t.Errorf("%+v", r)
-	}
-	text, err := exec.Command(program, "explore", "--strategy", "swarm").Output()
-	if !errors.As(err, &failed) || failed.ExitCode() != exitFailed || !strings.Contains(string(text), "is BROKEN") || !strings.Contains(string(text), "\n   1  server ") {
-		t.Errorf("%v\n%s", err, text)
+	if code := run([]string{"explore", "--elections", "1"}, cli.Streams{Out: fullDisk{}, Err: stderr}); code != cli.ExitOutput {
+		t.Errorf("exit code %d, want %d", code, cli.ExitOutput)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
 
@@ -37,8 +38,8 @@ func TestEmptyInputIsRefusedOnlyIfItWouldBlindlyReplaceAValue(t *testing.T) {
 		{name: "a swap", line: "cas lock 1", input: strings.NewReader("")},
 		{name: "a new key", line: "put new"},
 		{name: "an empty key", line: "put new"},
-		{name: "no input", line: "put key", code: exitUsage, value: "precious"},
-		{name: "the end of a loop's input", line: "put key", input: fileAtItsEnd("a\n"), code: exitUsage, value: "precious"},
+		{name: "no input", line: "put key", code: cli.ExitUsage, value: "precious"},
+		{name: "the end of a loop's input", line: "put key", input: fileAtItsEnd("a\n"), code: cli.ExitUsage, value: "precious"},
 		{name: "an empty file", line: "put key", input: fileAtItsEnd("")},
 	} {
 		words := strings.Fields(step.line)

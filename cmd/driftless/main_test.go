@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 )
 
 // command runs a command line and returns its exit code and what it wrote to
@@ -19,7 +21,7 @@ func command(t *testing.T, line string) (code int, out, err string) {
 	}
 	defer stderr.Close()
 	var stdout bytes.Buffer
-	code = run(strings.Fields(line), streams{out: &stdout, err: stderr})
+	code = run(strings.Fields(line), cli.Streams{Out: &stdout, Err: stderr})
 	written, failure := os.ReadFile(stderr.Name())
 	if failure != nil {
 		t.Fatal(failure)
@@ -50,7 +52,7 @@ func TestBadUsageExitsWithTwoAndSaysWhy(t *testing.T) {
 // checkUsageError checks that a command line fails as bad usage, with the reason.
 func checkUsageError(t *testing.T, line, why string) {
 	t.Helper()
-	if code, out, err := command(t, line); code != exitUsage || out != "" || !strings.Contains(err, why) {
+	if code, out, err := command(t, line); code != cli.ExitUsage || out != "" || !strings.Contains(err, why) {
 		t.Errorf("driftless %s: exit code %d, stdout %q, stderr %q: wanted 2, nothing, and %q", line, code, out, err, why)
 	}
 }
@@ -76,7 +78,7 @@ func TestTheLastLineOfJSONIsOneObjectWithAllThatIsPromised(t *testing.T) {
 
 func TestHelpIsNoMistake(t *testing.T) {
 	for _, line := range []string{"--help", "sim --help", "version", "", "help", "help kv put", "kv help", "kv put -h", "help status", "--version"} {
-		if code, out, _ := command(t, line); code != exitOK || out == "" {
+		if code, out, _ := command(t, line); code != cli.ExitOK || out == "" {
 			t.Errorf("driftless %s: exit code %d, stdout %q", line, code, out)
 		}
 	}
@@ -84,7 +86,7 @@ func TestHelpIsNoMistake(t *testing.T) {
 
 func TestBytesThatAreNoTextAreTakenAsTheyWereTyped(t *testing.T) {
 	const typed = "a\xff\xfeb"
-	k, err := commandLine(streams{out: os.Stdout, err: os.Stderr})
+	k, err := commandLine(cli.Streams{Out: os.Stdout, Err: os.Stderr})
 	if err == nil {
 		_, err = k.Parse([]string{"kv", "put", typed, typed})
 	}
@@ -108,7 +110,7 @@ func TestACommandThatPanicsDoesNotSucceed(t *testing.T) {
 			t.Error("the panic was swallowed")
 		}
 	}()
-	code := run([]string{"version"}, streams{out: panickingWriter{}})
+	code := run([]string{"version"}, cli.Streams{Out: panickingWriter{}})
 	t.Errorf("exit code %d", code)
 }
 
@@ -124,8 +126,8 @@ func TestAResultThatCannotBeWrittenIsNoSuccess(t *testing.T) {
 	}
 	defer stderr.Close()
 	for _, line := range []string{"sim --seeds 1-2", "version"} {
-		if code := run(strings.Fields(line), streams{out: fullDisk{}, err: stderr}); code != exitOutput {
-			t.Errorf("driftless %s: exit code %d, want %d", line, code, exitOutput)
+		if code := run(strings.Fields(line), cli.Streams{Out: fullDisk{}, Err: stderr}); code != cli.ExitOutput {
+			t.Errorf("driftless %s: exit code %d, want %d", line, code, cli.ExitOutput)
 		}
 	}
 }

@@ -12,6 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/keys"
+	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
 
@@ -19,9 +23,9 @@ import (
 func (u *user) servers(first, count int) (places []string, ends []func()) {
 	u.Helper()
 	for id := first; id < first+count; id++ {
-		places = append(places, fmt.Sprintf("%d=%s", id, localAddress(u.port+100+id)))
-		ends = append(ends, u.serve("--directory", u.disk(id), "--address", localAddress(u.port+100+id), "--peer-address", localAddress(u.port+id),
-			"--segment-bytes", fmt.Sprint(segmentBytes)))
+		places = append(places, fmt.Sprintf("%d=%s", id, addressOf(u.port+100+id)))
+		ends = append(ends, u.serve("--directory", u.disk(id), "--address", addressOf(u.port+100+id), "--peer-address", addressOf(u.port+id),
+			"--segment-bytes", testSegmentBytes))
 	}
 	for _, p := range places {
 		u.awaitListener(address(p))
@@ -62,11 +66,11 @@ func TestOperatorsCreateChangeBackUpAndRestoreAClusterOfServers(t *testing.T) {
 	u := newUser(t)
 	places, ends := u.servers(1, 4)
 	u.mustRun("context add first " + address(places[0]) + " " + address(places[1]))
-	var created membershipResult
+	var created operator.MembershipResult
 	if err := json.Unmarshal([]byte(u.mustRun("cluster bootstrap --json "+strings.Join(places[:3], " "))), &created); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, said := u.run("cluster bootstrap " + places[3] + " " + places[0]); code != exitRefused || !strings.Contains(said, "no cluster was created") {
+	if code, _, said := u.run("cluster bootstrap " + places[3] + " " + places[0]); code != cli.ExitRefused || !strings.Contains(said, "no cluster was created") {
 		t.Errorf("founding a second one with its server: exit code %d, %s", code, said)
 	}
 	u.mustRun("kv put a 1")
@@ -74,7 +78,7 @@ func TestOperatorsCreateChangeBackUpAndRestoreAClusterOfServers(t *testing.T) {
 
 	u.mustRun("cluster add " + places[3])
 	u.awaitVoters(4)
-	if code, _, said := u.run("cluster replace 1=" + address(places[3])); code != exitRefused || !strings.Contains(said, "server 1 is alive") {
+	if code, _, said := u.run("cluster replace 1=" + address(places[3])); code != cli.ExitRefused || !strings.Contains(said, "server 1 is alive") {
 		t.Errorf("replacing a server that is alive: exit code %d, %s", code, said)
 	}
 	ends[3]()
@@ -82,7 +86,7 @@ func TestOperatorsCreateChangeBackUpAndRestoreAClusterOfServers(t *testing.T) {
 		t.Fatal(err)
 	}
 	u.servers(4, 1)
-	if code, _, said := u.run("cluster bootstrap " + places[3]); code != exitRefused || !strings.Contains(said, "cluster replace 4=") {
+	if code, _, said := u.run("cluster bootstrap " + places[3]); code != cli.ExitRefused || !strings.Contains(said, "cluster replace 4=") {
 		t.Errorf("founding a cluster of a member that has lost its disk: exit code %d, %s", code, said)
 	}
 	u.mustRun("cluster replace " + places[3])
@@ -99,11 +103,11 @@ func TestOperatorsCreateChangeBackUpAndRestoreAClusterOfServers(t *testing.T) {
 	if text, err := os.ReadFile(backup); err != nil || u.mustRun("cluster backup -") != strings.TrimSpace(string(text)) {
 		t.Errorf("a backup on standard output differs from one in a file (%v)", err)
 	}
-	if code, _, said := u.run("cluster backup " + backup); code != exitUsage || !strings.Contains(said, "exists already") {
+	if code, _, said := u.run("cluster backup " + backup); code != cli.ExitUsage || !strings.Contains(said, "exists already") {
 		t.Errorf("a backup over another: exit code %d, %s", code, said)
 	}
 	other, _ := u.servers(5, 1)
-	var back restoreResult
+	var back operator.RestoreResult
 	if err := json.Unmarshal([]byte(u.mustRun("cluster restore --json "+backup+" "+other[0])), &back); err != nil {
 		t.Fatal(err)
 	}
@@ -143,22 +147,22 @@ func TestTheLastServerThatIsLeftGivesWhatItKnowsToANewCluster(t *testing.T) {
 	u.until("a follower has the last key", func() bool { return knows() == 11 })
 	ends[0]()
 	ends[2]()
-	if code, _, said := u.run("cluster backup --context left --timeout 1s -"); code != exitRefused {
+	if code, _, said := u.run("cluster backup --context left --timeout 1s -"); code != cli.ExitRefused {
 		t.Errorf("there is a backup without a leader, although no stale one was requested: exit code %d, %s", code, said)
 	}
 	if said := u.watchWarning("left"); !strings.Contains(said, "no server sends changes") {
 		t.Errorf("a watch without a leader says %q", said)
 	}
 	newcomers, _ := u.servers(4, 1)
-	if code, _, said := u.run("cluster add --context left --timeout 1s " + newcomers[0]); code != exitUnknown {
+	if code, _, said := u.run("cluster add --context left --timeout 1s " + newcomers[0]); code != cli.ExitUnknown {
 		t.Errorf("a join that was cut off may have gone through: exit code %d, %s", code, said)
 	}
-	if code, _, said := u.run("cluster add --context left --timeout 1s 6=" + localAddress(u.port+106)); code != exitRefused {
+	if code, _, said := u.run("cluster add --context left --timeout 1s 6=" + addressOf(u.port+106)); code != cli.ExitRefused {
 		t.Errorf("adding a server that does not exist: exit code %d, %s", code, said)
 	}
 	backup := filepath.Join(u.home, "left")
 	// The entry of an election may be in the log, and not known to be committed.
-	if code, _, said := u.run("cluster backup --context left " + backup + " --from " + address(places[1])); code != exitOK && code != exitUnknown {
+	if code, _, said := u.run("cluster backup --context left " + backup + " --from " + address(places[1])); code != cli.ExitOK && code != cli.ExitUnknown {
 		t.Errorf("what the last server has applied is not saved: exit code %d, %s", code, said)
 	}
 	ends[1]()
@@ -169,8 +173,8 @@ func TestTheLastServerThatIsLeftGivesWhatItKnowsToANewCluster(t *testing.T) {
 	u.mustRun("context use left")
 	u.until("a read warns exactly if entries are not applied", func() bool { // the server may have stored that all are committed
 		code, out, said := u.run("kv get 0 --stale 0s")
-		lags := slices.ContainsFunc(u.status().Servers, func(s serverStatus) bool { return s.Applied < s.Last })
-		return out == "value" && code == exitOK && strings.Contains(said, "not applied") == lags
+		lags := slices.ContainsFunc(u.status().Servers, func(s clusterview.Server) bool { return s.Applied < s.Last })
+		return out == "value" && code == cli.ExitOK && strings.Contains(said, "not applied") == lags
 	})
 	other, _ := u.servers(5, 1)
 	u.mustRun("context add other " + address(other[0]))
@@ -185,12 +189,12 @@ func TestKeysAreReadAndWrittenAsTheirRevisionsDemand(t *testing.T) {
 	}
 	t.Parallel()
 	u := newUser(t)
-	usual, err := net.Listen("tcp", localAddress(u.port+101))
+	usual, err := net.Listen("tcp", addressOf(u.port+101))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer usual.Close()
-	if got := u.up("--nodes", "1").Nodes[0].Clients; got != localAddress(u.port+102) {
+	if got := u.up("--nodes", "1").Nodes[0].Clients; got != addressOf(u.port+102) {
 		t.Errorf("with its port taken the node serves clients at %s", got)
 	}
 	for _, step := range []struct {
@@ -198,20 +202,20 @@ func TestKeysAreReadAndWrittenAsTheirRevisionsDemand(t *testing.T) {
 		code int
 		out  string
 	}{
-		{"kv cas a 0 1", exitOK, "stored at revision 1\n"},
-		{"kv cas a 0 2", exitFailed, "not stored: \"a\" has revision 1\n"},
-		{"kv cas b 7 2", exitFailed, "not stored: there is no key \"b\"\n"},
-		{"kv cas a 1 2 --json", exitOK, "{\"key\":\"a\",\"done\":true,\"revision\":2}\n"},
-		{"kv get a", exitOK, "2"},
-		{"kv get a --json --stale 0s", exitOK, "{\"key\":\"a\",\"value\":\"2\",\"revision\":2}\n"},
-		{"kv put ab 3", exitOK, "stored at revision 3\n"},
-		{"kv put ab", exitUsage, ""}, // from an empty standard input
-		{"kv get ab", exitOK, "3"},
-		{"kv list a --keys", exitOK, "a\nab\n"},
-		{"kv del a", exitOK, "removed at revision 4\n"},
-		{"kv del a", exitFailed, "there was no key \"a\"\n"},
-		{"kv get a", exitFailed, ""},
-		{"kv list", exitOK, "ab\t3\n"},
+		{"kv cas a 0 1", cli.ExitOK, "stored at revision 1\n"},
+		{"kv cas a 0 2", cli.ExitFailed, "not stored: \"a\" has revision 1\n"},
+		{"kv cas b 7 2", cli.ExitFailed, "not stored: there is no key \"b\"\n"},
+		{"kv cas a 1 2 --json", cli.ExitOK, "{\"key\":\"a\",\"done\":true,\"revision\":2}\n"},
+		{"kv get a", cli.ExitOK, "2"},
+		{"kv get a --json --stale 0s", cli.ExitOK, "{\"key\":\"a\",\"value\":\"2\",\"revision\":2}\n"},
+		{"kv put ab 3", cli.ExitOK, "stored at revision 3\n"},
+		{"kv put ab", cli.ExitUsage, ""}, // from an empty standard input
+		{"kv get ab", cli.ExitOK, "3"},
+		{"kv list a --keys", cli.ExitOK, "a\nab\n"},
+		{"kv del a", cli.ExitOK, "removed at revision 4\n"},
+		{"kv del a", cli.ExitFailed, "there was no key \"a\"\n"},
+		{"kv get a", cli.ExitFailed, ""},
+		{"kv list", cli.ExitOK, "ab\t3\n"},
 	} {
 		if code, out, said := u.run(step.line); code != step.code || out != step.out {
 			t.Errorf("driftless %s: exit code %d, %q, %s; want %d and %q", step.line, code, out, said, step.code, step.out)
@@ -226,8 +230,8 @@ func TestKeysAreReadAndWrittenAsTheirRevisionsDemand(t *testing.T) {
 	if _, out, _ := u.run("kv get from-stdin"); out != "line\n\x00\xff" {
 		t.Errorf("a value from standard input: %q", out)
 	}
-	u.expect("kv put dash -", exitOK, "omit it to read standard input")
-	var measured benchResult
+	u.expect("kv put dash -", cli.ExitOK, "omit it to read standard input")
+	var measured keys.BenchResult
 	if err := json.Unmarshal([]byte(u.mustRun("bench --json --clients 4 --for 200ms --reads 50")), &measured); err != nil || measured.Writes == nil || measured.Reads == nil {
 		t.Errorf("the bench has measured %+v, %v", measured, err)
 	}
@@ -276,7 +280,7 @@ func (u *user) checkWatch() {
 	if err := watch.Process.Signal(os.Interrupt); err != nil {
 		u.Fatal(err)
 	}
-	if _ = watch.Wait(); watch.ProcessState.ExitCode() != exitInterrupted {
+	if _ = watch.Wait(); watch.ProcessState.ExitCode() != cli.ExitInterrupted {
 		u.Errorf("interrupted, a watch ends with %v", watch.ProcessState)
 	}
 }

@@ -15,13 +15,15 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/serve"
 	"github.com/driftless-raft/driftless/internal/surface"
 )
 
 // promisedBy lists what can be typed, hidden commands included: scripts that complete a command
 // line may have been stored by an earlier release.
 func promisedBy(command *kong.Node, to surface.Promises) {
-	path, needed := "driftless "+commandPath(command), []string(nil)
+	path, needed := "driftless "+cli.CommandPath(command), []string(nil)
 	for _, alias := range command.Aliases {
 		to.Add(strings.TrimSuffix(path, command.Name)+alias, "same as "+command.Name)
 	}
@@ -103,7 +105,7 @@ func limits(value *kong.Value) []string {
 
 // answers lists the fields of what a command prints with --json.
 func answers(t *testing.T, s *source, command *kong.Node, to surface.Promises) {
-	path := commandPath(command)
+	path := cli.CommandPath(command)
 	if printed[path] == "" {
 		return
 	}
@@ -116,15 +118,15 @@ func answers(t *testing.T, s *source, command *kong.Node, to surface.Promises) {
 	}
 }
 
-// exitCodes lists the constants that begin with exit.
+// exitCodes lists the constants that begin with Exit.
 func exitCodes(t *testing.T, to surface.Promises) {
-	file, err := parser.ParseFile(token.NewFileSet(), "main.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "internal/cli/cli.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ast.Inspect(file, func(node ast.Node) bool {
 		if declared, is := node.(*ast.ValueSpec); is {
-			name, exits := strings.CutPrefix(declared.Names[0].Name, "exit")
+			name, exits := strings.CutPrefix(declared.Names[0].Name, "Exit")
 			if code, is := one(declared.Values).(*ast.BasicLit); is && exits {
 				to.Add("exit code "+code.Value, name)
 			}
@@ -134,7 +136,7 @@ func exitCodes(t *testing.T, to surface.Promises) {
 }
 
 func TestTheCommandLineKeepsItsPromises(t *testing.T) {
-	k, err := commandLine(streams{out: io.Discard, err: os.Stderr})
+	k, err := commandLine(cli.Streams{Out: io.Discard, Err: os.Stderr})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +149,7 @@ func TestTheCommandLineKeepsItsPromises(t *testing.T) {
 			for _, variable := range flag.Envs {
 				settings.Add("variable "+variable, "--"+flag.Name)
 			}
-			if isSetting(flag) {
+			if serve.IsSetting(flag) {
 				settings.Add(flag.Name, typeAndDefault(flag.Value), limits(flag.Value)...)
 			}
 		}
@@ -168,7 +170,7 @@ func TestCommandLinesOfEarlierReleasesMakeSense(t *testing.T) {
 	}
 	t.Chdir(released) // some name its file of settings
 	for line := range strings.Lines(string(lines)) {
-		k, err := commandLine(streams{out: io.Discard, err: os.Stderr})
+		k, err := commandLine(cli.Streams{Out: io.Discard, Err: os.Stderr})
 		if err != nil {
 			t.Fatal(err)
 		}

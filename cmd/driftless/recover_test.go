@@ -2,14 +2,13 @@ package main
 
 import (
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/internal/slow"
-	"github.com/driftless-raft/driftless/service"
-	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
@@ -25,7 +24,7 @@ func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
 	for _, key := range []string{"a", "b", "c"} {
 		u.mustRun("kv put " + key + " 1")
 	}
-	if code, _, said := u.run("cluster recover " + u.disk(3)); code != exitRefused || !strings.Contains(said, "in use") {
+	if code, _, said := u.run("cluster recover " + u.disk(3)); code != cli.ExitRefused || !strings.Contains(said, "in use") {
 		t.Errorf("of a server that runs: exit code %d, %s", code, said)
 	}
 	ends[1]()
@@ -38,15 +37,15 @@ func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
 	// An election while the servers ended may have told the last one that all it holds is committed.
 	code, status, _ := u.run("cluster status")
 	behind := strings.Contains(status, "acknowledged changes")
-	if code != exitFailed {
+	if code != cli.ExitFailed {
 		t.Errorf("cluster status: exit code %d, %s", code, status)
 	}
 	file := filepath.Join(u.home, "left.backup")
-	backupCode := map[bool]int{false: exitOK, true: exitUnknown}[behind]
+	backupCode := map[bool]int{false: cli.ExitOK, true: cli.ExitUnknown}[behind]
 	for partial, want := range map[string]int{
 		"cluster backup --json " + file + " --from " + address(left[0]): backupCode,
-		"kv list --stale=0s":        exitOK,
-		"kv get missing --stale=0s": exitFailed,
+		"kv list --stale=0s":        cli.ExitOK,
+		"kv get missing --stale=0s": cli.ExitFailed,
 	} {
 		code, _, said := u.run(partial)
 		if code != want || behind != strings.Contains(said, "acknowledged changes") {
@@ -55,7 +54,7 @@ func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
 	}
 	ends[0]()
 
-	var found recoverResult
+	var found operator.RecoverResult
 	if err := json.Unmarshal([]byte(u.mustRun("cluster recover --json "+u.disk(3))), &found); err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +64,7 @@ func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
 	fresh, _ := u.servers(4, 1)
 	u.mustRun("context add new " + address(fresh[0]))
 	for range 2 { // the second time everything is there
-		var created recoverResult
+		var created operator.RecoverResult
 		if err := json.Unmarshal([]byte(u.mustRun("cluster recover --json "+u.disk(3)+" "+fresh[0])), &created); err != nil {
 			t.Fatal(err)
 		}
@@ -73,38 +72,11 @@ func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
 			t.Errorf("created %+v", created)
 		}
 	}
-	if code, _, said := u.run("cluster recover " + u.disk(2) + " " + fresh[0]); code != exitRefused || !strings.Contains(said, `"a" is not there as in`) {
+	if code, _, said := u.run("cluster recover " + u.disk(2) + " " + fresh[0]); code != cli.ExitRefused || !strings.Contains(said, `"a" is not there as in`) {
 		t.Errorf("another directory, whose keys would be mixed with those that are there: exit code %d, %s", code, said)
 	}
 	if keys := u.mustRun("kv list --keys"); keys != "a\nb\nc" {
 		t.Errorf("the new cluster has %q", keys)
-	}
-}
-
-func TestARecoverySaysThatALowerRevisionThanItsUncommittedOneCanBeNewer(t *testing.T) {
-	store, left := kv.New(1), &service.RecoveredData{}
-	put, _ := kv.Put("key", nil)
-	store.Apply(1, put)
-	left.CommittedView = store.View()
-	for _, want := range []bool{false, true} {
-		left.LatestView = store.View()
-		var out strings.Builder
-		new(recoverCommand).report(left).writeText(&out)
-		if strings.Contains(out.String(), "Only revision 1 is certain") != want {
-			t.Errorf("at revision %d: %s", left.LatestView.Revision(), &out)
-		}
-		store.Apply(1, put)
-	}
-}
-
-func TestARecoveryDoesNotRankADirectoryByEntriesThatItCantRead(t *testing.T) {
-	left := &service.RecoveredData{CommittedView: kv.New(1).View(), LatestView: kv.New(1).View()}
-	left.Identity.Cluster, left.Last, left.Committed, left.Applied = 7, 999, 999, 12
-	found := new(recoverCommand).report(left)
-	var out strings.Builder
-	found.writeText(&out)
-	if text := out.String(); strings.Contains(text, "999") || !strings.Contains(text, "up to 12") || !strings.Contains(found.Damage, "compare its revision") {
-		t.Errorf("%s%s", text, found.Damage)
 	}
 }
 
@@ -119,27 +91,8 @@ func TestTheDataOfARemovedServerIsDoubted(t *testing.T) {
 	u.mustRun("cluster remove 2")
 	u.until("a backup from it exits with 5", func() bool {
 		code, _, said := u.run("cluster backup - --from " + address(places[1]))
-		return code == exitUnknown && strings.Contains(said, "was removed")
+		return code == cli.ExitUnknown && strings.Contains(said, "was removed")
 	})
 	ends[1]()
-	u.expect("cluster recover "+u.disk(2), exitUnknown, "was removed")
-}
-
-func TestARecoveryKeepsTheBackupThatAnotherHasWrittenMeanwhile(t *testing.T) {
-	name := filepath.Join(t.TempDir(), "saved.backup")
-	if err := createFile(name, []byte("newer")); err != nil {
-		t.Fatal(err)
-	}
-	err := saveView(name, kv.New(1).View())
-	if there, _ := os.ReadFile(name); err == nil || string(there) != "newer" {
-		t.Errorf("the file holds %q: %v", there, err)
-	}
-}
-
-func TestARecoveryRefusesABackupThatWouldNotBeKept(t *testing.T) {
-	for name, refused := range map[string]bool{"-": true, "data/saved.backup": true, "data.backup": false} {
-		if err := (&recoverCommand{Directory: "data", Backup: name}).Validate(); refused != (err != nil) {
-			t.Errorf("--backup %s: %v", name, err)
-		}
-	}
+	u.expect("cluster recover "+u.disk(2), cli.ExitUnknown, "was removed")
 }

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/released"
 	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -39,7 +40,7 @@ func TestTheFolderOfAnEarlierReleaseGoesUpAgain(t *testing.T) {
 			if got := u.mustRun("kv get hello"); got != "world" {
 				t.Errorf("the key that was put holds %q", got)
 			}
-			if code, out, _ := u.run("kv get other"); code != exitFailed || out != "" {
+			if code, out, _ := u.run("kv get other"); code != cli.ExitFailed || out != "" {
 				t.Errorf("the key that was deleted holds %q, exit code %d", out, code)
 			}
 			u.mustRun("kv put later " + later)
@@ -92,17 +93,4 @@ func TestABackupOfALaterReleaseIsRefusedByItsVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkUsageError(t, "cluster restore "+file, "has backup format version 2")
-}
-
-func TestAReleasedContextStaysBoundToItsCluster(t *testing.T) {
-	t.Setenv("XDG_STATE_HOME", released.Unpack(t, "0.7.0/state"))
-	var want struct {
-		Status struct {
-			Cluster uint64 `json:"cluster,string"`
-		}
-	}
-	released.Expect(t, "0.7.0/cluster", &want)
-	if got, err := loadContext("store"); err != nil || got.Cluster != want.Status.Cluster {
-		t.Errorf("got %+v and %v, want the cluster %d", got, err, want.Status.Cluster)
-	}
 }

@@ -2,16 +2,15 @@ package main
 
 import (
 	"bufio"
-	"errors"
-	"fmt"
-	"io"
 	"os"
 	"strings"
 	"testing"
-	"testing/iotest"
 	"time"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/internal/released"
+	"github.com/driftless-raft/driftless/internal/scripted"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
 
@@ -26,7 +25,7 @@ func TestEmptyServersLeadToARestore(t *testing.T) {
 		return strings.Contains(log, "cluster restore") && strings.Contains(log, "cluster replace")
 	})
 	code, _, said := u.run("cluster restore --timeout 2s " + u.backupOf("a"))
-	if code != exitRefused || !strings.Contains(said, "nothing was restored") || !strings.Contains(said, "name them") {
+	if code != cli.ExitRefused || !strings.Contains(said, "nothing was restored") || !strings.Contains(said, "name them") {
 		t.Errorf("without naming the servers: exit code %d, %s", code, said)
 	}
 }
@@ -35,23 +34,15 @@ func TestARestoreFromADirectoryAsksForAFile(t *testing.T) {
 	checkUsageError(t, "cluster restore "+t.TempDir(), "name one of its .backup files")
 }
 
-func TestAFileThatIsNoBackupIsRefusedByItsFirstBytes(t *testing.T) {
-	input := io.MultiReader(strings.NewReader(strings.Repeat("x", 8192)), iotest.ErrReader(errors.New("read too far")))
-	_, err := (&restoreCommand{File: "-"}).read(streams{in: input})
-	if want := "is not a backup"; !strings.Contains(fmt.Sprint(err), want) {
-		t.Errorf("got %v, want %q", err, want)
-	}
-}
-
 func TestNoClusterIsCreatedForABackupThatExceedsTheQuota(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
-	at := localAddress(u.port + 101)
-	u.serve("--directory", u.disk(1), "--address", at, "--peer-address", localAddress(u.port+1), "--quota-bytes", "10")
+	at := addressOf(u.port + 101)
+	u.serve("--directory", u.disk(1), "--address", at, "--peer-address", addressOf(u.port+1), "--quota-bytes", "10")
 	u.awaitListener(at)
 	u.mustRun("context add new " + at)
-	u.expect("cluster restore "+u.backupOf("a")+" 1="+at, exitRefused, "the servers' quota is 10")
+	u.expect("cluster restore "+u.backupOf("a")+" 1="+at, cli.ExitRefused, "the servers' quota is 10")
 	u.mustRun("cluster bootstrap 1=" + at)
 }
 
@@ -60,7 +51,7 @@ func TestASlowRestoreSaysWhatItDoes(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()
-	slow, release := heldProxy(t, localAddress(u.port+101))
+	slow, release := heldProxy(t, addressOf(u.port+101))
 	u.mustRun("context add slow " + slow)
 	restore := u.command("cluster", "restore", "-", "--timeout", "1m")
 	input, err := restore.StdinPipe()
@@ -90,8 +81,8 @@ func TestASlowRestoreSaysWhatItDoes(t *testing.T) {
 func TestNamedServersWithoutAContextAskForOne(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
-	code, _, said := u.run("cluster restore " + u.backupOf("a") + " 1=" + localAddress(u.port+101))
-	if code != exitUsage || !strings.Contains(said, "context add NAME "+localAddress(u.port+101)) || strings.Contains(said, "driftless up") {
+	code, _, said := u.run("cluster restore " + u.backupOf("a") + " 1=" + addressOf(u.port+101))
+	if code != cli.ExitUsage || !strings.Contains(said, "context add NAME "+addressOf(u.port+101)) || strings.Contains(said, "driftless up") {
 		t.Errorf("exit code %d, %s", code, said)
 	}
 }
@@ -106,8 +97,8 @@ func TestDeletedKeysAreRestoredWithoutNamingServers(t *testing.T) {
 	}
 	restore := "cluster restore " + u.backupOf("deleted", "kept")
 	// An interrupted restore that clients have written to looks the same, so it must not be called complete.
-	code, _, said := u.run(restore + " 1=" + localAddress(u.port+101))
-	if code != exitRefused || !strings.Contains(said, "restore FILE --context NAME") || strings.Contains(said, "is complete") {
+	code, _, said := u.run(restore + " 1=" + addressOf(u.port+101))
+	if code != cli.ExitRefused || !strings.Contains(said, "restore FILE --context NAME") || strings.Contains(said, "is complete") {
 		t.Errorf("exit code %d, %s", code, said)
 	}
 	u.mustRun(restore)
@@ -133,13 +124,13 @@ func TestNoClusterIsCreatedOnAMemberThatHasLostItsDisk(t *testing.T) {
 	u.mustRun("kv put b 1")
 	restore := "cluster restore " + u.backupOf("a") + " "
 	for _, line := range []string{restore, "cluster recover " + released.Unpack(t, "0.6.0/server1") + " ", "cluster bootstrap --once new "} {
-		if code, out, said := u.run(line + places[1]); code != exitRefused || !strings.Contains(said, "cluster replace "+places[1]) {
+		if code, out, said := u.run(line + places[1]); code != cli.ExitRefused || !strings.Contains(said, "cluster replace "+places[1]) {
 			t.Fatalf("%s: exit code %d, %s%s", line, code, out, said)
 		}
 	}
 
 	// A program of 0.6.0 makes no such check, but the context stays with its cluster.
-	if err := planCluster(2).bootstrap(t.Context(), u.clientOf(places[1]), serverAddress{2, address(places[1])}, nil); err != nil {
+	if err := operator.NewPlan(2).Bootstrap(t.Context(), scripted.ClientOf(t, address(places[1])), operator.Server{ID: 2, Address: address(places[1])}, nil); err != nil {
 		t.Fatal(err)
 	}
 	if known := u.mustRun("kv get a"); known != "acknowledged" {

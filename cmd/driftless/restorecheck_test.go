@@ -8,6 +8,8 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -33,13 +35,13 @@ func (u *user) interruptRestore() (restore string, end func()) {
 		u.Fatal(err)
 	}
 	defer c.Close()
-	summary := summaryOf(backup.View())
+	summary := operator.SummaryOf(backup.View())
 	err = c.Cluster(u.Context(), func(server api.ClusterClient) error {
 		request := &api.BootstrapRequest{Cluster: 7, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}, Restore: summary}
 		if _, err := server.Bootstrap(u.Context(), request); err != nil {
 			return err
 		}
-		_, err := upload(u.Context(), server, first, summary)
+		_, err := operator.Upload(u.Context(), server, first, summary)
 		return err
 	})
 	if err != nil {
@@ -77,7 +79,7 @@ func TestAContinuedRestoreFailsIfClientsHaveTakenItsRevisions(t *testing.T) {
 		end = u.restartAfterRename(end, "restore.json", "moved") // as if the leader had lost it, and a follower had not
 		u.mustRun(write)
 		u.restartAfterRename(end, "moved", "restore.json")
-		if code, _, said := u.run(restore); code != exitUnknown || !strings.Contains(said, "served clients before") {
+		if code, _, said := u.run(restore); code != cli.ExitUnknown || !strings.Contains(said, "served clients before") {
 			t.Errorf("after %q: exit code %d, %s", write, code, said)
 		}
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -18,8 +17,12 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/scripted"
 	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -50,7 +53,7 @@ func (l *scriptedLeader) Backup(_ *api.BackupRequest, stream grpc.ServerStreamin
 }
 
 func (l *scriptedLeader) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest, api.RestoreResponse]) error {
-	own := clusterName(l.cluster())
+	own := wording.ClusterName(l.cluster())
 	if wanted := metadata.ValueFromIncomingContext(stream.Context(), protocol.ClusterMetadata); l.release > 0 && len(wanted) > 0 && wanted[0] != own {
 		return refusalOf(protocol.WrongCluster, own)
 	}
@@ -73,32 +76,18 @@ func refusalOf(reason, cluster string) error {
 	return refused.Err()
 }
 
-// serveScripted serves a leader, and returns its address.
-func (u *user) serveScripted(leader api.ClusterServer) string {
-	u.Helper()
-	listener, err := new(net.ListenConfig).Listen(u.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		u.Fatal(err)
-	}
-	server := grpc.NewServer()
-	api.RegisterClusterServer(server, leader)
-	go func() { _ = server.Serve(listener) }()
-	u.Cleanup(server.Stop)
-	return listener.Addr().String()
-}
-
 // restoreTo makes a leader the current context, and returns a command that restores three parts there.
 func (u *user) restoreTo(leader *scriptedLeader) string {
 	u.Helper()
 	backup, file := kv.New(1), filepath.Join(u.home, "backup")
 	for i := range 3 {
-		command, _ := kv.Put(strconv.Itoa(i), make([]byte, partBytes))
+		command, _ := kv.Put(strconv.Itoa(i), make([]byte, operator.PartBytes))
 		backup.Apply(1, command)
 	}
-	if err := os.WriteFile(file, encodeBackup(backup), 0o600); err != nil {
+	if err := os.WriteFile(file, operator.EncodeBackup(backup), 0o600); err != nil {
 		u.Fatal(err)
 	}
-	u.mustRun("context add scripted " + u.serveScripted(leader))
+	u.mustRun("context add scripted " + scripted.Serve(u.T, leader))
 	return "cluster restore --timeout 1m " + file
 }
 
@@ -107,7 +96,7 @@ func TestARestorePutsNothingIntoAClusterThatReplacesTheOneThatItChecked(t *testi
 	t.Parallel()
 	for _, leader := range []*scriptedLeader{{replacedAfter: 1}, {replacedAfter: 2}, {release: 2, replacedAfter: 1}, {release: 2, replacedAfter: 2}} {
 		u := newUser(t)
-		if code, _, said := u.run(u.restoreTo(leader)); code != exitUnknown || leader.foreignParts.Load() != 0 {
+		if code, _, said := u.run(u.restoreTo(leader)); code != cli.ExitUnknown || leader.foreignParts.Load() != 0 {
 			t.Errorf("release %d, replaced after %d requests: %d parts got there; exit code %d, %s", leader.release, leader.replacedAfter, leader.foreignParts.Load(), code, said)
 		}
 	}
@@ -120,9 +109,9 @@ func TestARestoreReportsNoEffectOnlyIfNoKeyCanHaveBeenPut(t *testing.T) {
 		leader *scriptedLeader
 		want   int
 	}{
-		"refused":                     {&scriptedLeader{release: 2, failures: []error{full}}, exitRefused},
-		"a forwarding server stopped": {&scriptedLeader{release: 2, failures: []error{stopped, full}}, exitUnknown},
-		"refused by 0.6.0":            {&scriptedLeader{failures: []error{full}}, exitUnknown},
+		"refused":                     {&scriptedLeader{release: 2, failures: []error{full}}, cli.ExitRefused},
+		"a forwarding server stopped": {&scriptedLeader{release: 2, failures: []error{stopped, full}}, cli.ExitUnknown},
+		"refused by 0.6.0":            {&scriptedLeader{failures: []error{full}}, cli.ExitUnknown},
 	} {
 		u := newUser(t)
 		if code, _, said := u.run(u.restoreTo(c.leader)); code != c.want {
@@ -138,7 +127,7 @@ func TestARestoreHasAnUnknownOutcomeIfAnUploadMayStillArrive(t *testing.T) {
 	for _, failures := range [][]error{nil, {reset}, {refusalOf(protocol.Stopped, "")}, {reset, refusalOf(protocol.QuotaExceeded, "")}} {
 		u := newUser(t)
 		code, _, said := u.run(u.restoreTo(&scriptedLeader{release: 2, failures: failures}))
-		if lost := failures != nil; (code == exitUnknown) != lost || strings.Contains(said, "still delivers") != lost {
+		if lost := failures != nil; (code == cli.ExitUnknown) != lost || strings.Contains(said, "still delivers") != lost {
 			t.Errorf("after %v: exit code %d, %s", failures, code, said)
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
 
@@ -17,7 +19,7 @@ func TestAServerExitsIfNoClusterAnswersAtItsJoinAddress(t *testing.T) {
 	}
 	t.Parallel()
 	u := newUser(t)
-	joining := u.command("serve", "--directory", t.TempDir(), "--address", localAddress(u.port+101), "--peer-address", localAddress(u.port+1), "--join", localAddress(1), "--id", "4")
+	joining := u.command("serve", "--directory", t.TempDir(), "--address", addressOf(u.port+101), "--peer-address", addressOf(u.port+1), "--join", addressOf(1), "--id", "4")
 	var said strings.Builder
 	joining.Stderr = &said
 	if err := joining.Start(); err != nil {
@@ -26,7 +28,7 @@ func TestAServerExitsIfNoClusterAnswersAtItsJoinAddress(t *testing.T) {
 	late := time.AfterFunc(testTimeout, func() { _ = joining.Process.Kill() })
 	defer late.Stop()
 	_ = joining.Wait() // its exit code tells
-	if code := joining.ProcessState.ExitCode(); code != exitFailed || !strings.Contains(said.String(), localAddress(1)+" does not answer") {
+	if code := joining.ProcessState.ExitCode(); code != cli.ExitFailed || !strings.Contains(said.String(), addressOf(1)+" does not answer") {
 		t.Errorf("exit code %d, %s", code, said.String())
 	}
 }
@@ -34,8 +36,8 @@ func TestAServerExitsIfNoClusterAnswersAtItsJoinAddress(t *testing.T) {
 func TestAServerOutlivesTheReaderOfItsLog(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
-	shown := localAddress(u.port + 201)
-	serving := u.command("serve", "--directory", t.TempDir(), "--address", localAddress(u.port+101), "--peer-address", localAddress(u.port+1), "--admin-address", shown)
+	shown := addressOf(u.port + 201)
+	serving := u.command("serve", "--directory", t.TempDir(), "--address", addressOf(u.port+101), "--peer-address", addressOf(u.port+1), "--admin-address", shown)
 	log, err := serving.StderrPipe()
 	if err == nil {
 		err = serving.Start()
@@ -61,7 +63,7 @@ func TestAServerOutlivesTheReaderOfItsLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	response.Body.Close()
-	if said := page(t, shown, "/livez"); said != "ok\n" {
+	if said := clitest.Page(t, shown, "/livez"); said != "ok\n" {
 		t.Errorf("it says %q", said)
 	}
 }

@@ -58,7 +58,7 @@ func (u *user) attachTerminal(c *exec.Cmd) *os.File {
 }
 
 func (u *user) emptyServer() *exec.Cmd {
-	return u.command("serve", "--directory", u.disk(1), "--address", localAddress(u.port+101), "--peer-address", localAddress(u.port+1))
+	return u.command("serve", "--directory", u.disk(1), "--address", addressOf(u.port+101), "--peer-address", addressOf(u.port+1))
 }
 
 func TestAServerWithoutATerminalIgnoresSIGHUP(t *testing.T) {
@@ -71,8 +71,8 @@ func TestAServerWithoutATerminalIgnoresSIGHUP(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitLog("SIGHUP is ignored")
-	u.mustRun("context add one " + localAddress(u.port+101))
-	u.mustRun("cluster bootstrap 1=" + localAddress(u.port+101))
+	u.mustRun("context add one " + addressOf(u.port+101))
+	u.mustRun("cluster bootstrap 1=" + addressOf(u.port+101))
 }
 
 func TestClosingItsTerminalStopsAServerInOrder(t *testing.T) {

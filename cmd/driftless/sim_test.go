@@ -6,15 +6,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/sim"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/simulate"
 )
 
 // runSim is the JSON object that a command prints.
-func runSim(t *testing.T, line string) *simReport {
+func runSim(t *testing.T, line string) *simulate.SimReport {
 	t.Helper()
 	code, out, err := command(t, line)
-	var r simReport
-	if failure := json.Unmarshal([]byte(out), &r); failure != nil || code != exitOK {
+	var r simulate.SimReport
+	if failure := json.Unmarshal([]byte(out), &r); failure != nil || code != cli.ExitOK {
 		t.Fatalf("driftless %s: exit code %d, %v in %q, stderr %q", line, code, failure, out, err)
 	}
 	return &r
@@ -61,42 +62,8 @@ func TestASweepForATimeEndsByItselfWithACurve(t *testing.T) {
 	}
 }
 
-func TestOnlyALongSweepOfTheDefaultSwarmMustMeetEverything(t *testing.T) {
-	all := simCommand{Histories: true, Scans: true}
-	for _, c := range []struct {
-		name    string
-		command simCommand
-		seeds   uint64
-		fails   bool
-	}{
-		{"a long sweep", all, manySeeds, true},
-		{"a short one", all, manySeeds - 1, false},
-		{"one of clusters of three", simCommand{Nodes: 3, Histories: true}, manySeeds, false},
-		{"one without histories", simCommand{}, manySeeds, false},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			err := c.command.checkRareEvents(&sim.Summary{Seeds: c.seeds})
-			if (err != nil) != c.fails || err != nil && !strings.Contains(err.Error(), "split vote") {
-				t.Errorf("without anything rare: %v", err)
-			}
-		})
-	}
-}
-
 func TestJSONIsAllThatIsPrintedAlsoWithAllDetails(t *testing.T) {
 	if _, out, _ := command(t, "sim --seeds 1-3 --json --verbose"); strings.Count(out, "\n") != 1 || !json.Valid([]byte(out)) {
 		t.Errorf("printed %.200q", out)
-	}
-}
-
-func TestWhatCouldBeWrittenOfAFailureIsListed(t *testing.T) {
-	for files, replayed := range map[string]string{
-		"a.tape": "a.tape", "a_test.go.txt": "", "a.tape a-short.tape a_test.go.txt": "a-short.tape",
-	} {
-		var out strings.Builder
-		(&simFailure{Files: strings.Fields(files)}).writeText(&out)
-		if _, replay, _ := strings.Cut(out.String(), "replay --verbose "); strings.TrimSpace(replay) != replayed {
-			t.Errorf("of %s: %s", files, out.String())
-		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/internal/soak"
 )
@@ -46,7 +47,7 @@ func runSoak(t *testing.T, until string, arguments ...string) (code int, report 
 func TestAnInterruptedSoakReportsAndLeavesNothingBehind(t *testing.T) {
 	slow.Test(t)
 	code, report, left := runSoak(t, "renewed", "--only", "certificates")
-	if code != exitInterrupted || report.Verdict != "interrupted" || report.Steps["certificates"] == 0 || report.Writes == 0 || len(left) != 0 {
+	if code != cli.ExitInterrupted || report.Verdict != "interrupted" || report.Steps["certificates"] == 0 || report.Writes == 0 || len(left) != 0 {
 		t.Errorf("exit code %d, %+v, left %v", code, report, left)
 	}
 	for _, name := range append(soak.StepNames(), "upgrade", "growth", "wall_clock") {
@@ -61,8 +62,8 @@ func TestASoakTellsAFaultyServerFromAProgramThatCannotRun(t *testing.T) {
 		code    int
 		finding string
 	}{
-		`[ "$1" != serve ] || exit 7`: {exitFailed, "has ended with exit code 7"},
-		`exit 7`:                      {exitRefused, "'driftless context add"},
+		`[ "$1" != serve ] || exit 7`: {cli.ExitFailed, "has ended with exit code 7"},
+		`exit 7`:                      {cli.ExitRefused, "'driftless context add"},
 	} {
 		older := filepath.Join(t.TempDir(), "older")
 		if err := os.WriteFile(older, []byte("#!/bin/sh\n"+script+"\n"), 0o700); err != nil {

@@ -6,28 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
-
-func TestTheStatusIsThatOfTheClusterThatWorks(t *testing.T) {
-	t.Parallel()
-	left := &api.StatusResponse{Cluster: 1, Term: 57, Applied: 900} // of a cluster that was replaced
-	fresh := &api.StatusResponse{Cluster: 2, Term: 1, Leader: 1, Applied: 5}
-	behind := &api.StatusResponse{Cluster: 2, Term: 1, Leader: 1, Applied: 4}
-	stray := &api.StatusResponse{Cluster: 3, Term: 9, Leader: 2, Applied: 70} // created on a member that had lost its disk
-	for _, answers := range [][]*api.StatusResponse{{stray, behind, fresh}, {fresh, stray, behind}, {left, behind, nil, fresh}, {fresh, behind, left}, {behind, left, fresh}} {
-		if best := newestStatus(answers); best != fresh {
-			t.Errorf("of %v the best informed is %v", answers, best)
-		}
-	}
-	if best := newestStatus([]*api.StatusResponse{nil, left}); best != left {
-		t.Errorf("the only answer is passed over for %v", best)
-	}
-	if best := newestStatus(make([]*api.StatusResponse, 3)); best != nil {
-		t.Errorf("there is no answer, and the best informed is %v", best)
-	}
-}
 
 // awaitStatusText waits until `cluster status` prints all of some texts.
 func (u *user) awaitStatusText(texts ...string) {
@@ -66,7 +48,7 @@ func TestTheStatusThroughARemovedServerSaysSo(t *testing.T) {
 func TestTheStatusWarnsOfTheQuotaAndOfCertificates(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	u, directory := newUser(t), newCertificates(t)
+	u, directory := newUser(t), clitest.NewCertificates(t)
 	u.serve("--config", u.tlsSettings(directory, 1), "--quota-bytes", "10000")
 	u.useTLS(directory, 1)
 	u.mustRun("kv put a " + strings.Repeat("x", 7000))
@@ -74,8 +56,8 @@ func TestTheStatusWarnsOfTheQuotaAndOfCertificates(t *testing.T) {
 		t.Errorf("below 80%%: %+v", now)
 	}
 	u.mustRun("kv put b " + strings.Repeat("x", 1000))
-	reissue(t, directory, "peer", 10*time.Minute) // it was valid for an hour before
-	if code, _, said := command(t, "certificates --client admin --valid-for 10m --dir "+directory); code != exitOK {
+	clitest.Reissue(t, directory, "peer", 10*time.Minute) // it was valid for an hour before
+	if code, _, said := command(t, "certificates --client admin --valid-for 10m --dir "+directory); code != cli.ExitOK {
 		t.Fatal(said)
 	}
 	u.awaitStatusText("% of its quota", "Server 1: the certificate", "peer.pem expires at", "client.pem expires at")
@@ -102,21 +84,14 @@ func TestTheStatusNamesTheWayOutOfFailures(t *testing.T) {
 func TestAContextWithoutCertificatesGetsAdviceOnTLS(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	u, directory := newUser(t), newCertificates(t)
+	u, directory := newUser(t), clitest.NewCertificates(t)
 	u.serve("--config", u.tlsSettings(directory, 1))
 	u.useTLS(directory, 1)
-	u.mustRun("context add plain " + localAddress(u.port+101))
+	u.mustRun("context add plain " + addressOf(u.port+101))
 	for _, line := range []string{"cluster status", "kv get a"} {
 		u.until(line+" names the flags", func() bool {
 			_, _, said := u.run(line + " --context plain --timeout 1s")
 			return strings.Contains(said, "--ca and --certificate")
 		})
-	}
-}
-
-func TestEmptyServersDoNotHideAMemberThatHasSeenNoElection(t *testing.T) {
-	t.Parallel()
-	if best := newestStatus([]*api.StatusResponse{{}, {Cluster: 7}, {}}); best.GetCluster() != 7 {
-		t.Error("the servers are said to belong to no cluster")
 	}
 }

@@ -4,7 +4,6 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -84,7 +83,7 @@ func TestAnOperatorUpgradesServerByServerGoesBackAndMakesAnUpgradeFinal(t *testi
 	says(before.Release, "")
 
 	ends[0]()
-	older := u.command("serve", "--directory", u.disk(1), "--address", localAddress(u.port+101), "--peer-address", localAddress(u.port+1), "--segment-bytes", fmt.Sprint(segmentBytes))
+	older := u.command("serve", "--directory", u.disk(1), "--address", addressOf(u.port+101), "--peer-address", addressOf(u.port+1), "--segment-bytes", testSegmentBytes)
 	var said strings.Builder
 	older.Stderr = &said
 	if err := older.Start(); err != nil {

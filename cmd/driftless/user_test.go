@@ -15,6 +15,11 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/local"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/localstate"
+	"github.com/driftless-raft/driftless/internal/clusterview"
 )
 
 // asProgram makes the test binary act as the program, so that tests run it in separate processes, as users do.
@@ -30,6 +35,12 @@ func TestMain(m *testing.M) {
 
 // testTimeout is how long anything may take on a busy machine.
 const testTimeout = time.Minute
+
+// testSegmentBytes keeps the directories of servers small.
+const testSegmentBytes = "16777216"
+
+// addressOf returns the loopback address with a port.
+var addressOf = localstate.Address
 
 // A user has a separate state directory, and runs commands.
 type user struct {
@@ -93,7 +104,7 @@ func (u *user) mustRun(line string) string {
 		line += " --timeout " + testTimeout.String()
 	}
 	code, out, err := u.run(line)
-	if code != exitOK {
+	if code != cli.ExitOK {
 		u.Fatalf("driftless %s: exit code %d, %s", line, code, err)
 	}
 	return strings.TrimSpace(out)
@@ -107,19 +118,19 @@ func needInterrupts(t *testing.T) {
 	}
 }
 
-// A cluster is `driftless up` in a process.
-type cluster struct {
+// An upProcess is `driftless up` in a process.
+type upProcess struct {
 	*user
-	readyCluster
+	local.ReadyCluster
 	process *exec.Cmd
 	said    *os.File
 }
 
 // up starts a cluster and waits until it can be used.
-func (u *user) up(arguments ...string) *cluster {
+func (u *user) up(arguments ...string) *upProcess {
 	u.Helper()
 	needInterrupts(u.T)
-	c := &cluster{user: u, process: u.command(append([]string{"up", "--json", "--port", fmt.Sprint(u.port)}, arguments...)...)}
+	c := &upProcess{user: u, process: u.command(append([]string{"up", "--json", "--port", fmt.Sprint(u.port)}, arguments...)...)}
 	var err error
 	if c.said, err = os.CreateTemp(u.home, "said"); err != nil {
 		u.Fatal(err)
@@ -146,7 +157,7 @@ func (u *user) up(arguments ...string) *cluster {
 	defer late.Stop()
 	line, err := bufio.NewReader(out).ReadBytes('\n')
 	if err == nil {
-		err = json.Unmarshal(line, &c.readyCluster)
+		err = json.Unmarshal(line, &c.ReadyCluster)
 	}
 	if err != nil {
 		u.Fatalf("driftless up printed %q: %v", line, err)
@@ -155,7 +166,7 @@ func (u *user) up(arguments ...string) *cluster {
 }
 
 // stop interrupts the cluster and waits until it is gone.
-func (c *cluster) stop() {
+func (c *upProcess) stop() {
 	c.Helper()
 	if err := c.process.Process.Signal(os.Interrupt); err != nil {
 		c.Fatal(err)
@@ -176,14 +187,14 @@ func (u *user) until(what string, holds func() bool) {
 }
 
 // isGone reports whether all ports of a cluster are closed.
-func (c *cluster) isGone() bool {
+func (c *upProcess) isGone() bool {
 	for _, n := range c.Nodes {
 		for _, address := range []string{n.Clients, n.Peers, strings.TrimPrefix(n.Console, "http://")} {
 			var port int
-			if _, err := fmt.Sscanf(address, loopback+":%d", &port); err != nil {
+			if _, err := fmt.Sscanf(address, localstate.Loopback+":%d", &port); err != nil {
 				c.Fatal(err)
 			}
-			if !isFree(port) {
+			if !localstate.IsFree(port) {
 				return false
 			}
 		}
@@ -192,10 +203,10 @@ func (c *cluster) isGone() bool {
 }
 
 // status returns the cluster's status.
-func (u *user) status() *clusterStatus {
+func (u *user) status() *clusterview.Status {
 	u.Helper()
 	_, out, said := u.run("cluster status --json")
-	s := &clusterStatus{}
+	s := &clusterview.Status{}
 	if err := json.Unmarshal([]byte(out), s); err != nil {
 		u.Fatalf("cluster status: %v in %q, %s", err, out, said)
 	}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"runtime"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/version"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -23,17 +24,14 @@ type versionReport struct {
 }
 
 // Run prints the version.
-func (v versionCommand) Run(s streams) error {
-	own := &versionReport{toolVersion(), raft.Fingerprint, runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, version.Own().Commit}
-	return s.print(v.JSON, own)
+func (v versionCommand) Run(s cli.Streams) error {
+	own := &versionReport{cli.Version(), raft.Fingerprint, runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, version.Own().Commit}
+	return s.Print(v.JSON, own)
 }
 
-func (v *versionReport) writeText(out io.Writer) {
+func (v *versionReport) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "driftless %s\ncore %s\n%s %s\n", v.Version, v.Core, v.Go, v.System)
 	if v.Commit != "" {
 		fmt.Fprintf(out, "commit %s\n", v.Commit)
 	}
 }
-
-// toolVersion returns the version of this program.
-func toolVersion() string { return version.Own().Version }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
 
@@ -22,7 +23,7 @@ func TestACommandThatTimesOutNamesTheCause(t *testing.T) {
 	ends[1]()
 	u.until("the last line names the cause", func() bool {
 		code, _, said := u.run("kv get a --timeout 1s")
-		return code == exitRefused && strings.HasSuffix(said, "no majority, with no answer from server 2\n")
+		return code == cli.ExitRefused && strings.HasSuffix(said, "no majority, with no answer from server 2\n")
 	})
 }
 
@@ -58,7 +59,7 @@ func TestTheStatusWaitsForASlowServerAndSaysSo(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
 	u.startSingleServer()
-	slow, release := heldProxy(t, localAddress(u.port+101))
+	slow, release := heldProxy(t, addressOf(u.port+101))
 	u.mustRun("context add slow " + slow)
 	status := u.command("cluster", "status", "--timeout", "1m")
 	notices, err := status.StderrPipe()
@@ -72,17 +73,5 @@ func TestTheStatusWaitsForASlowServerAndSaysSo(t *testing.T) {
 	release()
 	if err := status.Wait(); err != nil || !strings.HasPrefix(notice, "driftless: after ") {
 		t.Errorf("%v, %s", err, notice)
-	}
-}
-
-func TestACommandThatCreatesAClusterDoesNotReportEmptyServersAsAFault(t *testing.T) {
-	t.Parallel()
-	cause := causeOfDelay(&clusterStatus{Cluster: clusterName(0)}, nil, 0)
-	creating := &targetCluster{servers: []serverAddress{{1, "a:1"}}}
-	if notice := creating.delayNotice(cause); !strings.HasPrefix(notice, "checking") {
-		t.Errorf("bootstrap prints %q", notice)
-	}
-	if notice := new(targetCluster).delayNotice(cause); !strings.Contains(notice, "no cluster") {
-		t.Errorf("other commands print %q", notice)
 	}
 }

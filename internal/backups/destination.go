@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"strings"
+
+	"github.com/driftless-raft/driftless/internal/environment"
 )
 
 // A Destination stores backups under names.
@@ -30,7 +32,7 @@ func ParseDestination(text string) (Destination, error) {
 	if IsURL(text) {
 		return nil, errors.New("it must be a folder or s3://BUCKET/PREFIX")
 	}
-	return folder(text), nil
+	return Folder(environment.SystemFiles{}, text), nil
 }
 
 // IsURL reports whether a setting is meant as a URL, and not as a folder.

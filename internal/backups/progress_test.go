@@ -16,7 +16,7 @@ func TestAStaleBackupWithTheTimeOfAnIntervalNeitherStandsForItNorCountsAsASucces
 		remove, _ := kv.Delete("key")
 		store.Apply(0, put)
 		store.Apply(0, remove)
-		to, midnight := folder(t.TempDir()), time.Now()
+		to, midnight := folderAt(t.TempDir()), time.Now()
 		for after, revision := range map[time.Duration]uint64{70 * time.Minute: 1, 130 * time.Minute: 1, 190 * time.Minute: 2} {
 			if err := os.WriteFile(to.path(file{testCluster, midnight.Add(after), revision, goodSuffix}.name()), nil, 0o600); err != nil {
 				t.Fatal(err)
@@ -40,7 +40,7 @@ func TestShortIntervalsGetBackupsAfterTheClockWentBack(t *testing.T) {
 		remove, _ := kv.Delete("key")
 		store.Apply(0, put)
 		store.Apply(0, remove)
-		to := folder(t.TempDir())
+		to := folderAt(t.TempDir())
 		for ahead := time.Duration(0); ahead < 3*time.Minute; ahead += time.Minute {
 			if err := os.WriteFile(to.path(file{testCluster, time.Now().Add(ahead), 1, goodSuffix}.name()), nil, 0o600); err != nil {
 				t.Fatal(err)
@@ -56,7 +56,7 @@ func TestShortIntervalsGetBackupsAfterTheClockWentBack(t *testing.T) {
 
 func TestTheBackupOfACopyThatIsAheadDoesNotStandForTheClustersOwn(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		to := folder(t.TempDir())
+		to := folderAt(t.TempDir())
 		if err := os.WriteFile(to.path(file{testCluster, time.Now(), 9, goodSuffix}.name()), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}

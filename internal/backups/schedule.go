@@ -9,12 +9,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -30,6 +30,8 @@ type Config struct {
 
 	// ElectionTimeout is that of scratch servers. The source's own is long enough for the disk that they share.
 	ElectionTimeout time.Duration
+	// Environment is that of scratch servers.
+	Environment environment.Environment
 }
 
 const (
@@ -66,7 +68,7 @@ func New(config *Config) *Schedule {
 
 // Run follows the schedule until the context ends.
 func (s *Schedule) Run(ctx context.Context) {
-	_ = os.RemoveAll(s.config.Scratch) // left by a server that was killed; if it stays, the first backup reports that
+	_ = s.config.Environment.Files().RemoveAll(s.config.Scratch) // left by a server that was killed; if it stays, the first backup reports that
 	for delay := statusInterval; ; {
 		wait := statusInterval
 		if err := s.step(ctx); err != nil && ctx.Err() == nil {

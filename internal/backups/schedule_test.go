@@ -125,7 +125,7 @@ func expectTimes(t *testing.T, to Destination, want ...string) {
 
 func TestAClusterGetsOneBackupPerIntervalThroughElectionsAndRestarts(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		to := folder(t.TempDir())
+		to := folderAt(t.TempDir())
 		firstConfig, first := leaderConfig(t, to, storeOf())
 		secondConfig, second := leaderConfig(t, to, storeOf())
 		second.leads.Store(false)
@@ -154,7 +154,7 @@ func TestAClusterGetsOneBackupPerIntervalThroughElectionsAndRestarts(t *testing.
 
 func TestNoBackupIsTakenDuringARestore(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		config, from := leaderConfig(t, folder(t.TempDir()), storeOf())
+		config, from := leaderConfig(t, folderAt(t.TempDir()), storeOf())
 		from.restoring.Store(true)
 		s, _ := start(t, config)
 		pass(10 * time.Minute)
@@ -181,7 +181,7 @@ func TestALeaderWhoseDataMayBeWrongDeletesNoBackups(t *testing.T) {
 		{[]*api.Member{agrees, differs, agrees}, []string{"01:00"}, 0},
 	} {
 		virtualtime.Test(t, func(t *testing.T) {
-			config, from := leaderConfig(t, folder(t.TempDir()), storeOf())
+			config, from := leaderConfig(t, folderAt(t.TempDir()), storeOf())
 			config.Keep, from.members = 1, c.members
 			s, _ := start(t, config)
 			pass(time.Hour + time.Minute)
@@ -194,7 +194,7 @@ func TestALeaderWhoseDataMayBeWrongDeletesNoBackups(t *testing.T) {
 
 func TestABackupThatMayBeWrongIsNoSuccessAndDisplacesNoGoodOne(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		config, from := leaderConfig(t, folder(t.TempDir()), storeOf())
+		config, from := leaderConfig(t, folderAt(t.TempDir()), storeOf())
 		config.Keep = 2
 		first := time.Now().Unix()
 		_, stop := start(t, config)
@@ -227,7 +227,7 @@ func (s stoppingSource) Status(ctx context.Context, r *api.StatusRequest) (*api.
 
 func TestALeaderThatHasStoppedDuringItsBackupKeepsOnlyTheOthers(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		to := folder(t.TempDir())
+		to := folderAt(t.TempDir())
 		config, from := leaderConfig(t, to, storeOf())
 		config.Keep, config.Source = 1, stoppingSource{from, to}
 		start(t, config)
@@ -247,7 +247,7 @@ func TestBackupsAreKeptByCountOrAge(t *testing.T) {
 		{1, 150 * time.Minute, []string{"02:00", "03:00", "04:00"}},
 	} {
 		virtualtime.Test(t, func(t *testing.T) {
-			config, _ := leaderConfig(t, folder(t.TempDir()), storeOf())
+			config, _ := leaderConfig(t, folderAt(t.TempDir()), storeOf())
 			config.Keep, config.KeepFor = c.keep, c.keepFor
 			start(t, config)
 			pass(4*time.Hour + time.Minute)
@@ -258,7 +258,7 @@ func TestBackupsAreKeptByCountOrAge(t *testing.T) {
 
 func TestAClockThatJumpsAheadDoesNotExpireTheBackupsOfKeepFor(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		config, _ := leaderConfig(t, folder(t.TempDir()), storeOf())
+		config, _ := leaderConfig(t, folderAt(t.TempDir()), storeOf())
 		config.Keep, config.KeepFor = 1, 3*time.Hour
 		_, stop := start(t, config)
 		pass(2*time.Hour + time.Minute)
@@ -281,7 +281,7 @@ func TestABackupByAClockThatWasBehindStaysWhileItIsAmongTheNewest(t *testing.T) 
 
 func TestOnlyWhatANewBackupReplacesIsDeleted(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		to, old := folder(t.TempDir()), time.Now().Add(-48*time.Hour)
+		to, old := folderAt(t.TempDir()), time.Now().Add(-48*time.Hour)
 		replaced := file{testCluster, old, 0, goodSuffix}.name()
 		kept := []string{
 			"notes.txt", "0000000000000007-12.backup", "0000000000000007-12-2.backup", replaced + ".gz",
@@ -330,7 +330,7 @@ func (f faulty) remove(ctx context.Context, name string) error {
 func TestWhileTheDiskIsFullTheLastBackupStaysAndFailuresAreCounted(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		var full atomic.Bool
-		config, _ := leaderConfig(t, faulty{Destination: folder(t.TempDir()), writing: func(all []byte) ([]byte, error) {
+		config, _ := leaderConfig(t, faulty{Destination: folderAt(t.TempDir()), writing: func(all []byte) ([]byte, error) {
 			if full.Load() {
 				return all[:10], syscall.ENOSPC
 			}
@@ -352,7 +352,7 @@ func TestWhileTheDiskIsFullTheLastBackupStaysAndFailuresAreCounted(t *testing.T)
 
 func TestBackupsContinueIfOldOnesCannotBeDeleted(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		config, _ := leaderConfig(t, faulty{Destination: folder(t.TempDir()), removing: func() error { return os.ErrPermission }}, storeOf())
+		config, _ := leaderConfig(t, faulty{Destination: folderAt(t.TempDir()), removing: func() error { return os.ErrPermission }}, storeOf())
 		config.Keep = 1
 		s, _ := start(t, config)
 		pass(2 * time.Hour)
@@ -364,7 +364,7 @@ func TestBackupsContinueIfOldOnesCannotBeDeleted(t *testing.T) {
 
 func TestASlowLeaderThatWasReplacedAddsNoSecondBackup(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		to := folder(t.TempDir())
+		to := folderAt(t.TempDir())
 		slow, first := leaderConfig(t, faulty{Destination: to, writing: func(all []byte) ([]byte, error) {
 			time.Sleep(10 * time.Minute)
 			return all, nil

@@ -60,7 +60,7 @@ func expectFailure(t *testing.T, config *Config, reason string) {
 
 func TestABackupInAFolderHoldsTheStore(t *testing.T) {
 	t.Parallel()
-	expectBackup(t, folder(t.TempDir()+"/new"), storeOf("a", "1", "b", ""))
+	expectBackup(t, folderAt(t.TempDir()+"/new"), storeOf("a", "1", "b", ""))
 }
 
 func TestABackupThatIsStoredWronglyDoesNotCount(t *testing.T) {
@@ -70,7 +70,7 @@ func TestABackupThatIsStoredWronglyDoesNotCount(t *testing.T) {
 		statemachine.WrongChecksum.String(): func(all []byte) []byte { return bytes.Replace(all, []byte("value"), []byte("valve"), 1) },
 		"differs from what was stored":      func([]byte) []byte { return bytesOf(storeOf()) },
 	} {
-		config, _ := leaderConfig(t, faulty{Destination: folder(t.TempDir()), writing: func(all []byte) ([]byte, error) { return change(all), nil }}, storeOf("key", "value"))
+		config, _ := leaderConfig(t, faulty{Destination: folderAt(t.TempDir()), writing: func(all []byte) ([]byte, error) { return change(all), nil }}, storeOf("key", "value"))
 		expectFailure(t, config, reason)
 		expectTimes(t, config.To)
 	}
@@ -85,7 +85,7 @@ func (m miscopying) rename(ctx context.Context, from, to string) error {
 }
 
 func TestABackupThatIsCopiedWronglyDoesNotCount(t *testing.T) {
-	config, _ := leaderConfig(t, miscopying{folder(t.TempDir())}, storeOf())
+	config, _ := leaderConfig(t, miscopying{folderAt(t.TempDir())}, storeOf())
 	expectFailure(t, config, "differs from what was stored")
 	expectTimes(t, config.To)
 }
@@ -101,7 +101,7 @@ func (u unreadable) read(ctx context.Context, name string) (io.ReadCloser, error
 }
 
 func TestABackupInAFolderThatCannotBeReadDoesNotCount(t *testing.T) {
-	config, _ := leaderConfig(t, unreadable{folder(t.TempDir())}, storeOf())
+	config, _ := leaderConfig(t, unreadable{folderAt(t.TempDir())}, storeOf())
 	expectFailure(t, config, "can't be read back")
 	expectTimes(t, config.To)
 }
@@ -122,7 +122,7 @@ func (r racing) rename(_ context.Context, from, to string) error {
 
 func TestALeaderThatCannotReadItsCopyLeavesAnotherLeadersBackupOfThatName(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		to := folder(t.TempDir())
+		to := folderAt(t.TempDir())
 		next, _ := leaderConfig(t, to, storeOf())
 		config, _ := leaderConfig(t, racing{unreadable{to}, func() { start(t, next) }}, storeOf())
 		expectFailure(t, config, "can't be read back")
@@ -131,7 +131,7 @@ func TestALeaderThatCannotReadItsCopyLeavesAnotherLeadersBackupOfThatName(t *tes
 }
 
 func TestABackupDoesNotCountWithoutAScratchServer(t *testing.T) {
-	config, _ := leaderConfig(t, folder(t.TempDir()), storeOf("key", "value"))
+	config, _ := leaderConfig(t, folderAt(t.TempDir()), storeOf("key", "value"))
 	if err := os.WriteFile(config.Scratch, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -24,17 +24,20 @@ const scratchBytes = 8 << 20
 // Its directory is deleted afterwards.
 func (c *Config) restoreInScratch(ctx context.Context, items kv.View) (err error) {
 	// The listeners are in memory: a port would show the data to local users without a certificate.
-	scratch, err := service.New(&service.Config{
-		Listener: bufconn.Listen(1), Events: 1,
+	config := &service.Config{
+		Listener: bufconn.Listen(1), Events: 1, QuotaBytes: -1,
 		Server: server.Config{
 			Directory: c.Scratch, Listener: bufconn.Listen(1), ElectionTimeout: c.ElectionTimeout,
 			JournalBytes: -1, Storage: wal.Options{SegmentBytes: 4 << 20},
 		},
-	})
-	if err != nil {
-		return errors.Join(err, os.RemoveAll(c.Scratch))
 	}
-	defer func() { err = errors.Join(err, scratch.Close(ctx), os.RemoveAll(c.Scratch)) }()
+	environment.Set(&config.Server, c.Environment)
+	files := c.Environment.Files()
+	scratch, err := service.New(config)
+	if err != nil {
+		return errors.Join(err, files.RemoveAll(c.Scratch))
+	}
+	defer func() { err = errors.Join(err, scratch.Close(ctx), files.RemoveAll(c.Scratch)) }()
 	if _, err := scratch.Cluster().Bootstrap(ctx, &api.BootstrapRequest{Cluster: 1, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}}); err != nil {
 		return err
 	}

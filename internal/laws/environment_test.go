@@ -15,6 +15,7 @@ import (
 // inEnvironment are the packages that reach files and the network only through internal/environment.
 var inEnvironment = []string{
 	"server", "service", "client", "storage/wal", "storage/wal/osfile", "internal/clientconn", "internal/datadir",
+	"internal/operator", "internal/clusterview", "internal/atomicfile",
 }
 
 var (
@@ -23,7 +24,7 @@ var (
 		`|(net|crypto/tls)\.(Dial|Listen|Lookup|Resolve|DefaultResolver)` +
 		`|net/http\.(Get|Head$|Post|ListenAndServe|DefaultClient|DefaultTransport)` +
 		`|(syscall|golang.org/x/sys/unix)\.(Open|Stat|Socket))`)
-	harmless = regexp.MustCompile(`^(os\.(O_|Err|Getenv$|PathError$)|net\.Listener$)`)
+	harmless = regexp.MustCompile(`^(os\.(O_|Err|Getenv$|PathError$)|net\.(Listener|LookupPort)$)`)
 )
 
 // systemCalls returns the places at which a file goes around the environment.

@@ -3,6 +3,7 @@ package surface
 import (
 	"fmt"
 	"go/ast"
+	"os"
 	"strings"
 	"testing"
 
@@ -92,7 +93,15 @@ func TestGRPCKeepsItsPromises(t *testing.T) {
 // Settings of servers have variables, too: those are in the list of settings.
 func TestVariablesKeepTheirPromises(t *testing.T) {
 	m, p := compile(t), Promises{}
-	for _, folder := range []string{"client", "cmd/driftless", "internal/contexts", "simtest"} {
+	folders := []string{"client", "internal/contexts", "simtest"}
+	commands, err := os.ReadDir("../../cmd/driftless/internal")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, one := range commands {
+		folders = append(folders, "cmd/driftless/internal/"+one.Name())
+	}
+	for _, folder := range folders {
 		r := newReader(m.read(t, folder), p)
 		r.calls(func(name string, arguments []ast.Expr) {
 			if name == "Getenv" || name == "LookupEnv" {

@@ -8,7 +8,7 @@ import (
 )
 
 // released is the source file that embeds the playground's simulator.
-const released = `package main
+const released = `package simulate
 
 import _ "embed"
 
@@ -38,7 +38,7 @@ func (r *release) simulator(ctx context.Context, folder string) (overlay string,
 		if err := os.WriteFile(file, content, 0o600); err != nil {
 			return "", err
 		}
-		replace[filepath.Join(r.source, "cmd", "driftless", name)] = file
+		replace[filepath.Join(r.source, "cmd", "driftless", "internal", "simulate", name)] = file
 	}
 	text, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {

@@ -54,7 +54,7 @@ it, and those of 0.7 need OnDelete. 'helm upgrade --reuse-values' from an earlie
 {{- end -}}
 {{- end -}}
 
-{{- /* A partition above all pods, as in cmd/driftless/rolloutpartition.go, which explains it. */ -}}
+{{- /* A partition above all pods, as in cmd/driftless/internal/kubernetes/partition.go, which explains it. */ -}}
 {{- define "driftless.heldPartition" -}}1000{{- end -}}
 
 {{- /* What tells one rollout from the next. */ -}}

@@ -1,0 +1,156 @@
+package certificates
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// A certificateUse says which connections a certificate is for.
+type certificateUse int
+
+const (
+	ForClients certificateUse = iota // a server presents it to clients, and to the leader when it forwards a request
+	ForPeers                         // servers present it to each other, in both directions
+	OfClient                         // a client presents it
+)
+
+// A severity says what a problem with a certificate prevents. A server refuses to start only if it could not work.
+type severity int
+
+const (
+	expiring          severity = iota // nothing yet
+	impaired                          // some connections, or all for a while
+	UnusableWithPeers                 // all connections between servers
+	Unusable                          // all connections of clients
+)
+
+type certificateProblem struct {
+	severity severity
+	message  string
+}
+
+// An InUse is a certificate with the authorities that the other side is checked against.
+type InUse struct {
+	Reloader            *certificate.Reloader
+	File, AuthorityFile string
+	Use                 certificateUse
+}
+
+// problems returns what is wrong with the files' present contents.
+func (c *InUse) problems(now time.Time) []certificateProblem {
+	own, authorities := c.Reloader.InUse()
+	fatal, forwarding := Unusable, impaired
+	if c.Use == ForPeers {
+		fatal, forwarding = UnusableWithPeers, UnusableWithPeers
+	}
+	found := validityProblems("the certificate "+c.File, own, now, fatal)
+	if c.Use != OfClient && !allows(own, x509.ExtKeyUsageServerAuth) {
+		found = append(found, certificateProblem{fatal, fmt.Sprintf(
+			"the certificate %s lacks the extended key usage serverAuth, so it can't accept connections: issue it with serverAuth and clientAuth", c.File)})
+	}
+	if c.Use != OfClient && !allows(own, x509.ExtKeyUsageClientAuth) {
+		found = append(found, certificateProblem{forwarding, fmt.Sprintf(
+			"the certificate %s lacks the extended key usage clientAuth, so other servers refuse it: issue it with serverAuth and clientAuth", c.File)})
+	}
+	if count := c.Reloader.UnreadableAuthorities(); count > 0 {
+		found = append(found, certificateProblem{impaired, fmt.Sprintf(
+			"%s has %s that can't be read: copy the file again", c.AuthorityFile, wording.Plural(uint64(count), "certificate"))})
+	}
+	// While an authority is being replaced, the file holds the old one and the new one.
+	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+	authority := slices.MaxFunc(authorities, byExpiry)
+	issuers := slices.DeleteFunc(slices.Clone(authorities), func(a *x509.Certificate) bool { return own.CheckSignatureFrom(a) != nil })
+	if len(issuers) > 0 && now.Before(authority.NotAfter) {
+		authority, fatal = slices.MaxFunc(issuers, byExpiry), impaired
+	}
+	return append(found, validityProblems("the authority in "+c.AuthorityFile, authority, now, fatal)...)
+}
+
+// allows reports whether a certificate may be used for one end of a connection. One that names no use allows both.
+func allows(c *x509.Certificate, use x509.ExtKeyUsage) bool {
+	return len(c.ExtKeyUsage)+len(c.UnknownExtKeyUsage) == 0 || slices.Contains(c.ExtKeyUsage, use) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny)
+}
+
+// expiryNoticeMax is how long before its expiry a certificate is warned of. Short-lived ones are warned of in their
+// last fifth, since tools such as cert-manager renew them when a third is left.
+const expiryNoticeMax = 30 * 24 * time.Hour
+
+// validityProblems returns the problem with a certificate's period of validity, if there is one.
+func validityProblems(name string, c *x509.Certificate, now time.Time, expired severity) []certificateProblem {
+	end := c.NotAfter.UTC().Format(time.RFC3339)
+	switch {
+	case now.After(c.NotAfter):
+		return []certificateProblem{{expired, fmt.Sprintf("%s expired at %s: renew it", name, end)}}
+	case now.Before(c.NotBefore): // the clock may not have been set yet
+		return []certificateProblem{{impaired, fmt.Sprintf("%s is not valid before %s: check the clock", name, c.NotBefore.UTC().Format(time.RFC3339))}}
+	case c.NotAfter.Sub(now) < min(expiryNoticeMax, c.NotAfter.Sub(c.NotBefore)/5):
+		return []certificateProblem{{expiring, fmt.Sprintf("%s expires at %s: renew it", name, end)}}
+	}
+	return nil
+}
+
+// Set are the certificates of a server or a client.
+type Set []InUse
+
+func (all Set) problems(now time.Time) (found []certificateProblem) {
+	for i := range all {
+		found = append(found, all[i].problems(now)...)
+	}
+	return slices.Compact(found)
+}
+
+// Check returns the problems of at least a severity as an error.
+func (all Set) Check(now time.Time, least severity) error {
+	var found []error
+	for _, problem := range all.problems(now) {
+		if problem.severity >= least {
+			found = append(found, errors.New(problem.message))
+		}
+	}
+	return errors.Join(found...)
+}
+
+// Warnings returns the messages of all present problems.
+func (all Set) Warnings() (messages []string) {
+	for _, problem := range all.problems(time.Now()) {
+		messages = append(messages, problem.message)
+	}
+	return messages
+}
+
+const (
+	certificateCheckInterval  = time.Minute
+	certificateRepeatInterval = 24 * time.Hour
+)
+
+// LogProblems logs each problem when it appears, and daily while it lasts, until the context ends.
+func (all Set) LogProblems(ctx context.Context, logger *slog.Logger) {
+	var logged []certificateProblem
+	for repeated := time.Now(); ; {
+		if time.Since(repeated) >= certificateRepeatInterval {
+			logged, repeated = nil, time.Now()
+		}
+		found := all.problems(time.Now())
+		for _, problem := range found {
+			switch {
+			case slices.Contains(logged, problem):
+			case problem.severity == expiring:
+				logger.Warn("a certificate expires soon", "problem", problem.message)
+			default:
+				logger.Error("a certificate is not valid", "problem", problem.message)
+			}
+		}
+		if logged = found; !environment.Sleep(ctx, certificateCheckInterval) {
+			return
+		}
+	}
+}

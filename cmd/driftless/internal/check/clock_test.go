@@ -1,0 +1,28 @@
+package check
+
+import (
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+)
+
+func TestCheckClockDoesNotApproveAVirtualMachine(t *testing.T) {
+	t.Parallel()
+	if cpuinfo, _ := os.ReadFile("/proc/cpuinfo"); !strings.Contains(string(cpuinfo), " hypervisor") {
+		t.Skip("it takes a virtual machine with Linux")
+	}
+	var report, text strings.Builder
+	if err := (&clockCommand{JSON: true}).Run(cli.Streams{Out: &report}); err != nil {
+		t.Fatal(err)
+	}
+	var said struct{ Leases bool }
+	if err := json.Unmarshal([]byte(report.String()), &said); err != nil || said.Leases {
+		t.Errorf("the report is %s, %v", &report, err)
+	}
+	if err := (&clockCommand{}).Run(cli.Streams{Out: &text}); err != nil || !strings.HasPrefix(text.String(), "No: this is a virtual machine") {
+		t.Errorf("the summary is %s, %v", &text, err)
+	}
+}

@@ -1,0 +1,34 @@
+// Package cli is what all commands share: streams, exit codes, results as text or JSON, and the decoding of flags.
+//
+// Data goes to standard output, and all else to standard error. A command prints its own error, and returns an
+// [ExitError]. Any other error means that its result could not be written.
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+)
+
+// The exit codes.
+const (
+	ExitOK          = 0   // success
+	ExitFailed      = 1   // negative result, such as a broken rule, a missing key or another revision
+	ExitUsage       = 2   // bad usage, an unusable input file or, without a proxy, no reachable server
+	ExitOutput      = 3   // the result could not be written
+	ExitRefused     = 4   // refused, or no answer in time: no key was changed, but a membership change may be partly done
+	ExitUnknown     = 5   // the outcome is unknown, only a part was done, or the data that was read may be outdated or wrong
+	ExitInterrupted = 130 // interrupted by Ctrl-C; standard error says if a change may have been made
+)
+
+// Streams are where a command reads and writes: data to out, all else to err.
+type Streams struct {
+	In  io.Reader
+	Out io.Writer
+	Err *os.File
+}
+
+// An ExitError only carries an exit code. Any message has been printed already.
+type ExitError int
+
+func (e ExitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }

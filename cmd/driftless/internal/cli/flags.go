@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"cmp"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/driftless-raft/driftless/internal/userfile"
+)
+
+// Subcommand returns the command below a node that has a name or an alias, or nil.
+func Subcommand(node *kong.Node, name string) *kong.Node {
+	for _, child := range node.Children {
+		if child.Name == name || slices.Contains(child.Aliases, name) {
+			return child
+		}
+	}
+	return nil
+}
+
+// CommandPath returns the words of a command, such as "kv put". Kong's own paths include the aliases.
+func CommandPath(node *kong.Node) string {
+	if node.Parent == nil {
+		return ""
+	}
+	return strings.TrimSpace(CommandPath(node.Parent) + " " + node.Name)
+}
+
+// decodeText decodes a text of the command line, the environment or the settings file. Only paths and the items of lists
+// are changed. Kong's own decoder goes through JSON, which replaces invalid UTF-8.
+func decodeText(c *kong.DecodeContext, target reflect.Value) error {
+	token, err := c.Scan.PopValue("string")
+	if err != nil {
+		return err
+	}
+	switch text := token.String(); {
+	case IsPath(c.Value):
+		target.SetString(userfile.ExpandHome(text))
+	case c.Value.Flag != nil && c.Value.IsCumulative():
+		target.SetString(trimItem(text))
+	default:
+		target.SetString(text)
+	}
+	return nil
+}
+
+// IsPath reports whether a flag or an argument names a file or a directory.
+func IsPath(value *kong.Value) bool {
+	return slices.Contains([]string{"FILE", "DIR", "DIR|URL"}, value.Tag.PlaceHolder) ||
+		value.Name == "file" || value.Name == "directory"
+}
+
+// trimItem removes the spaces around an item of a list. A blank item stays: an empty name among the operators would be
+// that of every certificate without one.
+func trimItem(item string) string { return cmp.Or(strings.TrimSpace(item), item) }
+
+// SplitList returns the items of a list with commas.
+func SplitList(list string) (items []string) {
+	for item := range strings.SplitSeq(list, ",") {
+		items = append(items, trimItem(item))
+	}
+	return items
+}
+
+var leadingZeros = regexp.MustCompile(`^([-+]?)0+([0-9])`)
+
+// decimal makes kong read 010 as ten, and not as an octal number, for all types of the same kind as an integer type.
+// It also drops spaces, which the IDs in a list of peers may have around them.
+func decimal(integer reflect.Type) kong.Option {
+	usual := kong.NewRegistry().RegisterDefaults().ForType(integer)
+	return kong.KindMapper(integer.Kind(), kong.MapperFunc(func(c *kong.DecodeContext, target reflect.Value) error {
+		token := c.Scan.Peek()
+		if number := leadingZeros.ReplaceAllString(trimItem(token.String()), "$1$2"); number != token.String() {
+			c.Scan.Pop()
+			c.Scan.PushTyped(number, token.Type)
+		}
+		return usual.Decode(c, target)
+	}))
+}
+
+// GivenFlag returns a flag's value if it is on the command line, or nil.
+func GivenFlag(parsed *kong.Context, name string) any {
+	for _, step := range parsed.Path {
+		if step.Flag != nil && step.Flag.Name == name && !step.Resolved {
+			return parsed.FlagValue(step.Flag)
+		}
+	}
+	return nil
+}
+
+// CommandNode returns the command with a path such as "cluster status".
+func CommandNode(k *kong.Kong, path string) *kong.Node {
+	node := k.Model.Node
+	for name := range strings.FieldsSeq(path) {
+		node = Subcommand(node, name)
+	}
+	return node
+}
+
+// NewParser returns a parser for commands. Where kong would exit, as after --help, it panics with an [ExitError].
+func NewParser(commands any, s Streams, options ...kong.Option) (*kong.Kong, error) {
+	return kong.New(commands, append(options,
+		kong.Name("driftless"),
+		kong.Writers(s.Out, s.Err),
+		kong.Bind(s),
+		kong.Vars{"timeout": "Time to keep trying; 0 sets no limit"}, // commands with a timeout per step override it
+		kong.KindMapper(reflect.String, kong.MapperFunc(decodeText)),
+		decimal(reflect.TypeFor[int]()), decimal(reflect.TypeFor[int64]()),
+		decimal(reflect.TypeFor[uint32]()), decimal(reflect.TypeFor[uint64]()),
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
+		kong.Exit(func(code int) { panic(ExitError(code)) }),
+	)...)
+}

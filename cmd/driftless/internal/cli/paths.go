@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/driftless-raft/driftless/internal/atomicfile"
+	"github.com/driftless-raft/driftless/internal/backups"
+	"github.com/driftless-raft/driftless/internal/environment"
+)
+
+// Exists reports whether a name is in use, or may be.
+func Exists(name string) bool { return atomicfile.Exists(environment.SystemFiles{}, name) }
+
+// IsWithin reports whether a folder is a directory or below it. It follows only the directory's links, since
+// the folder's file system may hang.
+func IsWithin(folder, directory string) bool {
+	if backups.IsURL(folder) {
+		return false
+	}
+	folder, _ = filepath.Abs(folder)
+	directory, _ = filepath.Abs(directory)
+	return slices.ContainsFunc([]string{directory, FollowLinks(directory)}, func(top string) bool {
+		below, err := filepath.Rel(top, folder)
+		return err == nil && filepath.IsLocal(below)
+	})
+}
+
+// FollowLinks returns where a path leads, or the path itself if it leads nowhere.
+func FollowLinks(path string) string {
+	path, _ = filepath.Abs(path)
+	resolved, _ := filepath.EvalSymlinks(path)
+	return cmp.Or(resolved, path)
+}
+
+// WriteFile writes a file under a temporary name first, so that no partial file is left.
+func WriteFile(name string, write func(io.Writer) error) error {
+	file, err := os.Create(name + ".part")
+	if err != nil {
+		return err
+	}
+	err = write(file)
+	if failure := file.Close(); err == nil {
+		err = failure
+	}
+	if err == nil {
+		err = os.Rename(file.Name(), name)
+	}
+	if err != nil {
+		return fmt.Errorf("%s can't be written: %w", name, errors.Join(err, os.Remove(file.Name())))
+	}
+	return nil
+}

@@ -1,0 +1,55 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/operator"
+)
+
+type snapshotCommand struct {
+	connect.Flags `embed:""`
+}
+
+// Run takes snapshots.
+func (t *snapshotCommand) Run(s cli.Streams) error {
+	return t.WithSession(s, func(ctx context.Context, o *operator.Session) error {
+		return o.Snapshot(ctx, func(taken *operator.SnapshotResult) error { return s.Print(t.JSON, taken) })
+	})
+}
+
+type backupCommand struct {
+	File          string `arg:"" help:"New file, a directory, or - for standard output. In a directory, the file is named after the cluster and its revision."`
+	From          string `placeholder:"HOST:PORT" help:"Back up what this server alone has applied, however old; a follower's difference from any peer gives exit code 5. Last resort when there is no leader any more."`
+	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
+}
+
+// Help returns the long description for `driftless cluster backup --help`.
+func (backupCommand) Help() string {
+	return `Exit code 5 says that the file is written, but may lack changes, or that the server's data differs from
+another's. With --from a follower, that holds even if a majority agrees with it.
+In a directory, a file that may hold wrong data ends in .disputed.`
+}
+
+// Run writes a backup.
+func (b *backupCommand) Run(s cli.Streams) error {
+	there, err := os.Stat(b.File)
+	directory := err == nil && there.IsDir()
+	if b.File != "-" && !directory && cli.Exists(b.File) {
+		return s.Fail(cli.ExitUsage, fmt.Errorf("%s exists already: name a new file for the backup", b.File))
+	}
+	b.TimeoutPerStep = true
+	if b.From != "" { // the other servers may be gone
+		b.NamedServers = []operator.Server{{Address: b.From}}
+	}
+	return runProcedure(s, &b.Flags, func(ctx context.Context, o *operator.Session) (*operator.BackupResult, error) {
+		if b.File == "-" { // The result would become part of the backup.
+			_, err := o.Backup(ctx, operator.BackupRequest{Output: s.Out, From: b.From})
+			return nil, err
+		}
+		return o.Backup(ctx, operator.BackupRequest{File: b.File, From: b.From})
+	})
+}

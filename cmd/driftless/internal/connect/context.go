@@ -1,0 +1,240 @@
+package connect
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/atomicfile"
+	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/contexts"
+	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// A Context is a context that commands use and change.
+type Context struct{ contexts.Context }
+
+// LoadContext reads a context: the one in use, if no name is given.
+func LoadContext(name string) (*Context, error) {
+	c, err := contexts.Load(name)
+	if err != nil {
+		return nil, err
+	}
+	return &Context{*c}, nil
+}
+
+// UseContext makes a context the one in use.
+func UseContext(name string) error {
+	path, err := contexts.CurrentPath()
+	if err != nil {
+		return err
+	}
+	return atomicfile.Replace(path, []byte(name+"\n"))
+}
+
+// Save writes a context. It accepts any cluster until its first use.
+func (c *Context) Save() error {
+	path, err := contexts.Path(c.Name)
+	if err != nil {
+		return err
+	}
+	if err := c.unpinCluster(); err != nil {
+		return err
+	}
+	text, err := json.MarshalIndent(c, "", "  ")
+	if err != nil {
+		return err
+	}
+	return atomicfile.Replace(path, append(text, '\n'))
+}
+
+// PinCluster binds a context to the cluster that it is first used with. If that fails, the next command tries again.
+func (c *Context) PinCluster(ctx context.Context, from *client.Client) {
+	if c.Cluster != 0 || c.Name == "" || c.Directory != "" { // 'driftless up' knows its clusters by their directories
+		return
+	}
+	ctx, end := context.WithTimeout(ctx, time.Second)
+	defer end()
+	page, err := from.Range(ctx, client.Range{Limit: 1, KeysOnly: true, Freshness: client.Stale(0)})
+	if failure, is := errors.AsType[*client.Error](err); is && failure.Reason == protocol.WrongMachine { // a custom machine has no keys
+		page.Cluster = c.Successor(ctx, from)
+	}
+	if page.Cluster != 0 {
+		_ = c.WritePin(page.Cluster, c.memberAddresses(ctx, from, page.Cluster))
+	}
+}
+
+// memberAddresses asks the context's servers for the client addresses of a cluster's members.
+func (c *Context) memberAddresses(ctx context.Context, from *client.Client, cluster uint64) (addresses []string) {
+	_, own := findMember(ctx, from, cluster, c.Servers)
+	for _, m := range own.GetMembers() {
+		addresses = append(addresses, m.GetClientAddress())
+	}
+	return addresses
+}
+
+// WritePin stores the cluster that a context is bound to, and its members' addresses.
+func (c *Context) WritePin(cluster uint64, members []string) error {
+	path, err := contexts.Path(c.Name)
+	if err != nil {
+		return err
+	}
+	lines := append([]string{wording.ClusterName(cluster)}, members...)
+	return atomicfile.Replace(contexts.ClusterNumberPath(path), []byte(strings.Join(lines, "\n")+"\n"))
+}
+
+// findMember returns an address at which a member of a cluster answers, and its status; or nil.
+func findMember(ctx context.Context, from *client.Client, cluster uint64, addresses []string) (string, *api.StatusResponse) {
+	isOwn := func(answer *api.StatusResponse) bool { return answer.GetCluster() == cluster && !answer.GetRemoved() }
+	answers := clusterview.StatusOfEach(ctx, from, addresses, isOwn)
+	if at := slices.IndexFunc(answers, isOwn); at >= 0 {
+		return addresses[at], answers[at]
+	}
+	return "", nil
+}
+
+// unpinCluster lets a context accept any cluster again.
+func (c *Context) unpinCluster() error {
+	c.Cluster = 0
+	path, err := contexts.Path(c.Name)
+	if err == nil {
+		err = os.Remove(contexts.ClusterNumberPath(path))
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// PinCreatedCluster binds the context in use to a cluster that was created at most of its addresses, unless its own cluster
+// still answers. [Context.SwitchToSuccessor] decides the same after an error here, but only while those servers run.
+func (t *Flags) PinCreatedCluster(ctx context.Context, from *client.Client, cluster uint64) {
+	c, err := LoadContext(t.Context)
+	if err != nil || c.Cluster == 0 {
+		return
+	}
+	var members []string
+	for _, one := range operator.SortedByID(t.NamedServers) {
+		members = append(members, one.Address)
+	}
+	isNew := func(address string) bool { return slices.Contains(members, address) }
+	others := slices.DeleteFunc(slices.Clone(c.Servers), isNew)
+	if 2*len(others) >= len(c.Servers) {
+		return
+	}
+	if _, own := findMember(ctx, from, c.Cluster, slices.DeleteFunc(append(others, c.Members...), isNew)); own == nil && ctx.Err() == nil {
+		_ = c.WritePin(cluster, members)
+	}
+}
+
+// SwitchToSuccessor switches a context to the cluster that has replaced its own, as after a restore: see successor. A command that
+// names a revision means the old cluster, and is refused once.
+func (c *Context) SwitchToSuccessor(ctx context.Context, s cli.Streams, from *client.Client, revision bool) error {
+	if c.Cluster == 0 || c.Directory != "" {
+		return nil
+	}
+	successor := c.Successor(ctx, from)
+	if successor == 0 {
+		return nil
+	}
+	message := fmt.Sprintf("the servers of %[2]s now belong to cluster %[1]s instead of cluster %[3]s", wording.ClusterName(successor), c.Name, wording.ClusterName(c.Cluster))
+	// The context may list only some members, whose machines were reused. The switch is permanent, so a member that the
+	// command has no time left for must not count as gone.
+	ctx = context.WithoutCancel(ctx)
+	if address, own := findMember(ctx, from, c.Cluster, slices.Concat(c.Servers, c.Members)); own != nil {
+		if slices.Contains(c.Servers, address) {
+			return nil // it was only slow
+		}
+		return fmt.Errorf("%s, which still answers at %s: nothing was done; name the servers that you mean with 'driftless context add'", message, address)
+	}
+	c.Cluster, c.Members = successor, c.memberAddresses(ctx, from, successor)
+	if err := c.WritePin(c.Cluster, c.Members); err != nil {
+		return err
+	}
+	if revision {
+		return errors.New(message + ": nothing was done, because revisions of the old cluster are not valid there: read the key again")
+	}
+	fmt.Fprintln(s.Err, "driftless: "+message)
+	return nil
+}
+
+// Successor returns the cluster that most servers belong to, or 0 if there is none, or any still belongs to the context's own.
+func (c *Context) Successor(ctx context.Context, from *client.Client) (other uint64) {
+	ctx, end := context.WithTimeout(ctx, time.Second)
+	defer end()
+	clusters := make(chan uint64, len(c.Servers))
+	for _, address := range c.Servers {
+		go func() {
+			answer, _ := clusterview.StatusAt(ctx, from.At, address) // 0 without one
+			clusters <- answer.GetCluster()
+		}()
+	}
+	belong := map[uint64]int{}
+	for range c.Servers {
+		here := <-clusters
+		if here != 0 && here == c.Cluster {
+			return 0
+		}
+		if belong[here]++; here != 0 && belong[here] > len(c.Servers)/2 {
+			other = here
+		}
+	}
+	return other
+}
+
+// UnusedContextName returns the context name for a local cluster: the wanted one, with a number if another cluster has it.
+func UnusedContextName(wanted, directory string) string {
+	name := wanted
+	for number := 2; ; number++ {
+		other, err := LoadContext(name)
+		if err != nil || other.Directory == directory {
+			return name
+		}
+		if _, err := os.Stat(other.Directory); other.Directory != "" && errors.Is(err, fs.ErrNotExist) {
+			return name // that cluster was deleted
+		}
+		name = fmt.Sprintf("%.60s-%d", wanted, number)
+	}
+}
+
+// ContextList returns the names of all contexts.
+func ContextList() ([]string, error) {
+	state, err := contexts.StateDirectory()
+	if err != nil {
+		return nil, err
+	}
+	files, err := os.ReadDir(filepath.Join(state, "contexts"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	var names []string
+	for _, f := range files {
+		if name, is := strings.CutSuffix(f.Name(), ".json"); is {
+			names = append(names, name)
+		}
+	}
+	return names, err
+}
+
+// CertificateWarnings returns the problems of the certificate that a context presents.
+func (c *Context) CertificateWarnings() []string {
+	reloader, err := certificate.Open(certificate.Files{Authority: c.CA, Certificate: c.Certificate, Key: c.Key}, func(error) {})
+	if err != nil { // there is none, or the client has reported the error
+		return nil
+	}
+	return certificates.Set{{Reloader: reloader, File: c.Certificate, AuthorityFile: c.CA, Use: certificates.OfClient}}.Warnings()
+}

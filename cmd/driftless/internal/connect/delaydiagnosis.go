@@ -1,0 +1,115 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// A delayDiagnosis finds out why a cluster is slow while a command waits for it, so that no time is needed after a timeout.
+type delayDiagnosis struct {
+	mutex sync.Mutex
+	cause string
+}
+
+// latest returns the cause that was found last, or "" if the cluster seems well.
+func (d *delayDiagnosis) latest() string {
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	return d.cause
+}
+
+// run examines the cluster until the context ends. The first result is ready before the first notice and the timeout.
+func (d *delayDiagnosis) run(ctx context.Context, t *Flags, known *Context) {
+	step := cli.FirstNoticeAfter * 2 / 5
+	if t.Timeout > 0 {
+		step = min(step, t.Timeout*2/5)
+	}
+	if !environment.Sleep(ctx, step) {
+		return
+	}
+	c, err := t.client(known) // its own, which leaves the command's choice of servers alone
+	if err != nil {
+		return
+	}
+	defer c.Close() //nolint:errcheck // no request is in flight
+	for {
+		asking, end := context.WithTimeout(ctx, step)
+		now, err := clusterview.StatusOf(asking, c, known.Servers)
+		cause := causeOfDelay(now, err, t.NewVoter)
+		if end(); ctx.Err() != nil {
+			return
+		}
+		d.mutex.Lock()
+		d.cause = cause
+		d.mutex.Unlock()
+		if step = clusterview.StatusTimeout; !environment.Sleep(ctx, step) {
+			return
+		}
+	}
+}
+
+const causeNoCluster = "the servers belong to no cluster"
+
+// causeOfDelay returns what in a cluster's status keeps requests waiting, or "". They may wait for a new voter, unless that is 0.
+func causeOfDelay(now *clusterview.Status, err error, newVoter uint32) string {
+	if err != nil {
+		return "no server answers"
+	}
+	switch silent, majority := now.SilentVoters(); {
+	case now.Cluster == wording.ClusterName(0):
+		return causeNoCluster
+	case now.Leader == 0 && len(now.Removed) > 0:
+		return "the server at " + strings.Join(now.Removed, ", ") + " was removed from the cluster"
+	case !majority:
+		return "the cluster has no majority, with no answer from " + wording.Servers(silent)
+	case now.Leader == 0:
+		return "the cluster has no leader; see 'driftless cluster status'"
+	}
+	for i := range now.Servers {
+		if s := &now.Servers[i]; s.ID == newVoter && s.Part == "learner" && s.Role != "" {
+			return fmt.Sprintf("server %d is a learner until it has caught up, and %s", s.ID, cmp.Or(s.Lag, fmt.Sprintf("has entries up to %d", s.Last)))
+		}
+	}
+	return ""
+}
+
+// diagnoseWhileWaiting prints notices while a command is slow. The returned function ends them, and returns the cause, if known.
+func (t *Flags) diagnoseWhileWaiting(s cli.Streams, known *Context) (stop func() string) {
+	if t.Endless {
+		return func() string { return "" }
+	}
+	ctx, end := context.WithCancel(context.Background())
+	var found delayDiagnosis
+	var running sync.WaitGroup
+	target, copied := *t, *known // commands change theirs
+	running.Go(func() { found.run(ctx, &target, &copied) })
+	stopNotices := s.PrintDelayNotices(func() string { return t.delayNotice(found.latest()) })
+	return func() string {
+		stopNotices()
+		end()
+		running.Wait()
+		return found.latest()
+	}
+}
+
+// delayNotice returns what a slow command prints, given the cause that was found.
+func (t *Flags) delayNotice(cause string) string {
+	if cause == causeNoCluster && len(t.NamedServers) > 0 { // the command creates one, so that is no fault
+		cause = "checking that no running cluster uses these servers"
+	}
+	switch {
+	case t.Progress != nil:
+		return strings.TrimSuffix(t.Progress()+"; "+cause, "; ")
+	case cause != "" || t.Paged:
+		return cause
+	}
+	return "still working"
+}

@@ -1,0 +1,41 @@
+package connect
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+func TestAnAdditionSaysThatTheLogIsCutBeforeTheNewServerCatchesUp(t *testing.T) {
+	members := []*api.Member{{Id: 1, Part: api.Member_VOTER}, {Id: 2, Part: api.Member_LEARNER}}
+	for last, stuck := range map[uint64]bool{98: true, 99: false} {
+		now, err := clusterview.Replies{
+			{Address: "a", Given: true, Answer: &api.StatusResponse{Cluster: 7, Id: 1, Term: 2, Role: "leader", Leader: 1, First: 100, Last: 120, Members: members}},
+			{Address: "b", Answer: &api.StatusResponse{Cluster: 7, Id: 2, Term: 2, Role: "follower", Leader: 1, Last: last}},
+		}.Status()
+		for _, said := range []string{causeOfDelay(now, err, 2), strings.Join(now.Warnings, " ")} {
+			if strings.Contains(said, "snapshot-rate") != stuck {
+				t.Errorf("with entries up to %d: %q", last, said)
+			}
+		}
+		if cause := causeOfDelay(now, err, 0); cause != "" {
+			t.Errorf("other commands are told: %s", cause)
+		}
+	}
+}
+
+func TestACommandThatCreatesAClusterDoesNotReportEmptyServersAsAFault(t *testing.T) {
+	t.Parallel()
+	cause := causeOfDelay(&clusterview.Status{Cluster: wording.ClusterName(0)}, nil, 0)
+	creating := &Flags{Needs: Needs{NamedServers: []operator.Server{{ID: 1, Address: "a:1"}}}}
+	if notice := creating.delayNotice(cause); !strings.HasPrefix(notice, "checking") {
+		t.Errorf("bootstrap prints %q", notice)
+	}
+	if notice := new(Flags).delayNotice(cause); !strings.Contains(notice, "no cluster") {
+		t.Errorf("other commands print %q", notice)
+	}
+}

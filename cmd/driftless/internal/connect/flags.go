@@ -1,0 +1,243 @@
+// Package connect leads a command to its cluster: it has the common flags, the contexts, and `driftless context`.
+//
+// A context is bound to the cluster that it is first used with. It changes to another only if that has taken over most
+// of its addresses, and no member of its own answers any more.
+package connect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/localstate"
+	"github.com/driftless-raft/driftless/internal/clientconn"
+	"github.com/driftless-raft/driftless/internal/contexts"
+	"github.com/driftless-raft/driftless/internal/operator"
+)
+
+// Flags say which cluster a command is for, and how long it may take.
+type Flags struct {
+	Context string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context of the cluster to use: see 'driftless context list' (the current one)."`
+	Proxy   string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or none (that of HTTPS_PROXY, then directly)."`
+	Timeout time.Duration `default:"10s" placeholder:"TIME" help:"${timeout} (${default})."`
+	JSON    bool          `help:"Print JSON, one object per line."`
+
+	Needs `kong:"-"`
+	steps *operator.StepTimeout // cancels the command when a step times out
+}
+
+// Needs are set by a command itself, before it connects.
+type Needs struct {
+	WaitForServers bool              // don't fail if no server can be reached yet
+	TimeoutPerStep bool              // the timeout applies to each step, since the total depends on the amount of data
+	Endless        bool              // the command runs until it is interrupted, and reports delays itself
+	Paged          bool              // a pager may hold the command up, which is no delay to report
+	Progress       func() string     // says how far a slow command is; called concurrently
+	NamedServers   []operator.Server // if set, these replace the context's servers
+	OnlyCluster    uint64            // other clusters are refused; 0: any
+	NewVoter       uint32            // the ID of a server that has to catch up before the command ends; 0: none
+	// HasRevision is set if the command has a revision as an argument, which is valid only in the context's cluster.
+	HasRevision bool
+}
+
+// withTimeout applies --timeout to a context.
+func (t *Flags) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	switch {
+	case t.Timeout <= 0:
+		return context.WithCancel(ctx)
+	case !t.TimeoutPerStep:
+		return context.WithTimeout(ctx, t.Timeout)
+	}
+	ctx, steps, end := operator.WithStepTimeout(ctx, t.Timeout)
+	t.steps = steps
+	return ctx, end
+}
+
+// chosenContext returns the command's context. If servers are named, only its certificates apply.
+func (t *Flags) chosenContext() (*Context, error) {
+	var named []string
+	for _, one := range t.NamedServers {
+		named = append(named, one.Address)
+	}
+	known, err := LoadContext(t.Context)
+	switch {
+	case len(named) > 0 && errors.Is(err, contexts.ErrNoCluster):
+		return nil, fmt.Errorf("there is no context: run 'driftless context add NAME %s' first, with --ca and --certificate if the servers use TLS", strings.Join(named, " "))
+	case err != nil:
+		return nil, WithRunningClusters(err, nil)
+	case len(named) > 0:
+		known.Name, known.Cluster, known.Servers, known.Directory = "", 0, named, ""
+	}
+	return known, nil
+}
+
+// WithClient calls a function with a client of the cluster, and converts its error into an exit code.
+func (t *Flags) WithClient(s cli.Streams, do func(context.Context, *client.Client, *Context) error) error {
+	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	known, err := t.chosenContext()
+	if err != nil {
+		return s.Fail(cli.ExitUsage, err)
+	}
+	ctx, end := t.withTimeout(interrupted)
+	defer end()
+	if !t.WaitForServers && !t.usesProxy(known) {
+		stop := s.PrintDelayNotices(func() string { return "connecting to " + strings.Join(known.Servers, ", ") })
+		err := known.checkReachable(ctx)
+		stop()
+		if interrupted.Err() != nil {
+			return cli.ExitError(cli.ExitInterrupted)
+		}
+		if err != nil {
+			return s.Fail(cli.ExitUsage, WithRunningClusters(err, known))
+		}
+	}
+	c, err := t.client(known)
+	if err != nil {
+		return s.Fail(cli.ExitUsage, err)
+	}
+	defer func() { _ = c.Close() }() // no request is in flight
+	if remembered := known.Cluster; remembered != 0 {
+		if err := known.SwitchToSuccessor(ctx, s, c, t.HasRevision); err != nil {
+			return s.Fail(cli.ExitRefused, err)
+		}
+		if known.Cluster != remembered {
+			_ = c.Close() // it is for the old cluster alone
+			if c, err = t.client(known); err != nil {
+				return s.Fail(cli.ExitUsage, err)
+			}
+		}
+	}
+	return t.runRequests(interrupted, s, known, func() error {
+		err := do(ctx, c, known)
+		if err == nil {
+			known.PinCluster(interrupted, c)
+		}
+		return err
+	})
+}
+
+// runRequests runs a command's requests and reports their error, with its cause if the cluster is unwell.
+func (t *Flags) runRequests(interrupted context.Context, s cli.Streams, known *Context, do func() error) error {
+	stop := t.diagnoseWhileWaiting(s, known)
+	err := do()
+	cause := stop()
+	if err != nil && interrupted.Err() != nil {
+		return s.Interrupted(err)
+	}
+	_, reported := errors.AsType[cli.ExitError](err)
+	if err != nil && known.CA == "" && strings.Contains(operator.MessageOf(err), "error reading server preface") { // gRPC has no code for it
+		cause = "if the servers use TLS, repeat 'driftless context add' with --ca and --certificate"
+	}
+	err = s.ReportRequestError(err)
+	if reported || !errors.Is(err, cli.ExitError(cli.ExitRefused)) && !errors.Is(err, cli.ExitError(cli.ExitUnknown)) {
+		return err
+	}
+	for _, line := range append(known.CertificateWarnings(), cause) {
+		if line != "" {
+			fmt.Fprintln(s.Err, "driftless: "+line)
+		}
+	}
+	return err
+}
+
+// WithSession is withClient for a procedure of package operator.
+func (t *Flags) WithSession(s cli.Streams, do func(context.Context, *operator.Session) error) error {
+	return t.WithClient(s, func(ctx context.Context, c *client.Client, known *Context) error {
+		target, err := t.TargetOf(known)
+		if err != nil {
+			return err
+		}
+		return do(ctx, &operator.Session{
+			Target: target, Client: c, Previous: t.previous(), Steps: t.steps,
+			Warn:    func(text string) { fmt.Fprintln(s.Err, "driftless: "+text) },
+			Created: func(ctx context.Context, cluster uint64) { t.PinCreatedCluster(ctx, c, cluster) },
+		})
+	})
+}
+
+// previous returns the cluster of the context itself, whatever servers the command names, or nil if it can't be asked.
+func (t *Flags) previous() *operator.Target {
+	known, err := LoadContext(t.Context)
+	if err != nil {
+		return nil
+	}
+	target, err := t.TargetOf(known)
+	if err != nil {
+		return nil
+	}
+	return &target
+}
+
+// TargetOf returns a context's cluster, with its certificates loaded.
+func (t *Flags) TargetOf(known *Context) (operator.Target, error) {
+	security, err := known.TLS()
+	return operator.Target{
+		Name: known.Name, Servers: known.Servers, Cluster: cmp.Or(t.OnlyCluster, known.Cluster),
+		TLS: security, Proxy: t.proxyFor(known),
+	}, err
+}
+
+// client returns a client of a context's cluster.
+func (t *Flags) client(known *Context) (*client.Client, error) {
+	target, err := t.TargetOf(known)
+	if err != nil {
+		return nil, err
+	}
+	return target.NewClient()
+}
+
+// proxyFor returns [client.Config.Proxy] for a context.
+func (t *Flags) proxyFor(known *Context) string {
+	if known.Directory != "" { // the cluster is on this machine
+		return clientconn.NoProxy
+	}
+	return t.Proxy
+}
+
+// usesProxy reports whether connections may go through a proxy, so that a direct one proves nothing.
+func (t *Flags) usesProxy(known *Context) bool {
+	if proxy := t.proxyFor(known); proxy != "" {
+		return proxy != clientconn.NoProxy
+	}
+	return slices.ContainsFunc(known.Servers, func(address string) bool { return clientconn.EnvironmentProxy(address) != nil })
+}
+
+// checkReachable returns an error if nothing listens at any of the servers' addresses.
+func (c *Context) checkReachable(ctx context.Context) error {
+	if c.Directory != "" {
+		return localstate.Await(ctx, c.Directory)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	reached := make(chan error, len(c.Servers))
+	for _, address := range c.Servers {
+		go func() {
+			connection, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+			if err == nil {
+				_ = connection.Close()
+			}
+			reached <- err
+		}()
+	}
+	var cause error
+	for range c.Servers {
+		if cause = <-reached; cause == nil {
+			return nil
+		}
+	}
+	whose := "these servers"
+	if c.Name != "" {
+		whose = "the servers of " + c.Name
+	}
+	return fmt.Errorf("none of %s can be reached: %s (%w)", whose, strings.Join(c.Servers, ", "), cause)
+}

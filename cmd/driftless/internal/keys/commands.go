@@ -1,0 +1,264 @@
+// Package keys is `driftless kv` and `driftless bench`, the commands that read and write keys.
+package keys
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/operator"
+)
+
+// Command is `driftless kv`.
+type Command struct {
+	Put   putCommand    `cmd:"" aliases:"set" help:"Store a value."`
+	Get   getCommand    `cmd:"" help:"Print a value."`
+	Del   deleteCommand `cmd:"" aliases:"delete,rm" help:"Remove a key."`
+	Cas   casCommand    `cmd:"" help:"Store a value if the key has the expected revision."`
+	List  listCommand   `cmd:"" aliases:"ls" help:"Print keys and values, sorted by key."`
+	Watch watchCommand  `cmd:"" help:"Print each change as it happens, or all since a revision."`
+}
+
+// An item is a key with its value and revision. A value that is not UTF-8 is in base64, as over HTTP.
+type item struct {
+	Key      string  `json:"key"`               // the key
+	Value    *string `json:"value,omitempty"`   // the value, if it is UTF-8
+	Base64   []byte  `json:"base64,omitempty"`  // the value, if it is not
+	Revision uint64  `json:"revision"`          // of its last change
+	Deleted  bool    `json:"deleted,omitempty"` // only in a watch: it was removed
+}
+
+func itemOf(from *client.Item, withValue bool) *item {
+	i := &item{Key: from.Key, Revision: from.Revision}
+	switch {
+	case !withValue:
+	case utf8.Valid(from.Value):
+		text := string(from.Value)
+		i.Value = &text
+	default:
+		i.Base64 = from.Value
+	}
+	return i
+}
+
+// WriteText writes an item on a line of its own, whatever its value holds.
+func (i *item) WriteText(out io.Writer) {
+	switch {
+	case i.Value != nil:
+		fmt.Fprintf(out, "%s\t%s\n", quoteIfNeeded(i.Key), quoteIfNeeded(*i.Value))
+	case i.Base64 != nil:
+		fmt.Fprintf(out, "%s\t%q\n", quoteIfNeeded(i.Key), i.Base64)
+	default:
+		fmt.Fprintln(out, quoteIfNeeded(i.Key))
+	}
+}
+
+// quoteIfNeeded quotes a text that is empty or has characters that need escaping.
+func quoteIfNeeded(text string) string {
+	quoted := strconv.Quote(text)
+	if text != "" && quoted == `"`+text+`"` {
+		return text
+	}
+	return quoted
+}
+
+// A writeResult is the output of `kv put`, `kv del` and `kv cas`.
+type writeResult struct {
+	Key      string `json:"key"`      // the key
+	Done     bool   `json:"done"`     // false: del found no key, or cas another revision than expected
+	Revision uint64 `json:"revision"` // of the change or, if there was none, of the key's item; 0: there is none
+	message  string
+}
+
+func (c *writeResult) WriteText(out io.Writer) { fmt.Fprintln(out, c.message) }
+
+// printWrite prints the result of a write, and returns the exit code.
+func printWrite(s cli.Streams, asJSON bool, c *writeResult) error {
+	if err := s.Print(asJSON, c); err != nil {
+		return err
+	}
+	if !c.Done {
+		return cli.ExitError(cli.ExitFailed)
+	}
+	return nil
+}
+
+type putCommand struct {
+	Key           string  `arg:"" help:"Key: 1 to 1,024 bytes of UTF-8."`
+	Value         *string `arg:"" optional:"" help:"Value of up to 1 MiB; read from standard input if omitted. Quote variables: an unset one is no value."`
+	connect.Flags `embed:""`
+}
+
+// Help returns the long description for `driftless kv put --help`.
+func (putCommand) Help() string {
+	return `Empty standard input replaces a value only if it is an empty file: '' stores an empty value.
+In a 'while read' loop, an omitted value would be read from the loop's input.
+A value that looks like a flag goes after --.
+If a program that writes to standard input fails half way, its part is stored: write to a file first.`
+}
+
+// Run stores a value.
+func (p *putCommand) Run(s cli.Streams) error {
+	value, unintended, err := readValue(s, p.Value)
+	if err != nil {
+		return err
+	}
+	return p.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
+		var revision uint64
+		if unintended {
+			revision, err = putEmptyWithoutLoss(ctx, s, c, p.Key)
+		} else {
+			revision, err = c.Put(ctx, p.Key, value)
+		}
+		if err != nil {
+			return err
+		}
+		return printWrite(s, p.JSON, &writeResult{Key: p.Key, Done: true, Revision: revision, message: fmt.Sprintf("stored at revision %d", revision)})
+	})
+}
+
+type getCommand struct {
+	Key            string `arg:"" help:"The key."`
+	freshnessFlags `embed:""`
+	connect.Flags  `embed:""`
+}
+
+// Run prints a value unchanged. On a terminal it adds a newline.
+func (g *getCommand) Run(s cli.Streams) error {
+	g.Paged = true
+	return g.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
+		found, there, err := c.Get(ctx, g.Key, g.mode())
+		if err != nil {
+			return err
+		}
+		g.warnOfMissedEntries(ctx, s, c, known)
+		if !there {
+			return s.Fail(cli.ExitFailed, fmt.Errorf("there is no key %q", g.Key))
+		}
+		return g.show(s, &found)
+	})
+}
+
+func (g *getCommand) show(s cli.Streams, found *client.Item) error {
+	if g.JSON {
+		return s.Print(true, itemOf(found, true))
+	}
+	out := bufio.NewWriter(s.Out)
+	_, _ = out.Write(found.Value) // flush returns its error
+	if terminal, is := s.Out.(*os.File); is && cli.IsTerminal(terminal) {
+		fmt.Fprintln(out)
+	}
+	return cli.Flush(out)
+}
+
+type deleteCommand struct {
+	Key           string `arg:"" help:"The key."`
+	connect.Flags `embed:""`
+}
+
+// Run removes a key.
+func (d *deleteCommand) Run(s cli.Streams) error {
+	return d.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
+		found, revision, err := c.Delete(ctx, d.Key)
+		if err != nil {
+			return err
+		}
+		message := fmt.Sprintf("removed at revision %d", revision)
+		if !found {
+			message = fmt.Sprintf("there was no key %q", d.Key)
+		}
+		return printWrite(s, d.JSON, &writeResult{Key: d.Key, Done: found, Revision: revision, message: message})
+	})
+}
+
+type casCommand struct {
+	Key           string  `arg:"" help:"The key."`
+	Expected      uint64  `arg:"" help:"Revision that the key must have; 0 if it must not exist."`
+	Value         *string `arg:"" optional:"" help:"New value; read from standard input if omitted."`
+	connect.Flags `embed:""`
+}
+
+// Run stores a value on a condition.
+func (p *casCommand) Run(s cli.Streams) error {
+	value, unintended, err := readValue(s, p.Value)
+	if err != nil {
+		return err
+	}
+	if unintended && p.Expected != 0 { // The revision shows that the caller knows the value that is replaced.
+		fmt.Fprintln(s.Err, "driftless: "+emptyValueWarning)
+	}
+	p.HasRevision = p.Expected != 0
+	return p.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
+		swapped, revision, err := c.CompareAndSwap(ctx, p.Key, p.Expected, value)
+		if err != nil {
+			return err
+		}
+		if !swapped { // the command fails, and yet names a revision of this cluster
+			known.PinCluster(ctx, c)
+		}
+		message := fmt.Sprintf("stored at revision %d", revision)
+		switch {
+		case !swapped && revision == 0:
+			message = fmt.Sprintf("not stored: there is no key %q", p.Key)
+		case !swapped:
+			message = fmt.Sprintf("not stored: %q has revision %d", p.Key, revision)
+		}
+		return printWrite(s, p.JSON, &writeResult{Key: p.Key, Done: swapped, Revision: revision, message: message})
+	})
+}
+
+type listCommand struct {
+	Prefix         string `arg:"" optional:"" help:"Prefix of the keys (all keys)."`
+	Keys           bool   `help:"Print keys without values."`
+	freshnessFlags `embed:""`
+	connect.Flags  `embed:""`
+}
+
+// Help returns the long description for `driftless kv list --help`.
+func (listCommand) Help() string {
+	return `Beyond 1,000 keys or about 1 MiB, the keys are read at different moments. So a watch after the highest
+revision in the list can miss changes. To miss none, note the revision of 'driftless cluster status'
+first, list without --stale, and watch after that revision.`
+}
+
+// Run prints items page by page. Concurrent changes may or may not appear.
+func (l *listCommand) Run(s cli.Streams) error {
+	l.Paged = true
+	return l.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
+		question := client.Range{Prefix: l.Prefix, KeysOnly: l.Keys, Freshness: l.mode()}
+		for cluster := uint64(0); ; {
+			page, err := c.Range(ctx, question)
+			if err != nil && question.After != "" {
+				return operator.Partial(errors.New("the list is incomplete: " + operator.MessageOf(err)))
+			}
+			if err != nil {
+				return err
+			}
+			if cluster = cmp.Or(cluster, page.Cluster); page.Cluster != cluster {
+				return operator.Partial(errors.New("the list is incomplete, because another cluster has replaced the one that it began with"))
+			}
+			out := bufio.NewWriter(s.Out)
+			for i := range page.Items {
+				cli.Show(out, l.JSON, itemOf(&page.Items[i], !l.Keys))
+				question.After = page.Items[i].Key
+			}
+			if err := cli.Flush(out); err != nil {
+				return err
+			}
+			if page.More {
+				continue
+			}
+			l.warnOfMissedEntries(ctx, s, c, known)
+			return nil
+		}
+	})
+}

@@ -1,0 +1,56 @@
+package keys
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/clusterview"
+)
+
+// freshnessFlags holds the flags that choose the kind of read.
+type freshnessFlags struct {
+	Lease bool           `xor:"freshness" help:"Let the leader answer from its lease, if it has one. Linearizable as long as clock drift stays within its --clock-error."`
+	Stale *time.Duration `xor:"freshness" placeholder:"TIME" help:"Read from any server, accepting data up to TIME old, such as 5s, or of any age with 0."`
+}
+
+func (f *freshnessFlags) mode() client.Freshness {
+	switch {
+	case f.Stale != nil:
+		return client.Stale(*f.Stale)
+	case f.Lease:
+		return client.Lease
+	}
+	return client.Linearizable
+}
+
+// warnOfMissedEntries warns if a stale read may have missed acknowledged changes. That is no failure: the caller has
+// accepted old data, and an outage is when it needs them.
+func (f *freshnessFlags) warnOfMissedEntries(ctx context.Context, s cli.Streams, c *client.Client, known *connect.Context) {
+	if entries := f.missedEntries(ctx, c, known); entries > 0 {
+		fmt.Fprintln(s.Err, "driftless: "+clusterview.UnappliedWarning(entries))
+	}
+}
+
+// missedEntries returns how many unapplied entries a stale read may have missed. Other reads miss none.
+func (f *freshnessFlags) missedEntries(ctx context.Context, c *client.Client, known *connect.Context) uint64 {
+	if f.Stale == nil {
+		return 0
+	}
+	own := known.Cluster
+	if own == 0 {
+		asking, end := context.WithTimeout(ctx, clusterview.StatusTimeout)
+		defer end()
+		page, _ := c.Range(asking, client.Range{Limit: 1, KeysOnly: true, Freshness: client.Stale(0)}) // 0 without one
+		own = page.Cluster
+	}
+	isForeign := func(answer *api.StatusResponse) bool { return own != 0 && answer.GetCluster() != own }
+	// One answer that names a leader settles it, so a silent server delays no read.
+	answers := clusterview.StatusOfEach(ctx, c, known.Servers, func(answer *api.StatusResponse) bool { return answer.GetLeader() != 0 && !isForeign(answer) })
+	return clusterview.UnappliedByAny(slices.DeleteFunc(answers, isForeign))
+}

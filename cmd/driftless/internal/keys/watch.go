@@ -1,0 +1,103 @@
+package keys
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/operator"
+)
+
+type watchCommand struct {
+	Prefix  string  `arg:"" optional:"" help:"Prefix of the keys (all keys)."`
+	After   *uint64 `placeholder:"REVISION" help:"Start with the changes after this revision, if the cluster still has all of them. 0 starts with the first change."`
+	Cluster string  `placeholder:"NUMBER" help:"Number of the cluster that the revision belongs to, as 'driftless cluster status' prints it. Another cluster is refused."`
+	Context string  `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context of the cluster to use: see 'driftless context list' (the current one)."`
+	Proxy   string  `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or none (that of HTTPS_PROXY, then directly)."`
+	JSON    bool    `help:"Print JSON, one object per line."`
+}
+
+// Run prints changes until Ctrl-C.
+func (w *watchCommand) Run(s cli.Streams) error {
+	after := client.Now
+	if w.After != nil {
+		after = *w.After
+	}
+	which := connect.Flags{Context: w.Context, Proxy: w.Proxy}
+	which.Needs = connect.Needs{Endless: true, HasRevision: w.After != nil && after != 0}
+	if w.Cluster != "" {
+		var err error
+		if which.OnlyCluster, err = strconv.ParseUint(w.Cluster, 16, 64); err != nil || which.OnlyCluster == 0 {
+			return s.Fail(cli.ExitUsage, fmt.Errorf("--cluster is %q, and must be a number in hexadecimal, as 'driftless cluster status' prints it", w.Cluster))
+		}
+	}
+	return which.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
+		ctx, end := context.WithCancel(ctx)
+		reported := make(chan struct{})
+		go func() { defer close(reported); reportSilence(ctx, s.Err, c) }()
+		defer func() { end(); <-reported }()
+		// A watch never ends with success, and a later one may continue from its revisions.
+		pin := sync.OnceFunc(func() {
+			if which.OnlyCluster == 0 || known.Cluster == 0 && known.Successor(ctx, c) == which.OnlyCluster { // --cluster may name a minority
+				known.PinCluster(ctx, c)
+			}
+		})
+		for event, err := range c.Watch(ctx, w.Prefix, after) {
+			if err != nil {
+				return err
+			}
+			pin()
+			out := bufio.NewWriter(s.Out)
+			shown := itemOf(&event.Item, !event.Deleted)
+			shown.Deleted = event.Deleted
+			switch {
+			case w.JSON:
+				cli.WriteJSON(out, shown)
+			case event.Deleted:
+				fmt.Fprintf(out, "%d\tdel\t%s\n", event.Revision, quoteIfNeeded(event.Key))
+			default:
+				fmt.Fprintf(out, "%d\tput\t", event.Revision)
+				shown.WriteText(out)
+			}
+			if err := cli.Flush(out); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+const (
+	silenceCheckEvery = 10 * time.Second
+	silenceCheckTime  = 5 * time.Second // a healthy cluster answers within this time
+)
+
+// reportSilence prints a notice when the cluster stops answering, and when it answers again. The watch itself keeps
+// waiting.
+func reportSilence(ctx context.Context, to io.Writer, c *client.Client) {
+	for silent := false; ; {
+		asking, end := context.WithTimeout(ctx, silenceCheckTime)
+		_, _, err := c.Get(asking, "driftless", client.Linearizable)
+		end()
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err != nil && !silent:
+			fmt.Fprintf(to, "driftless: no server sends changes at the moment: %s\n", operator.MessageOf(err))
+		case err == nil && silent:
+			fmt.Fprintln(to, "driftless: the cluster answers again")
+		}
+		silent = err != nil
+		if !environment.Sleep(ctx, silenceCheckEvery) {
+			return
+		}
+	}
+}

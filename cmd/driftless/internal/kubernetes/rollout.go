@@ -1,0 +1,318 @@
+// Package kubernetes is `driftless cluster rollout`, which replaces the pods of the Helm chart, and the part of the
+// Kubernetes API that it needs. It stops a running server only while no other voter is missing.
+package kubernetes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/operator"
+)
+
+// Kubernetes' own rolling update of a StatefulSet with the policy Parallel deletes a pod whatever the state of the pods
+// with lower numbers, and ignores the disruption budget. So the chart turns that update off, and this command
+// replaces the pods. It keeps no state: each step is decided from what Kubernetes and the servers say then.
+
+const (
+	rolloutInterval    = 2 * time.Second
+	rolloutStepTimeout = time.Minute
+)
+
+type RolloutCommand struct {
+	StatefulSet  string        `arg:"" help:"Name of the servers' StatefulSet."`
+	ReadyAddress string        `default:":7500" placeholder:"HOST:PORT" help:"Address that answers HTTP with 200 while all pods are ready and none is left to replace (${default})."`
+	Prepare      bool          `help:"Only remove the settings of Kubernetes' own rolling update from the StatefulSet, and exit."`
+	Hold         bool          `help:"Only save a partition that an operator has set, so that an upgrade does not overwrite it, and exit."`
+	Await        time.Duration `placeholder:"DURATION" help:"Replace nothing, and exit with 0 when the rollout is complete or needs an operator, or after this time."`
+}
+
+// Run replaces outdated pods until a signal ends the process.
+func (r *RolloutCommand) Run(s cli.Streams) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	kubernetes, err := connectToKubernetes()
+	if err != nil {
+		return s.Fail(cli.ExitUsage, err)
+	}
+	switch {
+	case r.Prepare:
+		err = r.prepare(ctx, kubernetes)
+	case r.Hold:
+		err = r.hold(ctx, kubernetes)
+	case r.Await != 0:
+		r.await(ctx, kubernetes, s)
+	default:
+		err = r.follow(ctx, kubernetes, s)
+	}
+	if err != nil {
+		return s.Fail(cli.ExitFailed, err)
+	}
+	return nil
+}
+
+// follow takes one step after the other and prints each change of state. Helm and Argo CD wait for its readiness.
+func (r *RolloutCommand) follow(ctx context.Context, k *kubernetesAPI, s cli.Streams) error {
+	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", r.ReadyAddress)
+	if err != nil {
+		return err
+	}
+	var complete atomic.Bool
+	probes := &http.Server{ReadHeaderTimeout: rolloutStepTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if !complete.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})}
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = probes.Serve(listener) }) // it ends with Close
+	defer serving.Wait()
+	defer probes.Close() //nolint:errcheck // the process ends
+
+	for last := ""; ; {
+		action, err := r.step(ctx, k)
+		complete.Store(action.none() && err == nil)
+		if state := rolloutState(action, err); state != last && ctx.Err() == nil {
+			last = state
+			fmt.Fprintln(s.Err, time.Now().UTC().Format(time.RFC3339), state)
+		}
+		if !environment.Sleep(ctx, rolloutInterval) {
+			return nil
+		}
+	}
+}
+
+// A rolloutAction is the next thing to do. At most one field is set.
+type rolloutAction struct {
+	change  *statefulSetChange
+	replace *serverPod
+}
+
+func (a rolloutAction) none() bool { return a == rolloutAction{} }
+
+// A stuckError is an obstacle that is unlikely to pass without an operator.
+type stuckError struct{ error }
+
+func rolloutState(action rolloutAction, obstacle error) string {
+	switch {
+	case obstacle != nil:
+		return "waiting: " + obstacle.Error()
+	case action.none():
+		return "all pods are up to date and ready"
+	case action.replace != nil:
+		return "replacing " + action.replace.name
+	case action.change.currentRevision != "":
+		return "new pods get revision " + action.change.currentRevision
+	default:
+		return fmt.Sprintf("the partition is %d, as an operator has set it", action.change.partition)
+	}
+}
+
+// step takes at most one action, and returns it. An error names the obstacle; neither means that nothing is left to do.
+func (r *RolloutCommand) step(ctx context.Context, k *kubernetesAPI) (rolloutAction, error) {
+	ctx, cancel := context.WithTimeout(ctx, rolloutStepTimeout)
+	defer cancel()
+	set, action, err := r.plan(ctx, k)
+	switch {
+	case action.change != nil:
+		err = k.change(ctx, set, action.change)
+	case action.replace != nil:
+		err = k.remove(ctx, action.replace)
+	}
+	return action, err
+}
+
+// plan reads the StatefulSet and the pods that it is to have, and decides on the next action.
+func (r *RolloutCommand) plan(ctx context.Context, k *kubernetesAPI) (*statefulSet, rolloutAction, error) {
+	set, err := k.statefulSet(ctx, r.StatefulSet)
+	if err != nil {
+		return nil, rolloutAction{}, err
+	}
+	kept, err := set.kept()
+	if err != nil {
+		return nil, rolloutAction{}, err
+	}
+	var pods []serverPod
+	for id := uint32(1); id <= set.Spec.Replicas; id++ {
+		p, err := k.pod(ctx, r.StatefulSet, id, set.Status.UpdateRevision)
+		if err != nil {
+			return nil, rolloutAction{}, err
+		}
+		p.outdated = p.outdated && id > kept
+		pods = append(pods, p)
+	}
+	ask := func() (*clusterview.Status, error) { return CurrentStatus(ctx) }
+	action, err := nextAction(os.Getenv(rolloutVariable), set, pods, ask)
+	return set, action, err
+}
+
+// nextAction decides for the rollout of this name. The pods are in the order of their IDs.
+func nextAction(name string, set *statefulSet, pods []serverPod, ask func() (*clusterview.Status, error)) (rolloutAction, error) {
+	switch {
+	case set.Status.ObservedGeneration < set.Metadata.Generation:
+		return rolloutAction{}, errors.New("the StatefulSet has just changed")
+	case set.held() && set.advanceRevision() != nil:
+		return rolloutAction{change: set.advanceRevision()}, nil
+	}
+	action, err := nextReplacement(set, pods, ask)
+	if err == nil && set.Metadata.Annotations[rolloutAnnotation] != name {
+		// The pod of the previous upgrade runs until the new one is ready, and may still have the old settings. It does
+		// name obstacles, because 'kubectl logs' shows the older pod of a Deployment.
+		return rolloutAction{}, errors.New("the next step is up to the newest pod of this Deployment")
+	}
+	return action, err
+}
+
+// nextReplacement decides who replaces which pod: the rollout itself, or Kubernetes under an operator's partition.
+func nextReplacement(set *statefulSet, pods []serverPod, ask func() (*clusterview.Status, error)) (rolloutAction, error) {
+	if !set.held() && !set.onDelete() {
+		return leaveToKubernetes(set, pods)
+	}
+	next, err := nextPod(pods, ask)
+	if next == nil || set.operatorsPartition() == 0 {
+		return rolloutAction{replace: next}, err
+	}
+	if slices.ContainsFunc(pods[next.id:], func(p serverPod) bool { return p.outdated }) {
+		return rolloutAction{}, fmt.Errorf("server %d is missing, and with a partition Kubernetes would replace another first", next.id)
+	}
+	kept, err := set.kept()
+	if err != nil {
+		return rolloutAction{}, err
+	}
+	return rolloutAction{change: &statefulSetChange{partition: kept, savedPartition: kept}}, nil
+}
+
+// leaveToKubernetes decides while an operator's partition is in force. It replaces no pod, since Kubernetes might take
+// another at the same moment.
+func leaveToKubernetes(set *statefulSet, pods []serverPod) (rolloutAction, error) {
+	if change := set.followOperator(); change != nil {
+		return rolloutAction{change: change}, nil
+	}
+	for i := range pods {
+		if p := &pods[i]; !p.present || !p.ready {
+			return rolloutAction{}, notReady(p)
+		}
+	}
+	if slices.ContainsFunc(pods, func(p serverPod) bool { return p.outdated }) {
+		return rolloutAction{}, fmt.Errorf("the partition is %d, so Kubernetes replaces the pods", set.partition())
+	}
+	return rolloutAction{}, nil
+}
+
+func notReady(p *serverPod) error {
+	err := fmt.Errorf("pod %s is not ready", p.name)
+	if p.stuck {
+		return stuckError{err}
+	}
+	return err
+}
+
+// CurrentStatus asks the servers of the current context. It reads the context anew, since an upgrade may change it.
+func CurrentStatus(ctx context.Context) (*clusterview.Status, error) {
+	known, err := connect.LoadContext("")
+	if err != nil {
+		return nil, err
+	}
+	own, err := new(connect.Flags).TargetOf(known)
+	if err != nil {
+		return nil, err
+	}
+	session, err := operator.Open(own)
+	if err != nil {
+		return nil, err
+	}
+	defer session.Close()
+	return session.Status(ctx)
+}
+
+// nextPod chooses the pod to replace: one whose server does not run, or else one that leaves no other server missing.
+// An error names the obstacle; neither means that nothing is left to do.
+func nextPod(pods []serverPod, ask func() (*clusterview.Status, error)) (*serverPod, error) {
+	if next := podToRegainQuorum(pods); next != nil {
+		return next, nil
+	}
+	var next *serverPod
+	for i := range pods {
+		switch p := &pods[i]; {
+		case !p.present, !p.outdated && !p.ready: // the new template may be the cause, so no other pod gets it
+			return nil, notReady(p)
+		case p.outdated && (next == nil || next.running):
+			next = p
+		}
+	}
+	if next == nil || !next.running {
+		return next, nil
+	}
+	status, err := ask()
+	if err != nil {
+		err = fmt.Errorf("no server answers (after a change of tls.source, delete the servers' pods together): %w", err)
+		return nil, stuckError{err}
+	}
+	if status.Leader == 0 || !status.Settled {
+		return nil, errors.New("the cluster has no leader, or its members are being changed")
+	}
+	switch missing := missingServers(pods, status); {
+	case len(missing) == 0:
+		return next, nil
+	case len(missing) == 1 && int(missing[0]) <= len(pods) && pods[missing[0]-1].outdated && !catchesUp(status, missing[0]):
+		return &pods[missing[0]-1], nil
+	default:
+		return nil, fmt.Errorf("these servers are missing: %v; see 'driftless cluster status'", missing)
+	}
+}
+
+// catchesUp reports whether a missing server is a learner that follows the leader. An upgrade that also adds servers
+// starts them with the old revision, and one that is interrupted while it joins gets no vote.
+func catchesUp(status *clusterview.Status, id uint32) bool {
+	for i := range status.Servers {
+		if s := &status.Servers[i]; s.ID == id {
+			return s.Part == "learner" && s.Term == status.Term
+		}
+	}
+	return false
+}
+
+// podToRegainQuorum returns an outdated pod that does not run, if no pod is ready and all updated ones run. Those can't
+// become ready alone, so waiting for them would never end. This repairs pods that were deleted right after an upgrade,
+// and came back before the revision was advanced.
+func podToRegainQuorum(pods []serverPod) *serverPod {
+	if slices.ContainsFunc(pods, func(p serverPod) bool { return p.ready || !p.present || !p.outdated && !p.running }) {
+		return nil
+	}
+	if i := slices.IndexFunc(pods, func(p serverPod) bool { return !p.running }); i >= 0 {
+		return &pods[i]
+	}
+	return nil
+}
+
+// missingServers lists the servers that a majority can't rely on. Readiness alone does not tell: the pod of a lost
+// node counts as ready for most of a minute, and a voter that was scaled away has no pod, or will have none soon.
+func missingServers(pods []serverPod, status *clusterview.Status) []uint32 {
+	var missing []uint32
+	for i := range pods {
+		if !pods[i].ready {
+			missing = append(missing, pods[i].id)
+		}
+	}
+	for i := range status.Servers {
+		s := &status.Servers[i]
+		follows := (s.Role == "leader" || s.Role == "follower") && s.Term == status.Term
+		if s.Part != "learner" && (!follows || int(s.ID) > len(pods)) && !slices.Contains(missing, s.ID) {
+			missing = append(missing, s.ID)
+		}
+	}
+	slices.Sort(missing)
+	return missing
+}

@@ -1,0 +1,90 @@
+package local
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/soak"
+	"github.com/driftless-raft/driftless/internal/verdict"
+)
+
+// SoakCommand is `driftless soak`.
+type SoakCommand struct {
+	For   time.Duration `default:"15m" placeholder:"TIME" help:"How long to run (${default}). A step that has begun is completed."`
+	Every time.Duration `default:"10s" placeholder:"TIME" help:"Pause before each step (${default})."`
+	Rate  int           `default:"10" placeholder:"N" help:"Approximate limit of writes per second, and of reads: 1 to 10,000 (${default})."`
+	From  string        `type:"existingfile" placeholder:"FILE" help:"Older driftless program that the cluster begins with, and is upgraded from."`
+	Only  []string      `placeholder:"STEP" help:"Do only these steps, after any upgrade."`
+	Seed  *uint64       `placeholder:"N" help:"Seed for the choice of steps and servers (a random one). Timing still depends on the machine."`
+	Keep  bool          `help:"Keep the servers' settings, logs, profiles and data even if no check fails."`
+	JSON  bool          `help:"Print one JSON object at the end, and the line for each step on standard error."`
+}
+
+// Help returns the long description for `driftless soak --help`.
+func (SoakCommand) Help() string {
+	return `Three servers run with TLS in a temporary directory, while writers, readers and watchers are checked.
+No other cluster, disk or clock is touched. Ctrl-C ends the run with a report.
+
+The steps are ` + strings.Join(soak.StepNames(), ", ") + `.
+
+Exit codes: 0 passed, 1 a check has failed, 2 bad usage, 4 this machine could not do a step,
+130 interrupted before any check failed.`
+}
+
+// Validate is called by kong.
+func (c *SoakCommand) Validate() error {
+	switch {
+	case c.For <= 0:
+		return fmt.Errorf("--for is %v, and must be positive", c.For)
+	case c.Every < 0 || c.Every >= c.For:
+		return fmt.Errorf("--every is %v, and must be from 0 to less than --for (%v)", c.Every, c.For)
+	case c.Rate < 1 || c.Rate > 10_000:
+		return fmt.Errorf("--rate is %d, and must be from 1 to 10,000", c.Rate)
+	}
+	for _, name := range c.Only {
+		if !slices.Contains(soak.StepNames(), name) {
+			return fmt.Errorf("there is no step %q: choose from %s", name, strings.Join(soak.StepNames(), ", "))
+		}
+	}
+	return nil
+}
+
+// A soakResult is the output of `soak`.
+type soakResult struct{ *soak.Report }
+
+func (r soakResult) WriteText(out io.Writer) { r.WriteText(out) }
+
+// Run runs a soak, and prints its report.
+func (c *SoakCommand) Run(s cli.Streams) error {
+	program, err := os.Executable()
+	if err != nil {
+		return s.Fail(cli.ExitRefused, err)
+	}
+	options := &soak.Options{
+		Program: program, From: c.From, Environment: withoutSettings(os.Environ()), NoDisks: soak.EnterMountNamespace(program),
+		For: c.For, Every: c.Every, Rate: c.Rate, Seed: rand.Uint64N(1_000_000), Only: c.Only, Keep: c.Keep, Calendar: s.Out,
+	}
+	if c.Seed != nil {
+		options.Seed = *c.Seed
+	}
+	if c.JSON {
+		options.Calendar = s.Err
+	}
+	signal.Ignore(syscall.SIGPIPE) // the run must clean up even if the calendar's reader has exited
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	report := soak.Run(ctx, options)
+	if err := s.Print(c.JSON, soakResult{report}); err != nil {
+		return err
+	}
+	return map[string]error{verdict.Failed: cli.ExitError(cli.ExitFailed), soak.Broken: cli.ExitError(cli.ExitRefused), verdict.Interrupted: cli.ExitError(cli.ExitInterrupted)}[report.Verdict]
+}

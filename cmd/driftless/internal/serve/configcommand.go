@@ -1,0 +1,119 @@
+package serve
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+)
+
+// ConfigCommand is `driftless config`.
+type ConfigCommand struct {
+	Check   configCheck   `cmd:"" help:"Check a settings file without starting a server."`
+	Example configExample `cmd:"" help:"Print a file that lists all settings."`
+}
+
+type configCheck struct {
+	File     settingsFile `arg:"" placeholder:"FILE" help:"Settings file (YAML)."`
+	JSON     bool         `help:"Print one JSON object instead of a sentence."`
+	Strict   bool         `help:"Exit with code 2 after a warning, too."`
+	Settings `embed:""`
+}
+
+// Validate is called by kong.
+func (c *configCheck) Validate() error { return c.validate() }
+
+// Run checks what can be checked without starting a server.
+func (c *configCheck) Run(s cli.Streams) error {
+	if _, err := c.configuration(slog.New(slog.DiscardHandler)); err != nil {
+		return s.Fail(cli.ExitUsage, err)
+	}
+	if err := c.certificates.Check(time.Now(), certificates.UnusableWithPeers); err != nil {
+		return s.Fail(cli.ExitUsage, err)
+	}
+	warnings := append(c.certificates.Warnings(), c.settingWarnings()...)
+	for _, warning := range warnings {
+		fmt.Fprintln(s.Err, "driftless: "+warning)
+	}
+	if c.Strict && len(warnings) > 0 {
+		return cli.ExitError(cli.ExitUsage)
+	}
+	return s.Print(c.JSON, &configCheckResult{string(c.File), warnings})
+}
+
+// A configCheckResult is the output of `config check` for a valid file. Errors go to standard error.
+type configCheckResult struct {
+	File     string   `json:"file"`               // the valid settings file
+	Warnings []string `json:"warnings,omitempty"` // what needs attention
+}
+
+func (g *configCheckResult) WriteText(out io.Writer) {
+	fmt.Fprintf(out, "%s: the settings are valid\n", g.File)
+}
+
+type configExample struct{}
+
+// Run prints a file that lists all settings.
+func (configExample) Run(s cli.Streams, k *kong.Kong) error {
+	out := bufio.NewWriter(s.Out)
+	fmt.Fprint(out, "# Settings of a server: driftless serve --config FILE\n"+
+		"# Each is also a flag, and a variable: election-timeout, --election-timeout, DRIFTLESS_ELECTION_TIMEOUT.\n"+
+		"# Flags have precedence over variables, and those over this file.\n")
+	group := ""
+	for _, flag := range cli.CommandNode(k, "serve").Flags {
+		if !IsSetting(flag) {
+			continue
+		}
+		if flag.Group.Title != group {
+			group = flag.Group.Title
+			fmt.Fprintf(out, "\n## %s\n", group)
+		}
+		fmt.Fprintln(out)
+		for line := range strings.Lines(wrap(flag.Help, 88)) {
+			fmt.Fprintf(out, "# %s\n", strings.TrimSpace(line))
+		}
+		writeField(out, flag)
+	}
+	return cli.Flush(out)
+}
+
+// writeField writes a setting's default, or a placeholder in a comment.
+func writeField(out io.Writer, flag *kong.Flag) {
+	switch {
+	case flag.HasDefault:
+		fmt.Fprintf(out, "%s: %s\n", flag.Name, flag.Default)
+	case flag.IsBool():
+		fmt.Fprintf(out, "%s: false\n", flag.Name)
+	case flag.IsMap():
+		fmt.Fprintf(out, "#%s:\n#  1: HOST:PORT\n#  2: HOST:PORT\n", flag.Name)
+	default:
+		fmt.Fprintf(out, "#%s: %s\n", flag.Name, flag.PlaceHolder)
+	}
+}
+
+// wrap breaks a text into lines of at most width characters.
+func wrap(text string, width int) string {
+	var wrapped strings.Builder
+	column := 0
+	for word := range strings.FieldsSeq(text) {
+		switch {
+		case column == 0:
+		case column+1+len(word) > width:
+			wrapped.WriteByte('\n')
+			column = 0
+		default:
+			wrapped.WriteByte(' ')
+			column++
+		}
+		wrapped.WriteString(word)
+		column += len(word)
+	}
+	return wrapped.String()
+}

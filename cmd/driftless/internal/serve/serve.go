@@ -1,0 +1,153 @@
+// Package serve is `driftless serve` and `driftless config`: a server's settings, and its life as a process.
+package serve
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/gctuning"
+	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
+)
+
+// Command is `driftless serve`.
+type Command struct {
+	Config     settingsFile `placeholder:"FILE" help:"Settings file (YAML): see 'driftless config example'."`
+	WithParent bool         `hidden:"" help:"Exit when standard input is closed, and leave Ctrl-C to the parent process."`
+	Settings   `embed:""`
+}
+
+// Help returns the long description for `driftless serve --help`.
+func (Command) Help() string {
+	return `Each setting is a flag, an environment variable (--log-level: DRIFTLESS_LOG_LEVEL) and a field
+of the settings file (log-level), in this order of precedence. A server with an empty data
+directory waits for 'driftless cluster bootstrap', 'restore', 'add' or 'replace', unless --join
+names a cluster.
+
+On SIGTERM or Ctrl-C the server transfers leadership and stops; a second signal stops it at once.
+SIGHUP reloads nothing: it stops a server that was started in a terminal without nohup;
+others ignore it.
+
+Exit codes: 0 stopped, 1 it could not start or continue, 2 invalid settings,
+130 stopped at once.`
+}
+
+// Validate is called by kong.
+func (c *Command) Validate() error { return c.validate() }
+
+// transferTimeout limits the leadership transfer at shutdown.
+const transferTimeout = 5 * time.Second
+
+// errOrphaned: the parent process has ended.
+var errOrphaned = errors.New("standard input has ended")
+
+// Run serves until a signal arrives or the server fails.
+func (c *Command) Run(s cli.Streams) error {
+	logger, level := c.logger(s.Err)
+	for _, warning := range c.settingWarnings() {
+		logger.Warn("a setting needs attention", "problem", warning)
+	}
+	configuration, err := c.configuration(logger)
+	if err == nil {
+		err = c.certificates.Check(time.Now(), certificates.Unusable)
+	}
+	if err != nil {
+		return s.Fail(cli.ExitUsage, err)
+	}
+	signal.Ignore(syscall.SIGPIPE) // the reader of the log may exit before the server
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, c.signals()...)
+	defer signal.Stop(signals)
+	defer c.handleHangups(signals, logger)()
+	defer gctuning.Limit()()
+	running, stopAdmin, err := c.startService(configuration, level)
+	if err != nil {
+		return s.Fail(cli.ExitFailed, err)
+	}
+	defer stopAdmin()
+	if err := c.checkPeerCertificate(running); err != nil {
+		return s.Fail(cli.ExitUsage, err)
+	}
+	directory, _ := filepath.Abs(c.Directory) // the server has opened it
+	logger.Info("serving", "clients", running.Address(), "peers", running.Server().Address(), "version", cli.Version(), "core", raft.Fingerprint, "directory", directory)
+	return c.serve(s, running, configuration, signals)
+}
+
+// checkPeerCertificate closes a server whose certificate no peer would accept, unless it is its cluster's only member.
+func (c *Command) checkPeerCertificate(running *service.Service) error {
+	problem := c.certificates.Check(time.Now(), certificates.UnusableWithPeers)
+	if problem == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
+	defer cancel()
+	if status, err := running.Server().Status(ctx); err == nil && len(status.Members) == 1 {
+		return nil
+	}
+	return errors.Join(problem, running.Close(ctx))
+}
+
+// serve does a running server's background work, and closes the server after a signal or a failure.
+func (c *Command) serve(s cli.Streams, running *service.Service, configuration *service.Config, signals <-chan os.Signal) error {
+	logger := configuration.Server.Logger
+	ctx, end := context.WithCancelCause(context.Background())
+	defer end(nil)
+	go c.certificates.LogProblems(ctx, logger)
+	go func() { end(running.Wait()) }()
+	go func() {
+		joiner := operator.Joiner{
+			Service: running, Self: operator.Server{ID: c.ID, Address: c.clientAddress()}, Through: c.Join,
+			Learner: c.Learner, Replace: c.Replace, Wait: c.Wait, TLS: configuration.ForwardTLS, Logger: logger,
+		}
+		if err := joiner.Run(ctx); err != nil {
+			end(err)
+		}
+	}()
+	if c.WithParent {
+		go func() {
+			_, _ = io.Copy(io.Discard, s.In) // however it ends
+			end(errOrphaned)
+		}()
+	}
+	timeout := time.Duration(0)
+	select {
+	case <-ctx.Done():
+	case received := <-signals:
+		logger.Info("handing over and ending; another signal ends this at once", "signal", received.String())
+		timeout = transferTimeout
+		go func() {
+			<-signals
+			os.Exit(cli.ExitInterrupted)
+		}()
+	}
+	cause := context.Cause(ctx)
+	closing, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	if err := running.Close(closing); err != nil {
+		cause = err
+	}
+	if cause != nil && !errors.Is(cause, errOrphaned) {
+		return s.Fail(cli.ExitFailed, cause)
+	}
+	logger.Info("ended")
+	return nil
+}
+
+// signals returns the signals that stop the server. A terminal sends Ctrl-C to all its processes, so a server with a
+// parent leaves that one to the parent.
+func (c *Command) signals() []os.Signal {
+	if c.WithParent {
+		signal.Ignore(os.Interrupt)
+		return []os.Signal{syscall.SIGTERM}
+	}
+	return []os.Signal{os.Interrupt, syscall.SIGTERM}
+}

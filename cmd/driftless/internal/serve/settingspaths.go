@@ -1,0 +1,110 @@
+package serve
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/backups"
+	"github.com/driftless-raft/driftless/internal/userfile"
+	"github.com/driftless-raft/driftless/storage/wal"
+)
+
+// resolvePaths makes the relative paths of a settings file relative to that file. Version 0.6.0 took them relative to
+// the working directory, so a path that exists there is kept, with a warning. So are then those that exist nowhere,
+// and one that can't be created beside the file.
+func resolvePaths(file string, fields map[string]string, command *kong.Node) (warnings []string) {
+	base := filepath.Dir(file)
+	if sameFile(base, ".") || base == "/dev" || strings.HasSuffix(base, "/fd") { // a pipe has no directory
+		return nil
+	}
+	kept, missing := map[string]bool{}, map[string]bool{}
+	for _, flag := range command.Flags {
+		path := fields[flag.Name]
+		if path == "" || filepath.IsAbs(path) || backups.IsURL(path) || !cli.IsPath(flag.Value) {
+			continue
+		}
+		switch beside := filepath.Join(base, path); {
+		case sameFile(path, beside), holdsStore(beside) && !holdsStore(path):
+			fields[flag.Name] = beside
+		case cli.Exists(path):
+			kept[flag.Name] = true
+		case cli.Exists(beside):
+			fields[flag.Name] = beside
+		case userfile.StartsAtHome(path): // It is expanded like a flag.
+		default:
+			missing[flag.Name] = true
+		}
+	}
+	keepsAll := len(kept) > 0
+	for name := range missing {
+		beside := filepath.Join(base, fields[name])
+		if keepsAll || name == "directory" && !canCreate(beside) {
+			kept[name] = true
+			continue
+		}
+		if fields[name] = beside; name == "directory" {
+			whole, _ := filepath.Abs(beside) // the working directory exists
+			warnings = append(warnings, fmt.Sprintf("directory: the data goes to %s, beside the settings file, "+
+				"and not to the working directory as in 0.6.0: write the whole path", whole))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(kept)) {
+		whole, _ := filepath.Abs(fields[name]) // the working directory exists
+		warnings = append(warnings, fmt.Sprintf("%s: %s is taken from the working directory, as in 0.6.0, instead of that of %s: write %s", name, fields[name], file, whole))
+	}
+	return warnings
+}
+
+// canCreate reports whether a directory that does not exist could be created. Only trying shows that on every system.
+func canCreate(directory string) bool {
+	parent := filepath.Dir(directory)
+	for !cli.Exists(parent) && parent != filepath.Dir(parent) {
+		parent = filepath.Dir(parent)
+	}
+	trial, err := os.MkdirTemp(parent, ".driftless-")
+	if err == nil {
+		_ = os.Remove(trial) // An empty directory does no harm.
+	}
+	return err == nil
+}
+
+// namesOldFolder reports whether a null in a settings file is the name of a folder. Released programs took it for one,
+// and what they have stored there must stay in use.
+func namesOldFolder(file, setting, null string) bool {
+	return (setting == "directory" || setting == "backup-to") && null != "" &&
+		(cli.Exists(null) || cli.Exists(filepath.Join(filepath.Dir(file), null)))
+}
+
+// settingWarnings returns the warnings about the settings file, and about folders that were probably not meant.
+func (s *Settings) settingWarnings() []string {
+	warnings := slices.Clone(s.warnings)
+	for _, path := range []string{s.Directory, s.BackupTo} {
+		if slices.Contains(strings.Split(filepath.ToSlash(path), "/"), "~") || strings.EqualFold(filepath.Base(path), "null") {
+			warnings = append(warnings, fmt.Sprintf(
+				"%s is used as it is written, with ~ or null as the name of a folder: move that, and write the whole path", path))
+		}
+	}
+	return warnings
+}
+
+func sameFile(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
+}
+
+// holdsStore reports whether a directory holds a server's data.
+func holdsStore(directory string) bool {
+	entries, _ := os.ReadDir(directory) // none if it is missing, or a file
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		file, is := wal.ParseFile(e.Name())
+		return is && (file.Kind == wal.IdentityFile || file.Kind == wal.SegmentFile)
+	})
+}

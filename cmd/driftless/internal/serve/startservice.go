@@ -1,0 +1,62 @@
+package serve
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/driftless-raft/driftless/admin"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/service"
+)
+
+// traceFlushTimeout limits the export of the remaining spans at shutdown.
+const traceFlushTimeout = time.Second
+
+// startService starts a service and, if they are configured, its admin port, tracing and backups. The returned function
+// stops these three.
+func (s *Settings) startService(configuration *service.Config, level *slog.LevelVar) (*service.Service, func(), error) {
+	ends := func() {}
+	if s.TraceCollector != "" {
+		traces, err := admin.Traces(context.Background(), &admin.TracesConfig{
+			Collector: s.TraceCollector, Server: s.clientAddress(), Version: cli.Version(),
+		})
+		if err != nil {
+			return nil, nil, err
+		}
+		configuration.Tracing, configuration.TraceRate = traces, s.TraceRate
+		ends = func() {
+			ctx, cancel := context.WithTimeout(context.Background(), traceFlushTimeout)
+			defer cancel()
+			_ = traces.Shutdown(ctx) // spans that the collector does not accept are lost
+		}
+	}
+	running, err := service.New(configuration)
+	if err != nil {
+		return nil, ends, err
+	}
+	backupMetrics, stopBackups := s.startBackups(running.Cluster(), s.Directory, configuration.Server.Logger)
+	if s.AdminAddress == "" {
+		return running, func() { stopBackups(); ends() }, nil
+	}
+	shown, err := admin.New(&admin.Config{
+		Server: running.Server(), Address: s.AdminAddress, Directory: s.Directory, Version: cli.Version(), Level: level,
+		Certificates:     map[string]*tls.Config{"clients": configuration.TLS, "peers": configuration.Server.TLS},
+		MaxClockErrorPPM: s.ClockError, Logger: configuration.Server.Logger, StatusAt: running.StatusAt, Collectors: backupMetrics,
+		Hosts: configuration.Hosts,
+	})
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	if err != nil {
+		stopBackups()
+		return nil, nil, errors.Join(err, running.Close(ended))
+	}
+	configuration.Server.Logger.Info("showing metrics and health", "at", shown.Address())
+	return running, func() {
+		_ = shown.Close(ended) // no request needs to be finished
+		stopBackups()
+		ends()
+	}, nil
+}

@@ -1,0 +1,205 @@
+package simulate
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"runtime/debug"
+	"time"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/cputime"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/sim/explore"
+)
+
+// ExploreCommand is `driftless explore`.
+type ExploreCommand struct {
+	Nodes      int  `default:"3" placeholder:"N" help:"Servers, 2 to 5 (${default})."`
+	Elections  int  `default:"2" placeholder:"E" help:"Election timers that fire (${default})."`
+	Proposals  int  `default:"1" placeholder:"P" help:"Commands given to leaders (${default})."`
+	Heartbeats int  `default:"0" placeholder:"H" help:"Heartbeat timers that fire (${default})."`
+	Crashes    int  `default:"0" placeholder:"C" help:"Crashes, each followed by a restart (${default})."`
+	Slow       int  `default:"-1" placeholder:"S" help:"Number of steps in which a server's writes are not durable at once (1 if there are crashes)."`
+	Drops      int  `default:"0" placeholder:"D" help:"Messages lost (${default})."`
+	Duplicates int  `default:"0" placeholder:"U" help:"Messages delivered twice, the second time at any later moment (${default})."`
+	Reorder    int  `default:"0" placeholder:"R" help:"Messages delivered out of order (${default})."`
+	Membership bool `help:"Include one configuration change, to any set of voters."`
+	Snapshot   bool `help:"Include one snapshot, taken by any server."`
+	Symmetry   bool `default:"true" negatable:"" help:"Treat states as equal if they differ only in server IDs (on, where that is sound). It is off with --membership, and with both slow writes and --heartbeats."`
+
+	Strategy string `default:"bfs" enum:"bfs,random,swarm,pct,coverage" help:"Visit all states, breadth first (${default}), or walk at random: random, swarm, pct or coverage."`
+	Seed     uint64 `default:"1" help:"Seed of random walks (${default})."`
+	Steps    int    `default:"300" help:"Maximum number of steps of a random walk (${default})."`
+	Walks    uint64 `default:"0" help:"Number of random walks; 0 sets no limit (${default})."`
+
+	TimeLimit   time.Duration `default:"0" help:"Time limit, such as 15m, or 0 for none (${default})."`
+	MemoryLimit float64       `default:"8" placeholder:"GIB" help:"Memory in GiB (${default}); the search stops at three quarters. 0 sets no limit."`
+	JSON        bool          `help:"Print one JSON object instead of a summary."`
+}
+
+// Help returns the long description for `driftless explore --help`.
+func (ExploreCommand) Help() string {
+	return `Every step runs the real core and driver. Links deliver in order, except for --duplicates and
+--reorder; any timer may fire at any time.
+
+Exit codes: 0 all rules held in the visited states, 1 a rule was broken, 2 bad usage,
+3 the result could not be written, 130 interrupted.`
+}
+
+// Validate is called by kong.
+func (c *ExploreCommand) Validate() error {
+	switch {
+	case c.TimeLimit < 0:
+		return fmt.Errorf("--time-limit is %v, but can't be negative", c.TimeLimit)
+	case c.MemoryLimit < 0 || c.MemoryLimit > memoryMax:
+		return fmt.Errorf("--memory-limit is %v, but must be from 0 to %d", c.MemoryLimit, memoryMax)
+	}
+	return nil
+}
+
+// memoryMax is the largest memory limit, in GiB.
+const memoryMax = 1 << 20
+
+// options converts the flags.
+func (c *ExploreCommand) options() *explore.Options {
+	o := &explore.Options{
+		Nodes: c.Nodes, Elections: c.Elections, Proposals: c.Proposals, Heartbeats: c.Heartbeats,
+		Crashes: c.Crashes, Slow: c.Slow, Drops: c.Drops, Duplicates: c.Duplicates, Reorders: c.Reorder,
+		Strategy: explore.Strategy(c.Strategy), Seed: c.Seed, StepsMax: c.Steps, Walks: c.Walks,
+		Time: c.TimeLimit, Memory: uint64(c.MemoryLimit * (1 << 30)),
+	}
+	if c.Slow < 0 {
+		o.Slow = min(c.Crashes, 1)
+	}
+	if c.Membership {
+		o.Changes = 1
+	}
+	if c.Snapshot {
+		o.Snapshots = 1
+	}
+	o.Symmetry = c.Symmetry && o.Symmetric()
+	return o
+}
+
+// Run explores.
+func (c *ExploreCommand) Run(s cli.Streams) error {
+	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	o := c.options()
+	if o.Memory > 0 {
+		// Tables grow by doubling: collect the old ones before the limit is reached.
+		defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(o.Memory)))
+	}
+	counter := newStateCounter(s.Err)
+	watch := stopwatch{start: time.Now(), cpu: cputime.Used()}
+	result, err := explore.Run(interrupted, o, counter.show)
+	counter.clear()
+	if err != nil {
+		fmt.Fprintf(s.Err, "driftless explore: %v\n", err)
+		return cli.ExitError(cli.ExitUsage)
+	}
+	r := newExploration(result, watch)
+	out := bufio.NewWriter(s.Out)
+	if err := cli.ShowAndFlush(out, c.JSON, r); err != nil {
+		return err
+	}
+	switch {
+	case r.Violations > 0:
+		return cli.ExitError(cli.ExitFailed)
+	case r.Limit == "interrupted":
+		return cli.ExitError(cli.ExitInterrupted)
+	}
+	return nil
+}
+
+// An exploreResult is the output of `explore`.
+type exploreResult struct {
+	Distinct      uint64   `json:"distinct"`        // states
+	Generated     uint64   `json:"generated"`       // steps that were made
+	Depth         int      `json:"depth"`           // most steps from the first state
+	Seconds       float64  `json:"seconds"`         // wall-clock time
+	CPUSeconds    float64  `json:"cpu_seconds"`     // processor time
+	BytesPerState float64  `json:"bytes_per_state"` // of memory
+	Violations    int      `json:"violations"`      // 1 if a rule was broken
+	Path          []string `json:"path"`            // the steps to where it was broken
+
+	Rule         string `json:"rule,omitempty"`  // the broken rule
+	What         string `json:"what,omitempty"`  // how the failure showed
+	Complete     bool   `json:"complete"`        // all states were visited
+	Limit        string `json:"limit,omitempty"` // time, memory or interrupted: what ended it
+	Walks        uint64 `json:"walks,omitempty"` // random walks that were made
+	ServerStates uint64 `json:"server_states"`   // states of a single server
+	Core         string `json:"core"`            // the fingerprint of the Raft core
+}
+
+func newExploration(result *explore.Result, watch stopwatch) *exploreResult {
+	r := &exploreResult{
+		Distinct: result.Distinct, Generated: result.Generated, Depth: result.Depth,
+		Seconds:       time.Since(watch.start).Seconds(),
+		CPUSeconds:    (cputime.Used() - watch.cpu).Seconds(),
+		BytesPerState: float64(result.Bytes) / float64(max(result.Distinct, 1)),
+		Path:          []string{},
+		Limit:         result.Limit,
+		Walks:         result.Walks,
+		ServerStates:  result.Servers,
+		Core:          raft.Fingerprint,
+	}
+	if v := result.Violation; v != nil {
+		r.Violations, r.Path, r.Rule, r.What = 1, v.Path, v.Rule, v.What
+	}
+	r.Complete = r.Violations == 0 && r.Limit == "" && r.Walks == 0
+	return r
+}
+
+func (r *exploreResult) WriteText(out io.Writer) {
+	verdict := "all rules hold in all of them"
+	switch {
+	case r.Violations > 0:
+		verdict = r.Rule + " is BROKEN"
+	case r.Limit != "":
+		verdict = "all rules hold in these; ended by the limit of " + r.Limit
+	case r.Walks > 0:
+		verdict = fmt.Sprintf("all rules hold in these, met in %d walks", r.Walks)
+	}
+	fmt.Fprintf(out, "%d states: %s\n\n", r.Distinct, verdict)
+	fmt.Fprintf(out, "  %d steps made, up to %d from the first state; %d states of a single server\n", r.Generated, r.Depth, r.ServerStates)
+	fmt.Fprintf(out, "  %.1f s of processor time, %.1f s by the clock; %.0f bytes a state; core %s\n", r.CPUSeconds, r.Seconds, r.BytesPerState, r.Core)
+	if r.Violations == 0 {
+		return
+	}
+	fmt.Fprintf(out, "\n%s\n\n", r.What)
+	for i, step := range r.Path {
+		fmt.Fprintf(out, "%4d  %s\n", i+1, step)
+	}
+}
+
+// A stateCounter shows the number of states so far on a terminal, and nothing elsewhere.
+type stateCounter struct {
+	terminal *os.File
+	last     time.Time
+}
+
+func newStateCounter(terminal *os.File) *stateCounter {
+	if !cli.IsTerminal(terminal) {
+		terminal = nil
+	}
+	return &stateCounter{terminal: terminal, last: time.Now()}
+}
+
+func (c *stateCounter) show(distinct, generated uint64, depth int) {
+	if c.terminal == nil || time.Since(c.last) < time.Second/5 {
+		return
+	}
+	c.last = time.Now()
+	fmt.Fprintf(c.terminal, "\r\x1b[K%d states, %d steps made, depth %d", distinct, generated, depth)
+}
+
+func (c *stateCounter) clear() {
+	if c.terminal != nil {
+		fmt.Fprint(c.terminal, "\r\x1b[K")
+	}
+}

@@ -1,0 +1,213 @@
+// Package simulate is `driftless sim`, `explore`, `replay`, `explain` and `playground`, the commands that run the core
+// in a simulator or from a recording.
+package simulate
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"os/signal"
+	"runtime/debug"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/cputime"
+	"github.com/driftless-raft/driftless/internal/progress"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/sim"
+	"github.com/driftless-raft/driftless/trace"
+)
+
+// SimCommand is `driftless sim`.
+type SimCommand struct {
+	Seeds     seedRange     `default:"1-200" placeholder:"A-B" help:"Range of seeds to run (${default})."`
+	For       time.Duration `placeholder:"TIME" help:"Run seeds from the first one on for this long, such as 10m, and show the new abstract states over time."`
+	Nodes     int           `default:"0" placeholder:"N" help:"Initial number of nodes of every cluster, 1 to 16 (chosen by each seed)."`
+	Spec      bool          `help:"Also check every step against the specification (package spec)."`
+	Lemmas    bool          `help:"Like --spec, and also evaluate the lemmas of the specification's proof."`
+	Histories bool          `default:"true" negatable:"" help:"Check that the clients' operations were linearizable (on)."`
+	Outcomes  bool          `help:"Check only the clients' results, the state machines and progress; turns off Raft's invariants, --spec, --lemmas and --scans."`
+	Scans     bool          `default:"true" negatable:"" help:"After about every hundredth event, read all stores and check their contents (on)."`
+	failureFlags
+
+	JSON    bool `help:"Print one JSON object instead of a summary."`
+	Verbose bool `short:"v" help:"Print a line for every seed, with its options; for a single seed, every event."`
+}
+
+// Help returns the long description for `driftless sim --help`.
+func (SimCommand) Help() string {
+	return `The same seed gives the same hash on every machine. A failing seed is reported with the
+command that replays it. Failures and one in twenty of the passing seeds are run again, and
+must give the same result. A sweep of 10,000 seeds or more, without --nodes or
+--no-histories, must see every rare event that has a name.
+
+Exit codes: 0 all rules held, 1 a rule was broken or a rare event never occurred,
+2 bad usage, 3 the result could not be written, 130 interrupted.`
+}
+
+// Validate is called by kong.
+func (c *SimCommand) Validate() error {
+	if c.For < 0 {
+		return fmt.Errorf("--for is %v, but can't be negative", c.For)
+	}
+	if c.Nodes < 0 || c.Nodes > raft.MaxMembers {
+		return fmt.Errorf("--nodes is %d, but must be from 1 to %d", c.Nodes, raft.MaxMembers)
+	}
+	return nil
+}
+
+// garbagePercent makes garbage collection rarer, since the heap is small.
+const garbagePercent = 400
+
+// Run runs the seeds.
+func (c *SimCommand) Run(s cli.Streams) error {
+	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	if _, chosen := os.LookupEnv("GOGC"); !chosen {
+		defer debug.SetGCPercent(debug.SetGCPercent(garbagePercent))
+	}
+	out := bufio.NewWriter(s.Out)
+	if c.Verbose && c.Seeds.count() == 1 && c.For == 0 && !c.JSON {
+		sim.Trace(c.Seeds.first, c.optionsForSeed(c.Seeds.first), func(e *trace.Event) { fmt.Fprintln(out, e) })
+	}
+	r, sum, states := c.sweep(interrupted, out, s.Err)
+	r.measure()
+	if sum.First != nil {
+		r.simFailure = c.explain(interrupted, sum.First)
+		r.warn(s.Err)
+	}
+	if c.JSON {
+		cli.WriteJSON(out, r)
+	} else {
+		r.WriteText(out, sum)
+		if states != nil {
+			states.WriteText(out)
+		}
+	}
+	if err := cli.Flush(out); err != nil {
+		return err
+	}
+	switch {
+	case sum.Failed > 0:
+		return cli.ExitError(cli.ExitFailed)
+	case r.Interrupted:
+		return cli.ExitError(cli.ExitInterrupted)
+	}
+	if err := c.checkRareEvents(sum); err != nil {
+		fmt.Fprintf(s.Err, "driftless: %v\n", err)
+		return cli.ExitError(cli.ExitFailed)
+	}
+	return nil
+}
+
+// sweep runs the seeds, or as many as there is time for.
+func (c *SimCommand) sweep(interrupted context.Context, out *bufio.Writer, terminal *os.File) (*SimReport, *sim.Summary, *coverageCurve) {
+	watch := stopwatch{start: time.Now(), cpu: cputime.Used()}
+	within, last := interrupted, c.Seeds.last
+	bar := progress.New(terminal, c.Seeds.count(), "seeds")
+	var states *coverageCurve
+	if c.For > 0 {
+		var stop context.CancelFunc
+		within, stop = context.WithTimeout(interrupted, c.For)
+		defer stop()
+		last = math.MaxUint64 - 1
+		bar = progress.New(terminal, uint64(c.For.Seconds()), "seconds")
+		states = newCurve(c.For)
+	}
+	done := uint64(0)
+	sum := sim.Sweep(within, c.Seeds.first, last, c.optionsForSeed, func(r *sim.Result) bool {
+		done++
+		if states != nil {
+			bar.Advance(uint64(time.Since(watch.start).Seconds()))
+			states.add(r, done)
+		} else {
+			bar.Advance(done)
+		}
+		if c.Verbose && !c.JSON {
+			c.writeSeed(out, r)
+		}
+		return true
+	})
+	bar.Finish()
+	r := c.report(&sum, watch)
+	r.Interrupted = interrupted.Err() != nil || states == nil && sum.Seeds < c.Seeds.count()
+	if states != nil {
+		states.mark(time.Since(watch.start), done)
+		r.Curve = states.points
+	}
+	return r, &sum, states
+}
+
+// manySeeds is how many seeds of the default swarm reach every rare event.
+const manySeeds = 10_000
+
+// checkRareEvents returns an error if a long sweep of the default swarm has missed a rare event: the checks for it were not
+// exercised.
+func (c *SimCommand) checkRareEvents(sum *sim.Summary) error {
+	missing := sum.MissingRareEvents()
+	if len(missing) == 0 || sum.Seeds < manySeeds || c.Nodes != 0 || !c.Histories {
+		return nil
+	}
+	return fmt.Errorf("in %d seeds this never occurred, so that the rules about it were not put to the test: %s",
+		sum.Seeds, strings.Join(missing, "; "))
+}
+
+// optionsForSeed gives a seed its options.
+func (c *SimCommand) optionsForSeed(seed uint64) sim.Options {
+	options := sim.OptionsFromSeed(seed, c.Nodes)
+	options.Spec, options.Histories, options.Scans, options.States = c.Spec || c.Lemmas, c.Histories, c.Scans, c.For > 0
+	options.Outcomes, options.Lemmas = c.Outcomes, c.Lemmas
+	return options
+}
+
+// writeSeed writes a line about one seed.
+func (c *SimCommand) writeSeed(out *bufio.Writer, r *sim.Result) {
+	verdict := "holds"
+	if r.Failure != nil {
+		verdict = r.Failure.Rule
+	}
+	fmt.Fprintf(out, "seed %d  %s  hash %016x  %d messages  %v\n", r.Seed, verdict, r.Hash, r.Messages, r.Options)
+}
+
+// A stopwatch measures a sweep.
+type stopwatch struct {
+	start time.Time
+	cpu   time.Duration
+}
+
+// seedRange is a range of seeds: "A-B", or "A" for one.
+type seedRange struct{ first, last uint64 }
+
+// Decode implements [kong.MapperValue].
+func (r *seedRange) Decode(c *kong.DecodeContext) error {
+	if !c.Scan.Peek().IsValue() {
+		return errors.New("a range of seeds is missing: write two whole numbers, as in 1-2000")
+	}
+	text := c.Scan.Pop().String()
+	from, to, ranged := strings.Cut(text, "-")
+	if !ranged {
+		to = from
+	}
+	first, err := strconv.ParseUint(from, 10, 64)
+	last, err2 := strconv.ParseUint(to, 10, 64)
+	switch {
+	case err != nil || err2 != nil:
+		return fmt.Errorf("%q is not a range of seeds: write two whole numbers, as in 1-2000", text)
+	case last < first:
+		return fmt.Errorf("%q is not a range of seeds: it ends before it begins", text)
+	case last == math.MaxUint64:
+		return fmt.Errorf("%q goes too far: the last seed may be %d", text, uint64(math.MaxUint64-1))
+	}
+	r.first, r.last = first, last
+	return nil
+}
+
+// count returns the number of seeds.
+func (r *seedRange) count() uint64 { return r.last - r.first + 1 }

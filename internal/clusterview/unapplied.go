@@ -1,0 +1,40 @@
+package clusterview
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/driftless-raft/driftless/api"
+)
+
+// Unapplied returns how many entries servers have in their logs and have not applied, because they know of no leader.
+// Acknowledged changes may be in them, which no read shows.
+func Unapplied(answers []*api.StatusResponse) uint64 {
+	last, applied := uint64(0), uint64(0)
+	for _, answer := range answers {
+		if answer.GetLeader() != 0 {
+			return 0
+		}
+		last, applied = max(last, answer.GetLast()), max(applied, answer.GetApplied())
+	}
+	return last - min(last, applied)
+}
+
+// UnappliedByAny is unapplied for the member that has applied least, since any of them may have answered a read.
+func UnappliedByAny(answers []*api.StatusResponse) uint64 {
+	last, applied := uint64(0), uint64(math.MaxUint64)
+	for _, answer := range answers {
+		switch {
+		case answer.GetLeader() != 0:
+			return 0
+		case answer.GetCluster() != 0:
+			last, applied = max(last, answer.GetLast()), min(applied, answer.GetApplied())
+		}
+	}
+	return last - min(last, applied)
+}
+
+// UnappliedWarning returns the warning about unapplied entries.
+func UnappliedWarning(entries uint64) string {
+	return fmt.Sprintf("acknowledged changes may be missing: there is no leader, and the last %d entries of the log are not applied by every server", entries)
+}

@@ -1,0 +1,56 @@
+package clusterview
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/apistatus"
+)
+
+// newestReleaseOf returns the newest release that the program of a server supports. Programs up to 0.6.0
+// support the first, and don't report it.
+func newestReleaseOf(answer *api.StatusResponse) uint32 {
+	for _, m := range answer.GetMembers() {
+		if apistatus.IsFrom(answer, m) {
+			return max(m.GetNewestRelease(), 1)
+		}
+	}
+	return 1
+}
+
+// planUpgrade finds the release that all servers support, and the next step of an upgrade.
+func (c *Status) planUpgrade() {
+	newest, versions := c.Release, map[string]bool{}
+	for i := range c.Servers {
+		s := &c.Servers[i]
+		newest = max(newest, s.NewestRelease)
+		if s.Role != "" {
+			versions[s.Version] = true
+		}
+		if i == 0 || s.NewestRelease < c.Supported {
+			c.Supported = s.NewestRelease
+		}
+	}
+	var older, silent []string
+	for i := range c.Servers {
+		switch s := &c.Servers[i]; {
+		case s.Role == "":
+			silent = append(silent, fmt.Sprint(s.ID))
+		case s.NewestRelease < newest:
+			older = append(older, fmt.Sprint(s.ID))
+		}
+	}
+	const wayBack = "Until then every server can go back to its older program."
+	switch {
+	case newest == c.Release && len(versions) > 1:
+		c.NextStep = "The servers run different programs: upgrade the others one by one, or go back."
+	case newest == c.Release:
+	case len(older) > 0:
+		c.NextStep = fmt.Sprintf("Release %d needs newer programs on these servers: %s. Upgrade them one by one, or go back.", newest, strings.Join(older, ", "))
+	case len(silent) > 0:
+		c.NextStep = fmt.Sprintf("These servers must answer before release %d can be put in force: %s. Start them, or remove them. %s", newest, strings.Join(silent, ", "), wayBack)
+	default:
+		c.NextStep = fmt.Sprintf("All servers support release %d: 'driftless cluster finalize-upgrade' puts it in force. %s", newest, wayBack)
+	}
+}

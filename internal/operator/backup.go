@@ -1,0 +1,283 @@
+package operator
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/apistatus"
+	"github.com/driftless-raft/driftless/internal/atomicfile"
+	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// A BackupResult is the output of `cluster backup`.
+type BackupResult struct {
+	File     string `json:"file"`               // the backup file
+	Bytes    int64  `json:"bytes"`              // its length
+	From     string `json:"from,omitempty"`     // the server given with --from
+	Cluster  string `json:"cluster,omitempty"`  // the cluster's number, in hexadecimal; servers of 0.6.0 don't report it
+	Revision uint64 `json:"revision,omitempty"` // of the store
+
+	Unapplied uint64 `json:"unapplied,omitempty"` // with --from: entries that the file lacks, because there is no leader
+
+	disputed bool // see [protocol.DisputedTrailer]
+}
+
+func (b *BackupResult) WriteText(out io.Writer) {
+	what := "all keys"
+	if b.From != "" {
+		what = "what " + b.From + " has applied"
+	}
+	if b.Cluster != "" {
+		what += fmt.Sprintf(" of cluster %s at revision %d", b.Cluster, b.Revision)
+	}
+	fmt.Fprintf(out, "%s holds %s, in %d bytes\n", b.File, what, b.Bytes)
+}
+
+// A BackupRequest says where a backup comes from, and where it goes.
+type BackupRequest struct {
+	File   string    // a new file or a directory
+	Output io.Writer // gets the backup instead of a file, if set
+	From   string    // the address of a server whose own data is saved, however old; empty: the leader's
+}
+
+// A backupRun is a backup in progress.
+type backupRun struct {
+	*Session
+	BackupRequest
+}
+
+// Backup writes a backup. If that is whole, but may be wrong or outdated, it returns the result with a [PartialError].
+func (s *Session) Backup(ctx context.Context, request BackupRequest) (*BackupResult, error) {
+	b := backupRun{s, request}
+	source, err := b.sourceStatus(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("no backup was made: the server does not report how much of its log it has applied: %s",
+			MessageOf(err))
+	}
+	done, err := b.save(ctx)
+	if unwritten, is := errors.AsType[*OutputError](err); is {
+		return nil, unwritten
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the backup is incomplete: %s", s.Steps.explain(ctx, err))
+	}
+	done.Unapplied = clusterview.Unapplied([]*api.StatusResponse{source})
+	return done, done.check(source)
+}
+
+// sourceStatus returns the status of the server that the request names, once that has applied what it can; or nil.
+func (b *backupRun) sourceStatus(ctx context.Context) (*api.StatusResponse, error) {
+	if b.From == "" {
+		return nil, nil
+	}
+	ask := func(ctx context.Context) (*api.StatusResponse, error) {
+		return clusterview.AwaitStatus(ctx, b.Client, b.From)
+	}
+	first, err := ask(ctx)
+	if err != nil {
+		return nil, err
+	}
+	b.Steps.suspend()
+	defer b.Steps.restart()
+	return awaitApplied(ctx, first, ask), nil
+}
+
+// check returns a PartialError if the backup may be wrong or incomplete. The status is that of the server of --from, or nil.
+func (b *BackupResult) check(source *api.StatusResponse) (err error) {
+	if source != nil {
+		err = checkBackupSource(source)
+		if b.Cluster != "" && (b.Cluster != wording.ClusterName(source.GetCluster()) || b.Revision < source.GetRevision()) {
+			err = Partial(errors.New("the server has restarted meanwhile, and the backup lacks changes that it had before: take another"))
+		}
+	}
+	if b.disputed {
+		return Partial(errors.Join(err, errors.New("the data of the server was found to differ from that of another, so the backup may be wrong: "+
+			"keep older backups, and see 'driftless cluster status'")))
+
+	}
+	return err
+}
+
+// appliedTimeout is how long the server of --from may take to apply its log.
+const appliedTimeout = 5 * time.Second
+
+// awaitApplied returns a server's status once it has applied the log of its first status, or else one without a leader. A
+// server still names a leader that has just been lost, and its last entries may be acknowledged. In a healthy cluster
+// it names none for a moment after a restart or during an election.
+func awaitApplied(ctx context.Context, first *api.StatusResponse, ask func(context.Context) (*api.StatusResponse, error)) *api.StatusResponse {
+	ctx, cancel := context.WithTimeout(ctx, appliedTimeout)
+	defer cancel()
+	now := first
+	for now.GetApplied() < min(first.GetLast(), now.GetLast()) {
+		if !environment.Sleep(ctx, settledPollInterval) {
+			now.Leader = 0
+			break
+		}
+		if later, err := ask(ctx); err == nil {
+			now = later
+		}
+	}
+	return now
+}
+
+// checkBackupSource returns a PartialError if a server is known not to have applied all acknowledged changes.
+func checkBackupSource(source *api.StatusResponse) error {
+	isSelf := func(m *api.Member) bool { return apistatus.IsFrom(source, m) }
+	switch left := clusterview.Unapplied([]*api.StatusResponse{source}); {
+	case source.GetRemoved():
+		return Partial(errors.New("the server was removed from its cluster, so the backup lacks all later changes"))
+	case !slices.ContainsFunc(source.GetMembers(), isSelf):
+		return Partial(errors.New("the server has not caught up after joining, or was removed, so the backup lacks changes: use another server"))
+	case left > 0:
+		return Partial(fmt.Errorf("the last %d entries of the server's log are not in the backup, because no leader has confirmed them, and they may hold "+
+			"acknowledged changes: stop the server and run 'driftless cluster recover' with its directory", left))
+
+	}
+	return nil
+}
+
+// save writes the backup to its file, which may be a new one in a directory, or to standard output.
+func (b *backupRun) save(ctx context.Context) (*BackupResult, error) {
+	var pieces grpc.ServerStreamingClient[api.BackupResponse]
+	var first *api.BackupResponse
+	begin := func(server api.ClusterClient) (err error) {
+		if pieces, err = server.Backup(ctx, &api.BackupRequest{Stale: b.From != ""}); err == nil {
+			first, err = pieces.Recv()
+		}
+		return err
+	}
+	if err := b.callSource(ctx, begin); err != nil {
+		return nil, err
+	}
+	done := &BackupResult{File: b.File, From: b.From, Revision: first.GetRevision()}
+	if first.GetCluster() != 0 {
+		done.Cluster = wording.ClusterName(first.GetCluster())
+	}
+	disputed := func() bool { return len(pieces.Trailer().Get(protocol.DisputedTrailer)) > 0 } // after the last piece
+	var chooseName func(added string) string
+	files := b.Target.Environment.Files()
+	there, err := files.Stat(b.File)
+	switch directory := b.Output == nil && err == nil && there.IsDir(); {
+	case directory && done.Cluster == "":
+		return nil, fmt.Errorf("%s is a directory, and the server is too old to say which cluster it belongs to: name a new file", b.File)
+	case directory:
+		stem := filepath.Join(b.File, fmt.Sprintf("%s-%d", done.Cluster, done.Revision))
+		done.File, chooseName = stem+".backup", func(added string) string {
+			if disputed() { // an operator restores the newest .backup
+				return freeBackupName(files, stem+".disputed", added)
+			}
+			return freeBackupName(files, stem+".backup", added)
+		}
+	}
+	if b.Output != nil {
+		if done.Bytes, err = copyPieces(untimedWriter{b.Output, b.Steps}, first, pieces); err == nil {
+			err = syncRedirected(b.Output)
+		}
+	} else {
+		done.File, done.Bytes, err = b.download(done.File, chooseName, first, pieces)
+	}
+	done.disputed = err == nil && disputed()
+	return done, err
+}
+
+// syncRedirected makes an output durable if it is a regular file. A network file system may report only then that it is full.
+func syncRedirected(out io.Writer) error {
+	file, is := out.(interface {
+		Stat() (fs.FileInfo, error)
+		Sync() error
+	})
+	if !is {
+		return nil
+	}
+	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+		if err := file.Sync(); err != nil {
+			return OutputFailed(err)
+		}
+	}
+	return nil
+}
+
+// callSource calls the leader, or the server given with --from.
+func (b *backupRun) callSource(ctx context.Context, do func(api.ClusterClient) error) error {
+	if b.From == "" {
+		return b.Client.Cluster(ctx, do)
+	}
+	connection, err := b.Client.At(b.From)
+	if err != nil {
+		return err
+	}
+	return do(api.NewClusterClient(connection))
+}
+
+// download writes a backup to a temporary file, renames that when it is complete, and returns the name. If the user has not
+// chosen the name, chooseName gives the final one.
+func (b *backupRun) download(name string, chooseName func(added string) string, piece *api.BackupResponse,
+	more grpc.ServerStreamingClient[api.BackupResponse],
+) (string, int64, error) {
+	files := b.Target.Environment.Files()
+	file, err := atomicfile.NewDraft(files, name)
+	if err != nil {
+		return name, 0, OutputFailed(err)
+	}
+	length, err := copyPieces(untimedWriter{file, b.Steps}, piece, more)
+	if err != nil {
+		_ = file.Discard() // What is left of it does not have the name of a backup.
+		return name, length, err
+	}
+	publish := file.Publish
+	if chooseName != nil {
+		if name = chooseName(file.Name()); atomicfile.Exists(files, name) { // with the same bytes
+			publish = file.Replace
+		}
+	}
+	if err := publish(name); err != nil {
+		return name, length, OutputFailed(err)
+	}
+	return name, length, nil
+}
+
+// freeBackupName returns a name under which a new backup overwrites no different one. A cluster whose servers were all rolled
+// back reaches the same revision again, with other keys.
+func freeBackupName(files environment.FileSystem, name, added string) string {
+	free, suffix := name, filepath.Ext(name)
+	for number := 2; ; number++ {
+		there, err := environment.ReadFile(files, free)
+		if errors.Is(err, fs.ErrNotExist) {
+			return free
+		}
+		if now, unread := environment.ReadFile(files, added); err == nil && unread == nil && bytes.Equal(there, now) {
+			return free
+		}
+		free = fmt.Sprintf("%s-%d%s", strings.TrimSuffix(name, suffix), number, suffix)
+	}
+}
+
+// copyPieces writes the pieces of a backup, and returns how many bytes they had.
+func copyPieces(to io.Writer, piece *api.BackupResponse, more grpc.ServerStreamingClient[api.BackupResponse]) (int64, error) {
+	for length := int64(0); ; {
+		length += int64(len(piece.GetPiece()))
+		if _, err := to.Write(piece.GetPiece()); err != nil {
+			return length, err
+		}
+		var err error
+		if piece, err = more.Recv(); errors.Is(err, io.EOF) {
+			return length, nil
+		} else if err != nil {
+			return length, err
+		}
+	}
+}

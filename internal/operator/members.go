@@ -1,0 +1,235 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// A MembershipResult is the output of commands that change members or the leader.
+type MembershipResult struct {
+	Cluster string `json:"cluster,omitempty"` // the cluster's number, in hexadecimal
+	Server  uint32 `json:"server,omitempty"`  // the server concerned, or the new leader
+	message string
+}
+
+func (a *MembershipResult) WriteText(out io.Writer) { fmt.Fprintln(out, a.message) }
+
+// Add makes an empty server a new member. It may be repeated.
+func (s *Session) Add(ctx context.Context, newMember Server, learner bool) (*MembershipResult, error) {
+	wanted, err := s.leaderToJoin(ctx, newMember, false)
+	if err != nil {
+		return nil, err
+	}
+	wanted.Learner = learner
+	return s.join(ctx, newMember, wanted)
+}
+
+// Replace makes an empty server a new incarnation of the member with its ID. It may be repeated.
+func (s *Session) Replace(ctx context.Context, newMember Server) (*MembershipResult, error) {
+	wanted, err := s.leaderToJoin(ctx, newMember, true)
+	if err != nil {
+		return nil, err
+	}
+	return s.join(ctx, newMember, wanted)
+}
+
+// join makes an empty server a member.
+func (s *Session) join(ctx context.Context, newMember Server, wanted *api.JoinRequest) (*MembershipResult, error) {
+	if _, err := clusterview.AwaitStatus(ctx, s.Client, newMember.Address); err != nil {
+		return nil, fmt.Errorf("no member was added: no server answers at %s: %s", newMember.Address, MessageOf(err))
+	}
+	connection, err := s.Client.At(newMember.Address)
+	if err != nil {
+		return nil, err
+	}
+	joined, err := api.NewClusterClient(connection).Join(ctx, wanted, grpc.WaitForReady(true))
+	if err != nil {
+		return nil, joinError(newMember.Address, err)
+	}
+	return &MembershipResult{
+		Cluster: wording.ClusterName(joined.GetCluster()), Server: newMember.ID,
+		message: fmt.Sprintf("server %d is a member of cluster %s", newMember.ID, wording.ClusterName(joined.GetCluster())),
+	}, nil
+}
+
+// joinError says how far a failed join has come.
+func joinError(address string, err error) error {
+	const again = "run the same command again to continue"
+	switch reason, _ := errorinfo.Reason(err); {
+	case reason == protocol.NotCaughtUp:
+		return Partial(fmt.Errorf("the server at %s has become only a learner: %s; %s", address, MessageOf(err), again))
+	case isOutcomeUnknown(err):
+		return Partial(fmt.Errorf("the server at %s may have become a member: %s; %s", address, MessageOf(err), again))
+	}
+	return fmt.Errorf("the server at %s has not become a member: %s; %s", address, MessageOf(err), again)
+}
+
+// settledPollInterval is the time between two looks at a cluster whose members are not settled.
+const settledPollInterval = 200 * time.Millisecond
+
+// awaitSettled returns a status, or a later one, in which no change of members is under way: a removal may still be undone.
+// A cluster without a leader is not waited for, since the chart's job must let an upgrade or rollback repair it.
+func (s *Session) awaitSettled(ctx context.Context, now *clusterview.Status) (*clusterview.Status, error) {
+	if now.Leader == 0 {
+		return now, nil
+	}
+	for now.Leader == 0 || !now.Settled {
+		if !environment.Sleep(ctx, settledPollInterval) {
+			return nil, errors.New("no member was removed: the cluster's members are being changed")
+		}
+		if later, err := s.Status(ctx); err == nil {
+			now = later
+		}
+	}
+	return now, nil
+}
+
+// leaderToJoin returns the request by which a new server can join through the leader. Its ID must be free or, for a
+// replacement, that of a member that does not answer any more.
+func (s *Session) leaderToJoin(ctx context.Context, newMember Server, replace bool) (*api.JoinRequest, error) {
+	now, err := s.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	through, ids := "", make([]string, len(now.Servers))
+	for i, one := range now.Servers {
+		ids[i] = fmt.Sprint(one.ID)
+		if one.Role != "" && (through == "" || one.ID == now.Leader) {
+			through = one.ClientAddress
+		}
+	}
+	if through == "" {
+		return nil, errors.New("no server of the cluster answers")
+	}
+	at := slices.IndexFunc(now.Servers, func(one clusterview.Server) bool { return one.ID == newMember.ID })
+	alive := at >= 0 && now.Servers[at].Role != ""
+	switch {
+	case alive && now.Servers[at].ClientAddress == newMember.Address: // this continues an earlier attempt
+	case !replace && at >= 0:
+		return nil, fmt.Errorf("there is a server %d already: choose another ID or, if that server is lost for good or has lost its disk, replace it", newMember.ID)
+	case replace && at < 0:
+		return nil, fmt.Errorf("the cluster has no server %d to replace, only %s", newMember.ID, strings.Join(ids, ", "))
+	case replace && alive:
+		return nil, fmt.Errorf("server %d is alive at %s: stop it before it is replaced", newMember.ID, now.Servers[at].ClientAddress)
+	}
+	cluster, err := strconv.ParseUint(now.Cluster, 16, 64)
+	return &api.JoinRequest{Through: through, Id: newMember.ID, Cluster: cluster}, err
+}
+
+// Promote gives a learner a vote.
+func (s *Session) Promote(ctx context.Context, id uint32) (*MembershipResult, error) {
+	err := s.Client.Cluster(ctx, func(leader api.ClusterClient) error {
+		_, err := leader.Promote(ctx, &api.PromoteRequest{Id: id})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &MembershipResult{Server: id, message: fmt.Sprintf("server %d has a vote", id)}, nil
+}
+
+// Remove removes a member.
+func (s *Session) Remove(ctx context.Context, id uint32) (*MembershipResult, error) {
+	now, err := s.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	at := slices.IndexFunc(now.Servers, func(one clusterview.Server) bool { return one.ID == id })
+	if at < 0 {
+		return nil, fmt.Errorf("the cluster has no server %d", id)
+	}
+	return s.remove(ctx, now, now.Servers[at])
+}
+
+// RemoveAbove removes all members with a higher ID, and reports each.
+func (s *Session) RemoveAbove(ctx context.Context, id uint32, report func(*MembershipResult) error) error {
+	now, err := s.Status(ctx)
+	if err == nil {
+		now, err = s.awaitSettled(ctx, now)
+	}
+	if err != nil {
+		return err
+	}
+	leaving := slices.DeleteFunc(slices.Clone(now.Servers), func(one clusterview.Server) bool { return one.ID <= id })
+	if len(leaving) == 0 && now.Leader == 0 {
+		s.warnf("no member was removed: the servers that answer know none above %d, "+
+			"but they have no leader, and may not know all", id)
+	}
+	for i := range leaving {
+		done, err := s.remove(ctx, now, leaving[i])
+		if err != nil && i > 0 {
+			return Partial(fmt.Errorf("server %d may still be a member: %s", leaving[i].ID, MessageOf(err)))
+		}
+		if err == nil {
+			err = report(done)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// remove removes one incarnation of a member, and updates the members of a status.
+func (s *Session) remove(ctx context.Context, now *clusterview.Status, leaving clusterview.Server) (*MembershipResult, error) {
+	id := leaving.ID
+	err := s.Client.Cluster(ctx, func(leader api.ClusterClient) error {
+		_, err := leader.Remove(ctx, &api.RemoveRequest{Id: id, Incarnation: leaving.Incarnation})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if later, err := s.Status(ctx); err == nil { // another command may have removed one, too
+		now.Servers = later.Servers
+	}
+	now.Servers = slices.DeleteFunc(now.Servers, func(one clusterview.Server) bool {
+		return one.ID == id && one.Incarnation == leaving.Incarnation
+	})
+	done := "is no member any longer: it can be stopped, and its directory deleted"
+	if slices.ContainsFunc(now.Servers, func(one clusterview.Server) bool { return one.ID == id }) {
+		done = "was removed, but a member has that ID again: keep its directory"
+	}
+	return &MembershipResult{Server: id, message: fmt.Sprintf("server %d %s; %s", id, done, membersLeft(now.Servers))}, nil
+}
+
+// membersLeft names the members of a cluster, and those that did not answer.
+func membersLeft(servers []clusterview.Server) string {
+	names := make([]string, len(servers))
+	for i := range servers {
+		names[i] = fmt.Sprint(servers[i].ID)
+		if servers[i].Role == "" {
+			names[i] += " (does not answer)"
+		}
+	}
+	return "the members are now " + strings.Join(names, ", ")
+}
+
+// Transfer transfers leadership to a server or, with 0, to the other reachable voter with the longest log.
+func (s *Session) Transfer(ctx context.Context, to uint32) (*MembershipResult, error) {
+	leads := uint32(0)
+	err := s.Client.Cluster(ctx, func(leader api.ClusterClient) error {
+		answer, err := leader.Transfer(ctx, &api.TransferRequest{To: to})
+		leads = answer.GetLeader()
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &MembershipResult{Server: leads, message: fmt.Sprintf("server %d leads", leads)}, nil
+}

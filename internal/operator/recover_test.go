@@ -1,0 +1,51 @@
+package operator
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/internal/atomicfile"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
+
+func TestARecoverySaysThatALowerRevisionThanItsUncommittedOneCanBeNewer(t *testing.T) {
+	store, left := kv.New(1), &service.RecoveredData{}
+	put, _ := kv.Put("key", nil)
+	store.Apply(1, put)
+	left.CommittedView = store.View()
+	for _, want := range []bool{false, true} {
+		left.LatestView = store.View()
+		var out strings.Builder
+		reportOf("data", left).WriteText(&out)
+		if strings.Contains(out.String(), "Only revision 1 is certain") != want {
+			t.Errorf("at revision %d: %s", left.LatestView.Revision(), &out)
+		}
+		store.Apply(1, put)
+	}
+}
+
+func TestARecoveryDoesNotRankADirectoryByEntriesThatItCantRead(t *testing.T) {
+	left := &service.RecoveredData{CommittedView: kv.New(1).View(), LatestView: kv.New(1).View()}
+	left.Identity.Cluster, left.Last, left.Committed, left.Applied = 7, 999, 999, 12
+	found := reportOf("data", left)
+	var out strings.Builder
+	found.WriteText(&out)
+	if text := out.String(); strings.Contains(text, "999") || !strings.Contains(text, "up to 12") || !strings.Contains(found.Damage, "compare its revision") {
+		t.Errorf("%s%s", text, found.Damage)
+	}
+}
+
+func TestARecoveryKeepsTheBackupThatAnotherHasWrittenMeanwhile(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "saved.backup")
+	if err := atomicfile.Create(name, []byte("newer")); err != nil {
+		t.Fatal(err)
+	}
+	err := WriteBackupFile(environment.SystemFiles{}, name, kv.New(1).View())
+	if there, _ := os.ReadFile(name); err == nil || string(there) != "newer" {
+		t.Errorf("the file holds %q: %v", there, err)
+	}
+}

@@ -1,0 +1,91 @@
+package operator
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/environment"
+)
+
+// A Target says which cluster an operator means, and how to reach it.
+type Target struct {
+	Name    string   // of its context, for messages
+	Servers []string // client addresses
+	Cluster uint64   // other clusters are refused; 0: that of most servers
+	TLS     *tls.Config
+	Proxy   string // see [client.Config.Proxy]
+
+	Environment environment.Environment // the operator's own files and network
+}
+
+// NewClient returns a client of the cluster.
+func (t Target) NewClient() (*client.Client, error) {
+	config := &client.Config{Servers: t.Servers, TLS: t.TLS, Proxy: t.Proxy, Cluster: t.Cluster}
+	environment.Set(config, t.Environment)
+	return client.New(config)
+}
+
+// A Session runs one procedure. For one that creates a cluster, the target's servers are the new members, and its
+// cluster is 0. Only Target and Client must be set.
+type Session struct {
+	Target Target
+	Client *client.Client // of the target
+
+	// Previous is the cluster that the operator has used so far. No new cluster is created on one of its members.
+	Previous *Target
+	// Steps limits the time of each step of a procedure whose total depends on the amount of data.
+	Steps *StepTimeout
+	// Warn gets what the operator should know although the procedure continues.
+	Warn func(text string)
+	// Created is called as soon as all servers of a new cluster are bootstrapped.
+	Created func(ctx context.Context, cluster uint64)
+}
+
+// Open returns a session with a client of its own, which Close ends.
+func Open(target Target) (*Session, error) {
+	c, err := target.NewClient()
+	if err != nil {
+		return nil, err
+	}
+	return &Session{Target: target, Client: c}, nil
+}
+
+// Close closes the session's client. No procedure may be running.
+func (s *Session) Close() { _ = s.Client.Close() }
+
+func (s *Session) warnf(format string, arguments ...any) {
+	if s.Warn != nil {
+		s.Warn(fmt.Sprintf(format, arguments...))
+	}
+}
+
+// A Server is a server's ID and client address.
+type Server struct {
+	ID      uint32
+	Address string
+}
+
+// UnmarshalText reads ID=HOST:PORT.
+func (p *Server) UnmarshalText(text []byte) error {
+	id, address, is := strings.Cut(string(text), "=")
+	number, err := strconv.ParseUint(id, 10, 32)
+	if !is || err != nil || number == 0 || !IsAddress(address) {
+		return fmt.Errorf("%q must be a server's ID and its client address, as in 4=10.0.0.4:7400", text)
+	}
+	p.ID, p.Address = uint32(number), address
+	return nil
+}
+
+// IsAddress reports whether a text is a host and a port.
+func IsAddress(text string) bool {
+	_, port, err := net.SplitHostPort(text)
+	if err == nil {
+		_, err = net.LookupPort("tcp", port)
+	}
+	return err == nil && port != ""
+}

@@ -1,0 +1,43 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// Status returns the status of the target's cluster. Servers of any cluster answer a request for their status, and a change
+// of members must not rest on theirs.
+func (s *Session) Status(ctx context.Context) (*clusterview.Status, error) {
+	replies := clusterview.Poll(ctx, s.Client, s.Target.Servers, false)
+	now, err := replies.Status()
+	if err != nil {
+		return nil, err
+	}
+	if doubt := s.Target.DoubtAbout(replies); doubt != "" {
+		return nil, fmt.Errorf("nothing was done: %s: see 'driftless cluster status', and correct them with 'driftless context add'", doubt)
+	}
+	return now, nil
+}
+
+// DoubtAbout says why the cluster that replies describe may not be the target's, or nothing. Until its first use, a context's
+// cluster is that of most servers that answer, as for a client.
+func (t Target) DoubtAbout(replies clusterview.Replies) string {
+	described, belong := replies.Best().GetCluster(), map[uint64]int{}
+	if t.Cluster != 0 && described != t.Cluster {
+		return fmt.Sprintf("%s is for cluster %s, and not all of its addresses answer as that", t.Name, wording.ClusterName(t.Cluster))
+	}
+	for _, r := range replies {
+		if cluster := r.Answer.GetCluster(); r.Given && cluster != 0 {
+			belong[cluster]++
+		}
+	}
+	for other, count := range belong {
+		if t.Cluster == 0 && other != described && count >= belong[described] {
+			return fmt.Sprintf("%s has addresses of both cluster %s and cluster %s", t.Name, wording.ClusterName(described), wording.ClusterName(other))
+		}
+	}
+	return ""
+}

@@ -1,0 +1,67 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/clusterview"
+)
+
+// A FinalizeResult is the output of `cluster finalize-upgrade`.
+type FinalizeResult struct {
+	Release uint32 `json:"release"` // the release in force
+}
+
+func (f *FinalizeResult) WriteText(out io.Writer) {
+	fmt.Fprintf(out, "Release %d is in force: servers with programs that support only earlier releases can't rejoin the cluster.\n", f.Release)
+}
+
+// Finalize makes an upgrade final.
+func (s *Session) Finalize(ctx context.Context) (*FinalizeResult, error) {
+	var done FinalizeResult
+	finalize := func(leader api.ClusterClient) error {
+		answer, err := leader.FinalizeUpgrade(ctx, &api.FinalizeUpgradeRequest{})
+		done.Release = answer.GetRelease()
+		return err
+	}
+	err := s.Client.Cluster(ctx, finalize)
+	if status.Code(err) == codes.Unimplemented { // a follower with an older program does not say who leads
+		err = finalizeAtLeader(ctx, s.Client, s.Target.Servers, finalize)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &done, nil
+}
+
+// finalizeAtLeader asks the leader that the servers' status names.
+func finalizeAtLeader(ctx context.Context, c *client.Client, servers []string, finalize func(api.ClusterClient) error) error {
+	now, err := clusterview.StatusOf(ctx, c, servers)
+	if err != nil {
+		return err
+	}
+	at := slices.IndexFunc(now.Servers, func(s clusterview.Server) bool { return s.ID == now.Leader })
+	if at < 0 {
+		return errors.New("no leader is known: try again")
+	}
+	leader, err := c.Member(now.Servers[at].ClientAddress)
+	if err != nil {
+		return err
+	}
+	err = finalize(api.NewClusterClient(leader))
+	if status.Code(err) == codes.Unimplemented {
+		return fmt.Errorf("server %d leads, and its program can't finalize upgrades: upgrade it first", now.Leader)
+	}
+	if isOutcomeUnknown(err) {
+		return Partial(fmt.Errorf("the upgrade may or may not be final: %s; run the same command again", MessageOf(err)))
+	}
+	return err
+}
