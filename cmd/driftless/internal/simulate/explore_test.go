@@ -19,7 +19,7 @@ func buildWithVoteBug(t *testing.T) string {
 	if testing.Short() {
 		t.Skip("building takes a while: go test without -short")
 	}
-	root, err := filepath.Abs("../..")
+	root, err := filepath.Abs("../../../..")
 	if err != nil {
 		t.Fatal(err)
 	}

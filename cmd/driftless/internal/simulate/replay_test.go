@@ -24,7 +24,7 @@ func TestTheFigure8BugShrinksTo30StepsAndIsExplainedAndSaved(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the program with another core; run without -short")
 	}
-	root, failure := filepath.Abs("../..")
+	root, failure := filepath.Abs("../../../..")
 	if failure != nil {
 		t.Fatal(failure)
 	}
