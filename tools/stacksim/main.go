@@ -51,6 +51,7 @@ type options struct {
 	Schedule uint64        `placeholder:"N" help:"Choose other requests and delays for the same faults."`
 	Logs     bool          `help:"Print the whole log of each seed, to the error output."`
 	Patch    string        `xor:"build" placeholder:"FILE" help:"Build with this unified diff applied."`
+	Score    string        `xor:"build" placeholder:"GLOB" help:"Search for the bug of each diff, and count the finds."`
 	Cover    bool          `xor:"build" help:"Measure the statement coverage of server, service and client."`
 	Profile  string        `placeholder:"FILE" help:"With --cover, write the profile for go tool cover."`
 	JSON     bool          `help:"Print a JSON object for each failed seed, and then the summary."`
@@ -95,6 +96,9 @@ func (o *options) run(ctx context.Context, out io.Writer) (*summary, error) {
 	w := &worker{timeout: o.Timeout, directory: directory}
 	if w.program, err = b.build(ctx, o.Patch, coverageFlags(o.Cover)...); err != nil {
 		return nil, err
+	}
+	if o.Score != "" {
+		return &summary{}, o.score(ctx, b, *w, out)
 	}
 	r := newReport(o, out)
 	if err := o.sweep(ctx, w.run, r.add); err != nil {

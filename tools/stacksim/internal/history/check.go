@@ -128,6 +128,8 @@ func (c *checker) isFresh(o *Operation, staleness time.Duration) bool {
 	switch floor := c.floor(o, staleness).Revision; {
 	case o.Page != nil:
 		return o.Page.Revision >= floor
+	case o.Output.Failed && o.Staleness > 0:
+		return c.mayHaveBeenAbsent(o, floor)
 	case o.Output.Failed: // it names no revision of the store, and is left to the search
 		return true
 	case o.writes():
@@ -135,6 +137,17 @@ func (c *checker) isFresh(o *Operation, staleness time.Duration) bool {
 	default:
 		return o.Output.Revision >= c.latest(o.Key, floor).Revision
 	}
+}
+
+// mayHaveBeenAbsent reports whether a key may have had no item at some time between a revision and the end of its read.
+func (c *checker) mayHaveBeenAbsent(read *Operation, since uint64) bool {
+	last := c.latest(read.Key, since)
+	deletes := func(o *Operation) bool {
+		return o.Key == read.Key && o.Input.Kind == linearizability.Delete && o.invoked.order < read.returned.order &&
+			(o.outcome == Unknown || o.Output.Revision > since)
+	}
+	return last.Deleted || last.Revision == 0 && c.inherited[read.Key] == "" ||
+		slices.ContainsFunc(c.answered, deletes) || slices.ContainsFunc(c.unknown, deletes)
 }
 
 // checkPage checks that a page shows the store as it was at the page's revision.

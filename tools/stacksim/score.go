@@ -1,0 +1,92 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+)
+
+// A trial is the search for the bug of one diff. It is a line of --json.
+type trial struct {
+	Diff       string      `json:"diff"`
+	Seeds      int         `json:"seeds"`
+	CPUSeconds float64     `json:"cpu_seconds"`
+	Seed       uint64      `json:"seed,omitempty"`
+	Rule       result.Rule `json:"rule,omitempty"` // empty: the bug was missed
+	What       string      `json:"what,omitempty"`
+}
+
+func (t *trial) String() string {
+	if t.Rule == "" {
+		return fmt.Sprintf("%s: missed by %d seeds, in %.0f s", t.Diff, t.Seeds, t.CPUSeconds)
+	}
+	return fmt.Sprintf("%s: found by seed %d, in %.0f s: %s: %.200q", t.Diff, t.Seed, t.CPUSeconds, t.Rule, t.What)
+}
+
+// score searches for the bug of each diff that --score names, and prints how many were found.
+func (o *options) score(ctx context.Context, b *builder, unpatched worker, out io.Writer) error {
+	diffs, err := filepath.Glob(o.Score)
+	if err != nil || len(diffs) == 0 {
+		return fmt.Errorf("no file matches %q: give a pattern such as 'tools/stacksim/fixes/*.diff'", o.Score)
+	}
+	patched := unpatched
+	unpatched.program = filepath.Join(b.directory, "unpatched.exe") // each build has the same name
+	if err := os.Rename(patched.program, unpatched.program); err != nil {
+		return err
+	}
+	found := 0
+	for _, diff := range diffs {
+		if patched.program, err = b.build(ctx, diff); err != nil {
+			return err
+		}
+		t, err := o.search(ctx, patched.run, unpatched.run)
+		if err != nil {
+			return err
+		}
+		if t.Diff = filepath.Base(diff); t.Rule != "" {
+			found++
+		}
+		if !o.JSON {
+			fmt.Fprintln(out, t)
+		} else if err := json.NewEncoder(out).Encode(t); err != nil {
+			return err
+		}
+	}
+	if !o.JSON {
+		fmt.Fprintf(out, "%d of %d found\n", found, len(diffs))
+	}
+	return nil
+}
+
+// search looks for the first seed that fails with a diff and passes without it.
+func (o *options) search(ctx context.Context, patched, unpatched runner) (*trial, error) {
+	compare := func(ctx context.Context, p plan.Plan) (*run, error) {
+		r, err := patched(ctx, p)
+		if err != nil || r.Violation == nil {
+			return r, err
+		}
+		control, err := unpatched(ctx, p)
+		if err == nil && control.Violation != nil {
+			r.Violation = nil
+		}
+		return r, err
+	}
+	t, untilFound := &trial{}, *o
+	untilFound.Stop = true
+	return t, untilFound.sweep(ctx, compare, func(r *run) {
+		if t.Rule != "" {
+			return
+		}
+		t.Seeds++
+		t.CPUSeconds += r.cpu.Seconds()
+		if v := r.Violation; v != nil {
+			t.Seed, t.Rule, t.What = r.plan.Seed, v.Rule, v.What
+		}
+	})
+}

@@ -1,0 +1,81 @@
+package main
+
+import (
+	"context"
+	"flag"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+)
+
+var seededBugs = flag.Bool("bugs", false, "build each diff in bugs, which takes minutes")
+
+func TestEveryDiffApplies(t *testing.T) {
+	diffs, _ := filepath.Glob("*/*.diff")
+	if len(diffs) == 0 {
+		t.Fatal("there are no diffs")
+	}
+	for _, diff := range diffs {
+		if err := (&builder{root: "../.."}).addPatched(map[string][]byte{}, diff); err != nil {
+			t.Errorf("%s: %v", diff, err)
+		}
+	}
+}
+
+func TestASeedThatAlsoFailsWithoutTheDiffIsNoFind(t *testing.T) {
+	failing := func(seeds ...uint64) runner {
+		return func(_ context.Context, p plan.Plan) (*run, error) {
+			r := &run{plan: p}
+			if slices.Contains(seeds, p.Seed) {
+				r.Violation = result.Violated(result.NoLeak, 0, "")
+			}
+			return r, nil
+		}
+	}
+	o := options{Seeds: seeds{1, 9}}
+	if got, err := o.search(t.Context(), failing(2, 5, 6), failing(2)); err != nil || got.Seed != 5 {
+		t.Errorf("got %v (%v), want seed 5", got, err)
+	}
+}
+
+// Each diff in bugs is named after the rule that it breaks. A seed may break another one first.
+func TestEachRuleFindsABugInTheProduct(t *testing.T) {
+	if !*seededBugs {
+		t.Skip("it runs with -bugs")
+	}
+	b, err := newBuilder(t.Context(), t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	diffs, _ := filepath.Glob("bugs/*.diff")
+	for _, diff := range diffs {
+		want := result.Rule(strings.TrimSuffix(filepath.Base(diff), ".diff"))
+		t.Run(string(want), func(t *testing.T) {
+			program, err := b.build(t.Context(), diff)
+			if err != nil {
+				t.Fatal(err)
+			}
+			runSeed := runner((&worker{program: program, directory: b.directory, timeout: 2 * time.Minute}).run)
+			if want == result.Deterministic {
+				runSeed = runSeed.twice
+			}
+			const seedsMax = 300
+			for seed := uint64(1); seed <= seedsMax; seed++ {
+				r, err := runSeed(t.Context(), plan.Draw(seed))
+				if err != nil {
+					t.Fatal(err)
+				}
+				if r.Violation != nil && r.Violation.Rule == want {
+					t.Logf("seed %d: %.150s", seed, r.Violation.What)
+					return
+				}
+			}
+			t.Errorf("none of %d seeds breaks the rule", seedsMax)
+		})
+	}
+}
