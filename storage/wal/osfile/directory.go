@@ -172,12 +172,16 @@ func (d *Directory) create(file wal.File) error {
 		return err
 	}
 	handle, err := d.root.OpenFile(file.String(), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640)
-	if err == nil {
-		d.mutex.Lock()
-		d.open[file] = handle
-		d.mutex.Unlock()
+	if err != nil {
+		return err
 	}
-	return err
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	if d.open[file] != nil { // the log reads a snapshot without waiting for its file, and has opened that meanwhile
+		return handle.Close()
+	}
+	d.open[file] = handle
+	return nil
 }
 
 // rename moves the handle along with the file, but only after the file has its new name: reads
