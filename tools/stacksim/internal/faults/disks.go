@@ -68,6 +68,9 @@ func (f *fault) wipeDisk() {
 	m := f.servers[0]
 	m.Wipe()
 	f.last()
+	if !f.Plan.Cluster.AutoJoin && f.oneIn(3) {
+		_ = f.attempt(bootScript, f.Members()) // it must not give the server its old vote back
+	}
 	f.rejoin(m)
 }
 
@@ -158,8 +161,8 @@ func (f *fault) damageFile() {
 	release := plan.OneOf(f.random, m.Stop, m.Kill)()
 	f.clients.AwaitService()
 	files := m.Disk.Mount()
-	name := plan.OneOf(f.random, world.Must(files.ReadDir(m.Directory()))...).Name()
-	f.Logf(m.Name, "FILE %s %s", name, world.Must(f.spoil(files, filepath.Join(m.Directory(), name))))
+	name := plan.OneOf(f.random, world.Must(files.ReadDir(world.Directory))...).Name()
+	f.Logf(m.Name, "FILE %s %s", name, world.Must(f.spoil(files, filepath.Join(world.Directory, name))))
 	m.BadData = true
 	release()
 	f.last()

@@ -9,11 +9,13 @@
 package faults
 
 import (
+	"crypto/tls"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/memfs"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/workload"
@@ -61,7 +63,17 @@ var kinds = map[plan.Kind]struct {
 	plan.OldDisk:     {(*fault).rollBackDisk, alone},
 	plan.DamagedFile: {(*fault).damageFile, alone},
 
-	plan.Recreate: {(*fault).recreate, withOperator},
+	plan.Transfer:    {(*fault).transfer, withAll},
+	plan.Snapshot:    {(*fault).snapshot, withAll},
+	plan.Finalize:    {(*fault).finalize, withAll},
+	plan.Backup:      {(*fault).backUp, withOperator},
+	plan.Scheduled:   {(*fault).scheduleBackups, withOperator},
+	plan.Rebootstrap: {(*fault).bootstrapAgain, alone},
+	plan.Move:        {(*fault).move, withOperator},
+	plan.AddRemove:   {(*fault).addAndRemove, withOperator},
+	plan.Restore:     {(*fault).restore, withOperator},
+	plan.Recover:     {(*fault).recoverCluster, withOperator},
+	plan.Recreate:    {(*fault).recreate, withOperator},
 }
 
 // An injector is what the faults of a run share.
@@ -71,11 +83,17 @@ type injector struct {
 	previous *world.Machine // the server that was hit last
 	busy     chan struct{}  // full while the operator creates or repairs the cluster
 	running  sync.WaitGroup
+
+	operatorDisk *memfs.Disk
+	operatorTLS  *tls.Config
 }
 
 // Run creates the cluster and injects the plan's faults. It returns when all have ended.
 func Run(w *world.World, clients *workload.Workload) {
-	in := &injector{World: w, clients: clients, busy: make(chan struct{}, 1)}
+	in := &injector{
+		World: w, clients: clients, busy: make(chan struct{}, 1),
+		operatorDisk: memfs.New(w.Plan.Seed), operatorTLS: w.TLS(world.OperatorName),
+	}
 	in.employAll()
 	in.busy <- struct{}{}
 	in.running.Go(func() {
@@ -103,9 +121,6 @@ func (in *injector) employAll() {
 func (in *injector) start(f *fault) {
 	switch kind := kinds[f.Kind]; kind.overlap {
 	case withAll:
-		if kind.inject == nil {
-			return
-		}
 		in.running.Go(func() { f.run(kind.inject) })
 	case withOperator:
 		in.busy <- struct{}{}
@@ -129,6 +144,7 @@ type fault struct {
 	random  *rand.Rand       // for its details
 	servers []*world.Machine // that it hits. For a client they are the leader, from which the client is parted
 	host    string           // of the first of them, or of the client
+	mishaps int              // of its commands so far
 }
 
 func (in *injector) newFault(planned plan.Fault) *fault {
@@ -153,9 +169,6 @@ func (f *fault) run(inject func(*fault)) {
 // resolveTarget chooses whom the fault hits, and returns their hosts. Any member stands in for one that there is not.
 func (f *fault) resolveTarget() (hosts []string) {
 	leader, members := f.Leader(), f.Members()
-	if len(members) == 0 { // the cluster is being replaced
-		members = f.Machines[:f.Plan.Cluster.Servers]
-	}
 	candidates := slices.DeleteFunc(slices.Clone(members), func(m *world.Machine) bool {
 		if f.Target == plan.Previous {
 			return m != f.previous

@@ -30,7 +30,6 @@ func (f *fault) directions() (outward []direction) {
 	case shape == 2 && f.Plan.Cluster.Servers > 3:
 		near, far = append(near, peers[0]), peers[1:]
 	}
-	f.Logf("fault", "%s between %v and %v", f.Kind, near, far)
 	for _, from := range near {
 		for _, to := range far {
 			outward = append(outward, direction{from, to})
@@ -90,6 +89,7 @@ func (f *fault) narrowLinks() {
 // silenceLinks lets nothing pass on the present connections, for good. The product has to notice that.
 func (f *fault) silenceLinks() {
 	for _, d := range f.directions() {
+		f.Logf("fault", "SILENCED %v", d)
 		f.Network.Silence(d.from, d.to)
 	}
 	f.last()
@@ -101,6 +101,7 @@ func (f *fault) resetLinks() {
 	directions := f.directions()
 	f.Disturb(f.Lasts)
 	for range times {
+		f.Logf("fault", "RESET %v", directions)
 		for _, d := range directions {
 			f.Network.Reset(d.from, d.to)
 		}

@@ -1,32 +1,142 @@
 package faults
 
 import (
+	"context"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/clientconn"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
 var operatorHost = memcluster.Host(200)
 
-func (f *fault) bootstrap() {}
+const (
+	// stepTimeout is the default of the commands.
+	stepTimeout = 10 * time.Second
+	// mishapsMax is how many commands of one fault may be interrupted or stalled, so that one gets through in the end.
+	mishapsMax = 3
+)
 
-func (f *fault) rejoin(*world.Machine) {}
+// A procedure is what one command does.
+type procedure func(context.Context, *operator.Session) error
 
-// replace gives a server an empty disk, and makes it a member again.
-func (f *fault) replace(m *world.Machine) {
-	m.Wipe()
-	f.rejoin(m)
+func errorOf[T any](_ T, err error) error { return err }
+
+func serversOf(machines ...*world.Machine) (servers []operator.Server) {
+	for _, m := range machines {
+		servers = append(servers, operator.Server{ID: m.ID, Address: m.Address()})
+	}
+	return servers
 }
 
-func (f *fault) recreate() {
-	on := doAll(f.Machines, (*world.Machine).PowerOff)
-	for _, m := range f.Machines {
-		m.Retire()
+// target returns the operator's context for some machines.
+func (f *fault) target(machines []*world.Machine, cluster uint64) operator.Target {
+	t := operator.Target{Name: "simulated", Cluster: cluster, TLS: f.operatorTLS, Proxy: clientconn.NoProxy}
+	for _, m := range machines {
+		t.Servers = append(t.Servers, m.Address())
 	}
-	f.Cluster = 0
-	time.Sleep(time.Second)
-	f.History.NextGeneration(nil)
-	on()
-	f.employAll()
+	return t
+}
+
+// lastTarget returns the context that the operator has used so far. Some operators work on a machine without one.
+func (f *fault) lastTarget(env environment.Environment) *operator.Target {
+	if f.oneIn(2) {
+		return nil
+	}
+	last := f.target(f.Members(), f.Cluster)
+	last.Environment = env
+	return &last
+}
+
+// command runs a procedure once, for the present cluster.
+func (f *fault) command(name string, do procedure) error {
+	return f.commandAt(f.target(f.Members(), f.Cluster), name, do)
+}
+
+// insist repeats a command until it succeeds.
+func (f *fault) insist(name string, do procedure) {
+	f.Await(result.Recovers, "the command "+name, func() error { return f.command(name, do) })
+}
+
+// commandAt runs a procedure once, as a process of its own, which may be killed or stalled on its way.
+func (f *fault) commandAt(target operator.Target, name string, do procedure) error {
+	process, network := &seeded.Process{}, f.Connect(operatorHost)
+	target.Environment = environment.Environment{FileSystem: f.operatorDisk.Mount(), Dialer: network.Dial}
+	running, end := context.WithCancel(context.Background())
+	defer end()
+	f.planMishap(running, process, func() {
+		network.Kill()
+		end()
+	})
+	f.Logf("operator", "RUNS %s at %v", name, target.Servers)
+	f.Result.Events["commands"]++
+	process.Enter()
+	session, err := operator.Open(target)
+	if err == nil {
+		ctx, steps, cancel := operator.WithStepTimeout(running, stepTimeout)
+		session.Steps, session.Warn = steps, func(text string) { f.Logf("operator", "warning: %s", text) }
+		session.Previous = f.lastTarget(target.Environment)
+		err = do(ctx, session)
+		cancel()
+		session.Close()
+	}
+	seeded.Leave()
+	f.Logf("operator", "%s HAS ENDED: %v", name, err)
+	return err
+}
+
+// planMishap has some commands killed or stalled: after a while, or when they have had an effect on a disk.
+func (f *fault) planMishap(running context.Context, process *seeded.Process, kill func()) {
+	if f.mishaps == mishapsMax || !f.oneIn(3) {
+		return
+	}
+	f.mishaps++
+	watched, writes := plan.OneOf(f.random, f.Machines...), plan.OneOf(f.random, 0, 1, 1+f.random.IntN(40))
+	delay, stall := f.upTo(time.Millisecond, 30*time.Millisecond, 300*time.Millisecond), f.upTo(4*time.Second)
+	stalls := f.oneIn(3)
+	go func() {
+		watched.AwaitDiskWrites(writes, 5*time.Second)
+		switch {
+		case !seeded.Sleep(running, delay):
+		case stalls:
+			f.Logf("operator", "STALLS for %v", stall)
+			f.Disturb(stall)
+			process.Pause(stall)
+		default:
+			f.Logf("operator", "INTERRUPTED")
+			f.Result.Events["commands interrupted"]++
+			f.Disturb(0)
+			kill()
+		}
+	}()
+}
+
+// The commands that follow may fail, since they meet any other fault. They must only do no harm.
+
+func (f *fault) transfer() {
+	to := f.servers[0].ID
+	if f.Target == plan.Leader {
+		to = 0
+	}
+	_ = f.command("transfer", func(ctx context.Context, s *operator.Session) error {
+		return errorOf(s.Transfer(ctx, to))
+	})
+}
+
+func (f *fault) snapshot() {
+	_ = f.command("snapshot", func(ctx context.Context, s *operator.Session) error {
+		return s.Snapshot(ctx, func(*operator.SnapshotResult) error { return nil })
+	})
+}
+
+func (f *fault) finalize() {
+	_ = f.command("finalize-upgrade", func(ctx context.Context, s *operator.Session) error {
+		return errorOf(s.Finalize(ctx))
+	})
 }

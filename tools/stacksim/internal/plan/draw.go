@@ -13,7 +13,7 @@ func Draw(seed uint64) Plan {
 	p.Cluster = Cluster{
 		Servers:    OneOf(random, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5),
 		Machine:    OneOf(random, Store, Store, Store, Store, Store, Store, Custom, Streaming),
-		AutoJoin:   random.IntN(4) >= 0,
+		AutoJoin:   random.IntN(4) == 0,
 		TLS:        random.IntN(12) == 0,
 		Tracing:    random.IntN(8) == 0,
 		Journal:    random.IntN(4) == 0,

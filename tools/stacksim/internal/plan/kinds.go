@@ -43,6 +43,7 @@ const (
 	Snapshot    Kind = "snapshot"
 	Finalize    Kind = "finalize"
 	Backup      Kind = "backup"
+	Scheduled   Kind = "scheduled-backups"
 	Rebootstrap Kind = "bootstrap-again"
 	Move        Kind = "move"
 	AddRemove   Kind = "add-and-remove"
@@ -101,13 +102,14 @@ var choices = []choice{
 	{DamagedFile, 3, oneServer, []need{spareVoter}},
 
 	{Transfer, 4, oneServer, []need{spareVoter}},
-	{Snapshot, 4, anyServers, nil},
+	{Snapshot, 4, allServers, nil},
 	{Finalize, 1, allServers, nil},
 	{Backup, 3, oneServer, []need{store}},
-	{Rebootstrap, 2, allServers, []need{operated}},
+	{Scheduled, 1, allServers, []need{store}},
+	{Rebootstrap, 2, oneServer, []need{operated}},
 	{Move, 3, oneServer, []need{operated, spareVoter}},
 	{AddRemove, 4, oneServer, []need{operated}},
 	{Restore, 6, allServers, []need{operated, store}},
-	{Recover, 4, allServers, []need{operated, store}},
+	{Recover, 4, oneServer, []need{operated, store}},
 	{Recreate, 2, allServers, nil},
 }

@@ -77,13 +77,8 @@ func (h *host) close() {
 	h.http.CloseIdleConnections()
 }
 
-// anyServer returns the address of a random member or, while there is none, of a former one.
-func (l *Workload) anyServer() string {
-	if members := l.world.Members(); len(members) > 0 {
-		return seeded.OneOf(members...).Address()
-	}
-	return seeded.OneOf(l.world.Addresses()...)
-}
+// anyServer returns the address of a random member.
+func (l *Workload) anyServer() string { return seeded.OneOf(l.world.Members()...).Address() }
 
 var errClusterUnknown = errors.New("not sent, since the cluster's number is not known yet")
 

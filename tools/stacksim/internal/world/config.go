@@ -19,15 +19,15 @@ import (
 // OperatorName is in the certificates of the operator and the servers.
 const OperatorName = "operator"
 
-// config returns the settings of a process's service.
-func (p *Process) config() *service.Config {
+// newConfig returns the settings of a process's service.
+func (p *Process) newConfig() *service.Config {
 	m, w := p.machine, p.machine.world
 	cluster := &w.Plan.Cluster
 	config := &service.Config{
 		Address: m.Address(), QuotaBytes: cluster.QuotaBytes, Events: cluster.Events,
 		Tracing: w.Tracing(), TraceRate: 5, Origins: []string{"https://example.com"},
 		Server: server.Config{
-			Directory: m.Directory(), Address: m.Host + peerPort, Logger: p.logger(), JournalBytes: -1,
+			Directory: Directory, Address: m.Host + peerPort, Logger: p.logger(), JournalBytes: -1,
 			LeaseReads: cluster.Leases, TrustVMClock: true,
 			Storage: wal.Options{SegmentBytes: 2 << 20, Entries: cluster.LogEntries},
 		},

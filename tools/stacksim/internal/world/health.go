@@ -7,23 +7,39 @@ import (
 	"slices"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// Metrics returns those of the machine's server, unless that is down or does not answer at once.
-func (m *Machine) Metrics() (*server.Metrics, error) {
+// ask calls the machine's service directly, whatever the network does. It fails if that is down or paused.
+func ask[T any](m *Machine, call func(context.Context, *service.Service) (*T, error)) (*T, error) {
 	if m.Process == nil || m.Process.Service == nil {
 		return nil, fmt.Errorf("the server of %s is down", m.Name)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Millisecond)
+	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancel()
-	metrics, err := m.Process.Service.Server().Metrics(ctx)
+	answer, err := call(ctx, m.Process.Service)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", m.Name, err)
 	}
-	return metrics, nil
+	return answer, nil
+}
+
+// Status returns what the machine's server tells operators.
+func (m *Machine) Status() (*api.StatusResponse, error) {
+	return ask(m, func(ctx context.Context, s *service.Service) (*api.StatusResponse, error) {
+		return s.Cluster().Status(ctx, &api.StatusRequest{})
+	})
+}
+
+// Metrics returns those of the machine's server.
+func (m *Machine) Metrics() (*server.Metrics, error) {
+	return ask(m, func(ctx context.Context, s *service.Service) (*server.Metrics, error) {
+		return s.Server().Metrics(ctx)
+	})
 }
 
 // Leader returns the member that leads in the latest term, or nil.

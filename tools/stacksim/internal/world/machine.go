@@ -11,6 +11,9 @@ import (
 )
 
 const (
+	// Directory is the data directory of every server.
+	Directory = "/var/lib/driftless"
+
 	clientPort = ":7400"
 	peerPort   = ":7300"
 	// restartDelay is how long a server that has ended by itself stays down.
@@ -55,9 +58,6 @@ func (m *Machine) Stranger() *Machine {
 
 // Address returns the server's address for clients.
 func (m *Machine) Address() string { return m.Host + clientPort }
-
-// Directory returns the server's data directory.
-func (m *Machine) Directory() string { return "/data/" + m.Name }
 
 func (m *Machine) delayOf(o memfs.Operation) time.Duration {
 	m.world.hash([]byte(o.Path))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
@@ -27,6 +28,9 @@ type Process struct {
 	machine      *Machine
 	network      *memnet.Process
 	custom       *customMachine // nil for the store
+	config       *service.Config
+	tasks        sync.WaitGroup
+	stopped      context.Context
 	stop, abort  context.CancelFunc
 	metDiskFault bool
 }
@@ -42,13 +46,13 @@ func (m *Machine) start() {
 	}
 	aborted, abort := context.WithCancel(context.Background())
 	stopped, stop := context.WithCancel(aborted)
-	p.abort, p.stop, m.Process = abort, stop, p
-	config := p.config()
+	p.stopped, p.stop, p.abort, m.Process = stopped, stop, abort, p
+	p.config = p.newConfig()
 	m.world.Logf(m.Name, "STARTED")
 	m.world.Result.Events["starts of servers"]++
 	go func() {
 		p.Enter()
-		err := p.serve(stopped, aborted, config)
+		err := p.serve(aborted)
 		seeded.Leave()
 		if p.alive() {
 			p.exit(err)
@@ -59,8 +63,8 @@ func (m *Machine) start() {
 func (p *Process) alive() bool { return p.machine.Process == p }
 
 // serve runs a service until it ends or is stopped.
-func (p *Process) serve(stopped, aborted context.Context, config *service.Config) (err error) {
-	if p.Service, err = service.New(config); err != nil {
+func (p *Process) serve(aborted context.Context) (err error) {
+	if p.Service, err = service.New(p.config); err != nil {
 		return err
 	}
 	ended := make(chan error, 1)
@@ -68,11 +72,29 @@ func (p *Process) serve(stopped, aborted context.Context, config *service.Config
 		ended <- p.Service.Wait()
 		p.stop()
 	}()
-	<-stopped.Done()
+	<-p.stopped.Done()
+	p.tasks.Wait()
 	ctx, cancel := context.WithTimeout(aborted, closeTimeout)
 	defer cancel()
 	err = p.Service.Close(ctx)
 	return cmp.Or(<-ended, err)
+}
+
+// RunInProcess runs a task beside the machine's service, as `driftless serve` does, until the process ends or a time has
+// passed. It does nothing if the server does not come up in that time.
+func (m *Machine) RunInProcess(limit time.Duration, task func(context.Context, *service.Service, *service.Config)) {
+	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		if p := m.Process; p != nil && p.Service != nil && p.stopped.Err() == nil {
+			p.tasks.Go(func() {
+				p.Enter()
+				ctx, cancel := context.WithDeadline(p.stopped, end)
+				defer cancel()
+				task(ctx, p.Service, p.config)
+			})
+			p.tasks.Wait()
+			return
+		}
+	}
 }
 
 // kill takes the disk and the network away from the process. Only then is its service closed, to end its goroutines.

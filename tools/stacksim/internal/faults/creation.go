@@ -1,0 +1,165 @@
+package faults
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// A creation is a command that makes a cluster of empty servers.
+type creation struct {
+	name  string
+	items []history.Change // with which the cluster begins
+	do    func(context.Context, *operator.Session, []operator.Server) error
+}
+
+var (
+	plainBootstrap = creation{
+		name: "bootstrap",
+		do: func(ctx context.Context, s *operator.Session, servers []operator.Server) error {
+			return errorOf(s.Bootstrap(ctx, servers))
+		},
+	}
+	bootScript = creation{
+		name: "bootstrap --once",
+		do: func(ctx context.Context, s *operator.Session, servers []operator.Server) error {
+			return errorOf(s.BootstrapOnce(ctx, "simulated", servers))
+		},
+	}
+)
+
+// attempt runs a creation once, with some machines.
+func (f *fault) attempt(c creation, machines []*world.Machine) error {
+	return f.commandAt(f.target(machines, 0), c.name, func(ctx context.Context, s *operator.Session) error {
+		return c.do(ctx, s, serversOf(machines...))
+	})
+}
+
+// bootstrap creates an empty cluster, unless the servers do.
+func (f *fault) bootstrap() {
+	if !f.Plan.Cluster.AutoJoin {
+		f.create(plan.OneOf(f.random, plainBootstrap, bootScript))
+	}
+}
+
+// create repeats a creation until there is a cluster, and has the servers join that it has left out.
+func (f *fault) create(c creation) {
+	if f.oneIn(5) { // two operators have had the same idea
+		var both sync.WaitGroup
+		for range 2 {
+			both.Go(func() { _ = f.attempt(c, f.Members()) })
+		}
+		both.Wait()
+	}
+	failures := 0
+	f.Await(result.Recovers, "the command "+c.name, func() error {
+		err := f.attempt(c, f.Members())
+		if err == nil {
+			return nil
+		}
+		if failures++; failures == 1 { // the first thing to try is the same command again
+			return err
+		}
+		switch f.progress() {
+		case serving:
+			return nil
+		case stuck:
+			f.loseCluster(func() []history.Change { return c.items })
+		}
+		return err
+	})
+	for _, m := range f.Members() {
+		var now *api.StatusResponse
+		f.Await(result.Recovers, "the status of "+m.Name, func() (err error) {
+			now, err = m.Status()
+			return err
+		})
+		if !slices.ContainsFunc(now.GetMembers(), func(one *api.Member) bool {
+			return one.GetIncarnation() == now.GetIncarnation() && one.GetPart() == api.Member_VOTER
+		}) {
+			f.rejoin(m)
+		}
+	}
+}
+
+// A creationProgress is what the operator finds after a creation has failed.
+type creationProgress int
+
+const (
+	unfinished creationProgress = iota // the command can continue, or a server does not answer
+	serving                            // most servers have a cluster that serves
+	stuck                              // the command's advice is to begin again with empty directories
+)
+
+func (f *fault) progress() creationProgress {
+	members, created, open := f.Members(), 0, false
+	for _, m := range members {
+		now, err := m.Status()
+		if err != nil {
+			return unfinished
+		}
+		if len(now.GetMembers()) > 0 {
+			created, open = created+1, open || !now.GetRestoring()
+		}
+	}
+	switch {
+	case open && created > len(members)/2:
+		return serving
+	case created == 0 || created == len(members):
+		return unfinished
+	}
+	return stuck
+}
+
+// lastAnswerTime is after how long clients have taken in all answers that had reached them.
+const lastAnswerTime = 500 * time.Millisecond
+
+// loseCluster destroys all servers, and starts empty ones at the first addresses. In between, a function may look at the
+// disks, and returns the items with which the next cluster will begin.
+func (f *fault) loseCluster(save func() []history.Change) {
+	f.Result.Events["clusters replaced"]++
+	powerOn := doAll(f.Machines, (*world.Machine).PowerOff)
+	f.Cluster = 0
+	f.Disturb(lastAnswerTime)
+	time.Sleep(lastAnswerTime)
+	f.History.NextGeneration(save())
+	for _, m := range f.Machines {
+		m.Retire()
+	}
+	f.employAll()
+	powerOn()
+}
+
+// recreate replaces the cluster by an empty one.
+func (f *fault) recreate() {
+	f.loseCluster(func() []history.Change { return nil })
+	f.Result.Exemptions[result.LostWithDisks]++
+	f.bootstrap()
+}
+
+// bootstrapAgain is an operator's mistake: a creation that names members of a cluster that works, of which one may have
+// just lost its disk. Whatever the command answers, there must be no second cluster.
+func (f *fault) bootstrapAgain() {
+	m, named := f.servers[0], f.Members()
+	wiped := len(named) >= 3 && !f.oneIn(4)
+	if wiped {
+		m.Wipe()
+		named = plan.OneOf(f.random, named, f.servers)
+	}
+	_ = f.attempt(plan.OneOf(f.random, plainBootstrap, bootScript, restoreOf(kv.New(1).View())), named)
+	if now, _ := m.Status(); now.GetCluster() != 0 && now.GetCluster() != f.Cluster {
+		f.Fail(result.OneCluster, "%s has become cluster %016x, beside %016x", m.Name, now.GetCluster(), f.Cluster)
+	}
+	if wiped {
+		f.rejoin(m)
+	}
+}

@@ -1,0 +1,110 @@
+package faults
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// replace gives a server an empty disk, and makes it a member again.
+func (f *fault) replace(m *world.Machine) {
+	m.Wipe()
+	f.rejoin(m)
+}
+
+// rejoin has an empty server take the place of the member with its ID.
+func (f *fault) rejoin(m *world.Machine) {
+	if f.Plan.Cluster.AutoJoin {
+		return
+	}
+	if f.oneIn(4) {
+		f.joinBySettings(m, true)
+	}
+	f.insist("replace", func(ctx context.Context, s *operator.Session) error {
+		return errorOf(s.Replace(ctx, serversOf(m)[0]))
+	})
+}
+
+// joinBySettings gives a server some time to join by itself, as with `serve --join`. The operator then finishes that.
+func (f *fault) joinBySettings(m *world.Machine, replace bool) {
+	through, wait := plan.OneOf(f.random, without(f.Members(), m)...), f.oneIn(2)
+	m.RunInProcess(3*time.Second, func(ctx context.Context, s *service.Service, config *service.Config) {
+		joiner := operator.Joiner{
+			Service: s, Self: serversOf(m)[0], Through: through.Address(), Replace: replace, Wait: wait,
+			TLS: config.TLS.Clone, Logger: config.Server.Logger, Environment: environment.Of(&config.Server),
+		}
+		f.Logf(m.Name, "JOINING HAS ENDED: %v", joiner.Run(ctx))
+	})
+}
+
+// move puts a member on the spare machine. Either its disk moves with it, or it is replaced, and the old machine comes
+// back for a while as if nothing had happened.
+func (f *fault) move() {
+	from, to := f.servers[0], f.Spare()
+	id, release := from.ID, plan.OneOf(f.random, from.Stop, from.PowerOff)()
+	from.ID = 0
+	if f.oneIn(3) {
+		f.Logf(from.Name, "DISK MOVED to %s", to.Name)
+		to.Disk.RollBack(from.Disk.Copy())
+		to.Employ(id)
+		release()
+	} else {
+		to.Employ(id)
+		f.rejoin(to)
+		from.Employ(id)
+		release()
+		f.last()
+	}
+	from.Retire()
+}
+
+// addAndRemove adds the spare machine, and then removes a member, which keeps running for a while.
+func (f *fault) addAndRemove() {
+	added, learner := f.Spare(), f.oneIn(2)
+	added.Employ(uint32(len(f.Machines) + f.Number))
+	if !learner && f.oneIn(2) {
+		f.joinBySettings(added, false)
+	}
+	f.insist("add", func(ctx context.Context, s *operator.Session) error {
+		return errorOf(s.Add(ctx, serversOf(added)[0], learner))
+	})
+	if learner {
+		time.Sleep(f.upTo(time.Second))
+		f.insist("promote", func(ctx context.Context, s *operator.Session) error {
+			return errorOf(s.Promote(ctx, added.ID))
+		})
+	}
+	leaving := f.servers[0]
+	if f.Plan.Cluster.Servers == 1 { // clients know no other address
+		leaving = added
+	}
+	f.Await(result.Recovers, "the removal of "+leaving.Name, func() error {
+		err := f.command("remove", func(ctx context.Context, s *operator.Session) error {
+			return errorOf(s.Remove(ctx, leaving.ID))
+		})
+		if err != nil && f.isRemoved(leaving) { // by an earlier attempt
+			return nil
+		}
+		return err
+	})
+	f.last()
+	leaving.Retire()
+}
+
+// isRemoved reports whether all other members have committed a server's removal.
+func (f *fault) isRemoved(leaving *world.Machine) bool {
+	others := without(f.Members(), leaving)
+	return !slices.ContainsFunc(others, func(m *world.Machine) bool {
+		now, err := m.Status()
+		return err != nil || !now.GetSettled() ||
+			slices.ContainsFunc(now.GetMembers(), func(one *api.Member) bool { return one.GetId() == leaving.ID })
+	})
+}
