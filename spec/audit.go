@@ -108,6 +108,8 @@ func (s *State) valuesOf(example any) uint64 {
 		return terms + 2
 	case Index:
 		return indexes + 2
+	case Read:
+		return uint64(s.allReads().begun) + 2
 	case serial:
 		return writes + 2
 	}

@@ -3,7 +3,7 @@
 // follows Diego Ongaro's TLA+ specification (raft.tla) and chapter 4 of the
 // dissertation "Consensus: Bridging Theory and Practice" (2014), and adds what a
 // real server can't do without: storage that is durable late, snapshots, and
-// reads. Section numbers in comments are the dissertation's.
+// reads with their rounds of heartbeats. Section numbers in comments are the dissertation's.
 //
 // It is written to be checked against: it shares no code with the core, imports
 // nothing of it, and sees the whole cluster at once. An action either happens or
@@ -21,7 +21,7 @@
 // leader, the facts are the highest log index and commit index sent to each server: a leader only
 // appends, so it could have sent anything lower as well.
 //
-// PreVote, leadership transfer, leases, heartbeats as signs of life, flow control
+// PreVote, leadership transfer, leases, the timers that heartbeats reset, flow control
 // and compaction change nothing here: they are stuttering steps. A snapshot is
 // the prefix of the log that it stands for.
 //

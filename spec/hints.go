@@ -26,6 +26,9 @@ const (
 	chain   = order + "in force; newest in force; previous; newest previous; "
 	held    = chain + "made is closed; leaders won; what allowed a change; one term, one log; later entries hold what allowed it; "
 	removal = order + "memory is the last write; what it removes; "
+	left    = "successors; electors voted; durable votes; memory is the last write; "
+	covered = order + "roles; leaders; leaders know their commits; commit indexes; leaders' logs; leaders won; " +
+		"later leaders hold the committed"
 
 	// forServers are the facts from which, with serverLemmas, the goals of actions are proven unless a hint names others.
 	forServers = order + "prefix; common prefix; longest common prefix; in force; previous; no members; with; decides; majorities overlap; " +
@@ -259,7 +262,63 @@ var actionHints = []hint{
 		using(order + "memory is the last write; writes are of logs; pending votes; stored stays; only the superseded is removed; " +
 			"stored is made; candidates' logs; later entries hold; one term, one log")
 	}},
-	{"ReadIndex", "a read waits for all that was committed up to its term", func() {
-		using(order + "roles; leaders; leaders know their commits; commit indexes; leaders' logs; leaders won; later leaders hold the committed")
+}
+
+var readHints = []hint{
+	{"AcceptRead", "the index covers its term", func(s *State, v *server, y logID) bool {
+		on(s.committedIn(y))
+		using(covered)
+		return implies(s.committed(y, v.term), s.last(y) <= s.readIndex(v))
 	}},
+	{"AcceptRead", "read indexes", func() {
+		using("what precedes a read; committed by a leader; the index covers its term")
+	}},
+	{"AcceptRead", "successors", func(s *State, v *server) {
+		see(s.base(v.term))
+		using("empty; roles; leaders; leaders won; made by a leader")
+	}},
+	{"EchoRound", "electors do not echo", func() { using(left) }},
+	{"ConfirmRead", "the leader's log", func(s *State, v *server) bool {
+		using("roles; leaders; leaders' logs; leaders won")
+		return v.term > 0 && s.led(v.term) && v.log == s.leaderLog(v.term) && s.made(v.log) &&
+			s.in(s.base(v.term), v.log) && s.termOf(v.log) <= v.term
+	}},
+	{"ConfirmRead", "a successor's log", func(s *State, v *server, r Read) bool {
+		u := s.successor(r)
+		using("successors; leaders won")
+		return implies(u != 0, s.led(u) && v.term < u && s.made(s.base(u)) && s.termOf(s.base(u)) <= v.term)
+	}},
+	{"ConfirmRead", "a successor holds what allowed the leader's change", func(s *State, v *server, r Read) bool {
+		c := s.newest(v.log)
+		using("grows; in force; made is closed; later leaders hold what allowed it")
+		return implies(s.successor(r) != 0 && c != empty, s.isChange(c) && s.in(s.allowedBy(c), s.base(s.successor(r))))
+	}},
+	{"ConfirmRead", "the leader holds what allowed a successor's change", func(s *State, v *server, r Read) bool {
+		d := s.newest(s.base(s.successor(r)))
+		see(s.leaderLog(s.termOf(d)))
+		cases(s.termOf(d) == v.term)
+		using("transitive; grows; in force; made is closed; what allowed a change; a leader has what it made; " +
+			"later leaders hold what allowed it")
+		return implies(s.successor(r) != 0 && d != empty, s.isChange(d) && s.in(s.allowedBy(d), v.log))
+	}},
+	{"ConfirmRead", "a successor is near", func(s *State, v *server, r Read) bool {
+		c, d := s.newest(v.log), s.newest(s.base(s.successor(r)))
+		cases(s.termOf(c) == s.termOf(d), s.termOf(c) < s.termOf(d))
+		using(chain + "what allowed a change; one term, one log")
+		return implies(s.successor(r) != 0, s.adjacent(c, d))
+	}},
+	{"ConfirmRead", "a quorum has echoed", func(s *State, v *server, echoed Set) bool {
+		using("decides")
+		return s.decides(echoed, s.newest(v.log))
+	}},
+	{"ConfirmRead", "confirmed reads", func(s *State, r Read, echoed Set) {
+		see(echoed.common(s.electors(s.successor(r))))
+		using(left + "quorums overlap; leaders won; echoes; electors do not echo")
+	}},
+	{"ServeRead", "a read sees all that was committed before it began", func(s *State, v *server, e0 logID) {
+		see(s.leaderLog(s.committedIn(e0)), s.leaderLog(s.committedIn(v.commit)))
+		using(order + "prefix; confirmed reads; read indexes; what precedes a read; commit indexes; " +
+			"committed by a leader; leaders hold the committed")
+	}},
+	{"ReadIndex", "a read waits for all that was committed up to its term", func() { using(covered) }},
 }

@@ -1,7 +1,7 @@
 package spec
 
-// The history is what has happened for good: durable votes, elections, entries and commits. Only the
-// five events of this file change it. The proof shows that each keeps historyLemmas if its
+// The history is what has happened for good: durable votes, elections, entries, commits and reads. Only the
+// events of this file change it. The proof shows that each keeps historyLemmas if its
 // preconditions hold, and that they hold wherever an action calls it.
 
 // An election is the outcome of a term.
@@ -30,10 +30,17 @@ type witness struct {
 
 	allowedBy     logID // of a configuration entry: the commit that allowed it
 	allowedQuorum Set   // that had stored allowedBy
+
+	firstRead Read // the first that began after it was committed, or 0
 }
 
 // A holding is a witness about an entry and a server.
 type holding struct{ stored bool }
+
+// A readWitness is a witness about a read.
+type readWitness struct {
+	successor Term // when a leader accepted the read, the lowest later term that had a leader, or 0
+}
 
 // recordVote makes a server's vote durable, for a candidate with a log.
 func (s *State) recordVote(i Server, t Term, c Server, log logID) {
@@ -141,5 +148,23 @@ func (s *State) recordCommit(t Term, e logID, q Set) {
 				w.committedIn, w.commitEntry, w.commitLog, w.commitQuorum = t, e, log, q
 			}
 		}
+	}
+}
+
+// recordRead notes which entries are committed, in any term, when a read begins.
+func (s *State) recordRead(r Read) {
+	if s.audited {
+		for e := range s.logs() {
+			if s.committedIn(e) > 0 && s.witness(e).firstRead == 0 {
+				s.witness(e).firstRead = r
+			}
+		}
+	}
+}
+
+// recordAccepted notes whether the leader of a term is already deposed when it accepts a read.
+func (s *State) recordAccepted(r Read, t Term) {
+	if s.audited {
+		s.readWitness(r).successor = s.firstTerm(func(u Term) bool { return u > t && s.led(u) })
 	}
 }

@@ -78,3 +78,11 @@ func (s *State) allowedBy(c logID) logID { return s.witness(c).allowedBy }
 func (s *State) queued(i Server, n serial) bool {
 	return s.server(i).synced <= n && n <= s.server(i).written
 }
+
+// precedes reports whether an entry was committed, in any term, before a read began.
+func (s *State) precedes(e logID, r Read) bool {
+	return 0 < s.witness(e).firstRead && s.witness(e).firstRead <= r
+}
+
+// successor is the term of the leader that had deposed a read's leader before that accepted it, or 0.
+func (s *State) successor(r Read) Term { return s.readWitness(r).successor }

@@ -1,14 +1,125 @@
 package spec
 
-// ReadIndex has a leader say what a linearizable read that arrives now must see:
-// everything committed. It knows that only once an entry of its own term is
-// committed, so until then the read waits for the first of these (§6.4).
+// A linearizable read (§6.4) begins at any server. A leader accepts it, and confirms it once a quorum has echoed a
+// round of heartbeats that began after that. Then the server serves it.
+
+// BeginRead has a read arrive at a server. A follower's request to its leader is a read as well.
+func (s *State) BeginRead(i Server, r Read) *Refusal {
+	all := s.allReads()
+	if r != all.begun+1 {
+		return refuse("BeginRead", i, "the next read is %d, not %d", all.begun+1, r)
+	}
+	s.recordRead(r)
+	all.begun, s.read(r).server = r, i
+	if s.audited {
+		s.require("all that is committed precedes it", func(e logID) bool {
+			return implies(s.committedIn(e) > 0, s.precedes(e, r))
+		})
+	}
+	return nil
+}
+
+// AcceptRead has a leader note its read index and its latest round for a read, its own or another server's.
+func (s *State) AcceptRead(i Server, r Read) *Refusal {
+	v, x := s.server(i), s.read(r)
+	switch {
+	case v.role != Leader:
+		return refuse("AcceptRead", i, "its role is %v", v.role)
+	case r > s.allReads().begun || x.term != 0:
+		return refuse("AcceptRead", i, "read %d has not begun, or is accepted already", r)
+	}
+	s.recordAccepted(r, v.term)
+	x.term, x.index, x.after = v.term, s.readIndex(v), s.rounds(v.term).latest
+	return nil
+}
+
+// readIndex covers everything that is committed up to a leader's term. The leader knows what that is only once an
+// entry of its own term is committed, so until then a read waits for the first of these.
+func (s *State) readIndex(v *server) Index {
+	if s.termOf(v.commit) != v.term {
+		return s.last(s.base(v.term)) + 1
+	}
+	return s.last(v.commit)
+}
+
+// SendRound has a leader send a round of heartbeats, which any server may receive. A round begins when its number
+// is first reached.
+func (s *State) SendRound(i Server, round uint64) *Refusal {
+	v := s.server(i)
+	if v.role != Leader {
+		return refuse("SendRound", i, "its role is %v", v.role)
+	}
+	sent := s.rounds(v.term)
+	sent.latest = max(sent.latest, round)
+	return nil
+}
+
+// EchoRound has a server answer a heartbeat, which says that it is still in the leader's term.
+func (s *State) EchoRound(i Server, t Term, round uint64) *Refusal {
+	v, x := s.server(i), s.exchange(t, i)
+	switch {
+	case v.role != Follower || v.term != t:
+		return refuse("EchoRound", i, "it is %v of term %d, and the round of term %d", v.role, v.term, t)
+	case round > s.rounds(t).latest:
+		return refuse("EchoRound", i, "round %d of term %d has not begun", round, t)
+	}
+	x.echoes = max(x.echoes, round)
+	return nil
+}
+
+// HandleEcho has a leader note that a server has echoed a round.
+func (s *State) HandleEcho(i, from Server, round uint64) *Refusal {
+	v := s.server(i)
+	x := s.exchange(v.term, from)
+	if v.role != Leader || round > x.echoes {
+		return refuse("HandleEcho", i, "it is %v, or %d has not echoed round %d in term %d", v.role, from, round, v.term)
+	}
+	x.echo = max(x.echo, round)
+	return nil
+}
+
+// ConfirmRead has a leader release the index of a read that it has accepted. A quorum of the configuration that it
+// has now must have echoed a later round. The leader counts itself, if it is a voter.
+func (s *State) ConfirmRead(i Server, r Read) *Refusal {
+	v, x := s.server(i), s.read(r)
+	c := s.configuration(s.newest(v.log))
+	echoed := c.counted().filter(func(j Server) bool { return j == i || s.exchange(v.term, j).echo > x.after })
+	switch {
+	case v.role != Leader || v.term != x.term:
+		return refuse("ConfirmRead", i, "it is %v, or has not accepted read %d in term %d", v.role, r, v.term)
+	case !c.isQuorum(echoed):
+		return refuse("ConfirmRead", i, "no quorum has echoed a round after %d", x.after)
+	}
+	x.confirmed = true
+	return nil
+}
+
+// ServeRead has a server answer a read from its committed entries up to an index. It relies on the confirmation of
+// that read or of a later one of its own, so that one request to the leader serves many reads.
+func (s *State) ServeRead(i Server, r, by Read, applied Index) *Refusal {
+	v, x := s.server(i), s.read(by)
+	switch {
+	case s.read(r).server != i || x.server != i || by < r:
+		return refuse("ServeRead", i, "reads %d and %d did not begin there in this order", r, by)
+	case !x.confirmed:
+		return refuse("ServeRead", i, "no round of heartbeats that began after read %d has confirmed it", by)
+	case applied < x.index || applied > s.last(v.commit):
+		return refuse("ServeRead", i, "it has applied %d, which is not between the read index, %d, and its commit index, %d",
+			applied, x.index, s.last(v.commit))
+	}
+	if s.audited {
+		s.require("a read sees all that was committed before it began", func(e logID) bool {
+			return implies(s.precedes(e, r), s.in(e, s.prefix(v.commit, applied)))
+		})
+	}
+	return nil
+}
+
+// ReadIndex has a leader say what a read that arrives now must see. A deposed leader can do so too: that there is no
+// later one takes [State.ConfirmRead], or a lease, which is not modelled.
 func (s *State) ReadIndex(i Server, index Index) *Refusal {
 	v := s.server(i)
-	least := s.last(v.commit)
-	if s.termOf(v.commit) != v.term {
-		least = s.last(s.base(v.term)) + 1
-	}
+	least := s.readIndex(v)
 	if v.role != Leader || index < least {
 		return refuse("ReadIndex", i, "it is %v, and a read in term %d must wait for entry %d, not only for %d", v.role, v.term, least, index)
 	}

@@ -13,10 +13,12 @@ import (
 type walk struct {
 	State
 	random  *rand.Rand
-	lazy    bool // disks take their time
+	lazy    bool   // disks take their time
+	unaware Server // hears of no later term, as a leader that is cut off
 	leaders map[Term]Server
 	commits []commit // in the order they were made
 	longest logID    // of them
+	floors  []logID  // the longest commit when each read began
 	taken   map[string]int
 	broken  string // the guarantee that does not hold
 }
@@ -88,6 +90,12 @@ func (w *walk) act() {
 	}
 }
 
+func (w *walk) updateTerm(i, from Server, t Term) {
+	if i != w.unaware || w.servers[i].role != Leader {
+		w.did("UpdateTerm", w.UpdateTerm(i, from, t))
+	}
+}
+
 // campaign holds an election, or a part of it.
 func (w *walk) campaign(i Server) {
 	if w.often() && !w.did("Timeout", w.Timeout(i)) {
@@ -110,7 +118,7 @@ func (w *walk) requestVotes(i Server) {
 			w.did("RequestVote", w.RequestVote(i, j, v.term, w.last(v.log), w.entries[v.log].term))
 		}
 		if w.often() {
-			w.did("UpdateTerm", w.UpdateTerm(j, i, v.term))
+			w.updateTerm(j, i, v.term)
 		}
 		if w.often() {
 			w.did("HandleRequestVote", w.HandleRequestVote(j, i))
@@ -129,6 +137,9 @@ func (w *walk) requestVotes(i Server) {
 			w.broken = "election safety: a term has two leaders"
 		}
 		w.leaders[v.term] = i
+		if w.servers[w.unaware].role != Leader && w.below(2) == 0 {
+			w.unaware = i
+		}
 		for _, c := range w.commits {
 			if c.in < v.term && !w.hasPrefix(v.log, c.log) {
 				w.broken = "leader completeness: a leader lacks what was committed before its term"
@@ -141,7 +152,7 @@ func (w *walk) requestVotes(i Server) {
 func (w *walk) lead(i Server) {
 	v := &w.servers[i]
 	j := w.anyServer()
-	switch w.below(24) {
+	switch w.below(26) {
 	case 0:
 		w.did("ClientRequest", w.ClientRequest(i, v.term, w.random.Uint64()))
 	case 1:
@@ -149,12 +160,16 @@ func (w *walk) lead(i Server) {
 	case 2:
 		index := w.bold(w.last(v.commit), w.last(v.log))
 		w.did("SendSnapshot", w.SendSnapshot(i, j, v.term, index, w.termAt(v.log, index)))
-		w.did("UpdateTerm", w.UpdateTerm(j, i, v.term))
+		w.updateTerm(j, i, v.term)
 		w.did("InstallSnapshot", w.InstallSnapshot(j, index, w.below(2) == 0))
 	case 3:
 		commit := w.bold(min(w.last(v.commit), w.exchange(v.term, j).match), w.last(v.commit))
 		w.did("Heartbeat", w.Heartbeat(i, j, v.term, commit))
 		w.did("HandleHeartbeat", w.HandleHeartbeat(j, i, v.term, commit))
+	case 4:
+		w.readThrough(i, i)
+	case 5:
+		w.readThrough(i, j)
 	default:
 		w.replicate(i, j)
 	}
@@ -179,7 +194,7 @@ func (w *walk) replicate(i, j Server) {
 	if w.often() {
 		w.did("AppendEntries", w.AppendEntries(i, j, m))
 	}
-	w.did("UpdateTerm", w.UpdateTerm(j, i, m.Term))
+	w.updateTerm(j, i, m.Term)
 	if w.often() {
 		w.did("HandleAppendEntries", w.HandleAppendEntries(j, i, m, m.Last))
 		w.did("InferCommit", w.InferCommit(j, w.proven(u.log)))
@@ -192,6 +207,47 @@ func (w *walk) replicate(i, j Server) {
 		w.did("HandleAcknowledgement", w.HandleAcknowledgement(i, j, index))
 	}
 	w.persist(i)
+}
+
+// readThrough begins a read at a server, and has a leader work on that or on a recent one.
+func (w *walk) readThrough(i, j Server) {
+	v := &w.servers[i]
+	w.floors = append(w.floors, w.longest)
+	r := Read(len(w.floors))
+	w.did("BeginRead", w.BeginRead(j, r))
+	w.did("ReadIndex", w.ReadIndex(i, w.near(w.last(v.log))))
+	w.did("AcceptRead", w.AcceptRead(i, w.recent(r)))
+	round := w.rounds(v.term).latest + uint64(w.below(3))
+	// In every other term the unaware leader sends one round only, and is left with its echoes when it is deposed.
+	if sent := w.rounds(v.term).latest; i == w.unaware && v.term%2 == 0 && sent > 0 {
+		round = sent
+	}
+	if w.often() {
+		w.did("SendRound", w.SendRound(i, round))
+	}
+	for k := Server(1); k <= walkers; k++ {
+		if w.often() {
+			w.did("EchoRound", w.EchoRound(k, v.term, round))
+		}
+		w.did("HandleEcho", w.HandleEcho(i, k, round))
+	}
+	w.did("ConfirmRead", w.ConfirmRead(i, w.recent(r)))
+	served, known := w.recent(r), w.servers[j].commit
+	applied := w.last(known)
+	if !w.often() {
+		applied = w.near(applied + 1)
+	}
+	if w.did("ServeRead", w.ServeRead(j, served, w.recent(r), applied)) && applied < w.last(w.floors[served-1]) {
+		w.broken = "read safety: a read misses what was committed before it began"
+	}
+}
+
+// recent is most often the latest read, and else one of the few before it.
+func (w *walk) recent(latest Read) Read {
+	if w.often() {
+		return latest
+	}
+	return latest - min(latest-1, Read(w.below(8)))
 }
 
 // persist makes some of a server's state durable, most often all.
@@ -250,6 +306,7 @@ func TestNoSequenceOfActionsBreaksAGuarantee(t *testing.T) {
 		"StepDown", "ClientRequest", "AppendEntries", "HandleAppendEntries", "Acknowledge", "SendAcknowledgement",
 		"HandleAcknowledgement", "AdvanceCommitIndex", "Heartbeat", "HandleHeartbeat", "ChangeConfiguration",
 		"SendSnapshot", "InstallSnapshot", "Persist", "Restart", "InferCommit",
+		"ReadIndex", "BeginRead", "AcceptRead", "SendRound", "EchoRound", "HandleEcho", "ConfirmRead", "ServeRead",
 	} {
 		if taken[name] < 400 {
 			t.Errorf("%s was taken %d times: the walks prove little about it", name, taken[name])

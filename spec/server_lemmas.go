@@ -145,4 +145,42 @@ var serverLemmas = []lemma{
 		on(s.in(e, s.leaderLog(w.term)))
 		return implies(s.queued(i, n) && s.in(e, s.leaderLog(w.term)) && s.last(e) <= s.exchange(w.term, i).matches, s.in(e, w.log))
 	}},
+	{"echoes", "An echo is of a round that has begun.", func(s *State, t Term, i Server) bool {
+		x := s.exchange(t, i)
+		on(x.echo)
+		on(x.echoes)
+		return x.echo <= x.echoes && x.echoes <= s.rounds(t).latest
+	}},
+	{"what precedes a read", "It is committed, and that read has begun.", func(s *State, e logID) bool {
+		first := s.witness(e).firstRead
+		on(first)
+		return 0 <= first && first <= s.allReads().begun && implies(first > 0, s.committedIn(e) > 0)
+	}},
+	{"accepted reads", "An accepted read has begun.", func(s *State, r Read) bool {
+		on(s.read(r).term)
+		return implies(s.read(r).term != 0, r <= s.allReads().begun)
+	}},
+	{
+		"read indexes", "A read's index covers all that precedes it, unless its leader already had a successor.",
+		func(s *State, r Read, e logID) bool {
+			x := s.read(r)
+			on(x.index, s.witness(e).firstRead)
+			return implies(x.term != 0 && s.successor(r) == 0 && s.precedes(e, r), s.last(e) <= x.index)
+		},
+	},
+	{"successors", "A successor was elected without entries of terms after the read's.", func(s *State, r Read) bool {
+		t, u := s.read(r).term, s.successor(r)
+		on(u)
+		return implies(u != 0, s.led(u) && t < u && s.termOf(s.base(u)) <= t)
+	}},
+	{"electors do not echo", "Its electors echo no round that began after the read.", func(s *State, r Read, i Server) bool {
+		x, u := s.read(r), s.successor(r)
+		on(s.electors(u).has(i))
+		return implies(u != 0 && s.electors(u).has(i), s.exchange(x.term, i).echoes <= x.after)
+	}},
+	{"confirmed reads", "A confirmed read was accepted by a leader without a successor.", func(s *State, r Read) bool {
+		x := s.read(r)
+		on(x.confirmed)
+		return implies(x.confirmed, x.term != 0 && s.successor(r) == 0)
+	}},
 }

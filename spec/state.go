@@ -23,6 +23,8 @@ type State struct {
 	servers        [ServersMax + 1]server
 	writes         [ServersMax + 1]table[write]
 	terms          table[termRows]
+	reads          table[readRows]
+	readCount      readCount
 
 	audited   bool // witnesses are kept, and preconditions evaluated
 	witnesses table[witnessRows]
@@ -66,6 +68,9 @@ type exchange struct {
 	matches             Index // the highest that it has acknowledged
 	match               Index // the highest of which the leader has received the acknowledgement
 
+	echoes uint64 // the highest round of heartbeats that it has echoed
+	echo   uint64 // the highest of which the leader has received the echo
+
 	// agreed is a prefix that it has found to share with the leader, in the state of the write
 	// agreedAt. It remembers that until its crash number agreedUntil.
 	agreed      logID
@@ -73,6 +78,24 @@ type exchange struct {
 	agreedUntil uint64
 
 	known logID // its commit when it left the term
+}
+
+// The rounds of a term are the heartbeats that its leader has sent.
+type rounds struct{ latest uint64 }
+
+// A Read numbers the linearizable reads of a cluster in the order in which they begin, from 1.
+type Read uint64
+
+// A readCount says how many reads have begun.
+type readCount struct{ begun Read }
+
+// A read is the progress of one linearizable read.
+type read struct {
+	server    Server // at which it began
+	term      Term   // of the leader that has accepted it, or 0
+	index     Index  // that leader's read index then
+	after     uint64 // that leader's latest round then
+	confirmed bool
 }
 
 // Init resets the state to a new cluster: all servers are down and know only the initial
@@ -84,6 +107,7 @@ func (s *State) Init(founding Configuration) {
 		configurations: append(s.configurations[:0], founding),
 		writes:         s.writes,
 		terms:          s.terms,
+		reads:          s.reads,
 	}
 }
 

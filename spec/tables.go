@@ -24,17 +24,24 @@ func (t *table[Row]) zero() {
 
 type termRows struct {
 	election  election
+	rounds    rounds
 	ballots   table[ballot]
 	exchanges table[exchange]
 }
 
-// zeroTables prepares the tables of writes and terms for another run.
+type readRows struct {
+	read    read
+	witness readWitness
+}
+
+// zeroTables prepares the tables of writes, reads and terms for another run.
 func (s *State) zeroTables() {
 	for i := range s.writes {
 		s.writes[i].zero()
 	}
+	s.reads.zero()
 	for _, rows := range s.terms {
-		rows.election = election{}
+		rows.election, rows.rounds = election{}, rounds{}
 		rows.ballots.zero()
 		rows.exchanges.zero()
 	}
@@ -56,6 +63,14 @@ func (s *State) ballot(t Term, i Server) *ballot { return s.terms.at(uint64(t)).
 func (s *State) exchange(t Term, i Server) *exchange {
 	return s.terms.at(uint64(t)).exchanges.at(uint64(i))
 }
+
+func (s *State) rounds(t Term) *rounds { return &s.terms.at(uint64(t)).rounds }
+
+func (s *State) allReads() *readCount { return &s.readCount }
+
+func (s *State) read(r Read) *read { return &s.reads.at(uint64(r)).read }
+
+func (s *State) readWitness(r Read) *readWitness { return &s.reads.at(uint64(r)).witness }
 
 func (s *State) witness(e logID) *witness { return &s.witnesses.at(uint64(e)).witness }
 

@@ -1,6 +1,6 @@
 package spec
 
-// theorems are Raft's guarantees (Figure 3.2). They follow from the lemmas. ReadIndex and
+// theorems are Raft's guarantees (Figure 3.2, §6.4). They follow from the lemmas. ServeRead, ReadIndex and
 // BecomeLeader each require one more. tools/prove proves them, with the hints of hints.go.
 var theorems = []lemma{
 	{"Election Safety", "No two servers lead the same term.", func(s *State, i, j Server) bool {
@@ -22,4 +22,10 @@ var theorems = []lemma{
 		a, b := s.server(i).commit, s.server(j).commit
 		return s.in(a, b) || s.in(b, a)
 	}},
+	{
+		"Read Safety", "The index of a confirmed read covers all that was committed, in any term, before the read began.",
+		func(s *State, r Read, e logID) bool {
+			return implies(s.read(r).confirmed && s.precedes(e, r), s.last(e) <= s.read(r).index)
+		},
+	},
 }

@@ -15,6 +15,18 @@ type Checker struct {
 	NumberOf func(raft.Member) spec.Server
 	// Fail reports what no action explains.
 	Fail func(format string, arguments ...any)
+
+	reads reads
+}
+
+// Init begins to follow a new cluster. If it is audited, the lemmas can be evaluated on its state.
+func (r *Checker) Init(founding spec.Configuration, audited bool) {
+	r.reads = reads{requests: map[requestKey]request{}}
+	if audited {
+		r.State.InitAudited(founding)
+	} else {
+		r.State.Init(founding)
+	}
 }
 
 // A Server is an incarnation, with its number in the specification.
@@ -51,6 +63,12 @@ func (r *Checker) set(c *raft.Configuration, slots raft.MemberSet) (set spec.Set
 	return set
 }
 
+// Restarted explains the start of a process, which knows nothing of earlier reads.
+func (r *Checker) Restarted(s Server, commit raft.Index) {
+	r.reads.servers[s.Number] = serverReads{}
+	r.Require(s, r.State.Restart(s.Number, spec.Index(commit)))
+}
+
 // A Durable is what a disk holds: the log by its last index and that entry's value.
 type Durable struct {
 	Term  raft.Term
@@ -76,6 +94,7 @@ func (r *Checker) Wrote(s Server, e *raft.Entry, value uint64) {
 	case known:
 	case e.Kind == raft.ConfigurationChange:
 		r.Require(s, r.State.ChangeConfiguration(i, term, value, r.Configuration(e.Configuration)))
+		r.confirmReads(i)
 	default:
 		r.Require(s, r.State.ClientRequest(i, term, value))
 	}

@@ -21,6 +21,16 @@ type step struct {
 	missing string
 }
 
+// resolve returns the state of a read. Journals do not show when a read was served, so it is taken to be served as
+// soon as its index is committed.
+func (s *step) resolve(point raft.ReadPoint) (raft.Index, raft.ReadOutcome) {
+	index, outcome := s.node.Resolve(&point)
+	if index > s.node.Commit() {
+		return 0, raft.ReadPending
+	}
+	return index, outcome
+}
+
 // stepsOf yields the steps of a server's journals. It stops at an error, which it stores.
 func stepsOf(files []string, failed *error) iter.Seq[*step] {
 	return func(yield func(*step) bool) {

@@ -19,6 +19,9 @@ type Verdict struct {
 	Refused string
 	// Incomplete says why the recordings could not be followed to their ends, if so.
 	Incomplete string
+	// WithoutReads is the number of explained inputs whose part in reads could not be checked, because a recording
+	// lacks a heartbeat, a ReadIndex request or a reply to one.
+	WithoutReads uint64
 }
 
 // CheckJournals holds the journals of a cluster to the specification, as far as they are complete from the
@@ -42,7 +45,7 @@ func CheckJournals(files []string) (Verdict, error) {
 
 // checkSteps explains the steps of each server.
 func checkSteps(streams []iter.Seq[*step]) Verdict {
-	f := &journalChecker{sent: map[messageKey]raft.Index{}}
+	f := &journalChecker{sent: map[messageKey]raft.Index{}, rounds: map[roundKey]bool{}}
 	f.NumberOf = f.numberOf
 	f.Fail = func(format string, arguments ...any) {
 		f.Refused = cmp.Or(f.Refused, fmt.Sprintf(format, arguments...))
@@ -56,16 +59,12 @@ func checkSteps(streams []iter.Seq[*step]) Verdict {
 		recordings = append(recordings, r)
 	}
 	f.bootstrap(recordings)
-	// Any order will do in which a message is sent before it arrives: the specification forgets none.
-	for before := uint64(1); f.Explained != before; {
-		before = f.Explained
-		for _, r := range recordings {
-			for r.head != nil && f.ready(r) && f.Refused == "" {
-				f.explain(r, r.head)
-				r.head, _ = r.next()
-			}
-		}
-	}
+	f.follow(recordings)
+	// A killed process loses the end of its recording. If only rounds are lost, all but reads can still be checked.
+	withReads := f.Explained
+	f.reads.unchecked = true
+	f.follow(recordings)
+	f.WithoutReads = f.Explained - withReads
 	for _, r := range recordings {
 		f.Incomplete = cmp.Or(f.Incomplete, r.ended)
 	}
@@ -84,9 +83,10 @@ type journalChecker struct {
 	founding spec.Configuration
 	members  []raft.Member             // by number, from 1
 	sent     map[messageKey]raft.Index // with the highest Last
+	rounds   map[roundKey]bool         // that were sent
 }
 
-// A messageKey holds what the specification reads of a message, but for Last, which a driver may lower.
+// A messageKey holds what the specification reads of a message, but for Round, and for Last, which a driver may lower.
 type messageKey struct {
 	from, to                 raft.Member
 	term, logTerm, entryTerm raft.Term
@@ -98,6 +98,16 @@ type messageKey struct {
 func keyOf(m *raft.Message) messageKey {
 	return messageKey{m.From, m.To, m.Term, m.LogTerm, m.EntryTerm, m.Index, m.Commit, m.Kind, m.Reject}
 }
+
+// A roundKey holds what reads depend on in a message.
+type roundKey struct {
+	from, to raft.Member
+	kind     raft.MessageKind
+	term     raft.Term
+	round    uint64
+}
+
+func roundOf(m *raft.Message) roundKey { return roundKey{m.From, m.To, m.Kind, m.Term, m.Round} }
 
 // A recording is the journals of one server, as far as they have been followed.
 type recording struct {
@@ -136,7 +146,21 @@ func (f *journalChecker) bootstrap(recordings []*recording) {
 			f.founding = f.Configuration(c)
 		}
 	}
-	f.State.Init(f.founding)
+	f.Init(f.founding, false)
+}
+
+// follow explains steps until no recording can go on.
+func (f *journalChecker) follow(recordings []*recording) {
+	// Any order will do in which a message is sent before it arrives: the specification forgets none.
+	for before := f.Explained + 1; f.Explained != before; {
+		before = f.Explained
+		for _, r := range recordings {
+			for r.head != nil && f.ready(r) && f.Refused == "" {
+				f.explain(r, r.head)
+				r.head, _ = r.next()
+			}
+		}
+	}
 }
 
 // ready reports whether the next step can be explained now. It explains a start that comes before it.
@@ -155,8 +179,9 @@ func (f *journalChecker) ready(r *recording) bool {
 	if r.ended != "" || !receives(s) {
 		return r.ended == ""
 	}
-	last, sent := f.sent[keyOf(&s.in.Message)]
-	return sent && s.in.Message.Last <= last
+	m := &s.in.Message
+	last, sent := f.sent[keyOf(m)]
+	return sent && m.Last <= last && (f.reads.unchecked || f.rounds[roundOf(m)])
 }
 
 // receives reports whether a step takes in a message that the specification knows.
@@ -187,7 +212,7 @@ func (f *journalChecker) start(r *recording, n *raft.Node) {
 	r.server, r.latest, r.pending, r.held = Server{n.Self(), f.number(n.Self())}, stored, nil, nil
 	f.Persisted(r.server, r.latest)
 	f.State.Crash(r.server.Number)
-	f.Require(r.server, f.State.Restart(r.server.Number, spec.Index(n.Commit())))
+	f.Restarted(r.server, n.Commit())
 	f.Settled(r.server, viewOf(n))
 	if c, _ := n.Configuration(); f.Refused != "" || n.Last() == 0 && c.Voters != 0 && f.Configuration(c) != f.founding {
 		f.Refused, r.ended = "", fmt.Sprintf("server %d starts in a state that its recording does not lead to", r.server.ID)
@@ -214,6 +239,7 @@ func (f *journalChecker) explain(r *recording, s *step) {
 		r.held = append(r.held, s.out.Messages[:s.out.Count]...)
 	}
 	f.release(r)
+	f.Serves(r.server, s.resolve)
 	if f.Settled(r.server, viewOf(s.node)); f.Refused == "" {
 		f.Explained++
 	}
@@ -237,6 +263,7 @@ func (f *journalChecker) release(r *recording) {
 		f.Sent(r.server, &m)
 		key := keyOf(&m)
 		f.sent[key] = max(f.sent[key], m.Last)
+		f.rounds[roundOf(&m)] = true
 		return true
 	})
 }

@@ -1,11 +1,13 @@
 package refinement_test
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/journaltest"
 	"github.com/driftless-raft/driftless/internal/refinement"
+	"github.com/driftless-raft/driftless/internal/released"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
 	"github.com/driftless-raft/driftless/trace"
@@ -52,5 +54,48 @@ func TestAStartBehindWhatWasDurableIsRefused(t *testing.T) {
 	v, err := refinement.CheckJournals(append(files, files[2]))
 	if err != nil || !strings.Contains(v.Refused, "server 3 starts in term 0") {
 		t.Errorf("%+v, %v", v, err)
+	}
+}
+
+func TestAReadThatWaitsForAnEarlierRoundIsRefused(t *testing.T) {
+	files := journals(t)
+	for where, asked := range map[string]bool{"leader": false, "follower": true} {
+		v := refinement.CheckAlteredJournals(files, func(out *raft.Effects) {
+			if out.Point.Round > 0 && out.Point.Asked == asked {
+				out.Point.Round--
+			}
+		})
+		if want := "no round of heartbeats that began after"; !strings.Contains(v.Refused, want) {
+			t.Errorf("at a %s: got %+v, want a refusal with %q", where, v, want)
+		}
+	}
+}
+
+func TestWithoutARecordedRoundAllButReadsIsStillChecked(t *testing.T) {
+	v := refinement.CheckAlteredJournals(journals(t), func(out *raft.Effects) {
+		for n := range out.Messages[:out.Count] {
+			if m := &out.Messages[n]; m.Kind == raft.Heartbeat {
+				m.Round = min(m.Round, 2)
+			}
+		}
+	})
+	if v.Refused != "" || v.Incomplete != "" || v.WithoutReads == 0 {
+		t.Errorf("got %+v, want all inputs explained, some without reads", v)
+	}
+}
+
+// Both recordings have a gap, at which the check ends.
+func TestJournalsOfEarlierReleasesFollowTheSpecification(t *testing.T) {
+	if raft.MaxMembers < 16 {
+		t.Skip("it takes the capacities of servers: go test without -tags driftless_board")
+	}
+	for release, want := range map[string]uint64{"0.6.0": 144, "0.7.0": 68} {
+		files, err := filepath.Glob(filepath.Join(released.Unpack(t, release+"/journals"), "node*", "*"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if v, err := refinement.CheckJournals(files); err != nil || v.Refused != "" || v.Explained != want {
+			t.Errorf("%s: got %+v, %v, want %d inputs explained", release, v, err, want)
+		}
 	}
 }

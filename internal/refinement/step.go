@@ -20,6 +20,7 @@ func (r *Checker) Stepped(s Server, n *raft.Node, in *raft.Input, out *raft.Effe
 	x.explainRole()
 	x.explainReplication(in, out)
 	x.explainReplies(in, out)
+	x.explainReads(in, out)
 }
 
 // A stepMapping maps one step to actions of the specification.

@@ -105,5 +105,5 @@ func splitNames(list string) []string {
 
 // isWitness reports whether a table exists for the proof only.
 func isWitness(table *types.Named) bool {
-	return table.Obj().Name() == "witness" || table.Obj().Name() == "holding"
+	return slices.Contains([]string{"witness", "holding", "readWitness"}, table.Obj().Name())
 }

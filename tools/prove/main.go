@@ -9,7 +9,7 @@
 //	go run ./tools/prove -lemmas > spec/LEMMAS.md
 //
 // The exit code is 0 if each obligation is proven by at least one solver, 1 if not, and 2 if the
-// text can't be translated or a solver can't be run.
+// text can't be translated or a solver can't be run. It is also 1 if z3 runs and finds no model of the axioms.
 //
 // # What can be translated
 //
@@ -171,9 +171,31 @@ func (p *prover) prove(ctx context.Context, all []obligation) error {
 			fmt.Fprintf(p.out, "OPEN: %v\n", &o)
 		}
 	}
+	err = errors.Join(err, p.findModels(ctx, all))
 	fmt.Fprintf(p.out, "%d obligations: %d proven by every solver, %d by one only, %d open; %d controls\n", len(all)-controls, byAll, bySome, open, controls)
 	for _, s := range p.solvers {
 		fmt.Fprintf(p.out, "%s: %v of processor time\n", s.version, time.Duration(s.spent.Load()).Round(100*time.Millisecond))
 	}
 	return err
+}
+
+// findModels demands a model of each control that needs one, from each solver that can find models.
+func (p *prover) findModels(ctx context.Context, all []obligation) error {
+	for _, o := range all {
+		for _, s := range p.solvers {
+			if !o.needsModel || s.modelAttempt == "" {
+				continue
+			}
+			found, err := s.satisfies(ctx, &o)
+			if err != nil {
+				return err
+			}
+			if !found {
+				fmt.Fprintf(p.out, "NO MODEL: %s can't show that what is assumed of %s can hold\n", s.name, o.action)
+				return errOpen
+			}
+			fmt.Fprintf(p.out, "%s finds a model of what is assumed of %s\n", s.name, o.action)
+		}
+	}
+	return nil
 }

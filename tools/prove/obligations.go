@@ -17,6 +17,8 @@ type obligation struct {
 	// A control asserts all that the other obligations of an action take for granted. If it is
 	// unsatisfiable, they prove nothing.
 	control bool
+	// A control needs a model if a solver can be expected to find one. For the others, "unknown" is accepted.
+	needsModel bool
 }
 
 func (o *obligation) String() string { return o.action + ": " + o.name }
@@ -125,7 +127,9 @@ func (p *proof) finish() []obligation {
 	for _, name := range slices.Sorted(maps.Keys(p.facts)) {
 		assertions = append(assertions, p.facts[name])
 	}
-	return append(p.obligations, obligation{p.action, "control", p.definitions.script(assertions), true})
+	return append(p.obligations, obligation{
+		action: p.action, name: "control", script: p.definitions.script(assertions), control: true, needsModel: p.allZero,
+	})
 }
 
 // start returns the obligations that the invariant holds at first.

@@ -3,7 +3,9 @@ package main
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -36,12 +38,12 @@ func output(t *testing.T, arguments ...string) (string, error) {
 	return out.String(), err
 }
 
-var solve = flag.Bool("solve", false, "also run the tests that need z3")
+var solve = flag.Bool("solve", false, "also run the tests that need z3 and cvc5")
 
-func needZ3(t *testing.T) {
+func needSolvers(t *testing.T) {
 	t.Helper()
 	if !*solve {
-		t.Skip("run it with -solve after apt-get install z3, as .ci/proof does")
+		t.Skip("run it with -solve after apt-get install z3 cvc5, as .ci/proof does")
 	}
 }
 
@@ -93,7 +95,7 @@ func TestWhatTheProofWouldNotSeeIsRefused(t *testing.T) {
 }
 
 func TestAFlawLeavesTheProofOpen(t *testing.T) {
-	needZ3(t)
+	needSolvers(t)
 	for _, c := range []struct{ name, file, old, instead, only, want string }{
 		{"a guard is weaker", "durability.go", "commit > s.proven(v.log)", "commit > s.last(v.log)", "^Restart: commit indexes", "OPEN"},
 		{"an effect is missing", "durability.go", "v.crashes++", "", "^Crash: agreements", "OPEN"},
@@ -104,6 +106,10 @@ func TestAFlawLeavesTheProofOpen(t *testing.T) {
 			"^recordLeader: step: the candidate's log", "OPEN: recordLeader: step: the candidate's log, case 2",
 		},
 		{"axioms contradict", "axioms.go", "s.last(empty) == 0", "s.last(empty) == 0 && !s.in(empty, empty)", "^Init: control", "CONTRADICTORY"},
+		{
+			"the axioms have no finite model", "axioms.go", "return s.in(a, a) &&",
+			"return s.last(s.entry(a).jump) > s.last(a) && s.in(a, a) &&", "^Init: control", "NO MODEL",
+		},
 		{"an action is never enabled", "election.go", "v.role == Down || v.role == Follower", "v.role >= Down", "^StepDown: control", "CONTRADICTORY"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -118,8 +124,53 @@ func TestAFlawLeavesTheProofOpen(t *testing.T) {
 	}
 }
 
+// readFlaws each take away a part of the round of heartbeats in read.go, and name the obligation that needs it.
+var readFlaws = []struct{ name, old, instead, obligation string }{
+	{"no echo is awaited", "j == i || s.exchange(v.term, j).echo > x.after", "true", "ConfirmRead: confirmed reads"},
+	{"an earlier round counts", "echo > x.after", "echo >= x.after", "ConfirmRead: confirmed reads"},
+	{"a later term echoes", "Follower || v.term != t", "Follower", "EchoRound: electors do not echo"},
+	{"no confirmation is awaited", "case !x.confirmed:", "case x.term == 0:", "ServeRead: a read sees all"},
+}
+
+func TestWithoutTheRoundNeitherSolverProvesReads(t *testing.T) {
+	needSolvers(t)
+	for _, c := range readFlaws {
+		t.Run(c.name, func(t *testing.T) {
+			const both, proven = "-solvers=z3,cvc5", "1 obligations: 1 proven by every solver"
+			if out, err := output(t, both, "-spec=../../spec", "-only", c.obligation); !strings.Contains(out, proven) {
+				t.Fatalf("without the flaw: %v, want %q:\n%s", err, proven, out)
+			}
+			out, err := output(t, both, "-spec", edited(t, "read.go", c.old, c.instead), "-only", c.obligation)
+			if want := "OPEN: " + c.obligation; !errors.Is(err, errOpen) || !strings.Contains(out, want) {
+				t.Errorf("%v, want %q:\n%s", err, want, out)
+			}
+		})
+	}
+}
+
+// An open obligation may only be a hard one. A run of the same flawed text shows that the theorem is false.
+func TestWithoutTheRoundARandomWalkServesAStaleRead(t *testing.T) {
+	slow.Test(t)
+	for _, c := range readFlaws {
+		t.Run(c.name, func(t *testing.T) {
+			directory := edited(t, "read.go", c.old, c.instead)
+			overlay := filepath.Join(directory, "overlay.json")
+			text := fmt.Appendf(nil, `{"Replace": {"read.go": %q}}`, filepath.Join(directory, "read.go"))
+			if err := os.WriteFile(overlay, text, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			walks := exec.CommandContext(t.Context(), "go", "test", "-tags=slow", "-overlay", overlay, "-run=NoSequence")
+			walks.Dir = "../../spec"
+			const want = "a read misses what was committed before it began"
+			if out, err := walks.CombinedOutput(); !strings.Contains(string(out), want) {
+				t.Errorf("%v, want %q:\n%s", err, want, out)
+			}
+		})
+	}
+}
+
 func TestAnAnswerIsKeptForItsScriptAloneAndAnErrorIsNoAnswer(t *testing.T) {
-	needZ3(t)
+	needSolvers(t)
 	s, err := findSolver(t.Context(), "z3", t.TempDir())
 	if err != nil {
 		t.Fatal(err)

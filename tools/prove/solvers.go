@@ -21,6 +21,8 @@ type solver struct {
 	// its work. That limit counts steps, so an answer does not depend on the machine or its load.
 	attempts []string
 	limit    int
+	// modelAttempt is the attempt with which it can find a model of the axioms, if there is one.
+	modelAttempt string
 
 	version string
 	cache   string       // a directory, or empty
@@ -36,6 +38,7 @@ func findSolver(ctx context.Context, name, cache string) (*solver, error) {
 	switch name {
 	case "z3":
 		s.attempts, s.limit = []string{"-in auto_config=false smt.mbqi=false rlimit=", "-in rlimit="}, 2_000_000
+		s.modelAttempt = "-in rlimit="
 	case "cvc5":
 		s.attempts, s.limit = []string{"--lang=smt2 --full-saturate-quant --rlimit="}, 400_000
 	default:
@@ -68,6 +71,15 @@ func (s *solver) refutes(ctx context.Context, o *obligation) (bool, error) {
 		}
 	}
 	return false, nil
+}
+
+// satisfies reports whether the solver finds a model of a script within its limit.
+func (s *solver) satisfies(ctx context.Context, o *obligation) (bool, error) {
+	answer, err := s.ask(ctx, fmt.Sprint(s.modelAttempt, s.limit), o.script)
+	if err != nil {
+		return false, fmt.Errorf("%s on %v: %w", s.name, o, err)
+	}
+	return answer == "sat", nil
 }
 
 // ask returns sat, unsat or unknown.

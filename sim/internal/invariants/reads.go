@@ -46,6 +46,9 @@ func (l *Checker) CheckRead(s *cluster.Server, point *raft.ReadPoint, floor raft
 	case uint64(applied) < uint64(len(l.Results)) && applied > 0 && l.Results[applied] != s.Machine.Result():
 		l.Fail("read-safety", "server %d read another value than the log up to %d makes", s.ID, applied)
 	}
+	if l.Refinement != nil && !l.Options.BlackBoxOnly {
+		l.Refinement.serves(s)
+	}
 	if l.IsLinearizable(point.Mode) {
 		l.Acked = max(l.Acked, applied)
 	}

@@ -47,16 +47,12 @@ func (r *Refinement) bootstrapped(c *raft.Configuration) {
 	if r.cluster.Options.Lemmas && !canAudit {
 		r.cluster.Fail("refinement", "lemmas can't be evaluated in WebAssembly")
 	}
-	if r.cluster.Options.Lemmas {
-		r.State.InitAudited(r.Configuration(c))
-	} else {
-		r.State.Init(r.Configuration(c))
-	}
+	r.Init(r.Configuration(c), r.cluster.Options.Lemmas)
 }
 
 // Started explains a start: what is durable is all there is.
 func (r *Refinement) Started(s *cluster.Server) {
-	r.Require(numbered(s), r.State.Restart(SpecServer(s), spec.Index(s.LastState.Commit)))
+	r.Restarted(numbered(s), s.LastState.Commit)
 	r.Settled(s)
 }
 
@@ -89,9 +85,17 @@ func (r *Refinement) Settled(s *cluster.Server) {
 	})
 }
 
+// serves explains the reads that a server would serve now.
+func (r *Refinement) serves(s *cluster.Server) {
+	r.Serves(numbered(s), func(point raft.ReadPoint) (raft.Index, raft.ReadOutcome) {
+		return s.Machine.Index, s.Driver.Resolve(&point)
+	})
+}
+
 // Stepped explains what a step has changed.
 func (r *Refinement) Stepped(s *cluster.Server, in *raft.Input, out *raft.Effects) {
 	r.Checker.Stepped(numbered(s), s.Driver.Node(), in, out)
+	r.serves(s)
 	if !canAudit {
 		return
 	}

@@ -29,7 +29,7 @@ func TestTheJournalsOfARunFollowTheSpecification(t *testing.T) {
 		if err != nil || v.Refused != "" {
 			t.Errorf("seed %d: %+v, %v", seed, v, err)
 		}
-		if inputs += v.Explained; v.Incomplete == "" {
+		if inputs += v.Explained; v.Incomplete == "" && v.WithoutReads == 0 {
 			whole++
 		} else {
 			t.Logf("seed %d: %+v", seed, v)
