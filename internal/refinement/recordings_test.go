@@ -1,6 +1,7 @@
 package refinement_test
 
 import (
+	"math/rand/v2"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,11 +14,11 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// journals returns the journals of a simulated run of three servers without faults.
-func journals(t *testing.T) []string {
+// journals returns the journals of a simulated run of three servers. Without choices it has no faults and no reads.
+func journals(t *testing.T, choices ...uint64) []string {
 	t.Helper()
 	options := sim.OptionsFromSeed(1, 3)
-	tape := trace.Tape{Options: options.Listed()}
+	tape := trace.Tape{Options: options.Listed(), Choices: choices}
 	create, finish := journaltest.Files(t)
 	if _, err := sim.Replay(&tape, sim.ReplayOptions{Journal: create}); err != nil {
 		t.Fatal(err)
@@ -58,7 +59,14 @@ func TestAStartBehindWhatWasDurableIsRefused(t *testing.T) {
 }
 
 func TestAReadThatWaitsForAnEarlierRoundIsRefused(t *testing.T) {
-	files := journals(t)
+	random, choices := rand.NewPCG(1, 0), make([]uint64, 50_000)
+	for n := range choices {
+		choices[n] = random.Uint64()
+	}
+	files := journals(t, choices...)
+	if v, err := refinement.CheckJournals(files); err != nil || v.Refused != "" {
+		t.Fatalf("without the fault: got %+v, %v, want no refusal", v, err)
+	}
 	for where, asked := range map[string]bool{"leader": false, "follower": true} {
 		v := refinement.CheckAlteredJournals(files, func(out *raft.Effects) {
 			if out.Point.Round > 0 && out.Point.Asked == asked {
