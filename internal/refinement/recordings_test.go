@@ -18,6 +18,7 @@ import (
 func journals(t *testing.T, choices ...uint64) []string {
 	t.Helper()
 	options := sim.OptionsFromSeed(1, 3)
+	options.Reads = 500_000
 	tape := trace.Tape{Options: options.Listed(), Choices: choices}
 	create, finish := journaltest.Files(t)
 	if _, err := sim.Replay(&tape, sim.ReplayOptions{Journal: create}); err != nil {
