@@ -104,7 +104,7 @@ func (s *State) ServeRead(i Server, r, by Read, applied Index) *Refusal {
 	case !x.confirmed:
 		return refuse("ServeRead", i, "no round of heartbeats that began after read %d has confirmed it", by)
 	case applied < x.index || applied > s.last(v.commit):
-		return refuse("ServeRead", i, "it has applied %d, which is not between the read index, %d, and its commit index, %d",
+		return refuse("ServeRead", i, "it has applied %d, but the read index is %d and its commit index %d",
 			applied, x.index, s.last(v.commit))
 	}
 	if s.audited {

@@ -173,7 +173,7 @@ var serverLemmas = []lemma{
 		on(u)
 		return implies(u != 0, s.led(u) && t < u && s.termOf(s.base(u)) <= t)
 	}},
-	{"electors do not echo", "Its electors echo no round that began after the read.", func(s *State, r Read, i Server) bool {
+	{"electors do not echo", "Its electors echo no later round.", func(s *State, r Read, i Server) bool {
 		x, u := s.read(r), s.successor(r)
 		on(s.electors(u).has(i))
 		return implies(u != 0 && s.electors(u).has(i), s.exchange(x.term, i).echoes <= x.after)
