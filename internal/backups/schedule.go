@@ -30,7 +30,7 @@ type Config struct {
 
 	// ElectionTimeout is that of scratch servers. The source's own is long enough for the disk that they share.
 	ElectionTimeout time.Duration
-	// Environment is that of scratch servers.
+	// Environment tells the time of day, and is that of scratch servers.
 	Environment environment.Environment
 }
 
@@ -89,7 +89,7 @@ func (s *Schedule) Run(ctx context.Context) {
 
 // step lists the destination if that is necessary, and takes a backup if one is due and this server leads.
 func (s *Schedule) step(ctx context.Context) error {
-	if s.hasRecentListing() && s.config.hasBackupFor(s.known, time.Now()) {
+	if s.hasRecentListing() && s.config.hasBackupFor(s.known, s.now()) {
 		return nil
 	}
 	cluster, leads := s.role(ctx)
@@ -101,7 +101,7 @@ func (s *Schedule) step(ctx context.Context) error {
 		s.listed = time.Time{}
 		return err
 	}
-	if s.remember(files); !leads || s.config.hasBackupFor(files, time.Now()) {
+	if s.remember(files); !leads || s.config.hasBackupFor(files, s.now()) {
 		return nil
 	}
 	err = s.take(ctx, cluster)
@@ -110,6 +110,8 @@ func (s *Schedule) step(ctx context.Context) error {
 	}
 	return err
 }
+
+func (s *Schedule) now() time.Time { return s.config.Environment.TimeOfDay() }
 
 // hasRecentListing reports whether the last listing is recent.
 func (s *Schedule) hasRecentListing() bool {
@@ -120,7 +122,7 @@ func (s *Schedule) hasRecentListing() bool {
 // no restore is under way. It also notes the server's revision.
 func (s *Schedule) role(ctx context.Context) (cluster uint64, leads bool) {
 	status, _ := s.config.Source.Status(ctx, &api.StatusRequest{})
-	s.seen.observe(time.Now(), status.GetRevision(), s.config.Every)
+	s.seen.observe(s.now(), status.GetRevision(), s.config.Every)
 	return status.GetCluster(), status.GetRole() == raft.Leader.String() && !status.GetRestoring()
 }
 
@@ -129,7 +131,7 @@ func (s *Schedule) remember(files []file) {
 	s.known, s.listed = files, time.Now()
 	newest := int64(0)
 	for _, f := range files {
-		if f.suffix == goodSuffix && time.Until(f.taken) < maxClockSkew {
+		if f.suffix == goodSuffix && f.taken.Sub(s.now()) < maxClockSkew {
 			newest = max(newest, f.taken.Unix())
 		}
 	}
@@ -143,7 +145,7 @@ func (s *Schedule) take(ctx context.Context, cluster uint64) error {
 	// Leftovers go first, since they may fill the destination. A failure to delete must not prevent backups.
 	s.remove(ctx, slices.DeleteFunc(slices.Clone(s.known), func(f file) bool { return f.verified() }))
 	start := time.Now()
-	a := attempt{Config: &s.config, seen: s.seen, file: file{cluster: cluster, taken: start.Truncate(time.Second), suffix: unverifiedSuffix}}
+	a := attempt{Config: &s.config, seen: s.seen, file: file{cluster: cluster, taken: s.now().Truncate(time.Second), suffix: unverifiedSuffix}}
 	if err := a.run(ctx); err != nil {
 		return err
 	}

@@ -72,7 +72,7 @@ func (c *VirtualClock) SetDrift(ppm int) {
 	c.since, c.driftPPM = now, ppm
 }
 
-// StepTimeOfDay sets the time of day forward or back, as a time service may. Only Lag shows it.
+// StepTimeOfDay sets the time of day forward or back, as a time service may. Now is not affected.
 func (c *VirtualClock) StepTimeOfDay(by time.Duration) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()

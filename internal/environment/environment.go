@@ -42,6 +42,14 @@ func (e Environment) Files() FileSystem {
 	return SystemFiles{}
 }
 
+// TimeOfDay returns the date and time by the machine's own clock, which may be wrong.
+func (e Environment) TimeOfDay() time.Time {
+	if e.Clock != nil {
+		return time.Now().Add(e.Clock.Lag())
+	}
+	return time.Now()
+}
+
 // Listen listens at a host and a port.
 func (e Environment) Listen(address string) (net.Listener, error) {
 	if e.Listener != nil {

@@ -4,17 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/backups"
-	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/memfs"
 	"github.com/driftless-raft/driftless/internal/operator"
-	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
@@ -70,32 +64,20 @@ func (f *fault) takeBackup(from string) kv.View {
 	return view
 }
 
-func (f *fault) backUp() { f.takeBackup(plan.OneOf(f.random, "", f.servers[0].Address())) }
+// backUp takes a backup. Only the store has them, so for a custom machine the command must fail.
+func (f *fault) backUp() {
+	from := plan.OneOf(f.random, "", f.servers[0].Address())
+	if f.Plan.Cluster.Machine == plan.Store {
+		f.takeBackup(from)
+	} else if f.tryBackup(from) == nil {
+		f.Fail(result.ReportsTrue, "a backup of a custom machine has succeeded, and can't hold its state")
+	}
+}
 
-// scheduleBackups has all servers take backups into one folder for a while, as with the setting backup-to.
-func (f *fault) scheduleBackups() {
-	const folder = "/backups"
-	shared, end := memfs.New(f.Details), f.beginRead("the newest scheduled backup", 0)
-	var all sync.WaitGroup
-	for _, m := range f.servers {
-		schedule := func(ctx context.Context, s *service.Service, config *service.Config) {
-			backups.New(&backups.Config{
-				Source: s.Cluster(), To: backups.Folder(shared.Mount(), folder), Every: 2 * time.Second, Keep: 1,
-				Scratch: filepath.Join(world.Directory, "backup-scratch"), Environment: environment.Of(&config.Server),
-				Logger: config.Server.Logger,
-			}).Run(ctx)
-		}
-		all.Go(func() { m.RunInProcess(f.Lasts+2*time.Second, schedule) })
-	}
-	all.Wait()
-	shared.PowerCut()
-	files, _ := shared.Mount().ReadDir(folder) // other faults may have prevented every backup
-	for _, file := range slices.Backward(files) {
-		if strings.HasSuffix(file.Name(), ".backup") {
-			end(f.readBackup(shared, filepath.Join(folder, file.Name())))
-			break
-		}
-	}
+func (f *fault) tryBackup(from string) error {
+	return f.command("backup", func(ctx context.Context, s *operator.Session) error {
+		return errorOf(s.Backup(ctx, operator.BackupRequest{File: "/", From: from}))
+	})
 }
 
 func restoreOf(backup kv.View) creation {
@@ -151,14 +133,7 @@ func (f *fault) recoverCluster() {
 func (f *fault) bestOf(machines []*world.Machine) *operator.Survivor {
 	var all []*operator.Survivor
 	for _, m := range machines {
-		copied := memfs.New(0) // which no fault hits
-		copied.RollBack(m.Disk.Copy())
-		one, err := operator.ReadSurvivor(environment.Environment{FileSystem: copied.Mount()}, world.Directory)
-		if err != nil {
-			f.Fail(result.Recovers, "the directory of %s can't be read: %v", m.Name, err)
-		}
-		f.Logf("operator", "%s HAS %+v", m.Name, *one.Report)
-		all = append(all, one)
+		all = append(all, f.survivor(m))
 	}
 	return slices.MaxFunc(all, func(a, b *operator.Survivor) int {
 		return cmp.Or(cmp.Compare(a.Report.LastTerm, b.Report.LastTerm), cmp.Compare(a.Report.Last, b.Report.Last))

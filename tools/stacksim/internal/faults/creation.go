@@ -154,12 +154,30 @@ func (f *fault) bootstrapAgain() {
 	if wiped {
 		m.Wipe()
 		named = plan.OneOf(f.random, named, f.servers)
+		if f.oneIn(2) {
+			time.Sleep(f.upTo(300 * time.Millisecond))
+			f.freeze(m, f.upTo(12*time.Second))
+		}
 	}
 	_ = f.attempt(plan.OneOf(f.random, plainBootstrap, bootScript, restoreOf(kv.New(1).View())), named)
-	if now, _ := m.Status(); now.GetCluster() != 0 && now.GetCluster() != f.Cluster {
-		f.Fail(result.OneCluster, "%s has become cluster %016x, beside %016x", m.Name, now.GetCluster(), f.Cluster)
-	}
+	f.expectNoOtherCluster(m)
 	if wiped {
 		f.rejoin(m)
 	}
+}
+
+func (f *fault) expectNoOtherCluster(m *world.Machine) {
+	if now, _ := m.Status(); now.GetCluster() != 0 && now.GetCluster() != f.Cluster {
+		f.Fail(result.OneCluster, "%s has become cluster %016x, beside %016x", m.Name, now.GetCluster(), f.Cluster)
+	}
+}
+
+// freeze stops a virtual machine for a while. Its peers find it again a moment after it has woken up.
+func (f *fault) freeze(m *world.Machine, duration time.Duration) {
+	f.Logf(m.Name, "FROZEN for %v", duration)
+	f.Disturb(duration)
+	repair := f.isolate(m)
+	m.Process.Pause(duration)
+	time.Sleep(duration)
+	time.AfterFunc(f.upTo(200*time.Millisecond), repair)
 }

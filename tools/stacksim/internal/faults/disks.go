@@ -118,6 +118,7 @@ func (f *fault) rollBackDisk() {
 	resume()
 	repair := f.isolate(m)
 	f.awaitRefusal(m, server.ErrOldCopy)
+	f.expectDoubt(m, "was refused as old")
 	repair()
 	f.replace(m)
 }

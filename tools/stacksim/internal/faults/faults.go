@@ -38,15 +38,18 @@ var kinds = map[plan.Kind]struct {
 	inject  func(*fault)
 	overlap overlap
 }{
-	plan.Crash:      {(*fault).crash, withAll},
-	plan.PowerCut:   {(*fault).cutPower, withAll},
-	plan.Restart:    {(*fault).restart, withAll},
-	plan.Pause:      {(*fault).pause, withAll},
-	plan.ClockDrift: {(*fault).driftClocks, withAll},
-	plan.Suspend:    {(*fault).suspend, withAll},
-	plan.Outage:     {(*fault).outage, alone},
-	plan.Diverge:    {(*fault).diverge, alone},
-	plan.Stranger:   {(*fault).lendAddress, withOperator},
+	plan.Crash:       {(*fault).crash, withAll},
+	plan.PowerCut:    {(*fault).cutPower, withAll},
+	plan.ReportedCut: {(*fault).cutAfterReport, alone},
+	plan.Restart:     {(*fault).restart, withAll},
+	plan.Pause:       {(*fault).pause, withAll},
+	plan.ClockDrift:  {(*fault).driftClocks, withAll},
+	plan.Suspend:     {(*fault).suspend, withAll},
+	plan.WrongTime:   {(*fault).setWrongTime, alone},
+	plan.Outage:      {(*fault).outage, alone},
+	plan.Diverge:     {(*fault).diverge, alone},
+	plan.Stranger:    {(*fault).lendAddress, withOperator},
+	plan.Clone:       {(*fault).clone, alone},
 
 	plan.CutLinks:    {(*fault).cutLinks, withAll},
 	plan.OneWayLinks: {(*fault).cutOneWay, withAll},
@@ -61,6 +64,7 @@ var kinds = map[plan.Kind]struct {
 	plan.FailingDisk: {(*fault).failDisk, withAll},
 	plan.WipedDisk:   {(*fault).wipeDisk, withOperator},
 	plan.OldDisk:     {(*fault).rollBackDisk, alone},
+	plan.OldLog:      {(*fault).rollBackLog, alone},
 	plan.DamagedFile: {(*fault).damageFile, alone},
 
 	plan.Transfer:    {(*fault).transfer, withAll},
@@ -71,9 +75,12 @@ var kinds = map[plan.Kind]struct {
 	plan.Rebootstrap: {(*fault).bootstrapAgain, alone},
 	plan.Move:        {(*fault).move, withOperator},
 	plan.AddRemove:   {(*fault).addAndRemove, withOperator},
+	plan.LeftBehind:  {(*fault).leaveBehind, alone},
 	plan.Restore:     {(*fault).restore, withOperator},
 	plan.Recover:     {(*fault).recoverCluster, withOperator},
 	plan.Recreate:    {(*fault).recreate, withOperator},
+	plan.LateCreate:  {(*fault).overtakeCreation, alone},
+	plan.LateJoin:    {(*fault).overtakeJoin, alone},
 }
 
 // An injector is what the faults of a run share.
@@ -145,6 +152,7 @@ type fault struct {
 	servers []*world.Machine // that it hits. For a client they are the leader, from which the client is parted
 	host    string           // of the first of them, or of the client
 	mishaps int              // of its commands so far
+	stall   *stall           // of its commands, or nil
 }
 
 func (in *injector) newFault(planned plan.Fault) *fault {

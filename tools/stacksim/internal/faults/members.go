@@ -2,6 +2,7 @@ package faults
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -35,11 +36,17 @@ func (f *fault) rejoin(m *world.Machine) {
 
 // joinBySettings gives a server some time to join by itself, as with `serve --join`. The operator then finishes that.
 func (f *fault) joinBySettings(m *world.Machine, replace bool) {
-	through, wait := plan.OneOf(f.random, without(f.Members(), m)...), f.oneIn(2)
+	f.joinThrough(m, plan.OneOf(f.random, without(f.Members(), m)...), replace, f.oneIn(2))
+}
+
+func (f *fault) joinThrough(m, through *world.Machine, replace, wait bool) {
 	m.RunInProcess(3*time.Second, func(ctx context.Context, s *service.Service, config *service.Config) {
 		joiner := operator.Joiner{
 			Service: s, Self: serversOf(m)[0], Through: through.Address(), Replace: replace, Wait: wait,
 			TLS: config.TLS.Clone, Logger: config.Server.Logger, Environment: environment.Of(&config.Server),
+		}
+		if f.stall != nil { // Its settings name no cluster. It has chosen one when it logs, which may block.
+			joiner.Logger = slog.New(observedLog{joiner.Logger.Handler(), func(slog.Record) { f.stall.step() }})
 		}
 		f.Logf(m.Name, "JOINING HAS ENDED: %v", joiner.Run(ctx))
 	})
@@ -86,6 +93,12 @@ func (f *fault) addAndRemove() {
 	if f.Plan.Cluster.Servers == 1 { // clients know no other address
 		leaving = added
 	}
+	f.remove(leaving)
+	f.last()
+	leaving.Retire()
+}
+
+func (f *fault) remove(leaving *world.Machine) {
 	f.Await(result.Recovers, "the removal of "+leaving.Name, func() error {
 		err := f.command("remove", func(ctx context.Context, s *operator.Session) error {
 			return errorOf(s.Remove(ctx, leaving.ID))
@@ -95,8 +108,6 @@ func (f *fault) addAndRemove() {
 		}
 		return err
 	})
-	f.last()
-	leaving.Retire()
 }
 
 // isRemoved reports whether all other members have committed a server's removal.

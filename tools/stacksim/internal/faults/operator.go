@@ -67,7 +67,7 @@ func (f *fault) insist(name string, do procedure) {
 // commandAt runs a procedure once, as a process of its own, which may be killed or stalled on its way.
 func (f *fault) commandAt(target operator.Target, name string, do procedure) error {
 	process, network := &seeded.Process{}, f.Connect(operatorHost)
-	target.Environment = environment.Environment{FileSystem: f.operatorDisk.Mount(), Dialer: network.Dial}
+	target.Environment = environment.Environment{FileSystem: f.operatorDisk.Mount(), Dialer: f.stall.wrap(network.Dial)}
 	running, end := context.WithCancel(context.Background())
 	defer end()
 	f.planMishap(running, process, func() {

@@ -104,6 +104,10 @@ func (f *fault) diverge() {
 // lendAddress has a server of another cluster run at a member's addresses. No request may take effect there.
 func (f *fault) lendAddress() {
 	f.clients.AwaitService() // until a client has been served, it takes any cluster for its own
+	f.withStranger(f.last)
+}
+
+func (f *fault) withStranger(meanwhile func()) {
 	m := f.servers[0]
 	defer m.Kill()()
 	stranger := m.Stranger()
@@ -117,7 +121,7 @@ func (f *fault) lendAddress() {
 		}
 		return err
 	})
-	f.last()
+	meanwhile()
 	now := world.Must(stranger.Process.Service.Cluster().Status(context.Background(), &api.StatusRequest{}))
 	if now.GetRevision() > 0 {
 		f.Fail(result.OneCluster, "another cluster at %s has taken %d writes", m.Address(), now.GetRevision())

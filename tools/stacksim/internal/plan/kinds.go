@@ -5,15 +5,18 @@ type Kind string
 
 // The faults of processes and machines.
 const (
-	Crash      Kind = "crash"
-	PowerCut   Kind = "power-cut"
-	Restart    Kind = "restart"
-	Pause      Kind = "pause"
-	ClockDrift Kind = "clock-drift"
-	Suspend    Kind = "suspend"
-	Outage     Kind = "outage"
-	Diverge    Kind = "diverge"
-	Stranger   Kind = "stranger"
+	Crash       Kind = "crash"
+	PowerCut    Kind = "power-cut"
+	ReportedCut Kind = "cut-after-report"
+	Restart     Kind = "restart"
+	Pause       Kind = "pause"
+	ClockDrift  Kind = "clock-drift"
+	Suspend     Kind = "suspend"
+	WrongTime   Kind = "wrong-time"
+	Outage      Kind = "outage"
+	Diverge     Kind = "diverge"
+	Stranger    Kind = "stranger"
+	Clone       Kind = "clone"
 )
 
 // The faults of links.
@@ -34,6 +37,7 @@ const (
 	FailingDisk Kind = "failing-disk"
 	WipedDisk   Kind = "wiped-disk"
 	OldDisk     Kind = "old-disk"
+	OldLog      Kind = "old-log"
 	DamagedFile Kind = "damaged-file"
 )
 
@@ -47,9 +51,12 @@ const (
 	Rebootstrap Kind = "bootstrap-again"
 	Move        Kind = "move"
 	AddRemove   Kind = "add-and-remove"
+	LeftBehind  Kind = "left-behind"
 	Restore     Kind = "restore"
 	Recover     Kind = "recover"
 	Recreate    Kind = "recreate"
+	LateCreate  Kind = "overtaken-creation"
+	LateJoin    Kind = "overtaken-join"
 )
 
 // A need is what a kind of fault requires of a cluster.
@@ -78,13 +85,16 @@ type choice struct {
 var choices = []choice{
 	{Crash, 8, anyServers, nil},
 	{PowerCut, 10, anyServers, nil},
+	{ReportedCut, 2, oneServer, []need{store}},
 	{Restart, 6, anyServers, nil},
 	{Pause, 6, oneServer, nil},
 	{ClockDrift, 2, anyServers, nil},
 	{Suspend, 2, oneServer, nil},
+	{WrongTime, 1, allServers, []need{store}},
 	{Outage, 2, oneServer, []need{spareVoter}},
 	{Diverge, 4, oneServer, []need{spareVoter, digests}},
 	{Stranger, 3, oneServer, []need{spareVoter}},
+	{Clone, 2, oneServer, []need{operated, spareVoter}},
 
 	{CutLinks, 10, anyHost, nil},
 	{OneWayLinks, 6, anyHost, nil},
@@ -99,17 +109,21 @@ var choices = []choice{
 	{FailingDisk, 3, oneServer, nil},
 	{WipedDisk, 5, oneServer, []need{spareVoter}},
 	{OldDisk, 4, oneServer, []need{spareVoter}},
+	{OldLog, 1, oneServer, []need{spareVoter}},
 	{DamagedFile, 3, oneServer, []need{spareVoter}},
 
 	{Transfer, 4, oneServer, []need{spareVoter}},
 	{Snapshot, 4, allServers, nil},
 	{Finalize, 1, allServers, nil},
-	{Backup, 3, oneServer, []need{store}},
+	{Backup, 3, oneServer, nil},
 	{Scheduled, 1, allServers, []need{store}},
 	{Rebootstrap, 2, oneServer, []need{operated}},
 	{Move, 3, oneServer, []need{operated, spareVoter}},
 	{AddRemove, 4, oneServer, []need{operated}},
+	{LeftBehind, 3, oneServer, []need{operated, spareVoter, store}},
 	{Restore, 6, allServers, []need{operated, store}},
 	{Recover, 4, oneServer, []need{operated, store}},
 	{Recreate, 2, allServers, nil},
+	{LateCreate, 4, allServers, []need{operated, spareVoter}},
+	{LateJoin, 2, oneServer, []need{operated, spareVoter}},
 }

@@ -21,6 +21,7 @@ const (
 	ReplicasEqual  Rule = "replicas-equal"
 	OneCluster     Rule = "one-cluster"
 	BadDataRefused Rule = "bad-data-refused"
+	ReportsTrue    Rule = "reports-true"
 	KeepsRunning   Rule = "keeps-running"
 	Recovers       Rule = "recovers"
 	NoLeak         Rule = "no-leak"

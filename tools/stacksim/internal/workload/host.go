@@ -87,7 +87,7 @@ var errClusterUnknown = errors.New("not sent, since the cluster's number is not 
 func (l *Workload) clusterFor(r *request) (uint64, error) {
 	l.lastCluster = cmp.Or(l.world.Cluster, l.lastCluster)
 	switch {
-	case r.Input.Expected == 0 && !l.world.Plan.Has(plan.Stranger):
+	case r.Input.Expected == 0 && !l.world.Plan.Has(plan.Stranger) && !l.world.Plan.Has(plan.LateJoin):
 		return seeded.OneOf(l.lastCluster, 0), nil
 	case l.lastCluster == 0:
 		return 0, errClusterUnknown

@@ -33,6 +33,20 @@ var mistakes = []mistake{
 	withQuery("session=4000000000&sequence=1"),
 	withQuery("cluster=prod"),
 	withHeader("Driftless-Cluster", "1"),
+	func(r *http.Request) { // it means a part of the value, so a deletion would ignore it
+		r.Header.Set("Content-Range", "bytes 1-2/9")
+		if r.Method == http.MethodDelete {
+			r.Method = http.MethodPatch
+		}
+	},
+	func(r *http.Request) { // each of its parameters gets a second value
+		for name := range r.URL.Query() {
+			withQuery(name + "=4000000000")(r)
+		}
+		if r.URL.RawQuery == "" {
+			r.URL.RawQuery = "%"
+		}
+	},
 	withHeader("If-Match", "newest"),
 	withHeader("If-None-Match", `"1"`),
 	func(r *http.Request) { r.Method = http.MethodPatch },

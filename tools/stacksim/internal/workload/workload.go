@@ -65,7 +65,9 @@ func Start(w *world.World) *Workload {
 	l.start(func() { l.call(ctx, "http-1", (&direct{Workload: l, transport: httpTransport{first}}).send) })
 	l.start(func() { l.callRarely(ctx, "script-2", second.viaNewClient) })
 	l.start(func() { l.callRarely(ctx, "mistaken-1", first.sendMistake) })
-	if !l.custom() {
+	if l.custom() {
+		l.start(func() { l.call(ctx, "in-process", (&inProcess{Workload: l}).send) })
+	} else {
 		l.startWatcher(ctx, &watcher{name: "watch-1", read: first.viaClient, follow: first.watchViaClient})
 		other := &watcher{name: "watch-2", prefix: prefixes[0], read: second.viaClient, follow: second.watchViaClient}
 		if rand.N(2) == 0 {

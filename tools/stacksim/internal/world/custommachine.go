@@ -1,6 +1,7 @@
 package world
 
 import (
+	"bytes"
 	"io"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -30,6 +31,9 @@ func (p *Process) applied(change history.Change) {
 
 // Diverge makes the state of a streaming machine differ from that of its peers, in a part that no client reads.
 func (p *Process) Diverge() { p.custom.diverged = true }
+
+// Query reads the custom machine. Only a function that the server calls for a read may do so.
+func (p *Process) Query(question []byte) []byte { return bytes.Clone(p.custom.Query(question)) }
 
 // Apply implements [statemachine.Machine].
 func (m *customMachine) Apply(index raft.Index, command []byte) []byte {

@@ -1,0 +1,93 @@
+package faults
+
+import (
+	"errors"
+	"path/filepath"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/memfs"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/storage/wal"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// clone starts a copy of a running server on the spare machine. By docs/durability.md, it takes no part while peers are
+// connected to the original, and stops once it lacks what they remember.
+func (f *fault) clone() {
+	original, copied := f.servers[0], f.Spare()
+	f.relink(original)
+	f.Logf(original.Name, "DISK COPIED to %s", copied.Name)
+	copied.Disk.RollBack(original.Disk.Copy())
+	copied.BadData = true
+	copied.Employ(original.ID)
+	for range 10 {
+		time.Sleep(100 * time.Millisecond)
+		if now, _ := copied.Status(); now.GetLeader() != 0 {
+			f.Fail(result.BadDataRefused, "%s follows a leader, though it is a copy of %s", copied.Name, original.Name)
+		}
+	}
+	f.clients.AwaitService()
+	f.awaitRefusal(copied, server.ErrOldCopy)
+	f.expectDoubt(copied, "was refused as old")
+	copied.Retire()
+}
+
+// relink waits until all peers are connected to a server. An earlier fault may have left a link between followers down or
+// silently dead, which a healthy cluster does not show.
+func (f *fault) relink(m *world.Machine) {
+	for _, peer := range without(f.Members(), m) {
+		f.Network.Reset(m.Host, peer.Host)
+	}
+	f.clients.AwaitService()
+	time.Sleep(reportTime)
+	f.AwaitHealth()
+}
+
+// rollBackLog puts back an older copy of a server's log, and leaves its other files. It must stop without any peer's help.
+func (f *fault) rollBackLog() {
+	m := f.servers[0]
+	old := copyOf(m)
+	f.clients.AwaitService()
+	f.AwaitHealth()
+	time.Sleep(time.Second) // it may have applied entries that are not on its disk yet
+	release := m.Stop()
+	f.Logf(m.Name, "LOG ROLLED BACK")
+	files := m.Disk.Mount()
+	directory := world.Must(files.OpenDirectory(world.Directory))
+	var err error
+	for _, name := range logFiles(files) {
+		err = errors.Join(err, directory.Remove(name))
+	}
+	for _, name := range logFiles(old) {
+		content := world.Must(environment.ReadFile(old, filepath.Join(world.Directory, name)))
+		err = errors.Join(err, environment.ReplaceFile(directory, name, content))
+	}
+	if err := errors.Join(err, directory.Close()); err != nil {
+		panic(err)
+	}
+	m.BadData = true
+	repair := f.isolate(m)
+	release()
+	f.awaitRefusal(m, server.ErrOldCopy)
+	f.expectDoubt(m, "had lost its log's end")
+	repair()
+	f.replace(m)
+}
+
+func logFiles(files environment.FileSystem) (names []string) {
+	for _, entry := range world.Must(files.ReadDir(world.Directory)) {
+		if _, is := wal.ParseFile(entry.Name()); is {
+			names = append(names, entry.Name())
+		}
+	}
+	return names
+}
+
+// copyOf returns a copy of a machine's disk, which no fault hits.
+func copyOf(m *world.Machine) environment.FileSystem {
+	copied := memfs.New(0)
+	copied.RollBack(m.Disk.Copy())
+	return copied.Mount()
+}

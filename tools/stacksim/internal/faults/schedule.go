@@ -1,0 +1,129 @@
+package faults
+
+import (
+	"context"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/backups"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/memfs"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+const (
+	backupFolder   = "/mnt/backups"
+	backupInterval = 2 * time.Second
+	// backupAgeMax is how old the data of a healthy cluster's best backup can be. It may be from the start of the previous
+	// interval, and the next one takes a while to be noticed as due, and to be verified.
+	backupAgeMax = 2*backupInterval + 3*time.Second
+)
+
+// A schedule is the folder that servers share as their backup-to, with what they have reported of it.
+type schedule struct {
+	disk     *memfs.Disk
+	keepFor  time.Duration
+	reported map[string]uint64 // the revisions, by the names of the files
+}
+
+func (f *fault) newSchedule() *schedule {
+	keepFor := plan.OneOf[time.Duration](f.random, 0, 3, 10) * backupInterval
+	return &schedule{disk: memfs.New(f.Details), keepFor: keepFor, reported: map[string]uint64{}}
+}
+
+// run takes backups in a server's process.
+func (s *schedule) run(ctx context.Context, source *service.Service, config *service.Config) {
+	backups.New(&backups.Config{
+		Source: source.Cluster(), To: backups.Folder(s.disk.Mount(), backupFolder),
+		Every: backupInterval, Keep: 1, KeepFor: s.keepFor,
+		Scratch: filepath.Join(world.Directory, "backup-scratch"), Environment: environment.Of(&config.Server),
+		Logger: slog.New(observedLog{config.Server.Logger.Handler(), s.observe}),
+	}).Run(ctx)
+}
+
+func (s *schedule) observe(record slog.Record) {
+	values := map[string]slog.Value{}
+	for attribute := range record.Attrs {
+		values[attribute.Key] = attribute.Value
+	}
+	if record.Message == "took a backup" {
+		s.reported[values["file"].String()] = values["revision"].Uint64()
+	}
+}
+
+// best returns the backup that an operator would restore. It checks that as many are left as the settings promise.
+func (f *fault) best(s *schedule) (name string) {
+	files, _ := s.disk.Mount().ReadDir(backupFolder) // other faults may have prevented every backup
+	kept := 0
+	for _, file := range files {
+		if strings.HasSuffix(file.Name(), ".backup") {
+			if kept++; s.reported[file.Name()] >= s.reported[name] {
+				name = file.Name()
+			}
+		}
+	}
+	if want := min(len(s.reported), max(1, int(s.keepFor/backupInterval))); kept < want {
+		f.Fail(result.ReportsTrue, "%d backups were reported, and %d are left instead of %d", len(s.reported), kept, want)
+	}
+	return name
+}
+
+// followSchedule has all servers take backups for a while. Then the folder's machine loses its power.
+func (f *fault) followSchedule(s *schedule, duration time.Duration, meanwhile func()) {
+	end := f.beginRead("the best scheduled backup", 0)
+	var all sync.WaitGroup
+	for _, m := range f.servers {
+		all.Go(func() { m.RunInProcess(duration, s.run) })
+	}
+	meanwhile()
+	all.Wait()
+	s.disk.PowerCut()
+	if name := f.best(s); name != "" {
+		end(f.readBackup(s.disk, filepath.Join(backupFolder, name)))
+	}
+}
+
+func (f *fault) scheduleBackups() {
+	f.followSchedule(f.newSchedule(), f.Lasts+backupInterval, func() {})
+}
+
+// setWrongTime has the time of day be wrong for a while, at servers that take backups. There must be a recent one throughout.
+func (f *fault) setWrongTime() {
+	s, seconds := f.newSchedule(), plan.OneOf(f.random, 3, 10, 12)
+	const lead = 3 // seconds before the first step
+	offset := plan.OneOf(f.random, time.Second, time.Second, -time.Second) * time.Duration(seconds)
+	steps, total := map[int]time.Duration{lead: offset, lead + seconds: -offset}, lead+2*seconds
+	f.followSchedule(s, time.Duration(total)*time.Second, func() {
+		var revisions []uint64 // by second
+		for second := range total {
+			for _, m := range f.servers {
+				m.Process.Clock.StepTimeOfDay(steps[second])
+			}
+			now, _ := f.servers[0].Status() // without one, this second demands nothing
+			revisions = append(revisions, now.GetRevision())
+			best, due := f.best(s), second-int(backupAgeMax/time.Second)
+			if due >= 0 && s.reported[best] < revisions[due] {
+				f.Fail(result.Recovers, "the best backup is %q, %v after revision %d", best, backupAgeMax, revisions[due])
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}
+
+// An observedLog shows each record to a function first.
+type observedLog struct {
+	slog.Handler
+	observe func(slog.Record)
+}
+
+// Handle implements [slog.Handler].
+func (l observedLog) Handle(ctx context.Context, record slog.Record) error {
+	l.observe(record)
+	return l.Handler.Handle(ctx, record)
+}
