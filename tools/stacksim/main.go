@@ -41,6 +41,7 @@ const (
 // options is the command line.
 type options struct {
 	Seeds    seeds         `default:"1-100" placeholder:"A-B" help:"Seed, or range of seeds (${default})."`
+	With     []plan.Kind   `placeholder:"KIND" help:"Run only the seeds that have one of these kinds of fault."`
 	Twice    uint64        `placeholder:"N" help:"Run every Nth seed twice, and compare the hashes."`
 	Stop     bool          `help:"Start no further seed after a failure."`
 	Budget   time.Duration `help:"Start no further seed after this much processor time."`

@@ -79,3 +79,18 @@ func TestEachRuleFindsABugInTheProduct(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlySeedsWithAWantedKindOfFaultAreRun(t *testing.T) {
+	o := options{Seeds: seeds{1, 50}, With: []plan.Kind{plan.Crash}}
+	var got, want []uint64
+	for seed := range uint64(50) {
+		if plan.Draw(seed + 1).Has(plan.Crash) {
+			want = append(want, seed+1)
+		}
+	}
+	passing := func(_ context.Context, p plan.Plan) (*run, error) { return &run{plan: p}, nil }
+	err := o.sweep(t.Context(), passing, func(r *run) { got = append(got, r.plan.Seed) })
+	if err != nil || len(got) == 0 || !slices.Equal(got, want) {
+		t.Errorf("got %v (%v), want %v", got, err, want)
+	}
+}

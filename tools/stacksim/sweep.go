@@ -5,10 +5,12 @@ import (
 	"context"
 	"os"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/progress"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 )
 
 // sweep runs the seeds in parallel, and hands over the runs in the order of their seeds.
@@ -34,6 +36,9 @@ func (o *options) sweep(ctx context.Context, runOnce runner, add func(*run)) err
 			if o.Twice > 0 && next%o.Twice == 0 {
 				runSeed = runOnce.twice
 			}
+			if !o.selects(p) {
+				runSeed = func(context.Context, plan.Plan) (*run, error) { return &run{plan: p}, nil }
+			}
 			workers.Go(func() {
 				r, err := runSeed(ctx, p)
 				done <- ended{r, err}
@@ -49,9 +54,15 @@ func (o *options) sweep(ctx context.Context, runOnce runner, add func(*run)) err
 		running, used, waiting[e.plan.Seed] = running-1, used+e.cpu, e.run
 		enough = enough || o.Stop && e.Violation != nil || o.Budget > 0 && used >= o.Budget
 		for ; waiting[due] != nil; due++ {
-			add(waiting[due])
+			if o.selects(waiting[due].plan) {
+				add(waiting[due])
+			}
 			delete(waiting, due)
 		}
 		bar.Advance(due - o.Seeds.first)
 	}
+}
+
+func (o *options) selects(p plan.Plan) bool {
+	return o.With == nil || slices.ContainsFunc(o.With, p.Has)
 }

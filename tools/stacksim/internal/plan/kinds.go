@@ -1,5 +1,10 @@
 package plan
 
+import (
+	"fmt"
+	"slices"
+)
+
 // A Kind is a kind of fault. Package world has a function for each, which explains it.
 type Kind string
 
@@ -126,4 +131,16 @@ var choices = []choice{
 	{Recreate, 2, allServers, nil},
 	{LateCreate, 4, allServers, []need{operated, spareVoter}},
 	{LateJoin, 2, oneServer, []need{operated, spareVoter}},
+}
+
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (k *Kind) UnmarshalText(text []byte) error {
+	var all []Kind
+	for _, c := range choices {
+		all = append(all, c.kind)
+	}
+	if *k = Kind(text); !slices.Contains(all, *k) {
+		return fmt.Errorf("%q is no kind of fault: there are %s", text, all)
+	}
+	return nil
 }
