@@ -154,6 +154,7 @@ var serverLemmas = []lemma{
 	{"what precedes a read", "It is committed, and that read has begun.", func(s *State, e logID) bool {
 		first := s.witness(e).firstRead
 		on(first)
+		//nolint:staticcheck // For the solvers an integer can be negative.
 		return 0 <= first && first <= s.allReads().begun && implies(first > 0, s.committedIn(e) > 0)
 	}},
 	{"accepted reads", "An accepted read has begun.", func(s *State, r Read) bool {
