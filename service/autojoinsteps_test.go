@@ -139,52 +139,13 @@ func TestTheMarkerOfAnEarlierClusterDoesNotLetASingleVoterTakeWrites(t *testing.
 	})
 }
 
-func TestAServerNeitherCreatesNorJoinsAClusterWhileThereIsDoubt(t *testing.T) {
-	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
-		c.Start()
-		other, empty, two := newScriptedMember(c, 2, nil), &api.StatusResponse{}, addressesUpTo(2)
-		learner, later := localStatusWith(2), localStatusWith(2)
-		learner.Leader, learner.Members[0].Voter, later.Term = learner.Members[1].Member, false, 101
-		foreign := changedStatus(statusOfMember(2, 2, 1, 2), func(s *api.StatusResponse) { s.Cluster = 8 })
-		for _, step := range []struct {
-			members []string
-			own     *server.Status
-			other   *api.StatusResponse
-			want    string
-		}{
-			{append(two[:2:2], "%zz:1"), &server.Status{}, empty, "the member at %zz:1 does not answer"},
-			{two, &server.Status{}, &api.StatusResponse{Program: true}, "192.0.2.2:7400 runs another kind of state machine"},
-			{two, &server.Status{}, statusOfMember(2, 0, 1, 2), "no leader is known"},
-			{two, &server.Status{}, statusOfMember(2, 2, 2, 8), "belongs to cluster 0000000000000007, which is not that of these members"},
-			{two, &server.Status{}, statusOfMember(2, 2), "no leader is known"},
-			{[]string{two[1], two[0]}, &server.Status{}, empty, "the member at 192.0.2.2:7400 has not created the cluster yet"},
-			{two, &server.Status{DialledBy: []string{"a:1"}}, empty, "the server at a:1 takes this one for a member"},
-			{two, &server.Status{}, &api.StatusResponse{DialledBy: []string{"a:1"}}, "the server at a:1 takes the one at 192.0.2.2:7400 for a member"},
-			{two, &server.Status{JustStarted: true}, empty, "it waits whether a cluster takes it for a member"},
-			{two, &server.Status{}, &api.StatusResponse{JustStarted: true}, "192.0.2.2:7400 has just started"},
-			{two, localStatusWith(2), empty, "no leader is known"},
-			{two, localStatusWith(2), foreign, "belongs to cluster 0000000000000008"},
-			{two, learner, empty, "no leader is known"},
-			{two, later, statusOfMember(2, 2, 2), "no leader is known"},
-		} {
-			other.setScript(answeringStatus(step.other))
-			expectOutcome(c, manualAutoJoin(c, 1, step.members).step(c.Ctx, step.own), "", step.want)
-			if identity := c.Status(1).Identity; identity.Cluster != 0 {
-				c.Fatalf("although %q, the server has become %+v", step.want, identity)
-			}
-		}
-		stopServer(c, 1)
-		expectOutcome(c, manualAutoJoin(c, 1, two[:1]).step(c.Ctx, &server.Status{}), protocol.Stopped, "")
-	})
-}
-
 func TestTheFirstOfThreeEmptyMembersCreatesAClusterOncePeersCanHaveDialled(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
 		newScriptedMember(c, 2, answeringStatus(&api.StatusResponse{}))
 		newScriptedMember(c, 3, answeringStatus(&api.StatusResponse{}))
 		a := manualAutoJoin(c, 1, addressesUpTo(3))
-		expectOutcome(c, a.step(c.Ctx, &server.Status{JustStarted: true}), "", "it waits whether") // they may be a minority of seven
+		expectOutcome(c, a.step(c.Ctx, &server.Status{JustStarted: true}), "", "waits whether") // they may be a minority of seven
 		expectOutcome(c, a.step(c.Ctx, &server.Status{}), "", "no leader is known")
 		expectMembers(c, 1, "1 voter")
 		if dials := c.Network.Dials(memcluster.Address(1)); dials != 0 {
@@ -223,34 +184,12 @@ func TestAServerDoesNotJoinAClusterThatHasTakenTheAddressOfTheCheckedLeader(t *t
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
 		newScriptedMember(c, 2, answeringStatus(changedStatus(statusOfMember(2, 2, 2), func(s *api.StatusResponse) { s.Cluster = 8 })))
-		err := manualAutoJoin(c, 1, addressesUpTo(2)).join(c.Ctx, &server.Status{}, statusOfMember(2, 2, 2))
+		err := manualAutoJoin(c, 1, addressesUpTo(2)).join(c.Ctx, &api.JoinRequest{Id: 1, Cluster: 7, Through: memcluster.Address(2)})
 		expectOutcome(c, err, "", "now belongs to cluster 0000000000000008")
 		if identity := c.Status(1).Identity; identity.Cluster != 0 {
 			c.Errorf("the server has become %+v", identity)
 		}
 	})
-}
-
-func TestAClusterIsThatOfTheMembersIfMostKnownAddressesAreListed(t *testing.T) {
-	a := &autoJoin{members: []string{"a", "b", "c"}}
-	for addresses, want := range map[string]bool{"": true, ",,a": true, "a,b,x": true, "a,x": false, "x": false, "a,x,y": false} {
-		other := &api.StatusResponse{}
-		for address := range strings.SplitSeq(addresses, ",") {
-			other.Members = append(other.Members, &api.Member{ClientAddress: address})
-		}
-		if got := a.matchesMemberList(other); got != want {
-			t.Errorf("with members at %q: got %t", addresses, got)
-		}
-	}
-}
-
-func TestAnEmptyMemberTakesItsOldIDOrOneThatNoOtherWouldChoose(t *testing.T) {
-	a := &autoJoin{members: []string{"a", "b", "c"}, ownAddress: "b"}
-	for want, present := range map[uint32][]*api.Member{2: {{Id: 1}}, 8: {{Id: 2}, {Id: 5}}, 9: {{Id: 9, ClientAddress: "b"}, {Id: 1}}} {
-		if got := a.chooseID(present); got != want {
-			t.Errorf("among %v: got %d, want %d", present, got, want)
-		}
-	}
 }
 
 func TestAMembersAddressesAreDerivedOrRefused(t *testing.T) {

@@ -43,13 +43,8 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 	if err != nil {
 		return nil, clientError(err)
 	}
-	response := apistatus.Of(&status)
-	response.Address, response.Program, response.Process = c.address(), c.keyValue.custom != nil, c.process
-	response.Removed = c.removed.Load() && status.Leader.ID == 0 // the monitor notices only later that it was added again
-	response.QuotaBytes, response.JustStarted = uint64(c.keyValue.quotaBytes()), status.JustStarted
-	for _, address := range status.DialledBy {
-		response.DialledBy = append(response.DialledBy, strings.ToValidUTF8(address, "?")) // or no status could be sent
-	}
+	response := c.standingOf(&status)
+	response.QuotaBytes = uint64(c.keyValue.quotaBytes())
 	if c.config.Warnings != nil {
 		response.Warnings = c.config.Warnings()
 	}
@@ -66,6 +61,18 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 		response.StoredBytes, response.Restoring = view.SnapshotBytes(), c.keyValue.checkRestored() != nil
 	}
 	return response, nil
+}
+
+// standingOf returns the part of a status that says where the server belongs.
+func (c *clusterServer) standingOf(status *server.Status) *api.StatusResponse {
+	response := apistatus.Of(status)
+	response.Address, response.Program, response.Process = c.address(), c.keyValue.custom != nil, c.process
+	response.Removed = c.removed.Load() && status.Leader.ID == 0 // the monitor notices only later that it was added again
+	response.JustStarted = status.JustStarted
+	for _, address := range status.DialledBy {
+		response.DialledBy = append(response.DialledBy, strings.ToValidUTF8(address, "?")) // or no status could be sent
+	}
+	return response
 }
 
 // Bootstrap implements [api.ClusterServer].

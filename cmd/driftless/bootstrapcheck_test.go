@@ -14,7 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/clusterview"
-	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/scripted"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
@@ -143,6 +143,6 @@ func TestTheWaitForDialsDoesNotCountAgainstTheTimeoutOfABootstrap(t *testing.T) 
 	u, server := newUser(t), &startingServer{}
 	at := scripted.Serve(t, server)
 	u.mustRun("context add one " + at)
-	server.startingFor.Store(int32(3 * time.Second / operator.DialWaitPause))
+	server.startingFor.Store(int32(3 * time.Second / formation.RoundPause))
 	u.mustRun("cluster bootstrap --timeout 2s 1=" + at)
 }

@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/internal/released"
 	"github.com/driftless-raft/driftless/internal/scripted"
@@ -130,7 +132,12 @@ func TestNoClusterIsCreatedOnAMemberThatHasLostItsDisk(t *testing.T) {
 	}
 
 	// A program of 0.6.0 makes no such check, but the context stays with its cluster.
-	if err := operator.NewPlan(2).Bootstrap(t.Context(), scripted.ClientOf(t, address(places[1])), operator.Server{ID: 2, Address: address(places[1])}, nil); err != nil {
+	old := operator.Session{Client: scripted.ClientOf(t, address(places[1]))}
+	unchecked := formation.Request{
+		To:        formation.Server{Address: address(places[1])},
+		Bootstrap: &api.BootstrapRequest{Cluster: 9, Id: 2, Members: []*api.Member{{Id: 2, Incarnation: 1}}},
+	}
+	if err := old.Send(t.Context(), unchecked); err != nil {
 		t.Fatal(err)
 	}
 	if known := u.mustRun("kv get a"); known != "acknowledged" {

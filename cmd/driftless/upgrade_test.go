@@ -8,6 +8,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
+	"github.com/driftless-raft/driftless/internal/operator"
 )
 
 // nextProgram builds this program as it will be when it supports another release.
@@ -18,9 +22,9 @@ func nextProgram(t *testing.T) string {
 		t.Fatal(err)
 	}
 	directory := t.TempDir()
-	overlay := overlayOf(t, directory, mutated(t, root, directory, "server/upgrade.go", "newestClusterVersion = ", "newestClusterVersion = 1 + "))
+	overlay := clitest.OverlayOf(t, directory, clitest.Mutated(t, root, directory, "server/upgrade.go", "newestClusterVersion = ", "newestClusterVersion = 1 + "))
 	program := filepath.Join(directory, "driftless")
-	if out, code := runProgram(t, root, "go", "build", "-overlay", overlay, "-o", program, "./cmd/driftless"); code != 0 {
+	if out, code := clitest.RunProgram(t, root, "go", "build", "-overlay", overlay, "-o", program, "./cmd/driftless"); code != 0 {
 		t.Fatalf("%s", out)
 	}
 	return program
@@ -63,7 +67,7 @@ func TestAnOperatorUpgradesServerByServerGoesBackAndMakesAnUpgradeFinal(t *testi
 
 	run(next, 1)
 	says(before.Release, "newer programs on these servers: 2, 3.")
-	if code, _, said := u.run("cluster finalize-upgrade"); code != exitRefused || !strings.Contains(said, "upgrade server 2 first") {
+	if code, _, said := u.run("cluster finalize-upgrade"); code != cli.ExitRefused || !strings.Contains(said, "upgrade server 2 first") {
 		t.Errorf("exit code %d, %s", code, said)
 	}
 	run("", 1)
@@ -74,7 +78,7 @@ func TestAnOperatorUpgradesServerByServerGoesBackAndMakesAnUpgradeFinal(t *testi
 	follower := u.status().Leader%3 + 1
 	u.mustRun("context add follower " + address(places[follower-1]))
 	for range 2 { // the second time there is nothing to do
-		var done finalizeResult
+		var done operator.FinalizeResult
 		if err := json.Unmarshal([]byte(u.mustRun("cluster finalize-upgrade --json --context follower")), &done); err != nil || done.Release != before.Release+1 {
 			t.Errorf("%+v, %v", done, err)
 		}
@@ -92,33 +96,7 @@ func TestAnOperatorUpgradesServerByServerGoesBackAndMakesAnUpgradeFinal(t *testi
 	late := time.AfterFunc(testTimeout, func() { _ = older.Process.Kill() })
 	defer late.Stop()
 	_ = older.Wait() // its exit code tells
-	if code := older.ProcessState.ExitCode(); code != exitFailed || !strings.Contains(said.String(), "install a newer one") {
+	if code := older.ProcessState.ExitCode(); code != cli.ExitFailed || !strings.Contains(said.String(), "install a newer one") {
 		t.Errorf("exit code %d, %s", code, said.String())
-	}
-}
-
-func TestTheStatusSaysHowToContinueAnUpgrade(t *testing.T) {
-	server := func(id, newest uint32, version string) serverStatus {
-		return serverStatus{ID: id, Role: "follower", NewestRelease: newest, Version: version}
-	}
-	silent, unknown := server(3, 2, "b"), server(3, 0, "")
-	silent.Role, unknown.Role = "", ""
-	for _, c := range []struct {
-		servers   []serverStatus
-		supported uint32
-		step      string
-	}{
-		{[]serverStatus{server(1, 1, "a"), server(2, 1, "a")}, 1, ""},
-		{[]serverStatus{server(1, 1, "a"), server(2, 1, "b")}, 1, "different programs"},
-		{[]serverStatus{server(1, 1, "a"), server(2, 2, "b"), silent}, 1, "these servers: 1."},
-		{[]serverStatus{server(1, 2, "b"), server(2, 2, "b"), silent}, 2, "release 2 can be put in force: 3."},
-		{[]serverStatus{server(1, 2, "b"), server(2, 2, "b"), unknown}, 0, "release 2 can be put in force: 3."},
-		{[]serverStatus{server(1, 2, "b"), server(2, 2, "b")}, 2, "finalize-upgrade"},
-	} {
-		status := clusterStatus{Release: 1, Servers: c.servers}
-		status.planUpgrade()
-		if status.Supported != c.supported || !strings.Contains(status.NextStep, c.step) || (c.step == "") != (status.NextStep == "") {
-			t.Errorf("%+v: release %d, %q", c.servers, status.Supported, status.NextStep)
-		}
 	}
 }

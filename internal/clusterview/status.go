@@ -33,10 +33,11 @@ type Server struct {
 	NewestRelease uint32   `json:"newest_release,omitempty"` // the newest release that its program supports
 	DiffersFrom   []uint32 `json:"differs_from,omitempty"`   // IDs of servers with other data
 
-	Incarnation uint32        `json:"-"`
-	members     []*api.Member // as this server knows them
-	warnings    []string      // of the server itself
-	Lag         string        `json:"-"` // why it may not catch up with the leader
+	Answer      *api.StatusResponse `json:"-"` // nil: there is none
+	Incarnation uint32              `json:"-"`
+	members     []*api.Member       // as this server knows them
+	warnings    []string            // of the server itself
+	Lag         string              `json:"-"` // why it may not catch up with the leader
 }
 
 // A Status is the output of `cluster status`.
@@ -60,6 +61,8 @@ type Status struct {
 	Restoring   bool     `json:"restoring,omitempty"`    // clients are refused until a restore has ended
 	Removed     []string `json:"removed,omitempty"`      // the context's addresses at which former members answer
 	Warnings    []string `json:"warnings,omitempty"`     // what needs attention
+
+	Newest *api.StatusResponse `json:"-"` // the answer whose members count
 }
 
 const noClusterAdvice = `The servers that answer have no cluster yet. Name the empty servers as ID=HOST:PORT in one of these commands:
@@ -137,6 +140,7 @@ func (s Replies) Status() (*Status, error) {
 		return nil, fmt.Errorf("%s: %s", s[0].Address, status.Convert(s[0].err).Message())
 	}
 	c := &Status{
+		Newest:  best,
 		Cluster: wording.ClusterName(best.GetCluster()), Leader: best.GetLeader(), Term: best.GetTerm(), Settled: best.GetSettled(), Release: best.GetRelease(),
 		Revision: best.GetRevision(), Items: best.GetItems(), Servers: []Server{},
 		StoredBytes: best.GetStoredBytes(), QuotaBytes: best.GetQuotaBytes(), Restoring: best.GetRestoring(),
@@ -165,6 +169,7 @@ func (s Replies) member(m *api.Member) Server {
 	switch own, there := s.from(m), s.ofMemberAt(one.ClientAddress); {
 	case own != nil:
 		answer := own.Answer
+		one.Answer = answer
 		one.ClientAddress = cmp.Or(one.ClientAddress, own.Address)
 		one.Role, one.Term, one.Applied, one.Last = answer.GetRole(), answer.GetTerm(), answer.GetApplied(), answer.GetLast()
 		one.Version, one.Core, one.NewestRelease = answer.GetVersion(), answer.GetCore(), newestReleaseOf(answer)

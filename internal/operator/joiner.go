@@ -3,17 +3,17 @@ package operator
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"log/slog"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/wording"
-	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 )
 
@@ -155,31 +155,6 @@ func (j *Joiner) joinRequest(ctx context.Context) (*api.JoinRequest, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the server at %s does not answer: %s", j.Through, MessageOf(err))
 	}
-	leader, err := leaderIfNotMember(&own.Identity, uint64(own.Last), cluster)
-	return &api.JoinRequest{Through: leader}, err
-}
-
-// leaderIfNotMember returns the leader's address if the cluster has no member with this identity, or an empty string if it has one.
-// It takes the last index of this server's log, and the status of a server that knows the leader.
-func leaderIfNotMember(own *raft.Identity, last uint64, cluster *api.StatusResponse) (string, error) {
-	switch {
-	case cluster.GetCluster() != own.Cluster:
-		return "", fmt.Errorf("this server belongs to cluster %s, and there is only cluster %s", wording.ClusterName(own.Cluster), wording.ClusterName(cluster.GetCluster()))
-	case cluster.GetLeader() == 0:
-		return "", errors.New("no leader")
-	case cluster.GetLeader() != cluster.GetId() && cluster.GetLast() < last: // it may still list the member that this one has replaced
-		return "", fmt.Errorf("server %d, which was asked for the members, has a shorter log than this one", cluster.GetId())
-	}
-	leader := ""
-	for _, m := range cluster.GetMembers() {
-		switch {
-		case m.GetId() == uint32(own.Self.ID) && m.GetIncarnation() == own.Self.Incarnation:
-			return "", nil
-		case m.GetId() == uint32(own.Self.ID):
-			return "", errors.New("this server was replaced by another one: to join again, move its directory away")
-		case m.GetId() == cluster.GetLeader():
-			leader = m.GetClientAddress()
-		}
-	}
-	return leader, nil
+	intent := formation.Rejoin{Own: apistatus.Of(&own), Replace: j.Replace}
+	return joinOf(formation.Next(intent, formation.Observations{Cluster: cluster}))
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
@@ -106,29 +106,20 @@ func (s *Session) leaderToJoin(ctx context.Context, newMember Server, replace bo
 	if err != nil {
 		return nil, err
 	}
-	through, ids := "", make([]string, len(now.Servers))
-	for i, one := range now.Servers {
-		ids[i] = fmt.Sprint(one.ID)
-		if one.Role != "" && (through == "" || one.ID == now.Leader) {
-			through = one.ClientAddress
-		}
+	seen := formation.Observations{Cluster: now.Newest}
+	for _, m := range now.Servers {
+		member := formation.Server{ID: m.ID, Address: m.ClientAddress}
+		seen.Servers = append(seen.Servers, formation.Observed{Server: member, Status: m.Answer})
 	}
-	if through == "" {
-		return nil, errors.New("no server of the cluster answers")
+	return joinOf(formation.Next(formation.Admit{Server: formation.Server(newMember), Replace: replace}, seen))
+}
+
+// joinOf returns the only request of a step, or nil if it has none, and its reason.
+func joinOf(step formation.Step) (*api.JoinRequest, error) {
+	if step.Verdict != formation.Act {
+		return nil, step.Reason
 	}
-	at := slices.IndexFunc(now.Servers, func(one clusterview.Server) bool { return one.ID == newMember.ID })
-	alive := at >= 0 && now.Servers[at].Role != ""
-	switch {
-	case alive && now.Servers[at].ClientAddress == newMember.Address: // this continues an earlier attempt
-	case !replace && at >= 0:
-		return nil, fmt.Errorf("there is a server %d already: choose another ID or, if that server is lost for good or has lost its disk, replace it", newMember.ID)
-	case replace && at < 0:
-		return nil, fmt.Errorf("the cluster has no server %d to replace, only %s", newMember.ID, strings.Join(ids, ", "))
-	case replace && alive:
-		return nil, fmt.Errorf("server %d is alive at %s: stop it before it is replaced", newMember.ID, now.Servers[at].ClientAddress)
-	}
-	cluster, err := strconv.ParseUint(now.Cluster, 16, 64)
-	return &api.JoinRequest{Through: through, Id: newMember.ID, Cluster: cluster}, err
+	return step.Requests[0].Join, nil
 }
 
 // Promote gives a learner a vote.

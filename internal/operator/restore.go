@@ -14,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -190,10 +191,10 @@ func (r *keyRestore) ensureCluster(ctx context.Context, backup kv.View, summary 
 	if err := r.checkQuotas(ctx, backup); err != nil {
 		return err
 	}
-	plan, err := r.createCluster(ctx, r.servers, summary)
+	created, err := r.createCluster(ctx, r.servers, summary)
 	if err == nil {
-		r.cluster, r.awaited = plan.Cluster, plan.restore
-	} else if errors.Is(err, errHasCluster) {
+		r.cluster, r.awaited = created.GetCluster(), created.GetRestore()
+	} else if errors.Is(err, formation.ErrHasCluster) {
 		err = fmt.Errorf("%w: %s; %s", err, r.existingClusterAdvice(), inUseAdvice)
 	}
 	return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/formation"
 )
 
 // A Target says which cluster an operator means, and how to reach it.
@@ -65,10 +66,7 @@ func (s *Session) warnf(format string, arguments ...any) {
 }
 
 // A Server is a server's ID and client address.
-type Server struct {
-	ID      uint32
-	Address string
-}
+type Server formation.Server
 
 // UnmarshalText reads ID=HOST:PORT.
 func (p *Server) UnmarshalText(text []byte) error {

@@ -13,21 +13,16 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"go.yaml.in/yaml/v4"
-	"google.golang.org/grpc"
 
-	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/localstate"
 	"github.com/driftless-raft/driftless/internal/atomicfile"
-	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/lock"
-	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
@@ -127,7 +122,7 @@ func (c *Cluster) Load(nodes int) error {
 		for id := range uint32(nodes) {
 			ids = append(ids, id+1)
 		}
-		c.Plan = operator.NewPlan(ids...)
+		c.Plan = formation.NewPlan(ids...)
 		data, _ := fs.Glob(os.DirFS(c.Directory), "node[0-9]/*") // the pattern is valid
 		if slices.ContainsFunc(data, func(name string) bool { return filepath.Base(name) != "lost+found" }) {
 			c.Bootstrapped = ids // only the plan was lost: empty nodes must join, or they could form a second cluster
@@ -320,103 +315,4 @@ func (c *Cluster) process(n localNode, started func(context.Context)) *serverPro
 		name: fmt.Sprintf("node %d", n.id), log: c.Path(name + ".log"), started: started,
 		arguments: []string{"serve", "--with-parent", "--config", c.Path(name + ".yaml")},
 	}
-}
-
-// ensureMember retries until a node is a member. Errors may be temporary: the node that it joins through may have lost its
-// data, too.
-func (c *Cluster) ensureMember(ctx context.Context, asking *client.Client, n localNode, nodes []localNode, notify func(string)) {
-	reported := map[string]bool{}
-	once := func(line string) {
-		if !reported[line] {
-			reported[line] = true
-			notify(line)
-		}
-	}
-	for {
-		err := c.bootstrapOrJoin(ctx, asking, n, nodes, once)
-		if err == nil || ctx.Err() != nil {
-			return
-		}
-		once(fmt.Sprintf("node %d can't become a member yet: %s", n.id, operator.MessageOf(err)))
-		if !environment.Sleep(ctx, admitRetryInterval) {
-			return
-		}
-	}
-}
-
-// admitRetryInterval is the pause between attempts to make a node a member.
-const admitRetryInterval = time.Second
-
-// bootstrapOrJoin makes a node a member. It bootstraps a new node. A node that was bootstrapped and is empty again joins the
-// others.
-func (c *Cluster) bootstrapOrJoin(ctx context.Context, asking *client.Client, n localNode, nodes []localNode, notify func(string)) error {
-	now, err := clusterview.AwaitStatus(ctx, asking, n.clients)
-	empty := now.GetCluster() == 0
-	switch {
-	case err != nil:
-		return err
-	case !c.isBootstrapped(n.id) && empty:
-		voted, err := c.mayHaveVoted(ctx, asking, n, nodes)
-		if err == nil && !voted {
-			err = c.Plan.Bootstrap(ctx, asking, operator.Server{ID: n.id, Address: n.clients}, now, grpc.WaitForReady(true))
-		}
-		if err != nil {
-			return err
-		}
-		if err := c.markBootstrapped(n.id); err != nil || !voted {
-			return err
-		}
-	case !c.isBootstrapped(n.id): // this program was killed between the bootstrap and its record
-		return c.markBootstrapped(n.id)
-	case !empty && !c.Plan.IsJoining(now):
-		return nil
-	}
-	next := nodes[int(n.id)%len(nodes)]
-	notify(fmt.Sprintf("node %d has lost its data, and joins the others again; if most have lost theirs, %s", n.id, c.resetAdvice(next.id)))
-	through := next.clients
-	connection, err := asking.At(n.clients)
-	if err != nil {
-		return err
-	}
-	if _, err := api.NewClusterClient(connection).Join(ctx, &api.JoinRequest{Through: through, Id: n.id}); err != nil {
-		return err
-	}
-	notify(fmt.Sprintf("node %d is a member again", n.id))
-	return nil
-}
-
-// mayHaveVoted reports whether an empty node may have taken part in an election, although its bootstrap is not recorded: this
-// program may have stalled or ended before the record. The caller bootstraps the node otherwise.
-func (c *Cluster) mayHaveVoted(ctx context.Context, asking *client.Client, n localNode, nodes []localNode) (bool, error) {
-	c.mutex.Lock()
-	isNew := slices.Contains(c.untried, n.id)
-	c.untried = slices.DeleteFunc(c.untried, func(id uint32) bool { return id == n.id })
-	c.mutex.Unlock()
-	if isNew {
-		return false, nil
-	}
-	servers := make([]operator.Server, len(nodes))
-	for i, one := range nodes {
-		servers[i] = operator.Server{ID: one.id, Address: one.clients}
-	}
-	now, err := operator.CurrentStatuses(ctx, asking, servers)
-	return slices.ContainsFunc(now, func(one *api.StatusResponse) bool { return one.GetTerm() > 0 }), err
-}
-
-func (c *Cluster) isBootstrapped(id uint32) bool {
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	return slices.Contains(c.Bootstrapped, id)
-}
-
-// markBootstrapped records that a node has the plan.
-func (c *Cluster) markBootstrapped(id uint32) error {
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	c.Bootstrapped = append(c.Bootstrapped, id)
-	err := c.Save()
-	if err != nil {
-		c.Bootstrapped = c.Bootstrapped[:len(c.Bootstrapped)-1] // other commands read the file, so the caller must retry
-	}
-	return err
 }

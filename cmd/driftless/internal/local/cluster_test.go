@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
@@ -17,14 +18,14 @@ func TestALocalClusterIsNotCreatedAgainBesideANodeThatHasData(t *testing.T) {
 	if err := atomicfile.Replace(c.Path("node3", "log"), nil); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Load(0); err != nil || !c.isBootstrapped(1) || !c.isBootstrapped(2) {
+	if err := c.Load(0); err != nil || !slices.Contains(c.Bootstrapped, 1) || !slices.Contains(c.Bootstrapped, 2) {
 		t.Errorf("%v; these would join, and the others be bootstrapped: %v", err, c.Bootstrapped)
 	}
 }
 
 func TestALocalClusterIsCreatedOnEmptyVolumes(t *testing.T) {
 	c := &Cluster{Directory: t.TempDir()}
-	if err := errors.Join(os.MkdirAll(c.Path("node1", "lost+found"), 0o700), c.Load(0)); err != nil || c.isBootstrapped(1) {
+	if err := errors.Join(os.MkdirAll(c.Path("node1", "lost+found"), 0o700), c.Load(0)); err != nil || slices.Contains(c.Bootstrapped, 1) {
 		t.Errorf("%v; these would wait to join: %v", err, c.Bootstrapped)
 	}
 }

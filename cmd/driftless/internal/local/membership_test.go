@@ -2,19 +2,20 @@ package local
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/localstate"
-	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/scripted"
 )
 
 func TestUpContinuesAnInterruptedJoin(t *testing.T) {
 	t.Parallel()
-	joining, c := &scripted.Joining{}, &Cluster{Record: localstate.Record{Plan: operator.NewPlan(1, 2), Bootstrapped: []uint32{1, 2}}}
+	joining, c := &scripted.Joining{}, &Cluster{Record: localstate.Record{Plan: formation.NewPlan(1, 2), Bootstrapped: []uint32{1, 2}}}
 	nodes := []localNode{{id: 1}, {id: 2, clients: scripted.Serve(t, joining)}}
 	asking, err := client.New(&client.Config{Servers: []string{nodes[1].clients}})
 	if err != nil {
@@ -42,11 +43,11 @@ func TestUpBootstrapsANodeOfAnInterruptedStartOnlyIfThereWasNoElection(t *testin
 	for term := range uint64(2) {
 		member, empty := &scripted.Fixed{}, &emptyServer{}
 		member.Answer.Store(&api.StatusResponse{Cluster: 7, Id: 1, Term: term})
-		empty.Statuses.Store(1)                                                                        // it has restarted already
-		c := &Cluster{Directory: t.TempDir(), Record: localstate.Record{Plan: operator.NewPlan(1, 2)}} // as it was read: 'up' was killed before its record
+		empty.Statuses.Store(1)                                                                         // it has restarted already
+		c := &Cluster{Directory: t.TempDir(), Record: localstate.Record{Plan: formation.NewPlan(1, 2)}} // as it was read: 'up' was killed before its record
 		nodes := []localNode{{id: 1, clients: scripted.Serve(t, member)}, {id: 2, clients: scripted.Serve(t, empty)}}
 		err := c.bootstrapOrJoin(t.Context(), scripted.ClientOf(t, nodes[1].clients), nodes[1], nodes, func(string) {})
-		if err != nil || empty.joined.Load() != (term > 0) || (empty.Wanted.Load() == 42) != (term == 0) || !c.isBootstrapped(2) {
+		if err != nil || empty.joined.Load() != (term > 0) || (empty.Wanted.Load() == 42) != (term == 0) || !slices.Contains(c.Bootstrapped, 2) {
 			t.Errorf("in term %d: %v; joined: %t, bootstrapped: process %d", term, err, empty.joined.Load(), empty.Wanted.Load())
 		}
 	}

@@ -4,22 +4,23 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/localstate"
-	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/formation"
 )
 
 // Commands wait until all nodes are in the file.
 func TestANodeThatCouldNotBeWrittenDownIsNotKnown(t *testing.T) {
-	c := &Cluster{Directory: t.TempDir(), Record: localstate.Record{Plan: operator.NewPlan(1)}}
+	c := &Cluster{Directory: t.TempDir(), Record: localstate.Record{Plan: formation.NewPlan(1)}}
 	if err := os.MkdirAll(c.Path("cluster.json", "in the way"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.markBootstrapped(1); err == nil || c.isBootstrapped(1) {
-		t.Errorf("%v, but the node is known: %v", err, c.isBootstrapped(1))
+	if err := c.markBootstrapped(1); err == nil || slices.Contains(c.Bootstrapped, 1) {
+		t.Errorf("%v, but the node is known: %v", err, slices.Contains(c.Bootstrapped, 1))
 	}
 }
 

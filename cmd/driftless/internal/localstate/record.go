@@ -15,13 +15,13 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/lock"
-	"github.com/driftless-raft/driftless/internal/operator"
 )
 
 // A Record is the file cluster.json.
 type Record struct {
-	Plan *operator.Plan `json:"founding"`
+	Plan *formation.Plan `json:"founding"`
 	// Bootstrapped lists the nodes that have received the plan. If one of them is empty, it has lost its disk.
 	Bootstrapped []uint32 `json:"told"`
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
 
@@ -24,9 +25,9 @@ func buildWithVoteBug(t *testing.T) string {
 		t.Fatal(err)
 	}
 	folder := t.TempDir()
-	files := mutated(t, root, folder, "raft/election.go", `return m\.LogTerm > (\w+) \|\| .*`, "return m.Term > $1")
+	files := clitest.Mutated(t, root, folder, "raft/election.go", `return m\.LogTerm > (\w+) \|\| .*`, "return m.Term > $1")
 	program := filepath.Join(folder, "driftless")
-	if output, err := exec.Command("go", "build", "-overlay", overlayOf(t, folder, files), "-o", program, ".").CombinedOutput(); err != nil {
+	if output, err := exec.Command("go", "build", "-overlay", clitest.OverlayOf(t, folder, files), "-o", program, "../..").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	return program

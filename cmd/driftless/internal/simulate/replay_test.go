@@ -2,16 +2,13 @@ package simulate
 
 import (
 	"encoding/json"
-	"errors"
 	"maps"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
@@ -31,10 +28,10 @@ func TestTheFigure8BugShrinksTo30StepsAndIsExplainedAndSaved(t *testing.T) {
 	directory := t.TempDir()
 	overlay := figure8(t, root, directory, nil)
 	program := filepath.Join(directory, "driftless")
-	if out, code := runProgram(t, root, "go", "build", "-overlay", overlay, "-o", program, "./cmd/driftless"); code != 0 {
+	if out, code := clitest.RunProgram(t, root, "go", "build", "-overlay", overlay, "-o", program, "./cmd/driftless"); code != 0 {
 		t.Fatalf("%s", out)
 	}
-	out, code := runProgram(t, directory, program, "sim", "--seeds", "1-3", "--json", "--out", "out")
+	out, code := clitest.RunProgram(t, directory, program, "sim", "--seeds", "1-3", "--json", "--out", "out")
 	var r struct {
 		Seed        uint64   `json:"seed"`
 		ShrunkSteps int      `json:"shrunk_steps"`
@@ -48,14 +45,14 @@ func TestTheFigure8BugShrinksTo30StepsAndIsExplainedAndSaved(t *testing.T) {
 		t.Errorf("%d steps:\n%s", r.ShrunkSteps, r.Story)
 	}
 	for _, what := range [][]string{{"--seed", "1-3"}, {r.Files[0]}, {r.Files[1]}} {
-		out, code := runProgram(t, directory, program, append([]string{"explain", "--json"}, what...)...)
+		out, code := clitest.RunProgram(t, directory, program, append([]string{"explain", "--json"}, what...)...)
 		var e ExplainResult
 		if failure := json.Unmarshal(out, &e); failure != nil || code != cli.ExitFailed || e.Rule != "own-term-commit" || e.Steps != r.ShrunkSteps || len(e.Missing) > 0 {
 			t.Errorf("explain %v: exit code %d, %v, %s", what, code, failure, out)
 		}
 	}
 	for _, tape := range r.Files[:2] {
-		if out, code := runProgram(t, directory, program, "replay", tape); code != cli.ExitFailed || !strings.Contains(string(out), "as recorded") || !strings.Contains(string(out), "own-term-commit") {
+		if out, code := clitest.RunProgram(t, directory, program, "replay", tape); code != cli.ExitFailed || !strings.Contains(string(out), "as recorded") || !strings.Contains(string(out), "own-term-commit") {
 			t.Errorf("%s: exit code %d, %s", tape, code, out)
 		}
 	}
@@ -63,7 +60,7 @@ func TestTheFigure8BugShrinksTo30StepsAndIsExplainedAndSaved(t *testing.T) {
 	if out, code := regression(t, root, directory, figure8(t, root, directory, kept)); code != cli.ExitFailed || !strings.Contains(out, "own-term-commit") {
 		t.Errorf("with the bug the regression test ends with code %d: %s", code, out)
 	}
-	if out, code := regression(t, root, directory, overlayOf(t, directory, kept)); code != cli.ExitOK {
+	if out, code := regression(t, root, directory, clitest.OverlayOf(t, directory, kept)); code != cli.ExitOK {
 		t.Errorf("without the bug the regression test ends with code %d: %s", code, out)
 	}
 }
@@ -72,65 +69,19 @@ func TestTheFigure8BugShrinksTo30StepsAndIsExplainedAndSaved(t *testing.T) {
 func regression(t *testing.T, root, directory, overlay string) (out string, code int) {
 	t.Helper()
 	program := filepath.Join(directory, "kept.test")
-	if out, code := runProgram(t, root, "go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", program, "./sim/kept"); code != 0 {
+	if out, code := clitest.RunProgram(t, root, "go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", program, "./sim/kept"); code != 0 {
 		t.Fatalf("the regression test does not compile: %s", out)
 	}
-	told, code := runProgram(t, directory, program)
+	told, code := clitest.RunProgram(t, directory, program)
 	return string(told), code
 }
 
 // figure8 writes an overlay with the bug and other files, and returns its name.
 func figure8(t *testing.T, root, directory string, more map[string]string) string {
 	t.Helper()
-	files := mutated(t, root, directory, "raft/commit.go", `!(\w+) \|\| (\w+) != (\w+\.\w+)`, "!$1 || $2 > $3")
+	files := clitest.Mutated(t, root, directory, "raft/commit.go", `!(\w+) \|\| (\w+) != (\w+\.\w+)`, "!$1 || $2 > $3")
 	maps.Copy(files, more)
-	return overlayOf(t, directory, files)
-}
-
-// mutated writes a file of the core with something else instead of a rule, and returns
-// which file is to be replaced by which. The rule is a pattern, in which private names are
-// left open.
-func mutated(t *testing.T, root, directory, name, rule, instead string) map[string]string {
-	t.Helper()
-	original := filepath.Join(root, name)
-	source, failure := os.ReadFile(original)
-	if failure != nil {
-		t.Fatal(failure)
-	}
-	pattern := regexp.MustCompile(rule)
-	if len(pattern.FindAllIndex(source, -1)) != 1 {
-		t.Fatalf("%q does not stand once in %s: break another line of it", rule, name)
-	}
-	changed := filepath.Join(directory, filepath.Base(name))
-	if failure := os.WriteFile(changed, pattern.ReplaceAll(source, []byte(instead)), 0o600); failure != nil {
-		t.Fatal(failure)
-	}
-	return map[string]string{original: changed}
-}
-
-func overlayOf(t *testing.T, directory string, files map[string]string) string {
-	t.Helper()
-	overlay, failure := json.Marshal(map[string]any{"Replace": files})
-	if failure != nil {
-		t.Fatal(failure)
-	}
-	name := filepath.Join(directory, "overlay.json")
-	if failure := os.WriteFile(name, overlay, 0o600); failure != nil {
-		t.Fatal(failure)
-	}
-	return name
-}
-
-// runProgram runs a program and returns what it wrote and its exit code.
-func runProgram(t *testing.T, directory, name string, arguments ...string) (out []byte, code int) {
-	t.Helper()
-	c := exec.CommandContext(t.Context(), name, arguments...)
-	c.Dir = directory
-	out, failure := c.Output()
-	if exited := new(exec.ExitError); failure != nil && !errors.As(failure, &exited) {
-		t.Fatal(failure)
-	}
-	return out, c.ProcessState.ExitCode()
+	return clitest.OverlayOf(t, directory, files)
 }
 
 func TestAReplayDoesNotOverwriteItsRecording(t *testing.T) {

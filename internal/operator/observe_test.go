@@ -2,16 +2,15 @@ package operator
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/scripted"
 	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
@@ -30,7 +29,7 @@ func TestABootScriptWaitsUntilPeersCanHaveDialled(t *testing.T) {
 		servers = append(servers, Server{uint32(id), one.Address()})
 	}
 	script := Session{Client: scripted.ClientOf(t, servers[0].Address)}
-	if _, err := script.checkNotMembers(t.Context(), servers); err != nil {
+	if _, err := script.Decide(t.Context(), formation.Create{Plan: formation.NewPlan(1, 2, 3)}, servers); err != nil {
 		t.Fatal(err)
 	}
 	if now, err := clusterview.AwaitStatus(t.Context(), script.Client, servers[0].Address); err != nil || now.GetJustStarted() {
@@ -61,33 +60,8 @@ func TestAMemberThatMissesOneRequestIsNotTakenForANewServer(t *testing.T) {
 	script := &Session{Client: scripted.ClientOf(t, at)}
 	for request := range int32(3) {
 		wiped.untilFailure.Store(request)
-		if _, err := script.checkNotMembers(t.Context(), []Server{{2, at}}); err == nil {
+		if _, err := script.Decide(t.Context(), formation.Create{Plan: formation.NewPlan(2)}, []Server{{2, at}}); err == nil {
 			t.Errorf("a second cluster is created if request %d fails", request)
 		}
-	}
-}
-
-func TestABootScriptDoesNotCountTheTimeInWhichItWasFrozenAsWaitingForPeers(t *testing.T) {
-	woken, starting := time.Now(), []*api.StatusResponse{{}, {JustStarted: true}}
-	wait := dialWait{begun: woken.Add(-time.Minute), rounds: 1}
-	if wait.isOver(woken, starting, nil) {
-		t.Error("a cluster is created on a server that has not listened for its peers yet")
-	}
-	if !wait.isOver(woken, starting[:1], nil) || !wait.isOver(woken, starting, errors.New("dialled")) {
-		t.Error("it still waits although the servers have listened, or are still dialled")
-	}
-	if wait.rounds = 100; !wait.isOver(woken, starting, nil) {
-		t.Error("the wait for a server with a long election timeout has no limit")
-	}
-}
-
-func TestAnEmptyServerAtTheAddressOfADialerDoesNotProveThatItsClusterIsLost(t *testing.T) {
-	t.Parallel()
-	wiped := &scripted.Fixed{}
-	at := scripted.Serve(t, wiped)
-	own := &api.StatusResponse{DialledBy: []string{at}} // each machine has the same loopback address for its clients
-	wiped.Answer.Store(own)
-	if _, err := checkNotDialled(t.Context(), scripted.ClientOf(t, at), []string{at}, []*api.StatusResponse{own}); err == nil {
-		t.Error("a cluster would be created")
 	}
 }

@@ -1,0 +1,57 @@
+package clitest
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+)
+
+// Mutated writes a file of the core with something else instead of a rule, and returns
+// which file is to be replaced by which. The rule is a pattern, in which private names are
+// left open.
+func Mutated(t *testing.T, root, directory, name, rule, instead string) map[string]string {
+	t.Helper()
+	original := filepath.Join(root, name)
+	source, failure := os.ReadFile(original)
+	if failure != nil {
+		t.Fatal(failure)
+	}
+	pattern := regexp.MustCompile(rule)
+	if len(pattern.FindAllIndex(source, -1)) != 1 {
+		t.Fatalf("%q does not stand once in %s: break another line of it", rule, name)
+	}
+	changed := filepath.Join(directory, filepath.Base(name))
+	if failure := os.WriteFile(changed, pattern.ReplaceAll(source, []byte(instead)), 0o600); failure != nil {
+		t.Fatal(failure)
+	}
+	return map[string]string{original: changed}
+}
+
+func OverlayOf(t *testing.T, directory string, files map[string]string) string {
+	t.Helper()
+	overlay, failure := json.Marshal(map[string]any{"Replace": files})
+	if failure != nil {
+		t.Fatal(failure)
+	}
+	name := filepath.Join(directory, "overlay.json")
+	if failure := os.WriteFile(name, overlay, 0o600); failure != nil {
+		t.Fatal(failure)
+	}
+	return name
+}
+
+// RunProgram runs a program and returns what it wrote and its exit code.
+func RunProgram(t *testing.T, directory, name string, arguments ...string) (out []byte, code int) {
+	t.Helper()
+	c := exec.CommandContext(t.Context(), name, arguments...)
+	c.Dir = directory
+	out, failure := c.Output()
+	if exited := new(exec.ExitError); failure != nil && !errors.As(failure, &exited) {
+		t.Fatal(failure)
+	}
+	return out, c.ProcessState.ExitCode()
+}

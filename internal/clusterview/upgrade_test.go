@@ -1,0 +1,32 @@
+package clusterview
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTheStatusSaysHowToContinueAnUpgrade(t *testing.T) {
+	server := func(id, newest uint32, version string) Server {
+		return Server{ID: id, Role: "follower", NewestRelease: newest, Version: version}
+	}
+	silent, unknown := server(3, 2, "b"), server(3, 0, "")
+	silent.Role, unknown.Role = "", ""
+	for _, c := range []struct {
+		servers   []Server
+		supported uint32
+		step      string
+	}{
+		{[]Server{server(1, 1, "a"), server(2, 1, "a")}, 1, ""},
+		{[]Server{server(1, 1, "a"), server(2, 1, "b")}, 1, "different programs"},
+		{[]Server{server(1, 1, "a"), server(2, 2, "b"), silent}, 1, "these servers: 1."},
+		{[]Server{server(1, 2, "b"), server(2, 2, "b"), silent}, 2, "release 2 can be put in force: 3."},
+		{[]Server{server(1, 2, "b"), server(2, 2, "b"), unknown}, 0, "release 2 can be put in force: 3."},
+		{[]Server{server(1, 2, "b"), server(2, 2, "b")}, 2, "finalize-upgrade"},
+	} {
+		status := Status{Release: 1, Servers: c.servers}
+		status.planUpgrade()
+		if status.Supported != c.supported || !strings.Contains(status.NextStep, c.step) || (c.step == "") != (status.NextStep == "") {
+			t.Errorf("%+v: release %d, %q", c.servers, status.Supported, status.NextStep)
+		}
+	}
+}

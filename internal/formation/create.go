@@ -1,0 +1,134 @@
+package formation
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// ErrHasCluster is part of the reason if a server that should be empty is not.
+var ErrHasCluster = errors.New("belongs to cluster")
+
+// Create is the intent to create a cluster of all observed servers, in one go. They must be in the order of their IDs: of
+// two callers at the same time, the first server then refuses the second.
+type Create struct {
+	Plan *Plan // a new one
+	// Backup is what the cluster waits for before it serves clients, unless it has a server of 0.6.0; or nil.
+	Backup *api.BackupSummary
+}
+
+func (c Create) next(seen Observations) Step {
+	if err := checkFit(seen); err != nil {
+		return refuse("no cluster was created: %w", err)
+	}
+	if obstacle := obstacleToCreating(seen); obstacle.Reason != nil {
+		obstacle.Reason = fmt.Errorf("no cluster was created: %w", obstacle.Reason)
+		return obstacle
+	}
+	if seen.first(func(s Observed) bool { return s.Status.GetNewestRelease() == 0 }) != nil {
+		c.Backup = nil
+	}
+	var requests []Request
+	for _, one := range seen.Servers {
+		request := c.Plan.handTo(one, seen.Servers)
+		request.Bootstrap.Restore = c.Backup
+		requests = append(requests, request)
+	}
+	return act(c.Plan.Cluster, requests...)
+}
+
+// checkFit returns an error if servers can't be one cluster. Two with the same peer address are one server, or could
+// never reach each other. Two with different kinds of state machine would stop at the first command.
+func checkFit(seen Observations) error {
+	answering := slices.DeleteFunc(slices.Clone(seen.Servers), Observed.isSilent)
+	for i, one := range answering {
+		for _, other := range answering[:i] {
+			if one.Status.GetProgram() != other.Status.GetProgram() {
+				return fmt.Errorf("of %d and %d, one runs the key-value store and the other a program's own state machine",
+					other.ID, one.ID)
+			}
+			if address := one.Status.GetAddress(); address != "" && address == other.Status.GetAddress() {
+				return fmt.Errorf("%d and %d are the same server or share the peer-address %s", other.ID, one.ID, address)
+			}
+		}
+	}
+	return nil
+}
+
+// obstacleToCreating keeps invariant 1. It returns a step without a reason if a cluster may be created: all servers are
+// empty, and no cluster uses them, although its servers have had the time to dial them.
+func obstacleToCreating(seen Observations) Step {
+	if used := seen.first(Observed.hasCluster); used != nil {
+		return refuse("the server at %s %w %s already", used.Address, ErrHasCluster, wording.ClusterName(used.Status.GetCluster()))
+	}
+	if silent := seen.first(Observed.isSilent); silent != nil { // It may hold the data.
+		return Step{Verdict: Refuse, Reason: silent.silence()}
+	}
+	if claimed := seen.first(func(s Observed) bool { return s.Claim != nil }); claimed != nil {
+		return refuse("%s", claimed.Claim.advice(claimed.Address))
+	}
+	if obstacle := obstacleOfDialers(seen); obstacle.Reason != nil {
+		return obstacle
+	}
+	// The servers may be a minority of a larger cluster, and a boot script comes sooner than their peers.
+	if early := seen.first(Observed.hasJustStarted); early != nil && !seen.hasListenedLongEnough() {
+		return wait("the server at %s has just started, and waits whether a cluster takes it for a member", early.Address)
+	}
+	if seen.Rounds == 0 {
+		return confirm()
+	}
+	return Step{}
+}
+
+// obstacleOfDialers returns a step with a reason if an empty server was dialled lately by a cluster that may still have
+// a quorum without the empty ones.
+func obstacleOfDialers(seen Observations) (obstacle Step) {
+	for _, one := range seen.Servers {
+		for _, address := range one.Status.GetDialledBy() {
+			// An answer without members proves nothing: for the caller, an address such as 127.0.0.1 may be another server's.
+			dialer := seen.Dialers[address]
+			if len(dialer.GetMembers()) > 0 && !hasQuorumWithout(dialer, seen) {
+				continue
+			}
+			advice := fmt.Sprintf("if that cluster is lost for good, stop its server at %s first", address)
+			for _, m := range dialer.GetMembers() {
+				if m.GetAddress() == one.Status.GetAddress() {
+					return refuse("%s; %s", Claim{Cluster: dialer.GetCluster(), ID: m.GetId()}.advice(one.Address), advice)
+				}
+			}
+			obstacle = wait("%w the server at %s for a member: if it has lost its disk, see 'driftless cluster replace'; %s",
+				errDialled, one.Address, advice)
+			// A dialer that can't be asked is stopped, or out of the caller's reach. Only in the second case it dials again.
+			if seen.Elapsed > protocol.DialledByWindow {
+				obstacle.Verdict = Refuse
+			}
+		}
+	}
+	return obstacle
+}
+
+var errDialled = errors.New("another cluster takes")
+
+func (c Claim) advice(address string) string {
+	return fmt.Sprintf("server %d of cluster %s is at %s: if it has lost its disk, run 'driftless cluster replace %[1]d=%[3]s'",
+		c.ID, wording.ClusterName(c.Cluster), address)
+}
+
+// hasQuorumWithout reports whether a majority of a server's cluster is not among the observed servers.
+func hasQuorumWithout(server *api.StatusResponse, seen Observations) bool {
+	voters, left := 0, 0
+	for _, m := range server.GetMembers() {
+		if m.GetPart() == api.Member_LEARNER {
+			continue
+		}
+		voters++
+		if seen.first(func(s Observed) bool { return s.Status.GetAddress() == m.GetAddress() }) == nil {
+			left++
+		}
+	}
+	return left > voters/2
+}

@@ -1,0 +1,108 @@
+package formation
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// RoundPause is the pause between two rounds of observations.
+const RoundPause = 100 * time.Millisecond
+
+// A Server is a member's ID and client address. The ID is 0 where none is chosen yet.
+type Server struct {
+	ID      uint32
+	Address string
+}
+
+// An Observed server has been asked for its status.
+type Observed struct {
+	Server
+	Status  *api.StatusResponse // nil: it has not answered
+	Problem string              // why not
+	// Claim is set if a cluster that works lists the address as that of a member, which does not answer.
+	Claim *Claim
+}
+
+// A Claim names a member of a cluster.
+type Claim struct {
+	Cluster uint64
+	ID      uint32
+}
+
+// Observations are the last round of answers. The zero value precedes the first round.
+type Observations struct {
+	Servers []Observed
+	// Dialers has the status of the servers that have dialled empty ones, by address, as far as they have answered.
+	Dialers map[string]*api.StatusResponse
+	// Cluster is the best informed answer of a cluster that is to be joined.
+	Cluster *api.StatusResponse
+
+	// Rounds counts the earlier rounds in which the same processes have answered for the same clusters, and Elapsed is
+	// the time since the first of them.
+	Rounds  int
+	Elapsed time.Duration
+}
+
+// Then returns the observations after another round, which began some time after the last one.
+func (o Observations) Then(servers []Observed, after time.Duration) Observations {
+	isSame := func(a, b Observed) bool {
+		return a.Status != nil && b.Status != nil &&
+			a.Status.GetProcess() == b.Status.GetProcess() && a.Status.GetCluster() == b.Status.GetCluster()
+	}
+	if !slices.EqualFunc(o.Servers, servers, isSame) {
+		return Observations{Servers: servers}
+	}
+	return Observations{Servers: servers, Rounds: o.Rounds + 1, Elapsed: o.Elapsed + after}
+}
+
+// AllEmpty reports whether all servers have answered that they belong to no cluster.
+func (o Observations) AllEmpty() bool { return o.count(Observed.isEmpty) == len(o.Servers) }
+
+func (o Observations) first(is func(Observed) bool) *Observed {
+	if at := slices.IndexFunc(o.Servers, is); at >= 0 {
+		return &o.Servers[at]
+	}
+	return nil
+}
+
+func (o Observations) count(is func(Observed) bool) (count int) {
+	for _, one := range o.Servers {
+		if is(one) {
+			count++
+		}
+	}
+	return count
+}
+
+func (o Observations) ids() (ids []uint32) {
+	for _, one := range o.Servers {
+		ids = append(ids, one.ID)
+	}
+	return ids
+}
+
+// hasListenedLongEnough reports whether peers can have dialled even a server that says it has just started. Only the
+// pauses count: the clock also runs while the machine of the caller and the servers is frozen.
+func (o Observations) hasListenedLongEnough() bool {
+	return time.Duration(o.Rounds)*RoundPause > protocol.DialledByWindow
+}
+
+func (s Observed) isSilent() bool        { return s.Status == nil }
+func (s Observed) isEmpty() bool         { return s.Status != nil && !s.hasCluster() }
+func (s Observed) hasCluster() bool      { return s.Status.GetCluster() != 0 }
+func (s Observed) hasSeenElection() bool { return s.Status.GetTerm() > 0 }
+func (s Observed) hasJustStarted() bool  { return s.Status.GetJustStarted() }
+
+func (s Observed) silence() error {
+	if s.ID == 0 {
+		return fmt.Errorf("the member at %s does not answer: %s", s.Address, s.Problem)
+	}
+	return fmt.Errorf("server %d does not answer at %s: %s", s.ID, s.Address, s.Problem)
+}
+
+// confirm waits for the second round that the package comment explains.
+func confirm() Step { return wait("the servers have not given the same answers twice yet") }
