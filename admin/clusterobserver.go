@@ -7,6 +7,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/apistatus"
+	"github.com/driftless-raft/driftless/internal/clusterview"
 )
 
 // pollInterval is the time between polls. A server that needs longer to apply an entry is behind, as for /readyz.
@@ -48,10 +49,10 @@ func (o *clusterObserver) observe(ctx context.Context) {
 		own = apistatus.Of(&metrics.Status)
 		own.Version = o.config.Version
 	}
-	s := pollCluster(ctx, own, o.config.StatusAt)
-	servers := s.servers(o.commit)
-	if o.commit = 0; s.leader() != 0 {
-		o.commit = s.newest.GetCommit()
+	replies := clusterview.Poll(ctx, clusterview.Query{Own: own, AskMember: o.config.StatusAt})
+	view := replies.StatusFrom(clusterview.Viewpoint{Own: own, Alone: o.config.StatusAt == nil, CommittedBefore: o.commit})
+	if o.commit = 0; view.Leader != 0 {
+		o.commit = view.Newest.GetCommit()
 	}
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
@@ -59,8 +60,8 @@ func (o *clusterObserver) observe(ctx context.Context) {
 	if o.verdict != nil {
 		previous = o.verdict.Servers
 	}
-	setStateTimes(servers, previous, now)
-	o.verdict = assessHealth(s, servers)
+	o.verdict = healthOf(view)
+	setStateTimes(o.verdict.Servers, previous, now)
 	if own.GetCluster() != 0 { // or every new cluster would begin with an incident
 		o.history.add(&counterSample{now, o.commit, metrics.CommitTimes, metrics.FsyncTimes}, o.verdict)
 	}
@@ -82,7 +83,7 @@ func (c *Config) serviceStatus(ctx context.Context) *api.StatusResponse {
 	if c.StatusAt == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	ctx, cancel := context.WithTimeout(ctx, clusterview.StatusTimeout)
 	defer cancel()
 	own, _ := c.StatusAt(ctx, "") // callers fall back on the server's own status
 	return own

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/server"
 )
 
@@ -15,9 +16,9 @@ const (
 
 // A historyPeriod is a part of the history.
 type historyPeriod struct {
-	At      time.Time   `json:"at"`                // its start
-	Level   healthLevel `json:"level"`             // the worst that was seen
-	Summary string      `json:"summary,omitempty"` // of that level, unless it is healthy
+	At      time.Time         `json:"at"`                // its start
+	Level   clusterview.Level `json:"level"`             // the worst that was seen
+	Summary string            `json:"summary,omitempty"` // of that level, unless it is healthy
 	// These are missing if nothing was measured.
 	Rate     *float64 `json:"rate,omitempty"`      // entries that the cluster has committed, per second
 	CommitMs *float64 `json:"commit_ms,omitempty"` // 99th percentile, at this server
@@ -44,10 +45,10 @@ func (h *metricsHistory) add(r *counterSample, v *clusterHealth) {
 	}
 	h.readings = append(h.readings, r)
 	if start := r.at.Truncate(periodLength); len(h.periods) == 0 || !h.periods[len(h.periods)-1].At.Equal(start) {
-		h.periods = append(h.periods[max(0, len(h.periods)+1-periodsMax):], historyPeriod{At: start, Level: healthy})
+		h.periods = append(h.periods[max(0, len(h.periods)+1-periodsMax):], historyPeriod{At: start, Level: clusterview.Healthy})
 	}
 	p, first := &h.periods[len(h.periods)-1], h.readings[0]
-	if v.Level != healthy && v.Level.severity() >= p.Level.severity() {
+	if v.Level != clusterview.Healthy && v.Level.Severity() >= p.Level.Severity() {
 		p.Level, p.Summary = v.Level, v.Summary
 	}
 	p.Rate, p.CommitMs, p.FsyncMs = h.rate(), p99Ms(&r.commits, &first.commits), p99Ms(&r.fsyncs, &first.fsyncs)

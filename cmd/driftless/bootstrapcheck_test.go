@@ -13,8 +13,8 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/formation"
+	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/internal/scripted"
 	"github.com/driftless-raft/driftless/internal/slow"
 )
@@ -28,7 +28,7 @@ func (u *user) restartEmpty(id int) {
 	places, _ := u.servers(id, 1)
 	c := scripted.ClientOf(u.T, address(places[0]))
 	u.until("the empty server is dialled", func() bool {
-		now, _ := clusterview.StatusAt(u.Context(), c.At, address(places[0]))
+		now, _ := operator.StatusAt(u.Context(), c.At, address(places[0]))
 		return len(now.GetDialledBy()) > 0
 	})
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
-	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/internal/slow"
@@ -156,7 +155,7 @@ func TestACreatedClusterTakesOverTheContextInUseIfItHasReplacedItsCluster(t *tes
 		t.Fatal(err)
 	}
 	defer from.Close()
-	status, err := clusterview.AwaitStatus(t.Context(), from, running)
+	status, err := operator.AwaitStatus(t.Context(), from, running)
 	if err != nil {
 		t.Fatal(err)
 	}

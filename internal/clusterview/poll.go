@@ -1,204 +1,114 @@
-// Package clusterview asks the servers of a cluster for their status, and puts their answers together.
+// Package clusterview is the one view of a cluster: who its members are, which of them count towards a majority, and what
+// needs attention. `cluster status`, the console and the rollout on Kubernetes only present it.
+//
+//	status, err := clusterview.Poll(ctx, query).Status()
+//
+// Invariants:
+//
+//   - Only [Poll] does I/O. A [Status] follows from the replies alone, so all who get the same replies agree.
+//   - An answer counts for a member only if it has that member's cluster, ID and incarnation. Its address proves nothing.
+//   - Every warning is a [Finding]. A new one is a function in findings.go, and appears everywhere.
 package clusterview
 
 import (
 	"context"
-	"errors"
-	"slices"
-	"sync"
+	"strings"
 	"time"
 
-	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/apistatus"
 )
 
-// StatusTimeout is how long a silent server is waited for while others answer.
+// StatusTimeout is how long a silent server is waited for while others answer. A suspended one never answers.
 const StatusTimeout = 2 * time.Second
 
-// A connector is [client.Client.At] or [client.Client.Member].
-type connector func(address string) (grpc.ClientConnInterface, error)
+// An Asker requests the status at a client address. It returns when the context ends.
+type Asker = func(ctx context.Context, address string) (*api.StatusResponse, error)
 
-// StatusAt asks one server, for at most StatusTimeout.
-func StatusAt(ctx context.Context, connect connector, address string) (*api.StatusResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
-	defer cancel()
-	return requestStatus(ctx, connect, address)
+// A Query says where a poll begins: at the server that polls, or at some addresses.
+type Query struct {
+	Own   *api.StatusResponse
+	Given []string
+
+	AskGiven  Asker
+	AskMember Asker // for the members that answers list; nil: they can't be asked
+	Patient   bool  // all servers are waited for until the context ends
 }
 
-// AwaitStatus asks one server, and waits for it if it is just starting.
-func AwaitStatus(ctx context.Context, c *client.Client, address string) (*api.StatusResponse, error) {
-	return requestStatus(ctx, c.At, address, grpc.WaitForReady(true))
-}
-
-func requestStatus(ctx context.Context, connect connector, address string, options ...grpc.CallOption) (*api.StatusResponse, error) {
-	connection, err := connect(address)
-	if err != nil {
-		return nil, err
-	}
-	return api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{}, options...)
-}
-
-// StatusOfEach requests the status of servers concurrently, and returns an answer or nil for each. It stops waiting
-// once an answer suffices, if that function is given.
-func StatusOfEach(ctx context.Context, c *client.Client, addresses []string, suffices func(*api.StatusResponse) bool) []*api.StatusResponse {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	answers := make([]*api.StatusResponse, len(addresses))
-	var tasks sync.WaitGroup
-	for i, address := range addresses {
-		tasks.Go(func() {
-			if answers[i], _ = StatusAt(ctx, c.At, address); suffices != nil && suffices(answers[i]) {
-				cancel()
-			}
-		})
-	}
-	tasks.Wait()
-	return answers
-}
-
-// A Reply is a server's answer, or the error.
-type Reply struct {
-	Address string
-	Given   bool // the user has named the address; otherwise an answer lists it as a member's
-	Answer  *api.StatusResponse
-	err     error
-}
-
-// askUntilEnd asks a server until the context ends, unless the connection is refused outright.
-func (r *Reply) askUntilEnd(ctx context.Context, connect connector) {
-	begun := time.Now()
-	r.Answer, r.err = requestStatus(ctx, connect, r.Address)
-	if r.err != nil && ctx.Err() == nil && time.Since(begun) > StatusTimeout/2 { // an attempt to connect has timed out
-		r.Answer, r.err = requestStatus(ctx, connect, r.Address, grpc.WaitForReady(true))
-	}
-	if r.err != nil && (ctx.Err() != nil || time.Since(begun) > StatusTimeout/2) {
-		r.err = errors.New("timed out after " + time.Since(begun).Round(100*time.Millisecond).String())
-	}
-}
-
-// A Replies holds the replies of a cluster's servers.
-type Replies []Reply
-
-// Poll asks the given servers, and the members that the most up-to-date answer lists, all concurrently. It waits
-// for a first answer until the context's deadline, and for the others StatusTimeout or, if patient, as long.
-func Poll(ctx context.Context, c *client.Client, servers []string, patient bool) (replies Replies) {
+// Poll asks the given servers, and the members that the best informed answer lists, all concurrently. It waits for a
+// first answer until the context's deadline, and then [StatusTimeout] for the others.
+func Poll(ctx context.Context, q Query) (replies Replies) {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	limit := time.AfterFunc(StatusTimeout, end)
 	defer limit.Stop()
-	if _, limited := ctx.Deadline(); limited || patient {
+	if _, limited := ctx.Deadline(); limited || q.Patient {
 		limit.Stop()
 	}
-	arrived, open, asked := make(chan Reply), 0, map[string]bool{}
-	ask := func(r Reply, connect connector) {
+	arrived, open, asked := make(chan Reply, 1), 0, map[string]bool{}
+	start := func(r Reply, ask Asker) {
 		open++
-		go func() { r.askUntilEnd(ctx, connect); arrived <- r }()
+		go func() { arrived <- r.await(ctx, ask) }()
 	}
-	for _, address := range servers {
-		ask(Reply{Address: address, Given: true}, c.At)
+	if q.Own != nil {
+		open++
+		arrived <- Reply{Given: true, Answer: q.Own}
 	}
-	for given := len(servers); open > 0; open-- {
+	for _, address := range q.Given {
+		start(Reply{Address: address, Given: true}, q.AskGiven)
+	}
+	for given := open; open > 0; open-- {
 		r := <-arrived
-		if r.Answer != nil && replies.Best() == nil && !patient {
+		if r.Answer != nil && replies.Best() == nil && !q.Patient {
 			limit.Reset(StatusTimeout)
 		}
 		if replies = append(replies, r); r.Given {
 			given--
 		}
-		complete := given == 0
-		for _, m := range replies.Best().GetMembers() {
-			address := m.GetClientAddress()
-			if replies.from(m) != nil || address == "" {
-				continue
-			}
-			complete = complete && replies.ofMemberAt(address) != nil
-			if !asked[address] {
+		missing := replies.missingAddresses()
+		for _, address := range missing {
+			if !asked[address] && q.AskMember != nil {
 				asked[address] = true
-				ask(Reply{Address: address}, c.Member)
+				start(Reply{Address: address}, q.AskMember)
 			}
 		}
-		if complete {
+		if given == 0 && len(missing) == 0 {
 			end()
 		}
 	}
 	return replies
 }
 
-// answers returns the answers of the given servers, and those of their cluster's other members.
-func (s Replies) answers() (all []*api.StatusResponse) {
-	for _, r := range s {
-		if r.Given && r.Answer != nil {
-			all = append(all, r.Answer)
+// missingAddresses returns those of the members for which there is no reply yet.
+func (s Replies) missingAddresses() (missing []string) {
+	for _, m := range s.Best().GetMembers() {
+		if address := s.addressOf(m); address != "" && s.from(m) == nil && s.ofMemberAt(address) == nil {
+			missing = append(missing, address)
 		}
 	}
-	cluster := newestStatus(all).GetCluster()
-	for _, r := range s {
-		if !r.Given && r.Answer != nil && r.Answer.GetCluster() == cluster {
-			all = append(all, r.Answer)
-		}
-	}
-	return all
+	return missing
 }
 
-func (s Replies) Best() *api.StatusResponse { return newestStatus(s.answers()) }
-
-// from returns the reply that a member has answered, or nil.
-func (s Replies) from(m *api.Member) *Reply {
-	return s.Find(func(r Reply) bool { return r.Answer != nil && apistatus.IsFrom(r.Answer, m) })
+// await returns the reply with its answer or its problem.
+func (r Reply) await(ctx context.Context, ask Asker) Reply {
+	begun := time.Now()
+	switch answer, err := ask(ctx, r.Address); {
+	case err == nil:
+		r.Answer = answer
+	case ctx.Err() != nil || time.Since(begun) > StatusTimeout/2:
+		r.Problem = "timed out after " + time.Since(begun).Round(100*time.Millisecond).String()
+	default:
+		r.Problem = causeOf(err)
+	}
+	return r
 }
 
-// ofMemberAt returns the reply from an address that an answer has listed, or nil.
-func (s Replies) ofMemberAt(address string) *Reply {
-	return s.Find(func(r Reply) bool { return !r.Given && r.Address == address })
-}
-
-func (s Replies) Find(matches func(Reply) bool) *Reply {
-	if at := slices.IndexFunc(s, matches); at >= 0 {
-		return &s[at]
+// causeOf returns an error's message without gRPC's wrapping of connection errors.
+func causeOf(err error) string {
+	message := status.Convert(err).Message()
+	if cause, wrapped := strings.CutPrefix(message, `connection error: desc = "`); wrapped {
+		return strings.TrimPrefix(strings.TrimSuffix(cause, `"`), "transport: Error while dialing: ")
 	}
-	return nil
-}
-
-// newestStatus returns the most up-to-date answer, or nil if there is none. If servers belong to different clusters,
-// such as a replaced one and its successor, it prefers a cluster with a leader, and then the one with more answers.
-func newestStatus(answers []*api.StatusResponse) *api.StatusResponse {
-	counts := map[uint64]int{}
-	for _, answer := range answers {
-		counts[answer.GetCluster()]++
-	}
-	var best *api.StatusResponse
-	for _, answer := range answers {
-		switch leads := answer.GetLeader() != 0; {
-		case answer == nil:
-		case best == nil:
-			best = answer
-		case answer.GetCluster() != best.GetCluster() && leads != (best.GetLeader() != 0):
-			if leads {
-				best = answer
-			}
-		case leads && counts[answer.GetCluster()] != counts[best.GetCluster()]:
-			if counts[answer.GetCluster()] > counts[best.GetCluster()] {
-				best = answer
-			}
-		case slices.Compare(rank(answer), rank(best)) > 0:
-			best = answer
-		}
-	}
-	return best
-}
-
-// rank orders answers: a member's is above a removed server's, and within a term the leader's is above the others.
-// A member that has seen no election is above an empty server.
-func rank(answer *api.StatusResponse) []uint64 {
-	member, leads := uint64(1), uint64(0)
-	if answer.GetRemoved() {
-		member = 0
-	}
-	if answer.GetRole() == "leader" {
-		leads = 1
-	}
-	return []uint64{member, answer.GetTerm(), leads, answer.GetApplied(), min(1, answer.GetCluster())}
+	return message
 }

@@ -2,21 +2,17 @@ package clusterview
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
-
-	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/internal/wording"
+	"github.com/driftless-raft/driftless/raft"
 )
 
-// A Server describes one member in the output of `cluster status`.
+// A Server is one member. Its JSON is part of the output of `cluster status`.
 type Server struct {
 	ID            uint32 `json:"id"`                // the member's ID
 	Role          string `json:"role"`              // follower, pre-candidate, candidate, leader, stopped; empty: it does not answer
@@ -35,12 +31,11 @@ type Server struct {
 
 	Answer      *api.StatusResponse `json:"-"` // nil: there is none
 	Incarnation uint32              `json:"-"`
-	members     []*api.Member       // as this server knows them
-	warnings    []string            // of the server itself
+	State       State               `json:"-"`
 	Lag         string              `json:"-"` // why it may not catch up with the leader
 }
 
-// A Status is the output of `cluster status`.
+// A Status is the view of a cluster. Its JSON is the output of `cluster status`.
 type Status struct {
 	Cluster   string   `json:"cluster"`  // the cluster's number, in hexadecimal
 	Leader    uint32   `json:"leader"`   // 0: none is known
@@ -62,126 +57,149 @@ type Status struct {
 	Removed     []string `json:"removed,omitempty"`      // the context's addresses at which former members answer
 	Warnings    []string `json:"warnings,omitempty"`     // what needs attention
 
-	Newest *api.StatusResponse `json:"-"` // the answer whose members count
+	Newest   *api.StatusResponse `json:"-"` // the answer whose members count
+	Findings []Finding           `json:"-"` // the worst first; Warnings has them as lines
+
+	replies Replies
+	from    Viewpoint
 }
 
-const noClusterAdvice = `The servers that answer have no cluster yet. Name the empty servers as ID=HOST:PORT in one of these commands:
-  driftless cluster bootstrap      creates an empty cluster
-  driftless cluster restore FILE   creates one from a backup; do not bootstrap first
-  driftless cluster add            adds a server to an existing cluster
-  driftless cluster replace        brings a member back that has lost its disk
-The last two need the context of the existing cluster.`
-
-func (c *Status) WriteText(out io.Writer) {
-	if c.Cluster == wording.ClusterName(0) {
-		fmt.Fprintln(out, strings.Join(append(c.Warnings, noClusterAdvice), "\n"))
-		return
-	}
-	leads := "no leader"
-	if c.Leader != 0 {
-		leads = fmt.Sprintf("server %d leads in term %d", c.Leader, c.Term)
-	}
-	fmt.Fprintf(out, "cluster %s: %s, %d of %s answer\n%s at revision %d",
-		c.Cluster, leads, c.Answering, wording.Plural(uint64(len(c.Servers)), "server"), wording.Plural(c.Items, "key"), c.Revision)
-	if c.QuotaBytes > 0 {
-		fmt.Fprintf(out, ", %.1f of %.1f MiB", float64(c.StoredBytes)/(1<<20), float64(c.QuotaBytes)/(1<<20))
-	}
-	fmt.Fprintf(out, "; cluster version: release %d is in force", c.Release)
-	if !c.Settled {
-		fmt.Fprint(out, "; a change of the members is under way")
-	}
-	if c.Unapplied > 0 {
-		fmt.Fprintf(out, "\n%s", UnappliedWarning(c.Unapplied))
-	}
-	fmt.Fprint(out, "\n\n")
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprint(table, "  id\trole\tclients\tapplied\tprogram\n")
-	for i := range c.Servers {
-		s := &c.Servers[i]
-		role := s.Role
-		if s.Part != "voter" {
-			role = strings.TrimSpace(s.Part + " " + role)
-		}
-		if s.Problem != "" {
-			fmt.Fprintf(table, "  %d\tno answer\t%s\t%s\n", s.ID, s.ClientAddress, briefProblem(s.Problem))
-			continue
-		}
-		fmt.Fprintf(table, "  %d\t%s\t%s\t%d of %d\t%s, release %d\n", s.ID, role, s.ClientAddress, s.Applied, s.Last, s.Version, s.NewestRelease)
-	}
-	_ = table.Flush() // out keeps the error
-	if differences := c.differences(); differences != "" {
-		fmt.Fprintf(out, "\n%s\n", differences)
-	}
-	if len(c.Warnings) > 0 {
-		fmt.Fprintf(out, "\n%s\n", strings.Join(c.Warnings, "\n"))
-	}
-	if c.NextStep != "" {
-		fmt.Fprintf(out, "\n%s\n", c.NextStep)
-	}
+// A Viewpoint is what a server that polls regularly knows beyond the replies.
+type Viewpoint struct {
+	Own *api.StatusResponse
+	// Alone says that it can't ask the others, so that their silence means nothing.
+	Alone bool
+	// CommittedBefore is the commit index at its previous poll. A member that has not applied that much is behind.
+	CommittedBefore uint64
 }
 
-// briefProblem reduces gRPC's error for a failed connection to its cause, such as "connection refused".
-func briefProblem(problem string) string {
-	if _, cause, is := strings.Cut(problem, ": connect: "); is {
-		return strings.TrimSuffix(cause, `"`)
-	}
-	return problem
-}
-
-// StatusOf returns the status of the cluster that the given servers belong to.
-func StatusOf(ctx context.Context, c *client.Client, servers []string) (*Status, error) {
-	return Poll(ctx, c, servers, false).Status()
-}
-
-// Status puts the replies together.
+// Status returns the view from outside the cluster, or an error if no server has answered.
 func (s Replies) Status() (*Status, error) {
-	best := s.Best()
-	if best == nil {
-		return nil, fmt.Errorf("%s: %s", s[0].Address, status.Convert(s[0].err).Message())
+	if s.Best() == nil {
+		return nil, fmt.Errorf("%s: %s", s[0].Address, s[0].Problem)
 	}
+	return s.StatusFrom(Viewpoint{}), nil
+}
+
+// StatusFrom puts replies together, of which at least one has an answer.
+func (s Replies) StatusFrom(from Viewpoint) *Status {
+	best := s.Best()
 	c := &Status{
-		Newest:  best,
-		Cluster: wording.ClusterName(best.GetCluster()), Leader: best.GetLeader(), Term: best.GetTerm(), Settled: best.GetSettled(), Release: best.GetRelease(),
-		Revision: best.GetRevision(), Items: best.GetItems(), Servers: []Server{},
-		StoredBytes: best.GetStoredBytes(), QuotaBytes: best.GetQuotaBytes(), Restoring: best.GetRestoring(),
+		Cluster: wording.ClusterName(best.GetCluster()), Leader: s.leader(), Term: best.GetTerm(),
+		Settled: best.GetSettled(), Release: best.GetRelease(), Restoring: best.GetRestoring(),
+		Revision: best.GetRevision(), Items: best.GetItems(), Unapplied: Unapplied(s.answers()),
+		StoredBytes: best.GetStoredBytes(), QuotaBytes: best.GetQuotaBytes(),
+		Servers: []Server{}, Newest: best, from: from,
+		replies: slices.SortedStableFunc(slices.Values(s), func(a, b Reply) int { return cmp.Compare(a.Address, b.Address) }),
 	}
 	for _, m := range best.GetMembers() {
-		one := s.member(m)
-		if one.Role != "" {
+		one := c.member(m)
+		if one.Answer != nil {
 			c.Answering++
 		}
 		c.Servers = append(c.Servers, one)
 	}
 	slices.SortFunc(c.Servers, func(a, b Server) int { return cmp.Compare(a.ID, b.ID) })
+	for _, r := range c.formerMembers() {
+		c.Removed = append(c.Removed, r.Address)
+	}
 	c.noteDifferences()
 	c.planUpgrade()
-	c.noteWarnings(s)
-	c.Unapplied = Unapplied(s.answers())
-	return c, nil
+	c.Findings = findingsOf(c)
+	for _, f := range c.Findings {
+		c.Warnings = append(c.Warnings, f.Line())
+	}
+	return c
+}
+
+// leader returns the ID of the leader, or 0. A follower may still name a server that says it no longer leads.
+func (s Replies) leader() uint32 {
+	best := s.Best()
+	for _, m := range best.GetMembers() {
+		// An answer as a candidate, or from an earlier term, may have been given just before its election.
+		own := s.from(m)
+		if m.GetId() == best.GetLeader() && own != nil && own.Answer.GetTerm() >= best.GetTerm() &&
+			own.Answer.GetLeader() != m.GetId() && own.Answer.GetRole() != raft.Candidate.String() {
+			return 0
+		}
+	}
+	return best.GetLeader()
 }
 
 // member returns a member's own status, or why there is none.
-func (s Replies) member(m *api.Member) Server {
+func (c *Status) member(m *api.Member) Server {
 	one := Server{
-		ID: m.GetId(), Part: strings.ToLower(m.GetPart().String()), ClientAddress: m.GetClientAddress(), Address: m.GetAddress(),
-		Version: m.GetVersion(), NewestRelease: m.GetNewestRelease(), Incarnation: m.GetIncarnation(),
+		ID: m.GetId(), Incarnation: m.GetIncarnation(), Part: strings.ToLower(m.GetPart().String()),
+		ClientAddress: c.replies.addressOf(m), Address: m.GetAddress(),
+		Version: m.GetVersion(), NewestRelease: m.GetNewestRelease(),
 	}
-	switch own, there := s.from(m), s.ofMemberAt(one.ClientAddress); {
+	switch own, there := c.replies.from(m), c.replies.ofMemberAt(one.ClientAddress); {
 	case own != nil:
 		answer := own.Answer
-		one.Answer = answer
-		one.ClientAddress = cmp.Or(one.ClientAddress, own.Address)
+		one.Answer, one.ClientAddress = answer, cmp.Or(one.ClientAddress, own.Address)
 		one.Role, one.Term, one.Applied, one.Last = answer.GetRole(), answer.GetTerm(), answer.GetApplied(), answer.GetLast()
-		one.Version, one.Core, one.NewestRelease = answer.GetVersion(), answer.GetCore(), newestReleaseOf(answer)
-		one.members, one.warnings, one.Lag = answer.GetMembers(), answer.GetWarnings(), snapshotLag(answer, s.Best())
+		one.Version, one.Core = cmp.Or(answer.GetVersion(), one.Version), answer.GetCore()
+		one.NewestRelease, one.Lag = newestReleaseOf(answer), snapshotLag(answer, c.Newest)
+	case c.from.Alone:
 	case there == nil:
 		one.Problem = "its address is not known yet"
-	case there.err != nil:
-		one.Problem = status.Convert(there.err).Message()
-	case there.Answer.GetId() != 0 && there.Answer.GetId() != m.GetId():
-		one.Problem = fmt.Sprintf("server %d answers there", there.Answer.GetId())
-	default:
+	case there.Answer == nil:
+		one.Problem = there.Problem
+	case there.Answer.GetCluster() == 0:
 		one.Problem = "another server is there, perhaps this one without its disk: see 'driftless cluster replace'"
+	default:
+		one.Problem = fmt.Sprintf("another server is there: server %d of cluster %s",
+			there.Answer.GetId(), wording.ClusterName(there.Answer.GetCluster()))
 	}
+	one.State = c.stateOf(m, one.Answer)
 	return one
+}
+
+// formerMembers returns the replies of the given servers that were removed or replaced.
+func (c *Status) formerMembers() (former []Reply) {
+	for _, r := range c.replies {
+		if !r.Given || r.Answer.GetCluster() == 0 || r.Answer.GetCluster() != c.Newest.GetCluster() {
+			continue
+		}
+		// A leader knows better than the server, which may have been away when it was removed, or added again since.
+		if leads(c.Newest) && !c.lists(r.Answer) || !leads(c.Newest) && r.Answer.GetRemoved() {
+			former = append(former, r)
+		}
+	}
+	return former
+}
+
+func (c *Status) lists(server *api.StatusResponse) bool {
+	return slices.ContainsFunc(c.Newest.GetMembers(), func(m *api.Member) bool { return apistatus.IsFrom(server, m) })
+}
+
+// idsOf returns the IDs of the members for which something holds.
+func (c *Status) idsOf(holds func(*Server) bool) (ids []uint32) {
+	for i := range c.Servers {
+		if holds(&c.Servers[i]) {
+			ids = append(ids, c.Servers[i].ID)
+		}
+	}
+	return ids
+}
+
+// snapshotLag says so if a member needs entries that the leader's log no longer has. Otherwise it returns "".
+func snapshotLag(member, best *api.StatusResponse) string {
+	if best.GetRole() != "leader" || member.GetLast()+1 >= best.GetFirst() {
+		return ""
+	}
+	return fmt.Sprintf("needs a snapshot, since it has entries up to %d and the leader's log begins at %d. If the first number rises and this message stays, "+
+		"the log is cut faster than a snapshot is sent: raise snapshot-rate, or write less for a while", member.GetLast(), best.GetFirst())
+}
+
+// noteDifferences notes at each server which others have found that its data differs from theirs.
+func (c *Status) noteDifferences() {
+	for i := range c.Servers {
+		for _, m := range c.Servers[i].Answer.GetMembers() {
+			at := slices.IndexFunc(c.Servers, func(s Server) bool { return s.ID == m.GetId() })
+			if at >= 0 && at != i && m.GetDiffers() != 0 {
+				c.Servers[at].DiffersFrom = append(c.Servers[at].DiffersFrom, c.Servers[i].ID)
+			}
+		}
+	}
 }

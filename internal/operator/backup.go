@@ -85,7 +85,7 @@ func (b *backupRun) sourceStatus(ctx context.Context) (*api.StatusResponse, erro
 		return nil, nil
 	}
 	ask := func(ctx context.Context) (*api.StatusResponse, error) {
-		return clusterview.AwaitStatus(ctx, b.Client, b.From)
+		return AwaitStatus(ctx, b.Client, b.From)
 	}
 	first, err := ask(ctx)
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/internal/clientconn"
-	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/wording"
@@ -99,7 +98,7 @@ func (j *Joiner) checkJoin(ctx context.Context) (*api.JoinRequest, error) {
 		return nil, err
 	}
 	defer asking.Close()
-	if _, err := clusterview.AwaitStatus(ctx, asking.Client, j.Through); err != nil {
+	if _, err := AwaitStatus(ctx, asking.Client, j.Through); err != nil {
 		return nil, fmt.Errorf("the server at %s does not answer: %s", j.Through, MessageOf(err))
 	}
 	return asking.leaderToJoin(ctx, j.Self, j.Replace)
@@ -151,7 +150,7 @@ func (j *Joiner) joinRequest(ctx context.Context) (*api.JoinRequest, error) {
 		return nil, err
 	}
 	defer asking.Close()
-	cluster, err := clusterview.AwaitStatus(ctx, asking.Client, j.Through)
+	cluster, err := AwaitStatus(ctx, asking.Client, j.Through)
 	if err != nil {
 		return nil, fmt.Errorf("the server at %s does not answer: %s", j.Through, MessageOf(err))
 	}

@@ -50,7 +50,7 @@ func (s *Session) Replace(ctx context.Context, newMember Server) (*MembershipRes
 
 // join makes an empty server a member.
 func (s *Session) join(ctx context.Context, newMember Server, wanted *api.JoinRequest) (*MembershipResult, error) {
-	if _, err := clusterview.AwaitStatus(ctx, s.Client, newMember.Address); err != nil {
+	if _, err := AwaitStatus(ctx, s.Client, newMember.Address); err != nil {
 		return nil, fmt.Errorf("no member was added: no server answers at %s: %s", newMember.Address, MessageOf(err))
 	}
 	connection, err := s.Client.At(newMember.Address)

@@ -68,7 +68,7 @@ func (s *Session) observe(ctx context.Context, servers []Server) []formation.Obs
 	for i, one := range servers {
 		tasks.Go(func() {
 			for again := true; again; {
-				answer, err := clusterview.AwaitStatus(ctx, s.Client, one.Address)
+				answer, err := AwaitStatus(ctx, s.Client, one.Address)
 				answers[i] = formation.Observed{Server: formation.Server(one), Status: answer, Problem: MessageOf(err)}
 				again = status.Code(err) == codes.Unavailable && environment.Sleep(ctx, formation.RoundPause)
 			}
@@ -88,7 +88,7 @@ func (s *Session) observeOtherClusters(ctx context.Context, seen *formation.Obse
 		dialers = append(dialers, one.Status.GetDialledBy()...)
 	}
 	seen.Dialers = map[string]*api.StatusResponse{}
-	for i, answer := range clusterview.StatusOfEach(ctx, s.Client, dialers, nil) {
+	for i, answer := range StatusOfEach(ctx, s.Client, dialers, nil) {
 		seen.Dialers[dialers[i]] = answer
 	}
 }
@@ -107,7 +107,7 @@ func (s *Session) noteClaims(ctx context.Context, empty []formation.Observed) {
 	poll := func(addresses ...string) clusterview.Replies {
 		ctx, end := context.WithTimeout(ctx, askOldClusterFor)
 		defer end()
-		return clusterview.Poll(ctx, c, addresses, false)
+		return Poll(ctx, c, addresses, false)
 	}
 	replies := poll(known.Servers...)
 	own := replies.Find(func(r clusterview.Reply) bool {
@@ -117,7 +117,7 @@ func (s *Session) noteClaims(ctx context.Context, empty []formation.Observed) {
 		replies = poll(own.Address)
 	}
 	now, err := replies.Status()
-	if err != nil || now.Leader == 0 || now.Answering <= len(now.Servers)/2 {
+	if err != nil || now.Leader == 0 || now.Quorum().Spare() < 0 {
 		return // the cluster does not work
 	}
 	for _, m := range now.Servers {

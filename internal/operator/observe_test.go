@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/scripted"
 	"github.com/driftless-raft/driftless/internal/slow"
@@ -32,7 +31,7 @@ func TestABootScriptWaitsUntilPeersCanHaveDialled(t *testing.T) {
 	if _, err := script.Decide(t.Context(), formation.Create{Plan: formation.NewPlan(1, 2, 3)}, servers); err != nil {
 		t.Fatal(err)
 	}
-	if now, err := clusterview.AwaitStatus(t.Context(), script.Client, servers[0].Address); err != nil || now.GetJustStarted() {
+	if now, err := AwaitStatus(t.Context(), script.Client, servers[0].Address); err != nil || now.GetJustStarted() {
 		t.Errorf("%v: %v", err, now)
 	}
 }

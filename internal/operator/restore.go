@@ -13,7 +13,6 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
@@ -142,7 +141,7 @@ const (
 func (r *keyRestore) warnOrRefuseOpenCluster(ctx context.Context) error {
 	canRefuse := true
 	for _, one := range r.servers {
-		now, err := clusterview.AwaitStatus(ctx, r.Client, one.Address)
+		now, err := AwaitStatus(ctx, r.Client, one.Address)
 		if err != nil {
 			return err
 		}
@@ -249,7 +248,7 @@ func (r *keyRestore) isRestoring(ctx context.Context) (restoring bool, err error
 func (r *keyRestore) hasOnlyNewKeys(ctx context.Context) bool {
 	clusters := map[uint64]bool{}
 	for _, one := range r.servers {
-		now, err := clusterview.AwaitStatus(ctx, r.Client, one.Address)
+		now, err := AwaitStatus(ctx, r.Client, one.Address)
 		if err != nil || now.GetId() != one.ID || now.GetRevision() != now.GetItems() {
 			return false
 		}

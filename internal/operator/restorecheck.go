@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -18,7 +17,7 @@ func (r *keyRestore) checkQuotas(ctx context.Context, backup kv.View) error {
 	needed, largest := uint64(backup.SnapshotBytes()), uint64(0)
 	for _, one := range r.servers {
 		// A server that does not answer has no known quota. Creating the cluster then reports it.
-		now, _ := clusterview.AwaitStatus(ctx, r.Client, one.Address)
+		now, _ := AwaitStatus(ctx, r.Client, one.Address)
 		if now.GetQuotaBytes() == 0 || now.GetQuotaBytes() >= needed {
 			return nil
 		}

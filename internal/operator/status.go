@@ -11,7 +11,7 @@ import (
 // Status returns the status of the target's cluster. Servers of any cluster answer a request for their status, and a change
 // of members must not rest on theirs.
 func (s *Session) Status(ctx context.Context) (*clusterview.Status, error) {
-	replies := clusterview.Poll(ctx, s.Client, s.Target.Servers, false)
+	replies := Poll(ctx, s.Client, s.Target.Servers, false)
 	now, err := replies.Status()
 	if err != nil {
 		return nil, err

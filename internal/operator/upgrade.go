@@ -44,7 +44,7 @@ func (s *Session) Finalize(ctx context.Context) (*FinalizeResult, error) {
 
 // finalizeAtLeader asks the leader that the servers' status names.
 func finalizeAtLeader(ctx context.Context, c *client.Client, servers []string, finalize func(api.ClusterClient) error) error {
-	now, err := clusterview.StatusOf(ctx, c, servers)
+	now, err := StatusOf(ctx, c, servers)
 	if err != nil {
 		return err
 	}

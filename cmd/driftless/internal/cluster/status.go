@@ -3,6 +3,9 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
 
 	"github.com/alecthomas/kong"
 
@@ -27,7 +30,7 @@ there is none. To check all servers in a script, compare 'answer' with 'servers'
 // Run prints the cluster's status.
 func (c *statusCommand) Run(s cli.Streams, parsed *kong.Context) error {
 	return c.WithClient(s, func(ctx context.Context, asked *client.Client, known *connect.Context) error {
-		replies := clusterview.Poll(ctx, asked, known.Servers, cli.GivenFlag(parsed, "timeout") != nil)
+		replies := operator.Poll(ctx, asked, known.Servers, cli.GivenFlag(parsed, "timeout") != nil)
 		status, err := replies.Status()
 		if err != nil {
 			return err
@@ -41,7 +44,7 @@ func (c *statusCommand) Run(s cli.Streams, parsed *kong.Context) error {
 		for _, warning := range known.CertificateWarnings() {
 			status.Warnings = append(status.Warnings, "This client: "+warning+".")
 		}
-		if err := s.Print(c.JSON, status); err != nil {
+		if err := s.Print(c.JSON, statusResult{status}); err != nil {
 			return err
 		}
 		if status.Leader == 0 || known.Cluster != 0 && doubt != "" { // another cluster's leader is none
@@ -49,4 +52,68 @@ func (c *statusCommand) Run(s cli.Streams, parsed *kong.Context) error {
 		}
 		return nil
 	})
+}
+
+const noClusterAdvice = `The servers that answer have no cluster yet. Name the empty servers as ID=HOST:PORT in one of these commands:
+  driftless cluster bootstrap      creates an empty cluster
+  driftless cluster restore FILE   creates one from a backup; do not bootstrap first
+  driftless cluster add            adds a server to an existing cluster
+  driftless cluster replace        brings a member back that has lost its disk
+The last two need the context of the existing cluster.`
+
+// A statusResult is the output of `cluster status`.
+type statusResult struct{ *clusterview.Status }
+
+// WriteText implements [cli.Result].
+func (c statusResult) WriteText(out io.Writer) {
+	if c.Cluster == wording.ClusterName(0) {
+		fmt.Fprintln(out, strings.Join(append(c.Warnings, noClusterAdvice), "\n"))
+		return
+	}
+	leads := "no leader"
+	if c.Leader != 0 {
+		leads = fmt.Sprintf("server %d leads in term %d", c.Leader, c.Term)
+	}
+	fmt.Fprintf(out, "cluster %s: %s, %d of %s answer\n%s at revision %d",
+		c.Cluster, leads, c.Answering, wording.Plural(uint64(len(c.Servers)), "server"), wording.Plural(c.Items, "key"), c.Revision)
+	if c.QuotaBytes > 0 {
+		fmt.Fprintf(out, ", %.1f of %.1f MiB", float64(c.StoredBytes)/(1<<20), float64(c.QuotaBytes)/(1<<20))
+	}
+	fmt.Fprintf(out, "; cluster version: release %d is in force", c.Release)
+	if !c.Settled {
+		fmt.Fprint(out, "; a change of the members is under way")
+	}
+	if c.Unapplied > 0 {
+		fmt.Fprintf(out, "\n%s", clusterview.UnappliedWarning(c.Unapplied))
+	}
+	fmt.Fprint(out, "\n\n")
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprint(table, "  id\trole\tclients\tapplied\tprogram\n")
+	for i := range c.Servers {
+		s := &c.Servers[i]
+		role := s.Role
+		if s.Part != "voter" {
+			role = strings.TrimSpace(s.Part + " " + role)
+		}
+		if s.Problem != "" {
+			fmt.Fprintf(table, "  %d\tno answer\t%s\t%s\n", s.ID, s.ClientAddress, briefProblem(s.Problem))
+			continue
+		}
+		fmt.Fprintf(table, "  %d\t%s\t%s\t%d of %d\t%s, release %d\n", s.ID, role, s.ClientAddress, s.Applied, s.Last, s.Version, s.NewestRelease)
+	}
+	_ = table.Flush() // out keeps the error
+	if len(c.Warnings) > 0 {
+		fmt.Fprintf(out, "\n%s\n", strings.Join(c.Warnings, "\n"))
+	}
+	if c.NextStep != "" {
+		fmt.Fprintf(out, "\n%s\n", c.NextStep)
+	}
+}
+
+// briefProblem reduces the error for a failed connection to its cause, such as "connection refused".
+func briefProblem(problem string) string {
+	if _, cause, is := strings.Cut(problem, ": connect: "); is {
+		return cause
+	}
+	return problem
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/atomicfile"
-	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -100,7 +99,7 @@ func (c *Context) WritePin(cluster uint64, members []string) error {
 // findMember returns an address at which a member of a cluster answers, and its status; or nil.
 func findMember(ctx context.Context, from *client.Client, cluster uint64, addresses []string) (string, *api.StatusResponse) {
 	isOwn := func(answer *api.StatusResponse) bool { return answer.GetCluster() == cluster && !answer.GetRemoved() }
-	answers := clusterview.StatusOfEach(ctx, from, addresses, isOwn)
+	answers := operator.StatusOfEach(ctx, from, addresses, isOwn)
 	if at := slices.IndexFunc(answers, isOwn); at >= 0 {
 		return addresses[at], answers[at]
 	}
@@ -179,7 +178,7 @@ func (c *Context) Successor(ctx context.Context, from *client.Client) (other uin
 	clusters := make(chan uint64, len(c.Servers))
 	for _, address := range c.Servers {
 		go func() {
-			answer, _ := clusterview.StatusAt(ctx, from.At, address) // 0 without one
+			answer, _ := operator.StatusAt(ctx, from.At, address) // 0 without one
 			clusters <- answer.GetCluster()
 		}()
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
@@ -42,7 +43,7 @@ func (d *delayDiagnosis) run(ctx context.Context, t *Flags, known *Context) {
 	defer c.Close() //nolint:errcheck // no request is in flight
 	for {
 		asking, end := context.WithTimeout(ctx, step)
-		now, err := clusterview.StatusOf(asking, c, known.Servers)
+		now, err := operator.StatusOf(asking, c, known.Servers)
 		cause := causeOfDelay(now, err, t.NewVoter)
 		if end(); ctx.Err() != nil {
 			return
@@ -63,13 +64,13 @@ func causeOfDelay(now *clusterview.Status, err error, newVoter uint32) string {
 	if err != nil {
 		return "no server answers"
 	}
-	switch silent, majority := now.SilentVoters(); {
+	switch quorum := now.Quorum(); {
 	case now.Cluster == wording.ClusterName(0):
 		return causeNoCluster
 	case now.Leader == 0 && len(now.Removed) > 0:
 		return "the server at " + strings.Join(now.Removed, ", ") + " was removed from the cluster"
-	case !majority:
-		return "the cluster has no majority, with no answer from " + wording.Servers(silent)
+	case quorum.Spare() < 0:
+		return "the cluster has no majority, with no answer from " + wording.Servers(quorum.Missing)
 	case now.Leader == 0:
 		return "the cluster has no leader; see 'driftless cluster status'"
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/operator"
 )
 
 // freshnessFlags holds the flags that choose the kind of read.
@@ -51,6 +52,6 @@ func (f *freshnessFlags) missedEntries(ctx context.Context, c *client.Client, kn
 	}
 	isForeign := func(answer *api.StatusResponse) bool { return own != 0 && answer.GetCluster() != own }
 	// One answer that names a leader settles it, so a silent server delays no read.
-	answers := clusterview.StatusOfEach(ctx, c, known.Servers, func(answer *api.StatusResponse) bool { return answer.GetLeader() != 0 && !isForeign(answer) })
+	answers := operator.StatusOfEach(ctx, c, known.Servers, func(answer *api.StatusResponse) bool { return answer.GetLeader() != 0 && !isForeign(answer) })
 	return clusterview.UnappliedByAny(slices.DeleteFunc(answers, isForeign))
 }

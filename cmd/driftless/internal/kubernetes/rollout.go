@@ -308,8 +308,7 @@ func missingServers(pods []serverPod, status *clusterview.Status) []uint32 {
 	}
 	for i := range status.Servers {
 		s := &status.Servers[i]
-		follows := (s.Role == "leader" || s.Role == "follower") && s.Term == status.Term
-		if s.Part != "learner" && (!follows || int(s.ID) > len(pods)) && !slices.Contains(missing, s.ID) {
+		if s.Part != "learner" && (!status.Follows(s) || int(s.ID) > len(pods)) && !slices.Contains(missing, s.ID) {
 			missing = append(missing, s.ID)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/localstate"
-	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
@@ -74,7 +74,7 @@ func (l *statusLine) follow(ctx context.Context, asking *client.Client, servers 
 	defer l.hide()
 	pause, before, since := localstate.StartupPollInterval, uint64(0), time.Now()
 	for ctx.Err() == nil {
-		now, err := clusterview.StatusOf(ctx, asking, servers)
+		now, err := operator.StatusOf(ctx, asking, servers)
 		usable := err == nil && now.Leader != 0 && now.Answering > 0
 		if usable && ready != nil {
 			l.hide()

@@ -1,0 +1,261 @@
+package clusterview
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// checks find what needs attention. Findings of one level keep this order.
+var checks = []func(*Status) []Finding{
+	checkOwnMembership, checkLeader, checkData, checkRestore, checkStates, checkAddresses, checkSnapshots, checkLearners,
+	checkQuota, checkReports,
+}
+
+func findingsOf(c *Status) []Finding {
+	found := []Finding{}
+	for _, check := range checks {
+		found = append(found, check(c)...)
+	}
+	slices.SortStableFunc(found, func(a, b Finding) int { return cmp.Compare(b.Level.Severity(), a.Level.Severity()) })
+	return found
+}
+
+func checkOwnMembership(c *Status) []Finding {
+	switch own := c.from.Own; {
+	case own == nil:
+	case own.GetCluster() == 0:
+		return []Finding{{
+			Level: Failing, Text: "This server belongs to no cluster yet.",
+			Advice: "If it has lost its disk, check that the volume is mounted; otherwise use 'driftless cluster replace' or, " +
+				"if most disks are lost, 'driftless cluster restore'. " +
+				"Only a new, empty cluster begins with 'driftless cluster bootstrap'. To add this server to a cluster:",
+			Command: "driftless cluster add ID=HOST:PORT",
+		}}
+	case own.GetRemoved() || !c.lists(own):
+		return []Finding{{
+			Level: Failing, Text: "This server is not a member of the cluster.",
+			Advice: "Unless it is joining, it was removed or replaced: stop it. To join again, it needs an empty data directory.",
+		}}
+	}
+	return nil
+}
+
+func checkLeader(c *Status) []Finding {
+	switch quorum := c.Quorum(); {
+	case c.Leader != 0 || quorum.Voters == 0 || c.Newest.GetRemoved():
+		return nil
+	case c.from.Alone:
+		return []Finding{{
+			Level: Failing, Text: "This server knows no leader.",
+			Advice: "Check that a majority of the voters runs, and that this server can reach them.",
+		}}
+	case quorum.Spare() < 0:
+		left := quorum.Voters - len(quorum.Missing)
+		return []Finding{{
+			Level: Failing,
+			Text:  fmt.Sprintf("No majority: no writes. Only %d of %d voters %s.", left, quorum.Voters, plural(left, "answers", "answer")),
+			Advice: "A leader needs a majority of the voters: start " + wording.Servers(quorum.Missing) + ". " +
+				"Nothing acknowledged is lost then. If they run, check the network. " +
+				"If all addresses have changed, restart the servers with --peers ID=HOST:PORT,… for the new ones. " +
+				"If a majority is lost for good, keep the survivors' directories, which usually are newer than any backup, and see:",
+			Command: "driftless cluster recover --help",
+		}}
+	}
+	var peers []string
+	for i := range c.Servers {
+		if s := &c.Servers[i]; s.Answer != nil {
+			peers = append(peers, fmt.Sprintf("%d=%s", s.ID, s.Answer.GetAddress()))
+		}
+	}
+	return []Finding{{
+		Level: Failing, Text: "No leader: no writes, although a majority answers.",
+		Advice: "An election takes a few seconds. If this lasts, the servers can't reach each other's peer ports, or their " +
+			"disks hang. Their logs say 'no link' and why. " +
+			"If all addresses have changed, restart the servers with --peers " + strings.Join(peers, ","),
+	}}
+}
+
+func checkData(c *Status) []Finding {
+	var different []uint32
+	var details strings.Builder
+	for i := range c.Servers {
+		if s := &c.Servers[i]; len(s.DiffersFrom) > 0 {
+			different = append(append(different, s.ID), s.DiffersFrom...)
+			fmt.Fprintf(&details, "The data of server %d differs from that of %s. ", s.ID, wording.Servers(s.DiffersFrom))
+		}
+	}
+	if slices.Sort(different); len(different) == 0 {
+		return nil
+	}
+	return []Finding{{
+		Level: Failing, Text: formatServers(slices.Compact(different)) + " do not all hold the same data.",
+		Advice: details.String() + "Replace the server whose data is wrong: one that differs from a majority stops by itself. " +
+			"If no majority agrees, stop the writers, and save each server's data with " +
+			"'driftless cluster backup FILE --from HOST:PORT' before you replace any. " +
+			"A new server copies the leader, so make a correct one lead with 'driftless cluster transfer ID'. " +
+			"Move each wrong one's directory away in turn, start it with an empty one, and run:",
+		Command: "driftless cluster replace ID=HOST:PORT",
+	}}
+}
+
+func checkRestore(c *Status) []Finding {
+	if !c.Restoring {
+		return nil
+	}
+	return []Finding{{
+		Level: Failing, Text: "The cluster refuses clients until its restore has ended.",
+		Advice: "If 'driftless cluster restore' or 'recover' was interrupted, run the same command again.",
+	}}
+}
+
+// stateFindings describe the states that need attention, the most urgent first.
+var stateFindings = []struct {
+	state           State
+	level           Level
+	one, many       string
+	advice, command string
+}{
+	{
+		state: Silent, level: Degraded, one: "does not answer", many: "do not answer",
+		advice: "Start each silent server again, and restart no other one meanwhile. " +
+			"If a machine or disk is lost for good, start an empty server and run:",
+		command: "driftless cluster replace ID=HOST:PORT",
+	},
+	{
+		state: CutOff, level: Degraded,
+		one: "runs, but has no contact with the leader", many: "run, but have no contact with the leader",
+		advice: "Check the peer ports and the certificates. The servers' logs say 'no link' and why.",
+	},
+	{
+		state: Behind, level: Degraded, one: "is behind the leader", many: "are behind the leader",
+		advice:  "A server catches up after a restart. If the lag does not shrink, check its network, and measure its disk:",
+		command: "driftless check disk DIRECTORY",
+	},
+	{
+		state: Unreachable, level: Degraded,
+		one: "does not answer, although it takes part", many: "do not answer, although they take part",
+		advice: "Requests can't be forwarded there. " +
+			"Check that servers can reach each other's client ports, and accept each other's certificates.",
+	},
+	{
+		state: NotAsked, level: Unknown, one: "can't be asked from here", many: "can't be asked from here",
+		advice: "Look at the leader's console, or set Config.StatusAt of package admin.",
+	},
+}
+
+func checkStates(c *Status) (found []Finding) {
+	for _, about := range stateFindings {
+		ids := c.idsOf(func(s *Server) bool { return s.State == about.state })
+		if len(ids) == 0 {
+			continue
+		}
+		f := Finding{Level: about.level, Servers: ids}
+		f.Text = formatServers(ids) + " " + plural(len(ids), about.one, about.many) + "."
+		if c.Leader != 0 { // Without one, members can't be changed, and checkLeader gives the advice.
+			f.Advice, f.Command = about.advice, strings.Replace(about.command, "ID=", fmt.Sprintf("%d=", ids[0]), 1)
+		}
+		found = append(found, f)
+	}
+	return found
+}
+
+// checkAddresses finds the addresses that a caller has named, and at which no member answers.
+func checkAddresses(c *Status) (found []Finding) {
+	add := func(format string, arguments ...any) {
+		found = append(found, Finding{Level: Degraded, Text: fmt.Sprintf(format, arguments...)})
+	}
+	for _, r := range c.replies {
+		switch other := r.Answer.GetCluster(); {
+		case r.Answer == nil && c.Newest.GetCluster() == 0:
+			add("The server at %s does not answer, and may belong to a cluster: start it before you create one.", r.Address)
+		case r.Given && other != 0 && other != c.Newest.GetCluster():
+			add("The server at %s belongs to another cluster, %s: clients that list both may write to either.",
+				r.Address, wording.ClusterName(other))
+		}
+	}
+	for _, r := range c.formerMembers() {
+		if r.Answer != c.from.Own {
+			add("Server %d at %s was removed or replaced: unless it is just joining, stop it, "+
+				"and name the members with 'driftless context add'.", r.Answer.GetId(), r.Address)
+		}
+	}
+	return found
+}
+
+func checkSnapshots(c *Status) (found []Finding) {
+	for i := range c.Servers {
+		if s := &c.Servers[i]; s.Lag != "" {
+			found = append(found, Finding{
+				Level: Degraded, Text: fmt.Sprintf("Server %d is far behind.", s.ID), Advice: "It " + s.Lag + ".",
+			})
+		}
+	}
+	return found
+}
+
+// checkLearners finds the learners of a cluster of three or more servers with fewer than three voters. An interrupted
+// join leaves a learner, which is ready like any other server.
+func checkLearners(c *Status) (found []Finding) {
+	learners := c.idsOf(func(s *Server) bool { return s.Part == "learner" })
+	if len(c.Servers) < 3 || len(c.Servers)-len(learners) >= 3 {
+		return nil
+	}
+	for _, id := range learners {
+		found = append(found, Finding{
+			Level: Degraded, Text: fmt.Sprintf("Server %d has no vote.", id),
+			Advice:  "So the cluster tolerates no failure. Unless the server is just joining, or that is intended, run:",
+			Command: fmt.Sprintf("driftless cluster promote %d", id),
+		})
+	}
+	return found
+}
+
+func checkQuota(c *Status) []Finding {
+	const fullPercent = 99 // The write that would reach 100 is refused.
+	percent := 100 * c.StoredBytes / max(c.QuotaBytes, 1)
+	if c.QuotaBytes == 0 || percent < protocol.QuotaWarningPercent {
+		return nil
+	}
+	f := Finding{Level: Degraded, Text: "The quota is nearly used up."}
+	if percent >= fullPercent {
+		f = Finding{Level: Failing, Text: "The quota is used up: writes that exceed it are refused."}
+	}
+	f.Advice = fmt.Sprintf("The store holds %d%% of its quota. "+
+		"Delete keys, or give all servers more memory, and raise 'quota-bytes' if it is set.", percent)
+	return []Finding{f}
+}
+
+// checkReports passes on what servers say about themselves, such as that a certificate expires soon.
+func checkReports(c *Status) (found []Finding) {
+	for i := range c.Servers {
+		for _, warning := range c.Servers[i].Answer.GetWarnings() {
+			found = append(found, Finding{Level: Degraded, Text: fmt.Sprintf("Server %d: %s.", c.Servers[i].ID, warning)})
+		}
+	}
+	return found
+}
+
+func plural(count int, one, many string) string {
+	if count == 1 {
+		return one
+	}
+	return many
+}
+
+// formatServers returns "Server 1", or "Servers 1, 2 and 3".
+func formatServers(ids []uint32) string {
+	var text strings.Builder
+	text.WriteString(plural(len(ids), "Server ", "Servers "))
+	for i, id := range ids {
+		if i > 0 {
+			text.WriteString(plural(len(ids)-i, " and ", ", "))
+		}
+		fmt.Fprint(&text, id)
+	}
+	return text.String()
+}

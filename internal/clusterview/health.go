@@ -1,0 +1,66 @@
+package clusterview
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A Level says how a cluster is.
+type Level string
+
+// The levels.
+const (
+	Healthy  Level = "healthy"
+	Unknown  Level = "unknown"  // this server can't ask the others
+	Degraded Level = "degraded" // it takes writes, and needs attention
+	Failing  Level = "failing"  // it refuses writes, or its data differs
+)
+
+// Severity orders the levels, from healthy to failing.
+func (l Level) Severity() int {
+	return slices.Index([]Level{Healthy, Unknown, Degraded, Failing}, l)
+}
+
+// A Finding is something wrong with a cluster, and its remedy.
+type Finding struct {
+	Level   Level    `json:"level"`
+	Text    string   `json:"text"`
+	Servers []uint32 `json:"servers,omitempty"`
+	Advice  string   `json:"advice"`
+	Command string   `json:"command"` // it holds no text that a server has sent
+}
+
+// Line returns all of a finding as one line.
+func (f Finding) Line() string { return strings.TrimSpace(f.Text + " " + f.Advice + " " + f.Command) }
+
+// Health returns the level of the worst finding, and a summary that stays the same as long as the situation does.
+func (c *Status) Health() (Level, string) {
+	level, summary := Healthy, fmt.Sprintf("Server %d leads a cluster of %d.", c.Leader, len(c.Servers))
+	if len(c.Findings) > 0 {
+		level, summary = c.Findings[0].Level, c.Findings[0].Text
+	}
+	if level == Healthy || level == Degraded {
+		summary = strings.TrimSpace(summary + " " + c.failureTolerance())
+	}
+	return level, summary
+}
+
+// failureTolerance says how many more failures a cluster with a leader survives.
+func (c *Status) failureTolerance() string {
+	quorum := c.Quorum()
+	switch spare := quorum.Spare(); {
+	case !c.Settled: // a status does not list both halves of a joint configuration
+		return "A change of members is under way."
+	case slices.ContainsFunc(c.Servers, func(s Server) bool { return s.State == NotAsked }):
+		return ""
+	case spare <= 0 && len(quorum.Missing) == 0:
+		return "The failure of any voter stops all writes."
+	case spare <= 0:
+		return "One more failure stops all writes."
+	case spare == 1:
+		return "Writes survive the failure of 1 voter."
+	default:
+		return fmt.Sprintf("Writes survive the failure of %d voters.", spare)
+	}
+}
