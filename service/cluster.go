@@ -44,7 +44,7 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 		return nil, clientError(err)
 	}
 	response := c.standingOf(&status)
-	response.QuotaBytes = uint64(c.keyValue.quotaBytes())
+	response.QuotaBytes = uint64(c.keyValue.quota)
 	if c.config.Warnings != nil {
 		response.Warnings = c.config.Warnings()
 	}

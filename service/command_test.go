@@ -30,7 +30,7 @@ func putInSession(id, sequence uint64) putOperation {
 
 func TestAWriteIsRefusedBeforeItIsProposedIfItIsInvalidOrTooEarly(t *testing.T) {
 	plain, encoded := putOperation{&api.PutRequest{Key: "key"}}, sessionCodecOf(7).encode(5)
-	usual := func(k *keyValueServer) { k.quota = quotaOf(1000) }
+	usual := func(k *keyValueServer) { k.quota = 1000 }
 	joining := func(k *keyValueServer) { k.awaitsVoters.Store(true) }
 	restoring := func(k *keyValueServer) { k.gate.record.Store(&restoreRecord{Cluster: 7, Items: 1}) }
 	restored := func(k *keyValueServer) { k.gate.record.Store(&restoreRecord{Cluster: 7, Complete: true}) }

@@ -23,10 +23,10 @@ var parameters = []string{"after", "cluster", "keys", "lease", "limit", "prefix"
 // safeguardParameter matches the names by which other stores, or a slip, ask for a condition, a session or an expiry.
 // They are compared without hyphens and underscores.
 var safeguardParameter = regexp.MustCompile(`(?i)^(` +
-	`(if|prev|expected|mod|modify|create|last)?(rev|revision|index)|rev[ios]+ns?|resourceversion|` +
-	`(if|prev|expected)(version|value|exists?|notexists?|absent|match|nonematch)|expected|cas|etag|nx|xx|dryrun|` +
-	`cluster|session|sequence|seq|acquire|` +
-	`ttl(ms|seconds)?|expir(y|es?|ation)(at|in)?|lease(id)?)$`)
+	`(mod|modify|create|last)?(rev|revision|index)|re[ivso]{4,}ns?|(resource)?version|` +
+	`(if|prev|expected)(rev|revision|index|version|value|exists?|notexists?|absent|match|nonematch)?|` +
+	`cas|etag|nx|xx|create|overwrite|dryrun|acquire|(cluster|session)(id)?|seq|sequence.*|` +
+	`ex|px|ttl.*|expir.*|lease(id)?)$`)
 
 // resemblesSafeguard reports whether a parameter that the gateway does not know is probably meant to limit a change.
 // Others, such as the ID of a request, do no harm when they are ignored.

@@ -32,7 +32,7 @@ type keyValueServer struct {
 	gate           restoreGate
 	savedHistory   atomic.Pointer[savedWatchHistory] // nil: none
 	progress       watchProgress
-	quota          quota
+	quota          int64 // of the store, in bytes; 0: none
 	// awaitsVoters: writes are refused, because the cluster starts with one voter, and too few have joined it.
 	awaitsVoters atomic.Bool
 	// closing: commands are refused, because the last snapshot of a custom machine would lack them.

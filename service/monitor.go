@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // monitorInterval is how often a service looks for conditions that an operator should know of.
@@ -14,11 +15,16 @@ const monitorInterval = 2 * time.Second
 // monitor logs when the store nears its quota, and when the server was removed from its cluster. It also frees saved
 // events that are no longer needed.
 func (s *Service) monitor(ctx context.Context) {
-	keyValue, warned := s.cluster.keyValue, sizeWarnings{}
+	keyValue, warned := s.cluster.keyValue, false
 	directory, mayBeMarked, isMarked := s.cluster.config.directory(), true, false
 	for pause(ctx, monitorInterval) == nil {
 		keyValue.dropSavedEvents(s.cluster.config.Events)
-		warned = s.warnOfSize(ctx, warned)
+		stored := keyValue.machine.storedBytes.Load()
+		near := keyValue.quota > 0 && stored >= keyValue.quota/100*protocol.QuotaWarningPercent
+		if near && !warned {
+			s.logger.WarnContext(ctx, "the store is near its quota", "stored_bytes", stored, "quota_bytes", keyValue.quota)
+		}
+		warned = near
 
 		status, err := s.server.Status(ctx)
 		if err != nil {

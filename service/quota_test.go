@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -46,41 +47,15 @@ func TestBeyondTheQuotaTheStoreCanShrinkButNotGrow(t *testing.T) {
 	}
 }
 
-func TestTheDefaultQuotaFollowsTheMemory(t *testing.T) {
-	t.Parallel()
-	if quota := new(quotaOf(0)).bytes(0); quota < 1<<20 || quota > 1<<45 {
-		t.Errorf("the quota is %d bytes", quota)
-	}
-}
-
-func TestTheDefaultQuotaIsWhereTheHeapWouldTakeThreeQuartersOfTheMemory(t *testing.T) {
-	const memory = 1600
-	for name, c := range map[string]struct{ liveHeap, stored, want int64 }{
-		"an empty store":            {liveHeap: 50, want: 1150},
-		"large values":              {liveHeap: 600, stored: 500, want: 1000},
-		"small values":              {liveHeap: 600, stored: 200, want: 400},
-		"short of memory":           {liveHeap: 1500, stored: 1000, want: 800},
-		"grown since a measurement": {liveHeap: 100, stored: 500, want: 1200},
-	} {
-		if got := largestStore(memory, c.liveHeap, c.stored); got != c.want {
-			t.Errorf("%s: got %d, want %d", name, got, c.want)
-		}
-	}
-}
-
-func TestBeyondItsGuaranteeTheDefaultQuotaRefusesOnlyIfMemoryIsShort(t *testing.T) {
-	t.Parallel()
-	for memory, want := range map[int64]string{1 << 40: "", 400: protocol.QuotaExceeded} {
-		WithCluster(t, 1, nil, func(c *VirtualCluster) {
-			k := clusterServerOf(c, 1).keyValue
-			k.quota = quota{guaranteed: 100, memory: memory}
-			expectOutcome(c, k.checkQuota(putOperation{&api.PutRequest{Key: "new"}}, 1000), want, "")
-		})
+func TestTheDefaultQuotaIsTwoFifthsOfTheMemory(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(250_000_000))
+	if got, want := quotaOf(0), int64(100_000_000); got != want {
+		t.Errorf("got %d bytes, want %d", got, want)
 	}
 }
 
 func TestAConfiguredQuotaAppliesAndANegativeOneIsNone(t *testing.T) {
-	if configured, negative := new(quotaOf(5)).bytes(0), new(quotaOf(-1)).bytes(0); configured != 5 || negative != 0 {
+	if configured, negative := quotaOf(5), quotaOf(-1); configured != 5 || negative != 0 {
 		t.Errorf("got %d and %d", configured, negative)
 	}
 }
@@ -121,7 +96,7 @@ func TestOnlyALeaderRefusesAWriteThatWouldExceedTheQuota(t *testing.T) {
 		k.pendingBytes.Add(-1)
 		c.Kill(1)
 		expect("at a stopped server", putOf("new", ""), free+1, "STOPPED")
-		k.quota.guaranteed = 0
+		k.quota = 0
 		expect("without a quota", putOf("new", ""), 2*quota, "")
 	})
 }

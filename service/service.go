@@ -72,9 +72,8 @@ type Config struct {
 	Warnings func() []string
 
 	// QuotaBytes limits the store, by the size of its backup: while this server leads, it refuses writes that would
-	// add to more. By default it is the size at which the measured heap would take three quarters of the memory, and at
-	// least a quarter of the memory: that of the machine, of its control group or of GOMEMLIMIT, whichever is least.
-	// Negative: no limit. It does not apply to a Machine.
+	// add to more. By default 40% of the memory of the machine, of its control group or of GOMEMLIMIT,
+	// whichever is least. Negative: no limit. It does not apply to a Machine.
 	QuotaBytes int64
 	// Events is how many changes the service keeps for watchers, by default 10,000.
 	Events int

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -10,6 +11,9 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/formation"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // A connector is [client.Client.At] or [client.Client.Member].
@@ -72,4 +76,17 @@ func Poll(ctx context.Context, c *client.Client, servers []string, patient bool)
 // StatusOf returns the status of the cluster that the given servers belong to.
 func StatusOf(ctx context.Context, c *client.Client, servers []string) (*clusterview.Status, error) {
 	return Poll(ctx, c, servers, false).Status()
+}
+
+// UntilBootstrapped repeats a request while all servers are empty. Without a deadline, a client waits only a minute for
+// that. A command without one has a timeout for each step, or is meant to wait for ever.
+func UntilBootstrapped(ctx context.Context, request func() error) error {
+	for {
+		err := request()
+		refused, is := errors.AsType[*client.Error](err)
+		if _, limited := ctx.Deadline(); limited || !is || refused.Reason != protocol.NoCluster || refused.Unknown ||
+			!environment.Sleep(ctx, formation.RoundPause) {
+			return err
+		}
+	}
 }

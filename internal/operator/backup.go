@@ -214,7 +214,7 @@ func syncRedirected(out io.Writer) error {
 // callSource calls the leader, or the server given with --from.
 func (b *backupRun) callSource(ctx context.Context, do func(api.ClusterClient) error) error {
 	if b.From == "" {
-		return b.Client.Cluster(ctx, do)
+		return UntilBootstrapped(ctx, func() error { return b.Client.Cluster(ctx, do) })
 	}
 	connection, err := b.Client.At(b.From)
 	if err != nil {

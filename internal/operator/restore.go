@@ -226,7 +226,7 @@ func (r *keyRestore) existingClusterAdvice() string {
 func (r *keyRestore) isRestoring(ctx context.Context) (restoring bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	err = r.Client.Cluster(ctx, func(server api.ClusterClient) error {
+	read := func(server api.ClusterClient) error {
 		status, err := server.Status(ctx, &api.StatusRequest{})
 		if err != nil {
 			return err
@@ -240,7 +240,8 @@ func (r *keyRestore) isRestoring(ctx context.Context) (restoring bool, err error
 			restoring, err = true, nil
 		}
 		return err
-	})
+	}
+	err = UntilBootstrapped(ctx, func() error { return r.Client.Cluster(ctx, read) })
 	return restoring, err
 }
 

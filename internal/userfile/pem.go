@@ -78,13 +78,16 @@ func ReadKeyPair(certificateFile, keyFile string) (tls.Certificate, error) {
 
 // ReadPEM returns the text of a PEM file in a form of which package pem skips no block.
 func ReadPEM(path string) ([]byte, error) {
-	text, err := ReadText(path)
+	text, err := readSmall(path)
 	return tidyPEM(text), err
 }
 
-// tidyPEM repairs what joining files leaves between blocks: a byte order mark, or no line break.
+// tidyPEM repairs what joining files leaves: byte order marks, no line break between blocks, or parts in UTF-16, as
+// PowerShell appends them. Blocks are ASCII, so UTF-16 differs only by its zeros.
 func tidyPEM(text []byte) []byte {
-	text = bytes.ReplaceAll(text, []byte("\ufeff"), nil)
+	for _, noise := range []string{"\ufeff", "\xff\xfe", "\xfe\xff", "\x00"} {
+		text = bytes.ReplaceAll(text, []byte(noise), nil)
+	}
 	return bytes.ReplaceAll(text, []byte("----------BEGIN "), []byte("-----\n-----BEGIN "))
 }
 

@@ -25,16 +25,26 @@ const (
 
 // ReadText returns the text of a file in UTF-8, without a byte order mark. The file may be in UTF-16 if it has that mark.
 func ReadText(path string) ([]byte, error) {
+	raw, err := readSmall(path)
+	if err != nil {
+		return nil, err
+	}
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), raw)
+	return text, err
+}
+
+// readSmall returns the bytes of a file, unless it is too large, or large and binary.
+func readSmall(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close() //nolint:errcheck // it was only read
-	decoded := bufio.NewReaderSize(transform.NewReader(file, unicode.BOMOverride(transform.Nop)), headBytes)
-	if head, err := decoded.Peek(headBytes); err == nil && bytes.IndexByte(head, 0) >= 0 {
+	buffered := bufio.NewReaderSize(file, headBytes)
+	if head, err := buffered.Peek(headBytes); err == nil && bytes.Contains(head, []byte{0, 0, 0}) { // UTF-16 has fewer.
 		return nil, fmt.Errorf("%s is not a text file", path)
 	}
-	text, err := io.ReadAll(io.LimitReader(decoded, textBytesMax+1))
+	text, err := io.ReadAll(io.LimitReader(buffered, textBytesMax+1))
 	if len(text) > textBytesMax {
 		return nil, fmt.Errorf("%s has more than %d MiB: it must be the wrong file", path, textBytesMax>>20)
 	}

@@ -53,6 +53,7 @@ func TestEveryAuthorityOfABundleIsReadOrCounted(t *testing.T) {
 		"a mark before each":    {text: mark + one + mark + one, read: 2},
 		"no line break between": {text: strings.TrimSpace(one) + one, read: 2},
 		"UTF-16 with CRLF":      {text: must(utf16.String(strings.ReplaceAll(one+one, "\n", "\r\n"))), read: 2},
+		"mixed encodings":       {text: must(utf16.String(one)) + one + must(utf16.String(one)), read: 3},
 		"a key among them":      {text: one + key + one, read: 2},
 		"one cut short":         {text: one + one[:100], read: 1, unreadable: 1},
 		"one indented":          {text: "  " + one + one, read: 1, unreadable: 1},

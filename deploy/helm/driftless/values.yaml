@@ -37,7 +37,7 @@ rollout:
 settings:
   election-timeout: 500ms
   log-format: json
-  # quota-bytes: 200000000          # by default what fits into resources.limits.memory
+  # quota-bytes: 200000000          # by default about 40% of resources.limits.memory
   # backup-to: s3://BUCKET/PREFIX   # or /backups, with backup.claim
   # backup-every: 1h
   # backup-keep: 48

@@ -118,7 +118,7 @@ func (t *Flags) WithClient(s cli.Streams, do func(context.Context, *client.Clien
 		}
 	}
 	return t.runRequests(interrupted, s, known, func() error {
-		err := do(ctx, c, known)
+		err := operator.UntilBootstrapped(ctx, func() error { return do(ctx, c, known) })
 		if err == nil {
 			known.PinCluster(interrupted, c)
 		}

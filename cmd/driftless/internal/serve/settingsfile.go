@@ -97,7 +97,7 @@ func parseSettings(name string, text []byte, command *kong.Node) (map[string]str
 	for i := 0; i < len(root.Content); i += 2 {
 		field, value := root.Content[i].Value, root.Content[i+1]
 		text, err := flatten(value)
-		if value.Tag == "!!null" && !namesOldFolder(name, field, text) {
+		if value.Tag == "!!null" && !isNullAName(name, field, text) {
 			text = ""
 		}
 		if value.Kind == yaml.SequenceNode && slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return f.Name == field && f.IsSlice() }) {

@@ -75,16 +75,26 @@ func canCreate(directory string) bool {
 	return err == nil
 }
 
-// namesOldFolder reports whether a null in a settings file is the name of a folder. Released programs took it for one,
-// and what they have stored there must stay in use.
-func namesOldFolder(file, setting, null string) bool {
-	return (setting == "directory" || setting == "backup-to") && null != "" &&
-		(cli.Exists(null) || cli.Exists(filepath.Join(filepath.Dir(file), null)))
+// isNullAName reports whether a null in a settings file stays a name, as released programs took it. What they have stored
+// in such a folder must stay in use, and an upgrade must admit no certificate that they have refused.
+func isNullAName(file, setting, null string) bool {
+	switch setting {
+	case "directory", "backup-to":
+		return null != "" && (cli.Exists(null) || cli.Exists(filepath.Join(filepath.Dir(file), null)))
+	case "operators", "peer-name":
+		return true
+	}
+	return false
 }
 
-// settingWarnings returns the warnings about the settings file, and about folders that were probably not meant.
+// settingWarnings returns the warnings about the settings file, and about names that were probably not meant.
 func (s *Settings) settingWarnings() []string {
 	warnings := slices.Clone(s.warnings)
+	isNull := func(name string) bool { return name == "~" || strings.EqualFold(name, "null") }
+	if slices.ContainsFunc(s.Operators, isNull) || isNull(s.PeerName) {
+		warnings = append(warnings, "in operators and peer-name, null is the name of a certificate: "+
+			"to admit every name, remove the setting")
+	}
 	for _, path := range []string{s.Directory, s.BackupTo} {
 		if slices.Contains(strings.Split(filepath.ToSlash(path), "/"), "~") || strings.EqualFold(filepath.Base(path), "null") {
 			warnings = append(warnings, fmt.Sprintf(

@@ -102,3 +102,10 @@ func TestAnEmptyVariableThatOverridesTheFileIsWarnedOf(t *testing.T) {
 		}
 	}
 }
+
+func TestNullDoesNotMakeEveryClientAnOperator(t *testing.T) {
+	file := clitest.WriteSettings(t, "ca: a\ncertificate: b\noperators: null\n")
+	if s := parseServe(t, "--config", file, "--directory", "d"); len(s.Operators) != 1 || len(s.settingWarnings()) != 1 {
+		t.Errorf("got operators %q and warnings %q, want one of each", s.Operators, s.settingWarnings())
+	}
+}
