@@ -122,10 +122,17 @@ func compare(path string, was, is any, valuesMatter bool, found *[]string) {
 			compare(fmt.Sprintf("%s[%d]", path, i), was[i], is[i], valuesMatter, found)
 		}
 	default:
-		if valuesMatter && was != is {
+		if valuesMatter && was != is && !isLargerQuota(path, was, is) {
 			*found = append(*found, fmt.Sprintf("%s is %.80v, and was %.80v", place, is, was))
 		}
 	}
+}
+
+// isLargerQuota reports whether a field is the quota, and has grown. Only a smaller one could stop a program.
+func isLargerQuota(path string, was, is any) bool {
+	before, _ := was.(float64)
+	now, _ := is.(float64)
+	return strings.HasSuffix(path, ".quota_bytes") && now > before
 }
 
 // kind names a JSON value's type.
