@@ -103,6 +103,9 @@ func TestAnotherClusterInTheContextDoesNotHideThatANamedServerIsAMember(t *testi
 	emptied := &scripted.Fixed{}
 	emptied.Answer.Store(&api.StatusResponse{})
 	members := []*api.Member{{Id: 1, ClientAddress: scripted.Serve(t, one)}, {Id: 2, ClientAddress: scripted.Serve(t, two)}, {Id: 3, ClientAddress: scripted.Serve(t, emptied)}}
+	for _, m := range members {
+		m.Part = api.Member_VOTER
+	}
 	one.Answer.Store(&api.StatusResponse{Cluster: 9, Id: 1, Role: "leader", Leader: 1, Members: members})
 	two.Answer.Store(&api.StatusResponse{Cluster: 9, Id: 2, Role: "follower", Leader: 1, Members: members})
 	reused := scripted.Serve(t, foreign)

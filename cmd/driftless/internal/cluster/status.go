@@ -113,7 +113,7 @@ func (c statusResult) WriteText(out io.Writer) {
 // briefProblem reduces the error for a failed connection to its cause, such as "connection refused".
 func briefProblem(problem string) string {
 	if _, cause, is := strings.Cut(problem, ": connect: "); is {
-		return cause
+		return strings.TrimSuffix(cause, `"`) // A server that has forwarded the request quotes it.
 	}
 	return problem
 }
