@@ -3,9 +3,9 @@ package server
 import (
 	"context"
 	"errors"
+	"math"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
-	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -79,9 +79,14 @@ func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin
 //
 // The configuration replaces the present one, and so undoes any change since the caller has read that: make one at a time.
 func (s *Server) Change(ctx context.Context, c *raft.Configuration) error {
+	return ownedServer{s}.Change(ctx, c, math.MaxUint64)
+}
+
+// Change implements [protocol.OwnedServer].
+func (s ownedServer) Change(ctx context.Context, c *raft.Configuration, seen raft.Index) error {
 	var tooOld error
 	err := s.askCore(ctx, func(m *mainLoop) raft.Code {
-		if _, index := m.driver.Node().Configuration(); protocol.MembersOutdated(ctx, uint64(index)) {
+		if _, index := m.driver.Node().Configuration(); index > seen {
 			return raft.ChangePending
 		}
 		if tooOld = m.checkNewVoters(c); tooOld != nil {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/outcome"
-	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -135,15 +134,23 @@ func (s *Server) inLoop(ctx context.Context, do func(*mainLoop)) error {
 //
 // The server of a service refuses all commands but the service's own. It accepts an empty one as a barrier, which reaches no machine.
 func (s *Server) Propose(ctx context.Context, command []byte) ([]byte, error) {
-	if s.loop.state.framed && len(command) > 0 && !protocol.IsFramed(ctx) {
+	if s.loop.state.framed && len(command) > 0 {
 		return nil, &Error{Err: errNotFramed}
 	}
+	return ownedServer{s}.Propose(ctx, command, 0)
+}
+
+// An ownedServer is a server as its service sees it.
+type ownedServer struct{ *Server }
+
+// Propose implements [protocol.OwnedServer].
+func (s ownedServer) Propose(ctx context.Context, command []byte, term raft.Term) ([]byte, error) {
 	encoded, err := s.encodeCommand(command)
 	if err != nil {
 		return nil, err
 	}
 	r := newRequest()
-	r.command, r.requiredTerm = encoded, raft.Term(protocol.RequiredTerm(ctx))
+	r.command, r.requiredTerm = encoded, term
 	if s.config.Tracer != nil {
 		r.trace = s.config.Tracer.Sampled(ctx)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -45,6 +46,9 @@ type Server struct {
 // [Status.Applied], and call [Server.Compact] until [Status.Snapshot] has reached it.
 func New(config *Config, machine statemachine.Machine) (*Server, error) {
 	s := &Server{config: *config, listener: config.Listener, events: newEventQueue(), ended: make(chan struct{})}
+	if owner, is := machine.(protocol.Owner); is {
+		owner.Own(ownedServer{s})
+	}
 	if err := s.open(machine); err != nil {
 		if s.listener != nil {
 			err = errors.Join(err, s.listener.Close())

@@ -19,7 +19,7 @@ func (c *clusterServer) Add(ctx context.Context, r *api.AddRequest) (*api.AddRes
 	if newMember.ID == 0 || newMember.Incarnation == 0 || r.GetAddress() == "" {
 		return nil, refuse(protocol.BadRequest, "a member needs an id, an incarnation and an address; Join fills them in")
 	}
-	if err := c.keyValue.awaitRestored(ctx); err != nil { // a new member would not know of the restore, and serve clients
+	if err := c.host.awaitAdmission(ctx, demand{}); err != nil { // a new member would not know of the restore, and serve clients
 		return nil, err
 	}
 	if _, pending := c.additions.LoadOrStore(newMember.ID, nil); pending {

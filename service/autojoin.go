@@ -44,7 +44,7 @@ const votersMin = 3
 func newAutoJoin(c *clusterServer) *autoJoin {
 	a := &autoJoin{clusterServer: c, members: c.config.Members, ownAddress: c.config.Server.ClientAddress, done: make(chan struct{})}
 	_, missing := c.config.directory().Stat(datadir.VotersJoined)
-	c.keyValue.awaitsVoters.Store(missing != nil)
+	c.host.awaitsVoters.Store(missing != nil)
 	a.notReadyReason.Store(&formation.ErrNoLeader)
 	return a
 }
@@ -92,7 +92,7 @@ func (a *autoJoin) wait(ctx context.Context) error {
 // step returns nil if the server is ready. Otherwise it does what it can about that, and returns what is missing.
 func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 	if own.Identity.Cluster == 0 { // a directory that was not emptied wholly may have the marker of an earlier cluster
-		a.keyValue.awaitsVoters.Store(true)
+		a.host.awaitsVoters.Store(true)
 		if err := a.config.directory().Remove(datadir.VotersJoined); err != nil {
 			return err
 		}
@@ -103,14 +103,14 @@ func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 			voters++
 		}
 	}
-	if own.Settled && voters >= min(len(a.members), votersMin) && a.keyValue.awaitsVoters.Swap(false) {
+	if own.Settled && voters >= min(len(a.members), votersMin) && a.host.awaitsVoters.Swap(false) {
 		_ = a.config.directory().Write(datadir.VotersJoined, nil) // without it, the next start counts the voters again
 	}
 	if own.Leader.ID != 0 && voter(own, own.Identity.Self.ID) == own.Identity.Self {
 		if !own.Settled { // until then the cluster does not survive the loss of another server
 			return errors.New("a change of the members is not complete")
 		}
-		if a.keyValue.awaitsVoters.Load() {
+		if a.host.awaitsVoters.Load() {
 			return fmt.Errorf("only %d of the %d members are voters", voters, len(a.members))
 		}
 		return nil

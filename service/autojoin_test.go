@@ -214,7 +214,7 @@ func TestAFirstMemberWithAnOldListCreatesNoSecondCluster(t *testing.T) {
 	m.Start(1, service.Config{Address: m.addresses[0], Members: m.addresses[:1], Server: server.Config{
 		Directory: t.TempDir(), Address: peerAddress, Storage: wal.Options{SegmentBytes: 1 << 22}, ElectionTimeout: servicetest.Timeout,
 	}})
-	m.awaitObstacle(1, "takes this one for a member")
+	m.awaitObstacle(1, "another cluster takes the server")
 	if identity := m.identity(1); identity.Cluster != 0 {
 		t.Errorf("the empty server has become %+v", identity)
 	}

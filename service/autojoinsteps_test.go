@@ -39,7 +39,7 @@ func TestMembersFormAClusterAndRememberThatItWasComplete(t *testing.T) {
 	WithServices(t, 3, withMemberList(3), func(c *VirtualCluster) {
 		c.Start(2, 1)
 		expectOutcome(c, c.Services[1].Ready(withTimeout(c, 110*time.Millisecond)), "", "not ready: the member at 192.0.2.3:7400 does not answer")
-		expectOutcome(c, errOf(clusterServerOf(c, 1).keyValue.Put(c.Ctx, &api.PutRequest{Key: "k"})), protocol.NoLeader, "waits for other members to join")
+		expectOutcome(c, errOf(clusterServerOf(c, 1).host.Put(c.Ctx, &api.PutRequest{Key: "k"})), protocol.NoLeader, "waits for other members to join")
 		c.Start(3)
 		for id, s := range c.Services {
 			mustSucceed(c, s.Ready(withTimeout(c, 10*time.Second)))
@@ -112,10 +112,10 @@ func TestANewClusterIsReadyWithThreeCommittedVotersOrAll(t *testing.T) {
 			a, own := manualAutoJoin(c, 1, addressesUpTo(step.members)), localStatusWith(2, 3)
 			own.Members, own.Settled, own.Leader = own.Members[:step.voters+step.learners], step.settled, own.Identity.Self
 			own.Members[len(own.Members)-1].Voter = step.learners == 0
-			a.keyValue.awaitsVoters.Store(true)
+			a.host.awaitsVoters.Store(true)
 			expectOutcome(c, a.step(c.Ctx, own), "", step.want)
-			if marked := os.Remove(a.config.directory().Path(datadir.VotersJoined)) == nil; marked != (step.want == "") || a.keyValue.awaitsVoters.Load() == marked {
-				c.Errorf("%+v: marked as complete: %t, refuses writes: %t", step, marked, a.keyValue.awaitsVoters.Load())
+			if marked := os.Remove(a.config.directory().Path(datadir.VotersJoined)) == nil; marked != (step.want == "") || a.host.awaitsVoters.Load() == marked {
+				c.Errorf("%+v: marked as complete: %t, refuses writes: %t", step, marked, a.host.awaitsVoters.Load())
 			}
 			if _ = a.step(c.Ctx, own); os.Remove(a.config.directory().Path(datadir.VotersJoined)) == nil {
 				c.Errorf("%+v: the next step has written the marker", step)
@@ -133,7 +133,7 @@ func TestTheMarkerOfAnEarlierClusterDoesNotLetASingleVoterTakeWrites(t *testing.
 		c.Start(1)
 		for range 2 {
 			expectOutcome(c, c.Services[1].Ready(withTimeout(c, 5*time.Second)), "", "only 1 of the 3 members are voters")
-			expectOutcome(c, errOf(clusterServerOf(c, 1).keyValue.Put(c.Ctx, &api.PutRequest{Key: "k"})), protocol.NoLeader, "waits for other members to join")
+			expectOutcome(c, errOf(clusterServerOf(c, 1).host.Put(c.Ctx, &api.PutRequest{Key: "k"})), protocol.NoLeader, "waits for other members to join")
 			c.Restart(1)
 		}
 	})

@@ -31,21 +31,18 @@ const (
 
 // Backup implements [api.ClusterServer].
 func (c *clusterServer) Backup(r *api.BackupRequest, stream grpc.ServerStreamingServer[api.BackupResponse]) error {
-	if err := c.keyValue.checkMachine(false); err != nil {
-		return err
-	}
-	if err := c.keyValue.awaitRestored(stream.Context()); err != nil {
+	if err := c.host.awaitAdmission(stream.Context(), demand{machine: storeKind}); err != nil {
 		return err
 	}
 	freshness := api.Freshness_LINEARIZABLE
 	if r.GetStale() {
 		freshness = api.Freshness_STALE
 	}
-	view, err := c.keyValue.view(stream.Context(), freshness, 0)
+	view, err := c.host.view(stream.Context(), freshness, 0)
 	if err != nil {
 		return err
 	}
-	own, err := c.keyValue.cluster(stream.Context())
+	own, err := c.host.cluster(stream.Context())
 	if err != nil {
 		return err
 	}
@@ -110,7 +107,7 @@ func (c *clusterServer) Restore(stream grpc.ClientStreamingServer[api.RestoreReq
 			return err
 		}
 		backup, summary = append(backup, request.GetPiece()...), cmp.Or(summary, request.GetRestore())
-		if quota := c.keyValue.quota; quota > 0 && int64(len(backup)) > quota+uploadSlack {
+		if quota := c.host.quota; quota > 0 && int64(len(backup)) > quota+uploadSlack {
 			return refuse(protocol.QuotaExceeded, fmt.Sprintf("the backup is larger than the quota of %d bytes: raise the servers' setting quota-bytes", quota))
 		}
 	}
@@ -119,15 +116,13 @@ func (c *clusterServer) Restore(stream grpc.ClientStreamingServer[api.RestoreReq
 		return refuse(protocol.BadBackup, fmt.Sprintf("these %d bytes are not an intact backup: %v", len(backup), damage))
 	}
 	backup = nil //nolint:ineffassign,wastedassign // it may be large: free its memory
-	if err := c.keyValue.checkExpectedBackup(stream.Context(), summary); err != nil {
+	if err := c.host.checkExpectedBackup(stream.Context(), summary); err != nil {
 		return err
 	}
-	if summary != nil && store.View().Items() > 0 && c.keyValue.restoreRecord() == nil { // it could not tell which keys may still be put
+	if summary != nil && store.View().Items() > 0 && c.host.restoreRecord() == nil { // it could not tell which keys may still be put
 		return refuse(protocol.BadBackup, "the leader does not know that its cluster was created for this backup: the restore has ended before it joined, or the cluster was created otherwise")
 	}
-	// Under another leader the restore could end, and clients delete keys, without this server's gate knowing.
-	inTerm := protocol.OnlyInTerm(stream.Context(), uint64(own.Term))
-	response, err := c.restore(inTerm, store.View(), summary)
+	response, err := c.restore(stream.Context(), store.View(), summary, own.Term)
 	if err != nil {
 		return err
 	}
@@ -136,7 +131,7 @@ func (c *clusterServer) Restore(stream grpc.ClientStreamingServer[api.RestoreReq
 
 // restore puts the items of a view whose keys the store does not have. The view may be a part of the backup that the
 // cluster was created for.
-func (c *clusterServer) restore(ctx context.Context, view kv.View, summary *api.BackupSummary) (*api.RestoreResponse, error) {
+func (c *clusterServer) restore(ctx context.Context, view kv.View, summary *api.BackupSummary, term raft.Term) (*api.RestoreResponse, error) {
 	items, failed := make(chan kv.Item), make(chan error, restoreWorkers)
 	var restored, present atomic.Uint64
 	var unknown atomic.Bool // a put has failed, and may still take effect
@@ -144,7 +139,7 @@ func (c *clusterServer) restore(ctx context.Context, view kv.View, summary *api.
 	for range restoreWorkers {
 		tasks.Go(func() {
 			for item := range items {
-				r, err := c.restoreItem(ctx, &item, summary)
+				r, err := c.restoreItem(ctx, &item, summary, term)
 				switch {
 				case err != nil:
 					if reason, _ := errorinfo.Reason(err); reason == protocol.OutcomeUnknown {
@@ -179,15 +174,15 @@ func (c *clusterServer) restore(ctx context.Context, view kv.View, summary *api.
 
 // restoreItem puts an item unless the store has its key. It retries while too many commands are pending, because
 // concurrent puts of long values can exceed the limit by themselves.
-func (c *clusterServer) restoreItem(ctx context.Context, item *kv.Item, summary *api.BackupSummary) (*api.CompareAndSwapResponse, error) {
+func (c *clusterServer) restoreItem(ctx context.Context, item *kv.Item, summary *api.BackupSummary, term raft.Term) (*api.CompareAndSwapResponse, error) {
 	for {
 		// Once the gate is open, clients may delete the key. The revision does not tell: a new leader may still be applying its log.
-		if summary != nil && !c.keyValue.admitPut() {
+		if summary != nil && !c.host.admitPut() {
 			return &api.CompareAndSwapResponse{}, nil
 		}
-		answer, err := c.keyValue.write(ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}})
+		answer, err := c.host.write(ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}, term})
 		if summary != nil {
-			c.keyValue.endPut()
+			c.host.endPut()
 		}
 		if reason, _ := errorinfo.Reason(err); reason != protocol.Busy || pause(ctx, errorReasonFor(protocol.Busy).retryDelay) != nil {
 			return answer.GetCompareAndSwap(), err

@@ -23,8 +23,8 @@ import (
 func TestARestoreWaitsWhileTooManyCommandsArePending(t *testing.T) {
 	t.Parallel()
 	s := startUnelected(t)
-	values := s.cluster.keyValue
-	if _, err := serveOrForward(t.Context(), &httpGateway{keyValue: values, connections: s.connections, started: time.Now()}, &api.PutRequest{Key: "key"}, values.Put, memberClient.Put); err != nil {
+	values := s.cluster.host
+	if _, err := serveOrForward(t.Context(), &httpGateway{host: values, connections: s.connections, started: time.Now()}, &api.PutRequest{Key: "key"}, values.Put, memberClient.Put); err != nil {
 		t.Fatal(err)
 	}
 	backup := kv.New(1)
@@ -35,7 +35,7 @@ func TestARestoreWaitsWhileTooManyCommandsArePending(t *testing.T) {
 	backup.Apply(1, put)
 	values.pendingBytes.Add(pendingBytesMax)
 	time.AfterFunc(500*time.Millisecond, func() { values.pendingBytes.Add(-pendingBytesMax) })
-	if r, err := s.cluster.restore(t.Context(), backup.View(), nil); err != nil || r.GetRestored() != 1 {
+	if r, err := s.cluster.restore(t.Context(), backup.View(), nil, 0); err != nil || r.GetRestored() != 1 {
 		t.Errorf("%v, %v", r, err)
 	}
 }
@@ -100,7 +100,7 @@ func TestARestorePutsMissingKeysAndReportsHowFarItGot(t *testing.T) {
 		expectRestored(c.Ctx, c.T, s, backupWithKeys("a", "b", "c"), nil, "1 restored, 2 present")
 		expectRestored(c.Ctx, c.T, s, backupWithKeys("a", "\xff"), nil, "BAD_KEY: ")
 		expectRestored(c.Ctx, c.T, s, backupWithKeys("d", "\xff"), nil, `OUTCOME_UNKNOWN: 1 of 2 keys were put, and perhaps some more: the key "\xff" is not UTF-8`)
-		if items := s.cluster.keyValue.machine.view().Items(); items != 4 {
+		if items := s.cluster.host.machine.view().Items(); items != 4 {
 			c.Errorf("the store has %d keys", items)
 		}
 	})
@@ -114,10 +114,10 @@ func TestARestoreIsRefusedUnlessALeaderGetsAWholeBackup(t *testing.T) {
 		c.Bootstrap(memcluster.ID)
 		expectRestored(c.Ctx, c.T, s, long[1:], nil, "BAD_BACKUP: these 4194305 bytes are not an intact backup: ")
 		expectRestored(c.Ctx, c.T, s, long, nil, "QUOTA_EXCEEDED: the backup is larger than the quota of 1 bytes")
-		s.cluster.keyValue.quota = 0
+		s.cluster.host.quota = 0
 		expectRestored(c.Ctx, c.T, s, long, nil, "BAD_BACKUP: ")
 		broken := &scriptedUpload{streamInContext: streamInContext{ctx: c.Ctx}, requests: []*api.RestoreRequest{{Piece: backupWithKeys("a")}}, end: io.ErrClosedPipe}
-		if err := s.cluster.Restore(broken); !errors.Is(err, io.ErrClosedPipe) || s.cluster.keyValue.machine.view().Items() != 0 {
+		if err := s.cluster.Restore(broken); !errors.Is(err, io.ErrClosedPipe) || s.cluster.host.machine.view().Items() != 0 {
 			c.Errorf("an upload that breaks off: %v", err)
 		}
 		c.Kill(1)
@@ -133,7 +133,7 @@ func TestARepeatedRestoreDoesNotBringBackDeletedKeys(t *testing.T) {
 		expectRestored(c.Ctx, c.T, s, backupWithKeys("a", "b"), summary, "2 restored, 0 present")
 		expectRestored(c.Ctx, c.T, s, backupWithKeys("c"), summary, "1 restored, 0 present")
 		expectRestored(c.Ctx, c.T, s, backupWithKeys("x"), summary, "0 restored, 1 present")
-		if _, err := s.cluster.keyValue.Delete(c.Ctx, &api.DeleteRequest{Key: "a"}); err != nil {
+		if _, err := s.cluster.host.Delete(c.Ctx, &api.DeleteRequest{Key: "a"}); err != nil {
 			c.Fatal(err)
 		}
 		expectRestored(c.Ctx, c.T, s, backupWithKeys("a", "b"), summary, "0 restored, 2 present")
@@ -153,7 +153,7 @@ func TestALeaderThatHasNotAppliedTheEndOfARestoreAgainPutsNoMoreKeys(t *testing.
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		summary := &api.BackupSummary{Items: 1}
 		s := bootstrapForBackup(c, summary)
-		s.cluster.keyValue.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 1, Complete: true}) // as after a restart
+		s.cluster.host.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 1, Complete: true}) // as after a restart
 		expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), summary, "0 restored, 1 present")
 	})
 }
@@ -162,15 +162,15 @@ func TestARestoreThatWaitsBringsBackNoKeyThatWasDeletedAfterAnotherOneEnded(t *t
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		summary, ended := &api.BackupSummary{Items: 1}, make(chan struct{})
 		s := bootstrapForBackup(c, summary)
-		s.cluster.keyValue.pendingBytes.Add(pendingBytesMax)
+		s.cluster.host.pendingBytes.Add(pendingBytesMax)
 		go func() {
 			defer close(ended)
 			expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), summary, "0 restored, 1 present")
 		}()
 		synctest.Wait()
-		s.cluster.keyValue.pendingBytes.Add(-pendingBytesMax)
+		s.cluster.host.pendingBytes.Add(-pendingBytesMax)
 		expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), summary, "1 restored, 0 present")
-		mustSucceed(c, errOf(s.cluster.keyValue.Delete(c.Ctx, &api.DeleteRequest{Key: "a"})))
+		mustSucceed(c, errOf(s.cluster.host.Delete(c.Ctx, &api.DeleteRequest{Key: "a"})))
 		<-ended
 	})
 }
@@ -187,8 +187,8 @@ func TestAClusterThatWasNotCreatedForABackupDoesNotReportItsMissingKeysAsPresent
 func TestARestoreWaitsForPendingCommandsUntilItsDeadline(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
 		s := c.Services[1]
-		s.cluster.keyValue.pendingBytes.Add(pendingBytesMax)
-		time.AfterFunc(2*time.Second, func() { s.cluster.keyValue.pendingBytes.Add(-pendingBytesMax) })
+		s.cluster.host.pendingBytes.Add(pendingBytesMax)
+		time.AfterFunc(2*time.Second, func() { s.cluster.host.pendingBytes.Add(-pendingBytesMax) })
 		expectRestored(withTimeout(c, time.Second), c.T, s, backupWithKeys("a"), nil, "BUSY: ")
 		expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), nil, "1 restored, 0 present")
 	})
@@ -228,7 +228,7 @@ func TestABackupIsSentInPiecesOnceTheStoreIsComplete(t *testing.T) {
 			c.Errorf("during a restore: %q", got)
 		}
 		expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), summary, "1 restored")
-		s.cluster.keyValue.Put(c.Ctx, &api.PutRequest{Key: "long", Value: make([]byte, backupPieceBytes)})
+		s.cluster.host.Put(c.Ctx, &api.PutRequest{Key: "long", Value: make([]byte, backupPieceBytes)})
 		err := s.cluster.Backup(&api.BackupRequest{}, stream)
 		var backup []byte
 		for _, piece := range stream.pieces {
@@ -263,7 +263,7 @@ func endsDisputed(ctx context.Context, c *VirtualCluster, at raft.ID) bool {
 // putWithOtherResult has one server find a key that the others lack.
 func putWithOtherResult(c *VirtualCluster, id raft.ID) {
 	wrong := clusterServerOf(c, id)
-	mustSucceed(c, wrong.server.Read(c.Ctx, raft.Linearizable, func() { wrong.keyValue.machine.Apply(0, directPut("key")) }))
+	mustSucceed(c, wrong.server.Read(c.Ctx, raft.Linearizable, func() { wrong.host.machine.Apply(0, directPut("key")) }))
 	mustSucceed(c, errOf(api.NewKeyValueClient(c.Dial(1)).Put(c.Ctx, &api.PutRequest{Key: "key"})))
 	time.Sleep(5 * time.Second)
 }

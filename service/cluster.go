@@ -26,7 +26,7 @@ import (
 type clusterServer struct {
 	api.UnimplementedClusterServer
 	server      *server.Server
-	keyValue    *keyValueServer
+	host        *host
 	connections *memberConnections
 	limit       *connectionLimit
 	config      *Config
@@ -44,7 +44,7 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 		return nil, clientError(err)
 	}
 	response := c.standingOf(&status)
-	response.QuotaBytes = uint64(c.keyValue.quota)
+	response.QuotaBytes = uint64(c.host.quota)
 	if c.config.Warnings != nil {
 		response.Warnings = c.config.Warnings()
 	}
@@ -53,12 +53,12 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 		response.Version = build.Main.Version
 	}
 	if status.Identity.Cluster != 0 {
-		view, err := c.keyValue.view(ctx, api.Freshness_STALE, 0)
+		view, err := c.host.view(ctx, api.Freshness_STALE, 0)
 		if err != nil {
 			return nil, err
 		}
 		response.Revision, response.Items = view.Revision(), uint64(view.Items())
-		response.StoredBytes, response.Restoring = view.SnapshotBytes(), c.keyValue.checkRestored() != nil
+		response.StoredBytes, response.Restoring = view.SnapshotBytes(), c.host.checkRestored() != nil
 	}
 	return response, nil
 }
@@ -66,7 +66,7 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 // standingOf returns the part of a status that says where the server belongs.
 func (c *clusterServer) standingOf(status *server.Status) *api.StatusResponse {
 	response := apistatus.Of(status)
-	response.Address, response.Program, response.Process = c.address(), c.keyValue.custom != nil, c.process
+	response.Address, response.Program, response.Process = c.address(), c.host.machine.kind() == customKind, c.process
 	response.Removed = c.removed.Load() && status.Leader.ID == 0 // the monitor notices only later that it was added again
 	response.JustStarted = status.JustStarted
 	for _, address := range status.DialledBy {
@@ -102,7 +102,7 @@ func (c *clusterServer) Bootstrap(ctx context.Context, r *api.BootstrapRequest) 
 	}
 	err := c.server.Bootstrap(ctx, &identity, &initial)
 	if err == nil {
-		c.keyValue.bootstrappedAt.Store(new(time.Now()))
+		c.host.bootstrappedAt.Store(new(time.Now()))
 	}
 	own, unknown := c.server.Status(ctx)
 	if err != nil && unknown == nil && own.Identity == identity {
@@ -128,10 +128,10 @@ func (c *clusterServer) expectRestore(ctx context.Context, r *api.BootstrapReque
 		return refuse(protocol.BadRequest, fmt.Sprintf("the digest of a backup has at most %d bytes", digestBytesMax))
 	}
 	status, err := c.server.Status(ctx)
-	if err := cmp.Or(clientError(err), c.keyValue.checkMachine(false)); err != nil || status.Identity.Cluster != 0 {
+	if err := cmp.Or(clientError(err), checkMachine(storeKind, c.host.machine.kind())); err != nil || status.Identity.Cluster != 0 {
 		return err
 	}
-	return c.keyValue.gate.expectBackup(r.GetCluster(), r.GetRestore())
+	return c.host.gate.expectBackup(r.GetCluster(), r.GetRestore())
 }
 
 // address returns the address at which peers reach this server.
@@ -205,7 +205,11 @@ func (c *clusterServer) ensureIdentity(ctx context.Context, r *api.JoinRequest) 
 	if r.GetCluster() != 0 && r.GetCluster() != known.GetCluster() {
 		return own, refuse(protocol.WrongCluster, fmt.Sprintf("the server at %s now belongs to cluster %016x, not to %016x", r.GetThrough(), known.GetCluster(), r.GetCluster()))
 	}
-	if err := c.keyValue.checkMachine(known.GetProgram()); err != nil {
+	ofCluster := storeKind
+	if known.GetProgram() {
+		ofCluster = customKind
+	}
+	if err := checkMachine(ofCluster, c.host.machine.kind()); err != nil {
 		return own, err
 	}
 	if known.GetRestoring() {
@@ -265,7 +269,7 @@ func voter(status *server.Status, id raft.ID) raft.Member {
 // Snapshot implements [api.ClusterServer].
 func (c *clusterServer) Snapshot(ctx context.Context, _ *api.SnapshotRequest) (*api.SnapshotResponse, error) {
 	// The next version of a custom machine may apply commands differently, so all that are acknowledged must be covered.
-	if c.keyValue.custom != nil {
+	if c.host.machine.kind() == customKind {
 		if err := c.server.Read(ctx, raft.Linearizable, func() {}); err != nil {
 			return nil, clientError(err)
 		}

@@ -15,7 +15,7 @@ import (
 // A clusterIDCheck refuses requests for another cluster, and names this server's cluster in its own requests to others.
 // A member's address may belong to a server of another cluster, because it was reassigned or mistyped, and nothing may
 // be carried out there.
-type clusterIDCheck struct{ *keyValueServer }
+type clusterIDCheck struct{ *host }
 
 // admit returns an error if a request is for another cluster. Status is for everyone: it tells which cluster this is.
 func (c clusterIDCheck) admit(ctx context.Context, method string) error {

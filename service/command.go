@@ -10,52 +10,25 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// commandOf checks a write and returns its command. The first byte is left free for the server's header.
-func (k *keyValueServer) commandOf(w write, codec sessionCodec) ([]byte, error) {
-	_, isForCustom := w.(applyOperation)
-	if err := k.checkMachine(isForCustom); err != nil {
-		return nil, err
+// demandOf checks a write, and encodes its command. The first byte of that is left free for the server's header.
+func demandOf(w write, codec sessionCodec) demand {
+	d := demand{machine: storeKind, write: w}
+	if _, is := w.(applyOperation); is {
+		d.machine = customKind
 	}
-	if k.awaitsVoters.Load() {
-		return nil, awaitingVoters()
+	if d.bytes, d.invalid = w.check(); d.invalid != nil {
+		return d
 	}
-	bytes, err := w.check()
-	if err == nil {
-		err = k.admit(w, bytes)
+	header, err := commandHeader(codec, w.GetSession(), d.bytes)
+	if d.invalid = err; err == nil {
+		d.command, err = w.appendCommand(header)
+		d.invalid = clientError(err)
 	}
-	if err != nil {
-		return nil, err
-	}
-	header, err := commandHeader(codec, w.GetSession(), bytes)
-	if err != nil {
-		return nil, err
-	}
-	command, err := w.appendCommand(header)
-	return command, clientError(err)
-}
-
-// admit returns an error if the state of the cluster forbids a valid write.
-func (k *keyValueServer) admit(w write, bytes int) error {
-	if _, restores := w.(restoreOperation); !restores {
-		if err := k.checkRestored(); err != nil {
-			return err
-		}
-	}
-	// A restored cluster assigns no unencoded numbers. This one is of the original, whose commands may be in the backup.
-	if s := w.GetSession(); s != nil && !isEncoded(s.GetId()) && k.restoreRecord() != nil {
-		return noSuchSession(s)
-	}
-	return k.checkQuota(w, bytes)
+	return d
 }
 
 func noSuchSession(s *api.Session) error {
 	return refuse(protocol.SessionEnded, fmt.Sprintf("this cluster has no session %d, or no longer", s.GetId()))
-}
-
-// awaitingVoters returns the error of a server with [Config.Members] that is not ready yet. Unlike NO_CLUSTER it passes, so
-// clients try again.
-func awaitingVoters() error {
-	return refuse(protocol.NoLeader, "this server is joining its cluster, or waits for other members to join")
 }
 
 // checkWrittenKey is checkKey for a write, whose key must also be UTF-8.

@@ -12,53 +12,20 @@ import (
 )
 
 // unreplicatedStore returns the store of cluster 7 without a server. It remembers so many changes.
-func unreplicatedStore(events int) *keyValueServer {
-	k := &keyValueServer{machine: newStoreMachine(events, 2)}
+func unreplicatedStore(events int) *host {
+	k := &host{machine: newStoreMachine(events, 2)}
 	k.clusterID.Store(7)
 	return k
 }
 
 // storeDirectly changes the store without an entry in the log.
-func (k *keyValueServer) storeDirectly(key string, value []byte) {
+func (h *host) storeDirectly(key string, value []byte) {
 	command, _ := kv.AppendPut([]byte{directCommand}, key, value)
-	k.machine.Apply(1, command)
+	h.machine.Apply(1, command)
 }
 
 func putInSession(id, sequence uint64) putOperation {
 	return putOperation{&api.PutRequest{Key: "key", Session: &api.Session{Id: id, Sequence: sequence}}}
-}
-
-func TestAWriteIsRefusedBeforeItIsProposedIfItIsInvalidOrTooEarly(t *testing.T) {
-	plain, encoded := putOperation{&api.PutRequest{Key: "key"}}, sessionCodecOf(7).encode(5)
-	usual := func(k *keyValueServer) { k.quota = 1000 }
-	joining := func(k *keyValueServer) { k.awaitsVoters.Store(true) }
-	restoring := func(k *keyValueServer) { k.gate.record.Store(&restoreRecord{Cluster: 7, Items: 1}) }
-	restored := func(k *keyValueServer) { k.gate.record.Store(&restoreRecord{Cluster: 7, Complete: true}) }
-	for i, c := range []struct {
-		state  func(*keyValueServer)
-		write  write
-		reason string
-	}{
-		{usual, plain, ""},
-		{usual, putInSession(5, 1), ""},
-		{usual, putInSession(5, 0), protocol.BadRequest},
-		{usual, applyOperation{&api.ApplyRequest{}}, protocol.WrongMachine},
-		{usual, putOperation{&api.PutRequest{Key: "\xff"}}, protocol.BadKey},
-		{restoring, putOperation{&api.PutRequest{}}, protocol.BadKey},
-		{joining, plain, protocol.NoLeader},
-		{restoring, plain, protocol.Restoring},
-		{restoring, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: "key"}}}, ""},
-		{restored, plain, ""},
-		{restored, putInSession(encoded, 1), ""},
-		{restored, putInSession(5, 1), protocol.SessionEnded},
-	} {
-		k := unreplicatedStore(1)
-		c.state(k)
-		_, err := k.commandOf(c.write, sessionCodecOf(7))
-		if reason, _ := errorinfo.Reason(err); reason != c.reason {
-			t.Errorf("write %d: got %v, want %q", i, err, c.reason)
-		}
-	}
 }
 
 func TestAKeyThatIsTooLongIsRefusedWithoutBeingRepeated(t *testing.T) {
@@ -87,7 +54,8 @@ func TestACommandInASessionIsAppliedOnceAndOnlyInItsOrder(t *testing.T) {
 		{putInSession(5, 3), 0, protocol.SessionEnded}, // an unencoded number of another cluster
 		{putInSession(codec.encode(6), 1), 0, protocol.SessionEnded},
 	} {
-		command, err := k.commandOf(c.write, codec)
+		d := demandOf(c.write, codec)
+		command, err := d.command, d.invalid
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
@@ -18,19 +19,16 @@ import (
 // [sessionsMax], it must be the same on all servers.
 const customSessionsMax = 1 << 13
 
-// A customMachine is [Config.Machine] with a table of sessions; in a status, the field "program" reports it. Commands
-// reach it directly or in a session.
+// A customMachine is the hosted [Config.Machine]. In a status, the field "program" reports it.
 type customMachine struct {
 	protocol.Custom
-	session.Machine
-	inner  statemachine.Machine
-	reused reusedNumbers
+	sessionMachine
 
 	lastCommand atomic.Uint64 // the index of the last one that was applied
 }
 
 func newCustomMachine(inner statemachine.Machine) *customMachine {
-	m := &customMachine{inner: inner}
+	m := &customMachine{sessionMachine: sessionMachine{inner: inner}}
 	m.Format(&session.Memory{
 		Slots:     make([]session.TableEntry, customSessionsMax),
 		Responses: make([]byte, customSessionsMax*session.CellBytes(protocol.ResponseBytesMax)),
@@ -38,11 +36,14 @@ func newCustomMachine(inner statemachine.Machine) *customMachine {
 	return m
 }
 
+func (*customMachine) kind() machineKind  { return customKind }
+func (*customMachine) view() kv.View      { return kv.View{} }
+func (*customMachine) storedBytes() int64 { return 0 }
+
 // Apply implements [statemachine.Machine].
 func (m *customMachine) Apply(index raft.Index, command []byte) []byte {
 	// The bytes are the log's, and may yet be sent to a follower: a machine that changes them must not change that.
-	response := dispatch(index, slices.Clone(command), m.inner, &m.Machine)
-	m.reused.observe(command, response)
+	response := m.apply(index, command, slices.Clone(command))
 	m.lastCommand.Store(uint64(index))
 	return response
 }
@@ -66,34 +67,15 @@ func (f frozenCustomMachine) Source() statemachine.Machine { return f.machine }
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *customMachine) LoadFrom(from io.Reader) statemachine.Damage { return m.LoadStream(from) }
 
-// Digest implements [statemachine.Digester]. It is 0 if the inner machine keeps none.
-func (m *customMachine) Digest() uint64 {
-	if digester, is := m.inner.(statemachine.Digester); is {
-		return digester.Digest()
-	}
-	return 0
-}
-
 // StartsFromImport tells the server whether the inner machine starts with the data of an earlier cluster.
 func (m *customMachine) StartsFromImport() bool {
 	importer, is := m.inner.(interface{ StartsFromImport() bool })
 	return is && importer.StartsFromImport()
 }
 
-// checkMachine returns an error if a request is for the store and the server runs a custom machine, or the reverse.
-func (k *keyValueServer) checkMachine(isForCustom bool) error {
-	switch {
-	case isForCustom && k.custom == nil:
-		return refuse(protocol.WrongMachine, "this server runs the key-value store, not a program's own state machine")
-	case !isForCustom && k.custom != nil:
-		return refuse(protocol.WrongMachine, "this server runs a program's own state machine, not the key-value store")
-	}
-	return nil
-}
-
 // Apply implements [api.MachineServer].
-func (k *keyValueServer) Apply(ctx context.Context, r *api.ApplyRequest) (*api.ApplyResponse, error) {
-	answer, err := k.write(ctx, applyOperation{r})
+func (h *host) Apply(ctx context.Context, r *api.ApplyRequest) (*api.ApplyResponse, error) {
+	answer, err := h.write(ctx, applyOperation{r})
 	return answer.GetApply(), err
 }
 
@@ -134,15 +116,12 @@ type queryOperation struct{ *api.QueryRequest }
 func (queryOperation) method() string { return api.Machine_Query_FullMethodName }
 
 // Query implements [api.MachineServer].
-func (k *keyValueServer) Query(ctx context.Context, r *api.QueryRequest) (*api.QueryResponse, error) {
-	if err := k.checkMachine(true); err != nil {
-		return nil, err
-	}
-	if err := checkLength("question", r.GetQuestion()); err != nil {
+func (h *host) Query(ctx context.Context, r *api.QueryRequest) (*api.QueryResponse, error) {
+	if err := h.awaitAdmission(ctx, demand{machine: customKind, invalid: checkLength("question", r.GetQuestion())}); err != nil {
 		return nil, err
 	}
 	var answer []byte
-	err := k.readMachine(ctx, r.GetFreshness(), r.GetStalenessMaxMs(), func() { answer = slices.Clone(k.custom.Query(r.GetQuestion())) })
+	err := h.readMachine(ctx, r.GetFreshness(), r.GetStalenessMaxMs(), func() { answer = slices.Clone(h.machine.Query(r.GetQuestion())) })
 	switch {
 	case err != nil:
 		return nil, err

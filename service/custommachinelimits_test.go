@@ -1,9 +1,12 @@
 package service
 
 import (
+	"context"
 	"strconv"
 	"strings"
 	"testing"
+
+	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -39,7 +42,7 @@ func TestACustomMachineCannotChangeTheBytesOfTheLog(t *testing.T) {
 
 func TestACustomMachinesRequestsAndResultsAreLimitedInLength(t *testing.T) {
 	WithCluster(t, 1, func(_ raft.ID, config *Config) { config.Machine = paddingMachine{kv.New(1)} }, func(c *VirtualCluster) {
-		k := c.Services[1].cluster.keyValue
+		k := c.Services[1].cluster.host
 		opened, _ := k.OpenSession(c.Ctx, nil)
 		sequence := uint64(0)
 		apply := func(s *api.Session, command string) (int, error) {
@@ -79,14 +82,13 @@ func TestACustomMachinesRequestsAndResultsAreLimitedInLength(t *testing.T) {
 }
 
 func TestAServerNamesItsKindOfMachineWhenItRefusesARequest(t *testing.T) {
-	store, program := unreplicatedStore(1), &keyValueServer{custom: &customMachine{}}
-	if ofStore, ofCustom := store.checkMachine(false), program.checkMachine(true); ofStore != nil || ofCustom != nil {
-		t.Errorf("requests of the right kind: %v, %v", ofStore, ofCustom)
-	}
+	store, program := unreplicatedStore(1), &host{machine: &customMachine{}}
+	program.clusterID.Store(7)
+	stream := &grpc.GenericServerStream[any, api.BackupResponse]{ServerStream: idleStream{}}
 	if _, err := store.Query(t.Context(), nil); reasonAndText(err) != "WRONG_MACHINE: this server runs the key-value store, not a program's own state machine" {
 		t.Errorf("a query: %v", err)
 	}
-	if err := (&clusterServer{keyValue: program}).Backup(nil, nil); reasonAndText(err) != "WRONG_MACHINE: this server runs a program's own state machine, not the key-value store" {
+	if err := (&clusterServer{host: program}).Backup(nil, stream); reasonAndText(err) != "WRONG_MACHINE: this server runs a program's own state machine, not the key-value store" {
 		t.Errorf("a backup: %v", err)
 	}
 }
@@ -94,8 +96,13 @@ func TestAServerNamesItsKindOfMachineWhenItRefusesARequest(t *testing.T) {
 func TestTheDigestOfACustomMachineIsItsOwnOrZero(t *testing.T) {
 	program := kv.New(1)
 	program.Apply(1, directPut("key")[1:])
-	with, without := &customMachine{inner: program}, &customMachine{inner: paddingMachine{program}}
+	with, without := &sessionMachine{inner: program}, &sessionMachine{inner: paddingMachine{program}}
 	if with.Digest() != program.Digest() || with.Digest() == 0 || without.Digest() != 0 {
 		t.Errorf("got %x and %x, and the program has %x", with.Digest(), without.Digest(), program.Digest())
 	}
 }
+
+// An idleStream has only a context.
+type idleStream struct{ grpc.ServerStream }
+
+func (idleStream) Context() context.Context { return context.Background() }

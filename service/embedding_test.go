@@ -49,7 +49,7 @@ func (m *indexMachine) Apply(index raft.Index, command []byte) []byte {
 func TestTheNextProgramRepeatsNoCommandThatAClosedServiceHasAnswered(t *testing.T) {
 	var machine *indexMachine
 	WithCluster(t, 1, shortLogAnd(func(c *Config) { machine = &indexMachine{Machine: kv.New(1)}; c.Machine = machine }), func(c *VirtualCluster) {
-		mustSucceed(c, errOf(clusterServerOf(c, 1).keyValue.Apply(c.Ctx, &api.ApplyRequest{Command: []byte("rejected")})))
+		mustSucceed(c, errOf(clusterServerOf(c, 1).host.Apply(c.Ctx, &api.ApplyRequest{Command: []byte("rejected")})))
 		mustSucceed(c, c.Services[1].Close(c.Ctx))
 		c.Start(1)
 		mustSucceed(c, c.Services[c.Leader()].Server().Read(c.Ctx, raft.Linearizable, func() {
@@ -64,7 +64,7 @@ func TestASnapshotOfACustomMachineCoversAllThatWasAcknowledgedOrIsRefused(t *tes
 	WithCluster(t, 3, shortLogAnd(func(c *Config) { c.Machine = kv.New(1) }), func(c *VirtualCluster) {
 		leader, follower := c.Leader(), c.Follower()
 		c.Isolate(follower)
-		mustSucceed(c, errOf(clusterServerOf(c, leader).keyValue.Apply(c.Ctx, &api.ApplyRequest{Command: []byte("a")})))
+		mustSucceed(c, errOf(clusterServerOf(c, leader).host.Apply(c.Ctx, &api.ApplyRequest{Command: []byte("a")})))
 		if taken, err := clusterServerOf(c, follower).Snapshot(withTimeout(c, time.Minute), nil); err == nil {
 			c.Errorf("a server that lacks a command has a snapshot at %d", taken.GetIndex())
 		}

@@ -132,7 +132,7 @@ func TestNeitherALateAnswerNorTheClientsCancellationIsALostAnswer(t *testing.T) 
 		defer connections.close()
 		forward := func(timeout time.Duration) error {
 			ctx := metadata.NewIncomingContext(withTimeout(c, timeout), metadata.Pairs(protocol.ForMetadata, protocol.ForLeader))
-			forwarder := grpcForwarder{keyValue: clusterServerOf(c, 2).keyValue, connections: connections}
+			forwarder := grpcForwarder{host: clusterServerOf(c, 2).host, connections: connections}
 			return errOf(forwarder.unary(ctx, nil, &grpc.UnaryServerInfo{FullMethod: api.Cluster_Promote_FullMethodName}, nil))
 		}
 		expectOutcome(c, forward(time.Millisecond), "", "deadline exceeded")

@@ -23,7 +23,7 @@ import (
 // A grpcForwarder forwards gRPC requests to another member, for clients that can't reach it. Their metadata name the member,
 // or the leader; see [protocol.ForMetadata]. A forwarded request lacks them, so it is not forwarded again.
 type grpcForwarder struct {
-	keyValue    *keyValueServer
+	host        *host
 	connections *memberConnections
 	ownAddress  string // this server's client address
 }
@@ -36,7 +36,7 @@ func (p *grpcForwarder) target(ctx context.Context) (connection *grpc.ClientConn
 		return nil, "", nil
 	}
 	address := addresses[0]
-	known, err := p.keyValue.server.Status(ctx)
+	known, err := p.host.server.Status(ctx)
 	if err != nil {
 		return nil, "", clientError(err)
 	}
@@ -71,7 +71,7 @@ func (p *grpcForwarder) unary(ctx context.Context, request any, call *grpc.Unary
 	forwarded := ctx
 	if leader != "" && call.FullMethod != api.Cluster_Snapshot_FullMethodName { // a snapshot takes long, and any member can take it
 		var end context.CancelFunc
-		forwarded, end = p.keyValue.whileLeading(ctx, leader)
+		forwarded, end = p.host.whileLeading(ctx, leader)
 		defer end()
 	}
 	answer := new(emptypb.Empty) // it keeps all fields as unknown ones
@@ -124,7 +124,7 @@ func (p *grpcForwarder) stream(service any, client grpc.ServerStream, call *grpc
 			return nil
 		}
 		return err
-	case <-p.keyValue.ended:
+	case <-p.host.ended:
 		// The leader may have put keys of a restore already.
 		return clientError(&server.Error{Err: server.ErrClosed, Unknown: call.FullMethod == api.Cluster_Restore_FullMethodName})
 	}

@@ -15,7 +15,7 @@ import (
 // committed up to two seconds ago.
 type healthServer struct {
 	grpc_health_v1.UnimplementedHealthServer
-	keyValue *keyValueServer
+	host *host
 }
 
 const (
@@ -27,7 +27,7 @@ const (
 func (h *healthServer) status(ctx context.Context) grpc_health_v1.HealthCheckResponse_ServingStatus {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	if _, err := h.keyValue.view(ctx, api.Freshness_STALE, healthStaleMs); err != nil {
+	if _, err := h.host.view(ctx, api.Freshness_STALE, healthStaleMs); err != nil {
 		return grpc_health_v1.HealthCheckResponse_NOT_SERVING
 	}
 	return grpc_health_v1.HealthCheckResponse_SERVING
@@ -54,7 +54,7 @@ func (h *healthServer) Watch(_ *grpc_health_v1.HealthCheckRequest, stream grpc.S
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-h.keyValue.ended:
+		case <-h.host.ended:
 			return refuse(protocol.Stopped, "this server has stopped")
 		case <-ticker.C:
 		}

@@ -15,7 +15,7 @@ type healthStream = recordedStream[struct{}, grpc_health_v1.HealthCheckResponse]
 func TestAWatcherOfHealthGetsEachChangeOnceUntilTheServerStops(t *testing.T) {
 	WithCluster(t, 2, nil, func(c *VirtualCluster) {
 		id := c.Follower()
-		health := &healthServer{keyValue: c.Services[id].cluster.keyValue}
+		health := &healthServer{host: c.Services[id].cluster.host}
 		s := recordStream(c, func(s *healthStream) error { return health.Watch(nil, s) })
 		time.Sleep(3 * healthInterval)
 		isolateUntilLeaderless(c, id)
@@ -34,7 +34,7 @@ func TestAWatcherOfHealthGetsEachChangeOnceUntilTheServerStops(t *testing.T) {
 func TestAWatchOfHealthEndsWithItsClient(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		c.Start()
-		health := &healthServer{keyValue: c.Services[1].cluster.keyValue}
+		health := &healthServer{host: c.Services[1].cluster.host}
 		broken := recordStream(c, func(s *healthStream) error { s.sendErr = errors.New("broken"); return health.Watch(nil, s) })
 		gone := recordStream(c, func(s *healthStream) error { s.cancel(); return health.Watch(nil, s) })
 		if broken.outcome() != "broken" || gone.outcome() != "context canceled" || len(gone.sent) > 0 {

@@ -20,7 +20,7 @@ import (
 // An httpGateway serves the store, or a custom machine, to clients that speak HTTP and JSON, such as curl. Clients may use any server: a
 // follower forwards requests that only the leader can serve.
 type httpGateway struct {
-	keyValue    *keyValueServer
+	host        *host
 	connections *memberConnections
 	origins     allowedOrigins
 	started     time.Time
@@ -39,8 +39,8 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	var answer any
 	var err error
-	if g.keyValue.traces != nil {
-		ctx, end := g.keyValue.traces.start(r.Context(), r.Method, r.Header.Get(traceHeader), r.Header.Values(traceStateHeader)...)
+	if g.host.traces != nil {
+		ctx, end := g.host.traces.start(r.Context(), r.Method, r.Header.Get(traceHeader), r.Header.Values(traceStateHeader)...)
 		r = r.WithContext(ctx)
 		defer func() { end(err) }()
 	}
@@ -56,7 +56,7 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		err = cmp.Or(g.origins.checkPost(r), checkParameters(r))
 	}
 	if err == nil && cluster != 0 && r.URL.Path != "/v1/watch" { // a watch is refused with FORGOTTEN
-		_, err = g.keyValue.clusterFor(ctx, cluster)
+		_, err = g.host.clusterFor(ctx, cluster)
 	}
 	key, one := strings.CutPrefix(r.URL.Path, "/v1/keys/")
 	switch {
@@ -138,7 +138,7 @@ const clusterHeader = "Driftless-Cluster"
 // requestedCluster returns the cluster of the parameter ?cluster=, or 0 if the request is for any. It also sets the
 // header that names the server's own cluster.
 func (g *httpGateway) requestedCluster(ctx context.Context, w http.ResponseWriter, r *http.Request) (uint64, error) {
-	if own, err := g.keyValue.cluster(ctx); err == nil { // otherwise the request fails where it needs the cluster
+	if own, err := g.host.cluster(ctx); err == nil { // otherwise the request fails where it needs the cluster
 		w.Header().Set(clusterHeader, fmt.Sprintf("%016x", own))
 	}
 	values := append(r.URL.Query()["cluster"], r.Header.Values(clusterHeader)...)
@@ -161,7 +161,7 @@ type openedSession struct {
 }
 
 func (g *httpGateway) openSession(ctx context.Context) (any, error) {
-	opened, err := serveOrForward(ctx, g, &api.OpenSessionRequest{}, g.keyValue.OpenSession, memberClient.OpenSession)
+	opened, err := serveOrForward(ctx, g, &api.OpenSessionRequest{}, g.host.OpenSession, memberClient.OpenSession)
 	// Until release 2 is in force, members may run 0.6.0, which ignores a session's parameters and applies a repeated change again.
 	if err == nil && (!isEncoded(opened.GetId()) || !g.awaitRelease(ctx, encodingRelease)) {
 		err = refuse(protocol.NotUpgraded, "sessions over HTTP need a final upgrade, or a new cluster whose members have all answered: see 'driftless cluster finalize-upgrade'")
@@ -177,13 +177,13 @@ func (g *httpGateway) awaitRelease(ctx context.Context, release uint32) bool {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
 	return poll(ctx, func() (bool, error) {
-		status, err := g.keyValue.server.Status(ctx)
+		status, err := g.host.server.Status(ctx)
 		return status.Release >= release, err
 	}) == nil
 }
 
 func (g *httpGateway) health(ctx context.Context) (any, error) {
-	server := healthServer{keyValue: g.keyValue}
+	server := healthServer{host: g.host}
 	if server.status(ctx) != grpc_health_v1.HealthCheckResponse_SERVING {
 		return nil, refuse(protocol.NoLeader, "this server has no leader, or lags behind it")
 	}

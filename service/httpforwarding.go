@@ -39,7 +39,7 @@ func serveOrForward[Q, A any](ctx context.Context, g *httpGateway, request Q, lo
 		if reason == protocol.LogFull {
 			logFull++
 		}
-		noMajority := reason == protocol.NoLeader && time.Since(*cmp.Or(g.keyValue.bootstrappedAt.Load(), &g.started)) >= leaderSilenceMax && !g.keyValue.hearsLeader(ctx)
+		noMajority := reason == protocol.NoLeader && time.Since(*cmp.Or(g.host.bootstrappedAt.Load(), &g.started)) >= leaderSilenceMax && !g.host.hearsLeader(ctx)
 		if err == nil || logFull == 2 || reason == protocol.Restoring || noMajority || errorReasonFor(reason).retryDelay == 0 || pause(ctx, errorReasonFor(reason).retryDelay) != nil {
 			return answer, err
 		}
@@ -54,7 +54,7 @@ func forward[Q, A any](ctx context.Context, g *httpGateway, leader string, reque
 	if err != nil {
 		return answer, err
 	}
-	leading, end := g.keyValue.whileLeading(ctx, leader)
+	leading, end := g.host.whileLeading(ctx, leader)
 	defer end()
 	if answer, err = remote(memberClient{api.NewKeyValueClient(connection), api.NewMachineClient(connection)}, withTrace(leading), request); err == nil {
 		return answer, nil

@@ -49,7 +49,7 @@ func (g *httpGateway) get(ctx context.Context, w http.ResponseWriter, r *http.Re
 	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
 		return nil, err
 	}
-	answer, err := serveOrForward(ctx, g, request, g.keyValue.Get, memberClient.Get)
+	answer, err := serveOrForward(ctx, g, request, g.host.Get, memberClient.Get)
 	if err != nil {
 		return nil, err
 	}
@@ -93,11 +93,11 @@ func (g *httpGateway) put(ctx context.Context, w http.ResponseWriter, r *http.Re
 		return nil, err
 	}
 	if !conditional {
-		done, err := serveOrForward(ctx, g, &api.PutRequest{Key: key, Value: value, Session: session}, g.keyValue.Put, memberClient.Put)
+		done, err := serveOrForward(ctx, g, &api.PutRequest{Key: key, Value: value, Session: session}, g.host.Put, memberClient.Put)
 		return changeResult{Key: key, Revision: done.GetRevision()}, err
 	}
 	swap := &api.CompareAndSwapRequest{Key: key, Value: value, Expected: expected, Session: session}
-	done, err := serveOrForward(ctx, g, swap, g.keyValue.CompareAndSwap, memberClient.CompareAndSwap)
+	done, err := serveOrForward(ctx, g, swap, g.host.CompareAndSwap, memberClient.CompareAndSwap)
 	if err == nil && !done.GetSwapped() {
 		err = refuse(protocol.Mismatch, fmt.Sprintf("%q has revision %d, not %d", key, done.GetRevision(), expected), "revision", fmt.Sprint(done.GetRevision()))
 	}
@@ -125,7 +125,7 @@ func (g *httpGateway) delete(ctx context.Context, w http.ResponseWriter, r *http
 	if err != nil {
 		return nil, err
 	}
-	done, err := serveOrForward(ctx, g, &api.DeleteRequest{Key: key, Session: session}, g.keyValue.Delete, memberClient.Delete)
+	done, err := serveOrForward(ctx, g, &api.DeleteRequest{Key: key, Session: session}, g.host.Delete, memberClient.Delete)
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +156,7 @@ func (g *httpGateway) list(ctx context.Context, r *http.Request) (any, error) {
 	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
 		return nil, err
 	}
-	answer, err := serveOrForward(ctx, g, request, g.keyValue.Range, memberClient.Range)
+	answer, err := serveOrForward(ctx, g, request, g.host.Range, memberClient.Range)
 	if err != nil {
 		return nil, err
 	}
@@ -173,7 +173,7 @@ func (g *httpGateway) unapplied(ctx context.Context, freshness api.Freshness) ui
 	if freshness != api.Freshness_STALE {
 		return 0
 	}
-	status, err := g.keyValue.server.Status(ctx)
+	status, err := g.host.server.Status(ctx)
 	if err != nil || status.Leader.ID != 0 {
 		return 0
 	}

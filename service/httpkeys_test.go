@@ -18,9 +18,9 @@ import (
 func TestAPutWhoseValueNeverArrivesEnds(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		clients := newMuxListener(&net.TCPAddr{})
-		values := &keyValueServer{}
+		values := unreplicatedStore(1)
 		values.clusterID.Store(1)
-		s := http.Server{Handler: &httpGateway{keyValue: values}}
+		s := http.Server{Handler: &httpGateway{host: values}}
 		ended := make(chan error, 1)
 		go func() { ended <- s.Serve(clients) }()
 		client, end := net.Pipe()
@@ -84,7 +84,7 @@ func TestOnlyAStaleReadWithoutALeaderReportsUnappliedEntries(t *testing.T) {
 		id := c.Leader()
 		putKeys(c.T, c.Services[id], "a")
 		c.Isolate(id)
-		go c.Services[id].cluster.keyValue.Put(c.Ctx, &api.PutRequest{Key: "b"})
+		go c.Services[id].cluster.host.Put(c.Ctx, &api.PutRequest{Key: "b"})
 		synctest.Wait()
 		expectExchanges(c, id, []httpExchange{{"GET /v1/keys/a?stale", "", 200, "!unapplied"}})
 		isolateUntilLeaderless(c, id)

@@ -21,7 +21,7 @@ func (g *httpGateway) apply(ctx context.Context, w http.ResponseWriter, r *http.
 	if err != nil {
 		return err
 	}
-	applied, err := serveOrForward(ctx, g, &api.ApplyRequest{Command: command, Session: session}, g.keyValue.Apply, memberClient.Apply)
+	applied, err := serveOrForward(ctx, g, &api.ApplyRequest{Command: command, Session: session}, g.host.Apply, memberClient.Apply)
 	if err == nil {
 		respondBytes(w, applied.GetResponse())
 	}
@@ -38,7 +38,7 @@ func (g *httpGateway) query(ctx context.Context, w http.ResponseWriter, r *http.
 	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
 		return err
 	}
-	queried, err := serveOrForward(ctx, g, request, g.keyValue.Query, memberClient.Query)
+	queried, err := serveOrForward(ctx, g, request, g.host.Query, memberClient.Query)
 	if err == nil {
 		respondBytes(w, queried.GetAnswer())
 	}

@@ -28,7 +28,7 @@ func withRepeatingMachine(_ raft.ID, c *Config) { c.Machine = &repeatingMachine{
 
 func TestACustomMachineTakesCommandsAndQueriesOverHTTP(t *testing.T) {
 	WithCluster(t, 1, withRepeatingMachine, func(c *VirtualCluster) {
-		opened, err := c.Services[1].cluster.keyValue.OpenSession(c.Ctx, nil)
+		opened, err := c.Services[1].cluster.host.OpenSession(c.Ctx, nil)
 		if err != nil {
 			c.Fatal(err)
 		}

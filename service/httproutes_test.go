@@ -114,7 +114,7 @@ func TestEachRouteOfAServerWithoutAClusterSaysSo(t *testing.T) {
 			exchanges = append(exchanges, httpExchange{request, "", 503, "NO_CLUSTER|!Driftless-Cluster"})
 		}
 		expectExchanges(c, 1, exchanges)
-		c.Services[1].cluster.keyValue.awaitsVoters.Store(true)
+		c.Services[1].cluster.host.awaitsVoters.Store(true)
 		expectExchanges(c, 1, []httpExchange{{"GET /v1/keys/a", "", 503, "NO_LEADER|is joining its cluster"}})
 		c.Kill(1)
 		expectExchanges(c, 1, []httpExchange{{"GET /v1/keys/a", "", 503, "STOPPED"}})

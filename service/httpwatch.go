@@ -21,9 +21,9 @@ func (g *httpGateway) watch(ctx context.Context, w http.ResponseWriter, r *http.
 		respondError(w, err)
 		return
 	}
-	after, err := g.keyValue.firstRevision(ctx, request)
+	after, err := g.host.firstRevision(ctx, request)
 	for reason, _ := errorinfo.Reason(err); reason == protocol.NoLeader && pause(ctx, errorReasonFor(reason).retryDelay) == nil; reason, _ = errorinfo.Reason(err) {
-		after, err = g.keyValue.firstRevision(ctx, request)
+		after, err = g.host.firstRevision(ctx, request)
 	}
 	if err != nil {
 		respondError(w, err)
@@ -32,7 +32,7 @@ func (g *httpGateway) watch(ctx context.Context, w http.ResponseWriter, r *http.
 	request.After = &after
 	w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx holds the lines back
 	stream := jsonLines{encoder: json.NewEncoder(w), controller: http.NewResponseController(w), progress: r.URL.Query().Has("progress")}
-	err = g.keyValue.watch(r.Context(), request, stream.progress, stream.send)
+	err = g.host.watch(r.Context(), request, stream.progress, stream.send)
 	if err = stream.end(err); err != nil && r.Context().Err() == nil {
 		respondError(w, err)
 	}

@@ -57,7 +57,7 @@ func TestAWatchOverHTTPHasALineForEachChangeAndOneForItsEnd(t *testing.T) {
 func TestAWatchOverHTTPWaitsForALeaderUntilItsTimeout(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		c.Start()
-		c.Services[1].cluster.keyValue.awaitsVoters.Store(true)
+		c.Services[1].cluster.host.awaitsVoters.Store(true)
 		ctx := withTimeout(c, 1010*time.Millisecond) // between two attempts
 		refused := httptest.NewRecorder()
 		c.Services[1].Handler().ServeHTTP(refused, httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/watch", nil))

@@ -49,8 +49,8 @@ func leaderAddress(status *server.Status) string {
 
 // whileLeading returns a context for a request to the leader at an address. It ends some time after another server
 // has become the leader, with a cause that names both.
-func (k *keyValueServer) whileLeading(ctx context.Context, address string) (context.Context, context.CancelFunc) {
-	return untilReplaced(ctx, address, func(ctx context.Context) string { return k.leader.check(ctx, k.server) })
+func (h *host) whileLeading(ctx context.Context, address string) (context.Context, context.CancelFunc) {
+	return untilReplaced(ctx, address, func(ctx context.Context) string { return h.leader.check(ctx, h.server) })
 }
 
 func untilReplaced(ctx context.Context, address string, check func(context.Context) string) (context.Context, context.CancelFunc) {

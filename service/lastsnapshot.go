@@ -21,15 +21,15 @@ const (
 // saveCustomMachine refuses further commands for a custom machine, and takes a snapshot of all others. If that fails, the
 // log still has them.
 func (s *Service) saveCustomMachine(ctx context.Context) {
-	if s.cluster.keyValue.custom != nil && (ctx.Err() != nil || !s.takeLastSnapshot(ctx)) {
+	custom, is := s.cluster.host.machine.(*customMachine)
+	if is && (ctx.Err() != nil || !s.takeLastSnapshot(ctx, custom)) {
 		s.logger.WarnContext(ctx, "the last snapshot may lack commands")
 	}
 }
 
 // takeLastSnapshot reports whether the snapshot is known to have all commands of the log.
-func (s *Service) takeLastSnapshot(ctx context.Context) bool {
-	k := s.cluster.keyValue
-	k.closing.Store(true)
+func (s *Service) takeLastSnapshot(ctx context.Context, custom *customMachine) bool {
+	s.cluster.host.closing.Store(true)
 	timeout := lastSnapshotTimeout
 	if deadline, has := ctx.Deadline(); has {
 		timeout = min(timeout, time.Until(deadline)/2)
@@ -45,7 +45,7 @@ func (s *Service) takeLastSnapshot(ctx context.Context) bool {
 		_ = s.server.Read(waiting, raft.Linearizable, func() {}) // without a leader, the snapshot has what was applied
 		_, _ = s.cluster.snapshotApplied(limited)                // the server logs a faulty machine and a full disk
 		status, err := s.server.Status(ctx)
-		if err != nil || status.Applied >= status.Last && uint64(status.Snapshot) >= k.custom.lastCommand.Load() {
+		if err != nil || status.Applied >= status.Last && uint64(status.Snapshot) >= custom.lastCommand.Load() {
 			return err == nil
 		}
 	}
@@ -57,7 +57,7 @@ func (s *Service) takeLastSnapshot(ctx context.Context) bool {
 func (s *Service) finishCommands(ctx context.Context, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	_ = poll(ctx, func() (bool, error) { return s.cluster.keyValue.pendingBytes.Load() == 0, nil })
+	_ = poll(ctx, func() (bool, error) { return s.cluster.host.pendingBytes.Load() == 0, nil })
 	_, _ = s.cluster.pollStatus(ctx, func(status *server.Status) (bool, error) {
 		lags := func(m server.MemberStatus) bool {
 			return m.Heard && m.Member != status.Identity.Self && m.Match < status.Last

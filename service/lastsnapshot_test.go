@@ -20,7 +20,7 @@ func withCustomMachines(t *testing.T, size int, test func(c *VirtualCluster)) {
 }
 
 func applyAt(c *VirtualCluster, id raft.ID) error {
-	return errOf(clusterServerOf(c, id).keyValue.Apply(c.Ctx, &api.ApplyRequest{Command: []byte("a")}))
+	return errOf(clusterServerOf(c, id).host.Apply(c.Ctx, &api.ApplyRequest{Command: []byte("a")}))
 }
 
 func TestNoCommandIsAcceptedAfterTheLastSnapshot(t *testing.T) {
@@ -42,7 +42,7 @@ func TestAnotherServerTakesCommandsWhileTheLeaderTakesItsLastSnapshot(t *testing
 func TestServersThatAreClosedTogetherHaveAPendingCommandInTheirSnapshots(t *testing.T) {
 	withCustomMachines(t, 3, func(c *VirtualCluster) {
 		leader := c.Leader()
-		k := clusterServerOf(c, leader).keyValue
+		k := clusterServerOf(c, leader).host
 		for range requestsMax { // holds the command back
 			k.inProgress <- struct{}{}
 		}
@@ -60,7 +60,7 @@ func TestServersThatAreClosedTogetherHaveAPendingCommandInTheirSnapshots(t *test
 		mustSucceed(c, <-applied)
 		closing.Wait()
 		for id := raft.ID(1); id <= 3; id++ {
-			if snapshot, command := c.Status(id).Snapshot, k.custom.lastCommand.Load(); uint64(snapshot) < command {
+			if snapshot, command := c.Status(id).Snapshot, k.machine.(*customMachine).lastCommand.Load(); uint64(snapshot) < command {
 				c.Errorf("the snapshot of server %d ends at %d, before command %d", id, snapshot, command)
 			}
 		}
@@ -69,7 +69,7 @@ func TestServersThatAreClosedTogetherHaveAPendingCommandInTheirSnapshots(t *test
 
 func TestClosingWithAnEndedContextWarnsThatItTakesNoSnapshot(t *testing.T) {
 	var log strings.Builder
-	s := &Service{cluster: &clusterServer{keyValue: &keyValueServer{custom: &customMachine{}}}, logger: slog.New(slog.NewTextHandler(&log, nil))}
+	s := &Service{cluster: &clusterServer{host: &host{machine: &customMachine{}}}, logger: slog.New(slog.NewTextHandler(&log, nil))}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if s.saveCustomMachine(ctx); !strings.Contains(log.String(), "may lack commands") {

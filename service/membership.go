@@ -95,7 +95,7 @@ func (c *clusterServer) changeMembers(ctx context.Context, wanted memberChange) 
 			return true, err
 		}
 		isDoneAlready = false
-		err = c.startChange(protocol.OnlyWithMembersOf(ctx, uint64(status.Commit)), status.Members, members, started)
+		err = c.startChange(ctx, status, members, started)
 		begun = begun || err == nil
 		return false, refused.check(err, status, members)
 	})
@@ -135,14 +135,14 @@ func (c *clusterServer) confirmLeadership(ctx context.Context, term raft.Term) e
 }
 
 // startChange starts a change to other members.
-func (c *clusterServer) startChange(ctx context.Context, now, members []server.MemberStatus, requested time.Time) error {
+func (c *clusterServer) startChange(ctx context.Context, now *server.Status, members []server.MemberStatus, requested time.Time) error {
 	switch {
 	case len(members) > raft.MaxMembers:
 		return refuse(protocol.TooManyMembers, fmt.Sprintf("the cluster has %d members, which is the maximum", raft.MaxMembers))
-	case removesVoter(now, members) && time.Since(requested) < c.electionTimeout():
+	case removesVoter(now.Members, members) && time.Since(requested) < c.electionTimeout():
 		return refuse(protocol.ChangePending, "the leader has not heard yet from the servers that would remain")
 	}
-	return clientError(c.server.Change(ctx, configurationOf(members)))
+	return clientError(c.host.machine.shared().server.Change(ctx, configurationOf(members), now.Commit))
 }
 
 // A refusedChange is retried for a while, because it may become possible.

@@ -51,8 +51,8 @@ func TestUnreadAnswersKeepNoValuesInMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	values := s.cluster.keyValue
-	patient := &httpGateway{keyValue: values, connections: s.connections, started: time.Now()} // the server first has to elect itself
+	values := s.cluster.host
+	patient := &httpGateway{host: values, connections: s.connections, started: time.Now()} // the server first has to elect itself
 	var stored []weak.Pointer[byte]
 	for i := range 40 {
 		put := &api.PutRequest{Key: "key", Value: bytes.Repeat([]byte{byte(i)}, 256<<10)}

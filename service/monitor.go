@@ -15,14 +15,14 @@ const monitorInterval = 2 * time.Second
 // monitor logs when the store nears its quota, and when the server was removed from its cluster. It also frees saved
 // events that are no longer needed.
 func (s *Service) monitor(ctx context.Context) {
-	keyValue, warned := s.cluster.keyValue, false
+	host, warned := s.cluster.host, false
 	directory, mayBeMarked, isMarked := s.cluster.config.directory(), true, false
 	for pause(ctx, monitorInterval) == nil {
-		keyValue.dropSavedEvents(s.cluster.config.Events)
-		stored := keyValue.machine.storedBytes.Load()
-		near := keyValue.quota > 0 && stored >= keyValue.quota/100*protocol.QuotaWarningPercent
+		host.dropSavedEvents(s.cluster.config.Events)
+		stored := host.machine.storedBytes()
+		near := host.quota > 0 && stored >= host.quota/100*protocol.QuotaWarningPercent
 		if near && !warned {
-			s.logger.WarnContext(ctx, "the store is near its quota", "stored_bytes", stored, "quota_bytes", keyValue.quota)
+			s.logger.WarnContext(ctx, "the store is near its quota", "stored_bytes", stored, "quota_bytes", host.quota)
 		}
 		warned = near
 

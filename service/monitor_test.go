@@ -17,8 +17,8 @@ func TestAStoreWarnsOnceEachTimeItReachesFourFifthsOfItsQuota(t *testing.T) {
 	for quota, each := range map[int64]int{1000: 1, -1: 0} {
 		WithCluster(t, 1, shortLogAnd(func(config *Config) { config.QuotaBytes = quota }), func(c *VirtualCluster) {
 			putKeys(c.T, c.Services[1], "k")
-			values := clusterServerOf(c, 1).keyValue
-			overhead := values.machine.storedBytes.Load()
+			values := clusterServerOf(c, 1).host
+			overhead := values.machine.storedBytes()
 			for _, step := range []struct{ stored, warnings int }{{799, 0}, {800, 1}, {799, 1}, {800, 2}} {
 				mustSucceed(c, errOf(values.Put(c.Ctx, &api.PutRequest{Key: "k"})))
 				mustSucceed(c, errOf(values.Put(c.Ctx, &api.PutRequest{Key: "k", Value: make([]byte, int64(step.stored)-overhead)})))
@@ -32,7 +32,7 @@ func TestAStoreWarnsOnceEachTimeItReachesFourFifthsOfItsQuota(t *testing.T) {
 
 func TestSavedChangesAreFreedOnceNewerOnesHaveReplacedThem(t *testing.T) {
 	WithCluster(t, 1, shortLogAnd(func(config *Config) { config.Events = 1 }), func(c *VirtualCluster) {
-		saved := &clusterServerOf(c, 1).keyValue.savedHistory
+		saved := &clusterServerOf(c, 1).host.savedHistory
 		saved.Store(&savedWatchHistory{cluster: memcluster.ID, events: []kv.Event{{Item: kv.Item{Revision: 1}}}})
 		putKeys(c.T, c.Services[1], "a", "b", "c")
 		time.Sleep(monitorInterval)

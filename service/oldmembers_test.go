@@ -11,7 +11,7 @@ import (
 
 func TestNoWriteIsForwardedToAnOldServerOfAnotherCluster(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
-		gateway := &httpGateway{keyValue: clusterServerOf(c, 2).keyValue, connections: clusterServerOf(c, 2).connections}
+		gateway := &httpGateway{host: clusterServerOf(c, 2).host, connections: clusterServerOf(c, 2).connections}
 		put := func() error {
 			return errOf(forward(c.Ctx, gateway, memcluster.Address(1), &api.PutRequest{Key: "key"}, memberClient.Put))
 		}

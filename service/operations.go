@@ -60,8 +60,8 @@ func operationOf(q *api.Question) operation {
 }
 
 // Put implements [api.KeyValueServer].
-func (k *keyValueServer) Put(ctx context.Context, r *api.PutRequest) (*api.PutResponse, error) {
-	answer, err := k.write(ctx, putOperation{r})
+func (h *host) Put(ctx context.Context, r *api.PutRequest) (*api.PutResponse, error) {
+	answer, err := h.write(ctx, putOperation{r})
 	return answer.GetPut(), err
 }
 
@@ -83,8 +83,8 @@ func (putOperation) answer(response []byte) (*api.Answer, error) {
 }
 
 // Delete implements [api.KeyValueServer].
-func (k *keyValueServer) Delete(ctx context.Context, r *api.DeleteRequest) (*api.DeleteResponse, error) {
-	answer, err := k.write(ctx, deleteOperation{r})
+func (h *host) Delete(ctx context.Context, r *api.DeleteRequest) (*api.DeleteResponse, error) {
+	answer, err := h.write(ctx, deleteOperation{r})
 	return answer.GetDelete(), err
 }
 
@@ -107,8 +107,8 @@ func (deleteOperation) answer(response []byte) (*api.Answer, error) {
 }
 
 // CompareAndSwap implements [api.KeyValueServer].
-func (k *keyValueServer) CompareAndSwap(ctx context.Context, r *api.CompareAndSwapRequest) (*api.CompareAndSwapResponse, error) {
-	answer, err := k.write(ctx, swapOperation{r})
+func (h *host) CompareAndSwap(ctx context.Context, r *api.CompareAndSwapRequest) (*api.CompareAndSwapResponse, error) {
+	answer, err := h.write(ctx, swapOperation{r})
 	return answer.GetCompareAndSwap(), err
 }
 
@@ -130,8 +130,8 @@ func (swapOperation) answer(response []byte) (*api.Answer, error) {
 }
 
 // Get implements [api.KeyValueServer].
-func (k *keyValueServer) Get(ctx context.Context, r *api.GetRequest) (*api.GetResponse, error) {
-	answer, err := k.read(ctx, getOperation{r})
+func (h *host) Get(ctx context.Context, r *api.GetRequest) (*api.GetResponse, error) {
+	answer, err := h.read(ctx, getOperation{r})
 	return answer.GetGet(), err
 }
 
@@ -150,8 +150,8 @@ func (o getOperation) answer(view kv.View, _ uint64) *api.Answer {
 }
 
 // Range implements [api.KeyValueServer].
-func (k *keyValueServer) Range(ctx context.Context, r *api.RangeRequest) (*api.RangeResponse, error) {
-	answer, err := k.read(ctx, rangeOperation{r})
+func (h *host) Range(ctx context.Context, r *api.RangeRequest) (*api.RangeResponse, error) {
+	answer, err := h.read(ctx, rangeOperation{r})
 	return answer.GetRange(), err
 }
 
@@ -194,7 +194,7 @@ func (o rangeOperation) answer(view kv.View, cluster uint64) *api.Answer {
 	return &api.Answer{Response: &api.Answer_Range{Range: page}}
 }
 
-// An openSessionOperation is a command for the table of sessions, not for the store: see [keyValueServer.OpenSession].
+// An openSessionOperation is a command for the table of sessions, not for the store: see [host.OpenSession].
 type openSessionOperation struct{ *api.OpenSessionRequest }
 
 func (openSessionOperation) method() string { return api.KeyValue_OpenSession_FullMethodName }

@@ -151,7 +151,7 @@ func TestASnapshotHoldsWhatWasAppliedBeforeItsRequest(t *testing.T) {
 	WithCluster(t, 1, shortLogAnd(func(config *Config) { config.Machine = slowSnapshotMachine{kv.New(1)} }), func(c *VirtualCluster) {
 		mustSucceed(c, c.Services[1].Server().Compact(c.Ctx))
 		synctest.Wait()
-		mustSucceed(c, errOf(clusterServerOf(c, 1).keyValue.OpenSession(c.Ctx, nil)))
+		mustSucceed(c, errOf(clusterServerOf(c, 1).host.OpenSession(c.Ctx, nil)))
 		for range 2 { // during an earlier snapshot, and when there is nothing new
 			got, err := clusterServerOf(c, 1).Snapshot(withTimeout(c, 5*time.Second), nil)
 			if s := c.Status(1); got.GetIndex() != uint64(s.Applied) || s.Snapshot != s.Applied {

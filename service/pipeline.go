@@ -28,7 +28,7 @@ const pipelinedQueriesMax = 128
 // A pipeline answers the requests of one stream. Nearly all of them are calls of the server, which need no goroutine
 // each.
 type pipeline struct {
-	keyValue   *keyValueServer
+	host       *host
 	stream     grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]
 	calls      *server.Calls
 	inProgress chan struct{} // holds an element for each request whose answer is not sent
@@ -47,15 +47,16 @@ type pipelinedRequest struct {
 	number    uint64
 	operation operation
 	call      server.Call
+	refusal   error       // of a write
 	answer    *api.Answer // set early if the request fails outside of a call, opens a session or is a query
 	end       func(error) // ends its span; nil: it has none
 }
 
 // Pipeline implements [api.KeyValueServer].
-func (k *keyValueServer) Pipeline(stream grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]) error {
-	p := &pipeline{keyValue: k, stream: stream, inProgress: make(chan struct{}, pipelinedMax), ready: make(chan struct{}, 1)}
+func (h *host) Pipeline(stream grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]) error {
+	p := &pipeline{host: h, stream: stream, inProgress: make(chan struct{}, pipelinedMax), ready: make(chan struct{}, 1)}
 	p.queries = make(chan struct{}, pipelinedQueriesMax)
-	p.calls = k.server.Calls(p.callsDone)
+	p.calls = h.server.Calls(p.callsDone)
 	ended := make(chan error, 1)
 	go func() { ended <- p.receive() }() // it ends with the stream, at the latest when this returns
 	for {
@@ -66,7 +67,7 @@ func (k *keyValueServer) Pipeline(stream grpc.BidiStreamingServer[api.PipelineRe
 			}
 		case err := <-ended:
 			return err
-		case <-k.ended:
+		case <-h.ended:
 			if err := p.send(); err != nil {
 				return err
 			}
@@ -86,7 +87,7 @@ func (p *pipeline) receive() error {
 		if err != nil {
 			return err
 		}
-		cluster, refusal := p.keyValue.clusterFor(ctx, request.GetCluster())
+		cluster, refusal := p.host.clusterFor(ctx, request.GetCluster())
 		for questions := range slices.Chunk(request.GetQuestions(), pipelinedMax/4) {
 			if err := p.reserve(ctx, len(questions)); err != nil {
 				return err
@@ -127,7 +128,7 @@ func (p *pipeline) start(ctx context.Context, codec sessionCodec, questions []*a
 	for _, question := range questions {
 		r := &pipelinedRequest{number: question.GetNumber(), operation: operationOf(question)}
 		if p.prepareCall(codec, r) {
-			if traces := p.keyValue.traces; traces != nil {
+			if traces := p.host.traces; traces != nil {
 				var traced context.Context
 				traced, r.end = traces.start(context.Background(), r.operation.method()[1:], question.GetTraceparent())
 				r.call.Trace = traces.Sampled(traced)
@@ -143,7 +144,7 @@ func (p *pipeline) start(ctx context.Context, codec sessionCodec, questions []*a
 					return
 				}
 			}
-			r.answer = p.serveUnbatched(ctx, codec, r.operation, question.GetTraceparent())
+			r.answer = p.serveUnbatched(ctx, r, question.GetTraceparent())
 			p.finish(r)
 		}()
 	}
@@ -158,13 +159,14 @@ func (p *pipeline) prepareCall(codec sessionCodec, r *pipelinedRequest) bool {
 		r.call.Mode, r.call.Staleness = modeOf(o.GetFreshness(), o.GetStalenessMaxMs())
 		r.call.Look = func() {} // the store is read when the answer is sent
 
-		return p.keyValue.custom == nil && o.check() == nil && p.keyValue.checkRestored() == nil && r.call.Mode != raft.Lease // without a lease, the server has to be asked again
+		// Without a lease, the server has to be asked again.
+		return r.call.Mode != raft.Lease && p.host.admit(&demand{machine: storeKind, invalid: o.check()}) == nil
 	case write:
-		command, err := p.keyValue.commandOf(o, codec)
-		if err != nil || !p.keyValue.addPending(command) {
+		d := demandOf(o, codec)
+		if r.refusal = p.host.admit(&d); r.refusal != nil {
 			return false
 		}
-		r.call.Command, r.call.FirstByteReserved = command, true
+		r.call.Command, r.call.FirstByteReserved = d.command, true
 		return true
 	}
 	return false
@@ -172,27 +174,25 @@ func (p *pipeline) prepareCall(codec sessionCodec, r *pipelinedRequest) bool {
 
 // serveUnbatched handles a request that can't be batched as a [server.Call], in its own goroutine. For a read that is
 // allowed it returns nil: the result is looked up later.
-func (p *pipeline) serveUnbatched(ctx context.Context, codec sessionCodec, o operation, traceparent string) (answer *api.Answer) {
+func (p *pipeline) serveUnbatched(ctx context.Context, r *pipelinedRequest, traceparent string) (answer *api.Answer) {
 	var err error
-	if traces := p.keyValue.traces; traces != nil {
+	if traces := p.host.traces; traces != nil {
 		var end func(error)
-		ctx, end = traces.start(ctx, o.method()[1:], traceparent)
+		ctx, end = traces.start(ctx, r.operation.method()[1:], traceparent)
 		defer func() { end(err) }()
 	}
-	switch o := o.(type) {
+	switch o := r.operation.(type) {
 	case read:
-		_, err = p.keyValue.viewFor(ctx, o)
-	case write: // prepareCall has refused it
-		if _, err = p.keyValue.commandOf(o, codec); err == nil {
-			err = p.keyValue.whyNotPending(ctx)
-		}
+		_, err = p.host.viewFor(ctx, o)
+	case write:
+		err = r.refusal
 	case queryOperation:
 		queried := &api.Answer_Query{}
-		queried.Query, err = p.keyValue.Query(ctx, o.QueryRequest)
+		queried.Query, err = p.host.Query(ctx, o.QueryRequest)
 		answer = &api.Answer{Response: queried}
 	case openSessionOperation:
 		opened := &api.Answer_OpenSession{}
-		opened.OpenSession, err = p.keyValue.OpenSession(ctx, o.OpenSessionRequest)
+		opened.OpenSession, err = p.host.OpenSession(ctx, o.OpenSessionRequest)
 		answer = &api.Answer{Response: opened}
 	default:
 		err = refuse(protocol.BadRequest, "this server does not support this kind of request")
@@ -208,9 +208,9 @@ func (p *pipeline) callsDone(calls []*server.Call) {
 	finished := make([]*pipelinedRequest, len(calls))
 	for i, call := range calls {
 		finished[i], _ = call.Of.(*pipelinedRequest)
-		p.keyValue.removePending(call.Command)
+		p.host.removePending(call.Command)
 		if w, is := finished[i].operation.(write); is && call.Err == nil {
-			call.Err = p.keyValue.checkNotDropped(w.GetSession(), call.Command[1:])
+			call.Err = p.host.checkNotDropped(w.GetSession(), call.Command[1:])
 		}
 	}
 	p.finish(finished...)
@@ -234,7 +234,7 @@ func (p *pipeline) send() error {
 	p.finished = nil
 	p.mutex.Unlock()
 	for len(finished) > 0 {
-		cluster, view := p.keyValue.clusterID.Load(), sync.OnceValue(p.keyValue.machine.view) // only reads need a view
+		cluster, view := p.host.clusterID.Load(), sync.OnceValue(p.host.machine.view) // only reads need a view
 		response := &api.PipelineResponse{Cluster: cluster}
 		for bytes := 0; len(response.Answers) < len(finished) && bytes < pageBytes; {
 			r := finished[len(response.Answers)]

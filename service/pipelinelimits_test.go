@@ -22,7 +22,7 @@ import (
 type pipelineStream = recordedStream[api.PipelineRequest, api.PipelineResponse]
 
 func recordPipeline(c *VirtualCluster, id raft.ID) *pipelineStream {
-	return recordStream(c, func(s *pipelineStream) error { return c.Services[id].cluster.keyValue.Pipeline(s) })
+	return recordStream(c, func(s *pipelineStream) error { return c.Services[id].cluster.host.Pipeline(s) })
 }
 
 // sendQuestions sends questions in the text format of protocol buffers, numbered from 1, and waits until all goroutines do.
@@ -77,7 +77,7 @@ func TestAPipelineAnswersEachKindOfRequestForTheStore(t *testing.T) {
 			`range:{keys_only:true}`, `range:{items:{key:"a" revision:1} revision:1 cluster:7}`,
 			`get:{}`, "BAD_KEY", `put:{}`, "BAD_KEY", `range:{prefix:"a" to:"b"}`, "BAD_REQUEST", `query:{}`, "WRONG_MACHINE", ``, "BAD_REQUEST",
 		)
-		k := c.Services[1].cluster.keyValue
+		k := c.Services[1].cluster.host
 		k.pendingBytes.Add(pendingBytesMax)
 		expectAnswers(c, 1, 0, `put:{key:"a"}`, "BUSY")
 		k.pendingBytes.Add(-pendingBytesMax)
@@ -120,7 +120,7 @@ func TestARequestBeyondThe4096ThatWaitForAClientIsNotStarted(t *testing.T) {
 		sendQuestions(c, s, 0, `put:{key:"a"}`)
 		sendQuestions(c, s, 0, `put:{key:"b"}`)
 		s.cancel()
-		if outcome, revision := s.outcome(), c.Services[1].cluster.keyValue.machine.view().Revision(); outcome != "context canceled" || revision != 1 {
+		if outcome, revision := s.outcome(), c.Services[1].cluster.host.machine.view().Revision(); outcome != "context canceled" || revision != 1 {
 			c.Errorf("got %s at revision %d", outcome, revision)
 		}
 	})
@@ -141,9 +141,9 @@ func TestAPipelineEndsWithItsStreamOrItsServer(t *testing.T) {
 }
 
 // pipelineWithFinishedReads returns a pipeline without a server, and allowed reads of keys that it counts as in progress.
-func pipelineWithFinishedReads(t *testing.T, k *keyValueServer, keys ...string) (p *pipeline, s *pipelineStream, reads []*pipelinedRequest) {
+func pipelineWithFinishedReads(t *testing.T, k *host, keys ...string) (p *pipeline, s *pipelineStream, reads []*pipelinedRequest) {
 	s = &pipelineStream{ctx: t.Context()}
-	p = &pipeline{keyValue: k, stream: s, inProgress: make(chan struct{}, len(keys))}
+	p = &pipeline{host: k, stream: s, inProgress: make(chan struct{}, len(keys))}
 	p.reserve(t.Context(), len(keys))
 	for _, key := range keys {
 		reads = append(reads, &pipelinedRequest{operation: getOperation{&api.GetRequest{Key: key}}})

@@ -1,14 +1,11 @@
 package service
 
 import (
-	"context"
-	"fmt"
 	"runtime/debug"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
-	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 // quotaPercent is the share of the memory that the default quota has. A server that receives a snapshot holds the data
@@ -41,28 +38,12 @@ type storingOperation interface {
 	GetValue() []byte
 }
 
-// checkQuota returns an error if a write would make the store grow beyond the quota. The leader decides before it proposes the
-// command, so members may have different quotas, and still apply the same log.
-func (k *keyValueServer) checkQuota(w write, bytes int) error {
-	if k.quota == 0 {
-		return nil
-	}
-	stored := k.machine.storedBytes.Load()
-	if stored+k.pendingBytes.Load()+int64(bytes) <= k.quota {
-		return nil
-	}
+// growsStore reports whether a write stores a new value or a longer one. Others are admitted beyond the quota.
+func growsStore(w write, view kv.View) bool {
 	storing, is := w.(storingOperation)
 	if !is {
-		return nil
+		return false
 	}
-	if item, found := k.machine.view().Get(storing.GetKey()); found && len(item.Value) >= len(storing.GetValue()) {
-		return nil
-	}
-	if status, err := k.server.Status(context.Background()); err != nil || status.Role != raft.Leader {
-		return clientError(err) // a follower refuses the command itself, and names the leader
-	}
-	if stored+int64(bytes) <= k.quota {
-		return refuse(protocol.Busy, "with the commands that are pending, the store may exceed its quota")
-	}
-	return refuse(protocol.QuotaExceeded, fmt.Sprintf("the store holds %d bytes, and its quota is %d: raise the servers' setting quota-bytes, or delete keys unless a restore is in progress", stored, k.quota))
+	item, found := view.Get(storing.GetKey())
+	return !found || len(item.Value) < len(storing.GetValue())
 }

@@ -8,9 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/raft"
 )
 
 func TestBeyondTheQuotaTheStoreCanShrinkButNotGrow(t *testing.T) {
@@ -67,36 +65,4 @@ func TestTheMemoryIsTheLeastOfTheLimitsThatAreKnown(t *testing.T) {
 	if got := leastMemory(100, provider(0, nil), provider(1, errors.ErrUnsupported), provider(50, nil), provider(70, nil)); got != 50 {
 		t.Errorf("got %d", got)
 	}
-}
-
-func TestOnlyALeaderRefusesAWriteThatWouldExceedTheQuota(t *testing.T) {
-	const quota = 1000
-	WithServices(t, 1, func(_ raft.ID, config *Config) { config.QuotaBytes = quota }, func(c *VirtualCluster) {
-		c.Start()
-		k := c.Services[1].cluster.keyValue
-		putOf := func(key, value string) write { return putOperation{&api.PutRequest{Key: key, Value: []byte(value)}} }
-		expect := func(what string, w write, bytes int, want string) {
-			c.Helper()
-			if got := reasonAndText(k.checkQuota(w, bytes)); !strings.HasPrefix(got, want) || (got == "") != (want == "") {
-				c.Errorf("%s: got %q, want %q", what, got, want)
-			}
-		}
-		expect("at a server that does not lead", putOf("new", ""), 2*quota, "")
-		c.Bootstrap(7)
-		k.write(c.Ctx, putOf("old", "value"))
-		stored := int(k.machine.view().SnapshotBytes())
-		free, exceeded := quota-stored, fmt.Sprintf("QUOTA_EXCEEDED: the store holds %d bytes, and its quota is 1000: ", stored)
-		expect("up to the quota", putOf("new", ""), free, "")
-		expect("beyond the quota", putOf("new", ""), free+1, exceeded)
-		expect("a longer value", putOf("old", "longer"), free+1, exceeded)
-		expect("an equally long value", putOf("old", "equal"), free+1, "")
-		expect("a deletion", deleteOperation{&api.DeleteRequest{Key: "old"}}, free+1, "")
-		k.pendingBytes.Add(1)
-		expect("with a pending command", putOf("new", ""), free, "BUSY: with the commands that are pending")
-		k.pendingBytes.Add(-1)
-		c.Kill(1)
-		expect("at a stopped server", putOf("new", ""), free+1, "STOPPED")
-		k.quota = 0
-		expect("without a quota", putOf("new", ""), 2*quota, "")
-	})
 }

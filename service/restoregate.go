@@ -12,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
 )
 
 // A restoreGate keeps clients from a cluster until its backup is restored: they would find keys missing, and could create
@@ -61,73 +62,62 @@ func (g *restoreGate) expectBackup(cluster uint64, backup *api.BackupSummary) er
 }
 
 // restoreRecord returns the record of this server's cluster, or nil. A bootstrap that failed may have left another's.
-func (k *keyValueServer) restoreRecord() *restoreRecord {
-	if record := k.gate.record.Load(); record != nil && record.Cluster == k.clusterID.Load() {
+func (h *host) restoreRecord() *restoreRecord {
+	if record := h.gate.record.Load(); record != nil && record.Cluster == h.clusterID.Load() {
 		return record
 	}
 	return nil
 }
 
 // checkRestored returns an error unless this server has applied all of the restore, and has no put of it in progress: one
-// that repeats another could follow a client's deletion. The caller has called [keyValueServer.cluster].
-func (k *keyValueServer) checkRestored() error {
-	err := k.checkAllApplied()
-	if err == nil && k.gate.puts.Load() > 0 {
+// that repeats another could follow a client's deletion. The caller has called [host.cluster].
+func (h *host) checkRestored() error {
+	err := h.checkAllApplied()
+	if err == nil && h.gate.puts.Load() > 0 {
 		return refuse(protocol.Restoring, "this cluster is being restored, and has all keys: its last puts are ending")
 	}
 	return err
 }
 
 // admitPut reports whether the restore may still put an item. If so, the caller calls endPut afterwards.
-func (k *keyValueServer) admitPut() bool {
-	if k.checkAllApplied() == nil { // it is not counted, so that an open gate stays open
+func (h *host) admitPut() bool {
+	if h.checkAllApplied() == nil { // it is not counted, so that an open gate stays open
 		return false
 	}
-	k.gate.puts.Add(1)
-	if k.checkAllApplied() == nil { // a client may have passed before it was counted
-		k.endPut()
+	h.gate.puts.Add(1)
+	if h.checkAllApplied() == nil { // a client may have passed before it was counted
+		h.endPut()
 		return false
 	}
 	return true
 }
 
-func (k *keyValueServer) endPut() { k.gate.puts.Add(-1) }
+func (h *host) endPut() { h.gate.puts.Add(-1) }
 
 // checkAllApplied returns an error unless this server has applied all of the restore.
-func (k *keyValueServer) checkAllApplied() error {
-	record := k.restoreRecord()
+func (h *host) checkAllApplied() error {
+	record := h.restoreRecord()
 	if record == nil || record.Complete {
 		return nil
 	}
-	if revision := k.machine.view().Revision(); revision < record.Items {
+	if revision := h.machine.view().Revision(); revision < record.Items {
 		return refuse(protocol.Restoring, fmt.Sprintf("this cluster is being restored, and has %d of %d keys: if the command that restores it has ended, run it again", revision, record.Items))
 	}
 	complete := *record
 	complete.Complete = true
-	if k.gate.record.CompareAndSwap(record, &complete) {
-		_ = k.gate.save(&complete) // otherwise the server finds it out again after a restart
+	if h.gate.record.CompareAndSwap(record, &complete) {
+		_ = h.gate.save(&complete) // otherwise the server finds it out again after a restart
 	}
 	return nil
 }
 
-// awaitRestored is checkRestored for a server that may lag behind.
-func (k *keyValueServer) awaitRestored(ctx context.Context) error {
-	if _, err := k.cluster(ctx); err != nil || k.checkRestored() == nil {
-		return err
-	}
-	if _, err := k.view(ctx, api.Freshness_LINEARIZABLE, 0); err != nil {
-		return err
-	}
-	return k.checkRestored()
-}
-
 // checkExpectedBackup returns an error if the cluster waits for another backup than the one that is being restored.
-func (k *keyValueServer) checkExpectedBackup(ctx context.Context, backup *api.BackupSummary) error {
-	err := k.awaitRestored(ctx)
+func (h *host) checkExpectedBackup(ctx context.Context, backup *api.BackupSummary) error {
+	err := h.awaitAdmission(ctx, demand{})
 	if reason, _ := errorinfo.Reason(err); reason != protocol.Restoring && (err != nil || backup == nil) {
 		return err
 	}
-	if record := k.restoreRecord(); record != nil && (backup.GetItems() != record.Items || !bytes.Equal(backup.GetDigest(), record.Digest)) {
+	if record := h.restoreRecord(); record != nil && (backup.GetItems() != record.Items || !bytes.Equal(backup.GetDigest(), record.Digest)) {
 		advice := "run the command that created it again, or move the servers' directories away"
 		if err == nil {
 			advice = "that restore has ended, and the cluster serves clients"
@@ -138,4 +128,9 @@ func (k *keyValueServer) checkExpectedBackup(ctx context.Context, backup *api.Ba
 }
 
 // A restoreOperation creates an item of a backup. It passes the gate.
-type restoreOperation struct{ swapOperation }
+type restoreOperation struct {
+	swapOperation
+	// term is the one in which the restore was checked. Under another leader it could end, and clients delete keys,
+	// without this server's gate knowing.
+	term raft.Term
+}

@@ -38,7 +38,7 @@ func startSingleLeader(t *testing.T, directory string, config Config, backup *ap
 		t.Fatal(err)
 	}
 	for {
-		if _, err := s.cluster.keyValue.view(t.Context(), api.Freshness_LINEARIZABLE, 0); err == nil {
+		if _, err := s.cluster.host.view(t.Context(), api.Freshness_LINEARIZABLE, 0); err == nil {
 			return s
 		} else if pause(t.Context(), pollInterval) != nil {
 			t.Fatal(err)
@@ -51,7 +51,7 @@ func restoreKey(t *testing.T, s *Service, summary *api.BackupSummary, key string
 	part := kv.New(1)
 	command, _ := kv.Put(key, []byte("saved"))
 	part.Apply(1, command)
-	response, err := s.cluster.restore(t.Context(), part.View(), summary)
+	response, err := s.cluster.restore(t.Context(), part.View(), summary, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +90,7 @@ func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
 		t.Errorf("a new member: %v", err)
 	}
 	for _, other := range []*api.BackupSummary{nil, {Items: 2, Digest: []byte{2}}} {
-		if reason, _ := errorinfo.Reason(s.cluster.keyValue.checkExpectedBackup(t.Context(), other)); reason != protocol.BadBackup {
+		if reason, _ := errorinfo.Reason(s.cluster.host.checkExpectedBackup(t.Context(), other)); reason != protocol.BadBackup {
 			t.Errorf("the backup %v is refused with %q", other, reason)
 		}
 	}
@@ -120,7 +120,7 @@ func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
 func TestARestoredClusterRefusesUnencodedSessionNumbers(t *testing.T) {
 	t.Parallel()
 	s := startSingleLeader(t, t.TempDir(), Config{}, &api.BackupSummary{})
-	opened, err := s.cluster.keyValue.OpenSession(t.Context(), nil)
+	opened, err := s.cluster.host.OpenSession(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,7 +134,7 @@ func TestARestoredClusterRefusesUnencodedSessionNumbers(t *testing.T) {
 }
 
 func staleReadAt1(c *VirtualCluster) error {
-	return errOf(clusterServerOf(c, 1).keyValue.Get(c.Ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_STALE}))
+	return errOf(clusterServerOf(c, 1).host.Get(c.Ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_STALE}))
 }
 
 func TestTheGateOpensWithTheLastItemOfTheRightBackup(t *testing.T) {
@@ -145,10 +145,10 @@ func TestTheGateOpensWithTheLastItemOfTheRightBackup(t *testing.T) {
 			for backup, reason := range map[*api.BackupSummary]string{
 				summary: "", nil: withoutSummary, {Items: 3, Digest: []byte{1}}: protocol.BadBackup, {Items: 2, Digest: []byte{2}}: protocol.BadBackup,
 			} {
-				expectOutcome(c, clusterServerOf(c, 1).keyValue.checkExpectedBackup(c.Ctx, backup), reason, "")
+				expectOutcome(c, clusterServerOf(c, 1).host.checkExpectedBackup(c.Ctx, backup), reason, "")
 			}
 		}
-		expectOutcome(c, clusterServerOf(c, 1).keyValue.checkExpectedBackup(c.Ctx, summary), protocol.NoCluster, "")
+		expectOutcome(c, clusterServerOf(c, 1).host.checkExpectedBackup(c.Ctx, summary), protocol.NoCluster, "")
 		bootstrapAt(c, 1, 1, summary)
 		mustSucceed(c, c.Services[1].Ready(c.Ctx))
 		expectOutcome(c, staleReadAt1(c), protocol.Restoring, "has 0 of 2 keys")
@@ -172,7 +172,7 @@ func TestOnlyAnIncompleteRestoreOfItsClusterKeepsAServerFromStaleReads(t *testin
 		bootstrapAt(c, 1, 2, nil)
 		bootstrapAt(c, 1, 2, &api.BackupSummary{Items: 1}) // too late
 		mustSucceed(c, staleReadAt1(c))
-		mustSucceed(c, clusterServerOf(c, 1).keyValue.checkExpectedBackup(c.Ctx, &api.BackupSummary{Items: 5}))
+		mustSucceed(c, clusterServerOf(c, 1).host.checkExpectedBackup(c.Ctx, &api.BackupSummary{Items: 5}))
 		for record, reason := range map[string]string{
 			`{"cluster":8,"items":1}`: "", `{"cluster":7,"items":1,"complete":true}`: "",
 			`{"cluster":7,"items":1}`: protocol.NoLeader, // the restore may have ended at the others
@@ -219,12 +219,12 @@ func TestNoClientDeletesAKeyThatADelayedPutOfARestoreWouldBringBack(t *testing.T
 		bootstrapAt(c, 1, 1, summary)
 		mustSucceed(c, c.Services[1].Ready(c.Ctx))
 		expectOutcome(c, staleReadAt1(c), protocol.Restoring, "has 0 of 1 keys")
-		remove := func() error { return errOf(at.keyValue.Delete(c.Ctx, &api.DeleteRequest{Key: "a"})) }
+		remove := func() error { return errOf(at.host.Delete(c.Ctx, &api.DeleteRequest{Key: "a"})) }
 		delayed := delayingContext{c.Ctx, sync.OnceFunc(func() {
 			restoreKey(c.T, c.Services[1], summary, "a")
 			expectOutcome(c, remove(), protocol.Restoring, "has all keys")
 		})}
-		if put, err := at.restoreItem(delayed, &kv.Item{Key: "a"}, summary); err != nil || put.GetSwapped() {
+		if put, err := at.restoreItem(delayed, &kv.Item{Key: "a"}, summary, 0); err != nil || put.GetSwapped() {
 			c.Errorf("the delayed put: %v, %v", put, err)
 		}
 		mustSucceed(c, remove())
@@ -238,7 +238,7 @@ func TestADelayedPutOfARestoreBringsBackNoKeyThatWasDeletedUnderAnotherLeader(t 
 		bootstrapAt(c, 1, 2, summary)
 		bootstrapAt(c, 2, 2, summary)
 		first, other := c.Leader(), c.Follower()
-		at, delayedOnce := clusterServerOf(c, first).keyValue, false
+		at, delayedOnce := clusterServerOf(c, first).host, false
 		delayed := delayingContext{c.Ctx, func() {
 			if at.gate.puts.Load() == 0 || delayedOnce {
 				return
@@ -246,7 +246,7 @@ func TestADelayedPutOfARestoreBringsBackNoKeyThatWasDeletedUnderAnotherLeader(t 
 			delayedOnce = true
 			expectTransfer(c, first, uint32(other), uint32(other))
 			expectRestored(c.Ctx, c.T, c.Services[other], backupWithKeys("a"), summary, "1 restored")
-			mustSucceed(c, errOf(clusterServerOf(c, other).keyValue.Delete(c.Ctx, &api.DeleteRequest{Key: "a"})))
+			mustSucceed(c, errOf(clusterServerOf(c, other).host.Delete(c.Ctx, &api.DeleteRequest{Key: "a"})))
 			expectTransfer(c, other, uint32(first), uint32(first))
 		}}
 		expectRestored(delayed, c.T, c.Services[first], backupWithKeys("a"), summary, protocol.NoLeader)

@@ -64,15 +64,8 @@ func (r *reusedNumbers) isDropped(command []byte) bool {
 }
 
 // checkNotDropped returns an error if a command of a session, which has a response, was dropped.
-func (k *keyValueServer) checkNotDropped(s *api.Session, command []byte) error {
-	if s == nil {
-		return nil
-	}
-	reused := &k.machine.reused
-	if k.custom != nil {
-		reused = &k.custom.reused
-	}
-	if !reused.isDropped(command) {
+func (h *host) checkNotDropped(s *api.Session, command []byte) error {
+	if s == nil || !h.machine.shared().reused.isDropped(command) {
 		return nil
 	}
 	reason := protocol.SessionOvertaken

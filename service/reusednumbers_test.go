@@ -12,7 +12,7 @@ import (
 )
 
 func openedSessionAt(c *VirtualCluster) uint64 {
-	opened, err := c.Services[1].cluster.keyValue.OpenSession(c.Ctx, nil)
+	opened, err := c.Services[1].cluster.host.OpenSession(c.Ctx, nil)
 	mustSucceed(c, err)
 	return opened.GetId()
 }

@@ -139,15 +139,15 @@ func New(config *Config) (*Service, error) {
 	}
 	c.Events = max(1, cmp.Or(c.Events, defaultEvents))
 	c.Server.CommandBytes = commandBytes
-	keyValue := &keyValueServer{inProgress: make(chan struct{}, requestsMax), traces: newTracing(c.Tracing, c.TraceRate)}
-	if keyValue.traces != nil {
-		c.Server.Tracer = keyValue.traces
+	host := &host{inProgress: make(chan struct{}, requestsMax), traces: newTracing(c.Tracing, c.TraceRate)}
+	if host.traces != nil {
+		c.Server.Tracer = host.traces
 	}
-	if err := keyValue.startServer(&c); err != nil {
+	if err := host.startServer(&c); err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	s := &Service{server: keyValue.server, logger: c.Server.Logger, mux: newProtocolMux(listener, c.TLS, c.Server.Logger)}
-	s.serve(&c, keyValue)
+	s := &Service{server: host.server, logger: c.Server.Logger, mux: newProtocolMux(listener, c.TLS, c.Server.Logger)}
+	s.serve(&c, host)
 	return s, nil
 }
 
@@ -165,25 +165,25 @@ func (c *Config) directory() *datadir.Directory {
 }
 
 // startServer starts the server with the store, or with the custom machine.
-func (k *keyValueServer) startServer(c *Config) (err error) {
+func (h *host) startServer(c *Config) (err error) {
 	if c.Machine != nil {
-		k.machine, k.custom = newStoreMachine(1, 1), newCustomMachine(c.Machine)
-		k.server, err = server.New(&c.Server, k.custom)
+		h.machine = newCustomMachine(c.Machine)
+		h.server, err = server.New(&c.Server, h.machine)
 		return err
 	}
-	if err := k.gate.load(c.directory()); err != nil {
+	if err := h.gate.load(c.directory()); err != nil {
 		return err
 	}
-	k.savedHistory.Store(loadEvents(c.directory()))
-	k.quota = quotaOf(c.QuotaBytes)
+	h.savedHistory.Store(loadEvents(c.directory()))
+	h.quota = quotaOf(c.QuotaBytes)
 	c.Server.StableResponses = true // they change only with a release
-	k.machine = newStoreMachine(c.Events, sessionsMax)
-	k.server, err = server.New(&c.Server, k.machine)
+	h.machine = newStoreMachine(c.Events, sessionsMax)
+	h.server, err = server.New(&c.Server, h.machine)
 	return err
 }
 
 // serve starts the services for clients.
-func (s *Service) serve(c *Config, keyValue *keyValueServer) {
+func (s *Service) serve(c *Config, host *host) {
 	var ctx context.Context
 	ctx, s.cancel = context.WithCancel(context.Background())
 	ended := make(chan struct{})
@@ -194,28 +194,28 @@ func (s *Service) serve(c *Config, keyValue *keyValueServer) {
 	if c.ForwardTLS == nil && c.TLS != nil {
 		c.ForwardTLS = func() *tls.Config { return c.TLS }
 	}
-	keyValue.ended = ended
-	check := clusterIDCheck{keyValue}
+	host.ended = ended
+	check := clusterIDCheck{host}
 	options := append(check.dialOptions(), clientconn.DialIn(environment.Of(&c.Server)))
 	s.connections = newMemberConnections(c.ForwardTLS, options...)
 	// Forwarded requests carry this server's certificate, which is an operator's: so the client is authorized first.
-	authorized, forwarded := operatorNames(c.Operators), &grpcForwarder{keyValue: keyValue, connections: s.connections, ownAddress: c.Server.ClientAddress}
+	authorized, forwarded := operatorNames(c.Operators), &grpcForwarder{host: host, connections: s.connections, ownAddress: c.Server.ClientAddress}
 	s.grpc = grpc.NewServer(
 		grpc.MaxConcurrentStreams(streamsMax), grpc.MaxRecvMsgSize(messageBytes), grpc.ConnectionTimeout(detectTimeout),
 		grpc.StaticStreamWindowSize(windowBytes), grpc.StaticConnWindowSize(windowBytes),
 		grpc.Creds(muxCredentials{insecure.NewCredentials()}),
-		grpc.ChainUnaryInterceptor(keyValue.traces.unary, unaryTrailers, authorized.unary, check.unary, forwarded.unary),
+		grpc.ChainUnaryInterceptor(host.traces.unary, unaryTrailers, authorized.unary, check.unary, forwarded.unary),
 		grpc.ChainStreamInterceptor(streamTrailers, authorized.stream, check.stream, forwarded.stream),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, Timeout: 20 * time.Second}),
 	)
-	api.RegisterKeyValueServer(s.grpc, keyValue)
-	api.RegisterMachineServer(s.grpc, keyValue)
-	s.cluster = &clusterServer{server: s.server, keyValue: keyValue, connections: s.connections, limit: s.mux.limit, config: c, process: 1 + rand.Uint64N(1<<64-1)}
+	api.RegisterKeyValueServer(s.grpc, host)
+	api.RegisterMachineServer(s.grpc, host)
+	s.cluster = &clusterServer{server: s.server, host: host, connections: s.connections, limit: s.mux.limit, config: c, process: 1 + rand.Uint64N(1<<64-1)}
 	api.RegisterClusterServer(s.grpc, s.cluster)
-	grpc_health_v1.RegisterHealthServer(s.grpc, &healthServer{keyValue: keyValue})
+	grpc_health_v1.RegisterHealthServer(s.grpc, &healthServer{host: host})
 	reflection.Register(s.grpc)
-	s.gateway = &httpGateway{keyValue: keyValue, connections: s.connections, origins: c.Origins, started: time.Now()}
+	s.gateway = &httpGateway{host: host, connections: s.connections, origins: c.Origins, started: time.Now()}
 	s.http = &http.Server{
 		Handler:           withHostCheck(s.gateway, c, s.mux.listener.Addr()),
 		ReadHeaderTimeout: detectTimeout, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
@@ -281,7 +281,7 @@ func (s *Service) Close(ctx context.Context) error {
 		s.closeErr = s.server.Close(ctx)
 		s.cancel()
 		if c := s.cluster.config; ctx.Err() == nil && s.closeErr == nil {
-			if err := s.cluster.keyValue.saveEvents(c.directory(), c.Events); err != nil {
+			if err := s.cluster.host.saveEvents(c.directory(), c.Events); err != nil {
 				s.logger.WarnContext(ctx, "recent changes can't be saved for watchers", "error", err)
 			}
 		}

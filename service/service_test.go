@@ -106,7 +106,7 @@ func TestACustomMachineIsReplicatedInPlaceOfTheStore(t *testing.T) {
 		c.Bootstrap(7)
 		before, _ := s.StateHash(c.Ctx)
 		command, _ := kv.Put("key", nil)
-		mustSucceed(c, errOf(s.keyValue.Apply(c.Ctx, &api.ApplyRequest{Command: command})))
+		mustSucceed(c, errOf(s.host.Apply(c.Ctx, &api.ApplyRequest{Command: command})))
 		if after, err := s.StateHash(c.Ctx); err != nil || after == before {
 			c.Errorf("the hash %q has become %q, %v", before, after, err)
 		}

@@ -61,14 +61,11 @@ func (c sessionCodec) decode(s *api.Session) (index, sequence uint64, err error)
 }
 
 // OpenSession implements [api.KeyValueServer].
-func (k *keyValueServer) OpenSession(ctx context.Context, _ *api.OpenSessionRequest) (*api.OpenSessionResponse, error) {
-	if err := k.awaitRestored(ctx); err != nil {
-		return nil, err
-	}
-	command := make([]byte, 1+session.OpenBytes)
-	command[0] = sessionCommand
-	session.PutOpen(command[1:])
-	response, err := k.propose(ctx, command)
+func (h *host) OpenSession(ctx context.Context, _ *api.OpenSessionRequest) (*api.OpenSessionResponse, error) {
+	command := make([]byte, 2+session.OpenBytes)
+	command[1] = sessionCommand
+	session.PutOpen(command[2:])
+	response, err := h.propose(ctx, demand{command: command}, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -76,11 +73,11 @@ func (k *keyValueServer) OpenSession(ctx context.Context, _ *api.OpenSessionRequ
 	if status != session.Opened {
 		return nil, refuse(protocol.Internal, "no session was opened: "+status.String())
 	}
-	now, err := k.server.Status(ctx)
+	now, err := h.server.Status(ctx)
 	if err != nil {
 		return nil, clientError(err)
 	}
-	if k.restoreRecord() != nil { // all initial members know encoded numbers
+	if h.restoreRecord() != nil { // all initial members know encoded numbers
 		now.Release = encodingRelease
 	}
 	return &api.OpenSessionResponse{Id: sessionNumber(&now, index)}, nil

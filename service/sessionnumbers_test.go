@@ -58,7 +58,7 @@ func TestSessionNumbersAreUnencodedAsLongAsAMemberMayGoBack(t *testing.T) {
 // sendPutInSession stores a key within a session. It returns the revision, or the reason of a refusal.
 func sendPutInSession(t *testing.T, s *Service, key string, number, sequence uint64) (uint64, string) {
 	t.Helper()
-	answer, err := s.cluster.keyValue.Put(t.Context(), &api.PutRequest{Key: key, Session: &api.Session{Id: number, Sequence: sequence}})
+	answer, err := s.cluster.host.Put(t.Context(), &api.PutRequest{Key: key, Session: &api.Session{Id: number, Sequence: sequence}})
 	why, _ := errorinfo.Reason(err)
 	return answer.GetRevision(), why
 }
@@ -66,7 +66,7 @@ func sendPutInSession(t *testing.T, s *Service, key string, number, sequence uin
 func TestSessionsOfEarlierReleasesContinue(t *testing.T) {
 	t.Parallel()
 	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
-	response, err := s.cluster.keyValue.propose(t.Context(), []byte{sessionCommand, 1}) // as 0.6.0 does
+	response, err := s.cluster.host.propose(t.Context(), demand{command: []byte{0, sessionCommand, 1}}, 0) // as 0.6.0 does
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestSessionsOfEarlierReleasesContinue(t *testing.T) {
 func TestAnUnencodedSessionNumberReachesNoEncodedSession(t *testing.T) {
 	t.Parallel()
 	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
-	opened, err := s.cluster.keyValue.OpenSession(t.Context(), nil)
+	opened, err := s.cluster.host.OpenSession(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func TestASessionIsOpenedOnlyByAServerThatTakesWrites(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		summary := &api.BackupSummary{Items: 1}
 		s := bootstrapForBackup(c, summary)
-		k := s.cluster.keyValue
+		k := s.cluster.host
 		expectRefusal := func(want string) {
 			if _, err := k.OpenSession(c.Ctx, nil); !strings.HasPrefix(reasonAndText(err), want) {
 				c.Errorf("got %v, want %s", err, want)
@@ -174,7 +174,7 @@ func TestARestoredClusterAssignsOnlyEncodedSessionNumbers(t *testing.T) {
 			bootstrapAt(c, 2, 3, restore)
 			c.Until("a committed entry", func() bool { return c.Status(1).Applied > 0 && c.Status(2).Applied > 0 })
 			c.Restart(c.Leader())
-			opened, err := c.Services[c.Leader()].cluster.keyValue.OpenSession(c.Ctx, nil)
+			opened, err := c.Services[c.Leader()].cluster.host.OpenSession(c.Ctx, nil)
 			if err != nil || isEncoded(opened.GetId()) != (restore != nil) {
 				c.Errorf("restored: %v: session %d, %v", restore != nil, opened.GetId(), err)
 			}

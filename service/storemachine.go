@@ -14,12 +14,6 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// The first byte of a command says whether the rest is for the machine itself, or for the table of sessions around it.
-const (
-	directCommand  = 1
-	sessionCommand = 2
-)
-
 const (
 	// sessionsMax is how many sessions may be open. When another one is opened, the least recently used ends. The
 	// number must be the same on all servers, including those of earlier releases. A server that loads a snapshot
@@ -32,14 +26,12 @@ const (
 	headerBytes  = 1 + session.HeaderBytes + 16
 )
 
-// A storeMachine is the store with a table of sessions. Commands reach the store directly or in a session. A snapshot holds
-// both.
+// A storeMachine is the hosted key-value store.
 type storeMachine struct {
 	protocol.Framed
-	session.Machine
-	store       *kv.Store
-	storedBytes atomic.Int64 // the size of a snapshot of the store
-	reused      reusedNumbers
+	sessionMachine
+	store *kv.Store
+	size  atomic.Int64 // of a snapshot of the store
 
 	mutex  sync.Mutex    // locked while the store changes, and while a view of it is taken
 	change chan struct{} // closed by the next change; nil: no goroutine waits for it
@@ -47,8 +39,18 @@ type storeMachine struct {
 
 func newStoreMachine(events, sessions int) *storeMachine {
 	m := &storeMachine{store: kv.New(events)}
-	m.Machine = withSessions(m.store, sessions)
+	m.Machine, m.inner = withSessions(m.store, sessions), m.store
 	return m
+}
+
+func (*storeMachine) kind() machineKind { return storeKind }
+
+func (m *storeMachine) storedBytes() int64 { return m.size.Load() }
+
+// store returns the machine of a host that runs the store, as it does once a request for the store is admitted.
+func (h *host) store() *storeMachine {
+	store, _ := h.machine.(*storeMachine)
+	return store
 }
 
 // withSessions returns a store with memory for a number of sessions.
@@ -65,20 +67,7 @@ func withSessions(store *kv.Store, sessions int) session.Machine {
 func (m *storeMachine) Apply(index raft.Index, command []byte) []byte {
 	m.mutex.Lock()
 	defer m.notifyAndUnlock()
-	response := dispatch(index, command, m.store, &m.Machine)
-	m.reused.observe(command, response)
-	return response
-}
-
-// dispatch applies a command to a machine, directly or through the table of sessions around it.
-func dispatch(index raft.Index, command []byte, inner statemachine.Machine, sessions *session.Machine) []byte {
-	switch {
-	case len(command) > 0 && command[0] == directCommand:
-		return inner.Apply(index, command[1:])
-	case len(command) > 0 && command[0] == sessionCommand:
-		return sessions.Apply(index, command[1:])
-	}
-	return nil
+	return m.apply(index, command, command)
 }
 
 // Classify tells package server whether a command in a directory of 0.6.0 is the store's, or another program's. The one
@@ -96,9 +85,6 @@ func (*storeMachine) Classify(command []byte) (isOwn, isForeign bool) {
 	isOwn = isFramed && outcome != kv.Malformed && outcome != kv.TooLarge
 	return isOwn, !isOwn
 }
-
-// Digest implements [statemachine.Digester].
-func (m *storeMachine) Digest() uint64 { return m.store.Digest() }
 
 // Load implements [statemachine.Machine]. If the snapshot has memory for more sessions, so has the machine then.
 func (m *storeMachine) Load(from []byte) statemachine.Damage {
@@ -144,7 +130,7 @@ func (s streamedStore) LoadFrom(from io.Reader) statemachine.Damage { return s.L
 
 // notifyAndUnlock ends a change: it notifies the goroutines that wait for one, and unlocks the machine.
 func (m *storeMachine) notifyAndUnlock() {
-	m.storedBytes.Store(int64(m.store.SnapshotBytes()))
+	m.size.Store(int64(m.store.SnapshotBytes()))
 	if m.change != nil {
 		close(m.change)
 		m.change = nil

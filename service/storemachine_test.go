@@ -136,7 +136,7 @@ func TestEachChangeWakesAllThatWaitAndUpdatesTheStoredBytes(t *testing.T) {
 		if later := m.nextChange(); !isClosed(first) || !isClosed(second) || isClosed(later) {
 			t.Errorf("%s wakes two earlier waiters: %v, %v; a later one: %v", name, isClosed(first), isClosed(second), isClosed(later))
 		}
-		if got, want := m.storedBytes.Load(), int64(source.store.SnapshotBytes()); got != want || source.Sessions() != 1 {
+		if got, want := m.storedBytes(), int64(source.store.SnapshotBytes()); got != want || source.Sessions() != 1 {
 			t.Errorf("after %s %d bytes are stored, want %d", name, got, want)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 // InUse returns by name the counters that limit requests. They are zero while there is no request.
 func (c *clusterServer) InUse() map[string]int64 {
-	return map[string]int64{"pending bytes": c.keyValue.pendingBytes.Load(), "unary requests": int64(len(c.keyValue.inProgress))}
+	return map[string]int64{"pending bytes": c.host.pendingBytes.Load(), "unary requests": int64(len(c.host.inProgress))}
 }
 
 // OpenConnections returns how many connections of clients count towards their limit.
@@ -21,12 +21,8 @@ func (c *clusterServer) OpenConnections() int64 { return c.limit.open.Load() }
 
 // StateHash returns a hash of a snapshot of the state machine and its sessions.
 func (c *clusterServer) StateHash(ctx context.Context) (string, error) {
-	var machine statemachine.Machine = c.keyValue.machine
-	if c.keyValue.custom != nil {
-		machine = c.keyValue.custom
-	}
 	var state statemachine.State
-	if err := c.server.Read(ctx, raft.Stale, func() { state = statemachine.Freeze(machine) }); err != nil {
+	if err := c.server.Read(ctx, raft.Stale, func() { state = statemachine.Freeze(c.host.machine) }); err != nil {
 		return "", err
 	}
 	hash := sha256.New()

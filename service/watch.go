@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -32,13 +31,13 @@ const (
 )
 
 // Watch implements [api.KeyValueServer].
-func (k *keyValueServer) Watch(r *api.WatchRequest, stream grpc.ServerStreamingServer[api.WatchResponse]) error {
-	return k.watch(stream.Context(), r, false, stream.Send)
+func (h *host) Watch(r *api.WatchRequest, stream grpc.ServerStreamingServer[api.WatchResponse]) error {
+	return h.watch(stream.Context(), r, false, stream.Send)
 }
 
 // A watcher pulls its changes from the store's history, so that a slow watcher costs no more than a fast one.
 type watcher struct {
-	*keyValueServer
+	*host
 	prefix  string
 	after   uint64 // all changes up to this revision are sent, or of other keys
 	sent    uint64 // the revision of the last response
@@ -50,12 +49,12 @@ type watcher struct {
 
 // watch sends changes until the context or the server ends, sending fails, or the watcher is too slow. The last send
 // may still be in progress when it returns.
-func (k *keyValueServer) watch(ctx context.Context, r *api.WatchRequest, keepAlive bool, send func(*api.WatchResponse) error) error {
-	after, err := k.firstRevision(ctx, r)
+func (h *host) watch(ctx context.Context, r *api.WatchRequest, keepAlive bool, send func(*api.WatchResponse) error) error {
+	after, err := h.firstRevision(ctx, r)
 	if err != nil {
 		return err
 	}
-	w := watcher{keyValueServer: k, prefix: r.GetPrefix(), after: k.progress.skip(r.GetPrefix(), after), matched: after, keepAlive: keepAlive}
+	w := watcher{host: h, prefix: r.GetPrefix(), after: h.progress.skip(r.GetPrefix(), after), matched: after, keepAlive: keepAlive}
 	responses, failed := make(chan *api.WatchResponse), make(chan error, 1)
 	defer close(responses)
 	go func() {
@@ -71,23 +70,23 @@ func (k *keyValueServer) watch(ctx context.Context, r *api.WatchRequest, keepAli
 
 // firstRevision returns the revision after which a watch begins. A revision that the store has not reached, or of
 // another cluster, is refused: the watcher would miss all changes until the store reaches it.
-func (k *keyValueServer) firstRevision(ctx context.Context, r *api.WatchRequest) (uint64, error) {
-	own, err := k.cluster(ctx)
-	if err := cmp.Or(err, k.checkMachine(false)); err != nil {
+func (h *host) firstRevision(ctx context.Context, r *api.WatchRequest) (uint64, error) {
+	own, err := h.cluster(ctx)
+	if err != nil {
 		return 0, err
 	}
-	if err := k.awaitRestored(ctx); err != nil {
+	if err := h.awaitAdmission(ctx, demand{machine: storeKind}); err != nil {
 		return 0, err
 	}
-	view := k.machine.view()
+	view := h.machine.view()
 	if r.GetCluster() != 0 && r.GetCluster() != own {
 		return 0, refuse(protocol.Forgotten, fmt.Sprintf("revision %d belongs to cluster %016x, and this is cluster %016x: read again, and watch from there", r.GetAfter(), r.GetCluster(), own),
 			"oldest", fmt.Sprint(view.Revision()), protocol.ServerCluster, fmt.Sprintf("%016x", own))
 	}
 	if r.After != nil && r.GetAfter() <= view.Revision() {
-		return r.GetAfter(), k.checkLeader(ctx) // otherwise a client that other servers refuse would return here again and again
+		return r.GetAfter(), h.checkLeader(ctx) // otherwise a client that other servers refuse would return here again and again
 	}
-	view, err = k.view(ctx, api.Freshness_LINEARIZABLE, 0) // this server may lag behind
+	view, err = h.view(ctx, api.Freshness_LINEARIZABLE, 0) // this server may lag behind
 	switch {
 	case err != nil:
 		return 0, err
@@ -106,7 +105,7 @@ func (w *watcher) run(ctx context.Context, responses chan<- *api.WatchResponse, 
 	idle := time.NewTimer(leaderSilenceMax)
 	defer idle.Stop()
 	for {
-		changed := w.machine.nextChange()
+		changed := w.store().nextChange()
 		response, err := w.next(ctx)
 		if err != nil {
 			return err
@@ -142,18 +141,18 @@ func (w *watcher) run(ctx context.Context, responses chan<- *api.WatchResponse, 
 }
 
 // checkLeader returns an error if this server may miss changes for good: it was cut off from the others, or removed.
-func (k *keyValueServer) checkLeader(ctx context.Context) error {
-	if !k.hearsLeader(ctx) && ctx.Err() == nil {
+func (h *host) checkLeader(ctx context.Context) error {
+	if !h.hearsLeader(ctx) && ctx.Err() == nil {
 		return refuse(protocol.NoLeader, "this server has not heard from a leader for a while: continue at another one")
 	}
 	return ctx.Err()
 }
 
 // hearsLeader reports whether this server has heard from a leader within the last seconds.
-func (k *keyValueServer) hearsLeader(ctx context.Context) bool {
+func (h *host) hearsLeader(ctx context.Context) bool {
 	limited, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	_, err := k.view(limited, api.Freshness_STALE, uint32(leaderSilenceMax.Milliseconds()))
+	_, err := h.view(limited, api.Freshness_STALE, uint32(leaderSilenceMax.Milliseconds()))
 	return err == nil
 }
 
@@ -213,7 +212,7 @@ func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
 func (w *watcher) pull(ctx context.Context, limit int) ([]kv.Event, error) {
 	var forgotten error
 	err := w.server.Read(ctx, raft.Stale, func() {
-		w.events, forgotten = w.keyValueServer.events(w.events[:0], w.after, limit)
+		w.events, forgotten = w.host.events(w.events[:0], w.after, limit)
 	})
 	if err == nil {
 		err = forgotten

@@ -19,7 +19,7 @@ type watchStream = recordedStream[struct{}, api.WatchResponse]
 
 func recordWatch(c *VirtualCluster, id raft.ID, request *api.WatchRequest, keepAlive bool) *watchStream {
 	return recordStream(c, func(s *watchStream) error {
-		return c.Services[id].cluster.keyValue.watch(s.ctx, request, keepAlive, s.Send)
+		return c.Services[id].cluster.host.watch(s.ctx, request, keepAlive, s.Send)
 	})
 }
 
@@ -41,7 +41,7 @@ func expectWatch(c *VirtualCluster, s *watchStream, want string) {
 
 // changeKeys changes one key for each letter in the store of server 1, all before a watcher looks.
 func changeKeys(c *VirtualCluster, letters string, value []byte) {
-	k := c.Services[1].cluster.keyValue
+	k := c.Services[1].cluster.host
 	if err := k.server.Read(c.Ctx, raft.Stale, func() {
 		for _, key := range letters {
 			k.storeDirectly(string(key), value)
@@ -68,7 +68,7 @@ func TestAWatchBeginsOnlyAtARevisionOfThisStoreThatIsRemembered(t *testing.T) {
 		} {
 			expectWatch(c, recordWatch(c, 1, request, false), want)
 		}
-		c.Services[1].cluster.keyValue.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 9})
+		c.Services[1].cluster.host.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 9})
 		expectWatch(c, recordWatch(c, 1, &api.WatchRequest{}, false), "RESTORING")
 	})
 }
@@ -119,7 +119,7 @@ func TestAWatchEndsOnceItsServerHasLongBeenWithoutALeader(t *testing.T) {
 		expectWatch(c, recordWatch(c, id, &api.WatchRequest{}, false), "NO_LEADER")
 		gone, cancel := context.WithCancel(c.Ctx)
 		cancel()
-		if err := c.Services[id].cluster.keyValue.checkLeader(gone); !errors.Is(err, context.Canceled) {
+		if err := c.Services[id].cluster.host.checkLeader(gone); !errors.Is(err, context.Canceled) {
 			c.Errorf("a watcher that is gone gets %v", err)
 		}
 	})
@@ -160,7 +160,7 @@ func TestAResponseEndsWithTheChangeThatExceeds1MiB(t *testing.T) {
 		changeKeys(c, "a", make([]byte, pageBytes-len("a")))
 		changeKeys(c, "bc", nil)
 		expectWatch(c, recordWatch(c, 1, &api.WatchRequest{After: new(uint64)}, false), "ab@2 c@3 running")
-		w := watcher{keyValueServer: c.Services[1].cluster.keyValue}
+		w := watcher{host: c.Services[1].cluster.host}
 		if _, err := w.next(c.Ctx); err != nil || w.events[0].Value != nil {
 			c.Errorf("%v; a watcher keeps %d bytes of a value that may be overwritten", err, len(w.events[0].Value))
 		}
@@ -172,7 +172,7 @@ func TestAWatchEndsIfItsChangesCantBeSent(t *testing.T) {
 		watch := func(stalled bool, sendErr error) *watchStream {
 			return recordStream(c, func(s *watchStream) error {
 				s.stalled, s.sendErr = stalled, sendErr
-				return c.Services[1].cluster.keyValue.Watch(&api.WatchRequest{}, s)
+				return c.Services[1].cluster.host.Watch(&api.WatchRequest{}, s)
 			})
 		}
 		broken, slow := watch(false, errors.New("broken")), watch(true, nil)

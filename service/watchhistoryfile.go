@@ -63,11 +63,11 @@ func decodeEvents(content []byte, seed uint32) *savedWatchHistory {
 }
 
 // events is [kv.Store.Events] with the saved events in front of the store's. It runs in the server's goroutine.
-func (k *keyValueServer) events(into []kv.Event, after uint64, limit int) ([]kv.Event, error) {
-	into, err := k.machine.store.Events(into, after, limit)
+func (h *host) events(into []kv.Event, after uint64, limit int) ([]kv.Event, error) {
+	into, err := h.store().store.Events(into, after, limit)
 	forgotten, is := errors.AsType[*kv.CompactedError](err)
-	saved := k.savedHistory.Load()
-	if !is || saved == nil || saved.cluster != k.clusterID.Load() {
+	saved := h.savedHistory.Load()
+	if !is || saved == nil || saved.cluster != h.clusterID.Load() {
 		return into, err
 	}
 	first := saved.events[0].Revision
@@ -79,24 +79,27 @@ func (k *keyValueServer) events(into []kv.Event, after uint64, limit int) ([]kv.
 	}
 	missing := saved.events[after+1-first : forgotten.Oldest+1-first]
 	missing = missing[:min(limit, len(missing))]
-	return k.machine.store.Events(append(into, missing...), forgotten.Oldest, limit-len(missing))
+	return h.store().store.Events(append(into, missing...), forgotten.Oldest, limit-len(missing))
 }
 
 // dropSavedEvents frees the saved events once the store remembers as many newer ones.
-func (k *keyValueServer) dropSavedEvents(remembered int) {
-	if saved := k.savedHistory.Load(); saved != nil && k.machine.view().Revision() > saved.events[len(saved.events)-1].Revision+uint64(remembered) {
-		k.savedHistory.Store(nil)
+func (h *host) dropSavedEvents(remembered int) {
+	if saved := h.savedHistory.Load(); saved != nil && h.machine.view().Revision() > saved.events[len(saved.events)-1].Revision+uint64(remembered) {
+		h.savedHistory.Store(nil)
 	}
 }
 
 // saveEvents writes the file after the server has ended.
-func (k *keyValueServer) saveEvents(directory *datadir.Directory, remembered int) error {
-	revision := k.machine.view().Revision()
-	events, err := k.events(nil, revision-min(revision, uint64(remembered)), remembered)
-	if forgotten, is := errors.AsType[*kv.CompactedError](err); is {
-		events, _ = k.events(nil, forgotten.Oldest, remembered) // these are remembered
+func (h *host) saveEvents(directory *datadir.Directory, remembered int) error {
+	revision := h.machine.view().Revision()
+	if revision == 0 { // No key has changed, or the machine has no keys.
+		return nil
 	}
-	message := &api.WatchResponse{Cluster: k.clusterID.Load(), Events: latestEvents(events, savedEventsBytesMax)}
+	events, err := h.events(nil, revision-min(revision, uint64(remembered)), remembered)
+	if forgotten, is := errors.AsType[*kv.CompactedError](err); is {
+		events, _ = h.events(nil, forgotten.Oldest, remembered) // these are remembered
+	}
+	message := &api.WatchResponse{Cluster: h.clusterID.Load(), Events: latestEvents(events, savedEventsBytesMax)}
 	if len(events) == 0 || message.GetCluster() == 0 {
 		return nil
 	}

@@ -27,7 +27,7 @@ import (
 func putKeys(t *testing.T, s *Service, keys ...string) {
 	t.Helper()
 	for _, key := range keys {
-		if _, err := s.cluster.keyValue.Put(t.Context(), &api.PutRequest{Key: key}); err != nil {
+		if _, err := s.cluster.host.Put(t.Context(), &api.PutRequest{Key: key}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -36,10 +36,10 @@ func putKeys(t *testing.T, s *Service, keys ...string) {
 // watchedKeys returns the keys of the changes after a revision up to the present one, or the reason of a refusal.
 func watchedKeys(t *testing.T, s *Service, prefix string, after uint64) (keys []string, reason string) {
 	t.Helper()
-	present := s.cluster.keyValue.machine.view().Revision()
+	present := s.cluster.host.machine.view().Revision()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	err := s.cluster.keyValue.watch(ctx, &api.WatchRequest{Prefix: prefix, After: &after}, false, func(r *api.WatchResponse) error {
+	err := s.cluster.host.watch(ctx, &api.WatchRequest{Prefix: prefix, After: &after}, false, func(r *api.WatchResponse) error {
 		for _, event := range r.GetEvents() {
 			keys = append(keys, event.GetItem().GetKey())
 		}
@@ -134,12 +134,12 @@ func TestAWatcherCatchesUpWithoutWaitingForFurtherChanges(t *testing.T) {
 	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
 	var writers sync.WaitGroup
 	for range 2*watchBatchEvents + 1 {
-		writers.Go(func() { _, _ = s.cluster.keyValue.Put(t.Context(), &api.PutRequest{Key: "other"}) })
+		writers.Go(func() { _, _ = s.cluster.host.Put(t.Context(), &api.PutRequest{Key: "other"}) })
 	}
 	writers.Wait()
 	putKeys(t, s, "mine")
-	w, responses := watcher{keyValueServer: s.cluster.keyValue, prefix: "mine"}, make(chan *api.WatchResponse, 2)
-	w.keyValueServer = &keyValueServer{server: w.server, machine: w.machine, ended: closedChannel()} // so that the watcher ends once it waits
+	w, responses := watcher{host: s.cluster.host, prefix: "mine"}, make(chan *api.WatchResponse, 2)
+	w.host = &host{server: w.server, machine: w.machine, ended: closedChannel()} // so that the watcher ends once it waits
 	if _ = w.run(t.Context(), responses, nil); w.matched == 0 {
 		t.Errorf("the watcher waits at revision %d", w.after)
 	}
@@ -182,7 +182,7 @@ func savedRevisions(cluster, first, last uint64) *savedWatchHistory {
 }
 
 // storeAtRevision returns a store of cluster 7 that remembers some of its changes.
-func storeAtRevision(revision, remembered int) *keyValueServer {
+func storeAtRevision(revision, remembered int) *host {
 	k := unreplicatedStore(remembered)
 	for range revision {
 		k.storeDirectly("key", nil)
@@ -243,7 +243,7 @@ func TestTheFileOfEventsHoldsTheLatestChangesThatAreRemembered(t *testing.T) {
 	unknown := storeAtRevision(2, 4)
 	unknown.clusterID.Store(0)
 	for name, c := range map[string]struct {
-		store       *keyValueServer
+		store       *host
 		remembered  int
 		first, last uint64 // 0: there is no file
 	}{

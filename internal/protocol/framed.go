@@ -1,8 +1,13 @@
 package protocol
 
-// Framed marks the state machines of package service, whose commands begin with a header, and the requests that have
-// that header: as part of the context of Propose, or of a call's user data. It is here so that packages server and
-// service export nothing for it.
+import (
+	"context"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// Framed marks the state machines of package service, whose commands begin with a header, and the user data of the calls
+// that have that header. It is here so that packages server and service export nothing for it.
 type Framed struct{}
 
 func (Framed) framed() {}
@@ -22,4 +27,17 @@ func (Custom) custom() {}
 func IsCustom(value any) bool {
 	_, is := value.(interface{ custom() })
 	return is
+}
+
+// An OwnedServer is a server as only its service sees it. Each request names what the service has checked before.
+type OwnedServer interface {
+	// Propose is that of the server for a command with a header. Unless the term is 0, it is refused in any other.
+	Propose(ctx context.Context, command []byte, term raft.Term) ([]byte, error)
+	// Change is that of the server. It is refused if the members have changed after the entry that the caller has seen.
+	Change(ctx context.Context, c *raft.Configuration, seen raft.Index) error
+}
+
+// An Owner is a state machine that is given the server that runs it.
+type Owner interface {
+	Own(server OwnedServer)
 }

@@ -17,7 +17,7 @@ import (
 )
 
 func TestCommandsBeyondTheLimitForPendingOnesAreRefused(t *testing.T) {
-	var k keyValueServer
+	k := unreplicatedStore(1)
 	k.clusterID.Store(1)
 	k.pendingBytes.Store(pendingBytesMax)
 	_, err := k.Put(t.Context(), &api.PutRequest{Key: "key"})
@@ -26,17 +26,9 @@ func TestCommandsBeyondTheLimitForPendingOnesAreRefused(t *testing.T) {
 	}
 }
 
-func TestPendingCommandsMayFillTheirLimitExactly(t *testing.T) {
-	var k keyValueServer
-	k.pendingBytes.Store(pendingBytesMax - 1)
-	if first, second := k.addPending([]byte{1}), k.addPending([]byte{1}); !first || second {
-		t.Errorf("got %v and %v", first, second)
-	}
-}
-
 func TestARequestWaitsWhile4096OthersAreAtTheServer(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
-		k := c.Services[1].cluster.keyValue
+		k := c.Services[1].cluster.host
 		for range requestsMax {
 			k.acquire(c.Ctx)
 		}
@@ -58,7 +50,7 @@ func TestARequestWaitsWhile4096OthersAreAtTheServer(t *testing.T) {
 
 func TestAServerThatAwaitsVotersServesReadsOnceItHasACluster(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
-		k := c.Services[1].cluster.keyValue
+		k := c.Services[1].cluster.host
 		k.clusterID.Store(0) // as before the first request
 		k.awaitsVoters.Store(true)
 		expectExchanges(c, 1, []httpExchange{{"GET /v1/keys", "", 200, ""}})
@@ -68,9 +60,9 @@ func TestAServerThatAwaitsVotersServesReadsOnceItHasACluster(t *testing.T) {
 func TestOnlyALeaderCanTellThatARestoreHasNotEnded(t *testing.T) {
 	WithCluster(t, 2, nil, func(c *VirtualCluster) {
 		id := c.Leader()
-		k := c.Services[id].cluster.keyValue
+		k := c.Services[id].cluster.host
 		k.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 9})
-		if _, err := k.write(c.Ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: "a"}}}); err != nil {
+		if _, err := k.write(c.Ctx, restoreOperation{swapOperation: swapOperation{&api.CompareAndSwapRequest{Key: "a"}}}); err != nil {
 			c.Error(err)
 		}
 		expectExchanges(c, id, []httpExchange{{"GET /v1/keys/a", "", 503, "RESTORING|has 1 of 9 keys"}})
@@ -82,7 +74,7 @@ func TestOnlyALeaderCanTellThatARestoreHasNotEnded(t *testing.T) {
 func TestAFollowerServesAReadByLeaseAsALinearizableOne(t *testing.T) {
 	WithCluster(t, 2, nil, func(c *VirtualCluster) {
 		id := c.Follower()
-		k := c.Services[id].cluster.keyValue
+		k := c.Services[id].cluster.host
 		if _, err := k.Get(c.Ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_LEASE}); err != nil {
 			c.Error(err)
 		}
@@ -113,7 +105,7 @@ func TestALeaderThatAllowsLeasesServesAReadByLease(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for served := 0; served < 3; { // the first may come before the lease
-		if _, err := s.cluster.keyValue.Get(ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_LEASE}); err == nil {
+		if _, err := s.cluster.host.Get(ctx, &api.GetRequest{Key: "a", Freshness: api.Freshness_LEASE}); err == nil {
 			served++
 		} else if pause(ctx, time.Millisecond) != nil {
 			t.Fatal(err)

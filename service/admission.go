@@ -1,0 +1,157 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+)
+
+// This file is the one place where a request is admitted or refused. A request states its [demand], the host gathers
+// the [conditions], and [refusalOf] decides. A new reason to refuse is a field and a case here.
+
+// A machineKind says which state machine a request is for, or a server runs.
+type machineKind int
+
+const (
+	anyKind machineKind = iota
+	storeKind
+	customKind
+)
+
+// A demand is what a request needs of the host.
+type demand struct {
+	machine machineKind
+	invalid error // why the request can't be served in any state
+
+	command []byte // that it proposes; nil: none
+	write   write  // that the command encodes; nil: it opens a session, or there is none
+	bytes   int    // by about how much the write can make the store grow
+}
+
+// conditions are the state of a host at the moment of a request.
+type conditions struct {
+	machine      machineKind
+	awaitsVoters bool  // the cluster has begun with one voter, and too few have joined it
+	restoring    error // says how far the restore is that the cluster waits for
+	isRestored   bool  // the cluster was created for a backup
+	closing      bool  // the last snapshot of a custom machine would lack another command
+
+	pending       int64 // bytes of other commands whose outcome is not known yet
+	stored, quota int64 // bytes; a quota of 0 is none
+
+	// These cost a lookup, and are known only if the host is closing, or [demand.mayExceedQuota].
+	grows     bool  // the write stores a new or a longer value
+	notLeader error // names the leader, unless this server leads
+}
+
+// refusalOf returns why a request is refused, or nil. Faults of the request itself come first, so that a client does not
+// wait in vain.
+func refusalOf(d *demand, c *conditions) error {
+	if err := checkMachine(d.machine, c.machine); err != nil {
+		return err
+	}
+	switch _, restores := d.write.(restoreOperation); {
+	case d.invalid != nil:
+		return d.invalid
+	case c.awaitsVoters && d.write != nil:
+		return awaitingVoters()
+	case c.restoring != nil && !restores:
+		return c.restoring
+	case d.command == nil:
+		return nil
+	case c.isRestored && d.hasUnencodedSession():
+		// A restored cluster assigns no such numbers. This one is of the original, whose commands may be in the backup.
+		return noSuchSession(d.write.GetSession())
+	case d.mayExceedQuota(c) && c.grows:
+		// Only the leader's quota counts, and only before it proposes. So members with different ones apply the same log.
+		return cmp.Or(c.notLeader, quotaRefusal(d, c))
+	case c.closing:
+		return cmp.Or(c.notLeader, clientError(&server.Error{Err: server.ErrClosed}))
+	case c.pending+int64(len(d.command)) > pendingBytesMax:
+		return refuse(protocol.Busy, fmt.Sprintf("commands of more than %d bytes are pending", pendingBytesMax))
+	}
+	return nil
+}
+
+func (d *demand) hasUnencodedSession() bool {
+	return d.write != nil && d.write.GetSession() != nil && !isEncoded(d.write.GetSession().GetId())
+}
+
+func (d *demand) mayExceedQuota(c *conditions) bool {
+	return c.quota > 0 && c.stored+c.pending+int64(d.bytes) > c.quota
+}
+
+func quotaRefusal(d *demand, c *conditions) error {
+	if c.stored+int64(d.bytes) <= c.quota {
+		return refuse(protocol.Busy, "with the commands that are pending, the store may exceed its quota")
+	}
+	return refuse(protocol.QuotaExceeded, fmt.Sprintf("the store holds %d bytes, and its quota is %d: "+
+		"raise the servers' setting quota-bytes, or delete keys unless a restore is in progress", c.stored, c.quota))
+}
+
+// checkMachine returns an error if a server does not run the kind of machine that is wanted.
+func checkMachine(wanted, own machineKind) error {
+	switch {
+	case wanted == anyKind || wanted == own:
+		return nil
+	case own == storeKind:
+		return refuse(protocol.WrongMachine, "this server runs the key-value store, not a program's own state machine")
+	}
+	return refuse(protocol.WrongMachine, "this server runs a program's own state machine, not the key-value store")
+}
+
+// awaitingVoters returns the error of a server with [Config.Members] that is not ready yet. Unlike NO_CLUSTER it passes, so
+// clients try again.
+func awaitingVoters() error {
+	return refuse(protocol.NoLeader, "this server is joining its cluster, or waits for other members to join")
+}
+
+// admit returns why a request is refused now, or nil. An admitted command is pending until the caller calls
+// removePending. The caller has called [host.cluster].
+func (h *host) admit(d *demand) error {
+	// The command is counted first, so that Close either sees it or has it refused.
+	own := int64(len(d.command))
+	pending := h.pendingBytes.Add(own) - own
+	c := conditions{
+		machine: h.machine.kind(), awaitsVoters: h.awaitsVoters.Load(), closing: h.closing.Load(),
+		restoring: h.checkRestored(), isRestored: h.restoreRecord() != nil,
+		pending: pending, stored: h.machine.storedBytes(), quota: h.quota,
+	}
+	c.grows = d.write != nil && d.mayExceedQuota(&c) && growsStore(d.write, h.machine.view())
+	if c.grows || c.closing && d.command != nil {
+		status, err := h.server.Status(context.Background())
+		if c.notLeader = clientError(err); err == nil && status.Role != raft.Leader {
+			c.notLeader = notLeaderError(&status)
+		}
+	}
+	err := refusalOf(d, &c)
+	if err != nil {
+		h.removePending(d.command)
+	}
+	return err
+}
+
+func (h *host) removePending(command []byte) { h.pendingBytes.Add(-int64(len(command))) }
+
+// awaitAdmission is admit for a caller that can wait. A server that lags behind may not know yet that a restore has ended.
+func (h *host) awaitAdmission(ctx context.Context, d demand) error {
+	_, noCluster := h.cluster(ctx)
+	d.invalid = cmp.Or(d.invalid, noCluster)
+	err := h.admit(&d)
+	if err == nil {
+		return nil
+	}
+	if reason, _ := errorinfo.Reason(err); reason != protocol.Restoring {
+		return err
+	}
+	if err := h.readMachine(ctx, api.Freshness_LINEARIZABLE, 0, func() {}); err != nil {
+		return err
+	}
+	return h.admit(&d)
+}

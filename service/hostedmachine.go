@@ -1,0 +1,61 @@
+package service
+
+import (
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+	"github.com/driftless-raft/driftless/statemachine/session"
+)
+
+// A hostedMachine is a state machine with a table of sessions around it: the key-value store, or a program's own.
+type hostedMachine interface {
+	statemachine.Machine
+	kind() machineKind
+	shared() *sessionMachine
+
+	// view returns the machine's keys, and storedBytes what counts towards the quota. A program's own machine has
+	// neither. Any goroutine may call them.
+	view() kv.View
+	storedBytes() int64
+}
+
+// The first byte of a command says whether the rest is for the machine itself, or for the table of sessions around it.
+const (
+	directCommand  = 1
+	sessionCommand = 2
+)
+
+// A sessionMachine is what all hosted machines have in common. Commands reach the inner machine directly or in a session.
+// A snapshot holds both.
+type sessionMachine struct {
+	session.Machine
+	inner  statemachine.Machine
+	reused reusedNumbers
+	server protocol.OwnedServer
+}
+
+func (m *sessionMachine) shared() *sessionMachine { return m }
+
+// Own implements [protocol.Owner].
+func (m *sessionMachine) Own(server protocol.OwnedServer) { m.server = server }
+
+// apply applies a command. The inner machine gets the given bytes of it, which may be a copy.
+func (m *sessionMachine) apply(index raft.Index, command, given []byte) (response []byte) {
+	switch {
+	case len(command) > 0 && command[0] == directCommand:
+		response = m.inner.Apply(index, given[1:])
+	case len(command) > 0 && command[0] == sessionCommand:
+		response = m.Apply(index, given[1:])
+	}
+	m.reused.observe(command, response)
+	return response
+}
+
+// Digest implements [statemachine.Digester]. It is 0 if the inner machine keeps none.
+func (m *sessionMachine) Digest() uint64 {
+	if digester, is := m.inner.(statemachine.Digester); is {
+		return digester.Digest()
+	}
+	return 0
+}
