@@ -84,6 +84,8 @@ type ReplayResult struct {
 
 	Specified   *uint64 `json:"specified,omitempty"`   // of a cluster's journals: the number of inputs that the specification explains
 	Unspecified string  `json:"unspecified,omitempty"` // why it could not follow them further
+
+	withoutReads uint64 // of the specified events
 }
 
 // A replayedServer is a server's state at the end of a replay.

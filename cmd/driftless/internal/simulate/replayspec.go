@@ -13,7 +13,7 @@ func (r *ReplayResult) checkSpecification(journals []string) error {
 		return nil
 	}
 	verdict, err := refinement.CheckJournals(journals)
-	r.Specified, r.Unspecified = &verdict.Explained, verdict.Incomplete
+	r.Specified, r.Unspecified, r.withoutReads = &verdict.Explained, verdict.Incomplete, verdict.WithoutReads
 	if verdict.Refused != "" {
 		r.Rule, r.What = "refinement", verdict.Refused
 	}
@@ -29,5 +29,9 @@ func (r *ReplayResult) writeSpecification(out io.Writer) {
 		fmt.Fprintf(out, "specification: followed by %d events; the others can't be checked, because %s\n", *r.Specified, r.Unspecified)
 	default:
 		fmt.Fprintf(out, "specification: followed by all %d events\n", *r.Specified)
+	}
+	if r.withoutReads > 0 {
+		fmt.Fprintf(out, "specification: reads are not checked in the last %d events, because a recording lacks messages\n",
+			r.withoutReads)
 	}
 }
