@@ -20,7 +20,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/driftless-raft/driftless/admin"
-	"github.com/driftless-raft/driftless/internal/surface"
+	"github.com/driftless-raft/driftless/internal/checks/surface"
 )
 
 // text is a string literal's, or empty.

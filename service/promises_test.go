@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/surface"
+	"github.com/driftless-raft/driftless/internal/checks/surface"
 )
 
 func TestErrorsKeepTheirPromises(t *testing.T) {

@@ -1,7 +1,7 @@
 package trace
 
 // listedCores are the cores of raft/CHANGES.md, the oldest first. The list is written by
-// `go test ./internal/laws -run Core -update`.
+// `go test ./internal/checks/laws -run Core -update`.
 var listedCores = []listedCore{
 	{"1d665c0c966c3ca1", ""},
 	{"5cf44aa2eb60adb9", "the peer to ask for a lost body was drawn by tossing coins, so the last of many servers was hardly ever asked, and a repair that only it could do took too long"},

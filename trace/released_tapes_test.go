@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/released"
+	"github.com/driftless-raft/driftless/internal/checks/released"
 	"github.com/driftless-raft/driftless/sim"
 	"github.com/driftless-raft/driftless/trace"
 )

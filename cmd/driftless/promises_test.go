@@ -17,7 +17,7 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/serve"
-	"github.com/driftless-raft/driftless/internal/surface"
+	"github.com/driftless-raft/driftless/internal/checks/surface"
 )
 
 // promisedBy lists what can be typed, hidden commands included: scripts that complete a command
@@ -160,7 +160,7 @@ func TestTheCommandLineKeepsItsPromises(t *testing.T) {
 
 // What has been typed, and written into scripts and files, since 0.6.0 is understood.
 func TestCommandLinesOfEarlierReleasesMakeSense(t *testing.T) {
-	released, err := filepath.Abs("../../internal/surface/testdata/0.6.0")
+	released, err := filepath.Abs("../../internal/checks/surface/testdata/0.6.0")
 	if err != nil {
 		t.Fatal(err)
 	}

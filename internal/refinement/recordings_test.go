@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/checks/released"
 	"github.com/driftless-raft/driftless/internal/journaltest"
 	"github.com/driftless-raft/driftless/internal/refinement"
-	"github.com/driftless-raft/driftless/internal/released"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
 	"github.com/driftless-raft/driftless/trace"

@@ -48,7 +48,7 @@ func TestBreaksInACopyOfAReleaseAreFound(t *testing.T) {
 	}
 	must(c.old.checkOut(t.Context(), repository, t.TempDir()))
 	must(c.new.checkOut(t.Context(), repository, t.TempDir()))
-	for _, folder := range []string{apidiffFolder, "internal/released/testdata/0.7.0"} {
+	for _, folder := range []string{apidiffFolder, "internal/checks/released/testdata/0.7.0"} {
 		must(os.CopyFS(filepath.Join(c.new.source, folder), os.DirFS(filepath.Join(repository, folder))))
 	}
 	for _, b := range breaks {

@@ -46,7 +46,7 @@ func (t *comparison) writeManualFiles(ctx context.Context, settings string) (_ *
 		return nil, err
 	}
 	// The program writes a tape only of a seed that fails, and a release has none.
-	f.tape, err = readCompressed(filepath.Join(t.new.source, "internal/released/testdata", t.old.name, "played.tape.gz"))
+	f.tape, err = readCompressed(filepath.Join(t.new.source, "internal/checks/released/testdata", t.old.name, "played.tape.gz"))
 	return f, err
 }
 

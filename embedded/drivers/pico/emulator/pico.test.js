@@ -78,7 +78,7 @@ for (const program of ['./embedded/proof/core', './embedded/proof/server']) {
 }
 
 test('a Pico resumes with the flash that 0.6.0 has written', () => {
-	const sample = join(root, 'internal/released/testdata/0.6.0/board');
+	const sample = join(root, 'internal/checks/released/testdata/0.6.0/board');
 	const image = gunzipSync(readFileSync(`${sample}.img.gz`));
 	/** @type {{Said: string[]}} */
 	const { Said: said } = JSON.parse(readFileSync(`${sample}.json`, 'utf8'));

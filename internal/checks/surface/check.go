@@ -48,7 +48,7 @@ func packageDirectory(t testing.TB) string {
 	at, err := os.Getwd()
 	for err == nil {
 		if _, missing := os.Stat(filepath.Join(at, "go.mod")); missing == nil {
-			return filepath.Join(at, "internal", "surface")
+			return filepath.Join(at, "internal", "checks", "surface")
 		}
 		if filepath.Dir(at) == at {
 			err = errors.New("there is no go.mod above")
@@ -176,12 +176,12 @@ func (p Promises) violations(released []release, next Promises) []string {
 			complain(line(name, meaning), "is promised since release %s, and is now %s: programs that use it break. "+
 				"Bring it back, and give what is new a name of its own. If no program can notice, see package surface", first, now)
 		case isListed:
-			complain(line(name, listed), "is in next, was never released, and is not so any more: go generate ./internal/surface")
+			complain(line(name, listed), "is in next, was never released, and is not so any more: go generate ./internal/checks/surface")
 		case first != "":
 			complain(line(name, now), "asks less of programs than release %s did, and every later release will have to keep that. "+
-				"If it is meant: go generate ./internal/surface", first)
+				"If it is meant: go generate ./internal/checks/surface", first)
 		default:
-			complain(line(name, now), "is new, and every later release will have to keep it. If it is meant: go generate ./internal/surface")
+			complain(line(name, now), "is new, and every later release will have to keep it. If it is meant: go generate ./internal/checks/surface")
 		}
 	}
 	return found

@@ -19,14 +19,14 @@ import (
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
-var languages = flag.Bool("languages", false, "run the clients in other languages, and nginx; internal/manualtest/install installs their tools")
+var languages = flag.Bool("languages", false, "run the clients in other languages, and nginx; internal/checks/manualtest/install installs their tools")
 
 const jars = "/usr/share/java/{grpc-{api,core,context,netty,protobuf,protobuf-lite,stub},protobuf,guava,perfmark-api,geronimo-annotation-1.3-spec," +
 	"netty-{buffer,codec,codec-http,codec-http2,codec-socks,common,handler,handler-proxy,resolver,transport,transport-native-unix-common}}.jar"
 
 func TestClientsInOtherLanguagesWriteExactlyOnce(t *testing.T) {
 	if !*languages {
-		t.Skip("needs Node, Python and Java: internal/manualtest/install, and then -languages")
+		t.Skip("needs Node, Python and Java: internal/checks/manualtest/install, and then -languages")
 	}
 	files, _ := readPage(t, "languages.md")
 	for name, script := range map[string]string{
@@ -114,7 +114,7 @@ func lossyProxy(t *testing.T, target string, lost *atomic.Int64) string {
 
 func TestAQuietWatchPassesThroughNginx(t *testing.T) {
 	if !*languages {
-		t.Skip("needs nginx: internal/manualtest/install, and then -languages")
+		t.Skip("needs nginx: internal/checks/manualtest/install, and then -languages")
 	}
 	c, folder := servicetest.StartCluster(t, nil, nil), t.TempDir()
 	writeFile(t, folder, "nginx.conf", fmt.Sprintf(`daemon off; master_process off; pid pid; events {}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/surface"
+	"github.com/driftless-raft/driftless/internal/checks/surface"
 )
 
 // comments are the comments of the packages that programs outside of this repository can import,

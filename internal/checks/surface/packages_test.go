@@ -26,7 +26,7 @@ var update = flag.Bool("update", false, "promise what is new")
 
 const (
 	modulePath = "github.com/driftless-raft/driftless/"
-	root       = "../.."
+	root       = "../../.."
 )
 
 // A goPackage is what the go command says of a package.

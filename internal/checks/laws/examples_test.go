@@ -51,7 +51,7 @@ func exampleViolations(t *testing.T, files, without map[string]string) []string 
 		case path.Base(name) == "example_test.go":
 			shown[folder] = slices.ContainsFunc(doc.Examples(file), isFirst)
 		case strings.HasSuffix(name, "_test.go"), strings.Contains("/"+name, "/internal/"):
-		case file.Name.Name != "main" && !ast.IsGenerated(file):
+		case file.Name.Name != "main" && !ast.IsGenerated(file) && name != "doc.go": // The root has no code.
 			public[folder] = true
 		}
 	}

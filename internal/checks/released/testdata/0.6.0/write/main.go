@@ -1,4 +1,4 @@
-// Command write makes the samples of release 0.6.0. internal/released/make copies it into a release's
+// Command write makes the samples of release 0.6.0. internal/checks/released/make copies it into a release's
 // sources and builds it there, together with the files that later releases add.
 //
 //	write DRIFTLESS OUT    # all but the flash of boards; DRIFTLESS is the release's program
@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/released"
+	"github.com/driftless-raft/driftless/internal/checks/released"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )

@@ -9,7 +9,7 @@
 //
 //   - what came since is in next, and is written by
 //
-//     go generate ./internal/surface
+//     go generate ./internal/checks/surface
 //
 //     The test fails until a new line is there: it will have to be kept.
 //
@@ -33,4 +33,4 @@
 // These programs and the list of the module adapters are checked only with -tags slow.
 package surface
 
-//go:generate go test -tags slow ../../admin ../../cmd/driftless ../../service . -run Promises$ -update
+//go:generate go test -tags slow ../../../admin ../../../cmd/driftless ../../../service . -run Promises$ -update

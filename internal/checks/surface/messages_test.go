@@ -94,7 +94,7 @@ func TestGRPCKeepsItsPromises(t *testing.T) {
 func TestVariablesKeepTheirPromises(t *testing.T) {
 	m, p := compile(t), Promises{}
 	folders := []string{"client", "internal/contexts", "simtest"}
-	commands, err := os.ReadDir("../../cmd/driftless/internal")
+	commands, err := os.ReadDir("../../../cmd/driftless/internal")
 	if err != nil {
 		t.Fatal(err)
 	}

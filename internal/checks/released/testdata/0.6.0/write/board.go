@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/driftless-raft/driftless/embedded/application"
-	"github.com/driftless-raft/driftless/internal/released"
+	"github.com/driftless-raft/driftless/internal/checks/released"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/flash"
 	"github.com/driftless-raft/driftless/statemachine/register"

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/released"
+	"github.com/driftless-raft/driftless/internal/checks/released"
 )
 
 // The ports are below those that systems give to whoever connects, for they stay in the log.
