@@ -1,5 +1,5 @@
-// Package memnet is a network in memory, for tests and simulation. It behaves as TCP does towards a program, on links that
-// can be cut, slow or narrow. Addresses are a host and a port, and no name is resolved.
+// Package memnet is a network in memory, for tests and simulation. It behaves as TCP does towards a program, on links
+// that can be cut, slow or narrow. Addresses are a host and a port, and no name is resolved.
 //
 // Invariants:
 //
@@ -18,7 +18,8 @@ import (
 // A Dialer connects to an address.
 type Dialer = func(ctx context.Context, address string) (net.Conn, error)
 
-// A Network connects hosts. Its methods may be called by any goroutine. Its fields are optional, and set before its use.
+// A Network connects hosts. Its methods may be called by any goroutine. Its fields are optional, and set before its
+// use.
 type Network struct {
 	// Latency sees all data that is sent from one address to another, and returns how long it takes on a sound link.
 	// It must not call the network.

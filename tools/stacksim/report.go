@@ -89,13 +89,13 @@ func (r *report) failureOf(one *run) *failure {
 	v := one.Violation
 	f := &failure{one.plan.Seed, v.Rule, v.What, v.At.Seconds(), []string{}, r.options.replay(one.plan, v.Rule)}
 	for _, planned := range one.plan.Faults {
-		line := planned.String()
+		hit := ""
 		for _, injected := range one.Injections {
 			if injected.Number == planned.Number {
-				line += fmt.Sprintf(": %s, from %.3f s", strings.Join(injected.Hosts, " "), injected.Began.Seconds())
+				hit = fmt.Sprintf(": %s, from %.3f s", strings.Join(injected.Hosts, " "), injected.Began.Seconds())
 			}
 		}
-		f.Plan = append(f.Plan, line)
+		f.Plan = append(f.Plan, planned.String()+hit)
 	}
 	return f
 }

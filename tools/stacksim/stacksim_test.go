@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +15,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
@@ -119,5 +123,20 @@ func TestCoverageCountsTheStatementsOfTheProductOnly(t *testing.T) {
 		"m/client/b.go:1.1,2.2 1 0\nm/worker/main.go:1.1,2.2 9 1\n")
 	if want := map[string]float64{"server": 66.6, "client": 0, "all": 50}; !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestAWorkerThatNeverEndsIsStoppedAndReported(t *testing.T) {
+	slow.Test(t)
+	if runtime.GOOS == "windows" {
+		t.Skip("its worker is a shell script")
+	}
+	const script = "#!/bin/sh\ntrap 'exit 2' QUIT\nwhile :; do :; done\n"
+	w := worker{program: filepath.Join(t.TempDir(), "worker"), timeout: 2 * time.Second}
+	if err := os.WriteFile(w.program, []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if r, err := w.run(t.Context(), plan.Plan{}); err != nil || r.Violation.Rule != result.NoSpin {
+		t.Errorf("got %+v and %v, want the rule %s", r, err, result.NoSpin)
 	}
 }

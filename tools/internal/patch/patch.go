@@ -1,4 +1,5 @@
-// Package patch applies unified diffs in memory, for tools that build the repository with a bug in it. It writes no file.
+// Package patch applies unified diffs in memory, for tools that build the repository with a bug in it. It writes no
+// file.
 package patch
 
 import (

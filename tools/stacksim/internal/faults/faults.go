@@ -3,8 +3,8 @@
 // Invariants:
 //
 //   - A fault ends by itself, and leaves nothing to repair.
-//   - Data is destroyed at one server at a time, and only after the last loss was repaired. So no acknowledged write may
-//     be lost, unless the whole cluster is.
+//   - Data is destroyed at one server at a time, and only after the last loss was repaired. So no acknowledged write
+//     may be lost, unless the whole cluster is.
 //   - The operator acts through package operator, as the commands do, and by what the manual says.
 package faults
 

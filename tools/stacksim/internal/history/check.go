@@ -60,7 +60,8 @@ func (c *checker) keys() []string {
 	return slices.Compact(keys)
 }
 
-// checkOneCluster checks that all answers name one cluster, and that no condition on a revision of its predecessor held.
+// checkOneCluster checks that all answers name one cluster, and that no condition on a revision of its predecessor
+// held.
 func (c *checker) checkOneCluster() *result.Violation {
 	var cluster uint64
 	return first(c.answered, func(o *Operation) *result.Violation {

@@ -97,8 +97,8 @@ func (o *Operation) writes() bool { return o.Input.Kind != linearizability.Get }
 
 func (o *Operation) String() string {
 	did := fmt.Sprintf("at key %s %s", o.Key, linearizability.Key.Describe(o.Input, o.Output, o.outcome != Answered))
-	if o.Page != nil {
-		did = fmt.Sprintf("read %d keys with prefix %q at revision %d", len(o.Page.Items), o.Page.Prefix, o.Page.Revision)
+	if p := o.Page; p != nil {
+		did = fmt.Sprintf("read %d keys with prefix %q at revision %d", len(p.Items), p.Prefix, p.Revision)
 	}
 	if o.err != nil {
 		did += fmt.Sprintf(" (%s: %v)", o.outcome, o.err)

@@ -1,5 +1,5 @@
-// Package overlay edits copies of a few files of Go, so that a seed decides all that the runtime leaves to chance. The go
-// command takes the copies with its option -overlay.
+// Package overlay edits copies of a few files of Go, so that a seed decides all that the runtime leaves to chance. The
+// go command takes the copies with its option -overlay.
 //
 // Invariants:
 //

@@ -25,13 +25,13 @@ func Draw(seed uint64) Plan {
 	p.Load = Load{
 		Keys:       OneOf(random, 2, 4, 8, 40),
 		ValueBytes: OneOf(random, 100, 100, 5_000, 5_000, 40_000, 400_000),
-		Think:      OneOf[time.Duration](random, 300, 600, 1000, 4000) * time.Millisecond,
+		Think:      time.Duration(OneOf(random, 300, 600, 1000, 4000)) * time.Millisecond,
 	}
 	p.Timing = Timing{
-		Network:      OneOf[time.Duration](random, 200, 1000, 5000) * time.Microsecond,
-		Sync:         OneOf[time.Duration](random, 200, 2000, 8000) * time.Microsecond,
+		Network:      time.Duration(OneOf(random, 200, 1000, 5000)) * time.Microsecond,
+		Sync:         time.Duration(OneOf(random, 200, 2000, 8000)) * time.Microsecond,
 		DelayOneIn:   OneOf(random, 0, 100, 300, 2000),
-		DelayMax:     OneOf[time.Duration](random, 1, 5, 20) * time.Millisecond,
+		DelayMax:     time.Duration(OneOf(random, 1, 5, 20)) * time.Millisecond,
 		FaultsAtOnce: random.IntN(3) == 0,
 	}
 	mix := drawMix(random, &p.Cluster)

@@ -16,7 +16,8 @@ import (
 // A Plan is all that decides a run.
 type Plan struct {
 	Seed uint64
-	// Schedule chooses among the runs with the same faults. They differ in requests, delays and the order of goroutines.
+	// Schedule chooses among the runs with the same faults. They differ in requests, delays and the order of
+	// goroutines.
 	Schedule uint64
 	Cluster  Cluster
 	Load     Load

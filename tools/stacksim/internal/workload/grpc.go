@@ -22,7 +22,8 @@ func (t grpcTransport) withMetadata(ctx context.Context, to destination) context
 		ctx = metadata.AppendToOutgoingContext(ctx, protocol.ClusterMetadata, fmt.Sprintf("%016x", to.cluster))
 	}
 	if rand.N(2) == 0 {
-		ctx = metadata.AppendToOutgoingContext(ctx, protocol.ForMetadata, seeded.OneOf("leader", "leader", t.anyServer()))
+		receiver := seeded.OneOf("leader", "leader", t.anyServer())
+		ctx = metadata.AppendToOutgoingContext(ctx, protocol.ForMetadata, receiver)
 	}
 	return ctx
 }

@@ -43,6 +43,8 @@ func (l *Workload) newRequest(caller string, kind linearizability.KeyKind, key s
 
 func (r *request) setValue(value []byte) { r.value, r.Input.Value = value, history.Label(value) }
 
+func (r *request) pad(count int) { r.setValue(append(r.value, bytes.Repeat([]byte("."), count)...)) }
+
 func (r *request) writes() bool { return r.Input.Kind != linearizability.Get }
 
 func (l *Workload) drawRequest(caller string) *request {
@@ -52,7 +54,7 @@ func (l *Workload) drawRequest(caller string) *request {
 	number := rand.N(load.Keys)
 	r := l.newRequest(caller, kind, prefixes[number%len(prefixes)]+strconv.Itoa(number))
 	if r.value != nil && rand.N(10+load.ValueBytes/10_000) == 0 {
-		r.setValue(append(r.value, bytes.Repeat([]byte("."), rand.N(load.ValueBytes))...))
+		r.pad(rand.N(load.ValueBytes))
 	}
 	if r.writes() {
 		return r

@@ -52,7 +52,8 @@ func isForgotten(err error) bool {
 	return reasonOf(err) == protocol.Forgotten || reasonOf(err) == protocol.TooSlow
 }
 
-// watchViaClient leaves faults to the Go client. Now and then it stops, and continues after its last event a while later.
+// watchViaClient leaves faults to the Go client. Now and then it stops, and continues after its last event a while
+// later.
 func (h *host) watchViaClient(ctx context.Context, page *history.Page, w *history.Watch) error {
 	for {
 		after := client.Page{Revision: w.Reached, Cluster: page.Cluster}
@@ -60,8 +61,10 @@ func (h *host) watchViaClient(ctx context.Context, page *history.Page, w *histor
 			if err != nil {
 				return err
 			}
-			change := history.Change{Revision: e.Revision, Key: e.Key, Value: history.Label(e.Value), Deleted: e.Deleted}
-			if h.world.History.Deliver(w, change); rand.N(100) == 0 {
+			h.world.History.Deliver(w, history.Change{
+				Revision: e.Revision, Key: e.Key, Value: history.Label(e.Value), Deleted: e.Deleted,
+			})
+			if rand.N(100) == 0 {
 				break
 			}
 		}

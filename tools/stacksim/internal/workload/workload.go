@@ -128,7 +128,7 @@ func (l *Workload) callRarely(ctx context.Context, caller string, via route) {
 
 // drawTimeout lets some callers give up in the middle of a healthy request, and others sit out a fault.
 func drawTimeout() time.Duration {
-	return rand.N(seeded.OneOf[time.Duration](20, 300, 1000, 1000, 3000, 15_000) * time.Millisecond)
+	return rand.N(time.Duration(seeded.OneOf(20, 300, 1000, 1000, 3000, 15_000)) * time.Millisecond)
 }
 
 // perform sends a request, and records it.
@@ -139,6 +139,20 @@ func (l *Workload) perform(ctx context.Context, via route, r *request, timeout t
 	outcome, err := via(ctx, r)
 	l.world.History.Return(r.Operation, outcome, err)
 	return err
+}
+
+// Fill overwrites one key until it has sent some bytes, or a time has passed. Then it tries to delete the key.
+func (l *Workload) Fill(total int, limit time.Duration) {
+	const valueBytes = 100_000
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	key, via := prefixes[1]+"fill", l.hosts[0].viaClient
+	for ; total > 0 && ctx.Err() == nil; total -= valueBytes {
+		r := l.newRequest("filler", linearizability.Put, key)
+		r.pad(valueBytes)
+		_ = l.perform(ctx, via, r, limit) // as in call
+	}
+	_ = l.perform(context.Background(), via, l.newRequest("filler", linearizability.Delete, key), time.Second)
 }
 
 // probeTimeout is the time for one attempt of a request that must succeed in the end.

@@ -16,6 +16,9 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 )
 
+// SegmentBytes is the size of a log's files. It is just enough for the longest command.
+const SegmentBytes = 2 << 20
+
 // OperatorName is in the certificates of the operator and the servers.
 const OperatorName = "operator"
 
@@ -29,7 +32,7 @@ func (p *Process) newConfig() *service.Config {
 		Server: server.Config{
 			Directory: Directory, Address: m.Host + peerPort, Logger: p.logger(), JournalBytes: -1,
 			LeaseReads: cluster.Leases, TrustVMClock: true,
-			Storage: wal.Options{SegmentBytes: 2 << 20, Entries: cluster.LogEntries},
+			Storage: wal.Options{SegmentBytes: SegmentBytes, Entries: cluster.LogEntries},
 		},
 	}
 	if cluster.Journal {

@@ -87,7 +87,8 @@ func (m *Machine) checkMembers(now *server.Status) error {
 	case now.Leader.ID == 0:
 		return fmt.Errorf("%s knows no leader", m.Name)
 	case !now.Settled || len(now.Members) != len(m.world.Members()) || !slices.ContainsFunc(now.Members, isSelf):
-		return fmt.Errorf("%s is %v, and has the members %v, settled: %t", m.Name, now.Identity.Self, now.Members, now.Settled)
+		return fmt.Errorf("%s is %v, and has the members %v, settled: %t",
+			m.Name, now.Identity.Self, now.Members, now.Settled)
 	}
 	return nil
 }

@@ -80,8 +80,8 @@ func (p *Process) serve(aborted context.Context) (err error) {
 	return cmp.Or(<-ended, err)
 }
 
-// RunInProcess runs a task beside the machine's service, as `driftless serve` does, until the process ends or a time has
-// passed. It does nothing if the server does not come up in that time.
+// RunInProcess runs a task beside the machine's service, as `driftless serve` does, until the process ends or a time
+// has passed. It does nothing if the server does not come up in that time.
 func (m *Machine) RunInProcess(limit time.Duration, task func(context.Context, *service.Service, *service.Config)) {
 	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		if p := m.Process; p != nil && p.Service != nil && p.stopped.Err() == nil {

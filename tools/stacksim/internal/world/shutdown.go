@@ -12,7 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// lingerTime is longer than a goroutine or connection may outlive its owner. Package net/http waits before it closes some.
+// lingerTime is longer than a goroutine or connection may outlive its owner. Package net/http waits before it closes
+// some.
 const lingerTime = time.Minute
 
 // CheckIdleAndEqual checks a healthy cluster whose clients have ended.
@@ -78,7 +79,8 @@ func (w *World) ShutDown() {
 	}
 }
 
-// LogStacks adds the stacks of all goroutines to the log, the caller's first. They have addresses, so they are not hashed.
+// LogStacks adds the stacks of all goroutines to the log, the caller's first. They have addresses, so they are not
+// hashed.
 func (w *World) LogStacks() {
 	stacks := make([]byte, 1<<20)
 	_, _ = w.log.Write(stacks[:runtime.Stack(stacks, true)]) // as in Logf

@@ -1,5 +1,5 @@
-// Package world has the machines of a run: each with a disk, a clock, a place in the network, and a real service that is
-// started again whenever it ends. It also keeps the run's log, hash and result.
+// Package world has the machines of a run: each with a disk, a clock, a place in the network, and a real service that
+// is started again whenever it ends. It also keeps the run's log, hash and result.
 //
 // Invariants:
 //
