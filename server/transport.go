@@ -154,7 +154,11 @@ func (m *mainLoop) receive(in *inboundMessage) {
 // observe takes in what a message says besides what the core makes of it.
 func (m *mainLoop) observe(in *inboundMessage) {
 	message := &in.frame.Message
-	m.lastContact[message.From.ID] = m.now
+	// A peer refuses a read because it does not lead this server. If that counted as contact, a removed server would
+	// name its last leader for as long as clients read there.
+	if message.Kind != raft.ReadIndexReply || !message.Reject {
+		m.lastContact[message.From.ID] = m.now
+	}
 	in.sender.directory.observeTerm(message)
 	m.refreshAddresses(in.sender)
 	m.fullPeers.update(message, m.now)

@@ -10,6 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -90,6 +91,18 @@ func TestAServerWithALeaderDoesNotReportItsEarlierRemoval(t *testing.T) {
 		clusterServerOf(c, 2).removed.Store(true)
 		if got, err := clusterServerOf(c, 2).Status(c.Ctx, nil); err != nil || got.GetRemoved() {
 			c.Errorf("%v, %v", got, err)
+		}
+	})
+}
+
+func TestARemovedServerReportsThatAlsoWhileClientsKeepReadingThere(t *testing.T) {
+	withLeader1(t, 3, func(c *VirtualCluster) {
+		mustSucceed(c, errOf(clusterServerOf(c, 1).Remove(c.Ctx, &api.RemoveRequest{Id: 3})))
+		for end := time.Now().Add(3 * monitorInterval); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+			c.Services[3].Server().Read(c.Ctx, raft.Linearizable, func() {})
+		}
+		if got, err := clusterServerOf(c, 3).Status(c.Ctx, nil); !got.GetRemoved() {
+			c.Errorf("got leader %d and %v, want no leader and a report of the removal", got.GetLeader(), err)
 		}
 	})
 }
