@@ -87,7 +87,7 @@ func events(t *testing.T) []*event {
 	t.Helper()
 	var files []string
 	for _, pattern := range []string{
-		"../server/*.go", "../service/*.go", "*.go", "../cmd/driftless/internal/*/*.go",
+		"../server/*.go", "../server/internal/*/*.go", "../service/*.go", "*.go", "../cmd/driftless/internal/*/*.go",
 		"../internal/operator/*.go", "../internal/backups/*.go",
 	} {
 		some, err := filepath.Glob(pattern)

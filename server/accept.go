@@ -68,7 +68,7 @@ func (s *Server) receiveFromPeer(connection net.Conn) error {
 	if err != nil {
 		return err
 	}
-	defer s.loop.history.save() //nolint:errcheck // what the peer has acknowledged meanwhile: it is in memory, too
+	defer s.loop.history.Save() // what the peer has acknowledged meanwhile
 	if err := connection.SetDeadline(time.Time{}); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (s *Server) acceptHandshake(in *bufio.Reader, out io.Writer) (*handshake, e
 		return h, err
 	}
 	if version < peerInfoProtocol {
-		s.loop.history.forgetCount(h.directory)
+		s.loop.history.PeerDowngraded(h.identity.Self)
 		return h, nil
 	}
 	var first inboundMessage
@@ -106,12 +106,12 @@ func (s *Server) acceptHandshake(in *bufio.Reader, out io.Writer) (*handshake, e
 	if h.info, err = decodePeerInfo(first.bytes); err != nil {
 		return nil, err
 	}
-	isLater, err := s.loop.history.acceptHandshake(h)
-	if err != nil {
-		return nil, fmt.Errorf("server %d: %w", h.identity.Self.ID, err)
+	do, accepted := s.loop.history.PeerConnected(h.identity.Self, h.reportedRecord, h.info.Report)
+	if !accepted {
+		return nil, fmt.Errorf("server %d: %w", h.identity.Self.ID, errRestartedSince)
 	}
-	if isLater {
-		_ = s.loop.history.save() // before anything relies on the peer; a full disk is no reason to ignore it
+	if do.Save {
+		s.loop.history.Save() // before anything relies on the peer; a full disk is no reason to ignore it
 	}
 	return h, nil
 }
@@ -134,7 +134,7 @@ func (s *Server) handleFrame(from *handshake, in *inboundMessage) error {
 		inboundMessages.Put(in)
 		return err
 	}
-	if from.senderRestarted() {
+	if s.loop.history.Superseded(from.identity.Self, from.info.Generation) {
 		return fmt.Errorf("server %d: %w", id, errRestartedSince)
 	}
 	if damage := in.frame.Decode(in.bytes); damage != wire.Intact {
@@ -155,12 +155,12 @@ func (s *Server) updatePeerInfo(from *handshake, frame []byte) error {
 	if err != nil {
 		return err
 	}
-	isLater, err := s.loop.history.updatePeer(from.directory, &now)
-	if err != nil {
-		return fmt.Errorf("server %d: %w", from.identity.Self.ID, err)
+	do, accepted := s.loop.history.PeerReported(from.identity.Self, now.Report)
+	if !accepted {
+		return fmt.Errorf("server %d: %w", from.identity.Self.ID, errRestartedSince)
 	}
-	if isLater {
-		s.tasks.Go(func() { _ = s.loop.history.save() })
+	if do.Save {
+		s.tasks.Go(s.loop.history.Save)
 	}
 	return nil
 }
@@ -202,8 +202,7 @@ func (s *Server) replyToHandshake(to io.Writer, h *handshake) (uint16, error) {
 	case version == 0:
 		rest = fmt.Sprintf("this server speaks the protocols %d to %d, not %d to %d", oldestProtocol, newestProtocol, h.oldest, h.newest)
 	default:
-		h.directory = s.loop.history.peer(h.identity.Self)
-		h.reportedRecord = s.loop.history.recordOf(h.directory)
+		h.reportedRecord = s.loop.history.RecordOf(h.identity.Self)
 		rest = s.config.timeouts().encode() + encodePeerRecord(&h.reportedRecord) + s.loop.cloneDetector.encodeFor(h.identity.Self.ID)
 	}
 	if err := writeHandshakeReply(to, own.Self.ID, version, rest); err != nil {
@@ -266,3 +265,6 @@ func (r *refusedPeers) recent(now time.Time) (addresses []string) {
 	}
 	return addresses
 }
+
+// errRestartedSince: only the latest boot of a server counts, be it a restart or a copy.
+var errRestartedSince = errors.New("this server has been started again since, from the same data directory or a copy of it")

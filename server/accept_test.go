@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -17,6 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/wire"
 )
 
@@ -53,7 +53,7 @@ func (s *steppedServer) serveRecorded(failing string, parts ...any) (*bytes.Buff
 }
 
 func infoFrame(bootID, count uint64, index raft.Index) []byte {
-	return (&peerInfo{version: "v2", generation: oldcopy.Generation{BootID: bootID, Count: count}, index: index}).encode()
+	return (&peerInfo{version: "v2", Report: oldcopy.Report{Generation: oldcopy.Generation{BootID: bootID, Count: count}, Index: index}}).encode()
 }
 
 func heartbeatFrame(from raft.ID) []byte {
@@ -103,10 +103,8 @@ func TestAPeersGenerationIsStoredAtOnceAndItsIndexWhenItLeaves(t *testing.T) {
 		stored := func(count uint64, index raft.Index) betweenFrames {
 			return func() {
 				s.sleep(0)
-				var state storedHistory
-				text, _ := new(directoryHistoryFile).read(directoryAt(s.config.Directory))
-				s.equal("the file", json.Unmarshal(text, &state), nil)
-				s.equal("stored", state.Peers, []storedPeer{{ID: 2, Incarnation: 1, BootID: 5, Count: count, Index: index}})
+				want := oldcopy.PeerRecord{Generation: oldcopy.Generation{BootID: 5, Count: count}, Index: index}
+				s.equal("stored", history.Read(s.directory).RecordOf(firstIncarnation(2)), want)
 			}
 		}
 		_, err := s.serveRecorded("", peerHandshake(firstIncarnation(2)).encode(nil),
@@ -121,7 +119,7 @@ func TestAConnectionEndsAtTheFirstThingThatIsWrongWithIt(t *testing.T) {
 		hello, info, beat := peerHandshake(firstIncarnation(2)).encode(nil), infoFrame(5, 1, 0), heartbeatFrame(2)
 		restarted := func(bootID, count uint64) betweenFrames {
 			return func() {
-				_, _ = s.history.updatePeer(s.history.peer(firstIncarnation(2)), &peerInfo{generation: oldcopy.Generation{BootID: bootID, Count: count}})
+				s.history.PeerReported(firstIncarnation(2), oldcopy.Report{Generation: oldcopy.Generation{BootID: bootID, Count: count}})
 			}
 		}
 		restartedSince := "server 2: " + errRestartedSince.Error()

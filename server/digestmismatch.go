@@ -46,7 +46,7 @@ func (m *mainLoop) transferIfUnverified() {
 // recordDispute stores a difference from a peer until a majority confirms this server's data, so that ReadForRecovery can
 // warn of it.
 func (m *mainLoop) recordDispute(differs raft.Index) {
-	before := raft.Index(m.history.disputed.Load())
+	before := m.history.Disputed()
 	disputed := cmp.Or(before, differs)
 	if disputed == 0 {
 		return
@@ -62,8 +62,7 @@ func (m *mainLoop) recordDispute(differs raft.Index) {
 		disputed = 0
 	}
 	if disputed != before {
-		m.history.disputed.Store(uint64(disputed))
-		_ = m.history.save() // if it fails, the next write has it
+		m.history.SetDisputed(disputed)
 	}
 }
 

@@ -47,7 +47,7 @@ func TestAServerWithAFullDiskRemembersTheMarksOfOthers(t *testing.T) {
 		if err := errors.Join(s.copyDisk(), s.start(nil)); err != nil {
 			return err
 		}
-		for h := &witness.server.loop.history; h.recordOf(h.peer(s.member())).Generation != s.server.loop.history.generation(); {
+		for witness.server.loop.history.RecordOf(s.member()).Generation != generationOf(s.server.Server) {
 			time.Sleep(unit)
 		}
 		for _, one := range c.servers {

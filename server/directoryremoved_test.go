@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/storage/wal"
+	"github.com/driftless-raft/driftless/server/internal/history"
 )
 
 func TestAServerWhoseDirectoryWasRemovedStops(t *testing.T) {
@@ -31,27 +31,12 @@ func TestAServerWhoseDirectoryWasEmptiedStops(t *testing.T) {
 func TestAServerWhoseDirectoryWasRenamedContinues(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		s := c.follower(ctx)
-		if err := errors.Join(os.Rename(s.directory(), s.directory()+".moved"), c.proposeFor(ctx, 2*generationInterval)); err != nil {
+		if err := errors.Join(os.Rename(s.directory(), s.directory()+".moved"), c.proposeFor(ctx, 2*history.GenerationInterval)); err != nil {
 			return err
 		}
 		_, err := s.server.Status(ctx)
 		return errors.Join(err, os.Rename(s.directory()+".moved", s.directory()))
 	})
-}
-
-func TestRemovedSegmentsAreNoticed(t *testing.T) {
-	directory := t.TempDir()
-	for _, file := range []wal.File{{Kind: wal.IdentityFile}, {Kind: wal.SnapshotFile, Number: 1}, {Kind: wal.SegmentFile, Number: 1}} {
-		if err := os.WriteFile(filepath.Join(directory, file.String()), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if lacks := lacksSegments(directoryAt(directory)); lacks != (file.Kind != wal.SegmentFile) {
-			t.Errorf("with %v: %v", file, lacks)
-		}
-	}
-	if lacksSegments(directoryAt(directory + ".moved")) {
-		t.Error("a path that leads nowhere proves nothing")
-	}
 }
 
 func expectStopAfter(t *testing.T, remove func(directory string) error) {
@@ -67,7 +52,7 @@ func expectStopAfter(t *testing.T, remove func(directory string) error) {
 		}
 		select {
 		case <-s.server.ended:
-		case <-time.After(3 * generationInterval):
+		case <-time.After(3 * history.GenerationInterval):
 			return errors.New("the server still runs, and can store nothing")
 		}
 		s.up = false

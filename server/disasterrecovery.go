@@ -12,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -70,8 +71,8 @@ func (r recovery) read(path string, machine statemachine.Machine, committed func
 		committed = func() {}
 	}
 	committed = sync.OnceFunc(committed)
-	history, _ := new(directoryHistoryFile).load(directory) // without it there is less to warn of
-	s, to := &RecoveredData{Warning: recordedWarning(directory, &history)}, newReplicatedState(machine)
+	recorded := history.Read(directory) // without it there is less to warn of
+	s, to := &RecoveredData{Warning: recordedWarning(directory, recorded)}, newReplicatedState(machine)
 	if err := to.checkOwner(directory); err != nil {
 		return nil, err
 	}
@@ -93,10 +94,10 @@ func (r recovery) read(path string, machine statemachine.Machine, committed func
 		if err := s.readLog(log, to, committed); err != nil {
 			return nil, fmt.Errorf("server: %s: %w", directory, err)
 		}
-		if s.Warning == nil && history.Cluster == s.Identity.Cluster {
-			s.Warning = lostEnd(history.Committed, s.Last)
+		if s.Warning == nil && recorded.Identity.Cluster == s.Identity.Cluster {
+			s.Warning = recorded.CheckEnd(s.Last)
 		}
-		if known := history.committedAtPeers(); s.Warning == nil && history.Cluster == s.Identity.Cluster && known > s.Last {
+		if known := recorded.CommittedAtPeers(); s.Warning == nil && recorded.Identity.Cluster == s.Identity.Cluster && known > s.Last {
 			s.Warning = fmt.Errorf("it had fallen behind: other servers had committed entries up to %d, and its last is %d", known, s.Last)
 		}
 	}
@@ -107,25 +108,17 @@ func (r recovery) read(path string, machine statemachine.Machine, committed func
 }
 
 // recordedWarning returns what other servers have found against a directory.
-func recordedWarning(directory *datadir.Directory, history *storedHistory) error {
-	if history.Refused != "" {
-		return fmt.Errorf("it is an old copy: %s", history.Refused)
+func recordedWarning(directory *datadir.Directory, recorded *history.Contents) error {
+	if recorded.Refused {
+		return fmt.Errorf("it is an old copy: %s", recorded.Refusal)
 	}
 	if frame, _ := directory.Read(datadir.Mismatch); decodeIndexDigest(frame) != nil {
 		return errors.New("its data differed from that of a majority")
 	}
-	if history.Disputed != 0 {
-		return fmt.Errorf("its data differed from another server's at index %d, and no majority has confirmed it", history.Disputed)
+	if recorded.Disputed != 0 {
+		return fmt.Errorf("its data differed from another server's at index %d, and no majority has confirmed it", recorded.Disputed)
 	}
 	return nil
-}
-
-// committedAtPeers returns the last entry that a peer has reported as committed.
-func (s *storedHistory) committedAtPeers() (last raft.Index) {
-	for _, peer := range s.Peers {
-		last = max(last, peer.Index)
-	}
-	return last
 }
 
 // open opens the log, without the parts that are damaged and later. It returns a *wal.DamageError if nothing is left, or

@@ -12,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
@@ -181,6 +182,7 @@ func tamper(folder string, change func(*mainLoop) error) error {
 		return err
 	}
 	m := mainLoop{config: &Config{Directory: folder}, directory: directory, disk: osfile.NewWorker(directory.Log()), state: newReplicatedState(nil)}
+	m.history = history.NewKeeper(directory, 0, nil)
 	err = errors.Join(m.config.setDefaultsAndCheck(), m.open())
 	if err == nil {
 		err = change(&m)

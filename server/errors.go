@@ -6,6 +6,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/history"
 )
 
 // An Error says why a server did not do what it was asked for.
@@ -66,3 +67,11 @@ func (e *Error) Error() string {
 func (e *Error) Unwrap() error { return e.Err }
 
 func init() { outcome.DeclareType[*Error]() }
+
+// ErrOldCopy says that a server's data directory was replaced by an older copy. The server has forgotten votes and
+// acknowledged entries that the others rely on (§3.8), and must not take part any more.
+var ErrOldCopy = history.ErrOldCopy
+
+// ErrDirectoryRemoved says that a server's data directory was removed or emptied while it ran, so that nothing it writes will be
+// there after a restart.
+var ErrDirectoryRemoved = history.ErrDirectoryRemoved

@@ -11,7 +11,6 @@ type event struct {
 	request   *request
 	requests  []*request
 	action    *loopCall
-	history   *historyWritten // the data directory has a new generation
 }
 
 // requestCount returns how many requests the event adds to those that wait for their answer.

@@ -51,8 +51,7 @@ type handshake struct {
 	newestClusterVersion uint32 // that its program supports
 	addresses            addresses
 	info                 peerInfo
-	directory            *peerDirectory     // what this server remembers of the sender's data directory
-	reportedRecord       oldcopy.PeerRecord // the part of that which the sender was told
+	reportedRecord       oldcopy.PeerRecord // what the sender was told about its data directory
 	sequence             uint64             // counts the handshakes that this server has received
 }
 
@@ -98,13 +97,6 @@ func readHandshake(from io.Reader) (*handshake, error) {
 	}
 	h.addresses = addresses{string(text[:peers]), string(text[peers:])}
 	return h, nil
-}
-
-// senderRestarted reports whether the sender was restarted since, perhaps from a copy of its directory. Only its latest boot
-// counts.
-func (h *handshake) senderRestarted() bool {
-	bootID := h.info.generation.BootID
-	return bootID != 0 && bootID != h.directory.bootID.Load()
 }
 
 // commonProtocol returns the newest protocol that both sides support, or 0.

@@ -81,7 +81,7 @@ func TestTheFieldsOfProtocol2StayWhereTheyAre(t *testing.T) {
 		t.Errorf("a reply is understood as %+v (%v)", understood, err)
 	}
 
-	own := peerInfo{version: "v0.7.0", generation: said.remembered.Generation, index: 300}
+	own := peerInfo{version: "v0.7.0", Report: oldcopy.Report{Generation: said.remembered.Generation, Index: 300}}
 	frame := own.encode()
 	if now := hex.EncodeToString(frame); now != samplePeerInfo {
 		t.Errorf("peer info is %s now, and were %s", now, samplePeerInfo)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/history"
 )
 
 func TestAPeerThatAnswersLateRevealsALostEndAlthoughTheLogHasGrown(t *testing.T) {
@@ -23,16 +24,16 @@ func TestAPeerThatAnswersLateRevealsALostEndAlthoughTheLogHasGrown(t *testing.T)
 	}{{1, 3, 0, false}, {1, 4, 0, true}, {2, 3, 0, true}, {2, 4, 1, false}, {2, 5, 1, true}, {2, 5, 2, false}} {
 		runInVirtualTime(t, func(t *testing.T) {
 			s := buildStore(t, membersOf("vvv")).letters("abc").startStepped()
-			generations := []oldcopy.Generation{s.history.generation()}
+			generations := []oldcopy.Generation{generationOf(s.server)}
 			for range 2 {
 				s.restart()
-				generations = append(generations, s.history.generation())
+				generations = append(generations, generationOf(s.server))
 				m, payload := s.appendOf(2, 0, commandEntry("+"))
 				s.deliverToCore(2, m, payload.Entries...)
 				s.completeWrites()
 			}
-			s.checkNotOldCopy(3, oldcopy.PeerRecord{Generation: generations[c.boot], Term: c.term, Index: c.index})
-			if err := s.oldCopyCheck.detected; strings.Contains(fmt.Sprint(err), "a later start found only") != c.lost || (err != nil) != c.lost {
+			s.checkNotOldCopy(oldcopy.Answer{From: 3, Remembered: oldcopy.PeerRecord{Generation: generations[c.boot], Term: c.term, Index: c.index}})
+			if err := s.history.Refused(); strings.Contains(fmt.Sprint(err), "a later start found only") != c.lost || (err != nil) != c.lost {
 				t.Errorf("%+v: %v", c, err)
 			}
 		})
@@ -42,25 +43,25 @@ func TestAPeerThatAnswersLateRevealsALostEndAlthoughTheLogHasGrown(t *testing.T)
 func TestWhatAServerAcknowledgesAfterADowngradeIsNotExpectedOfAnEarlierStart(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("abc").startStepped()
-		heard := s.history.generation()
+		heard := generationOf(s.server)
 		s.restart() // the peer does not hear of this boot
 		m, payload := s.appendOf(2, 0, commandEntry("+"))
 		s.deliverToCore(2, m, payload.Entries...)
 		s.completeWrites()
 
 		// The server plays the peer as well, and remembers its own directory as that of server 2.
-		directory, downgraded := s.history.peer(firstIncarnation(2)), peerHandshake(firstIncarnation(2))
-		_, _ = s.history.updatePeer(directory, &peerInfo{generation: heard})
+		peer, downgraded := firstIncarnation(2), peerHandshake(firstIncarnation(2))
+		s.history.PeerReported(peer, oldcopy.Report{Generation: heard})
 		downgraded.newest = peerInfoProtocol - 1
 		_, err := s.serveRecorded("", downgraded.encode(nil))
 		s.equal("the end", err, io.EOF)
-		directory.acknowledge(4)
-		remembered := s.history.recordOf(directory)
+		s.history.PeerReported(peer, oldcopy.Report{Index: 4})
+		remembered := s.history.RecordOf(peer)
 		s.equal("the boot, which a copy may lack", remembered.Generation.BootID, heard.BootID)
 
 		s.restart()
-		s.checkNotOldCopy(3, remembered)
-		mustSucceed(t, s.oldCopyCheck.detected)
+		s.checkNotOldCopy(oldcopy.Answer{From: 3, Remembered: remembered})
+		mustSucceed(t, s.history.Refused())
 	})
 }
 
@@ -98,12 +99,12 @@ func TestTheHistoryOfAnIdleServerNamesItsLastEntry(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("a").startStepped()
 		s.appendToCore()
-		s.updateHistoryAfter(generationInterval)
+		s.updateHistoryAfter(history.GenerationInterval)
 		s.completeWrites()
 		s.commitUpTo(2)
-		s.updateHistoryAfter(generationInterval)
-		if stored, err := new(directoryHistoryFile).load(directoryAt(s.config.Directory)); err != nil || stored.Committed != 2 {
-			t.Errorf("stored %+v, %v", stored, err)
+		s.updateHistoryAfter(history.GenerationInterval)
+		if stored := history.Read(directoryAt(s.config.Directory)); stored.Committed != 2 {
+			t.Errorf("stored %+v", stored)
 		}
 	})
 }

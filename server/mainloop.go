@@ -11,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -31,16 +32,14 @@ type mainLoop struct {
 
 	identity       atomic.Pointer[raft.Identity] // nil: the server belongs to no cluster
 	initialMembers initialMembers
-	history        directoryHistory
+	history        *history.Keeper
 	cloneDetector  cloneDetector
 	refusedPeers   refusedPeers
 
-	running         bool      // it belongs to a cluster and takes part
-	now             time.Time // when the loop last woke up
-	stored          raft.Stored
-	entries         [raft.MaxBatch]raft.Entry
-	oldCopyCheck    oldCopyCheck
-	historySchedule historySchedule
+	running bool      // it belongs to a cluster and takes part
+	now     time.Time // when the loop last woke up
+	stored  raft.Stored
+	entries [raft.MaxBatch]raft.Entry
 
 	// Requests.
 	proposals     proposals
@@ -96,7 +95,7 @@ func (m *mainLoop) open() error {
 	}
 	m.log = log
 	m.log.Stored(&m.stored)
-	if err := m.checkLogEnd(); err != nil || m.stored.Identity == (raft.Identity{}) {
+	if err := m.history.CheckLog(&m.stored); err != nil || m.stored.Identity == (raft.Identity{}) {
 		return err
 	}
 	m.config.Logger.Info("opened the log", "entries", uint64(m.stored.Last-m.stored.Base), "last", uint64(m.stored.Last),
@@ -126,10 +125,9 @@ func (m *mainLoop) start(isNew bool) error {
 	m.lastRoleAt = m.now
 	m.log.Stored(&m.stored)
 	m.updateCompaction()
-	if err := m.openHistory(isNew); err != nil {
+	if err := m.history.Start(m.config.host.clock.Now(), m.stored.Identity, m.driver.Node(), isNew); err != nil {
 		return err
 	}
-	m.startOldCopyCheck(isNew)
 	if machine, is := m.state.program.(importer); is {
 		m.snapshot.imported = isNew && machine.StartsFromImport()
 	}
@@ -206,8 +204,6 @@ func (m *mainLoop) handle(e *event) {
 		m.traced.addFromLeader(e.traced)
 	case e.digest != nil:
 		m.receiveDigest(e.digest)
-	case e.history != nil:
-		m.handleHistoryWritten(e.history)
 	case e.action != nil:
 		m.submitProposals()
 		if e.action.claim() {
@@ -245,8 +241,8 @@ func (m *mainLoop) enqueue(r *request) {
 //  4. maintain does what no caller waits for.
 //  5. finish notifies callers last: it is the only phase that runs code of theirs.
 func (m *mainLoop) processPending() {
-	if m.running && m.oldCopyCheck.pending() {
-		if m.awaitOldCopyCheck(); m.oldCopyCheck.pending() {
+	if m.running && !m.history.Admitted() {
+		if m.awaitOldCopyCheck(); !m.history.Admitted() {
 			return // requests wait until it is known that this directory is no old copy
 		}
 	}
@@ -291,7 +287,6 @@ func (m *mainLoop) maintain() {
 	m.proposeMetadata()
 	m.updateRole()
 	m.allowReserve()
-	m.recordAcknowledged()
 	m.updateHistory()
 	if m.recorder != nil {
 		m.recorder.flush()
@@ -324,16 +319,15 @@ func (m *mainLoop) markLogEnd() {
 // sleepTime returns how long the loop may sleep if there are no events.
 func (m *mainLoop) sleepTime() time.Duration {
 	sleep := time.Hour
-	if m.running && m.oldCopyCheck.pending() {
-		return max(0, time.Duration(m.oldCopyCheck.until-m.config.host.clock.Now()))
+	if m.running && !m.history.Admitted() {
+		return max(0, time.Duration(m.history.Deadline()-m.config.host.clock.Now()))
 	}
 	if m.running {
-		if deadline, now := m.driver.Deadline(), m.config.host.clock.Now(); deadline <= now {
+		if deadline, now := min(m.driver.Deadline(), m.history.Deadline()), m.config.host.clock.Now(); deadline <= now {
 			return 0
 		} else if until := time.Duration(deadline - now); until > 0 && until < sleep {
 			sleep = until
 		}
-		sleep = min(sleep, m.timeUntilHistoryUpdate())
 	} else {
 		sleep = m.config.ElectionTimeout / 2 // for skipStall
 	}
@@ -361,11 +355,11 @@ func (m *mainLoop) failure() error {
 		m.config.Logger.Error("this server refuses to go on", "error", m.divergence.mismatch)
 		return m.divergence.mismatch
 	}
-	if oldCopy := m.oldCopyCheck.detected; oldCopy != nil {
+	if oldCopy := m.history.Refused(); oldCopy != nil {
 		m.config.Logger.Error("the data directory is an older copy", "error", oldCopy)
 		return oldCopy
 	}
-	if removed := m.oldCopyCheck.removed; removed != nil {
+	if removed := m.history.Removed(); removed != nil {
 		m.config.Logger.Error("this server can store nothing any more, and stops", "error", removed)
 		return removed
 	}
@@ -470,7 +464,7 @@ func (m *mainLoop) close() error {
 	}
 	if m.running {
 		m.submitEndMarker(time.After(m.config.ElectionTimeout))
-		_ = m.history.save() // the last acknowledgements of peers
+		m.history.Save() // the last acknowledgements of peers
 	}
 	if m.recorder != nil {
 		m.recorder.end()

@@ -14,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
@@ -153,7 +154,7 @@ func TestAnIdleServerReportsItsDurableIndexAfterASecond(t *testing.T) {
 		s.commitEntries(commandEntry("a"))
 		s.commitEntries(commandEntry("b"))
 		s.equal("at first", s.reported, 1)
-		s.sleep(reportInterval)
+		s.sleep(history.ReportInterval)
 		s.equal("then", s.reported, 2)
 	})
 }
@@ -245,7 +246,8 @@ func TestACloseRightAfterAStartWritesTheEndMarker(t *testing.T) {
 	mustSucceed(t, err)
 	config := &Config{Directory: b.path, ElectionTimeout: time.Minute, Logger: slog.New(slog.DiscardHandler)}
 	m := &mainLoop{config: config, directory: directory, log: b.log, disk: &b.disk, running: true}
-	m.history.open(directory, config, &identityOfServer1, b.initial)
+	m.history = history.NewKeeper(directory, config.ElectionTimeout, config.Logger)
+	mustSucceed(t, m.history.Start(0, identityOfServer1, m.driver.Node(), false))
 	mustSucceed(t, m.close())
 
 	b.directory, err = osfile.Open(b.path)

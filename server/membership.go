@@ -47,9 +47,8 @@ func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin
 			refusal = &Error{Code: raft.NotEmpty}
 			return
 		}
-		history, _ := new(directoryHistoryFile).load(m.directory)     // openHistory warns if it can't be read
-		if history.Refused != "" && history.identity() == *identity { // start would fail, with the identity stored
-			refusal = &Error{Err: oldCopyError(history.Refused, history.ID)}
+		if err := m.history.CheckIdentity(*identity); err != nil {
+			refusal = &Error{Err: err}
 			return
 		}
 		if refusal = m.directory.Write(datadir.Owner, []byte(m.state.owner())); refusal != nil {

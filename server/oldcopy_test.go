@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/server/internal/history"
 )
 
 // copyDisk copies the server's directory, whether the server runs or not.
@@ -60,7 +61,7 @@ func TestAnOldCopyOfADirectoryIsRefused(t *testing.T) {
 			if err := s.copyDisk(); err != nil {
 				return err
 			}
-			return c.proposeFor(ctx, generationInterval+time.Second)
+			return c.proposeFor(ctx, history.GenerationInterval+time.Second)
 		},
 		"taken a moment before the last write": func(ctx context.Context, c *testCluster, s *testServer) error {
 			if err := s.copyDisk(); err != nil {
@@ -107,7 +108,7 @@ func TestAnOldCopyOfADirectoryIsRefused(t *testing.T) {
 func TestAnOldCopyOfALeadersDirectoryIsRefused(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		s := c.leader(ctx)
-		if err := errors.Join(s.copyDisk(), c.proposeFor(ctx, 2*reportInterval)); err != nil {
+		if err := errors.Join(s.copyDisk(), c.proposeFor(ctx, 2*history.ReportInterval)); err != nil {
 			return err
 		}
 		s.crash()
@@ -127,7 +128,7 @@ func TestALearnerThatJoinedLaterIsEnoughToRefuseAnOldCopy(t *testing.T) {
 		if _, err := c.replace(ctx, c.at(2), s, 0); err != nil {
 			return err
 		}
-		if err := c.proposeFor(ctx, 2*reportInterval); err != nil {
+		if err := c.proposeFor(ctx, 2*history.ReportInterval); err != nil {
 			return err
 		}
 		s.crash()
@@ -145,7 +146,7 @@ func TestAReplacementAtAnotherAddressIsEnoughToRefuseAnOldCopy(t *testing.T) {
 		if _, err := c.replace(ctx, lost, leader, 10); err != nil {
 			return err
 		}
-		if err := c.proposeFor(ctx, 2*reportInterval); err != nil {
+		if err := c.proposeFor(ctx, 2*history.ReportInterval); err != nil {
 			return err
 		}
 		leader.crash()
@@ -181,7 +182,7 @@ func TestCopiesOfAllServersFromOneMomentAreAccepted(t *testing.T) {
 				return err
 			}
 		}
-		if err := c.proposeFor(ctx, 2*generationInterval); err != nil {
+		if err := c.proposeFor(ctx, 2*history.GenerationInterval); err != nil {
 			return err
 		}
 		for _, s := range c.servers {
@@ -192,7 +193,7 @@ func TestCopiesOfAllServersFromOneMomentAreAccepted(t *testing.T) {
 				return err
 			}
 		}
-		return c.proposeFor(ctx, generationInterval)
+		return c.proposeFor(ctx, history.GenerationInterval)
 	})
 }
 
@@ -213,7 +214,7 @@ func TestACopyOfARunningServerIsIgnoredAndEndsOnceItIsOlder(t *testing.T) {
 			return err
 		}
 		defer clone.crash()
-		time.Sleep(generationInterval / 2)
+		time.Sleep(history.GenerationInterval / 2)
 		if status, err := clone.server.Status(ctx); err != nil || status.Leader.ID != 0 {
 			return fmt.Errorf("the copy of a server that runs follows %d, %w", status.Leader.ID, err)
 		}
@@ -278,15 +279,15 @@ func TestAServerStartsWhereItsHistoryCanNotBeWritten(t *testing.T) {
 			if err := os.MkdirAll(filepath.Join(s.directory(), datadir.History+".part", "full"), 0o700); err != nil {
 				return err
 			}
-			if err := errors.Join(s.start(nil), c.proposeFor(ctx, generationInterval+time.Second)); err != nil {
+			if err := errors.Join(s.start(nil), c.proposeFor(ctx, history.GenerationInterval+time.Second)); err != nil {
 				return err
 			}
 		}
-		before := s.server.loop.history.generation()
-		if err := errors.Join(os.RemoveAll(filepath.Join(s.directory(), datadir.History+".part")), c.proposeFor(ctx, 2*generationInterval)); err != nil {
+		before := generationOf(s.server.Server)
+		if err := errors.Join(os.RemoveAll(filepath.Join(s.directory(), datadir.History+".part")), c.proposeFor(ctx, 2*history.GenerationInterval)); err != nil {
 			return err
 		}
-		if s.server.loop.history.generation() == before {
+		if generationOf(s.server.Server) == before {
 			return errors.New("the mark is not renewed when there is space again")
 		}
 		return nil
@@ -305,7 +306,7 @@ func TestAPeerThatIsDownDelaysAStartByAtMostAnElectionTimeout(t *testing.T) {
 			most time.Duration
 		}{
 			{"with all peers there", nil, soon},
-			{"with a leader", other, timeout/5 + soon}, // a heartbeat
+			{"with a leader", other, timeout + soon},
 			{"with no peer", leader, timeout + soon},
 		} {
 			if c.down != nil {
@@ -317,7 +318,7 @@ func TestAPeerThatIsDownDelaysAStartByAtMostAnElectionTimeout(t *testing.T) {
 			}
 			begun := time.Now()
 			for pending := true; pending; time.Sleep(unit / 10) {
-				if err := s.server.inLoop(ctx, func(m *mainLoop) { pending = m.oldCopyCheck.pending() }); err != nil {
+				if err := s.server.inLoop(ctx, func(m *mainLoop) { pending = !m.history.Admitted() }); err != nil {
 					return err
 				}
 			}
@@ -326,5 +327,22 @@ func TestAPeerThatIsDownDelaysAStartByAtMostAnElectionTimeout(t *testing.T) {
 			}
 		}
 		return nil
+	})
+}
+
+func TestWritesResumeAfterARestartWhileAnotherServerIsDown(t *testing.T) {
+	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+		leader := c.leader(ctx)
+		s, other := c.at(1+leader.number%3), c.at(1+(leader.number+1)%3)
+		other.crash()
+		s.crash()
+		if err := s.start(nil); err != nil {
+			return err
+		}
+		time.Sleep(3 * unit * time.Duration(contract.ElectionTimeout))
+		if err := c.waitForLeader(ctx); err != nil {
+			return err
+		}
+		return catchUp(ctx, s, c.leader(ctx))
 	})
 }

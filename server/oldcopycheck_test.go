@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -23,11 +24,11 @@ func TestARestartedServerAppliesItsLogAndDialsWhileItWaitsForPeers(t *testing.T)
 		}
 		s.appendToCore()
 		s.sleep(steppedTimeout - 1)
-		if s.awaitOldCopyCheck(); !s.oldCopyCheck.pending() || len(s.device.done) == 0 {
-			t.Errorf("before the timeout it waits: %t; %d operations were started for a write", s.oldCopyCheck.pending(), len(s.device.done))
+		if s.awaitOldCopyCheck(); s.history.Admitted() || len(s.device.done) == 0 {
+			t.Errorf("before the timeout it waits: %t; %d operations were started for a write", !s.history.Admitted(), len(s.device.done))
 		}
 		s.sleep(1)
-		if s.awaitOldCopyCheck(); s.oldCopyCheck.pending() {
+		if s.awaitOldCopyCheck(); !s.history.Admitted() {
 			t.Error("it still waits after an election timeout")
 		}
 	})
@@ -36,7 +37,7 @@ func TestARestartedServerAppliesItsLogAndDialsWhileItWaitsForPeers(t *testing.T)
 func TestARestartedServerTakesPartOnceAllPeersHaveConfirmedIt(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("abc").hardState(1, 2).startStepped()
-		generation, process := s.history.generation(), s.cloneDetector.process
+		generation, process := generationOf(s.server), s.cloneDetector.process
 		s.resume()
 		for i, step := range []struct {
 			peer    raft.ID
@@ -47,8 +48,8 @@ func TestARestartedServerTakesPartOnceAllPeersHaveConfirmedIt(t *testing.T) {
 			reply := &handshakeReply{linkedProcess: step.linked, remembered: oldcopy.PeerRecord{Generation: generation, Term: 1, Index: 3}}
 			own, err := s.server.checkPeerRecord(t.Context(), step.peer, reply)
 			synctest.Wait()
-			if !errors.Is(err, step.err) || err == nil && own != (peerInfo{generation: generation, index: 2}) || s.oldCopyCheck.pending() != step.pending {
-				t.Errorf("step %d: %+v, %v; it waits: %t", i, own, err, s.oldCopyCheck.pending())
+			if !errors.Is(err, step.err) || err == nil && own != (peerInfo{Report: oldcopy.Report{Generation: generation, Index: 2}}) || !s.history.Admitted() != step.pending {
+				t.Errorf("step %d: %+v, %v; it waits: %t", i, own, err, !s.history.Admitted())
 			}
 		}
 		if generation.Count != 1 {
@@ -69,7 +70,7 @@ func TestAnOldCopyEndsWithWhatThePeerRemembersAndNeverStartsAgain(t *testing.T) 
 			s.resume()
 			_, refused := s.server.checkPeerRecord(t.Context(), 2, &handshakeReply{remembered: remembered})
 			s.stop()
-			s.checkNotOldCopy(3, remembered) // the first reason stays
+			s.checkNotOldCopy(oldcopy.Answer{From: 3, Remembered: remembered}) // the first reason stays
 			config := *s.config
 			config.Listener = &pipeListener{closed: make(chan struct{})}
 			again, restarted := New(&config, new(letterMachine))
@@ -81,7 +82,7 @@ func TestAnOldCopyEndsWithWhatThePeerRemembersAndNeverStartsAgain(t *testing.T) 
 					t.Errorf("got %v, want %s", err, why)
 				}
 			}
-			if !s.oldCopyCheck.pending() {
+			if s.history.Admitted() {
 				t.Error("it takes part since all peers have answered")
 			}
 		})
@@ -113,13 +114,13 @@ func TestALeaderThatWasRolledBackWithItsMemoryEndsAlthoughItsLogHasGrown(t *test
 		withSteppedServer(t, Config{}, func(s *steppedServer) {
 			s.electByTransfer()
 			s.commitAll()
-			s.recordAcknowledged()
+			s.updateHistory()
 			n := s.driver.Node()
 			remembered := oldcopy.PeerRecord{Term: n.Term() + c.laterTerms, Index: n.Commit() + c.laterIndex}
 			s.driver.Propose([]raft.Entry{commandEntry("+")})
 			s.hear(2, raft.Message{Kind: raft.Heartbeat, Term: n.Term() + 1}, raft.Payload{})
-			if s.checkNotOldCopy(3, remembered); !errors.Is(s.oldCopyCheck.detected, c.want) {
-				t.Errorf("a peer remembers %s: %v", name, s.oldCopyCheck.detected)
+			if s.checkNotOldCopy(oldcopy.Answer{From: 3, Remembered: remembered}); !errors.Is(s.history.Refused(), c.want) {
+				t.Errorf("a peer remembers %s: %v", name, s.history.Refused())
 			}
 		})
 	}
@@ -180,11 +181,10 @@ func TestALeaderRemembersTheCommittedEntriesThatPeersHaveAcknowledged(t *testing
 		s := buildStore(t, members).letters("abcde").hardState(1, 3).startStepped()
 		s.electByTimeout()
 		for id, c := range map[raft.ID]struct{ match, want raft.Index }{2: {5, 3}, 3: {2, 2}} {
-			directory := new(peerDirectory)
-			s.addresses.handshakes[id] = &handshake{identity: raft.Identity{Self: firstIncarnation(id)}, directory: directory}
+			s.history.PeerReported(firstIncarnation(id), oldcopy.Report{})
 			s.deliverToCore(id, raft.Message{Kind: raft.AppendReply, Index: c.match})
-			s.recordAcknowledged()
-			if index := s.history.recordOf(directory).Index; index != c.want {
+			s.updateHistory()
+			if index := s.history.RecordOf(firstIncarnation(id)).Index; index != c.want {
 				t.Errorf("server %d is remembered with entry %d, want %d", id, index, c.want)
 			}
 		}
@@ -197,8 +197,8 @@ func TestALeaderRemembersAnAcknowledgementThatArrivesTogetherWithALaterTerm(t *t
 		s.commitAll()
 		n := s.driver.Node()
 		s.hear(3, raft.Message{Kind: raft.Heartbeat, Term: n.Term() + 1}, raft.Payload{})
-		s.recordAcknowledged()
-		s.equal("the peer's entry", s.history.recordOf(s.sender(2).directory).Index, n.Last())
+		s.updateHistory()
+		s.equal("the peer's entry", s.history.RecordOf(firstIncarnation(2)).Index, n.Last())
 	})
 }
 
@@ -217,8 +217,8 @@ func TestALeaderRemembersNothingThatARemovedLearnerAcknowledges(t *testing.T) {
 		change(membersOf("vvv"))
 		s.hear(4, raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()}, raft.Payload{})
 		s.commitAll()
-		s.recordAcknowledged()
-		s.equal("the learner's entry", s.history.recordOf(learner.directory).Index, raft.Index(0))
+		s.updateHistory()
+		s.equal("the learner's entry", s.history.RecordOf(learner.identity.Self).Index, raft.Index(0))
 	})
 }
 
@@ -226,8 +226,7 @@ func TestBootstrapOverARefusedHistoryLeavesTheServerEmpty(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		s := newSteppedServer(t, Config{Directory: t.TempDir(), Advertise: "peer-1"})
 		s.launch()
-		file := directoryHistoryFile{directory: s.directory}
-		mustSucceed(t, file.write([]byte(historyOfServer1+`"refused":"why"}`)))
+		mustSucceed(t, s.directory.Write(datadir.History, []byte(`{"cluster":7,"id":1,"incarnation":1,"refused":"why"}`)))
 		if err := s.server.Bootstrap(t.Context(), &identityOfServer1, membersOf("vvv")); !errors.Is(err, ErrOldCopy) {
 			t.Errorf("got %v", err)
 		}

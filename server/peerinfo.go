@@ -20,9 +20,8 @@ import (
 //
 // It is sent again when its generation or index has changed.
 type peerInfo struct {
-	version    string // of the program, as text
-	generation oldcopy.Generation
-	index      raft.Index
+	version string // of the program, as text
+	oldcopy.Report
 }
 
 const (
@@ -33,9 +32,9 @@ const (
 func (d *peerInfo) encode() []byte {
 	version := d.version[:min(len(d.version), maxVersionBytes)]
 	into := append([]byte{peerInfoMagic, 1, 0, 0, 0, byte(len(version))}, version...)
-	into = binary.LittleEndian.AppendUint64(into, d.generation.BootID)
-	into = binary.LittleEndian.AppendUint64(into, d.generation.Count)
-	into = binary.LittleEndian.AppendUint64(into, uint64(d.index))
+	into = binary.LittleEndian.AppendUint64(into, d.Generation.BootID)
+	into = binary.LittleEndian.AppendUint64(into, d.Generation.Count)
+	into = binary.LittleEndian.AppendUint64(into, uint64(d.Index))
 	binary.LittleEndian.PutUint16(into[2:], uint16(len(into)))
 	return into
 }
@@ -54,8 +53,8 @@ func decodePeerInfo(frame []byte) (d peerInfo, err error) {
 	}
 	d.version = strings.ToValidUTF8(string(fields[1:1+length]), "") // clients get it as text
 	if rest := fields[1+length:]; len(rest) >= 24 {
-		d.generation = oldcopy.Generation{BootID: binary.LittleEndian.Uint64(rest), Count: binary.LittleEndian.Uint64(rest[8:])}
-		d.index = raft.Index(binary.LittleEndian.Uint64(rest[16:]))
+		d.Generation = oldcopy.Generation{BootID: binary.LittleEndian.Uint64(rest), Count: binary.LittleEndian.Uint64(rest[8:])}
+		d.Index = raft.Index(binary.LittleEndian.Uint64(rest[16:]))
 	}
 	return d, nil
 }

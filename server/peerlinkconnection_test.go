@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -128,7 +129,9 @@ func withScriptedLink(t *testing.T, do func(*scriptedLink)) {
 			return p.near, nil
 		}
 		p.peerLink = newLink(2, config, peerHandshake(firstIncarnation(1)), "a")
-		p.checkPeerRecord = func(context.Context, raft.ID, *handshakeReply) (peerInfo, error) { return peerInfo{index: 7}, nil }
+		p.checkPeerRecord = func(context.Context, raft.ID, *handshakeReply) (peerInfo, error) {
+			return peerInfo{Report: oldcopy.Report{Index: 7}}, nil
+		}
 		p.reportProcess = func(_ raft.ID, process uint64) { p.process.Store(process) }
 		defer cancel()
 		go p.run(p.context)
@@ -261,7 +264,7 @@ func TestAConnectionBeginsWithWhatThePeersProtocolHas(t *testing.T) {
 			p.sleep(time.Minute)
 			p.equal("the peer's timeouts", p.timeouts.Load(), &leaseTimeouts{3, 1})
 			p.equal("the context of the dial", p.dialled.Err(), context.Canceled)
-			p.sendPeerInfo(&peerInfo{index: 8})
+			p.sendPeerInfo(&peerInfo{Report: oldcopy.Report{Index: 8}})
 			p.sleep(0)
 			p.equal("frames that wait", len(p.frames), 0)
 			p.sendDigest(indexDigest{index: 5})

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"weak"
 
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/wire"
@@ -42,7 +43,7 @@ func describeFrame(frame []byte) string {
 		return fmt.Sprint("digest ", digest.index)
 	}
 	if info, err := decodePeerInfo(frame); err == nil {
-		return fmt.Sprint("info ", info.index)
+		return fmt.Sprint("info ", info.Index)
 	}
 	var f wire.Frame
 	if damage := f.Decode(frame); damage != wire.Intact {
@@ -67,7 +68,7 @@ func TestALinkQueuesFramesInOrderAndOnlyTheLastChunkAfterThem(t *testing.T) {
 		queueHeartbeat(l, 2)
 		l.sendTraced(&tracedCommand{index: 3})
 		queueChunk(l, 4, chunkBytes)
-		l.sendPeerInfo(&peerInfo{index: 5})
+		l.sendPeerInfo(&peerInfo{Report: oldcopy.Report{Index: 5}})
 		queueHeartbeat(l, 6)
 		waiting, _ := l.queueMetrics()
 		frames, _ := l.dequeue(nil, math.MaxInt)

@@ -2,7 +2,6 @@ package server
 
 import (
 	"bytes"
-	"encoding/json"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -19,22 +18,6 @@ import (
 func releasedDirectory(t *testing.T, name string) *Config {
 	t.Helper()
 	return &Config{Directory: released.Unpack(t, name), Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
-}
-
-func TestAReleasedHistoryIsReadWhole(t *testing.T) {
-	config := releasedDirectory(t, "0.7.0/server1")
-	var log released.Log
-	released.Expect(t, "0.7.0/server1", &log)
-	var h directoryHistory
-	h.open(directoryAt(config.Directory), config, &log.Stored.Identity, &log.Stored.Snapshot.Configuration)
-	got, err := json.Marshal(h.stored(&h.own))
-	if err != nil {
-		t.Fatal(err)
-	}
-	want, err := new(directoryHistoryFile).read(directoryAt(config.Directory))
-	if err != nil || len(h.peers) == 0 || !bytes.Equal(got, want) {
-		t.Errorf("got\n%s\nwant\n%s (%v)", got, want, err)
-	}
 }
 
 func TestAReleasedFounderKnowsWhereTheOthersAre(t *testing.T) {

@@ -71,7 +71,7 @@ func (s *scriptedServer) noteFrame(in *inboundMessage) {
 	if d := decodeIndexDigest(in.bytes); d != nil {
 		s.digests = append(s.digests, *d)
 	} else if info, err := decodePeerInfo(in.bytes); err == nil {
-		s.reported = info.index
+		s.reported = info.Index
 	} else if in.frame.Decode(in.bytes) == wire.Intact {
 		s.messages = append(s.messages, in.frame.Message)
 	}

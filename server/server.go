@@ -16,6 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -75,6 +76,7 @@ func (s *Server) open(machine statemachine.Machine) error {
 	}
 	m := s.loop
 	m.cloneDetector.process, m.refusedPeers.listeningSince = rand.Uint64()|1, time.Now()
+	m.history = history.NewKeeper(directory, s.config.ElectionTimeout, s.config.Logger)
 	m.proposals.counters = &m.counters
 	m.initialMembers.open(directory, &s.config)
 	m.addresses = newAddressBook(&s.config, m.state, &m.initialMembers)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -121,7 +122,7 @@ func TestAServerThatCannotContinueSaysWhy(t *testing.T) {
 		{func(s *scriptedServer) { s.heartbeat(1) }, "this server refuses to go on", "refused: input that no correct peer can have sent"},
 		{func(s *scriptedServer) {
 			s.must(os.Remove(filepath.Join(s.settings.Directory, wal.File{Kind: wal.IdentityFile}.String())))
-			s.sleep(generationInterval)
+			s.sleep(history.GenerationInterval)
 		}, "this server can store nothing any more, and stops", ErrDirectoryRemoved.Error()},
 	} {
 		withScriptedServer(t, nil, func(s *scriptedServer) {

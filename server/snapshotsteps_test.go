@@ -49,7 +49,7 @@ func TestAnImportIsSavedAtOnceButNotAfterARestart(t *testing.T) {
 			mustSucceed(t, s.server.Bootstrap(t.Context(), &identityOfServer1, membersOf("vvv")))
 			if s.holdLoop(); restarts {
 				s.restart()
-				s.oldCopyCheck.Begin(0) // else it would ignore the leader
+				s.confirm(2, 3) // else it would ignore the leader
 			}
 			for range 2 {
 				s.replicate(s.driver.Node().Last()+3, commandsOf(3, 1)...)

@@ -105,7 +105,7 @@ func (m *mainLoop) status() Status {
 		result := m.divergence.results[member]
 		one.Equal, one.Differs = result.equal, result.differs
 		if member == status.Identity.Self && configuration.AllMembers() != bit { // no peer could ever confirm the only member's data
-			one.Differs = raft.Index(m.history.disputed.Load())
+			one.Differs = m.history.Disputed()
 		}
 		status.Members = append(status.Members, one)
 	}

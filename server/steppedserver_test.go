@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/wire"
@@ -133,7 +134,6 @@ func (s *steppedServer) completeWrites() {
 
 // greet has a peer connect.
 func (s *steppedServer) greet(h *handshake) *handshake {
-	h.directory = s.history.peer(h.identity.Self)
 	s.addresses.number(h)
 	s.addHandshake(h)
 	s.senders[h.identity.Self.ID] = h
@@ -278,4 +278,15 @@ func (s *steppedServer) idleLinkTo(id raft.ID) *peerLink {
 func takeFrames(link *peerLink) net.Buffers {
 	frames, _ := link.dequeue(nil, math.MaxInt)
 	return frames
+}
+
+// confirm has peers answer that they know nothing against the server's directory.
+func (s *steppedServer) confirm(ids ...raft.ID) {
+	for _, id := range ids {
+		mustSucceed(s.t, s.checkNotOldCopy(oldcopy.Answer{From: id}))
+	}
+}
+
+func generationOf(s *Server) oldcopy.Generation {
+	return s.loop.history.Report(new(raft.Node)).Generation
 }

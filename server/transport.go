@@ -37,7 +37,7 @@ func (m *mainLoop) setIdentity(identity *raft.Identity) {
 // Send implements [raft.Transport].
 func (m *mainLoop) Send(message *raft.Message, payload *raft.Payload) {
 	peer := m.linkTo(message.To.ID)
-	if peer == nil || m.oldCopyCheck.pending() || m.divergence.withholds(message) {
+	if peer == nil || !m.history.Admitted() || m.divergence.withholds(message) {
 		return
 	}
 	if message.Kind == raft.Append {
@@ -122,7 +122,7 @@ func (m *mainLoop) countSent(message *raft.Message, payload *raft.Payload) {
 // ownPeerInfo returns what this server reports to its peers now.
 func (m *mainLoop) ownPeerInfo() peerInfo {
 	d := m.transport.handshake.info
-	d.generation, d.index = m.history.generation(), m.durableCommit()
+	d.Report = m.history.Report(m.driver.Node())
 	return d
 }
 
@@ -138,14 +138,9 @@ func (m *mainLoop) sendPeerInfo() {
 // instead, it is an outdated program's part in an election, or there is no space for what the message brings.
 func (m *mainLoop) receive(in *inboundMessage) {
 	message, n := &in.frame.Message, m.driver.Node()
-	if m.oldCopyCheck.pending() {
-		members, _ := n.Configuration()
-		m.oldCopyCheck.ObserveMessage(message, members.Find(message.From), n.Term())
-	}
-	if !m.oldCopyCheck.pending() && !in.sender.senderRestarted() && !m.isOutdatedVoter(in) && m.hasSpaceFor(in) {
-		if message.Term > n.Term() {
-			m.recordAcknowledged() // a leader that steps down forgets what its peers have, and still answers its clients
-		}
+	superseded := m.history.Superseded(message.From, in.sender.info.Generation)
+	if m.history.Admitted() && !superseded && !m.isOutdatedVoter(in) && m.hasSpaceFor(in) {
+		m.history.BeforeReceive(message, n)
 		m.observe(in)
 		m.driver.Receive(message, &in.frame.Payload)
 	}
@@ -159,7 +154,6 @@ func (m *mainLoop) observe(in *inboundMessage) {
 	if message.Kind != raft.ReadIndexReply || !message.Reject {
 		m.lastContact[message.From.ID] = m.now
 	}
-	in.sender.directory.observeTerm(message)
 	m.refreshAddresses(in.sender)
 	m.fullPeers.update(message, m.now)
 	switch {

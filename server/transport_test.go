@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -21,7 +22,7 @@ func TestAServerPresentsItselfWithItsSettings(t *testing.T) {
 		takeFrames(s.linkTo(2))
 		s.linkTo(2).startProtocol(newestProtocol)
 		s.sendPeerInfo()
-		s.equal("the peer info", takeFrames(s.linkTo(2)), [][]byte{(&peerInfo{"v1", s.history.generation(), 2}).encode()})
+		s.equal("the peer info", takeFrames(s.linkTo(2)), [][]byte{(&peerInfo{version: "v1", Report: oldcopy.Report{Generation: generationOf(s.server), Index: 2}}).encode()})
 	})
 }
 
@@ -63,14 +64,15 @@ func TestALinkFallsBackToTheStoredAddressOfAPeerThatWasNotHeard(t *testing.T) {
 	})
 }
 
-func TestARestartedServerIsSilentUntilALeaderHasConfirmedItsDirectory(t *testing.T) {
+func TestARestartedServerIsSilentUntilAllPeersHaveConfirmedItsDirectory(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.restart()
+		s.confirm(2) // it leads, but may have been deposed with a vote that this directory lacks
 		beat := raft.Message{Kind: raft.Heartbeat, Term: 5, To: firstIncarnation(2)}
 		s.hear(2, beat, raft.Payload{})
 		s.Send(&beat, &raft.Payload{})
 		s.equal("the term, and frames", []any{s.driver.Node().Term(), len(takeFrames(s.linkTo(2)))}, "[0 0]")
-		s.oldCopyCheck.Answered(membersOf("vvv").Find(firstIncarnation(2)))
+		s.confirm(3)
 		s.hear(2, beat, raft.Payload{})
 		s.equal("the term, and frames afterwards", []any{s.driver.Node().Term(), len(takeFrames(s.linkTo(2)))}, "[5 1]")
 	})
@@ -79,7 +81,7 @@ func TestARestartedServerIsSilentUntilALeaderHasConfirmedItsDirectory(t *testing
 func TestTheCoreGetsNoMessageThatItMustNotRelyOn(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		replaced, outdated := *s.sender(2), *s.sender(2)
-		replaced.info.generation.BootID, outdated.newestClusterVersion, s.device.freeKnown = 5, 0, true // and nothing is free
+		replaced.info.Generation.BootID, outdated.newestClusterVersion, s.device.freeKnown = 5, 0, true // and nothing is free
 		s.deliver(&replaced, raft.Message{Kind: raft.Heartbeat, Term: 1}, raft.Payload{})
 		s.deliver(&outdated, raft.Message{Kind: raft.Vote, Term: 2, Force: true}, raft.Payload{})
 		send, length := s.snapshotSender(10)
@@ -96,7 +98,7 @@ func TestAServerNotesWhatMessagesSayAboutTheirSender(t *testing.T) {
 		s.hear(2, raft.Message{Kind: raft.HeartbeatReply, Term: 3, Force: true, Full: true}, raft.Payload{})
 		s.equal("the term of the last transfer", s.transferTerm, 1)
 		s.equal("the sender is full", s.fullPeers.fullFor(firstIncarnation(2), s.now, 0), true)
-		s.equal("the sender's term", s.history.recordOf(s.sender(2).directory).Term, 3)
+		s.equal("the sender's term", s.history.RecordOf(firstIncarnation(2)).Term, 3)
 		s.equal("a snapshot is arriving", !s.snapshot.arrivingSince.IsZero(), false)
 		s.sleep(50 * time.Millisecond)
 		s.equal("silences", []time.Duration{s.silence(2), s.silence(3)}, "[50ms 150ms]")

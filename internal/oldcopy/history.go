@@ -1,13 +1,3 @@
-// Package oldcopy detects a store that was replaced by an older copy. Such a
-// store has lost votes and entries that its server acknowledged, and Raft
-// relies on both (§3.8).
-//
-// A store has a [History], which is made durable before the server sends
-// anything. Each peer keeps a [PeerRecord] of it, makes that durable before
-// relying on the server's acknowledgements, and reports it when the server
-// restarts.
-//
-// Nothing here allocates: boards have the same rule as servers.
 package oldcopy
 
 import "github.com/driftless-raft/driftless/raft"

@@ -103,3 +103,24 @@ func TestARunThatIsNoLongerKeptIsNotHeldAgainstAStore(t *testing.T) {
 		t.Error("an unknown boot within those that are kept does not make the store older")
 	}
 }
+
+func TestAPeerIsHeardInItsLatestRunOnly(t *testing.T) {
+	remembered := oldcopy.Generation{BootID: 1, Count: 5}
+	for _, c := range []struct {
+		told           oldcopy.Generation
+		later, refused bool
+	}{
+		{oldcopy.Generation{}, false, false}, // of a program that has none
+		{oldcopy.Generation{BootID: 1, Count: 5}, false, false},
+		{oldcopy.Generation{BootID: 1, Count: 4}, false, false}, // it was overtaken
+		{oldcopy.Generation{BootID: 1, Count: 6}, true, false},
+		{oldcopy.Generation{BootID: 2, Count: 6}, true, false},
+		{oldcopy.Generation{BootID: 2, Count: 5}, false, true},
+	} {
+		mark := remembered
+		later, refused := mark.Observe(c.told)
+		if later != c.later || refused != c.refused || later != (mark == c.told) && c.told != remembered {
+			t.Errorf("%+v: later %v, refused %v, and then %+v is remembered", c.told, later, refused, mark)
+		}
+	}
+}

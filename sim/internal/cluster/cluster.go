@@ -102,7 +102,7 @@ func (w *Cluster) resetServer(i int) {
 	s.DrawClockRate()
 	s.Custom, s.Earlier, s.Dead = nil, false, false
 	s.chooseTimeout()
-	s.OldCopyCheck.reset(w)
+	s.OldCopyCheck.reset()
 	s.Disk.Run, s.Disk.Owner, s.Disk.Host = &w.RunState, &s.Process, w.observer
 	s.Disk.Format(&w.Options)
 	w.Workload.DropRequests(s)

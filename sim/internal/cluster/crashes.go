@@ -72,7 +72,7 @@ func (s *Server) EndProcess() {
 		s.Cluster.Emit(&e)
 	}
 	if s.Cluster.detectsOldDisks() {
-		s.OldCopyCheck.members, s.OldCopyCheck.peers = s.Cluster.slotsOf(&s.LastState.Configuration), s.OldCopyCheck.stored
+		s.OldCopyCheck.members, s.OldCopyCheck.started = s.Cluster.slotsOf(&s.LastState.Configuration), false
 	}
 	s.Up = false
 	s.Boot++
@@ -91,7 +91,7 @@ func (s *Server) Wipe() {
 	s.Incarnation = w.Incarnations
 	w.Incarnations++
 	s.Disk.Wipe()
-	s.OldCopyCheck.reset(w)
+	s.OldCopyCheck.reset()
 	s.Member.Incarnation += uint32(w.Decisions.Between(1, 1000))
 	s.join()
 }

@@ -71,7 +71,7 @@ func (w *Cluster) pack(m *raft.Message, payload *raft.Payload) uint32 {
 	handle := w.Network.Packets.Copy(m, payload)
 	w.Network.Packets.All[handle].Number = w.Sends
 	if w.detectsOldDisks() {
-		w.Network.Packets.All[handle].Generation = w.Find(m.From.ID).OldCopyCheck.history.Generation()
+		w.Network.Packets.All[handle].Report = w.Find(m.From.ID).OldCopyCheck.report
 	}
 	return handle
 }
@@ -121,7 +121,8 @@ func (w *Cluster) Deliver(s *Server, e *events.Event) {
 	case !w.Network.Links[m.From.ID-1][s.Slot].Buffer.Remove(e.Value >> network.TicketShift):
 		w.Coverage[coverage.LinkOverflows]++
 	case !s.Up:
-	case s.awaitsGeneration(k, e):
+	case w.detectsOldDisks() && !s.acceptsReport(k):
+	case w.detectsOldDisks() && s.awaitsGeneration(k, e):
 		return
 	case w.Healed:
 		w.receive(s, k)
@@ -147,9 +148,11 @@ func (w *Cluster) receive(s *Server, k *network.Packet) {
 	if w.Emit != nil {
 		w.Traced.carried = k.Number
 	}
+	if w.detectsOldDisks() {
+		s.OldCopyCheck.guard.BeforeReceive(m, s.Driver.Node())
+	}
 	s.Driver.Receive(m, &k.Payload)
 	s.AfterDriverCall()
-	s.rememberSender(m)
 }
 
 // restartBefore restarts a server and delivers the message right afterwards, when it has

@@ -6,33 +6,25 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/events"
 	"github.com/driftless-raft/driftless/sim/internal/network"
-	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
-// An oldCopyCheck is what keeps a server with an old copy of its store out of the cluster, as package server
-// does it: a server that starts asks the members it knows what they remember of its store, and takes part
-// when all have answered, or after an election timeout. Its peers have its generation on their disks before they
-// rely on what it says. Only runs with Options.OldDisks have it.
+// An oldCopyCheck runs the guard that package server runs, on the simulated disk and network. Only runs with
+// Options.OldDisks have it. There are no connections here: a question and its answer stand for a handshake, and each
+// packet carries its sender's latest report.
 type oldCopyCheck struct {
-	history oldcopy.History                // of the server's store; always durable
-	members raft.MemberSet                 // of its configuration, by the slots of their servers
-	peers   [options.ServersMax]peerRecord // by slot
-	stored  [options.ServersMax]peerRecord // the same as it is on the disk
-	savedBy uint64                         // when all of peers is
-	answers []oldcopy.PeerRecord           // under way to this server
+	guard   oldcopy.Guard
+	started bool          // the guard has begun a boot
+	stored  oldcopy.State // on the disk; it is replaced, and never changed
+	savedBy uint64        // when the guard's present state is on the disk
+	report  oldcopy.Report
+	members raft.MemberSet       // of its configuration, by the slots of their servers
+	answers []oldcopy.PeerRecord // under way to this server
 
-	oldcopy.Admission
 	askingBoot uint32         // the boot number of the process that waits for admission
 	witnesses  raft.MemberSet // members that were reachable throughout and know that the store is old
 
 	DiskCopy *DiskCopy // of an earlier state, or nil
 	restored *DiskCopy // that the disk was put back to, or nil
-}
-
-// A peerRecord is what a server remembers of a peer's store.
-type peerRecord struct {
-	member raft.Member
-	oldcopy.PeerRecord
 }
 
 // What a history event is for; the rest of its value is the number of an answer, or the slot of the server
@@ -42,7 +34,7 @@ const (
 	questionArrives
 	answerArrives
 	peerRecordsSaved
-	advanceGeneration
+	askAgain
 )
 
 const (
@@ -56,12 +48,61 @@ const (
 // detectsOldDisks reports whether servers keep old copies of their stores out.
 func (w *Cluster) detectsOldDisks() bool { return w.Options.OldDisks > 0 }
 
-// reset prepares the admission of an empty store.
-func (a *oldCopyCheck) reset(w *Cluster) {
-	*a = oldCopyCheck{answers: a.answers}
-	if w.detectsOldDisks() {
-		a.history.Boots = make([]oldcopy.Boot, 0, bootsKept)
-		a.history.Start(w.Decisions.Between(1, 1<<40))
+// reset prepares the check of an empty store.
+func (a *oldCopyCheck) reset() { *a = oldCopyCheck{answers: a.answers} }
+
+// startGuard begins a boot with what the disk holds.
+func (s *Server) startGuard(awaited raft.MemberSet) {
+	w, a := s.Cluster, &s.OldCopyCheck
+	timeout := raft.Duration(w.Options.ElectionTimeout)
+	a.guard = oldcopy.NewGuard(oldcopy.Settings{
+		MaxBoots: bootsKept, ElectionTimeout: timeout,
+		GenerationInterval: generationEvery * timeout, ReportInterval: timeout,
+	}, &a.stored)
+	var peers []raft.ID
+	for _, peer := range w.Servers[:w.Count] {
+		if awaited>>peer.Slot&1 != 0 {
+			peers = append(peers, peer.ID)
+		}
+	}
+	if a.guard.Start(raft.Instant(w.Now), w.Decisions.Between(1, 1<<40), s.guardedLog(), peers).Advance {
+		a.saveNextGeneration()
+	}
+	a.started, a.report = true, a.guard.Report(s.guardedLog())
+}
+
+func (a *oldCopyCheck) saveNextGeneration() {
+	a.stored = a.guard.NextGeneration()
+	if a.guard.Advanced().Save {
+		a.stored = a.guard.State()
+	}
+}
+
+// guardedLog returns the log of the node, or before its start that of the disk from which it would start.
+func (s *Server) guardedLog() oldcopy.Log {
+	if s.Up {
+		return oldcopy.LogOf(s.Driver.Node())
+	}
+	log := &s.Disk.DurableLog
+	if restored := s.OldCopyCheck.restored; restored != nil {
+		log = &restored.durable
+	}
+	return oldcopy.Log{LogEnd: oldcopy.LogEnd{Term: log.Hard.Term, Last: log.Last}, Durable: log.Last}
+}
+
+// updateGuard shows the guard the node, and carries out the effects.
+func (s *Server) updateGuard() {
+	w, a, log := s.Cluster, &s.OldCopyCheck, s.guardedLog()
+	a.guard.RecordAcknowledged(s.Driver.Node())
+	do := a.guard.Update(raft.Instant(w.Now), log)
+	if do.Report {
+		a.report = a.guard.Report(log)
+	}
+	switch {
+	case do.Advance && s.Disk.HungUntil > w.Now:
+		a.guard.AdvanceFailed()
+	case do.Advance:
+		a.saveNextGeneration()
 	}
 }
 
@@ -73,9 +114,8 @@ func (s *Server) StartWithOldCopyCheck() {
 		s.Start()
 		return
 	}
-	a.history.Start(w.Decisions.Between(1, 1<<40))
 	peers := a.members &^ (1 << s.Slot)
-	if a.Begin(peers); !a.Pending() {
+	if s.startGuard(peers); a.guard.Admitted() {
 		s.finishOldCopyCheck()
 		return
 	}
@@ -122,34 +162,33 @@ func (s *Server) HandleOldCopyCheckEvent(value uint64) {
 	case questionArrives:
 		if s.Up || s.inOldCopyCheck() {
 			asker := w.Servers[rest]
-			asker.OldCopyCheck.answers = append(asker.OldCopyCheck.answers, a.recordOf(asker.Member).PeerRecord)
+			asker.OldCopyCheck.answers = append(asker.OldCopyCheck.answers, a.guard.RecordOf(asker.Member))
 			s.sendOldCopyCheck(asker, answerArrives|uint64(s.Slot)<<8|uint64(len(asker.OldCopyCheck.answers)-1)<<16)
 		}
 	case answerArrives:
-		if s.inOldCopyCheck() {
+		if s.Up || s.inOldCopyCheck() {
 			s.handleAnswer(w.Servers[rest&0xff], &a.answers[rest>>8])
 		}
 	case peerRecordsSaved:
-		a.stored = a.peers
-	case advanceGeneration:
-		if s.Disk.HungUntil <= w.Now {
-			a.history.Advance()
+		a.stored = a.guard.State()
+	case askAgain: // as on a new connection
+		if peer := w.AnyServer(); peer != s {
+			s.sendOldCopyCheck(peer, questionArrives|uint64(s.Slot)<<8)
 		}
 		s.maybeCopyDisk()
-		s.oldCopyCheckEvent(w.Now+generationEvery*w.Options.ElectionTimeout, advanceGeneration)
+		s.oldCopyCheckEvent(w.Now+generationEvery*w.Options.ElectionTimeout, askAgain)
 	}
 }
 
-// ask asks the peers again and again. The server hears no leader meanwhile: where another peer recognizes an old disk
-// a moment later than the leader lets it in, the checks would already have failed.
+// ask asks the peers again and again, until the guard admits the server.
 func (s *Server) ask() {
 	w, a := s.Cluster, &s.OldCopyCheck
-	if a.Wait(raft.Instant(w.Now), raft.Duration(w.Options.ElectionTimeout)); !a.Pending() {
+	if a.guard.Wait(raft.Instant(w.Now)); a.guard.Admitted() {
 		s.finishOldCopyCheck()
 		return
 	}
 	for _, peer := range w.Servers[:w.Count] {
-		if a.Silent()>>peer.Slot&1 != 0 {
+		if a.guard.Awaits(peer.ID) {
 			s.sendOldCopyCheck(peer, questionArrives|uint64(s.Slot)<<8)
 		}
 		if !s.canExchangeWith(peer) || a.restored == nil || !a.restored.outdatedBy(peer) {
@@ -183,25 +222,23 @@ func (s *Server) canExchangeWith(peer *Server) bool {
 	return true
 }
 
-// handleAnswer checks the server's store against what a peer remembers of it.
-func (s *Server) handleAnswer(peer *Server, m *oldcopy.PeerRecord) {
-	a := &s.OldCopyCheck
-	term, last := s.Disk.DurableLog.Hard.Term, s.Disk.DurableLog.Last
-	if a.restored != nil {
-		term, last = a.restored.durable.Hard.Term, a.restored.durable.Last
+// handleAnswer gives the guard what a peer remembers of the server's store.
+func (s *Server) handleAnswer(peer *Server, remembered *oldcopy.PeerRecord) {
+	a, answer := &s.OldCopyCheck, oldcopy.Answer{From: peer.ID, Remembered: *remembered}
+	if s.Up {
+		answer.EntryTerm, _, _, _ = s.Disk.Header(remembered.Index)
 	}
-	if a.history.Older(*m, term, last) {
-		if a.restored == nil {
-			s.Cluster.Fail("store", "server %d takes the store that it has for an old one, for server %d remembers %+v, and it is in term %d with last index %d",
-				s.ID, peer.ID, *m, term, last)
-			return
+	switch finding, _ := a.guard.Answered(answer, s.guardedLog()); {
+	case finding.Reason == oldcopy.NotOlder:
+		if !s.Up && a.guard.Admitted() {
+			s.finishOldCopyCheck()
 		}
+	case a.restored == nil:
+		s.Cluster.Fail("store", "server %d takes its store for an old one: server %d remembers %+v, and it finds %+v",
+			s.ID, peer.ID, *remembered, finding)
+	default:
 		s.Cluster.CountRare(coverage.OldDiskRefused)
 		s.replaceDisk()
-		return
-	}
-	if a.Answered(1 << peer.Slot); !a.Pending() {
-		s.finishOldCopyCheck()
 	}
 }
 
@@ -221,50 +258,24 @@ func (s *Server) finishOldCopyCheck() {
 	s.Start()
 }
 
-// recordOf is what a server remembers of a member's store, if it knows of no later incarnation.
-func (a *oldCopyCheck) recordOf(m raft.Member) *peerRecord {
-	p := &a.peers[m.ID-1]
-	switch {
-	case m.Incarnation < p.member.Incarnation:
-		return &peerRecord{member: m}
-	case p.member != m:
-		*p = peerRecord{member: m}
-	}
-	return p
-}
-
-// awaitsGeneration has a message wait until the boot of the sender's store that it comes from is on the receiver's
-// disk.
-func (s *Server) awaitsGeneration(k *network.Packet, e *events.Event) bool {
-	w, a := s.Cluster, &s.OldCopyCheck
-	if !w.detectsOldDisks() {
-		return false
-	}
-	p := a.recordOf(k.Message.From)
-	if p != &a.peers[k.Message.From.ID-1] {
-		return false // the core ignores it
-	}
-	if later, _ := p.Generation.Observe(k.Generation); later { // what an earlier boot has sent may still arrive
+// acceptsReport gives the guard the report in a packet, and returns whether the packet's sender is still heard.
+func (s *Server) acceptsReport(k *network.Packet) bool {
+	a := &s.OldCopyCheck
+	do, accepted := a.guard.PeerReported(k.Message.From, k.Report)
+	if do.Save {
 		a.savedBy = s.fileSyncTime()
 		s.oldCopyCheckEvent(a.savedBy, peerRecordsSaved)
 	}
-	if stored := &a.stored[k.Message.From.ID-1]; stored.member == p.member && (stored.Generation.BootID == k.Generation.BootID || stored.Generation.Count >= k.Generation.Count) {
+	return accepted
+}
+
+// awaitsGeneration has a message wait until the boot that it comes from is on the receiver's disk.
+func (s *Server) awaitsGeneration(k *network.Packet, e *events.Event) bool {
+	w, a := s.Cluster, &s.OldCopyCheck
+	if a.stored.RecordOf(k.Message.From).Generation.BootID == k.Report.Generation.BootID {
 		return false
 	}
 	e.At, e.Value = max(a.savedBy, w.Now)+1, e.Value&(1<<network.TicketShift-1)
 	w.Queue.Push(*e)
 	return true
-}
-
-// rememberSender records what a message proves about the sender's store: its durable term (not
-// that of a pre-vote), and its committed entries.
-func (s *Server) rememberSender(m *raft.Message) {
-	if !s.Cluster.detectsOldDisks() || !s.Up {
-		return
-	}
-	p := s.OldCopyCheck.recordOf(m.From)
-	p.Term = max(p.Term, oldcopy.StoredTerm(m))
-	if m.Kind == raft.AppendReply && !m.Reject && !m.Full && s.LastState.Role == raft.Leader && m.Term == s.LastState.Term {
-		p.Index = max(p.Index, min(m.Index, s.LastState.Commit))
-	}
 }

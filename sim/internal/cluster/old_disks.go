@@ -15,7 +15,7 @@ import (
 // A DiskCopy is all that the disk of a server held at some time, with its reference logs.
 type DiskCopy struct {
 	member  raft.Member
-	history oldcopy.History
+	history oldcopy.State
 	Members raft.MemberSet
 
 	device           *device.Disk
@@ -31,7 +31,7 @@ type DiskCopy struct {
 func (s *Server) CopyDisk() *DiskCopy {
 	d, l, a := &s.Disk, s.Disk.Wal, &s.OldCopyCheck
 	i := &DiskCopy{
-		member: s.Member, history: cloneHistory(&a.history), Members: a.members,
+		member: s.Member, history: a.stored, Members: a.members,
 		device: l.Device.Clone(l), layout: l.Layout,
 		pending: slices.Clone(d.Pending.Waiting()), pendingEntries: slices.Clone(d.PendingEntries.Waiting()), number: d.Number, acknowledged: d.Acknowledged,
 	}
@@ -50,11 +50,6 @@ func (s *Server) EmptyDiskCopy() *DiskCopy {
 	return &DiskCopy{member: s.Member, Members: s.Cluster.slotsOf(&s.LastState.Configuration)}
 }
 
-// cloneHistory returns a deep copy.
-func cloneHistory(h *oldcopy.History) oldcopy.History {
-	return oldcopy.History{Boots: append(make([]oldcopy.Boot, 0, bootsKept), h.Boots...), Count: h.Count}
-}
-
 // slotsOf are the slots of the servers that are members of a configuration.
 func (w *Cluster) slotsOf(c *raft.Configuration) (set raft.MemberSet) {
 	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
@@ -65,8 +60,7 @@ func (w *Cluster) slotsOf(c *raft.Configuration) (set raft.MemberSet) {
 
 // outdatedBy reports whether a peer has heard from a newer state of the store.
 func (i *DiskCopy) outdatedBy(peer *Server) bool {
-	p := &peer.OldCopyCheck.peers[i.member.ID-1]
-	return p.member == i.member && p.Generation.Count > i.history.Count
+	return peer.OldCopyCheck.guard.RecordOf(i.member).Generation.Count > i.history.History.Count
 }
 
 // maybeCopyDisk has the operator copy a server's disk now and then, instead of the copy before.
@@ -83,7 +77,7 @@ func (s *Server) RestartFromDiskCopy(i *DiskCopy) {
 	a := &s.OldCopyCheck
 	s.Halt()
 	s.Disk.Crash()
-	a.restored, a.history, a.members = i, cloneHistory(&i.history), i.Members
+	a.restored, a.stored, a.members = i, i.history, i.Members
 }
 
 // RestoreDiskCopy replaces the disk's contents by a copy.

@@ -68,6 +68,9 @@ func (s *Server) Start() {
 	if e := s.Disk.Wal; e != nil && !e.CanStart() && !s.handleRefusedStore() {
 		return
 	}
+	if w.detectsOldDisks() && !s.OldCopyCheck.started {
+		s.startGuard(0)
+	}
 	s.Boot++
 	s.Up, s.Applies, s.ReadSoon, s.WakeAt, s.snapshotAt = true, false, false, 0, 0
 	s.Machine.Format(w.Options.Sessions)
@@ -94,7 +97,7 @@ func (s *Server) Start() {
 		s.Disk.Wal.SchedulePending()
 	}
 	if w.detectsOldDisks() {
-		s.oldCopyCheckEvent(w.Now+generationEvery*w.Options.ElectionTimeout, advanceGeneration)
+		s.oldCopyCheckEvent(w.Now+generationEvery*w.Options.ElectionTimeout, askAgain)
 	}
 	w.AddToHash(uint64(s.Slot)|1<<32, w.Now)
 	if w.Emit != nil {
@@ -157,6 +160,9 @@ func (s *Server) AfterDriverCall() {
 			s.restartStopped()
 			return
 		}
+	}
+	if w.detectsOldDisks() {
+		s.updateGuard()
 	}
 	w.Workload.Answer(s)
 	if s.Driver.WantsSnapshot() && w.Now >= s.snapshotAt {

@@ -17,7 +17,7 @@ type Packet struct {
 	Configuration raft.Configuration
 	snapshot      raft.Snapshot
 	References    int
-	Generation    oldcopy.Generation // of the sender's store
+	Report        oldcopy.Report // of the sender's store
 }
 
 // packets is the pool.

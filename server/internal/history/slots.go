@@ -1,4 +1,4 @@
-package server
+package history
 
 import (
 	"bytes"
@@ -12,10 +12,10 @@ import (
 // historySlotBytes holds maxBoots boots and some dozen peers. Slots grow if that is not enough.
 const historySlotBytes = 32 << 10
 
-// A directoryHistoryFile stores the state so that a change needs no new space, which a full disk would refuse. The file has two
+// A slotFile stores the state so that a change needs no new space, which a full disk would refuse. The file has two
 // halves, each one line of JSON that is padded with spaces. They are overwritten in turns, so a crash damages at most the
 // older one.
-type directoryHistoryFile struct {
+type slotFile struct {
 	directory *datadir.Directory
 	slotBytes int    // 0: the file has no slots yet
 	sequence  uint64 // of the newer slot, whose position is sequence%2
@@ -33,17 +33,18 @@ func (s *historySlot) checksum() uint32 {
 }
 
 // load decodes the newest history in the file.
-func (f *directoryHistoryFile) load(directory *datadir.Directory) (stored storedHistory, err error) {
-	text, err := f.read(directory)
+func (f *slotFile) load() (Contents, error) {
+	var stored storedHistory
+	text, err := f.read()
 	if err == nil {
 		err = json.Unmarshal(text, &stored)
 	}
-	return stored, err
+	return stored.contents(), err
 }
 
 // read returns the newest history in the file.
-func (f *directoryHistoryFile) read(directory *datadir.Directory) ([]byte, error) {
-	file, err := directory.Reader(datadir.History)
+func (f *slotFile) read() ([]byte, error) {
+	file, err := f.directory.Reader(datadir.History)
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +57,7 @@ func (f *directoryHistoryFile) read(directory *datadir.Directory) ([]byte, error
 }
 
 // readBlocks is read for an open file. A block that can't be read is taken for padding, so that it costs one slot at most.
-func (f *directoryHistoryFile) readBlocks(file io.ReaderAt, size int64) ([]byte, error) {
+func (f *slotFile) readBlocks(file io.ReaderAt, size int64) ([]byte, error) {
 	const blockBytes = 4096
 	var unreadable error
 	text := bytes.Repeat([]byte{' '}, int(size))
@@ -76,7 +77,7 @@ func (f *directoryHistoryFile) readBlocks(file io.ReaderAt, size int64) ([]byte,
 
 // newest returns the history in the newer intact slot. A file without one is taken to be a history and nothing else, which
 // is the earlier format.
-func (f *directoryHistoryFile) newest(file []byte) []byte {
+func (f *slotFile) newest(file []byte) []byte {
 	history, half := file, len(file)/2
 	for position := range 2 {
 		var slot historySlot
@@ -89,7 +90,7 @@ func (f *directoryHistoryFile) newest(file []byte) []byte {
 }
 
 // write makes a history durable: in place if it can, else in a new file.
-func (f *directoryHistoryFile) write(history []byte) error {
+func (f *slotFile) write(history []byte) error {
 	slot := historySlot{Sequence: f.sequence + 1, History: history}
 	slot.Checksum = slot.checksum()
 	text, err := json.Marshal(&slot)

@@ -1,4 +1,4 @@
-package server
+package history
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 func TestAHistorySurvivesAWriteThatIsTornAnywhere(t *testing.T) {
@@ -28,8 +29,8 @@ func TestAHistorySurvivesAWriteThatIsTornAnywhere(t *testing.T) {
 	}
 	for i, length := range []int{1, 20, 3, 2 * historySlotBytes, 4, 5} {
 		next := fmt.Sprintf(`{"count":%d,"refused":%q}`, i, strings.Repeat("x", length))
-		slots := directoryHistoryFile{directory: directory}
-		if got, err := slots.read(directoryAt(path)); err != nil || string(got) != previous {
+		slots := slotFile{directory: directory}
+		if got, err := slots.read(); err != nil || string(got) != previous {
 			t.Fatalf("write %d is read as %.50s, %v", i-1, got, err)
 		}
 		before, err := os.ReadFile(filepath.Join(path, datadir.History))
@@ -41,7 +42,7 @@ func TestAHistorySurvivesAWriteThatIsTornAnywhere(t *testing.T) {
 		for cut := 0; cut < 100 && len(before) == len(after); cut++ { // a file of another size is replaced as a whole
 			torn := bytes.Clone(before)
 			copy(torn, after[:int(slots.sequence%2)*slots.slotBytes+cut])
-			if got := string(new(directoryHistoryFile).newest(torn)); got != previous && got != next {
+			if got := string(new(slotFile).newest(torn)); got != previous && got != next {
 				t.Fatalf("write %d, torn after %d bytes, is read as %.50s", i, cut, got)
 			}
 		}
@@ -53,7 +54,7 @@ func FuzzHistorySlots(f *testing.F) {
 	f.Add([]byte(`{"count":3}`))
 	f.Add(bytes.Repeat(paddedLine([]byte(`{"sequence":1,"checksum":1}`), 40), 2))
 	f.Fuzz(func(t *testing.T, file []byte) {
-		var slots directoryHistoryFile
+		var slots slotFile
 		if history := slots.newest(file); !bytes.Contains(file, history) || 2*slots.slotBytes > len(file) {
 			t.Errorf("%q in slots of %d bytes is not in the file", history, slots.slotBytes)
 		}
@@ -77,7 +78,7 @@ func TestTheNewerIntactSlotInItsOwnHalfIsRead(t *testing.T) {
 		malformed + older:                                            `"older"`,
 		earlierFormat:                                                earlierFormat,
 	} {
-		if got := string(new(directoryHistoryFile).newest([]byte(file))); got != want {
+		if got := string(new(slotFile).newest([]byte(file))); got != want {
 			t.Errorf("%q is read as %q, want %q", file, got, want)
 		}
 	}
@@ -92,9 +93,9 @@ func refuseNewHistoryFile(t *testing.T, directory string) (allow func()) {
 }
 
 func TestHistoriesAreWrittenInPlaceToTheTwoSlotsInTurns(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		directory, path := openEmptyDirectory(t)
-		slots := directoryHistoryFile{directory: directory}
+		slots := slotFile{directory: directory}
 		mustSucceed(t, slots.write([]byte("1")))
 		refuseNewHistoryFile(t, path)
 		mustSucceed(t, slots.write([]byte("2")), slots.write([]byte("3")))
@@ -117,14 +118,14 @@ func TestHistoriesAreWrittenInPlaceToTheTwoSlotsInTurns(t *testing.T) {
 
 func TestSlotsGrowForAHistoryThatLeavesNoRoomForTheLineEnd(t *testing.T) {
 	directory, path := openEmptyDirectory(t)
-	slots := directoryHistoryFile{directory: directory}
+	slots := slotFile{directory: directory}
 	mustSucceed(t, slots.write([]byte("1")))
 	var history string
 	for letter := 'a'; len(slotText(2, history)) != historySlotBytes+len("\n"); letter++ { // until the checksum has ten digits
 		history = `"` + strings.Repeat(string(letter), historySlotBytes-len(`{"sequence":2,"checksum":1234567890,"history":""}`)) + `"`
 	}
 	mustSucceed(t, slots.write([]byte(history)))
-	if got, err := new(directoryHistoryFile).read(directoryAt(path)); err != nil || string(got) != history {
+	if got, err := (&slotFile{directory: directoryAt(path)}).read(); err != nil || string(got) != history {
 		t.Errorf("read %.50q, %v", got, err)
 	}
 }
@@ -148,7 +149,7 @@ func TestAnUnreadableBlockOfTheHistoryCostsOneSlotAtMost(t *testing.T) {
 		bad  []int64
 		want string
 	}{{[]int64{0}, `"older"`}, {[]int64{4096}, `"newer"`}, {[]int64{8192}, `"newer"`}, {[]int64{0, 8192}, ""}} {
-		got, err := new(directoryHistoryFile).readBlocks(fileWithBadBlocks{content, c.bad}, int64(len(content)))
+		got, err := new(slotFile).readBlocks(fileWithBadBlocks{content, c.bad}, int64(len(content)))
 		if string(got) != c.want || errors.Is(err, os.ErrInvalid) != (c.want == "") {
 			t.Errorf("without the blocks at %v: %.50q, %v", c.bad, got, err)
 		}

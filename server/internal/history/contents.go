@@ -1,0 +1,118 @@
+package history
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// Contents are what the file says.
+type Contents struct {
+	oldcopy.State
+	Identity raft.Identity
+	Refusal  string // why a peer has refused the directory
+	// Disputed is an index at which the data differed from a peer's, until a majority confirms it. It has nothing to do
+	// with old copies, but this file can be written on a full disk.
+	Disputed raft.Index
+}
+
+// Read returns as much of a directory's history as can be read. [Keeper.Start] warns if that is not all.
+func Read(directory *datadir.Directory) *Contents {
+	contents, _ := (&slotFile{directory: directory}).load()
+	return &contents
+}
+
+// CommittedAtPeers returns the last entry that a peer has reported as committed.
+func (c *Contents) CommittedAtPeers() (last raft.Index) {
+	for _, peer := range c.Peers {
+		last = max(last, peer.Index)
+	}
+	return last
+}
+
+// storedHistory is the format of a history in the file.
+type storedHistory struct {
+	Cluster     uint64       `json:"cluster"`
+	ID          raft.ID      `json:"id"`
+	Incarnation uint32       `json:"incarnation"`
+	Count       uint64       `json:"count"`
+	Boots       []storedBoot `json:"runs"` // the file calls a boot a run
+	Committed   raft.Index   `json:"committed,omitempty"`
+	Disputed    raft.Index   `json:"disputed,omitempty"`
+	Refused     string       `json:"refused,omitempty"`
+	Peers       []storedPeer `json:"peers,omitempty"`
+}
+
+type storedBoot struct {
+	Number uint64    `json:"number"`
+	From   uint64    `json:"from"`
+	Found  storedEnd `json:"found,omitzero"`
+}
+
+// A storedEnd is the term, and the index after the last entry, that a boot has found in the log. Zero: that is not known.
+type storedEnd struct {
+	Term raft.Term  `json:"term"`
+	Next raft.Index `json:"next"`
+}
+
+type storedPeer struct {
+	ID          raft.ID    `json:"id"`
+	Incarnation uint32     `json:"incarnation"`
+	BootID      uint64     `json:"run,omitempty"`
+	Count       uint64     `json:"count,omitempty"`
+	Term        raft.Term  `json:"term,omitempty"`
+	Index       raft.Index `json:"index,omitempty"`
+}
+
+func (s *storedHistory) contents() Contents {
+	c := Contents{
+		State: oldcopy.State{
+			History: oldcopy.History{Count: s.Count}, Found: map[uint64]oldcopy.LogEnd{},
+			Committed: s.Committed, Refused: s.Refused != "",
+		},
+		Identity: raft.Identity{Cluster: s.Cluster, Self: raft.Member{ID: s.ID, Incarnation: s.Incarnation}},
+		Refusal:  s.Refused,
+		Disputed: s.Disputed,
+	}
+	for _, boot := range s.Boots {
+		c.History.Boots = append(c.History.Boots, oldcopy.Boot{Number: boot.Number, From: boot.From})
+		if boot.Found.Next != 0 {
+			c.Found[boot.Number] = oldcopy.LogEnd{Term: boot.Found.Term, Last: boot.Found.Next - 1}
+		}
+	}
+	for _, p := range s.Peers {
+		generation := oldcopy.Generation{BootID: p.BootID, Count: p.Count}
+		c.Peers = append(c.Peers, oldcopy.Peer{
+			Member:     raft.Member{ID: p.ID, Incarnation: p.Incarnation},
+			PeerRecord: oldcopy.PeerRecord{Generation: generation, Term: p.Term, Index: p.Index},
+		})
+	}
+	return c
+}
+
+func (c *Contents) stored() *storedHistory {
+	s := &storedHistory{
+		Cluster: c.Identity.Cluster, ID: c.Identity.Self.ID, Incarnation: c.Identity.Self.Incarnation,
+		Count: c.History.Count, Committed: c.Committed, Disputed: c.Disputed, Refused: c.Refusal,
+	}
+	for _, boot := range c.History.Boots {
+		one := storedBoot{Number: boot.Number, From: boot.From}
+		if end, known := c.Found[boot.Number]; known {
+			one.Found = storedEnd{Term: end.Term, Next: end.Last + 1}
+		}
+		s.Boots = append(s.Boots, one)
+	}
+	for _, p := range c.Peers {
+		s.Peers = append(s.Peers, storedPeer{
+			ID: p.Member.ID, Incarnation: p.Member.Incarnation,
+			BootID: p.Generation.BootID, Count: p.Generation.Count, Term: p.Term, Index: p.Index,
+		})
+	}
+	slices.SortFunc(s.Peers, func(a, b storedPeer) int {
+		return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Incarnation, b.Incarnation))
+	})
+	return s
+}
