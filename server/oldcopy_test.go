@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/history"
 )
 
@@ -343,6 +344,9 @@ func TestWritesResumeAfterARestartWhileAnotherServerIsDown(t *testing.T) {
 		if err := c.waitForLeader(ctx); err != nil {
 			return err
 		}
-		return catchUp(ctx, s, c.leader(ctx))
+		if status, err := s.server.Status(ctx); err == nil && status.Role == raft.Leader {
+			return catchUp(ctx, leader, s)
+		}
+		return catchUp(ctx, s, leader)
 	})
 }
