@@ -1,5 +1,5 @@
-// Package datadir owns a server's data directory. table.go lists every file in it, with its format, its durability, whose
-// it is, and what its absence or damage means. Packages server and service encode the contents.
+// Package datadir owns a server's data directory. table.go lists every file in it, with its format, its durability,
+// whose it is, and what its absence or damage means. Packages server and service encode the contents.
 //
 // Invariants:
 //
@@ -96,7 +96,9 @@ func (d *Directory) Write(name string, content []byte) error {
 	if d.log != nil {
 		return d.log.WriteFile(name, content)
 	}
-	return d.changeDurably(func(root environment.Directory) error { return environment.ReplaceFile(root, name, content) })
+	return d.changeDurably(func(root environment.Directory) error {
+		return environment.ReplaceFile(root, name, content)
+	})
 }
 
 // Overwrite replaces a part of a file, in a directory that was opened. A crash may leave the part damaged.

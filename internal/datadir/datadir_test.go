@@ -50,7 +50,8 @@ func TestAPowerCutLeavesAChangeWholeOrUndoneAndKeepsOneThatHasReturned(t *testin
 			disk.SetFailure(nil)
 			disk.PowerCut()
 			got, _ := open(t, disk).Read(Restore)
-			if mayBeUndone := operationsLeft < 0 && err != nil; string(got) != want && (!mayBeUndone || string(got) != "old") {
+			mayBeUndone := operationsLeft < 0 && err != nil
+			if string(got) != want && (!mayBeUndone || string(got) != "old") {
 				t.Fatalf("seed %d: after the result %v the file holds %q, want %q", seed, err, got, want)
 			}
 		}

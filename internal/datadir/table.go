@@ -11,20 +11,20 @@ const (
 	// History tells an old copy of a directory from the present one: see package oldcopy. It holds the directory's own
 	// history, and what the server remembers of its peers' directories.
 	History = "history.json"
-	// Founders holds the addresses of the other initial members. The first leader writes the addresses into the log, and
-	// from then on the log counts. Servers that all restart before need the file to find each other.
+	// Founders holds the addresses of the other initial members. The first leader writes the addresses into the log,
+	// and from then on the log counts. Servers that all restart before need the file to find each other.
 	Founders = "founders.json"
-	// Owner names the kind of machine for which the log was begun. A log does not say which machine its commands are for.
-	// The wrong one would ignore or misread them, and drop them with its first snapshot.
+	// Owner names the kind of machine for which the log was begun. A log does not say which machine its commands are
+	// for. The wrong one would ignore or misread them, and drop them with its first snapshot.
 	Owner = "package"
-	// Mismatch is left by a server that has stopped because its data differs from that of a majority. After a restart the
-	// server serves no reads until it has applied that entry, and continues only if it has the majority's digest then.
-	// That is so if memory was damaged, and not if the log or the snapshot is wrong.
+	// Mismatch is left by a server that has stopped because its data differs from that of a majority. After a restart
+	// the server serves no reads until it has applied that entry, and continues only if it has the majority's digest
+	// then. That is so if memory was damaged, and not if the log or the snapshot is wrong.
 	Mismatch = "differs"
 	// Restore is in the directories of the initial members of a cluster that was created for a backup.
 	Restore = "restore.json"
-	// VotersJoined says that a cluster that has created itself has had enough voters. It takes writes from then on, also
-	// while a member is being replaced.
+	// VotersJoined says that a cluster that has created itself has had enough voters. It takes writes from then on,
+	// also while a member is being replaced.
 	VotersJoined = "members-joined"
 	// Removed is written by a server that others have told of its removal. Its own log may not show that.
 	Removed = "removed"

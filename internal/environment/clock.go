@@ -62,8 +62,8 @@ type VirtualClock struct {
 // NewVirtualClock returns a clock that does not drift yet.
 func NewVirtualClock() *VirtualClock { return &VirtualClock{since: time.Now(), reading: 1} }
 
-// SetDrift has the clock gain so many parts per million from now on. It loses time if the number is negative, which must
-// be above -1,000,000.
+// SetDrift has the clock gain so many parts per million from now on. It loses time if the number is negative, which
+// must be above -1,000,000.
 func (c *VirtualClock) SetDrift(ppm int) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -81,7 +81,7 @@ func (c *VirtualClock) StepTimeOfDay(by time.Duration) {
 
 func (c *VirtualClock) readingAt(now time.Time) raft.Instant {
 	const million = 1_000_000
-	passed, rate := now.Sub(c.since), time.Duration(million+c.driftPPM)
+	passed, rate := now.Sub(c.since).Nanoseconds(), int64(million+c.driftPPM)
 	return c.reading + raft.Instant(passed/million*rate+passed%million*rate/million) // one product would overflow
 }
 

@@ -12,8 +12,8 @@
 //   - No other package of the data path opens a file or a socket by itself. internal/checks/laws checks that.
 //   - No public package exports a name for it, so it may change in any release.
 //
-// Timeouts and pauses use package time, which package synctest replaces for all processes alike. Elections, leases and the
-// age of a stale read go by the server's own [Clock].
+// Timeouts and pauses use package time, which package synctest replaces for all processes alike. Elections, leases and
+// the age of a stale read go by the server's own [Clock].
 package environment
 
 import (
@@ -25,8 +25,8 @@ import (
 // A Dialer connects to a host and a port.
 type Dialer = func(ctx context.Context, address string) (net.Conn, error)
 
-// An Environment is what one process reaches outside of itself. A part that is nil is the operating system's. The fields
-// are for the code that makes an environment, and the methods for the code that runs in it.
+// An Environment is what one process reaches outside of itself. A part that is nil is the operating system's. The
+// fields are for the code that makes an environment, and the methods for the code that runs in it.
 type Environment struct {
 	FileSystem FileSystem
 	Dialer     Dialer

@@ -12,8 +12,8 @@ import (
 )
 
 // A FileSystem is what a process sees of its disks. Methods without a comment are the functions of packages os and
-// filepath, with their errors. Only a sync makes anything durable: of a file for its contents, and of a directory for the
-// names in it.
+// filepath, with their errors. Only a sync makes anything durable: of a file for its contents, and of a directory for
+// the names in it.
 type FileSystem interface {
 	OpenFile(path string, flag int, mode fs.FileMode) (File, error)
 	MkdirAll(path string, mode fs.FileMode) error
@@ -57,7 +57,8 @@ type File interface {
 
 	// SyncData is Sync without the file's times.
 	SyncData() error
-	// Allocate makes the file that long, and reserves the space where the system can. If it fails, the size is unchanged.
+	// Allocate makes the file that long, and reserves the space where the system can. If it fails, the size is
+	// unchanged.
 	Allocate(size int64) error
 	// StartWriteback starts to write a part to the disk, and does not wait. The next sync reports a failure.
 	StartWriteback(offset, length int64)

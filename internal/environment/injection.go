@@ -5,8 +5,8 @@ import (
 	"reflect"
 )
 
-// A Slot holds the environment of a public configuration. The configuration embeds it under an alias that is not exported,
-// so only this module can reach it, and it is copied with the configuration.
+// A Slot holds the environment of a public configuration. The configuration embeds it under an alias that is not
+// exported, so only this module can reach it, and it is copied with the configuration.
 type Slot struct{ environment *Environment }
 
 func (s *Slot) slot() *Slot { return s }
@@ -25,8 +25,8 @@ func Of(c Configuration) Environment {
 	return Environment{}
 }
 
-// variants holds a func(Environment) F for each registered function of type F, by that function's address. It is written
-// only while packages are initialized.
+// variants holds a func(Environment) F for each registered function of type F, by that function's address. It is
+// written only while packages are initialized.
 var variants = map[uintptr]any{}
 
 // Register makes a public function that takes no configuration available to [In]. Its package calls this from init.

@@ -9,8 +9,8 @@ type sector [sectorBytes]byte
 
 var zeros sector
 
-// contents are the bytes of a file as a process reads them, and the way back to those that are durable. All bytes from size
-// on are zero.
+// contents are the bytes of a file as a process reads them, and the way back to those that are durable. All bytes from
+// size on are zero.
 type contents struct {
 	size, durableSize int64
 	sectors           []*sector // up to the last that was written

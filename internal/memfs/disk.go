@@ -127,16 +127,16 @@ func (d *Disk) RollBack(to *Image) {
 	d.tree = tree{root: to.root.clone(map[*node]*node{})}
 }
 
-// SetDelay has each operation wait for as long as a function says; nil ends that. The function may call the disk's methods,
-// for example to cut the power just before an operation.
+// SetDelay has each operation wait for as long as a function says; nil ends that. The function may call the disk's
+// methods, for example to cut the power just before an operation.
 func (d *Disk) SetDelay(delay func(Operation) time.Duration) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	d.delay = delay
 }
 
-// SetFailure has each operation fail without effect for which a function returns an error; nil ends that. The function is
-// called after the delay, and may call the disk's methods.
+// SetFailure has each operation fail without effect for which a function returns an error; nil ends that. The function
+// is called after the delay, and may call the disk's methods.
 func (d *Disk) SetFailure(failure func(Operation) error) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
@@ -162,8 +162,8 @@ func (d *Disk) Resume() {
 	}
 }
 
-// SetFree resizes the disk so that so many bytes are free now. Zero fills it, and [AmpleBytes] ends that. Files can still be
-// overwritten on a full disk, and removing one frees its space.
+// SetFree resizes the disk so that so many bytes are free now. Zero fills it, and [AmpleBytes] ends that. Files can
+// still be overwritten on a full disk, and removing one frees its space.
 func (d *Disk) SetFree(bytes uint64) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()

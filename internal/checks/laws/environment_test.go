@@ -57,7 +57,8 @@ func systemCalls(t *testing.T, name, source string) (found []string) {
 
 func TestTheDataPathReachesFilesAndTheNetworkOnlyThroughItsEnvironment(t *testing.T) {
 	walkFiles(t, func(name string, _ bool) {
-		if !slices.Contains(inEnvironment, path.Dir(name)) || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
+		isProduct := path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
+		if !isProduct || !slices.Contains(inEnvironment, path.Dir(name)) {
 			return
 		}
 		for _, call := range systemCalls(t, name, readFile(t, name)) {

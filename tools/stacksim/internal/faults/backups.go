@@ -105,8 +105,8 @@ func (f *fault) restore() {
 	f.create(c)
 }
 
-// recoverCluster loses all servers but one, and later that one, too. A new cluster is made of its directory or, in half of
-// the cases, of the best of all directories. That one must have every acknowledged write.
+// recoverCluster loses all servers but one, and later that one, too. A new cluster is made of its directory or, in half
+// of the cases, of the best of all directories. That one must have every acknowledged write.
 func (f *fault) recoverCluster() {
 	powerOn := doAll(without(f.Members(), f.servers[0]), (*world.Machine).PowerOff)
 	f.last()

@@ -34,8 +34,8 @@ func (f *fault) clone() {
 	copied.Retire()
 }
 
-// relink waits until all peers are connected to a server. An earlier fault may have left a link between followers down or
-// silently dead, which a healthy cluster does not show.
+// relink waits until all peers are connected to a server. An earlier fault may have left a link between followers down
+// or silently dead, which a healthy cluster does not show.
 func (f *fault) relink(m *world.Machine) {
 	for _, peer := range without(f.Members(), m) {
 		f.Network.Reset(m.Host, peer.Host)
@@ -45,7 +45,8 @@ func (f *fault) relink(m *world.Machine) {
 	f.AwaitHealth()
 }
 
-// rollBackLog puts back an older copy of a server's log, and leaves its other files. It must stop without any peer's help.
+// rollBackLog puts back an older copy of a server's log, and leaves its other files. It must stop without any peer's
+// help.
 func (f *fault) rollBackLog() {
 	m := f.servers[0]
 	old := copyOf(m)

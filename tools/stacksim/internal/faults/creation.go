@@ -123,8 +123,8 @@ func (f *fault) progress() creationProgress {
 // lastAnswerTime is after how long clients have taken in all answers that had reached them.
 const lastAnswerTime = 500 * time.Millisecond
 
-// loseCluster destroys all servers, and starts empty ones at the first addresses. In between, a function may look at the
-// disks, and returns the items with which the next cluster will begin.
+// loseCluster destroys all servers, and starts empty ones at the first addresses. In between, a function may look at
+// the disks, and returns the items with which the next cluster will begin.
 func (f *fault) loseCluster(save func() []history.Change) {
 	f.Result.Events["clusters replaced"]++
 	powerOn := doAll(f.Machines, (*world.Machine).PowerOff)

@@ -76,8 +76,8 @@ func (f *fault) stalled(steps int, counts func() bool, do func(*fault)) (finish 
 	}
 }
 
-// overtakeCreation stalls the command that creates a cluster. A second one finishes its work, and clients use the cluster.
-// When the first continues, servers have restarted or one has lost its disk.
+// overtakeCreation stalls the command that creates a cluster. A second one finishes its work, and clients use the
+// cluster. When the first continues, servers have restarted or one has lost its disk.
 func (f *fault) overtakeCreation() {
 	c, begun, stepsMax := bootScript, 0, 3
 	if f.Plan.Cluster.Machine == plan.Store && f.oneIn(2) {
@@ -120,8 +120,8 @@ func (f *fault) overtakeCreation() {
 	f.rejoin(m)
 }
 
-// overtakeJoin stalls the replacement of a server, by a command or by its settings. When that continues, another cluster
-// has the address of a member.
+// overtakeJoin stalls the replacement of a server, by a command or by its settings. When that continues, another
+// cluster has the address of a member.
 func (f *fault) overtakeJoin() {
 	f.clients.AwaitService() // as in lendAddress
 	m := plan.OneOf(f.random, without(f.Members(), f.servers[0])...)

@@ -73,8 +73,8 @@ func (f *fault) expel(m *world.Machine) {
 	if f.tryBackup(m.Address()) == nil {
 		f.Fail(result.ReportsTrue, "a backup has no doubt of %s, whose server knew that it was removed", m.Name)
 	}
-	release = m.Stop()
-	m.Disk.PowerCut()
+	time.Sleep(time.Second) // for its disk
+	release = plan.OneOf(f.random, m.Stop, m.PowerOff)()
 	f.expectDoubt(m, "knew that it was removed")
 	m.Wipe()
 	release()
@@ -83,7 +83,8 @@ func (f *fault) expel(m *world.Machine) {
 	})
 }
 
-// cutAfterReport cuts the power as soon as a server's status calls more durable than before. The disk must then hold it.
+// cutAfterReport cuts the power as soon as a server's status calls more durable than before. The disk must then hold
+// it.
 func (f *fault) cutAfterReport() {
 	m := f.servers[0]
 	var snapshots sync.WaitGroup
@@ -102,7 +103,8 @@ func (f *fault) cutAfterReport() {
 		return
 	}
 	defer m.PowerOff()()
-	found, err := environment.In(environment.Environment{FileSystem: copyOf(m)}, service.ReadForRecovery)(world.Directory)
+	env := environment.Environment{FileSystem: copyOf(m)}
+	found, err := environment.In(env, service.ReadForRecovery)(world.Directory)
 	if err != nil {
 		f.Fail(result.Recovers, "the directory of %s can't be read: %v", m.Name, err)
 	}

@@ -20,8 +20,8 @@ import (
 const (
 	backupFolder   = "/mnt/backups"
 	backupInterval = 2 * time.Second
-	// backupAgeMax is how old the data of a healthy cluster's best backup can be. It may be from the start of the previous
-	// interval, and the next one takes a while to be noticed as due, and to be verified.
+	// backupAgeMax is how old the data of a healthy cluster's best backup can be. It may be from the start of the
+	// previous interval, and the next one takes a while to be noticed as due, and to be verified.
 	backupAgeMax = 2*backupInterval + 3*time.Second
 )
 
@@ -33,7 +33,7 @@ type schedule struct {
 }
 
 func (f *fault) newSchedule() *schedule {
-	keepFor := plan.OneOf[time.Duration](f.random, 0, 3, 10) * backupInterval
+	keepFor := time.Duration(plan.OneOf(f.random, 0, 3, 10)) * backupInterval
 	return &schedule{disk: memfs.New(f.Details), keepFor: keepFor, reported: map[string]uint64{}}
 }
 
@@ -69,7 +69,8 @@ func (f *fault) best(s *schedule) (name string) {
 		}
 	}
 	if want := min(len(s.reported), max(1, int(s.keepFor/backupInterval))); kept < want {
-		f.Fail(result.ReportsTrue, "%d backups were reported, and %d are left instead of %d", len(s.reported), kept, want)
+		f.Fail(result.ReportsTrue, "%d backups were reported, and %d are left instead of %d",
+			len(s.reported), kept, want)
 	}
 	return name
 }
@@ -93,7 +94,8 @@ func (f *fault) scheduleBackups() {
 	f.followSchedule(f.newSchedule(), f.Lasts+backupInterval, func() {})
 }
 
-// setWrongTime has the time of day be wrong for a while, at servers that take backups. There must be a recent one throughout.
+// setWrongTime has the time of day be wrong for a while, at servers that take backups. There must be a recent one
+// throughout.
 func (f *fault) setWrongTime() {
 	s, seconds := f.newSchedule(), plan.OneOf(f.random, 3, 10, 12)
 	const lead = 3 // seconds before the first step
@@ -109,7 +111,8 @@ func (f *fault) setWrongTime() {
 			revisions = append(revisions, now.GetRevision())
 			best, due := f.best(s), second-int(backupAgeMax/time.Second)
 			if due >= 0 && s.reported[best] < revisions[due] {
-				f.Fail(result.Recovers, "the best backup is %q, %v after revision %d", best, backupAgeMax, revisions[due])
+				f.Fail(result.Recovers, "the best backup is %q, %v after revision %d",
+					best, backupAgeMax, revisions[due])
 			}
 			time.Sleep(time.Second)
 		}

@@ -10,11 +10,12 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// An inProcess is a caller within a server's program. It uses Service.Server, which serves reads of a custom machine and
-// refuses commands. A command that it acknowledges all the same is checked like any other.
+// An inProcess is a caller within a server's program. It uses Service.Server, which serves reads of a custom machine
+// and refuses commands. A command that it acknowledges all the same is checked like any other.
 type inProcess struct {
 	*Workload
 	idle *server.Call // answered, and so free to be started again; or nil
@@ -39,6 +40,9 @@ func (c *inProcess) send(ctx context.Context, r *request) (history.Outcome, erro
 	answer, err := seeded.OneOf(c.startCall, callAndWait)(ctx, p.Service.Server(), call)
 	switch refusal, is := errors.AsType[*server.Error](err); {
 	case is && !refusal.Unknown:
+		if read != nil && ctx.Err() == nil {
+			c.world.Fail(result.RefusedNever, "%s has served a read, and refused it: %v", m.Name, err)
+		}
 		return history.Refused, err
 	case err != nil || m.Process != p:
 		return history.Unknown, cmp.Or(err, errNoProcess)

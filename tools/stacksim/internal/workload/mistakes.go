@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
@@ -39,13 +43,11 @@ var mistakes = []mistake{
 			r.Method = http.MethodPatch
 		}
 	},
-	func(r *http.Request) { // each of its parameters gets a second value
-		for name := range r.URL.Query() {
-			withQuery(name + "=4000000000")(r)
-		}
+	func(r *http.Request) { // one of its parameters gets a second value
 		if r.URL.RawQuery == "" {
-			r.URL.RawQuery = "%"
+			r.URL.RawQuery = "revision=0"
 		}
+		withQuery(seeded.OneOf(slices.Sorted(maps.Keys(r.URL.Query()))...) + "=4000000000")(r)
 	},
 	withHeader("If-Match", "newest"),
 	withHeader("If-None-Match", `"1"`),
@@ -70,6 +72,13 @@ func (h *host) sendMistake(ctx context.Context, r *request) (history.Outcome, er
 	if !r.writes() {
 		err = t.send(ctx, to, r)
 		return outcomeOf(err), err
+	}
+	if rand.N(2) == 0 {
+		session, err := t.openSession(ctx, to)
+		if err != nil {
+			return history.Refused, err
+		}
+		to.session = &api.Session{Id: session, Sequence: 1}
 	}
 	sent := t.encode(to, r)
 	seeded.OneOf(mistakes...)(sent)
