@@ -12,10 +12,14 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
+	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/wire"
 )
 
@@ -28,15 +32,27 @@ type inboundMessage struct {
 
 var inboundMessages = sync.Pool{New: func() any { return new(inboundMessage) }}
 
+// An acceptor receives from peers, with a goroutine for each connection, and passes what they send to the main loop.
+type acceptor struct {
+	config     *Config
+	background *backgroundTasks
+	history    *history.Keeper
+	warnings   *ratelog.Logger
+
+	identity      atomic.Pointer[raft.Identity] // nil: the server belongs to no cluster
+	cloneDetector cloneDetector
+	refusedPeers  refusedPeers
+}
+
 // accept accepts connections of peers until the listener is closed.
-func (s *Server) accept(ctx context.Context) {
+func (a *acceptor) accept(ctx context.Context, listener net.Listener) {
 	for {
-		connection, err := s.listener.Accept()
+		connection, err := listener.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
 		if err != nil { // such as too many open files: it may pass
-			s.warnings.Warn(s.config.Logger, "no connection can be taken", "", err)
+			a.warnings.Warn(a.config.Logger, "no connection can be taken", "", err)
 			select {
 			case <-ctx.Done():
 				return
@@ -44,97 +60,97 @@ func (s *Server) accept(ctx context.Context) {
 			}
 			continue
 		}
-		s.tasks.Go(func() {
+		a.background.tasks.Go(func() {
 			defer context.AfterFunc(ctx, func() { _ = connection.Close() })()
 			defer connection.Close() //nolint:errcheck // nothing was written that could be lost
-			if err := s.receiveFromPeer(connection); ctx.Err() == nil && !errors.Is(err, io.EOF) {
+			if err := a.receiveFromPeer(connection); ctx.Err() == nil && !errors.Is(err, io.EOF) {
 				host, _, _ := net.SplitHostPort(connection.RemoteAddr().String())
-				s.warnings.Warn(s.config.Logger, "a connection was ended", host, err)
+				a.warnings.Warn(a.config.Logger, "a connection was ended", host, err)
 			}
 		})
 	}
 }
 
 // receiveFromPeer receives from a peer until the connection ends, and returns the reason.
-func (s *Server) receiveFromPeer(connection net.Conn) error {
-	if err := connection.SetDeadline(time.Now().Add(max(4*s.config.ElectionTimeout, time.Second))); err != nil {
+func (a *acceptor) receiveFromPeer(connection net.Conn) error {
+	if err := connection.SetDeadline(time.Now().Add(a.config.ioTimeout())); err != nil {
 		return err
 	}
-	if s.config.TLS != nil {
-		connection = tls.Server(connection, s.config.TLS)
+	if a.config.TLS != nil {
+		connection = tls.Server(connection, a.config.TLS)
 	}
 	in := bufio.NewReaderSize(connection, 64<<10)
-	h, err := s.acceptHandshake(in, connection)
+	h, err := a.acceptHandshake(in, connection)
 	if err != nil {
 		return err
 	}
-	defer s.loop.history.Save() // what the peer has acknowledged meanwhile
+	defer a.history.Save() // what the peer has acknowledged meanwhile
 	if err := connection.SetDeadline(time.Time{}); err != nil {
 		return err
 	}
-	_ = s.events.push(event{handshake: h}) // it fails only when the server ends
-	maxBytes := s.config.frameBytes()
+	_ = a.background.events.push(event{handshake: h}) // it fails only when the server ends
+	maxBytes := a.config.frameBytes()
 	for {
 		message := inboundMessages.Get().(*inboundMessage) //nolint:errcheck // the pool holds nothing else
 		if err := message.read(in, maxBytes); err != nil {
 			return err
 		}
-		if err := s.handleFrame(h, message); err != nil {
+		if err := a.handleFrame(h, message); err != nil {
 			return err
 		}
 	}
 }
 
 // acceptHandshake answers a peer's handshake, and checks its data directory against what this server remembers of it.
-func (s *Server) acceptHandshake(in *bufio.Reader, out io.Writer) (*handshake, error) {
+func (a *acceptor) acceptHandshake(in *bufio.Reader, out io.Writer) (*handshake, error) {
 	h, err := readHandshake(in)
 	if err != nil {
 		return nil, err
 	}
-	version, err := s.replyToHandshake(out, h)
+	version, err := a.replyToHandshake(out, h)
 	if err != nil {
 		return h, err
 	}
 	if version < peerInfoProtocol {
-		s.loop.history.PeerDowngraded(h.identity.Self)
+		a.history.PeerDowngraded(h.identity.Self)
 		return h, nil
 	}
 	var first inboundMessage
-	if err := first.read(in, s.config.frameBytes()); err != nil {
+	if err := first.read(in, a.config.frameBytes()); err != nil {
 		return nil, err
 	}
 	if h.info, err = decodePeerInfo(first.bytes); err != nil {
 		return nil, err
 	}
-	do, accepted := s.loop.history.PeerConnected(h.identity.Self, h.reportedRecord, h.info.Report)
+	do, accepted := a.history.PeerConnected(h.identity.Self, h.reportedRecord, h.info.Report)
 	if !accepted {
 		return nil, fmt.Errorf("server %d: %w", h.identity.Self.ID, errRestartedSince)
 	}
 	if do.Save {
-		s.loop.history.Save() // before anything relies on the peer; a full disk is no reason to ignore it
+		a.history.Save() // before anything relies on the peer; a full disk is no reason to ignore it
 	}
 	return h, nil
 }
 
 // handleFrame passes on what a frame holds, and returns an error if the connection must end.
-func (s *Server) handleFrame(from *handshake, in *inboundMessage) error {
+func (a *acceptor) handleFrame(from *handshake, in *inboundMessage) error {
 	id := from.identity.Self.ID
 	if command := decodeTracedCommand(in.bytes); command != nil {
-		_ = s.events.push(event{traced: command}) // it may be lost
+		_ = a.background.events.push(event{traced: command}) // it may be lost
 		inboundMessages.Put(in)
 		return nil
 	}
-	if d := decodeIndexDigest(in.bytes); d != nil {
-		_ = s.events.push(event{digest: &peerDigest{from.identity.Self, *d}}) // it fails only when the server ends
+	if d := divergence.DecodeFrame(in.bytes); d != nil {
+		_ = a.background.events.push(event{digest: &divergence.PeerDigest{From: from.identity.Self, IndexDigest: *d}}) // it fails only when the server ends
 		inboundMessages.Put(in)
 		return nil
 	}
 	if in.bytes[0] == peerInfoMagic {
-		err := s.updatePeerInfo(from, in.bytes)
+		err := a.updatePeerInfo(from, in.bytes)
 		inboundMessages.Put(in)
 		return err
 	}
-	if s.loop.history.Superseded(from.identity.Self, from.info.Generation) {
+	if a.history.Superseded(from.identity.Self, from.info.Generation) {
 		return fmt.Errorf("server %d: %w", id, errRestartedSince)
 	}
 	if damage := in.frame.Decode(in.bytes); damage != wire.Intact {
@@ -144,23 +160,23 @@ func (s *Server) handleFrame(from *handshake, in *inboundMessage) error {
 		return fmt.Errorf("server %d has sent a message in the name of server %d", id, in.frame.Message.From.ID)
 	}
 	in.sender = from
-	_ = s.events.push(event{message: in}) // if it is lost, Raft sends it again
+	_ = a.background.events.push(event{message: in}) // if it is lost, Raft sends it again
 	return nil
 }
 
 // updatePeerInfo takes in what a peer reports about its data directory after the handshake. A later generation is stored in the
 // background: an earlier one is on disk, and a disk that hangs must not keep this server from receiving.
-func (s *Server) updatePeerInfo(from *handshake, frame []byte) error {
+func (a *acceptor) updatePeerInfo(from *handshake, frame []byte) error {
 	now, err := decodePeerInfo(frame)
 	if err != nil {
 		return err
 	}
-	do, accepted := s.loop.history.PeerReported(from.identity.Self, now.Report)
+	do, accepted := a.history.PeerReported(from.identity.Self, now.Report)
 	if !accepted {
 		return fmt.Errorf("server %d: %w", from.identity.Self.ID, errRestartedSince)
 	}
 	if do.Save {
-		s.tasks.Go(s.loop.history.Save)
+		a.background.tasks.Go(a.history.Save)
 	}
 	return nil
 }
@@ -188,22 +204,22 @@ func (in *inboundMessage) read(from *bufio.Reader, maxBytes uint32) error {
 
 // replyToHandshake answers a handshake, and returns the protocol to speak. A member of another cluster gets the reason, rather
 // than being ignored.
-func (s *Server) replyToHandshake(to io.Writer, h *handshake) (uint16, error) {
+func (a *acceptor) replyToHandshake(to io.Writer, h *handshake) (uint16, error) {
 	version := h.commonProtocol()
 	var rest string
-	own := s.loop.identity.Load()
+	own := a.identity.Load()
 	switch {
 	case own == nil:
 		own = new(raft.Identity)
-		s.loop.refusedPeers.add(h.addresses.client)
+		a.refusedPeers.add(h.addresses.client)
 		version, rest = 0, "this server belongs to no cluster yet: found one or join one"
 	case h.identity.Cluster != own.Cluster:
 		version, rest = 0, fmt.Sprintf("this server belongs to cluster %016x, not to %016x", own.Cluster, h.identity.Cluster)
 	case version == 0:
 		rest = fmt.Sprintf("this server speaks the protocols %d to %d, not %d to %d", oldestProtocol, newestProtocol, h.oldest, h.newest)
 	default:
-		h.reportedRecord = s.loop.history.RecordOf(h.identity.Self)
-		rest = s.config.timeouts().encode() + encodePeerRecord(&h.reportedRecord) + s.loop.cloneDetector.encodeFor(h.identity.Self.ID)
+		h.reportedRecord = a.history.RecordOf(h.identity.Self)
+		rest = a.config.timeouts().encode() + encodePeerRecord(&h.reportedRecord) + a.cloneDetector.encodeFor(h.identity.Self.ID)
 	}
 	if err := writeHandshakeReply(to, own.Self.ID, version, rest); err != nil {
 		return 0, err

@@ -16,6 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/wire"
 )
@@ -49,7 +50,7 @@ func (s *steppedServer) serveRecorded(failing string, parts ...any) (*bytes.Buff
 		readers = append(readers, part.(io.Reader))
 	}
 	c := &recordedConn{said: io.MultiReader(readers...)}
-	return &c.reply, s.server.receiveFromPeer(newFaultyConn(c, failing))
+	return &c.reply, s.acceptor.receiveFromPeer(newFaultyConn(c, failing))
 }
 
 func infoFrame(bootID, count uint64, index raft.Index) []byte {
@@ -70,7 +71,7 @@ func (s *steppedServer) takeEvents() (described []string) {
 		case e.traced != nil:
 			described = append(described, fmt.Sprint("traced ", e.traced.index))
 		case e.digest != nil:
-			described = append(described, fmt.Sprint("digest ", e.digest.index, " of ", e.digest.from.ID))
+			described = append(described, fmt.Sprint("digest ", e.digest.Index, " of ", e.digest.From.ID))
 		case e.message != nil:
 			described = append(described, fmt.Sprint("round ", e.message.frame.Message.Round, " of ", e.message.sender.identity.Self.ID))
 		}
@@ -82,12 +83,12 @@ func TestTheFramesOfAPeerReachTheMainLoopInOrder(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		h, traced := peerHandshake(firstIncarnation(2)), make([]byte, tracedFrameBytes)
 		(&tracedCommand{index: 3}).encode(traced)
-		_, err := s.serveRecorded("", h.encode(nil), infoFrame(5, 1, 6), traced, infoFrame(5, 2, 8), heartbeatFrame(2), (&indexDigest{index: 5}).encode(nil))
+		_, err := s.serveRecorded("", h.encode(nil), infoFrame(5, 1, 6), traced, infoFrame(5, 2, 8), heartbeatFrame(2), (&divergence.IndexDigest{Index: 5}).Encode(nil))
 		s.equal("the end", err, io.EOF)
 		s.equal("events", s.takeEvents(), "[handshake of 2 v2 traced 3 round 4 of 2 digest 5 of 2]")
 
-		h.newest, s.cloneDetector.process = oldestProtocol, 11
-		s.cloneDetector.set(2, 22)
+		h.newest, s.acceptor.cloneDetector.process = oldestProtocol, 11
+		s.acceptor.cloneDetector.set(2, 22)
 		said, err := s.serveRecorded("", h.encode(nil), heartbeatFrame(2))
 		s.equal("the end in protocol 1", err, io.EOF)
 		s.equal("events in protocol 1", s.takeEvents(), "[handshake of 2  round 4 of 2]")
@@ -162,9 +163,9 @@ func TestARefusedPeerAndTheServerBothLearnTheReason(t *testing.T) {
 		foreign.identity.Cluster, newer.oldest, newer.newest = 255, 8, 9
 		refused(foreign, "this server belongs to cluster 0000000000000007, not to 00000000000000ff", "server 2 was refused: REASON")
 		refused(newer, fmt.Sprintf("this server speaks the protocols 1 to %d, not 8 to 9", newestProtocol), "server 2 was refused: REASON")
-		s.identity.Store(nil)
+		s.acceptor.identity.Store(nil)
 		refused(foreign, "this server belongs to no cluster yet: found one or join one", "EOF")
-		s.equal("dialled by", s.refusedPeers.recent(time.Now()), "[client-2]")
+		s.equal("dialled by", s.acceptor.refusedPeers.recent(time.Now()), "[client-2]")
 	})
 }
 
@@ -204,7 +205,7 @@ func (s *steppedServer) acceptPipes(failures int) func() (net.Conn, *faultyConn)
 	s.server.listener = &failingListener{pipes, failures}
 	s.t.Cleanup(func() { _ = pipes.Close() })
 	go func() {
-		s.server.accept(s.background.context)
+		s.acceptor.accept(s.background.context, s.server.listener)
 		s.note("the end of accept")
 	}()
 	return func() (net.Conn, *faultyConn) {

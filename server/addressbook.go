@@ -74,51 +74,34 @@ func (b *addressBook) handshakeOf(m raft.Member) *handshake {
 	return nil
 }
 
-// readLoggedMetadata reads addresses and cluster versions from entries that may be uncommitted. After a start only entries from before the
-// last election are known to be committed, and servers that have all restarted must find each other to commit more.
-func (m *mainLoop) readLoggedMetadata() {
-	for index := m.driver.Node().Commit() + 1; index <= m.stored.Last; {
-		count := m.log.Entries(index, m.stored.Last, chunkBytes, m.entries[:])
-		for i := range m.entries[:count] {
-			if id, a, valid := decodeAddressCommand(m.entries[i].Data); valid && m.entries[i].Kind == raft.Command {
-				m.addresses.logged[id] = loggedAddresses{a, m.entries[i].Index}
-			}
-			if version, valid := decodeClusterVersionCommand(m.entries[i].Data); valid && m.entries[i].Kind == raft.Command {
-				m.loggedClusterVersion = loggedClusterVersion{version, m.entries[i].Index}
-			}
-		}
-		index += raft.Index(max(count, 1)) // 0: the data of this entry is lost
-	}
-}
-
 // addHandshake takes in what a peer has said about itself, unless another incarnation has replaced it. The leader is
 // always believed: a server that is catching up may still know its predecessor, and must answer it to learn more.
-func (m *mainLoop) addHandshake(h *handshake) {
+func (t *transport) addHandshake(h *handshake) {
 	self := h.identity.Self
-	members, _ := m.driver.Node().Configuration()
+	members, _ := t.driver.Node().Configuration()
 	replaced := members.Find(self) == 0 && slices.ContainsFunc(members.Members[:], func(other raft.Member) bool { return other.ID == self.ID })
-	if replaced && self != m.driver.Node().Leader() {
+	if replaced && self != t.driver.Node().Leader() {
 		return
 	}
-	m.addresses.handshakes[self.ID] = h
-	delete(m.metadata.addresses, self.ID)
-	m.setAddresses(self.ID, h.addresses)
+	t.addresses.handshakes[self.ID] = h
+	t.onHandshake(self.ID)
+	t.setAddresses(self.ID, h.addresses)
 }
 
 // refreshAddresses applies the handshake of a connected peer again if it was ignored earlier, or if an entry of the log
 // has overwritten its addresses since. Late messages of older connections change nothing.
-func (m *mainLoop) refreshAddresses(h *handshake) {
+func (t *transport) refreshAddresses(h *handshake) {
 	id := h.identity.Self.ID
-	if last := m.addresses.handshakes[id]; last == nil || h.sequence > last.sequence || h == last && h.addresses != m.addresses.latest[id] {
-		m.addHandshake(h)
+	if last := t.addresses.handshakes[id]; last == nil || h.sequence > last.sequence || h == last && h.addresses != t.addresses.latest[id] {
+		t.addHandshake(h)
 	}
 }
 
 // setAddresses notes a member's latest addresses, and has the link to it use them.
-func (m *mainLoop) setAddresses(id raft.ID, to addresses) {
-	m.addresses.latest[id] = to
-	m.transport.connected = false
-	if peer := m.transport.byPeer[id]; peer != nil {
+func (t *transport) setAddresses(id raft.ID, to addresses) {
+	t.addresses.latest[id] = to
+	t.connected = false
+	if peer := t.byPeer[id]; peer != nil {
 		peer.setAddress(to.peer)
 	}
 }

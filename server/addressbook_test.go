@@ -45,27 +45,27 @@ func TestARestartedServerReadsMetadataFromUncommittedEntries(t *testing.T) {
 		mustSucceed(s.t, os.WriteFile(path, segment, 0o600))
 		s.restart()
 		s.equal("the damaged entry", s.log.Room().Damaged, 4)
-		s.equal("addresses", s.addresses.logged, "map[2:{{b B} 2} 3:{{c C} 5}]")
-		s.equal("the cluster version", s.loggedClusterVersion, loggedClusterVersion{2, 1})
+		s.equal("addresses", s.transport.addresses.logged, "map[2:{{b B} 2} 3:{{c C} 5}]")
+		s.equal("the cluster version", s.metadata.loggedClusterVersion, loggedClusterVersion{2, 1})
 	})
 }
 
 func TestAnotherIncarnationOfAMemberIsBelievedOnlyIfItLeads(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		member, stranger := s.sender(2), s.sender(4)
-		s.equal("a member and another server", []addresses{s.addresses.of(2), s.addresses.of(4)}, []addresses{member.addresses, stranger.addresses})
+		s.equal("a member and another server", []addresses{s.transport.addresses.of(2), s.transport.addresses.of(4)}, []addresses{member.addresses, stranger.addresses})
 		for _, id := range []raft.ID{2, 3} { // one has connected before, and one has not
 			other := peerHandshake(raft.Member{ID: id, Incarnation: 2})
 			other.addresses.peer = "moved"
-			before := s.addresses.of(id)
+			before := s.transport.addresses.of(id)
 			s.greet(other)
-			s.equal("the address", s.addresses.of(id), before)
-			s.equal("the handshake is known", s.addresses.handshakeOf(other.identity.Self) != nil, false)
+			s.equal("the address", s.transport.addresses.of(id), before)
+			s.equal("the handshake is known", s.transport.addresses.handshakeOf(other.identity.Self) != nil, false)
 			for range 2 { // the first one makes it the leader
 				s.hear(id, raft.Message{Kind: raft.Heartbeat, Term: raft.Term(id)}, raft.Payload{})
 			}
-			s.equal("the leader's address, and its link's", []string{s.addresses.of(id).peer, s.linkTo(id).currentAddress()}, "[moved moved]")
-			s.equal("the leader's handshake is known", s.addresses.handshakeOf(other.identity.Self) == other, true)
+			s.equal("the leader's address, and its link's", []string{s.transport.addresses.of(id).peer, s.transport.linkTo(id).currentAddress()}, "[moved moved]")
+			s.equal("the leader's handshake is known", s.transport.addresses.handshakeOf(other.identity.Self) == other, true)
 		}
 	})
 }
@@ -77,8 +77,8 @@ func TestOnlyThePeersLatestConnectionCorrectsAnAddressFromTheLog(t *testing.T) {
 		s.greet(latest)
 		s.replicate(1, encodeAddressCommand(2, addresses{"logged", ""}))
 		s.deliver(earlier, raft.Message{Kind: raft.Heartbeat}, raft.Payload{})
-		s.equal("after a late message", s.addresses.of(2).peer, "logged")
+		s.equal("after a late message", s.transport.addresses.of(2).peer, "logged")
 		s.deliver(latest, raft.Message{Kind: raft.Heartbeat}, raft.Payload{})
-		s.equal("after a new message", s.addresses.of(2).peer, "moved")
+		s.equal("after a new message", s.transport.addresses.of(2).peer, "moved")
 	})
 }

@@ -151,7 +151,7 @@ func TestALateMessageDoesNotRestoreAnOldAddress(t *testing.T) {
 		}
 		late := new(inboundMessage)
 		late.frame.Message.From = s.member()
-		if err := leader.server.inLoop(ctx, func(m *mainLoop) { late.sender = m.addresses.handshakes[s.member().ID] }); err != nil {
+		if err := leader.server.inLoop(ctx, func(m *mainLoop) { late.sender = m.transport.addresses.handshakes[s.member().ID] }); err != nil {
 			return err
 		}
 		s.crash()

@@ -17,10 +17,10 @@ type clockStop struct {
 const lagJitter = 50 * time.Millisecond
 
 // lastClockStop returns when the clock was last found to have stood still, or 0. Ages that begin earlier can't be measured.
-func (m *mainLoop) lastClockStop() raft.Instant {
-	stop := &m.reads.clockStop
-	if lag := m.config.host.clockLag(); (lag - stop.lag).Abs() > lagJitter {
-		*stop = clockStop{lag, m.config.host.clock.Now()}
+func (q *reads) lastClockStop() raft.Instant {
+	stop := &q.clockStop
+	if lag := q.config.host.clockLag(); (lag - stop.lag).Abs() > lagJitter {
+		*stop = clockStop{lag, q.config.host.clock.Now()}
 	}
 	return stop.noticedAt
 }

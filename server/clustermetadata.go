@@ -2,6 +2,15 @@ package server
 
 import "github.com/driftless-raft/driftless/raft"
 
+// clusterMetadata keeps the members' addresses and the cluster version in the replicated state.
+type clusterMetadata struct {
+	*replica
+	addresses *addressBook
+
+	proposed             proposedMetadata
+	loggedClusterVersion loggedClusterVersion
+}
+
 // proposedMetadata is what this server has proposed for the replicated state while it leads in a term.
 type proposedMetadata struct {
 	term                   raft.Term
@@ -10,35 +19,55 @@ type proposedMetadata struct {
 	choosingClusterVersion bool // the first cluster version is not proposed yet
 }
 
-// proposeMetadata has a leader replicate addresses of members that the replicated state lacks, and in a new cluster the
+// propose has a leader replicate addresses of members that the replicated state lacks, and in a new cluster the
 // first cluster version.
-func (m *mainLoop) proposeMetadata() {
-	n, p := m.driver.Node(), &m.metadata
-	if n.Role() != raft.Leader || m.state.applied < n.Commit() || n.Fate(m.state.applied, n.Term()) != raft.Committed {
+func (c *clusterMetadata) propose() {
+	n, p := c.driver.Node(), &c.proposed
+	if n.Role() != raft.Leader || c.state.applied < n.Commit() || n.Fate(c.state.applied, n.Term()) != raft.Committed {
 		return // the proposals of earlier leaders may not be applied yet
 	}
 	if p.term != n.Term() {
-		isFirst := len(m.state.addresses) == 0
+		isFirst := len(c.state.addresses) == 0
 		*p = proposedMetadata{term: n.Term(), addresses: map[raft.ID]addresses{}, isFirstLeader: isFirst, choosingClusterVersion: isFirst}
 	}
 	if p.choosingClusterVersion {
-		m.chooseFirstClusterVersion()
+		c.chooseFirstClusterVersion()
 	}
 	configuration, _ := n.Configuration()
 	for slot, member := range configuration.Members {
 		if configuration.AllMembers()>>slot&1 == 0 {
 			continue
 		}
-		latest, known := m.addresses.latest[member.ID]
-		if known && m.state.addresses[member.ID] != latest && p.addresses[member.ID] != latest && m.proposeInternal(encodeAddressCommand(member.ID, latest)) {
+		latest, known := c.addresses.latest[member.ID]
+		if known && c.state.addresses[member.ID] != latest && p.addresses[member.ID] != latest && c.proposeInternal(encodeAddressCommand(member.ID, latest)) {
 			p.addresses[member.ID] = latest
 		}
 	}
 }
 
 // proposeInternal proposes a command of the server's own, and reports whether the core has accepted it.
-func (m *mainLoop) proposeInternal(command []byte) bool {
-	m.entries[0] = raft.Entry{Data: command}
-	_, _, refusal := m.driver.Propose(m.entries[:1])
+func (c *clusterMetadata) proposeInternal(command []byte) bool {
+	c.entries[0] = raft.Entry{Data: command}
+	_, _, refusal := c.driver.Propose(c.entries[:1])
 	return refusal.Code == raft.OK
 }
+
+// readLogged reads addresses and cluster versions from entries that may be uncommitted. After a start only entries from before the
+// last election are known to be committed, and servers that have all restarted must find each other to commit more.
+func (c *clusterMetadata) readLogged() {
+	for index := c.driver.Node().Commit() + 1; index <= c.stored.Last; {
+		count := c.log.Entries(index, c.stored.Last, chunkBytes, c.entries[:])
+		for i := range c.entries[:count] {
+			if id, a, valid := decodeAddressCommand(c.entries[i].Data); valid && c.entries[i].Kind == raft.Command {
+				c.addresses.logged[id] = loggedAddresses{a, c.entries[i].Index}
+			}
+			if version, valid := decodeClusterVersionCommand(c.entries[i].Data); valid && c.entries[i].Kind == raft.Command {
+				c.loggedClusterVersion = loggedClusterVersion{version, c.entries[i].Index}
+			}
+		}
+		index += raft.Index(max(count, 1)) // 0: the data of this entry is lost
+	}
+}
+
+// forgetProposed has a member's addresses proposed again if the replicated state lacks them.
+func (c *clusterMetadata) forgetProposed(id raft.ID) { delete(c.proposed.addresses, id) }

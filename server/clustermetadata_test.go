@@ -11,7 +11,7 @@ import (
 func (s *steppedServer) expectMetadata(when string, want ...string) {
 	s.t.Helper()
 	before := s.driver.Node().Last()
-	s.proposeMetadata()
+	s.metadata.propose()
 	var got []string
 	for index := before + 1; index <= s.driver.Node().Last(); index++ {
 		var entry [1]raft.Entry
@@ -29,7 +29,7 @@ func (s *steppedServer) expectMetadata(when string, want ...string) {
 func TestTheFirstLeaderProposesTheClusterVersionAndEachMembersAddressOnce(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.sender(3)
-		s.setAddresses(0, addresses{peer: "of no member"})
+		s.transport.setAddresses(0, addresses{peer: "of no member"})
 		s.electByTransfer()
 		s.expectMetadata("before its first entry is committed")
 		s.commitAll()
@@ -39,10 +39,10 @@ func TestTheFirstLeaderProposesTheClusterVersionAndEachMembersAddressOnce(t *tes
 		s.expectMetadata("while they are not committed")
 		s.commitAll()
 
-		s.proposeInternal(encodeAddressCommand(3, addresses{peer: "outdated"}))
+		s.metadata.proposeInternal(encodeAddressCommand(3, addresses{peer: "outdated"}))
 		s.completeWrites()
 		s.deliver(s.sender(2), raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()}, raft.Payload{})
-		s.setAddresses(2, addresses{peer: "moved"})
+		s.transport.setAddresses(2, addresses{peer: "moved"})
 		s.expectMetadata("while a committed entry is not applied")
 		s.apply()
 		s.greet(peerHandshake(firstIncarnation(3)))
@@ -53,9 +53,9 @@ func TestTheFirstLeaderProposesTheClusterVersionAndEachMembersAddressOnce(t *tes
 func TestALaterLeaderProposesOnlyAddressesThatItKnowsBetter(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.replicate(2, encodeAddressCommand(2, s.sender(2).addresses), encodeAddressCommand(3, addresses{peer: "logged"}))
-		delete(s.addresses.latest, 3) // as after a restart
+		delete(s.transport.addresses.latest, 3) // as after a restart
 		s.expectMetadata("as a follower")
-		s.equal("the term in which it has proposed", s.metadata.term, 0)
+		s.equal("the term in which it has proposed", s.metadata.proposed.term, 0)
 		s.electByTransfer()
 		s.commitAll()
 		s.driver.Transfer(firstIncarnation(2))

@@ -10,17 +10,18 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 )
 
 func TestARestartedServerContinuesOnceItHasTheDigestOfTheMajority(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		b := storeWithDigests(t)
-		s := b.file(datadir.Mismatch, b.digestFrom(2, 5, digest{}).encode(nil)).startStepped()
+		s := b.file(datadir.Mismatch, b.digestFrom(2, 5, divergence.Digest{}).Encode(nil)).startStepped()
 		for _, applied := range []raft.Index{4, 5, 6} {
 			s.commitUpTo(applied)
 			_, err := os.Stat(filepath.Join(b.path, datadir.Mismatch))
-			if waits := applied < 5; s.failure() != nil || (err == nil) != waits || (s.divergence.unverified.index != 0) != waits {
-				t.Errorf("at %d: failure %v, file %v, unverified %+v", applied, s.failure(), err, s.divergence.unverified)
+			if waits := applied < 5; s.failure() != nil || (err == nil) != waits || (s.comparison.check.Unverified.Index != 0) != waits {
+				t.Errorf("at %d: failure %v, file %v, unverified %+v", applied, s.failure(), err, s.comparison.check.Unverified)
 			}
 		}
 		s.expectLogged("with the right data")
@@ -30,14 +31,14 @@ func TestARestartedServerContinuesOnceItHasTheDigestOfTheMajority(t *testing.T) 
 func TestARestartedServerStopsAgainUnlessItHasTheDigestOfTheMajority(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		differs, skips := storeWithDigests(t), storeWithDigests(t).snapshot(6)
-		differs.file(datadir.Mismatch, differs.digestFrom(2, 5, digest{state: 1}).encode(nil))
-		skips.file(datadir.Mismatch, (&indexDigest{5, skips.stateAt(6).digest}).encode(nil))
+		differs.file(datadir.Mismatch, differs.digestFrom(2, 5, divergence.Digest{State: 1}).Encode(nil))
+		skips.file(datadir.Mismatch, (&divergence.IndexDigest{Index: 5, Digest: skips.stateAt(6).digest}).Encode(nil))
 		for _, b := range []*storeBuilder{differs.hardState(1, 10), skips} {
 			s := b.startStepped()
 			s.stop()
 			err := s.server.Wait()
 			_, missing := os.Stat(filepath.Join(b.path, datadir.Mismatch))
-			if !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "at index 5, as before it was started again. "+howToReplace) || missing != nil {
+			if !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "at index 5, as before it was started again. To replace it") || missing != nil {
 				t.Errorf("the server ends with %v; its file: %v", err, missing)
 			}
 		}
@@ -46,7 +47,7 @@ func TestARestartedServerStopsAgainUnlessItHasTheDigestOfTheMajority(t *testing.
 
 func TestARestartedServerGivesNoPeerTheDataThatIsInDoubt(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.divergence.unverified.index = 5
+		s.comparison.check.Unverified.Index = 5
 		link := s.idleLinkTo(2)
 		isSent := func(kind raft.MessageKind, index raft.Index) bool {
 			link.frames, link.chunk = nil, nil
@@ -56,7 +57,7 @@ func TestARestartedServerGivesNoPeerTheDataThatIsInDoubt(t *testing.T) {
 		if isSent(raft.SnapshotChunk, 3) || isSent(raft.Append, 4) || !isSent(raft.Append, 5) {
 			t.Error("in doubt, it must send the entries after 5 and no other data")
 		}
-		if s.clearMismatch(); !isSent(raft.Append, 4) {
+		if s.comparison.clearMismatch(); !isSent(raft.Append, 4) {
 			t.Error("it withholds verified entries")
 		}
 	})
@@ -67,14 +68,14 @@ func TestAMismatchThatCanNotBeStoredIsLogged(t *testing.T) {
 		b := storeWithDigests(t)
 		s := b.startStepped()
 		mustSucceed(t, os.Mkdir(filepath.Join(b.path, datadir.Mismatch+".part"), 0o700))
-		s.storeMismatch(indexDigest{index: 5})
+		s.comparison.storeMismatch(divergence.IndexDigest{Index: 5})
 		s.expectLogged("without the file", `WARN msg="the result of comparing this server's data can't be stored" error=`)
 	})
 }
 
 func TestTheMismatchOfADeletedLogDoesNotStopANewMember(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
-		s.must(os.WriteFile(filepath.Join(s.settings.Directory, datadir.Mismatch), (&indexDigest{1, digest{commands: 1}}).encode(nil), 0o600))
+		s.must(os.WriteFile(filepath.Join(s.settings.Directory, datadir.Mismatch), (&divergence.IndexDigest{Index: 1, Digest: divergence.Digest{Commands: 1}}).Encode(nil), 0o600))
 		s.restart()
 		s.follow("vvv")
 		s.commitEntries(commandEntry("first"), commandEntry("later"))
@@ -85,8 +86,8 @@ func TestTheMismatchOfADeletedLogDoesNotStopANewMember(t *testing.T) {
 func TestAMismatchStaysStoredUntilTheLeadersSnapshotIsDurable(t *testing.T) {
 	for _, works := range []bool{true, false} {
 		withSteppedServer(t, Config{}, func(s *steppedServer) {
-			s.storeMismatch(indexDigest{5, digest{commands: 1}})
-			s.loadMismatch()
+			s.comparison.storeMismatch(divergence.IndexDigest{Index: 5, Digest: divergence.Digest{Commands: 1}})
+			s.comparison.start()
 			image, whole := leadersSnapshot(newReplicatedState(&letterMachine{text: "the leader's"}), 20, 1)
 			s.deliver(s.sender(2), raft.Message{Kind: raft.SnapshotChunk, Index: 20, LogTerm: 1, Bytes: uint32(len(image))}, raft.Payload{Snapshot: whole, Chunk: image})
 			if !works {
@@ -109,14 +110,14 @@ func TestALeaderThatCanNotVerifyItselfSaysSoAndHasAPeerLead(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.replicate(0, commandsOf(2, 1)...)
 		s.electByTransfer()
-		s.divergence.unverified.index = 9
-		s.updateRole()
+		s.comparison.check.Unverified.Index = 9
+		s.leaders.updateRole()
 		s.sleep(steppedTimeout / 2)
 		s.commitAll()
 		s.sleep(steppedTimeout / 2)
 		s.maintain()
 		s.equal("logged", strings.Contains(fmt.Sprint(s.take("")), "this leader withholds its data"), true)
-		s.divergence.unverified.index = 2 // as if server 2 were too few for a majority
+		s.comparison.check.Unverified.Index = 2 // as if server 2 were too few for a majority
 		s.maintain()
 		s.equal("another transfer", s.driver.Transfer(firstIncarnation(3)).Code, raft.Transferring)
 	})
@@ -127,11 +128,11 @@ func TestRecoveryWarnsOfADifferenceUntilAMajorityConfirmsTheData(t *testing.T) {
 		b := storeWithDigests(t)
 		s := b.startStepped()
 		for _, step := range []struct {
-			digest *peerDigest
+			digest *divergence.PeerDigest
 			warns  bool
-		}{{b.digestFrom(2, 5, digest{state: 1}), true}, {b.digestFrom(3, 4, digest{}), true}, {b.digestFrom(3, 5, digest{}), false}} {
+		}{{b.digestFrom(2, 5, divergence.Digest{State: 1}), true}, {b.digestFrom(3, 4, divergence.Digest{}), true}, {b.digestFrom(3, 5, divergence.Digest{}), false}} {
 			s.commitUpTo(10)
-			s.receiveDigest(step.digest)
+			s.comparison.receiveDigest(step.digest)
 			s.stop()
 			if found, err := ReadForRecovery(b.path, new(letterMachine), nil); err != nil || (found.Warning != nil) != step.warns {
 				t.Errorf("after %+v: %+v, %v", step.digest, found, err)

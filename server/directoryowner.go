@@ -92,13 +92,13 @@ func (r *replicatedState) checkUnmarkedLog(directory *datadir.Directory, log *wa
 }
 
 // checkDirectory returns an error if the log is that of another kind of machine.
-func (m *mainLoop) checkDirectory() error {
-	if err := m.state.checkOwner(m.directory); err != nil {
+func (r *replica) checkDirectory() error {
+	if err := r.state.checkOwner(r.directory); err != nil {
 		return err
 	}
-	isProven, err := m.state.checkUnmarkedLog(m.directory, m.log, &m.stored)
+	isProven, err := r.state.checkUnmarkedLog(r.directory, r.log, &r.stored)
 	if isProven {
-		_ = m.directory.Write(datadir.Owner, []byte(storeOwner)) // a full disk must not prevent the start
+		_ = r.directory.Write(datadir.Owner, []byte(storeOwner)) // a full disk must not prevent the start
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -112,7 +113,7 @@ func recordedWarning(directory *datadir.Directory, recorded *history.Contents) e
 	if recorded.Refused {
 		return fmt.Errorf("it is an old copy: %s", recorded.Refusal)
 	}
-	if frame, _ := directory.Read(datadir.Mismatch); decodeIndexDigest(frame) != nil {
+	if frame, _ := directory.Read(datadir.Mismatch); divergence.DecodeFrame(frame) != nil {
 		return errors.New("its data differed from that of a majority")
 	}
 	if recorded.Disputed != 0 {

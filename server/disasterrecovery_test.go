@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -129,8 +130,8 @@ func TestRecoveryNamesTheGravestReasonToDistrustADirectory(t *testing.T) {
 		{member, `{"cluster":7,"committed":3}`, nil, "its log has lost its end: history.json says that it had the committed entry 3, and it ends at 2"},
 		{member, `damaged`, []byte("damaged"), "<nil>"},
 		{member, `{"cluster":7,` + behind + `}`, nil, "it had fallen behind: other servers had committed entries up to 3, and its last is 2"},
-		{removed, `{"cluster":7,` + behind + `}`, new(indexDigest).encode(nil), "its data differed from that of a majority"},
-		{removed, `{"cluster":7,"refused":"why"}`, new(indexDigest).encode(nil), "it is an old copy: why"},
+		{removed, `{"cluster":7,` + behind + `}`, new(divergence.IndexDigest).Encode(nil), "its data differed from that of a majority"},
+		{removed, `{"cluster":7,"refused":"why"}`, new(divergence.IndexDigest).Encode(nil), "it is an old copy: why"},
 	} {
 		found, _, err := c.store.file(datadir.History, []byte(c.history)).file(datadir.Mismatch, c.differs).readForRecovery()
 		if err != nil || fmt.Sprint(found.Warning) != c.want {

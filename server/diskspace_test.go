@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/compaction"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
@@ -291,7 +292,7 @@ func TestASnapshotIsAcceptedIfTheRestOfItFits(t *testing.T) {
 				chunk := &inboundMessage{}
 				chunk.frame.Message = raft.Message{Kind: raft.SnapshotChunk, Offset: c.offset}
 				chunk.frame.Payload.Snapshot = &snapshot
-				if m.hasSpaceFor(chunk) != c.takes {
+				if m.snapshot.hasSpaceFor(chunk) != c.takes {
 					t.Errorf("with %d bytes free a snapshot of %d is taken from %d on: %v", free, snapshot.Size, c.offset, !c.takes)
 				}
 				if !c.takes && m.snapshot.noSpace == nil {
@@ -307,7 +308,7 @@ func TestASnapshotIsAcceptedIfTheRestOfItFits(t *testing.T) {
 func withoutNextSegment(s *steppedServer) { s.device.full = true }
 
 func TestFreeSpaceIsComparedWithWhatTheNextSnapshotAndTheLogNeed(t *testing.T) {
-	const needed, segments = spaceMargin + 4 + 2*2, 2 * builtSegmentBytes // four letters are applied, and two are not
+	const needed, segments = compaction.MarginBytes + 4 + 2*2, 2 * builtSegmentBytes // four letters are applied, and two are not
 	for _, c := range []struct {
 		oneSegment, full                 bool
 		free                             uint64
@@ -330,8 +331,11 @@ func TestFreeSpaceIsComparedWithWhatTheNextSnapshotAndTheLogNeed(t *testing.T) {
 				done.Err = wal.ErrNoSpace
 			}
 			s.updateDiskSpace(&done)
-			if want := (diskSpace{c.logUsesHalf, 6, c.noSnapshot}); s.diskSpace != want || s.recorder.lowSpace.Load() != c.dropOld {
-				t.Errorf("%+v: %+v; old journals are removed: %t", c, s.diskSpace, s.recorder.lowSpace.Load())
+			want := compaction.Space{
+				Last: 6, NeededBytes: needed, LogUsesHalf: c.logUsesHalf, NoneForSnapshot: c.noSnapshot, Stuck: c.dropOld,
+			}
+			if s.snapshot.space != want || s.recorder.lowSpace.Load() != c.dropOld {
+				t.Errorf("%+v: %+v; old journals are removed: %t", c, s.snapshot.space, s.recorder.lowSpace.Load())
 			}
 			var logged []string
 			if c.noSnapshot {
@@ -346,41 +350,6 @@ func TestFreeSpaceIsComparedWithWhatTheNextSnapshotAndTheLogNeed(t *testing.T) {
 	}
 }
 
-func TestOnlyEntriesInTheLogCountAsUnapplied(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
-		s := buildStore(t, membersOf("vvv")).letters("abcdefghij").snapshot(4).startStepped()
-		for applied, want := range map[raft.Index]uint64{0: 12, 4: 12, 7: 6, 10: 0} {
-			if s.state.applied = applied; s.unappliedBytes() != want {
-				t.Errorf("at %d: %d bytes, want %d", applied, s.unappliedBytes(), want)
-			}
-		}
-		if empty := buildStore(t, membersOf("vvv")).startStepped(); empty.unappliedBytes() != 0 {
-			t.Errorf("an empty log has %d bytes", empty.unappliedBytes())
-		}
-	})
-}
-
-func TestADiskThatFillsUpCausesOneSnapshotOnceTheOlderSegmentsAreApplied(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
-		s := buildStore(t, membersOf("vvv")).letters("abcde").startStepped()
-		expect := func(when string, want bool) {
-			if s.shouldCompactForSpace() != want {
-				t.Errorf("%s: a snapshot is due: %t", when, !want)
-			}
-		}
-		s.updateDiskSpace(&osfile.Completion{Free: 1})
-		s.commitUpTo(4)
-		expect("before the last entry", false)
-		s.commitUpTo(5)
-		expect("after the last entry", true)
-		s.updateDiskSpace(&osfile.Completion{Free: 1 << 30})
-		expect("with space", false)
-		s.updateDiskSpace(&osfile.Completion{Free: 1})
-		s.cutLog()
-		expect("after the snapshot", false)
-	})
-}
-
 func TestOnlyASnapshotChunkWhoseRestIsKnownNotToFitIsDropped(t *testing.T) {
 	snapshot := &raft.Snapshot{Size: 1000}
 	for _, c := range []struct {
@@ -390,20 +359,20 @@ func TestOnlyASnapshotChunkWhoseRestIsKnownNotToFitIsDropped(t *testing.T) {
 		unknown      bool
 		logged       []string
 	}{
-		{kind: raft.SnapshotChunk, snapshot: snapshot, offset: 400, free: spaceMargin + 600},
-		{kind: raft.SnapshotChunk, snapshot: snapshot, offset: 2000, free: spaceMargin},
+		{kind: raft.SnapshotChunk, snapshot: snapshot, offset: 400, free: compaction.MarginBytes + 600},
+		{kind: raft.SnapshotChunk, snapshot: snapshot, offset: 2000, free: compaction.MarginBytes},
 		{kind: raft.SnapshotChunk, snapshot: snapshot, unknown: true},
 		{kind: raft.SnapshotChunk},
 		{kind: raft.Heartbeat, snapshot: snapshot}, // of the frame that was decoded before
 		{
-			kind: raft.SnapshotChunk, snapshot: snapshot, offset: 400, free: spaceMargin + 599,
+			kind: raft.SnapshotChunk, snapshot: snapshot, offset: 400, free: compaction.MarginBytes + 599,
 			logged: []string{"66135 bytes are free, and the rest of the leader's snapshot needs 66136"},
 		},
 	} {
 		log, in := newTimeline(t), new(inboundMessage)
-		m := &mainLoop{config: &Config{Logger: log.logger()}, disk: &instantDisk{free: c.free, freeKnown: !c.unknown}}
+		r := &replica{config: &Config{Logger: log.logger()}, disk: &instantDisk{free: c.free, freeKnown: !c.unknown}}
 		in.frame.Message, in.frame.Payload.Snapshot = raft.Message{Kind: c.kind, Offset: c.offset}, c.snapshot
-		if fits := m.hasSpaceFor(in); fits != (c.logged == nil) {
+		if fits := (&snapshotTask{replica: r}).hasSpaceFor(in); fits != (c.logged == nil) {
 			t.Errorf("%+v: it fits: %t", c, fits)
 		}
 		log.expectLogged(fmt.Sprintf("%+v", c), c.logged...)
@@ -425,13 +394,13 @@ func TestTheReserveOfAFullLogIsUsedOnlyToGetALeader(t *testing.T) {
 			{2, 3 * steppedTimeout, 1, false},
 		} {
 			s.commitUpTo(step.commit)
-			s.lastRole.leader, s.lastRoleAt = step.leader, s.now.Add(-step.since)
-			if s.allowReserve(); (s.log.Room().Entries == reservedEntries) != step.allowed {
+			s.leaders.lastRole.leader, s.leaders.lastRoleAt = step.leader, s.now.Add(-step.since)
+			if s.fullLog.allowReserve(); (s.log.Room().Entries == reservedEntries) != step.allowed {
 				t.Errorf("step %d: room for %d entries", i, s.log.Room().Entries)
 			}
 		}
 		s.deliverToCore(2, raft.Message{Kind: raft.Heartbeat, Term: 2})
-		if s.allowReserve(); s.log.Room().Entries != reservedEntries {
+		if s.fullLog.allowReserve(); s.log.Room().Entries != reservedEntries {
 			t.Errorf("before the leader has committed in its term: room for %d entries", s.log.Room().Entries)
 		}
 	})

@@ -11,10 +11,10 @@ import (
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server/internal/history"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/statemachine"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 // A divergedMachine is in a wrong state, which its responses show.
@@ -38,7 +38,7 @@ func diverge(ctx context.Context, players ...*testServer) error {
 func (s *testServer) expectStopped() error {
 	select {
 	case <-s.server.ended:
-	case <-time.After(3 * sendDigestInterval):
+	case <-time.After(3 * divergence.SendInterval):
 		return fmt.Errorf("server %d still runs", s.number)
 	}
 	s.up = false
@@ -77,7 +77,7 @@ func TestAServerWhoseResponsesDifferFromAMajorityStops(t *testing.T) {
 			if err := proposeMany(leader, 64); err != nil {
 				return err
 			}
-			time.Sleep(2 * sendDigestInterval)
+			time.Sleep(2 * divergence.SendInterval)
 			for _, s := range c.servers {
 				if err := s.expectDifferences(ctx); err != nil {
 					return err
@@ -92,7 +92,7 @@ func TestAServerWhoseResponsesDifferFromAMajorityStops(t *testing.T) {
 			if err := wrong.expectStopped(); err != nil {
 				return err
 			}
-			time.Sleep(sendDigestInterval) // the others may have yet to hear of each other
+			time.Sleep(divergence.SendInterval) // the others may have yet to hear of each other
 			for _, s := range others {
 				if err := s.expectDifferences(ctx, wrong.number); err != nil {
 					return err
@@ -104,7 +104,7 @@ func TestAServerWhoseResponsesDifferFromAMajorityStops(t *testing.T) {
 			if _, err := c.leader(ctx).server.Propose(ctx, []byte{1}); err != nil {
 				return err
 			}
-			time.Sleep(2 * sendDigestInterval)
+			time.Sleep(2 * divergence.SendInterval)
 			for _, s := range c.servers { // the log was right
 				if err := s.expectDifferences(ctx); err != nil {
 					return err
@@ -125,7 +125,7 @@ func TestWithoutAMajorityADifferenceIsOnlyReported(t *testing.T) {
 			if _, err := leader.server.Propose(ctx, []byte{1}); err != nil {
 				return err
 			}
-			time.Sleep(sendDigestInterval)
+			time.Sleep(divergence.SendInterval)
 		}
 		return errors.Join(c.at(1).expectDifferences(ctx, 2), c.at(2).expectDifferences(ctx, 1))
 	})
@@ -145,7 +145,7 @@ func TestDifferentResponsesAreOnlyReportedUnlessTheyAreStable(t *testing.T) {
 		if _, err := leader.server.Propose(ctx, []byte{1}); err != nil {
 			return err
 		}
-		time.Sleep(5 * sendDigestInterval)
+		time.Sleep(5 * divergence.SendInterval)
 		return errors.Join(c.at(1).expectDifferences(ctx, 2, 3), c.at(2).expectDifferences(ctx, 1), c.at(3).expectDifferences(ctx, 1))
 	})
 }
@@ -156,7 +156,7 @@ func TestNothingIsComparedBeforeTheClusterVersionIsInForce(t *testing.T) {
 		time.Sleep(time.Second)
 		for _, s := range c.servers { // as if they had been created by 0.6.0
 			err := s.server.inLoop(ctx, func(m *mainLoop) {
-				m.state.clusterVersion, m.state.hasDigest, m.divergence = 1, false, divergenceCheck{}
+				m.state.clusterVersion, m.state.hasDigest, m.comparison.check = 1, false, divergence.Check{Self: m.driver.Node().Self()}
 			})
 			if err != nil {
 				return err
@@ -165,7 +165,7 @@ func TestNothingIsComparedBeforeTheClusterVersionIsInForce(t *testing.T) {
 		if err := errors.Join(diverge(ctx, c.at(1)), proposeMany(leader, 64)); err != nil {
 			return err
 		}
-		time.Sleep(3 * sendDigestInterval)
+		time.Sleep(3 * divergence.SendInterval)
 		for _, s := range c.servers {
 			if err := s.expectDifferences(ctx); err != nil {
 				return err
@@ -181,11 +181,14 @@ func tamper(folder string, change func(*mainLoop) error) error {
 	if err != nil {
 		return err
 	}
-	m := mainLoop{config: &Config{Directory: folder}, directory: directory, disk: osfile.NewWorker(directory.Log()), state: newReplicatedState(nil)}
-	m.history = history.NewKeeper(directory, 0, nil)
-	err = errors.Join(m.config.setDefaultsAndCheck(), m.open())
+	config := &Config{Directory: folder}
+	if err := config.setDefaultsAndCheck(); err != nil {
+		return errors.Join(err, directory.Close())
+	}
+	m := newMainLoop(config, directory, nil, new(ratelog.Logger))
+	err = m.open()
 	if err == nil {
-		err = change(&m)
+		err = change(m)
 	}
 	return errors.Join(err, m.close())
 }
@@ -208,7 +211,7 @@ func TestAServerWithAnotherEntryInItsLogStopsAtEachStart(t *testing.T) {
 		if err := proposeMany(leader, 64); err != nil {
 			return err
 		}
-		time.Sleep(2 * sendDigestInterval)
+		time.Sleep(2 * divergence.SendInterval)
 		wrong.crash()
 		if err := errors.Join(tamper(wrong.directory(), rewriteEntry), wrong.start(nil)); err != nil {
 			return err

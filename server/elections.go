@@ -7,6 +7,68 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
+// leaders follows who leads, since when, and which peers are heard.
+type leaders struct {
+	*replica
+	counters *Tally
+
+	lastRole     role
+	lastRoleAt   time.Time
+	lastContact  map[raft.ID]time.Time
+	election     election
+	leaderships  []Leadership
+	campaignTerm raft.Term // of this server's last campaign
+	transferTerm raft.Term // the newest term that a leader has started by a transfer
+	clockDrift   clockDrift
+}
+
+// observe takes in a peer's message.
+func (l *leaders) observe(message *raft.Message) {
+	switch {
+	case message.Kind == raft.ReadIndexReply && message.Reject:
+		// A peer refuses a read because it does not lead this server. If that counted as contact, a removed server would
+		// name its last leader for as long as clients read there.
+		return
+	case message.Kind == raft.Vote && message.Force:
+		l.transferTerm = message.Term
+	case message.Kind == raft.Heartbeat:
+		l.clockDrift.addHeartbeat(message, l.now, l.config.host.clock.Now())
+	}
+	l.lastContact[message.From.ID] = l.now
+}
+
+// countCampaign counts a campaign once, by the requests for votes that leave.
+func (l *leaders) countCampaign(request *raft.Message) {
+	switch {
+	case request.Term == l.campaignTerm:
+	case request.Force:
+		l.transferTerm = request.Term
+		l.counters.CampaignsByTransfer++
+	default:
+		l.counters.CampaignsByTimeout++
+	}
+	l.campaignTerm = request.Term
+}
+
+// silence returns for how long a peer was not heard, but not since before the leader last changed.
+func (l *leaders) silence(id raft.ID) time.Duration {
+	contact := l.lastContact[id]
+	if contact.Before(l.lastRoleAt) {
+		contact = l.lastRoleAt
+	}
+	return time.Since(contact)
+}
+
+// hears reports whether a peer has sent something within two election timeouts.
+func (l *leaders) hears(id raft.ID) bool { return l.silence(id) < 2*l.config.ElectionTimeout }
+
+// lostLeaderContact reports whether this server has heard no leader for two election timeouts. The core notices that
+// itself only where it may campaign: a learner or a removed member keeps the last leader that it knew.
+func (l *leaders) lostLeaderContact() bool {
+	n := l.driver.Node()
+	return n.Role() != raft.Leader && !l.hears(n.Leader().ID)
+}
+
 // A role is a member's role in a term, and the leader that it follows.
 type role struct {
 	role   raft.Role
@@ -22,44 +84,44 @@ type election struct {
 }
 
 // updateRole logs and counts a change of the leader or of this server's role.
-func (m *mainLoop) updateRole() {
-	n := m.driver.Node()
+func (l *leaders) updateRole() {
+	n := l.driver.Node()
 	now := role{n.Role(), n.Term(), n.Leader().ID}
-	if now == m.lastRole {
+	if now == l.lastRole {
 		return
 	}
-	if m.lastRole.leader == 0 {
-		m.counters.Leaderless += m.now.Sub(m.lastRoleAt)
+	if l.lastRole.leader == 0 {
+		l.counters.Leaderless += l.now.Sub(l.lastRoleAt)
 	}
-	before := m.lastRole
-	m.lastRole, m.lastRoleAt = now, m.now
-	m.trackElection(before, now)
+	before := l.lastRole
+	l.lastRole, l.lastRoleAt = now, l.now
+	l.trackElection(before, now)
 	if now.leader != 0 {
-		m.config.Logger.Info("there is a leader", "leader", now.leader, "term", uint64(now.term), "role", now.role.String())
+		l.config.Logger.Info("there is a leader", "leader", now.leader, "term", uint64(now.term), "role", now.role.String())
 	} else {
-		m.config.Logger.Debug("there is no leader", "term", uint64(now.term), "role", now.role.String())
+		l.config.Logger.Debug("there is no leader", "term", uint64(now.term), "role", now.role.String())
 	}
 }
 
 // trackElection notes the phases of an election in which this server is a candidate.
-func (m *mainLoop) trackElection(before, now role) {
-	e := &m.election
+func (l *leaders) trackElection(before, now role) {
+	e := &l.election
 	if before.leader != 0 || e.lost.IsZero() {
-		e.lost = m.now
+		e.lost = l.now
 	}
 	switch now.role {
 	case raft.PreCandidate:
-		e.prevoted, e.voted = m.now, time.Time{}
+		e.prevoted, e.voted = l.now, time.Time{}
 	case raft.Candidate:
-		e.voted = m.now
+		e.voted = l.now
 	case raft.Leader:
-		m.counters.Won++
-		if m.config.Tracer != nil {
-			m.config.Tracer.Ended(e.span(m, now))
+		l.counters.Won++
+		if l.config.Tracer != nil {
+			l.config.Tracer.Ended(e.span(now, l.driver.Node().Last(), l.now))
 		}
 	}
 	if now.leader != 0 {
-		m.addLeadership(now, m.now.Sub(e.lost))
+		l.addLeadership(now, l.now.Sub(e.lost))
 		*e = election{}
 	}
 }
@@ -80,31 +142,31 @@ type Leadership struct {
 const maxLeaderships = 16
 
 // addLeadership remembers a new leader.
-func (m *mainLoop) addLeadership(now role, leaderless time.Duration) {
-	if count := len(m.leaderships); count > 0 && m.leaderships[count-1].Term == now.term {
+func (l *leaders) addLeadership(now role, leaderless time.Duration) {
+	if count := len(l.leaderships); count > 0 && l.leaderships[count-1].Term == now.term {
 		return // only this server's role has changed
 	}
-	if len(m.leaderships) == maxLeaderships {
-		m.leaderships = slices.Delete(m.leaderships, 0, 1)
+	if len(l.leaderships) == maxLeaderships {
+		l.leaderships = slices.Delete(l.leaderships, 0, 1)
 	}
-	m.leaderships = append(m.leaderships, Leadership{
-		Leader: now.leader, Term: now.term, Since: m.now, Leaderless: leaderless, Asked: m.transferTerm == now.term,
+	l.leaderships = append(l.leaderships, Leadership{
+		Leader: now.leader, Term: now.term, Since: l.now, Leaderless: leaderless, Asked: l.transferTerm == now.term,
 	})
 }
 
 // span returns the trace of an election that this server has won.
-func (e *election) span(m *mainLoop, won role) *Span {
-	s := &Span{Name: "election", Begin: e.lost, End: m.now, Server: won.leader, Term: won.term, Index: m.driver.Node().Last()}
+func (e *election) span(won role, last raft.Index, now time.Time) *Span {
+	s := &Span{Name: "election", Begin: e.lost, End: now, Server: won.leader, Term: won.term, Index: last}
 	part := func(name string, begin, end time.Time) {
 		s.Parts = append(s.Parts, Span{Name: name, Begin: begin, End: end, Server: won.leader, Term: won.term})
 	}
 	voted := e.voted
 	if voted.IsZero() {
-		voted = m.now // the loop was too slow to see it
+		voted = now // the loop was too slow to see it
 	}
 	if !e.prevoted.IsZero() {
 		part("prevote", e.prevoted, voted)
 	}
-	part("vote", voted, m.now)
+	part("vote", voted, now)
 	return s
 }

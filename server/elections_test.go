@@ -75,7 +75,7 @@ func TestOnlyTheLatestLeadershipsAreRemembered(t *testing.T) {
 func TestAVoteThatTheLoopHasNotSeenTakesNoTime(t *testing.T) {
 	start := time.Now()
 	e := election{lost: start, prevoted: start}
-	span := e.span(&mainLoop{now: start.Add(time.Second)}, role{raft.Leader, 1, 1})
+	span := e.span(role{raft.Leader, 1, 1}, 0, start.Add(time.Second))
 	if got := describeSpans(span.Parts, start); !slices.Equal(got, []string{"prevote 0s-1s", "vote 1s-1s"}) {
 		t.Error(got)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/history"
 )
 
@@ -75,3 +76,6 @@ var ErrOldCopy = history.ErrOldCopy
 // ErrDirectoryRemoved says that a server's data directory was removed or emptied while it ran, so that nothing it writes will be
 // there after a restart.
 var ErrDirectoryRemoved = history.ErrDirectoryRemoved
+
+// ErrDiverged says that a server has stopped because its data differs from that of a majority.
+var ErrDiverged = divergence.ErrDiverged

@@ -1,13 +1,17 @@
 package server
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/driftless-raft/driftless/server/internal/divergence"
+)
 
 // An event is something for the main loop: exactly one of its fields is set.
 type event struct {
-	message   *inboundMessage // from a peer
-	handshake *handshake      // a peer has connected
-	traced    *tracedCommand  // a leader has named a sampled command
-	digest    *peerDigest     // a peer has sent a digest of its data
+	message   *inboundMessage        // from a peer
+	handshake *handshake             // a peer has connected
+	traced    *tracedCommand         // a leader has named a sampled command
+	digest    *divergence.PeerDigest // a peer has sent a digest of its data
 	request   *request
 	requests  []*request
 	action    *loopCall

@@ -108,7 +108,7 @@ func TestJournalsThatCanNotBeWrittenAreRemovedAndLoggedOnce(t *testing.T) {
 				s.recordInput(journalFlush)
 				mustSucceed(t, os.Symlink(target, r.directory.Path(r.name(first))), os.Symlink(target, r.directory.Path(r.name(first+1))))
 				r.end()
-				for r.number < first+2 && time.Since(s.lastRoleAt) < time.Minute {
+				for r.number < first+2 && time.Since(s.leaders.lastRoleAt) < time.Minute {
 					s.recordInput(journalRetry)
 				}
 				s.recordInput(journalFlush)

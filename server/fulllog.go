@@ -6,8 +6,12 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A fullLog decides when a leader whose log stays full gives up leadership.
+// A fullLog keeps a cluster going while logs are full, here or at peers.
 type fullLog struct {
+	*replica
+	leaders *leaders
+
+	peers fullPeers
 	// netTimeFull is for how much longer the log was full than not, of late. A log may have space for a few entries after each
 	// snapshot, and be full again at once.
 	netTimeFull time.Duration
@@ -28,29 +32,37 @@ func (f *fullLog) update(full bool, now time.Time) {
 	f.wasFull, f.updatedAt = full, now
 }
 
-// isLogFull reports whether the log has no space for a command.
-func (m *mainLoop) isLogFull() bool {
-	room := m.log.Room()
-	return room.Entries == 0 || room.Bytes == 0
-}
-
 // transferIfFull logs that the log stays full, as when the disk hangs or has no space, and has another server lead. The
 // core does not notice, since nothing is written, or only a few entries after each snapshot. The next leader may soon be
 // full as well, and do the same, so transfers are rare.
-func (m *mainLoop) transferIfFull() {
-	f, now := &m.fullLog, time.Now()
-	switch f.update(m.isLogFull(), now); {
+func (f *fullLog) transferIfFull() {
+	now := time.Now()
+	switch f.update(f.isLogFull(), now); {
 	case f.netTimeFull == 0:
 		f.transferAt, f.logged = time.Time{}, false
-	case f.netTimeFull < m.config.ElectionTimeout:
+	case f.netTimeFull < f.config.ElectionTimeout:
 	case !f.logged:
 		f.logged = true
-		m.config.Logger.Warn("nothing can be written here: the log is full, and no space becomes free")
-	case now.After(f.transferAt) && m.driver.Node().Role() == raft.Leader:
-		f.transferAt = now.Add(10 * m.config.ElectionTimeout)
-		if target := m.transferTargetWithSpace(); target != (raft.Member{}) {
-			m.config.Logger.Warn("somebody else is to lead, who can write", "heir", target.ID)
-			m.driver.Transfer(target)
+		f.config.Logger.Warn("nothing can be written here: the log is full, and no space becomes free")
+	case now.After(f.transferAt) && f.driver.Node().Role() == raft.Leader:
+		f.transferAt = now.Add(10 * f.config.ElectionTimeout)
+		if target := f.transferTargetWithSpace(); target != (raft.Member{}) {
+			f.config.Logger.Warn("somebody else is to lead, who can write", "heir", target.ID)
+			f.driver.Transfer(target)
 		}
+	}
+}
+
+// allowReserve lets the core use the last entries of a full log when the cluster needs them to have a leader: one must be
+// elected, and commit an entry of its own, before reads are served and the log can be cut. Commands are still refused.
+// Servers with space get the first chance.
+func (f *fullLog) allowReserve() {
+	n := f.driver.Node()
+	switch {
+	case f.leaders.lastRole.leader == 0 && f.now.Sub(f.leaders.lastRoleAt) >= 3*f.config.ElectionTimeout,
+		f.leaders.lastRole.leader != 0 && n.Fate(n.Commit(), n.Term()) != raft.Committed:
+		f.log.AllowReserve(reservedEntries)
+	case f.leaders.lastRole.leader != 0:
+		f.log.AllowReserve(0)
 	}
 }

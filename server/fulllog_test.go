@@ -32,10 +32,10 @@ func TestAFollowerWhoseLogStaysFullOnlyLogsThat(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("abc").startStepped(func(s *steppedServer) { s.settings.Storage.Entries = 3 })
 		for range 4 {
-			s.transferIfFull()
+			s.fullLog.transferIfFull()
 			s.sleep(steppedTimeout / 2)
-			s.lastContact[2] = s.now
-			s.transferIfFull()
+			s.leaders.lastContact[2] = s.now
+			s.fullLog.transferIfFull()
 		}
 		s.expectLogged("after two election timeouts", fullLogWarning)
 	})
@@ -55,11 +55,11 @@ func TestALeaderWhoseLogStaysFullRarelyTransfersToAPeerWithSpace(t *testing.T) {
 			t.Helper()
 			s.sleep(duration)
 			s.deliverToCore(2, raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()})
-			s.lastContact[2], s.lastContact[3] = s.now, s.now
-			s.transferIfFull()
+			s.leaders.lastContact[2], s.leaders.lastContact[3] = s.now, s.now
+			s.fullLog.transferIfFull()
 			s.expectLogged(fmt.Sprint("after ", duration), logged...)
 		}
-		s.fullPeers = fullPeers{firstIncarnation(2): {log: true}}
+		s.fullLog.peers = fullPeers{firstIncarnation(2): {log: true}}
 		propose()
 		after(0)
 		after(steppedTimeout - 1)
@@ -70,7 +70,7 @@ func TestALeaderWhoseLogStaysFullRarelyTransfersToAPeerWithSpace(t *testing.T) {
 		}
 		after(10 * steppedTimeout)
 		after(1, transferWarning)
-		s.fullPeers[firstIncarnation(3)] = fullPeer{log: true}
+		s.fullLog.peers[firstIncarnation(3)] = fullPeer{log: true}
 		after(11 * steppedTimeout)
 
 		s.apply()

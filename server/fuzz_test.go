@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -47,18 +48,6 @@ func FuzzHandshakeReply(f *testing.F) {
 	})
 }
 
-// FuzzIndexDigest decodes frames: a valid one is encoded as it was.
-func FuzzIndexDigest(f *testing.F) {
-	some := indexDigest{index: 1 << 40, digest: digest{commands: 1, responses: 2, state: 3}}
-	f.Add(some.encode(nil))
-	f.Add(some.encode(nil)[:digestFrameBytes-1])
-	f.Fuzz(func(t *testing.T, frame []byte) {
-		if c := decodeIndexDigest(frame); c != nil && !bytes.Equal(c.encode(nil)[frameHeadBytes:digestFrameBytes-4], frame[frameHeadBytes:digestFrameBytes-4]) {
-			t.Errorf("%x is understood as %+v", frame, *c)
-		}
-	})
-}
-
 // FuzzReplicatedState applies commands and loads snapshots: the resulting state can be saved and loaded.
 func FuzzReplicatedState(f *testing.F) {
 	r := newReplicatedState(new(idleMachine))
@@ -66,7 +55,7 @@ func FuzzReplicatedState(f *testing.F) {
 	r.apply(&raft.Entry{Index: 2, Data: encodeClusterVersionCommand(2)})
 	f.Add(encodeAddressCommand(3, addresses{"here", "there"}), snapshotOf(r))
 	f.Add(encodeClusterVersionCommand(9), []byte{})
-	f.Add([]byte{programCommand}, make([]byte, storedDigestBytes+7))
+	f.Add([]byte{programCommand}, make([]byte, divergence.StoredBytes+7))
 	f.Add([]byte{addressCommand, 1, 0, 0, 0, 255, 255}, []byte("rost"))
 	f.Fuzz(func(t *testing.T, command, snapshot []byte) {
 		r := newReplicatedState(new(idleMachine))

@@ -12,7 +12,7 @@ import (
 
 // The server that dials sends a handshake, and the other one a reply. After that only the dialling server
 // sends: its peerInfo, then frames of package wire, and between them frames that name sampled commands
-// (tracing.go) and, since [peerInfoProtocol], digests (divergence.go). Numbers are little endian.
+// (tracing.go) and, since [peerInfoProtocol], digests (package divergence). Numbers are little endian.
 //
 //	handshake                               reply
 //	4   "DRFT"                              4  "DRFT"

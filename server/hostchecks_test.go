@@ -57,7 +57,7 @@ func (c *testCluster) isolateSlowLeader(ctx context.Context, config *Config, ppm
 
 // lastHeartbeat returns when server 2 has last heard from this server.
 func (s *testServer) lastHeartbeat(ctx context.Context) (at time.Time) {
-	_ = s.cluster.at(2).server.inLoop(ctx, func(m *mainLoop) { at = m.lastContact[s.member().ID] })
+	_ = s.cluster.at(2).server.inLoop(ctx, func(m *mainLoop) { at = m.leaders.lastContact[s.member().ID] })
 	return at
 }
 

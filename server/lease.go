@@ -47,18 +47,18 @@ func (p leaseTimeouts) checkLease(leader leaseTimeouts) error {
 
 // canUseLease reports whether all voters that may have granted this leader's lease protect it for long enough. A voter
 // that was never reached has granted nothing.
-func (m *mainLoop) canUseLease() bool {
-	if stop := m.lastClockStop(); stop != 0 && m.config.host.clock.Now()-stop < raft.Instant(m.config.ElectionTimeout) {
+func (q *reads) canUseLease() bool {
+	if stop := q.lastClockStop(); stop != 0 && q.config.host.clock.Now()-stop < raft.Instant(q.config.ElectionTimeout) {
 		return false // the lease may be from before
 	}
-	configuration, _ := m.driver.Node().Configuration()
+	configuration, _ := q.driver.Node().Configuration()
 	for slot, voter := range configuration.Members {
-		peer := m.transport.byPeer[voter.ID]
+		peer := q.transport.byPeer[voter.ID]
 		if (configuration.Voters|configuration.Outgoing)>>slot&1 == 0 || peer == nil || peer.timeouts.Load() == nil {
 			continue
 		}
-		if err := peer.timeouts.Load().checkLease(m.config.timeouts()); err != nil {
-			m.warnings.Warn(m.config.Logger, "no read is served by lease", fmt.Sprint("server ", voter.ID), err)
+		if err := peer.timeouts.Load().checkLease(q.config.timeouts()); err != nil {
+			q.warnings.Warn(q.config.Logger, "no read is served by lease", fmt.Sprint("server ", voter.ID), err)
 			return false
 		}
 	}

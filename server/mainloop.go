@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
@@ -17,64 +16,76 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// A mainLoop is the server's main goroutine and what it owns: the driver with its log, the state machine, and the
-// requests that wait for them. Only identity, initialMembers, history, cloneDetector and refusedPeers are shared
-// with the goroutines of connections.
+// A mainLoop is the server's main goroutine. It gives events to its parts, calls them in the order of processPending,
+// and sleeps until their earliest deadline.
+//
+// A part owns its state, and never receives the loop. Its first fields name all that it uses: the replica, and parts
+// that stand above it here. Only history and acceptor are shared with the goroutines of connections.
 type mainLoop struct {
-	config     *Config
-	directory  *datadir.Directory
-	disk       disk
-	log        *wal.Log
-	driver     raft.Driver
-	state      *replicatedState
+	replica
 	background backgroundTasks
-	warnings   *ratelog.Logger
+	counters   Tally
+	traced     tracedCommands
+	recorder   *flightRecorder // or nil
 
-	identity       atomic.Pointer[raft.Identity] // nil: the server belongs to no cluster
-	initialMembers initialMembers
-	history        *history.Keeper
-	cloneDetector  cloneDetector
-	refusedPeers   refusedPeers
+	// Peers.
+	history    *history.Keeper
+	acceptor   acceptor
+	transport  transport
+	leaders    leaders
+	metadata   clusterMetadata
+	comparison comparison
 
-	running bool      // it belongs to a cluster and takes part
-	now     time.Time // when the loop last woke up
-	stored  raft.Stored
-	entries [raft.MaxBatch]raft.Entry
+	// The log.
+	snapshot snapshotTask
+	fullLog  fullLog
+	upkeep   logUpkeep
 
 	// Requests.
 	proposals     proposals
 	reads         reads
 	answeredCalls []*Calls
+}
 
-	// Peers.
-	transport            transport
-	addresses            addressBook
-	loggedClusterVersion loggedClusterVersion
-	metadata             proposedMetadata
-	divergence           divergenceCheck
-	fullPeers            fullPeers
-	lastContact          map[raft.ID]time.Time
-
-	// The log.
-	snapshot         snapshotTask
-	compaction       compactionProgress
-	fullLog          fullLog
-	diskSpace        diskSpace
-	damageReadAt     time.Time // zero: no entry is damaged
-	endMarkerPending bool
-	endUnmarkedSince time.Time
-
-	// What is reported about the server.
-	lastRole     role
-	lastRoleAt   time.Time
-	election     election
-	leaderships  []Leadership
-	transferTerm raft.Term // the newest term that a leader has started by a transfer
-	clockDrift   clockDrift
-	traced       tracedCommands
-	counters     Tally
-	sent         lastSentMessages
-	recorder     *flightRecorder // or nil
+// newMainLoop connects the parts.
+func newMainLoop(c *Config, directory *datadir.Directory, machine statemachine.Machine, warnings *ratelog.Logger) *mainLoop {
+	m := &mainLoop{
+		replica: replica{
+			config: c, directory: directory, disk: c.host.disk(directory.Log()), state: newReplicatedState(machine),
+		},
+		traced:  tracedCommands{tracer: c.Tracer},
+		history: history.NewKeeper(directory, c.ElectionTimeout, c.Logger),
+	}
+	r, founders := &m.replica, new(initialMembers)
+	founders.open(directory, c)
+	m.acceptor = acceptor{
+		config: c, background: &m.background, history: m.history, warnings: warnings,
+		cloneDetector: cloneDetector{process: rand.Uint64() | 1}, refusedPeers: refusedPeers{listeningSince: time.Now()},
+	}
+	m.transport = transport{
+		replica: r, background: &m.background, history: m.history,
+		onHandshake: m.metadata.forgetProposed, reportProcess: m.acceptor.cloneDetector.set,
+		addresses: newAddressBook(c, m.state, founders), byPeer: map[raft.ID]*peerLink{},
+	}
+	m.leaders = leaders{replica: r, counters: &m.counters, lastContact: map[raft.ID]time.Time{}}
+	m.metadata = clusterMetadata{replica: r, addresses: &m.transport.addresses}
+	m.comparison = comparison{
+		replica: r, history: m.history, transport: &m.transport, leaders: &m.leaders, warnings: warnings,
+	}
+	m.snapshot = snapshotTask{
+		replica: r, background: &m.background, counters: &m.counters, sent: map[raft.Member]raft.Index{},
+	}
+	m.fullLog = fullLog{replica: r, leaders: &m.leaders}
+	m.upkeep = logUpkeep{replica: r}
+	m.proposals = proposals{
+		replica: r, transport: &m.transport, snapshot: &m.snapshot, fullLog: &m.fullLog,
+		traced: &m.traced, counters: &m.counters,
+	}
+	m.reads = reads{
+		replica: r, transport: &m.transport, leaders: &m.leaders, comparison: &m.comparison,
+		counters: &m.counters, warnings: warnings,
+	}
+	return m
 }
 
 // backgroundTasks runs what would block the main loop. The server waits for it when it ends.
@@ -114,7 +125,7 @@ func (m *mainLoop) start(isNew bool) error {
 	settings := m.config.settings()
 	refusal := m.driver.Start(&settings, m.config.host.clock, m.log, m)
 	if refusal.Code == raft.EmptyStore {
-		m.clearLeftoverMismatch()
+		m.comparison.start()
 		return nil
 	}
 	if refusal.Code != raft.OK {
@@ -122,18 +133,20 @@ func (m *mainLoop) start(isNew bool) error {
 	}
 	m.running = true
 	m.now = time.Now()
-	m.lastRoleAt = m.now
+	m.leaders.lastRoleAt = m.now
 	m.log.Stored(&m.stored)
-	m.updateCompaction()
+	m.snapshot.updateCompaction()
 	if err := m.history.Start(m.config.host.clock.Now(), m.stored.Identity, m.driver.Node(), isNew); err != nil {
 		return err
 	}
 	if machine, is := m.state.program.(importer); is {
 		m.snapshot.imported = isNew && machine.StartsFromImport()
 	}
-	m.setIdentity(&m.stored.Identity)
-	m.readLoggedMetadata()
-	m.loadMismatch()
+	identity := m.stored.Identity
+	m.transport.present(&identity)
+	m.acceptor.identity.Store(&identity)
+	m.metadata.readLogged()
+	m.comparison.start()
 	if m.config.JournalBytes > 0 {
 		m.recorder = &flightRecorder{directory: m.directory, maxBytes: m.config.JournalBytes, version: m.config.Version, logger: m.config.Logger}
 		m.recorder.start(m.driver.Node())
@@ -145,12 +158,12 @@ func (m *mainLoop) start(isNew bool) error {
 	}
 	m.processPending()
 	if !isNew {
-		m.warnOfUnknownAddresses()
+		m.transport.warnOfUnknownAddresses()
 	}
 	last, self := m.stored.Last, m.stored.Identity.Self.ID
 	m.state.onAddress = func(index raft.Index, id raft.ID, to addresses) {
 		if index > last && id != self { // earlier entries may be older than the settings
-			m.setAddresses(id, to)
+			m.transport.setAddresses(id, to)
 		}
 	}
 	return nil
@@ -171,7 +184,7 @@ func (m *mainLoop) run(ctx context.Context, queue *eventQueue) error {
 		case <-timer.C:
 		}
 		if m.now = time.Now(); !m.running {
-			m.refusedPeers.skipStall(m.config.ElectionTimeout / 2)
+			m.acceptor.refusedPeers.skipStall(m.config.ElectionTimeout / 2)
 		}
 		events = queue.drain(events, m.proposals.count()+len(m.reads.waiting))
 		for i := range events {
@@ -197,15 +210,15 @@ func (m *mainLoop) handle(e *event) {
 		}
 		inboundMessages.Put(e.message)
 	case e.handshake != nil:
-		m.addresses.number(e.handshake)
-		m.addHandshake(e.handshake)
-		m.dialBack(e.handshake)
+		m.transport.addresses.number(e.handshake)
+		m.transport.addHandshake(e.handshake)
+		m.transport.dialBack(e.handshake)
 	case e.traced != nil:
 		m.traced.addFromLeader(e.traced)
 	case e.digest != nil:
-		m.receiveDigest(e.digest)
+		m.comparison.receiveDigest(e.digest)
 	case e.action != nil:
-		m.submitProposals()
+		m.proposals.submit()
 		if e.action.claim() {
 			e.action.run(m)
 		}
@@ -224,9 +237,9 @@ func (m *mainLoop) enqueue(r *request) {
 	case r.command == nil:
 		m.reads.arrived = append(m.reads.arrived, r)
 	case !m.running:
-		m.proposals.answer(r, nil, m.refusal(raft.EmptyStore))
+		m.proposals.answer(r, nil, m.transport.refusal(raft.EmptyStore))
 	case r.requiredTerm != 0 && r.requiredTerm != m.driver.Node().Term():
-		m.proposals.answer(r, nil, m.refusal(raft.NotLeader))
+		m.proposals.answer(r, nil, m.transport.refusal(raft.NotLeader))
 	default:
 		m.proposals.queue = append(m.proposals.queue, r)
 	}
@@ -249,7 +262,7 @@ func (m *mainLoop) processPending() {
 	m.submit()
 	if m.running {
 		m.apply()
-		if m.compareDigests(); m.divergence.mismatch != nil || m.snapshot.unreadable != nil {
+		if m.comparison.compareDigests(); m.comparison.check.Err() != nil || m.snapshot.unreadable != nil {
 			return
 		}
 		m.answer()
@@ -260,10 +273,10 @@ func (m *mainLoop) processPending() {
 
 // submit gives the core everything that callers have asked for.
 func (m *mainLoop) submit() {
-	m.startReads()
+	m.reads.start()
 	if m.running {
 		m.driver.Wake()
-		m.submitProposals()
+		m.proposals.submit()
 		m.log.Flush()
 		m.traced.update(m.driver.Node(), m.log, m.state.applied)
 	}
@@ -272,21 +285,21 @@ func (m *mainLoop) submit() {
 // answer answers reads, and the commands that will not be applied soon. apply has answered the others.
 func (m *mainLoop) answer() {
 	m.traced.update(m.driver.Node(), m.log, m.state.applied)
-	m.expireProposals()
-	m.answerReads()
+	m.proposals.expire()
+	m.reads.answer()
 }
 
 // maintain keeps the log short, the peers informed, and the records of this server up to date.
 func (m *mainLoop) maintain() {
-	m.advanceSnapshot()
-	m.updateCompaction()
-	m.transferIfFull()
-	m.handleDamage()
-	m.transferIfUnverified()
-	m.connectMembers()
-	m.proposeMetadata()
-	m.updateRole()
-	m.allowReserve()
+	m.snapshot.advance()
+	m.snapshot.updateCompaction()
+	m.fullLog.transferIfFull()
+	m.upkeep.handleDamage()
+	m.comparison.transferIfUnverified()
+	m.transport.connectMembers()
+	m.metadata.propose()
+	m.leaders.updateRole()
+	m.fullLog.allowReserve()
 	m.updateHistory()
 	if m.recorder != nil {
 		m.recorder.flush()
@@ -296,53 +309,36 @@ func (m *mainLoop) maintain() {
 // finish notifies callers, and starts the writes that the other phases have left.
 func (m *mainLoop) finish() {
 	m.notifyCallers()
-	m.markLogEnd()
+	m.upkeep.markLogEnd()
 	m.log.Flush()
 }
 
-// endMarkerAfter is how long the log must be idle before it gets an end marker. Damage before that marker is not mistaken for a
-// torn write.
-const endMarkerAfter = 100 * time.Millisecond
-
-func (m *mainLoop) markLogEnd() {
-	switch needed := m.log.NeedsEndMarker() || m.running && m.log.Room().Entries == 0; {
-	case !needed:
-		m.endMarkerPending = false
-	case !m.endMarkerPending:
-		m.endMarkerPending, m.endUnmarkedSince = true, time.Now()
-	case time.Since(m.endUnmarkedSince) >= endMarkerAfter:
-		m.log.WriteEndMarker()
-		m.endUnmarkedSince = time.Now()
+// sleepTime returns how long the loop may sleep if there are no events: until the earliest deadline of a part.
+func (m *mainLoop) sleepTime() time.Duration {
+	if !m.history.Admitted() {
+		return m.timeUntil(m.history.Deadline())
 	}
+	sleep := m.config.ElectionTimeout / 2 // for skipStall
+	if m.running {
+		sleep = m.timeUntil(min(m.driver.Deadline(), m.history.Deadline()))
+	}
+	next := earliest(
+		m.proposals.deadline(), m.reads.deadline(), m.comparison.deadline(), m.snapshot.deadline(), m.upkeep.deadline(),
+	)
+	if next.IsZero() {
+		return sleep
+	}
+	return min(sleep, max(0, time.Until(next)))
 }
 
-// sleepTime returns how long the loop may sleep if there are no events.
-func (m *mainLoop) sleepTime() time.Duration {
-	sleep := time.Hour
-	if m.running && !m.history.Admitted() {
-		return max(0, time.Duration(m.history.Deadline()-m.config.host.clock.Now()))
-	}
-	if m.running {
-		if deadline, now := min(m.driver.Deadline(), m.history.Deadline()), m.config.host.clock.Now(); deadline <= now {
-			return 0
-		} else if until := time.Duration(deadline - now); until > 0 && until < sleep {
-			sleep = until
+// earliest returns the first of some deadlines. The zero time stands for none.
+func earliest(deadlines ...time.Time) (first time.Time) {
+	for _, deadline := range deadlines {
+		if !deadline.IsZero() && (first.IsZero() || deadline.Before(first)) {
+			first = deadline
 		}
-	} else {
-		sleep = m.config.ElectionTimeout / 2 // for skipStall
 	}
-	if m.endMarkerPending {
-		sleep = min(sleep, max(0, endMarkerAfter-time.Since(m.endUnmarkedSince)))
-	}
-	sleep = min(sleep, m.divergence.timeUntilNextDigest(m.now))
-	// The core of a server without a vote has no deadline by which these would be answered.
-	if len(m.proposals.staleTerm) > 0 {
-		sleep = min(sleep, max(0, m.config.ElectionTimeout-time.Since(m.proposals.staleSince)))
-	}
-	if len(m.reads.waiting) > 0 {
-		sleep = min(sleep, m.config.ElectionTimeout)
-	}
-	return sleep
+	return first
 }
 
 // failure returns why the server can't continue, or nil.
@@ -351,9 +347,9 @@ func (m *mainLoop) failure() error {
 		m.config.Logger.Error("the disk has failed: this server stops, and must be started again", "error", cause)
 		return cause
 	}
-	if m.divergence.mismatch != nil {
-		m.config.Logger.Error("this server refuses to go on", "error", m.divergence.mismatch)
-		return m.divergence.mismatch
+	if m.comparison.check.Err() != nil {
+		m.config.Logger.Error("this server refuses to go on", "error", m.comparison.check.Err())
+		return m.comparison.check.Err()
 	}
 	if oldCopy := m.history.Refused(); oldCopy != nil {
 		m.config.Logger.Error("the data directory is an older copy", "error", oldCopy)
@@ -373,11 +369,6 @@ func (m *mainLoop) failure() error {
 		return err
 	}
 	return m.snapshot.unreadable
-}
-
-// needsNewerProgram reports whether the cluster version is newer than this program supports.
-func (m *mainLoop) needsNewerProgram() bool {
-	return m.state.clusterVersion > m.config.host.newestClusterVersion
 }
 
 // apply applies the committed entries and answers their commands. It stops at an entry that raises the cluster version
@@ -401,7 +392,7 @@ func (m *mainLoop) apply() {
 		for i := 0; i < count && !m.needsNewerProgram(); i++ {
 			e := &m.entries[i]
 			response := m.state.apply(e)
-			if m.recordDigest(); m.divergence.mismatch != nil {
+			if m.comparison.recordDigest(); m.comparison.check.Err() != nil {
 				return
 			}
 			m.proposals.applied(e, response, begun)
@@ -421,16 +412,16 @@ func (m *mainLoop) loadSnapshot(s *raft.Snapshot) error {
 		return fmt.Errorf("server: the snapshot at index %d, %d bytes: %v", s.Index, s.Size, damage)
 	}
 	m.state.applied = s.Index
-	if !m.snapshot.arrivingSince.IsZero() && m.divergence.unverified.index != 0 {
+	if !m.snapshot.arrivingSince.IsZero() && m.comparison.check.Unverified.Index != 0 {
 		if m.flushAll(nil); m.log.Cause() == nil { // until then a crash brings the wrong data back
-			m.clearMismatch() // this is the leader's data
+			m.comparison.clearMismatch() // this is the leader's data
 		}
 	}
-	m.recordDigest()
+	m.comparison.recordDigest()
 	m.driver.Applied(m.state.applied)
 	m.proposals.resolveBySnapshot(s.Index)
 	m.config.Logger.Info("loaded a snapshot", "index", uint64(s.Index), "bytes", s.Size)
-	m.reportInstalled(s, begun)
+	m.snapshot.reportInstalled(s, begun)
 	return nil
 }
 
@@ -476,31 +467,9 @@ func (m *mainLoop) close() error {
 	return m.directory.Close()
 }
 
-// submitEndMarker gives the disk the end marker, without which damage during the downtime would pass for a torn write. The
-// disk carries it out before it stops. Right after a start, the marker must wait for the log's repairs.
-func (m *mainLoop) submitEndMarker(timeout <-chan time.Time) {
-	for m.log.WriteEndMarker(); m.log.NeedsEndMarker() && m.log.Room().Entries > 0; {
-		select {
-		case done := <-m.disk.Done():
-			m.log.Complete(done.Number, done.Err)
-		case <-timeout:
-			return
-		}
-	}
-}
-
-// flushAll returns when the whole log is durable, the disk has failed, or the timeout has expired. nil: no timeout.
-func (m *mainLoop) flushAll(timeout <-chan time.Time) {
-	for m.log.Flush(); m.log.Cause() == nil; m.log.Flush() {
-		m.log.Stored(&m.stored)
-		if durable, _ := m.log.Durable(); durable == m.stored.Written {
-			return
-		}
-		select {
-		case done := <-m.disk.Done():
-			m.log.Complete(done.Number, done.Err)
-		case <-timeout:
-			return
-		}
+// updateDiskSpace takes in a measurement of the disk. Old recordings give way if nothing else frees space.
+func (m *mainLoop) updateDiskSpace(done *osfile.Completion) {
+	if m.snapshot.updateDiskSpace(done); m.recorder != nil {
+		m.recorder.setLowSpace(m.snapshot.space.Stuck)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -166,7 +167,7 @@ func TestAnIdleServerSendsItsDigestAfterASecond(t *testing.T) {
 		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)})
 		s.commitEntries(commandEntry("a"))
 		s.equal("at first", len(s.digests), 1)
-		s.sleep(sendDigestInterval)
+		s.sleep(divergence.SendInterval)
 		s.equal("then", len(s.digests), 2)
 	})
 }
@@ -205,7 +206,7 @@ func TestTheLeadersSnapshotIsLoadedReportedAndCompared(t *testing.T) {
 		s.follow("vvv")
 		s.must(os.MkdirAll(filepath.Join(s.settings.Directory, datadir.Mismatch, "can't be written"), 0o700))
 		same := s.sendSnapshot(5, raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)}, commandEntry("a"))
-		s.write(2, same.encode(nil))
+		s.write(2, same.Encode(nil))
 		f := s.currentMetrics()
 		s.equal("applied, installed, equal", []any{f.Applied, f.SnapshotsInstalled, f.Members[1].Equal}, []any{5, 1, 5})
 		s.equal("the state", s.machine.commands, []string{"a"})
@@ -245,7 +246,7 @@ func TestACloseRightAfterAStartWritesTheEndMarker(t *testing.T) {
 	b.log, _, err = wal.Open(options, directory.Log(), b.disk.attach(directory.Log())) // as after a crash: there is no marker
 	mustSucceed(t, err)
 	config := &Config{Directory: b.path, ElectionTimeout: time.Minute, Logger: slog.New(slog.DiscardHandler)}
-	m := &mainLoop{config: config, directory: directory, log: b.log, disk: &b.disk, running: true}
+	m := &mainLoop{replica: replica{config: config, directory: directory, log: b.log, disk: &b.disk, running: true}}
 	m.history = history.NewKeeper(directory, config.ElectionTimeout, config.Logger)
 	mustSucceed(t, m.history.Start(0, identityOfServer1, m.driver.Node(), false))
 	mustSucceed(t, m.close())

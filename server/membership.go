@@ -24,8 +24,8 @@ func (s *Server) Bootstrap(ctx context.Context, identity *raft.Identity, initial
 func (s *Server) Locate(ctx context.Context, id raft.ID, address, clientAddress string) error {
 	var failure error
 	err := s.inLoop(ctx, func(m *mainLoop) { // a call that is refused must not write the file
-		if failure = m.initialMembers.add(id, addresses{address, clientAddress}); failure == nil {
-			m.setAddresses(id, addresses{address, clientAddress})
+		if failure = m.transport.addresses.initialMembers.add(id, addresses{address, clientAddress}); failure == nil {
+			m.transport.setAddresses(id, addresses{address, clientAddress})
 		}
 	})
 	if failure != nil {
@@ -88,7 +88,7 @@ func (s ownedServer) Change(ctx context.Context, c *raft.Configuration, seen raf
 		if _, index := m.driver.Node().Configuration(); index > seen {
 			return raft.ChangePending
 		}
-		if tooOld = m.checkNewVoters(c); tooOld != nil {
+		if tooOld = m.metadata.checkNewVoters(c); tooOld != nil {
 			return raft.OK
 		}
 		_, refusal := m.driver.Change(c)
@@ -114,7 +114,7 @@ func (s *Server) askCore(ctx context.Context, do func(*mainLoop) raft.Code) erro
 			code = do(m)
 		}
 		if code != raft.OK {
-			refused = m.refusal(code)
+			refused = m.transport.refusal(code)
 		}
 	})
 	if err != nil || refused == nil {
@@ -134,7 +134,7 @@ func (s *Server) Compact(ctx context.Context) error {
 			refusal = &Error{Code: raft.EmptyStore}
 			return
 		}
-		refusal = m.compact()
+		refusal = m.snapshot.compact()
 	})
 	if err != nil {
 		return err

@@ -41,7 +41,7 @@ func TestJoinReturnsOnceTheIdentityIsDurable(t *testing.T) {
 		if err := s.open(); err != nil {
 			return err
 		}
-		if s.server.loop.identity.Load() == nil {
+		if s.server.loop.acceptor.identity.Load() == nil {
 			return errors.New("it has forgotten its identity")
 		}
 		return nil

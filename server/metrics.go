@@ -97,11 +97,11 @@ func (m *mainLoop) metrics() *Metrics {
 	if !m.running {
 		return f
 	}
-	f.Leaderships = slices.Clone(m.leaderships)
+	f.Leaderships = slices.Clone(m.leaders.leaderships)
 	f.Recording = m.recorder != nil && m.recorder.output != nil
-	f.ClockDrift, f.ClockDriftKnown = m.clockDrift.ratio, m.clockDrift.known && m.clockDrift.leader == f.Leader
-	if m.lastRole.leader == 0 {
-		f.Leaderless += time.Since(m.lastRoleAt)
+	f.ClockDrift, f.ClockDriftKnown = m.leaders.clockDrift.ratio, m.leaders.clockDrift.known && m.leaders.clockDrift.leader == f.Leader
+	if m.leaders.lastRole.leader == 0 {
+		f.Leaderless += time.Since(m.leaders.lastRoleAt)
 	}
 	if f.Role == raft.Leader {
 		m.addPeerMetrics(f)
@@ -122,11 +122,11 @@ func (m *mainLoop) addPeerMetrics(f *Metrics) {
 			heard |= bit
 			continue
 		}
-		peer := PeerMetrics{ID: id, Lag: f.Last - min(f.Last, m.driver.Node().Match(slot)), Silence: m.silence(id)}
+		peer := PeerMetrics{ID: id, Lag: f.Last - min(f.Last, m.driver.Node().Match(slot)), Silence: m.leaders.silence(id)}
 		if l := m.transport.byPeer[id]; l != nil {
 			peer.Waiting, peer.Lost = l.queueMetrics()
 		}
-		if peer.Silence < 2*m.config.ElectionTimeout {
+		if m.leaders.hears(id) {
 			heard |= bit
 		}
 		f.Peers = append(f.Peers, peer)

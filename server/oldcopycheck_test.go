@@ -37,7 +37,7 @@ func TestARestartedServerAppliesItsLogAndDialsWhileItWaitsForPeers(t *testing.T)
 func TestARestartedServerTakesPartOnceAllPeersHaveConfirmedIt(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("abc").hardState(1, 2).startStepped()
-		generation, process := generationOf(s.server), s.cloneDetector.process
+		generation, process := generationOf(s.server), s.acceptor.cloneDetector.process
 		s.resume()
 		for i, step := range []struct {
 			peer    raft.ID
@@ -93,7 +93,7 @@ func TestAnOldCopyEndsAlthoughThePeerIsStillLinkedToTheMachineThatDied(t *testin
 	runInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("abc").startStepped()
 		s.resume()
-		reply := &handshakeReply{linkedProcess: s.cloneDetector.process + 2, remembered: oldcopy.PeerRecord{Term: 1, Index: 4}}
+		reply := &handshakeReply{linkedProcess: s.acceptor.cloneDetector.process + 2, remembered: oldcopy.PeerRecord{Term: 1, Index: 4}}
 		_, refused := s.server.checkPeerRecord(t.Context(), 2, reply)
 		if s.stop(); refused == nil || !errors.Is(s.server.Wait(), ErrOldCopy) {
 			t.Errorf("the link ends with %v, and the server with %v", refused, s.server.Wait())
@@ -161,7 +161,7 @@ func TestAPeerThatIsNoMemberInTheLogIsAskedWhatItRemembers(t *testing.T) {
 				s.settings.Peers = map[raft.ID]string{9: c.address}
 				s.settings.host.dial = answerWithRecord(c.peer.ID, oldcopy.PeerRecord{Index: c.index}, sentMore)
 			})
-			s.dialBack(&handshake{identity: raft.Identity{Self: c.peer}, addresses: addresses{peer: c.address}})
+			s.transport.dialBack(&handshake{identity: raft.Identity{Self: c.peer}, addresses: addresses{peer: c.address}})
 			s.resume()
 			synctest.Wait()
 			var got []bool

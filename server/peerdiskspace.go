@@ -50,24 +50,24 @@ func (f fullPeers) fullFor(peer raft.Member, now time.Time, duration time.Durati
 // blockedByFullPeers reports whether this server leads, hears from a quorum, and still can't commit anything because of
 // full peers. A peer that needs a snapshot first counts as full as well: it may have no space for that, and does not say
 // so.
-func (m *mainLoop) blockedByFullPeers() bool {
-	n := m.driver.Node()
-	if len(m.fullPeers) == 0 || n.Role() != raft.Leader {
-		clear(m.fullPeers) // the next leader learns it again
+func (f *fullLog) blockedByFullPeers() bool {
+	n := f.driver.Node()
+	if len(f.peers) == 0 || n.Role() != raft.Leader {
+		clear(f.peers) // the next leader learns it again
 		return false
 	}
-	m.log.Stored(&m.stored)
-	settled := m.now.Sub(m.lastRoleAt) >= m.config.ElectionTimeout // peers have reported their logs
+	f.log.Stored(&f.stored)
+	settled := f.now.Sub(f.leaders.lastRoleAt) >= f.config.ElectionTimeout // peers have reported their logs
 	configuration, _ := n.Configuration()
 	heard, withSpace := raft.MemberSet(0), raft.MemberSet(0)
 	for slot, peer := range configuration.Members {
 		bit := raft.MemberSet(1) << slot
-		if configuration.AllMembers()&bit == 0 || peer != n.Self() && m.silence(peer.ID) >= 2*m.config.ElectionTimeout {
+		if configuration.AllMembers()&bit == 0 || peer != n.Self() && !f.leaders.hears(peer.ID) {
 			continue
 		}
 		heard |= bit
-		needsSnapshot := settled && peer != n.Self() && n.Match(slot) < m.stored.Base
-		if !needsSnapshot && !m.fullPeers.fullFor(peer, m.now, m.config.ElectionTimeout) {
+		needsSnapshot := settled && peer != n.Self() && n.Match(slot) < f.stored.Base
+		if !needsSnapshot && !f.peers.fullFor(peer, f.now, f.config.ElectionTimeout) {
 			withSpace |= bit
 		}
 	}
@@ -75,11 +75,14 @@ func (m *mainLoop) blockedByFullPeers() bool {
 }
 
 // transferTargetWithSpace returns the best server to lead next among those with space, or the zero Member.
-func (m *mainLoop) transferTargetWithSpace() raft.Member {
-	status := m.status()
-	for i := range status.Members {
-		if _, full := m.fullPeers[status.Members[i].Member]; full {
-			status.Members[i].Heard = false
+func (f *fullLog) transferTargetWithSpace() raft.Member {
+	n := f.driver.Node()
+	members, _ := n.Configuration()
+	status := Status{Identity: raft.Identity{Self: n.Self()}}
+	for slot, member := range members.Members {
+		if _, full := f.peers[member]; !full && members.Voters>>slot&1 == 1 {
+			voter := MemberStatus{Member: member, Voter: true, Heard: f.leaders.hears(member.ID), Match: n.Match(slot)}
+			status.Members = append(status.Members, voter)
 		}
 	}
 	return status.TransferTarget()

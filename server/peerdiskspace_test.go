@@ -39,14 +39,14 @@ type peerSpace struct{ full, silent time.Duration }
 // expectBlocked expects whether servers 2 and 3 block a server that has had its role for a time.
 func (s *steppedServer) expectBlocked(want bool, since time.Duration, peers ...peerSpace) {
 	s.t.Helper()
-	s.lastRoleAt, s.fullPeers = s.now.Add(-since), fullPeers{}
+	s.leaders.lastRoleAt, s.fullLog.peers = s.now.Add(-since), fullPeers{}
 	for i, peer := range peers {
 		id := raft.ID(2 + i)
-		if s.lastContact[id] = s.now.Add(-peer.silent); peer.full > 0 {
-			s.fullPeers[firstIncarnation(id)] = fullPeer{log: true, since: s.now.Add(-peer.full)}
+		if s.leaders.lastContact[id] = s.now.Add(-peer.silent); peer.full > 0 {
+			s.fullLog.peers[firstIncarnation(id)] = fullPeer{log: true, since: s.now.Add(-peer.full)}
 		}
 	}
-	if s.blockedByFullPeers() != want {
+	if s.fullLog.blockedByFullPeers() != want {
 		s.t.Errorf("after %v with %+v: blocked: %t", since, peers, !want)
 	}
 }
@@ -56,8 +56,8 @@ func TestALeaderIsBlockedIfItHearsAQuorumAndNoQuorumHasSpace(t *testing.T) {
 		const long = 5 * steppedTimeout
 		healthy, full := peerSpace{}, peerSpace{full: steppedTimeout}
 		s := buildStore(t, membersOf("vvv")).letters("abcd").hardState(1, 4).startStepped()
-		if s.expectBlocked(false, long, full, full); len(s.fullPeers) != 0 {
-			t.Errorf("a follower remembers %+v", s.fullPeers)
+		if s.expectBlocked(false, long, full, full); len(s.fullLog.peers) != 0 {
+			t.Errorf("a follower remembers %+v", s.fullLog.peers)
 		}
 		s.electByTimeout()
 		s.cutLog() // both peers need the snapshot

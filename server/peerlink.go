@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/wire"
 )
 
@@ -350,7 +351,7 @@ func (l *peerLink) connect(parent context.Context) (net.Conn, error) {
 func (l *peerLink) startProtocol(protocol uint16) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	l.protocol, l.digest.queued = protocol, l.digest.index > 0
+	l.protocol, l.digest.queued = protocol, l.digest.Index > 0
 }
 
 // ioTimeout is how long a peer may take to answer, or to accept data, before the connection is given up.
@@ -462,4 +463,29 @@ func concatenate(frames net.Buffers) []byte {
 		whole = append(whole, f...)
 	}
 	return whole
+}
+
+// A queuedDigest is the latest digest for a peer. It is sent again on each new connection, so that servers also compare
+// their data if nothing was written since they were apart.
+type queuedDigest struct {
+	divergence.IndexDigest
+	queued bool // it must still be sent
+}
+
+// sendDigest queues a digest in place of the previous one.
+func (l *peerLink) sendDigest(c divergence.IndexDigest) {
+	l.mutex.Lock()
+	l.digest.IndexDigest, l.digest.queued = c, true
+	l.mutex.Unlock()
+	l.signal()
+}
+
+// takeDigest appends the queued digest to the frames that are sent now. The caller holds the mutex.
+func (l *peerLink) takeDigest(into net.Buffers) net.Buffers {
+	if !l.digest.queued || l.protocol < peerInfoProtocol {
+		return into
+	}
+	l.digest.queued = false
+	l.queuedBytes += divergence.FrameBytes
+	return append(into, l.digest.Encode(l.newFrame(divergence.FrameBytes)))
 }

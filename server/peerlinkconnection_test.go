@@ -22,6 +22,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 )
 
 var errInjected = errors.New("injected")
@@ -267,7 +268,7 @@ func TestAConnectionBeginsWithWhatThePeersProtocolHas(t *testing.T) {
 			p.sendPeerInfo(&peerInfo{Report: oldcopy.Report{Index: 8}})
 			p.sleep(0)
 			p.equal("frames that wait", len(p.frames), 0)
-			p.sendDigest(indexDigest{index: 5})
+			p.sendDigest(divergence.IndexDigest{Index: 5})
 			p.sleep(0)
 			_ = p.far.Close()
 			p.sleep(time.Second)

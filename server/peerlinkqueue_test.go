@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/wire"
 )
 
@@ -39,8 +40,8 @@ func describeFrame(frame []byte) string {
 	if traced := decodeTracedCommand(frame); traced != nil {
 		return fmt.Sprint("traced ", traced.index)
 	}
-	if digest := decodeIndexDigest(frame); digest != nil {
-		return fmt.Sprint("digest ", digest.index)
+	if digest := divergence.DecodeFrame(frame); digest != nil {
+		return fmt.Sprint("digest ", digest.Index)
 	}
 	if info, err := decodePeerInfo(frame); err == nil {
 		return fmt.Sprint("info ", info.Index)

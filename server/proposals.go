@@ -9,26 +9,38 @@ import (
 
 // Proposals are commands that have no answer yet: at first in the queue, then in the log.
 type proposals struct {
-	queue   []*request // not yet in the log
-	batch   []*request // the part of the queue that is proposed next
-	entries [raft.MaxBatch]raft.Entry
+	*replica
+	transport *transport
+	snapshot  *snapshotTask
+	fullLog   *fullLog
+	traced    *tracedCommands
+	counters  *Tally
+
+	queue        []*request // not yet in the log
+	batch        []*request // the part of the queue that is proposed next
+	batchEntries [raft.MaxBatch]raft.Entry
 
 	last       raft.Index // of the last batch
 	waiting    []*request // in the log, by rising index, all of one term
 	staleTerm  []*request // in the log since earlier terms: only a later leader can commit them
 	staleSince time.Time  // when staleTerm became non-empty
+}
 
-	counters *Tally
+// deadline returns when the commands of earlier terms expire. The core of a server without a vote has no deadline.
+func (p *proposals) deadline() time.Time {
+	if len(p.staleTerm) == 0 {
+		return time.Time{}
+	}
+	return p.staleSince.Add(p.config.ElectionTimeout)
 }
 
 // count returns how many commands have no answer yet.
 func (p *proposals) count() int { return len(p.queue) + len(p.waiting) + len(p.staleTerm) }
 
-// submitProposals proposes the queued commands in batches. Commands stay in the queue while too much is uncommitted.
-func (m *mainLoop) submitProposals() {
-	p := &m.proposals
-	for len(p.queue) >= raft.MaxBatch || len(p.queue) > 0 && !m.shouldWaitForBatch() {
-		taken := p.fillBatch(m.config.messageBytes())
+// submit proposes the queued commands in batches. Commands stay in the queue while too much is uncommitted.
+func (p *proposals) submit() {
+	for len(p.queue) >= raft.MaxBatch || len(p.queue) > 0 && !p.shouldWaitForBatch() {
+		taken := p.fillBatch(p.config.messageBytes())
 		if len(p.batch) == 0 {
 			p.queue = removeFirst(p.queue, taken)
 			return
@@ -37,13 +49,13 @@ func (m *mainLoop) submitProposals() {
 		var first raft.Index
 		var term raft.Term
 		switch {
-		case m.running && m.blockedByFullPeers():
+		case p.running && p.fullLog.blockedByFullPeers():
 			refusal.Code = raft.NoRoom
-		case m.running:
-			before := m.traced.addBatch(p.batch, m.driver.Node().Last()+1, m.driver.Node().Term())
-			first, term, refusal = m.driver.Propose(p.entries[:len(p.batch)])
+		case p.running:
+			before := p.traced.addBatch(p.batch, p.driver.Node().Last()+1, p.driver.Node().Term())
+			first, term, refusal = p.driver.Propose(p.batchEntries[:len(p.batch)])
 			if refusal.Code != raft.OK {
-				m.traced.current = m.traced.current[:before]
+				p.traced.current = p.traced.current[:before]
 			}
 		}
 		switch refusal.Code {
@@ -52,10 +64,10 @@ func (m *mainLoop) submitProposals() {
 		case raft.TooMuchUncommitted:
 			return
 		default:
-			err := m.refusal(refusal.Code)
-			if refusal.Code == raft.NoRoom && m.snapshot.unsaved != nil { // the log event may be discarded
-				err.Err = m.snapshot.unsaved
-			} else if refusal.Code == raft.NoRoom && !m.blockedByFullPeers() && m.snapshot.willFreeSpace() {
+			err := p.transport.refusal(refusal.Code)
+			if refusal.Code == raft.NoRoom && p.snapshot.unsaved != nil { // the log event may be discarded
+				err.Err = p.snapshot.unsaved
+			} else if refusal.Code == raft.NoRoom && !p.fullLog.blockedByFullPeers() && p.snapshot.willFreeSpace() {
 				err.Code, err.Err = raft.TooMuchUncommitted, errSnapshotRunning
 			}
 			for _, r := range p.batch {
@@ -69,10 +81,10 @@ func (m *mainLoop) submitProposals() {
 // shouldWaitForBatch reports whether new commands should wait, to be proposed together with later ones: while neither
 // this server's disk nor a quorum has finished the last batch. They would not start the next one earlier, and a few
 // large messages and writes cost less than many small ones.
-func (m *mainLoop) shouldWaitForBatch() bool {
-	n := m.driver.Node()
-	last := min(m.proposals.last, n.Last()) // entries of an earlier term may have been truncated
-	return m.running && n.Role() == raft.Leader && n.Durable() < last && n.Commit() < last
+func (p *proposals) shouldWaitForBatch() bool {
+	n := p.driver.Node()
+	last := min(p.last, n.Last()) // entries of an earlier term may have been truncated
+	return p.running && n.Role() == raft.Leader && n.Durable() < last && n.Commit() < last
 }
 
 // fillBatch fills the batch with commands from the queue, without the cancelled ones, and returns how much of the queue
@@ -91,7 +103,7 @@ func (p *proposals) fillBatch(maxBytes int) int {
 		if bytes += len(r.command); len(p.batch) == raft.MaxBatch || bytes > maxBytes {
 			return i
 		}
-		p.entries[len(p.batch)] = raft.Entry{Data: r.command}
+		p.batchEntries[len(p.batch)] = raft.Entry{Data: r.command}
 		p.batch = append(p.batch, r)
 	}
 	return len(p.queue)
@@ -119,23 +131,22 @@ func (p *proposals) setTerm(term raft.Term) {
 	p.waiting = removeFirst(p.waiting, len(p.waiting))
 }
 
-// expireProposals answers commands that may never be applied or overwritten: those of a leader that was lost an
+// expire answers commands that may never be applied or overwritten: those of a leader that was lost an
 // election timeout ago, since there may be no majority, or no later command. So does a leader answer its own, while a
 // majority has no space for them.
-func (m *mainLoop) expireProposals() {
-	p := &m.proposals
-	if m.blockedByFullPeers() {
+func (p *proposals) expire() {
+	if p.fullLog.blockedByFullPeers() {
 		for _, r := range p.waiting {
 			p.answer(r, nil, &Error{Unknown: true, Code: raft.NoRoom, Err: errMajorityFull})
 		}
 		p.waiting = removeFirst(p.waiting, len(p.waiting))
 	}
-	if n := m.driver.Node(); n.Role() == raft.Leader {
+	if n := p.driver.Node(); n.Role() == raft.Leader {
 		p.setTerm(n.Term())
 	} else {
 		p.setTerm(0)
 	}
-	if len(p.staleTerm) > 0 && time.Since(p.staleSince) >= m.config.ElectionTimeout {
+	if len(p.staleTerm) > 0 && time.Since(p.staleSince) >= p.config.ElectionTimeout {
 		for _, r := range p.staleTerm {
 			p.answer(r, nil, &Error{Unknown: true, Err: errLeaderChanged})
 		}

@@ -18,7 +18,7 @@ func logHasMore(log *wal.Log, files *osfile.Reader, unused []wal.File) (more boo
 	if !slices.Contains(unused, loadNewest(files, newest)) { // there is none, or the log continues it
 		return true
 	}
-	machine.applying = func() { more = more || newest.hasDigest && replayed.digest.commands == newest.digest.commands }
+	machine.applying = func() { more = more || newest.hasDigest && replayed.digest.Commands == newest.digest.Commands }
 	return new(RecoveredData).readLog(log, replayed, func() {}) == nil && more
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/checks/released"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 )
 
 // A server starts without the files beside its log if it can't read them. So a cluster that starts proves nothing
@@ -36,7 +37,7 @@ func TestAReleasedDigestOfTheMajorityIsReadWhole(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := decodeIndexDigest(want); got == nil || !bytes.Equal(got.encode(nil), want) {
+	if got := divergence.DecodeFrame(want); got == nil || !bytes.Equal(got.Encode(nil), want) {
 		t.Errorf("got %+v, want what is encoded as %x", got, want)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -33,7 +34,7 @@ type replicatedState struct {
 	addresses      map[raft.ID]addresses
 	clusterVersion uint32
 	hasDigest      bool // digestClusterVersion is in force
-	digest         digest
+	digest         divergence.Digest
 	firstDigest    uint64                               // the program's, before any command
 	onAddress      func(raft.Index, raft.ID, addresses) // called before an address changes; or nil
 }
@@ -83,8 +84,8 @@ func (r *replicatedState) apply(e *raft.Entry) (response []byte) {
 	if e.Kind == raft.Command {
 		response = r.execute(e.Index, e.Data)
 		if r.hasDigest {
-			r.digest.add(e.Index, e.Data, response)
-			r.digest.state = r.stateDigest()
+			r.digest.Add(e.Index, e.Data, response)
+			r.digest.State = r.stateDigest()
 		}
 	}
 	r.applied = e.Index
@@ -153,7 +154,7 @@ var (
 func (r *replicatedState) freeze() (uint64, func(io.Writer) error) {
 	format, head := &stateFormatWithoutDigest, []byte(nil)
 	if r.hasDigest {
-		format, head = &stateFormat, r.digest.encodeStored(nil)
+		format, head = &stateFormat, r.digest.EncodeStored(nil)
 	}
 	head = binary.LittleEndian.AppendUint32(head, r.clusterVersion)
 	head = binary.LittleEndian.AppendUint32(head, uint32(len(r.addresses)))
@@ -191,7 +192,7 @@ func (r *replicatedState) load(from io.Reader) statemachine.Damage {
 			r.reportAddress(^raft.Index(0), id, p)
 		}
 		r.clusterVersion, r.addresses, r.hasDigest, r.digest = next.clusterVersion, next.addresses, next.hasDigest, next.digest
-		r.digest.state = r.stateDigest()
+		r.digest.State = r.stateDigest()
 		return statemachine.Intact
 	})
 }
@@ -200,11 +201,11 @@ func (r *replicatedState) load(from io.Reader) statemachine.Damage {
 func (r *replicatedState) loadMetadata(from io.Reader) error {
 	var counts [8]byte
 	if r.hasDigest {
-		var saved [storedDigestBytes]byte
+		var saved [divergence.StoredBytes]byte
 		if _, err := io.ReadFull(from, saved[:]); err != nil {
 			return err
 		}
-		r.digest = decodeStoredDigest(saved[:])
+		r.digest = divergence.DecodeStored(saved[:])
 	}
 	if _, err := io.ReadFull(from, counts[:]); err != nil {
 		return err

@@ -66,7 +66,7 @@ func TestTheClusterVersionOnlyRisesAndDigestsBeginWhenItReachesTheirs(t *testing
 			r.apply(&raft.Entry{Data: encodeClusterVersionCommand(version)})
 		}
 		response := r.apply(&raft.Entry{Data: encodedCommand("b")})
-		if r.clusterVersion != c.want || (r.digest.commands != 0) != c.hasDigest || (r.digest.state == 2) != c.hasDigest || string(response) != "ab" {
+		if r.clusterVersion != c.want || (r.digest.Commands != 0) != c.hasDigest || (r.digest.State == 2) != c.hasDigest || string(response) != "ab" {
 			t.Errorf("%+v: release %d, digest %+v, response %q", c, r.clusterVersion, r.digest, response)
 		}
 	}
@@ -103,7 +103,7 @@ func TestALoadedSnapshotIsTheStateThatWasSaved(t *testing.T) {
 		saved, loaded := stateWithAddresses(version), newReplicatedState(new(letterMachine))
 		damage := loaded.load(bytes.NewReader(snapshotOf(saved)))
 		if !saved.hasDigest {
-			loaded.digest.state = 0 // it is not used
+			loaded.digest.State = 0 // it is not used
 		}
 		if damage != statemachine.Intact || !reflect.DeepEqual(loaded, saved) {
 			t.Errorf("%+v is loaded as %+v: %v", saved, loaded, damage)

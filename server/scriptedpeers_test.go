@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/wire"
 )
 
@@ -25,7 +26,7 @@ type scriptedPeers struct {
 	// What they have got.
 	dialled  []string
 	messages []raft.Message
-	digests  []indexDigest
+	digests  []divergence.IndexDigest
 	reported raft.Index // as durable
 
 	connections map[raft.ID]net.Conn
@@ -68,7 +69,7 @@ func (s *scriptedServer) answerDial(_ context.Context, address string) (net.Conn
 func (s *scriptedServer) noteFrame(in *inboundMessage) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	if d := decodeIndexDigest(in.bytes); d != nil {
+	if d := divergence.DecodeFrame(in.bytes); d != nil {
 		s.digests = append(s.digests, *d)
 	} else if info, err := decodePeerInfo(in.bytes); err == nil {
 		s.reported = info.Index
@@ -175,7 +176,7 @@ func (s *scriptedServer) commitEntries(entries ...raft.Entry) {
 }
 
 // sendSnapshot has server 2 send the snapshot of three voters after the entries, and returns its digest.
-func (s *scriptedServer) sendSnapshot(index raft.Index, entries ...raft.Entry) indexDigest {
+func (s *scriptedServer) sendSnapshot(index raft.Index, entries ...raft.Entry) divergence.IndexDigest {
 	s.t.Helper()
 	state := newReplicatedState(new(listMachine))
 	for i := range entries {
@@ -185,7 +186,7 @@ func (s *scriptedServer) sendSnapshot(index raft.Index, entries ...raft.Entry) i
 	s.last = raft.Entry{Index: index, Term: s.term}
 	s.sendWith(2, raft.Message{Kind: raft.SnapshotChunk, Index: index, LogTerm: s.term, Bytes: uint32(len(image))},
 		&raft.Payload{Snapshot: snapshot, Chunk: image})
-	return indexDigest{index, state.digest}
+	return divergence.IndexDigest{Index: index, Digest: state.digest}
 }
 
 // elect lets an election timeout pass, and has server 2 vote for the server.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"sync"
@@ -16,7 +15,6 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -69,22 +67,10 @@ func (s *Server) open(machine statemachine.Machine) error {
 		return err
 	}
 	s.config.warnOfPlatform()
-	s.loop = &mainLoop{
-		config: &s.config, directory: directory, disk: s.config.host.disk(directory.Log()),
-		state: newReplicatedState(machine), warnings: &s.warnings,
-		traced: tracedCommands{tracer: s.config.Tracer}, sent: lastSentMessages{snapshots: map[raft.Member]raft.Index{}}, lastContact: map[raft.ID]time.Time{},
-	}
-	m := s.loop
-	m.cloneDetector.process, m.refusedPeers.listeningSince = rand.Uint64()|1, time.Now()
-	m.history = history.NewKeeper(directory, s.config.ElectionTimeout, s.config.Logger)
-	m.proposals.counters = &m.counters
-	m.initialMembers.open(directory, &s.config)
-	m.addresses = newAddressBook(&s.config, m.state, &m.initialMembers)
-	m.transport = transport{
-		byPeer: map[raft.ID]*peerLink{}, comparePeerRecord: s.comparePeerRecord, checkPeerRecord: s.checkPeerRecord, reportProcess: m.cloneDetector.set,
-	}
+	s.loop = newMainLoop(&s.config, directory, machine, &s.warnings)
+	s.loop.transport.comparePeerRecord, s.loop.transport.checkPeerRecord = s.comparePeerRecord, s.checkPeerRecord
 	if err := s.start(); err != nil {
-		return errors.Join(err, m.close())
+		return errors.Join(err, s.loop.close())
 	}
 	return nil
 }
@@ -108,7 +94,7 @@ func (s *Server) start() error {
 		s.tasks.Wait()
 		return err
 	}
-	s.tasks.Go(func() { s.accept(ctx) })
+	s.tasks.Go(func() { s.loop.acceptor.accept(ctx, s.listener) })
 	go s.run(ctx)
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
@@ -100,8 +101,8 @@ func TestAServerWhoseDataDiffersServesNothingAndTellsItsPeers(t *testing.T) {
 		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)}, commandEntry("a"))
 		var read *startedCall
 		s.together(func() {
-			s.write(2, (&indexDigest{index: 2}).encode(nil))
-			s.write(3, (&indexDigest{index: 2}).encode(nil))
+			s.write(2, (&divergence.IndexDigest{Index: 2}).Encode(nil))
+			s.write(3, (&divergence.IndexDigest{Index: 2}).Encode(nil))
 			read = s.read(raft.Stale)
 		})
 		read.becomes(outcomeClosed, scriptedHeartbeat) // the time for its links

@@ -11,6 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/compaction"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -180,7 +181,7 @@ type pacedMachine struct{ statemachine.Machine }
 
 const (
 	pacedChunks = 128
-	pacedTime   = pacedChunks * chunkPause
+	pacedTime   = pacedChunks * compaction.ChunkPause
 )
 
 func (pacedMachine) SnapshotBytes() int { return pacedChunks * streamChunkBytes }
@@ -205,7 +206,7 @@ func TestASnapshotPausesUnlessItIsUrgent(t *testing.T) {
 				}
 				started := time.Now()
 				test.meanwhile(ctx, s)
-				for status := (Status{}); status.Snapshot == 0; time.Sleep(chunkPause) {
+				for status := (Status{}); status.Snapshot == 0; time.Sleep(compaction.ChunkPause) {
 					if status, err = s.server.Status(ctx); err != nil {
 						return err
 					}

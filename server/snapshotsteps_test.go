@@ -24,21 +24,12 @@ func (s *steppedServer) cuts() [2]raft.Index {
 // compactNow takes a snapshot of everything that is applied.
 func (s *steppedServer) compactNow() {
 	s.t.Helper()
-	s.equal("compact", s.compact(), nil)
+	s.equal("compact", s.snapshot.compact(), nil)
 	s.finishSnapshot()
 }
 
 // overflowLog sends the server a command that does not fit, so that its core asks for a snapshot.
 func (s *steppedServer) overflowLog() { s.replicate(0, commandsOf(1, 65<<10)...) }
-
-// fillLog commits 256 entries. Only the first entry of a term may use the last ones.
-func (s *steppedServer) fillLog() {
-	s.replicate(224, commandsOf(224, 1)...)
-	for term := range raft.Term(32) {
-		m, payload := s.appendOf(2+term, 256, raft.Entry{Kind: raft.NoOp})
-		s.hear(2, m, payload)
-	}
-}
 
 func TestAnImportIsSavedAtOnceButNotAfterARestart(t *testing.T) {
 	for restarts, want := range map[bool][2]raft.Index{false: {3, 3}, true: {}} {
@@ -53,9 +44,9 @@ func TestAnImportIsSavedAtOnceButNotAfterARestart(t *testing.T) {
 			}
 			for range 2 {
 				s.replicate(s.driver.Node().Last()+3, commandsOf(3, 1)...)
-				s.advanceSnapshot()
+				s.snapshot.advance()
 				s.finishSnapshot()
-				s.updateCompaction()
+				s.snapshot.updateCompaction()
 				s.equal("cuts", s.cuts(), want)
 				s.sleep(steppedTimeout)
 			}
@@ -63,55 +54,21 @@ func TestAnImportIsSavedAtOnceButNotAfterARestart(t *testing.T) {
 	}
 }
 
-func TestASnapshotStartsWhenItFreesEnoughAndCutsWhatPeersCanSpare(t *testing.T) {
-	applied := func(commit raft.Index, count, bytes int, then func(*steppedServer)) func(*steppedServer) {
-		return func(s *steppedServer) {
-			if s.replicate(commit, commandsOf(count, bytes)...); then != nil {
-				then(s)
-			}
-		}
-	}
-	for name, test := range map[string]struct {
-		prepare func(*steppedServer)
-		want    [2]raft.Index
-	}{
-		"half of the entries":        {applied(128, 128, 1, nil), [2]raft.Index{}},
-		"more, and half is applied":  {applied(65, 130, 1, nil), [2]raft.Index{}},
-		"more, and more is applied":  {applied(66, 130, 1, nil), [2]raft.Index{66, 34}},
-		"over half of the bytes":     {applied(10, 10, 4000, nil), [2]raft.Index{10, 8}},
-		"the core asks":              {applied(10, 10, 1, (*steppedServer).overflowLog), [2]raft.Index{10, 8}},
-		"the disk is filling up":     {applied(10, 10, 1, func(s *steppedServer) { s.diskSpace = diskSpace{logUsesHalf: true, lastIndex: 10} }), [2]raft.Index{10, 10}},
-		"it would not fit":           {applied(10, 10, 4000, func(s *steppedServer) { s.diskSpace.noSnapshotSpace = true }), [2]raft.Index{}},
-		"full, before the core asks": {(*steppedServer).fillLog, [2]raft.Index{}},
-		"full, and the core asks": {func(s *steppedServer) {
-			s.fillLog()
-			s.overflowLog()
-		}, [2]raft.Index{256, 256}},
-	} {
-		withSteppedServer(t, Config{}, func(s *steppedServer) {
-			test.prepare(s)
-			s.advanceSnapshot()
-			s.finishSnapshot()
-			s.equal(name, s.cuts(), test.want)
-		})
-	}
-}
-
 func TestASnapshotCutsTheLogOnlyOnceItIsDurable(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.equal("nothing is applied", s.compact(), &Error{Err: ErrNothingToCompact})
+		s.equal("nothing is applied", s.snapshot.compact(), &Error{Err: ErrNothingToCompact})
 		s.replicate(10, commandsOf(10, 1)...)
-		s.equal("compact", s.compact(), nil)
-		s.equal("a second one", s.compact(), &Error{Code: raft.SnapshotPending})
+		s.equal("compact", s.snapshot.compact(), nil)
+		s.equal("a second one", s.snapshot.compact(), &Error{Code: raft.SnapshotPending})
 		for range 3 {
-			s.advanceSnapshot()
+			s.snapshot.advance()
 			s.sleep(10 * time.Millisecond)
 		}
 		s.equal("before it is durable", []any{s.cuts(), s.snapshot.willFreeSpace()}, "[[0 0] true]")
 		s.finishSnapshot()
 		s.equal("afterwards", []any{s.cuts(), s.snapshot.willFreeSpace(), s.counters.SnapshotsTaken}, "[[10 10] false 1]")
 		s.expect("snapshot", fmt.Sprintf(`30ms INFO msg="took a snapshot" index=10 bytes=%d took=30ms`, len(snapshotOf(s.state))))
-		s.equal("nothing more is applied", s.compact(), &Error{Err: ErrNothingToCompact})
+		s.equal("nothing more is applied", s.snapshot.compact(), &Error{Err: ErrNothingToCompact})
 	})
 }
 
@@ -119,45 +76,18 @@ func TestSnapshotsStartAtLeastAnElectionTimeoutApart(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.replicate(10, commandsOf(10, 1)...)
 		s.overflowLog()
-		s.advanceSnapshot()
+		s.snapshot.advance()
 		s.finishSnapshot()
 		s.replicate(20, commandsOf(10, 1)...)
 		s.overflowLog() // the core first cuts what the last snapshot covers
 		s.overflowLog()
 		s.sleep(s.config.ElectionTimeout - 1)
 		for _, want := range []bool{false, true} {
-			s.advanceSnapshot()
+			s.snapshot.advance()
 			s.equal("the next one has started", s.snapshot.active, want)
 			s.sleep(1)
 		}
 	})
-}
-
-func TestASnapshotPausesOnlyWhileNothingNeedsIt(t *testing.T) {
-	install := func(s *steppedServer) {
-		send, length := s.snapshotSender(200)
-		send(0, length)
-	}
-	for name, test := range map[string]struct {
-		meanwhile func(*steppedServer)
-		want      time.Duration
-	}{
-		"it is on course":           {func(*steppedServer) {}, chunkPause},
-		"the log grows faster":      {func(s *steppedServer) { s.replicate(0, commandsOf(1, 1)...) }, 0},
-		"a caller asks for it":      {func(s *steppedServer) { _ = s.compact() }, 0},
-		"the core asks for it":      {(*steppedServer).overflowLog, 0},
-		"the disk is filling up":    {func(s *steppedServer) { s.diskSpace.logUsesHalf = true }, 0},
-		"the leader's is installed": {install, 0},
-		"that has the same index":   {func(s *steppedServer) { install(s); s.snapshot.index = 200 }, 0},
-	} {
-		withSteppedServer(t, Config{}, func(s *steppedServer) {
-			_ = s.compact() // refused: it must not hurry the next one
-			s.replicate(128, commandsOf(128, 1)...)
-			s.equal("the start", s.startSnapshot(0), nil)
-			test.meanwhile(s)
-			s.equal(name, s.snapshotPause(), test.want)
-		})
-	}
 }
 
 func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
@@ -167,9 +97,9 @@ func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
 		save := func(write func(io.Writer) error, want ...string) {
 			t.Helper()
 			s.snapshot.retryAt = time.Time{}
-			s.equal("compact", s.compact(), nil)
-			s.snapshot.state.stop()
-			s.snapshot.state = s.background.streamState(s.snapshot.state.length, write)
+			s.equal("compact", s.snapshot.compact(), nil)
+			s.snapshot.stream.stop()
+			s.snapshot.stream = s.background.streamState(s.snapshot.stream.length, write)
 			s.finishSnapshot()
 			s.expect("save", want...)
 			s.equal("the log, and a snapshot under way", []any{s.cuts(), s.snapshot.active}, "[[0 0] false]")
@@ -190,11 +120,11 @@ func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
 func TestCompactSaysWhyTheStateWasNotSavedAndTriesAgainLater(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.replicate(10, commandsOf(10, 1)...)
-		s.equal("compact", s.compact(), nil)
-		s.snapshot.state.stop()
-		s.snapshot.state = s.background.streamState(s.snapshot.state.length, func(io.Writer) error { return errInjected })
+		s.equal("compact", s.snapshot.compact(), nil)
+		s.snapshot.stream.stop()
+		s.snapshot.stream = s.background.streamState(s.snapshot.stream.length, func(io.Writer) error { return errInjected })
 		s.finishSnapshot()
-		s.equal("after the failure", s.compact(), "refused: the state machine has not saved its state: injected")
+		s.equal("after the failure", s.snapshot.compact(), "refused: the state machine has not saved its state: injected")
 		s.sleep(s.config.ElectionTimeout)
 		s.compactNow()
 		s.equal("snapshots", s.counters.SnapshotsTaken, 1)
@@ -205,7 +135,7 @@ func TestWithoutSpaceASnapshotIsReportedOnceAndTriedAgainLater(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		refused := func(when string) {
 			t.Helper()
-			err := s.compact()
+			err := s.snapshot.compact()
 			if e, is := errors.AsType[*Error](err); !is || e.Code != raft.NoRoom || !errors.Is(err, wal.ErrNoSpace) {
 				s.t.Fatalf("%s: %v", when, err)
 			}
@@ -221,14 +151,14 @@ func TestWithoutSpaceASnapshotIsReportedOnceAndTriedAgainLater(t *testing.T) {
 		if got := s.take("snapshot"); len(got) != 1 || !strings.HasPrefix(got[0], `0s WARN msg="there is no space for a snapshot" error=`) {
 			s.t.Errorf("the log is %q", got)
 		}
-		s.diskSpace.noSnapshotSpace = true
+		s.snapshot.space.NoneForSnapshot = true
 		refused("while too little is free")
-		s.diskSpace.noSnapshotSpace = false
+		s.snapshot.space.NoneForSnapshot = false
 		s.device.full = false
-		s.equal("compact", s.compact(), nil)
+		s.equal("compact", s.snapshot.compact(), nil)
 		s.equal("it will free space", s.snapshot.willFreeSpace(), false)
 		s.finishSnapshot()
-		s.equal("with space", []any{s.cuts(), s.compact()}, []any{"[10 10]", &Error{Err: ErrNothingToCompact}})
+		s.equal("with space", []any{s.cuts(), s.snapshot.compact()}, []any{"[10 10]", &Error{Err: ErrNothingToCompact}})
 	})
 }
 
@@ -240,7 +170,7 @@ func TestASnapshotWaitsWhileAPeerReceivesTheEarlierOne(t *testing.T) {
 		s.electByTransfer()
 		s.commitAll()
 		answer := func(reply raft.Message) {
-			frames, last := takeFrames(s.linkTo(3)), new(wire.Frame)
+			frames, last := takeFrames(s.transport.linkTo(3)), new(wire.Frame)
 			last.Decode(frames[len(frames)-1])
 			reply.Kind, reply.Round = raft.AppendReply, last.Message.Round
 			s.hear(3, reply, raft.Payload{})
@@ -261,7 +191,7 @@ func TestTheLeadersSnapshotIsCountedAndTracedAndReplacesTheOwnOne(t *testing.T) 
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.config.Tracer = timelineTracer{s.timeline}
 		s.replicate(10, commandsOf(10, 1)...)
-		s.equal("compact", s.compact(), nil)
+		s.equal("compact", s.snapshot.compact(), nil)
 		s.snapshot.noSpace = wal.ErrNoSpace
 		send, length := s.snapshotSender(20)
 		s.sleep(time.Millisecond)
@@ -285,7 +215,7 @@ func TestARefusedSnapshotLeavesNoFileThatARecoveryWouldTakeForTheNewest(t *testi
 		s.replicate(10, commandsOf(10, 1)...)
 		send, length := s.snapshotSender(20)
 		send(0, 10)
-		s.equal("compact", s.compact(), nil)
+		s.equal("compact", s.snapshot.compact(), nil)
 		send(10, length)
 		s.finishSnapshot()
 		files, err := filepath.Glob(filepath.Join(s.config.Directory, "snapshot-*"))

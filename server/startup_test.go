@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
@@ -151,10 +152,10 @@ func TestASnapshotThatCannotBeLoadedEndsTheServer(t *testing.T) {
 }
 
 // restartUnverified restarts a follower that has stopped because a majority had this digest.
-func (s *scriptedServer) restartUnverified(majority indexDigest) {
+func (s *scriptedServer) restartUnverified(majority divergence.IndexDigest) {
 	s.t.Helper()
 	s.settings.Peers = map[raft.ID]string{2: "peer-2", 3: "peer-3"}
-	s.must(os.WriteFile(filepath.Join(s.settings.Directory, datadir.Mismatch), majority.encode(nil), 0o600))
+	s.must(os.WriteFile(filepath.Join(s.settings.Directory, datadir.Mismatch), majority.Encode(nil), 0o600))
 	s.restart()
 	s.connect(2)
 	s.read(raft.Stale).is("refused: no leader is known: " + errUnverified.Error())
@@ -163,7 +164,7 @@ func (s *scriptedServer) restartUnverified(majority indexDigest) {
 func TestAServerWhoseDataStillDiffersAppliesNothingFurther(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.restartUnverified(indexDigest{1, digest{commands: 1}})
+		s.restartUnverified(divergence.IndexDigest{Index: 1, Digest: divergence.Digest{Commands: 1}})
 		s.commitEntries(commandEntry("differs"), commandEntry("later"))
 		s.equal("it has ended for that", errors.Is(s.Wait(), ErrDiverged), true)
 		s.equal("applied", s.machine.commands, []string{"differs"})
@@ -174,7 +175,7 @@ func TestOnlyTheLeadersSnapshotReplacesDataThatDiffered(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.sendSnapshot(5)
-		s.restartUnverified(indexDigest{7, digest{commands: 1}})
+		s.restartUnverified(divergence.IndexDigest{Index: 7, Digest: divergence.Digest{Commands: 1}})
 		s.sendSnapshot(9)
 		s.read(raft.Stale).is("ok")
 	})

@@ -70,7 +70,7 @@ func (m *mainLoop) status() Status {
 	m.log.Stored(&m.stored)
 	status := Status{Identity: m.stored.Identity, Release: m.state.clusterVersion, NewestRelease: m.config.host.newestClusterVersion}
 	if status.Identity.Cluster == 0 {
-		r := &m.refusedPeers // as of the beginning of this round: a stall since is not subtracted yet
+		r := &m.acceptor.refusedPeers // as of the beginning of this round: a stall since is not subtracted yet
 		status.DialledBy, status.JustStarted = r.recent(r.awakeAt), r.awakeAt.Sub(r.listeningSince) < m.config.longestDialGap()
 	}
 	if !m.running {
@@ -79,13 +79,13 @@ func (m *mainLoop) status() Status {
 	n := m.driver.Node()
 	configuration, index := n.Configuration()
 	status.Role, status.Term = n.Role(), n.Term()
-	if !m.lostLeaderContact() {
+	if !m.leaders.lostLeaderContact() {
 		status.Leader = n.Leader()
 	}
-	m.updateCompaction()
-	status.First, status.Last, status.Durable = m.compaction.durable.base+1, n.Last(), n.Durable()
-	status.Commit, status.Applied, status.Snapshot = n.Commit(), m.state.applied, m.compaction.durable.snapshot
-	status.FirstLeader = n.Role() == raft.Leader && m.metadata.isFirstLeader && m.metadata.term == n.Term()
+	cut := m.snapshot.updateCompaction()
+	status.First, status.Last, status.Durable = cut.Base+1, n.Last(), n.Durable()
+	status.Commit, status.Applied, status.Snapshot = n.Commit(), m.state.applied, cut.Snapshot
+	status.FirstLeader = n.Role() == raft.Leader && m.metadata.proposed.isFirstLeader && m.metadata.proposed.term == n.Term()
 	status.Settled = index <= n.Commit() && configuration.Outgoing == 0
 	for slot := range configuration.Members {
 		bit := raft.MemberSet(1) << slot
@@ -93,48 +93,23 @@ func (m *mainLoop) status() Status {
 			continue
 		}
 		member := configuration.Members[slot]
-		at := m.addresses.of(member.ID)
+		at := m.transport.addresses.of(member.ID)
 		one := MemberStatus{
-			Member: member, Match: n.Match(slot), Heard: member == status.Identity.Self || m.silence(member.ID) < 2*m.config.ElectionTimeout,
+			Member: member, Match: n.Match(slot), Heard: member == status.Identity.Self || m.leaders.hears(member.ID),
 			Address: at.peer, ClientAddress: at.client,
 			Voter: configuration.Voters&bit != 0, Outgoing: configuration.Outgoing&bit != 0, Learner: configuration.Learners&bit != 0,
 		}
-		if h := m.addresses.handshakeOf(member); h != nil {
+		if h := m.transport.addresses.handshakeOf(member); h != nil {
 			one.NewestRelease, one.Version = h.newestClusterVersion, h.info.version
 		}
-		result := m.divergence.results[member]
-		one.Equal, one.Differs = result.equal, result.differs
+		result := m.comparison.check.ResultOf(member)
+		one.Equal, one.Differs = result.Equal, result.Differs
 		if member == status.Identity.Self && configuration.AllMembers() != bit { // no peer could ever confirm the only member's data
-			one.Differs = m.history.Disputed()
+			one.Differs = m.comparison.check.Disputed
 		}
 		status.Members = append(status.Members, one)
 	}
 	return status
-}
-
-// A compaction is the last entry that was cut from the log, and the last one in the snapshot.
-type compaction struct{ base, snapshot raft.Index }
-
-// A compactionProgress tells a compaction that is durable from one that the log has only accepted.
-type compactionProgress struct {
-	durable, written compaction
-	write            uint64 // the number of a write with which written is durable
-}
-
-// updateCompaction notes how far the log is compacted, and how much of that is durable.
-func (m *mainLoop) updateCompaction() {
-	m.log.Stored(&m.stored)
-	durable, _ := m.log.Durable()
-	p, now := &m.compaction, compaction{m.stored.Base, m.stored.Snapshot.Index}
-	if durable >= p.write {
-		p.durable = p.written
-	}
-	if now != p.written {
-		p.written, p.write = now, m.stored.Written
-	}
-	if durable >= p.write {
-		p.durable = now
-	}
 }
 
 // TransferTarget returns the best target of a leadership transfer, as a leader sees it: of the other voters that it

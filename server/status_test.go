@@ -8,6 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -32,8 +33,8 @@ func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 		s.must(s.Compact(s.t.Context()))
 		s.propose("a")
 		s.acknowledge(2)
-		s.write(3, (&indexDigest{6, s.loop.state.digest}).encode(nil))
-		s.write(2, (&indexDigest{index: 5}).encode(nil))
+		s.write(3, (&divergence.IndexDigest{Index: 6, Digest: s.loop.state.digest}).Encode(nil))
+		s.write(2, (&divergence.IndexDigest{Index: 5}).Encode(nil))
 		s.propose("b")
 		s.disk.hold()
 		s.propose("c")
@@ -217,7 +218,7 @@ func TestAServerWithoutAClusterDoesNotCountTheTimeInWhichItWasFrozen(t *testing.
 	runInVirtualTime(t, func(t *testing.T) {
 		s := newSteppedServer(t, Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
 		s.launch()
-		s.refusedPeers.add("client-2")
+		s.acceptor.refusedPeers.add("client-2")
 		s.holdLoop()
 		s.timeline.sleep(time.Minute)
 		s.resume()
@@ -235,7 +236,7 @@ func TestAServerWithoutAClusterDoesNotCountAStallWithinARound(t *testing.T) {
 	runInVirtualTime(t, func(t *testing.T) {
 		s := newSteppedServer(t, Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
 		s.launch()
-		s.refusedPeers.add("client-2")
+		s.acceptor.refusedPeers.add("client-2")
 		var status Status
 		err := s.server.inLoop(t.Context(), func(m *mainLoop) {
 			time.Sleep(time.Minute)

@@ -134,8 +134,8 @@ func (s *steppedServer) completeWrites() {
 
 // greet has a peer connect.
 func (s *steppedServer) greet(h *handshake) *handshake {
-	s.addresses.number(h)
-	s.addHandshake(h)
+	s.transport.addresses.number(h)
+	s.transport.addHandshake(h)
 	s.senders[h.identity.Self.ID] = h
 	return h
 }
@@ -243,7 +243,7 @@ func (s *steppedServer) commitAll() {
 func (s *steppedServer) finishSnapshot() {
 	for step := 0; s.snapshot.active && step < 20; step++ {
 		synctest.Wait()
-		s.advanceSnapshot()
+		s.snapshot.advance()
 		s.completeWrites()
 	}
 }

@@ -38,11 +38,11 @@ func TestALeaderReportsEachStepOfASampledCommandWhenItEnds(t *testing.T) {
 		s.traced.tracer = timelineTracer{s.timeline}
 		s.electByTransfer()
 		s.commitAll()
-		takeFrames(s.linkTo(2))
+		takeFrames(s.transport.linkTo(2))
 		plain, sampled := newRequest(), newRequest()
 		plain.command, sampled.command, sampled.trace, sampled.since = []byte{programCommand}, []byte{programCommand}, sampledTrace, time.Now()
 		s.proposals.queue = []*request{plain, sampled}
-		s.updateTraces(s.submitProposals)
+		s.updateTraces(s.submit)
 		s.updateTraces(s.completeWrites)
 		s.updateTraces(func() { s.deliver(s.sender(2), raft.Message{Kind: raft.AppendReply, Index: 3}, raft.Payload{}) })
 		s.updateTraces(s.apply)
@@ -51,9 +51,9 @@ func TestALeaderReportsEachStepOfASampledCommandWhenItEnds(t *testing.T) {
 			"3ms span quorum from 1ms to 3ms"+rest, "4ms span apply from 3ms to 4ms"+rest)
 		s.equal("commands in flight", len(s.traced.current), 0)
 
-		takeFrames(s.linkTo(2))
+		takeFrames(s.transport.linkTo(2))
 		s.Send(&raft.Message{Kind: raft.Append, To: firstIncarnation(2), Index: 2, Last: 3, EntryTerm: 2}, &raft.Payload{})
-		frames := takeFrames(s.linkTo(2))
+		frames := takeFrames(s.transport.linkTo(2))
 		s.equal("a peer that lags gets", []any{len(frames), describeFrame(frames[0])}, "[2 traced 3]")
 	})
 }

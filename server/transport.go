@@ -1,15 +1,24 @@
 package server
 
 import (
+	"cmp"
 	"context"
-	"time"
+	"io"
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
+	"github.com/driftless-raft/driftless/server/internal/history"
 )
 
 // A transport holds the links to peers, on which this server sends.
 type transport struct {
+	*replica
+	background  *backgroundTasks
+	history     *history.Keeper
+	onHandshake func(raft.ID) // a peer has named its addresses
+
+	addresses addressBook
 	handshake *handshake // of this server
 	byPeer    map[raft.ID]*peerLink
 	members   raft.Configuration // whose members have links
@@ -22,155 +31,129 @@ type transport struct {
 	reportProcess   func(raft.ID, uint64)
 }
 
-// setIdentity has the server present itself to peers from now on.
-func (m *mainLoop) setIdentity(identity *raft.Identity) {
+// present has the server present itself to peers from now on.
+func (t *transport) present(identity *raft.Identity) {
 	own := *identity
-	at := addresses{m.config.Advertise, m.config.ClientAddress}
-	m.transport.handshake = &handshake{
-		oldest: oldestProtocol, newest: newestProtocol, identity: own, newestClusterVersion: m.config.host.newestClusterVersion, addresses: at,
-		info: peerInfo{version: m.config.Version},
+	at := addresses{t.config.Advertise, t.config.ClientAddress}
+	t.handshake = &handshake{
+		oldest: oldestProtocol, newest: newestProtocol, identity: own, newestClusterVersion: t.config.host.newestClusterVersion, addresses: at,
+		info: peerInfo{version: t.config.Version},
 	}
-	m.addresses.handshakes[own.Self.ID], m.addresses.latest[own.Self.ID] = m.transport.handshake, at
-	m.identity.Store(&own)
-}
-
-// Send implements [raft.Transport].
-func (m *mainLoop) Send(message *raft.Message, payload *raft.Payload) {
-	peer := m.linkTo(message.To.ID)
-	if peer == nil || !m.history.Admitted() || m.divergence.withholds(message) {
-		return
-	}
-	if message.Kind == raft.Append {
-		m.traced.announce(message, peer)
-	}
-	m.countSent(message, payload)
-	peer.send(message, payload)
+	t.addresses.handshakes[own.Self.ID], t.addresses.latest[own.Self.ID] = t.handshake, at
 }
 
 // linkTo returns the link to a peer, or nil if its address is not known.
-func (m *mainLoop) linkTo(id raft.ID) *peerLink {
-	peer := m.transport.byPeer[id]
-	if address := m.addresses.of(id).peer; peer == nil && address != "" {
-		peer = newLink(id, m.config, m.transport.handshake, address)
-		peer.checkPeerRecord, peer.reportProcess = m.transport.checkPeerRecord, m.transport.reportProcess
-		if _, known := m.addresses.latest[id]; !known {
-			peer.fallbackAddress = m.addresses.stored(id).peer
+func (t *transport) linkTo(id raft.ID) *peerLink {
+	peer := t.byPeer[id]
+	if address := t.addresses.of(id).peer; peer == nil && address != "" {
+		peer = newLink(id, t.config, t.handshake, address)
+		peer.checkPeerRecord, peer.reportProcess = t.checkPeerRecord, t.reportProcess
+		if _, known := t.addresses.latest[id]; !known {
+			peer.fallbackAddress = t.addresses.stored(id).peer
 		}
-		m.transport.byPeer[id] = peer
-		m.background.tasks.Go(func() { peer.run(m.background.context) })
+		t.byPeer[id] = peer
+		t.background.tasks.Go(func() { peer.run(t.background.context) })
 	}
 	return peer
 }
 
 // connectMembers opens links to all members, even if there is nothing to send. Once the leader is lost, names may be
 // slow to resolve, or not resolve at all. And a learner that has moved is found only by its own handshake.
-func (m *mainLoop) connectMembers() {
-	l, n := &m.transport, m.driver.Node()
+func (t *transport) connectMembers() {
+	n := t.driver.Node()
 	members, _ := n.Configuration()
-	if l.connected && *members == l.members {
+	if t.connected && *members == t.members {
 		return
 	}
-	l.members, l.connected = *members, true
+	t.members, t.connected = *members, true
 	wanted := map[raft.ID]bool{}
 	for slot, member := range members.Members {
 		if members.AllMembers()>>slot&1 == 1 && member != n.Self() {
-			m.linkTo(member.ID)
+			t.linkTo(member.ID)
 			wanted[member.ID] = true
 		}
 	}
-	for id, peer := range l.byPeer {
+	for id, peer := range t.byPeer {
 		peer.setMember(wanted[id])
 	}
 }
 
 // warnOfUnknownAddresses logs the voters that a restarted server can't dial. If no member knows another's address, none
 // is elected. That is so if servers of 0.6.0 were stopped before their first leader had stored the addresses.
-func (m *mainLoop) warnOfUnknownAddresses() {
-	members, _ := m.driver.Node().Configuration()
+func (t *transport) warnOfUnknownAddresses() {
+	members, _ := t.driver.Node().Configuration()
 	for slot, member := range members.Members {
-		if members.Voters>>slot&1 == 1 && member.ID != m.driver.Node().Self().ID && m.addresses.of(member.ID).peer == "" {
-			m.config.Logger.Warn("no link", "peer", member.ID, "address", "", "reason", "its address is not known: if no leader is elected, name it in the setting peers")
+		if members.Voters>>slot&1 == 1 && member.ID != t.driver.Node().Self().ID && t.addresses.of(member.ID).peer == "" {
+			t.config.Logger.Warn("no link", "peer", member.ID, "address", "", "reason", "its address is not known: if no leader is elected, name it in the setting peers")
 		}
-	}
-}
-
-// lastSentMessages are the last messages of their kinds, so that repeated ones are counted once.
-type lastSentMessages struct {
-	campaignTerm raft.Term                  // of this server's last campaign
-	snapshots    map[raft.Member]raft.Index // the last that each peer was sent completely
-}
-
-// countSent counts campaigns and snapshots by the messages that leave.
-func (m *mainLoop) countSent(message *raft.Message, payload *raft.Payload) {
-	switch {
-	case message.Kind == raft.SnapshotChunk:
-		if last := message.Offset+uint64(message.Bytes) == payload.Snapshot.Size; last && m.sent.snapshots[message.To] != message.Index {
-			m.sent.snapshots[message.To] = message.Index // the last chunk is sent again until the peer has installed it
-			m.counters.SnapshotsSent++
-		}
-	case message.Kind != raft.Vote || message.Term == m.sent.campaignTerm:
-	case message.Force:
-		m.sent.campaignTerm = message.Term
-		m.transferTerm = message.Term
-		m.counters.CampaignsByTransfer++
-	default:
-		m.sent.campaignTerm = message.Term
-		m.counters.CampaignsByTimeout++
 	}
 }
 
 // ownPeerInfo returns what this server reports to its peers now.
-func (m *mainLoop) ownPeerInfo() peerInfo {
-	d := m.transport.handshake.info
-	d.Report = m.history.Report(m.driver.Node())
+func (t *transport) ownPeerInfo() peerInfo {
+	d := t.handshake.info
+	d.Report = t.history.Report(t.driver.Node())
 	return d
 }
 
 // sendPeerInfo tells all peers what has changed about this server.
-func (m *mainLoop) sendPeerInfo() {
-	info := m.ownPeerInfo()
-	for _, peer := range m.transport.byPeer {
+func (t *transport) sendPeerInfo() {
+	info := t.ownPeerInfo()
+	for _, peer := range t.byPeer {
 		peer.sendPeerInfo(&info)
 	}
 }
 
-// receive gives the core a message, unless this server does not take part yet, another boot of the sender is heard
-// instead, it is an outdated program's part in an election, or there is no space for what the message brings.
-func (m *mainLoop) receive(in *inboundMessage) {
-	message, n := &in.frame.Message, m.driver.Node()
-	superseded := m.history.Superseded(message.From, in.sender.info.Generation)
-	if m.history.Admitted() && !superseded && !m.isOutdatedVoter(in) && m.hasSpaceFor(in) {
-		m.history.BeforeReceive(message, n)
-		m.observe(in)
-		m.driver.Receive(message, &in.frame.Payload)
+// dialBack connects to a peer that has dialled this server and is no member in its log. It may have joined after this
+// directory was copied, and may send nothing that this server would answer.
+func (t *transport) dialBack(h *handshake) {
+	peer := h.identity.Self
+	switch members, _ := t.driver.Node().Configuration(); {
+	case slotsOf(members, peer.ID) == 0:
+		if link := t.linkTo(peer.ID); link != nil {
+			link.signal()
+		}
+	case members.Find(peer) == 0:
+		// The link of that ID belongs to the incarnation in the log, so this one gets a connection that only reads its
+		// reply. The peer does not count that as a handshake, so it does not dial back in turn.
+		link, compare := newLink(peer.ID, t.config, t.handshake, h.addresses.peer), t.comparePeerRecord
+		link.checkPeerRecord = func(ctx context.Context, id raft.ID, reply *handshakeReply) (peerInfo, error) {
+			return peerInfo{}, cmp.Or(compare(ctx, id, reply.remembered), io.EOF)
+		}
+		t.background.tasks.Go(func() { _, _ = link.connect(t.background.context) })
 	}
 }
 
-// observe takes in what a message says besides what the core makes of it.
-func (m *mainLoop) observe(in *inboundMessage) {
-	message := &in.frame.Message
-	// A peer refuses a read because it does not lead this server. If that counted as contact, a removed server would
-	// name its last leader for as long as clients read there.
-	if message.Kind != raft.ReadIndexReply || !message.Reject {
-		m.lastContact[message.From.ID] = m.now
+// slotsOf returns the slots of a server. It has two while it is replaced.
+func slotsOf(members *raft.Configuration, id raft.ID) (slots raft.MemberSet) {
+	for slot, one := range members.Members {
+		if one.ID == id {
+			slots |= 1 << slot
+		}
 	}
-	m.refreshAddresses(in.sender)
-	m.fullPeers.update(message, m.now)
-	switch {
-	case message.Kind == raft.Vote && message.Force:
-		m.transferTerm = message.Term
-	case message.Kind == raft.Heartbeat:
-		m.clockDrift.addHeartbeat(message, m.now, m.config.host.clock.Now())
-	case message.Kind == raft.SnapshotChunk && message.Offset == 0:
-		m.snapshot.arrivingSince = m.now
-	}
+	return slots
 }
 
-// silence returns for how long a peer was not heard, but not since before the leader last changed.
-func (m *mainLoop) silence(id raft.ID) time.Duration {
-	contact := m.lastContact[id]
-	if contact.Before(m.lastRoleAt) {
-		contact = m.lastRoleAt
+// refusal returns the error for a code of the core's, with the leader if it is another server.
+func (t *transport) refusal(code raft.Code) *Error {
+	err := &Error{Code: code}
+	if t.running {
+		n := t.driver.Node()
+		if leader := n.Leader(); leader != n.Self() {
+			err.Leader = leader.ID
+			err.LeaderAddress = t.addresses.of(leader.ID).client
+		}
 	}
-	return time.Since(contact)
+	return err
+}
+
+// sendDigest sends the other members a digest. The link to a removed member gets none: it would dial a machine that may
+// belong to another cluster by now.
+func (t *transport) sendDigest(own divergence.IndexDigest) {
+	members, _ := t.driver.Node().Configuration()
+	for slot, member := range members.Members {
+		if peer := t.byPeer[member.ID]; peer != nil && members.AllMembers()>>slot&1 == 1 {
+			peer.sendDigest(own)
+		}
+	}
 }

@@ -14,15 +14,15 @@ func TestAServerPresentsItselfWithItsSettings(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		want := peerHandshake(firstIncarnation(1))
 		s.equal("the handshake", s.transport.handshake.encode(nil), want.encode(nil))
-		s.equal("the identity", s.identity.Load(), &want.identity)
+		s.equal("the identity", s.acceptor.identity.Load(), &want.identity)
 		own := s.status().Members[0]
 		s.equal("the status", []any{own.Address, own.ClientAddress, own.Version, own.NewestRelease}, []any{"peer-1", "client-1", "v1", newestClusterVersion})
 
 		s.replicate(2, commandsOf(3, 1)...)
-		takeFrames(s.linkTo(2))
-		s.linkTo(2).startProtocol(newestProtocol)
-		s.sendPeerInfo()
-		s.equal("the peer info", takeFrames(s.linkTo(2)), [][]byte{(&peerInfo{version: "v1", Report: oldcopy.Report{Generation: generationOf(s.server), Index: 2}}).encode()})
+		takeFrames(s.transport.linkTo(2))
+		s.transport.linkTo(2).startProtocol(newestProtocol)
+		s.transport.sendPeerInfo()
+		s.equal("the peer info", takeFrames(s.transport.linkTo(2)), [][]byte{(&peerInfo{version: "v1", Report: oldcopy.Report{Generation: generationOf(s.server), Index: 2}}).encode()})
 	})
 }
 
@@ -31,13 +31,13 @@ func TestExactlyTheOtherMembersWithAddressesAreKeptConnected(t *testing.T) {
 		s.expect("dial", "0s dial peer-2")
 		s.Send(&raft.Message{Kind: raft.Heartbeat, To: firstIncarnation(3)}, &raft.Payload{})
 		s.sender(2)
-		s.setAddresses(3, addresses{peer: "peer-3"})
-		s.connectMembers()
+		s.transport.setAddresses(3, addresses{peer: "peer-3"})
+		s.transport.connectMembers()
 		s.expect("dial", "0s dial peer-3")
 
 		m, payload := s.appendOf(1, 0, raft.Entry{Kind: raft.ConfigurationChange, Configuration: membersOf("vv-v")})
 		s.hear(2, m, payload)
-		s.connectMembers()
+		s.transport.connectMembers()
 		s.expect("dial", "0s dial peer-4")
 		var reconnected []raft.ID
 		for id, link := range s.transport.byPeer {
@@ -56,7 +56,7 @@ func TestALinkFallsBackToTheStoredAddressOfAPeerThatWasNotHeard(t *testing.T) {
 		s.state.addresses[4], s.state.addresses[5] = addresses{peer: "stored"}, addresses{peer: "stored"}
 		s.sender(5)
 		for id, want := range map[raft.ID]string{4: "[configured stored]", 5: "[peer-5 peer-5]"} {
-			link := s.linkTo(id)
+			link := s.transport.linkTo(id)
 			first := link.currentAddress()
 			link.switchAddress()
 			s.equal("addresses", []string{first, link.currentAddress()}, want)
@@ -71,10 +71,10 @@ func TestARestartedServerIsSilentUntilAllPeersHaveConfirmedItsDirectory(t *testi
 		beat := raft.Message{Kind: raft.Heartbeat, Term: 5, To: firstIncarnation(2)}
 		s.hear(2, beat, raft.Payload{})
 		s.Send(&beat, &raft.Payload{})
-		s.equal("the term, and frames", []any{s.driver.Node().Term(), len(takeFrames(s.linkTo(2)))}, "[0 0]")
+		s.equal("the term, and frames", []any{s.driver.Node().Term(), len(takeFrames(s.transport.linkTo(2)))}, "[0 0]")
 		s.confirm(3)
 		s.hear(2, beat, raft.Payload{})
-		s.equal("the term, and frames afterwards", []any{s.driver.Node().Term(), len(takeFrames(s.linkTo(2)))}, "[5 1]")
+		s.equal("the term, and frames afterwards", []any{s.driver.Node().Term(), len(takeFrames(s.transport.linkTo(2)))}, "[5 1]")
 	})
 }
 
@@ -86,7 +86,7 @@ func TestTheCoreGetsNoMessageThatItMustNotRelyOn(t *testing.T) {
 		s.deliver(&outdated, raft.Message{Kind: raft.Vote, Term: 2, Force: true}, raft.Payload{})
 		send, length := s.snapshotSender(10)
 		send(0, length)
-		s.equal("the term, and contacts", []any{s.driver.Node().Term(), s.lastContact}, "[0 map[]]")
+		s.equal("the term, and contacts", []any{s.driver.Node().Term(), s.leaders.lastContact}, "[0 map[]]")
 	})
 }
 
@@ -96,18 +96,18 @@ func TestAServerNotesWhatMessagesSayAboutTheirSender(t *testing.T) {
 		s.hear(2, raft.Message{Kind: raft.Vote, Term: 1, Force: true}, raft.Payload{})
 		s.hear(2, raft.Message{Kind: raft.Vote, Term: 2}, raft.Payload{})
 		s.hear(2, raft.Message{Kind: raft.HeartbeatReply, Term: 3, Force: true, Full: true}, raft.Payload{})
-		s.equal("the term of the last transfer", s.transferTerm, 1)
-		s.equal("the sender is full", s.fullPeers.fullFor(firstIncarnation(2), s.now, 0), true)
+		s.equal("the term of the last transfer", s.leaders.transferTerm, 1)
+		s.equal("the sender is full", s.fullLog.peers.fullFor(firstIncarnation(2), s.now, 0), true)
 		s.equal("the sender's term", s.history.RecordOf(firstIncarnation(2)).Term, 3)
 		s.equal("a snapshot is arriving", !s.snapshot.arrivingSince.IsZero(), false)
 		s.sleep(50 * time.Millisecond)
-		s.equal("silences", []time.Duration{s.silence(2), s.silence(3)}, "[50ms 150ms]")
+		s.equal("silences", []time.Duration{s.leaders.silence(2), s.leaders.silence(3)}, "[50ms 150ms]")
 		for minute := range raft.Instant(3) {
 			s.hear(2, raft.Message{Kind: raft.Heartbeat, Stamp: minute * raft.Instant(59_940*time.Millisecond)}, raft.Payload{})
 			s.sleep(time.Minute)
 		}
 		f := s.metrics()
-		s.equal("the drift", []any{s.clockDrift.known, f.ClockDrift}, "[true 0.001]")
+		s.equal("the drift", []any{s.leaders.clockDrift.known, f.ClockDrift}, "[true 0.001]")
 	})
 }
 
@@ -133,7 +133,7 @@ func TestCampaignsAndSnapshotsAreCountedOnceHoweverOftenTheyAreSent(t *testing.T
 			for range 2 {
 				s.Send(&step.message, &raft.Payload{Snapshot: &raft.Snapshot{Size: 2}, Chunk: []byte{1}})
 			}
-			s.equal(fmt.Sprint("step ", i), []any{s.counters.CampaignsByTimeout, s.counters.CampaignsByTransfer, s.transferTerm, s.counters.SnapshotsSent}, step.want)
+			s.equal(fmt.Sprint("step ", i), []any{s.counters.CampaignsByTimeout, s.counters.CampaignsByTransfer, s.leaders.transferTerm, s.counters.SnapshotsSent}, step.want)
 		}
 	})
 }

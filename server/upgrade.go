@@ -16,7 +16,7 @@ import (
 //
 //	1  the rules of 0.6.0
 //	2  clients' session numbers name their cluster (service/sessionnumbers.go), and servers compare what they
-//	   have applied (divergence.go)
+//	   have applied (package divergence)
 const (
 	digestClusterVersion = 2
 	// newestClusterVersion is the newest that this program supports.
@@ -82,24 +82,24 @@ func (s *Status) finalClusterVersion() (uint32, error) {
 
 // chooseFirstClusterVersion has the first leader of a new cluster set the newest version that all initial members
 // support. None of them has run an older program there that it could go back to.
-func (m *mainLoop) chooseFirstClusterVersion() {
-	version, complete := m.config.host.newestClusterVersion, true
-	configuration, _ := m.driver.Node().Configuration()
+func (c *clusterMetadata) chooseFirstClusterVersion() {
+	version, complete := c.config.host.newestClusterVersion, true
+	configuration, _ := c.driver.Node().Configuration()
 	for slot, member := range configuration.Members {
 		if configuration.AllMembers()>>slot&1 == 0 {
 			continue
 		}
-		if h := m.addresses.handshakeOf(member); h != nil {
+		if h := c.addresses.handshakeOf(member); h != nil {
 			version = min(version, h.newestClusterVersion)
 		} else {
 			complete = false
 		}
 	}
 	switch {
-	case version <= m.state.clusterVersion: // an older program takes part: the operator decides
-		m.metadata.choosingClusterVersion = false
+	case version <= c.state.clusterVersion: // an older program takes part: the operator decides
+		c.proposed.choosingClusterVersion = false
 	case complete:
-		m.metadata.choosingClusterVersion = !m.proposeInternal(encodeClusterVersionCommand(version))
+		c.proposed.choosingClusterVersion = !c.proposeInternal(encodeClusterVersionCommand(version))
 	}
 }
 
@@ -112,10 +112,10 @@ type loggedClusterVersion struct {
 // isOutdatedVoter reports whether a message is a vote, or a request for one, from a program that does not support the
 // cluster version. All members did when it was proposed, so that machine was rolled back, and may have forgotten entries.
 // A program of 0.6.0 does not notice that itself.
-func (m *mainLoop) isOutdatedVoter(in *inboundMessage) bool {
-	inForce := m.state.clusterVersion
-	if m.loggedClusterVersion.index > m.state.applied {
-		inForce = max(inForce, m.loggedClusterVersion.clusterVersion)
+func (c *clusterMetadata) isOutdatedVoter(in *inboundMessage) bool {
+	inForce := c.state.clusterVersion
+	if c.loggedClusterVersion.index > c.state.applied {
+		inForce = max(inForce, c.loggedClusterVersion.clusterVersion)
 	}
 	kind := in.frame.Message.Kind
 	return in.sender.newestClusterVersion < inForce && (kind == raft.PreVote || kind == raft.PreVoteReply || kind == raft.Vote || kind == raft.VoteReply)
@@ -123,18 +123,18 @@ func (m *mainLoop) isOutdatedVoter(in *inboundMessage) bool {
 
 // checkNewVoters refuses a vote to a learner whose program is too old. That ends once it applies the cluster version, which may
 // be after it has caught up, and the cluster could then lack a majority.
-func (m *mainLoop) checkNewVoters(next *raft.Configuration) error {
-	if m.driver.Node().Role() != raft.Leader { // the core refuses, and names the leader
+func (c *clusterMetadata) checkNewVoters(next *raft.Configuration) error {
+	if c.driver.Node().Role() != raft.Leader { // the core refuses, and names the leader
 		return nil
 	}
-	now, _ := m.driver.Node().Configuration()
+	now, _ := c.driver.Node().Configuration()
 	for slot, member := range next.Members {
 		if next.Voters>>slot&1 == 0 || now.Find(member)&now.Learners == 0 {
 			continue
 		}
-		if h := m.addresses.handshakeOf(member); h != nil && h.newestClusterVersion < m.state.clusterVersion {
+		if h := c.addresses.handshakeOf(member); h != nil && h.newestClusterVersion < c.state.clusterVersion {
 			return &Error{Err: fmt.Errorf("%w: server %d stays a learner, since its program supports releases up to %d, and release %d is in force: upgrade it",
-				ErrNotUpgraded, member.ID, h.newestClusterVersion, m.state.clusterVersion)}
+				ErrNotUpgraded, member.ID, h.newestClusterVersion, c.state.clusterVersion)}
 		}
 	}
 	return nil

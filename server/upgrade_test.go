@@ -359,17 +359,17 @@ func TestTheFirstLeaderProposesTheNewestClusterVersionOfAllInitialMembers(t *tes
 		} {
 			for i, version := range c.supported {
 				id := raft.ID(2 + i)
-				s.addresses.handshakes[id] = &handshake{identity: raft.Identity{Self: firstIncarnation(id)}, newestClusterVersion: version}
+				s.transport.addresses.handshakes[id] = &handshake{identity: raft.Identity{Self: firstIncarnation(id)}, newestClusterVersion: version}
 			}
 			if c.transferring {
 				s.driver.Transfer(firstIncarnation(2))
 			}
 			next, entries := s.driver.Node().Last()+1, make([]raft.Entry, 1)
-			s.metadata.choosingClusterVersion = true
-			s.chooseFirstClusterVersion()
+			s.metadata.proposed.choosingClusterVersion = true
+			s.metadata.chooseFirstClusterVersion()
 			s.log.Entries(next, next, chunkBytes, entries)
-			if proposed, _ := decodeClusterVersionCommand(entries[0].Data); proposed != c.proposed || s.metadata.choosingClusterVersion != c.choosing {
-				t.Errorf("%+v: proposed %d; still choosing: %t", c, proposed, s.metadata.choosingClusterVersion)
+			if proposed, _ := decodeClusterVersionCommand(entries[0].Data); proposed != c.proposed || s.metadata.proposed.choosingClusterVersion != c.choosing {
+				t.Errorf("%+v: proposed %d; still choosing: %t", c, proposed, s.metadata.proposed.choosingClusterVersion)
 			}
 		}
 	})
@@ -387,7 +387,7 @@ func TestOnlyElectionMessagesOfProgramsOlderThanTheClusterVersionAreIgnored(t *t
 		{loggedClusterVersion{3, 5}, 2, false}, // another entry was applied in its place
 		{loggedClusterVersion{1, 6}, 1, true},
 	} {
-		m := &mainLoop{state: &replicatedState{clusterVersion: 2, applied: 5}, loggedClusterVersion: c.logged}
+		m := &clusterMetadata{replica: &replica{state: &replicatedState{clusterVersion: 2, applied: 5}}, loggedClusterVersion: c.logged}
 		in := &inboundMessage{sender: &handshake{newestClusterVersion: c.sender}}
 		for kind := raft.PreVote; kind <= raft.FetchEntryReply; kind++ {
 			if in.frame.Message.Kind = kind; m.isOutdatedVoter(in) != (c.outdated && kind <= raft.VoteReply) {
@@ -413,8 +413,8 @@ func TestALearnerGetsNoVoteWhileItsProgramIsTooOld(t *testing.T) {
 		time.Sleep(time.Second)
 		promote := func(supports uint32) error { // a real one would end at a time that the test can't choose
 			return errors.Join(leader.server.inLoop(ctx, func(m *mainLoop) {
-				h := *m.addresses.handshakes[learner.ID]
-				h.newestClusterVersion, m.addresses.handshakes[learner.ID] = supports, &h
+				h := *m.transport.addresses.handshakes[learner.ID]
+				h.newestClusterVersion, m.transport.addresses.handshakes[learner.ID] = supports, &h
 			}), leader.server.Change(ctx, &all))
 		}
 		if err := promote(newestClusterVersion); !errors.Is(err, ErrNotUpgraded) {

@@ -9,7 +9,7 @@ import (
 // changed. It is not stored, since another version of the program may have another first state.
 var lastDigests sync.Map
 
-// rememberLastState notes the machine's digest for [mainLoop.checkFirstState].
+// rememberLastState notes the machine's digest for [replica.checkFirstState].
 func (m *mainLoop) rememberLastState() {
 	lastDigests.Delete(m.directory.Resolved())
 	if m.snapshot.unreadable != nil { // the machine must not be used any more
@@ -21,10 +21,10 @@ func (m *mainLoop) rememberLastState() {
 }
 
 // checkFirstState returns an error if the log would be applied to a machine that has applied it before.
-func (m *mainLoop) checkFirstState() error {
-	replays := m.stored.Last > 0 && m.stored.Snapshot.Index == 0
-	if last, known := lastDigests.Load(m.directory.Resolved()); replays && known && last == m.state.firstDigest {
-		return fmt.Errorf("server: the machine has served %s before, and would apply its commands twice: make a new one, in its first state", m.config.Directory)
+func (r *replica) checkFirstState() error {
+	replays := r.stored.Last > 0 && r.stored.Snapshot.Index == 0
+	if last, known := lastDigests.Load(r.directory.Resolved()); replays && known && last == r.state.firstDigest {
+		return fmt.Errorf("server: the machine has served %s before, and would apply its commands twice: make a new one, in its first state", r.config.Directory)
 	}
 	return nil
 }

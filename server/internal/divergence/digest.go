@@ -1,4 +1,4 @@
-package server
+package divergence
 
 import (
 	"encoding/binary"
@@ -7,37 +7,37 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A digest sums up the commands that a state machine has applied, and its responses, since the entry that put
-// digestClusterVersion in force. Servers that have applied the same entries have the same digest. It is stored in snapshots and
+// A Digest sums up the commands that a state machine has applied, and its responses, since the entry that put
+// cluster version 2 in force. Servers that have applied the same entries have the same digest. It is stored in snapshots and
 // sent to peers, so the way to compute it never changes.
-type digest struct {
-	commands  uint64 // with their indexes
-	responses uint64 // they differ if the program's state does
-	state     uint64 // of a statemachine.Digester, or 0
+type Digest struct {
+	Commands  uint64 // with their indexes
+	Responses uint64 // they differ if the program's state does
+	State     uint64 // of a statemachine.Digester, or 0
 }
 
-// digestBytes is the length of a digest in frames, and storedDigestBytes in snapshots, which don't need the digest of the
+// digestBytes is the length of a digest in frames, and StoredBytes in snapshots, which don't need the digest of the
 // state.
 const (
-	digestBytes       = storedDigestBytes + 8
-	storedDigestBytes = 16
+	digestBytes = StoredBytes + 8
+	StoredBytes = 16
 )
 
-// add takes in a command and its response.
-func (d *digest) add(index raft.Index, command, response []byte) {
-	d.commands = hash.Mix(hash.Mix(d.commands, uint64(index)), hash.Of(command))
-	d.responses = hash.Mix(d.responses, hash.Of(response))
+// Add takes in a command and its response.
+func (d *Digest) Add(index raft.Index, command, response []byte) {
+	d.Commands = hash.Mix(hash.Mix(d.Commands, uint64(index)), hash.Of(command))
+	d.Responses = hash.Mix(d.Responses, hash.Of(response))
 }
 
-// encodeStored appends the part that snapshots hold.
-func (d *digest) encodeStored(into []byte) []byte {
-	into = binary.LittleEndian.AppendUint64(into, d.commands)
-	return binary.LittleEndian.AppendUint64(into, d.responses)
+// EncodeStored appends the part that snapshots hold.
+func (d *Digest) EncodeStored(into []byte) []byte {
+	into = binary.LittleEndian.AppendUint64(into, d.Commands)
+	return binary.LittleEndian.AppendUint64(into, d.Responses)
 }
 
-// decodeStoredDigest reads the part that snapshots hold.
-func decodeStoredDigest(from []byte) digest {
-	return digest{commands: binary.LittleEndian.Uint64(from), responses: binary.LittleEndian.Uint64(from[8:])}
+// DecodeStored reads the part that snapshots hold.
+func DecodeStored(from []byte) Digest {
+	return Digest{Commands: binary.LittleEndian.Uint64(from), Responses: binary.LittleEndian.Uint64(from[8:])}
 }
 
 const (
@@ -51,12 +51,12 @@ const (
 // peers compare the last entry, and of some earlier ones for peers that lag under load.
 type digestHistory struct {
 	first, last raft.Index // last is 0 if there is none
-	recent      [recentDigests]digest
-	sparse      [sparseDigests]digest
+	recent      [recentDigests]Digest
+	sparse      [sparseDigests]Digest
 }
 
 // add notes the digest after an entry. It is the next one, or the first one after a snapshot.
-func (h *digestHistory) add(index raft.Index, d digest) {
+func (h *digestHistory) add(index raft.Index, d Digest) {
 	if h.last == 0 || index != h.last+1 {
 		h.first = index
 	}
@@ -68,16 +68,16 @@ func (h *digestHistory) add(index raft.Index, d digest) {
 }
 
 // at returns the digest after an entry, if it is known.
-func (h *digestHistory) at(index raft.Index) (digest, bool) {
+func (h *digestHistory) at(index raft.Index) (Digest, bool) {
 	switch {
 	case index < h.first || index > h.last || h.last == 0:
-		return digest{}, false
+		return Digest{}, false
 	case h.last-index < recentDigests:
 		return h.recent[index%recentDigests], true
 	case index%recentDigests == 0 && h.last/recentDigests-index/recentDigests < sparseDigests:
 		return h.sparse[index/recentDigests%sparseDigests], true
 	}
-	return digest{}, false
+	return Digest{}, false
 }
 
 // nextToSend returns an index whose digest peers can compare soon: usually the last one, but under load a multiple of

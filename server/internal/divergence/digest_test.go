@@ -1,4 +1,4 @@
-package server
+package divergence
 
 import (
 	"testing"
@@ -10,14 +10,14 @@ func TestDigestsAreKeptForRecentIndexesAndSomeEarlierOnes(t *testing.T) {
 	const first, last = 5000, 3_000_000
 	h := new(digestHistory)
 	for index := raft.Index(first); index <= last; index++ {
-		h.add(index, digest{commands: uint64(index)})
+		h.add(index, Digest{Commands: uint64(index)})
 	}
 	even := raft.Index(last - last%recentDigests)
 	for index, expected := range map[raft.Index]bool{
 		0: false, first - 1: false, first: false, last + 1: false, last: true, last - recentDigests + 1: true, last - recentDigests: false,
 		even: true, even - recentDigests: true, even - recentDigests + 1: false, even - (sparseDigests-1)*recentDigests: true, even - sparseDigests*recentDigests: false,
 	} {
-		if d, known := h.at(index); known != expected || known && d.commands != uint64(index) {
+		if d, known := h.at(index); known != expected || known && d.Commands != uint64(index) {
 			t.Errorf("at %d: %+v, %t", index, d, known)
 		}
 	}
@@ -26,41 +26,41 @@ func TestDigestsAreKeptForRecentIndexesAndSomeEarlierOnes(t *testing.T) {
 			t.Errorf("after %d the digest of %d is sent, and not of %d", told, index, expected)
 		}
 	}
-	h.add(last+100, digest{}) // a snapshot
+	h.add(last+100, Digest{}) // a snapshot
 	if _, known := h.at(last); known || h.nextToSend(0) != last+100 {
 		t.Error("after a snapshot what was before is still known")
 	}
 }
 
 func TestADigestShowsEachDifference(t *testing.T) {
-	of := func(index raft.Index, command, response string) digest {
-		var d digest
-		d.add(index, []byte(command), []byte(response))
-		d.add(10, []byte("next"), nil)
+	of := func(index raft.Index, command, response string) Digest {
+		var d Digest
+		d.Add(index, []byte(command), []byte(response))
+		d.Add(10, []byte("next"), nil)
 		return d
 	}
 	same := of(1, "command", "response")
 	if d := of(1, "command", "response"); d != same {
 		t.Errorf("the same has the digests %+v and %+v", same, d)
 	}
-	for _, other := range []digest{of(2, "command", "response"), of(1, "Command", "response"), of(1, "commandr", "esponse")} {
-		if other.commands == same.commands {
+	for _, other := range []Digest{of(2, "command", "response"), of(1, "Command", "response"), of(1, "commandr", "esponse")} {
+		if other.Commands == same.Commands {
 			t.Errorf("other commands have the digest %+v, too", same)
 		}
 	}
-	if other := of(1, "command", "Response"); other.responses == same.responses || other.commands != same.commands {
+	if other := of(1, "command", "Response"); other.Responses == same.Responses || other.Commands != same.Commands {
 		t.Errorf("another response has the digest %+v instead of %+v", other, same)
 	}
 }
 
 // BenchmarkDigest is what the comparison of data costs for each command.
 func BenchmarkDigest(b *testing.B) {
-	var d digest
+	var d Digest
 	h, command, response := new(digestHistory), make([]byte, 100), make([]byte, 9)
 	index := raft.Index(0)
 	for b.Loop() {
 		index++
-		d.add(index, command, response)
+		d.Add(index, command, response)
 		h.add(index, d)
 	}
 }
@@ -71,8 +71,8 @@ func TestNoDigestIsKnownOutsideOfThoseThatWereAdded(t *testing.T) {
 		t.Errorf("an empty history has %+v", d)
 	}
 	for _, first := range []raft.Index{1, 2 * recentDigests} {
-		h.add(first, digest{})
-		h.add(first+1, digest{})
+		h.add(first, Digest{})
+		h.add(first+1, Digest{})
 		if d, known := h.at(^raft.Index(0)); known {
 			t.Errorf("the highest index has %+v", d)
 		}

@@ -1,0 +1,52 @@
+package divergence
+
+import (
+	"encoding/binary"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// An IndexDigest is the digest that a server has after the entry at an index.
+type IndexDigest struct {
+	Index  raft.Index
+	Digest Digest
+}
+
+// A PeerDigest is an IndexDigest that a peer has sent.
+type PeerDigest struct {
+	From raft.Member
+	IndexDigest
+}
+
+// Digests are sent in frames of this package's own, to peers that speak protocol 2. Numbers are little
+// endian:
+//
+//	0  'C', 1, and the length in three bytes, as frames of package wire have it
+//	5  index
+//	13 digests: of the commands, the responses and the state
+//	37 CRC-32C of all before
+const (
+	frameHeadBytes = 5
+	digestMagic    = 'C'
+	FrameBytes     = frameHeadBytes + 8 + digestBytes + 4
+)
+
+// Encode returns the frame, in the given memory.
+func (c *IndexDigest) Encode(into []byte) []byte {
+	into = append(into[:0], digestMagic, 1, FrameBytes, 0, 0)
+	into = binary.LittleEndian.AppendUint64(into, uint64(c.Index))
+	into = binary.LittleEndian.AppendUint64(c.Digest.EncodeStored(into), c.Digest.State)
+	return binary.LittleEndian.AppendUint32(into, statemachine.Checksum(0, into))
+}
+
+// DecodeFrame returns nil if the frame is of another kind or damaged.
+func DecodeFrame(frame []byte) *IndexDigest {
+	const end = FrameBytes - 4
+	if len(frame) != FrameBytes || frame[0] != digestMagic || binary.LittleEndian.Uint32(frame[end:]) != statemachine.Checksum(0, frame[:end]) {
+		return nil
+	}
+	c := &IndexDigest{raft.Index(binary.LittleEndian.Uint64(frame[frameHeadBytes:])), DecodeStored(frame[frameHeadBytes+8:])}
+	c.Digest.State = binary.LittleEndian.Uint64(frame[end-8:])
+	return c
+}

@@ -1,0 +1,39 @@
+package divergence
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"testing"
+
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+func TestADigestFrameHasItsFormatAndNoOtherFrameIsTakenForOne(t *testing.T) {
+	d := IndexDigest{1, Digest{2, 3, 4}}
+	body, _ := hex.DecodeString("4301290000" + "0100000000000000" + "0200000000000000" + "0300000000000000" + "0400000000000000")
+	seal := func(body []byte) []byte {
+		return binary.LittleEndian.AppendUint32(bytes.Clone(body), statemachine.Checksum(0, body))
+	}
+	frame := seal(body)
+	if encoded, decoded := d.Encode([]byte("old")), DecodeFrame(frame); !bytes.Equal(encoded, frame) || decoded == nil || *decoded != d {
+		t.Errorf("encoded as %x, decoded as %+v", encoded, decoded)
+	}
+	for _, other := range [][]byte{nil, frame[:len(body)], append(seal(body), 0), slices.Concat(body, []byte("sum?")), seal(slices.Concat([]byte("D"), body[1:]))} {
+		if decoded := DecodeFrame(other); decoded != nil {
+			t.Errorf("%x is decoded as %+v", other, decoded)
+		}
+	}
+}
+
+// FuzzIndexDigest decodes frames: a valid one is encoded as it was.
+func FuzzIndexDigest(f *testing.F) {
+	some := IndexDigest{Index: 1 << 40, Digest: Digest{Commands: 1, Responses: 2, State: 3}}
+	f.Add(some.Encode(nil))
+	f.Add(some.Encode(nil)[:FrameBytes-1])
+	f.Fuzz(func(t *testing.T, frame []byte) {
+		if c := DecodeFrame(frame); c != nil && !bytes.Equal(c.Encode(nil)[frameHeadBytes:FrameBytes-4], frame[frameHeadBytes:FrameBytes-4]) {
+			t.Errorf("%x is understood as %+v", frame, *c)
+		}
+	})
+}

@@ -1,0 +1,43 @@
+package server
+
+import "github.com/driftless-raft/driftless/raft"
+
+// Send implements [raft.Transport].
+func (m *mainLoop) Send(message *raft.Message, payload *raft.Payload) {
+	peer := m.transport.linkTo(message.To.ID)
+	if peer == nil || !m.history.Admitted() || m.comparison.check.Withholds(message) {
+		return
+	}
+	switch message.Kind {
+	case raft.Append:
+		m.traced.announce(message, peer)
+	case raft.SnapshotChunk:
+		m.snapshot.countSent(message, payload.Snapshot)
+	case raft.Vote:
+		m.leaders.countCampaign(message)
+	}
+	peer.send(message, payload)
+}
+
+// receive gives the core a message, unless this server does not take part yet, another boot of the sender is heard
+// instead, it is an outdated program's part in an election, or there is no space for what the message brings.
+func (m *mainLoop) receive(in *inboundMessage) {
+	message, n := &in.frame.Message, m.driver.Node()
+	superseded := m.history.Superseded(message.From, in.sender.info.Generation)
+	if m.history.Admitted() && !superseded && !m.metadata.isOutdatedVoter(in) && m.snapshot.hasSpaceFor(in) {
+		m.history.BeforeReceive(message, n)
+		m.observe(in)
+		m.driver.Receive(message, &in.frame.Payload)
+	}
+}
+
+// observe shows the parts a message, before the core gets it.
+func (m *mainLoop) observe(in *inboundMessage) {
+	message := &in.frame.Message
+	m.leaders.observe(message)
+	m.transport.refreshAddresses(in.sender)
+	m.fullLog.peers.update(message, m.now)
+	if message.Kind == raft.SnapshotChunk && message.Offset == 0 {
+		m.snapshot.arrivingSince = m.now
+	}
+}
