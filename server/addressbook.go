@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // An addressBook knows where members are. The first of these that has an address counts:
@@ -18,41 +19,41 @@ type addressBook struct {
 	state          *replicatedState
 	initialMembers *initialMembers
 
-	latest     map[raft.ID]addresses
+	latest     map[raft.ID]peers.Addresses
 	logged     map[raft.ID]loggedAddresses
-	handshakes map[raft.ID]*handshake // the latest of each peer, and this server's own
-	received   uint64                 // handshakes so far
+	handshakes map[raft.ID]*peers.Handshake // the latest of each peer, and this server's own
+	received   uint64                       // handshakes so far
 }
 
 // loggedAddresses are the addresses that an entry gives a member.
 type loggedAddresses struct {
-	addresses
+	peers.Addresses
 	index raft.Index
 }
 
 func newAddressBook(c *Config, state *replicatedState, f *initialMembers) addressBook {
 	return addressBook{
 		config: c, state: state, initialMembers: f,
-		latest: map[raft.ID]addresses{}, logged: map[raft.ID]loggedAddresses{}, handshakes: map[raft.ID]*handshake{},
+		latest: map[raft.ID]peers.Addresses{}, logged: map[raft.ID]loggedAddresses{}, handshakes: map[raft.ID]*peers.Handshake{},
 	}
 }
 
 // of returns the addresses of a member, empty if they are not known.
-func (b *addressBook) of(id raft.ID) addresses {
+func (b *addressBook) of(id raft.ID) peers.Addresses {
 	if latest, known := b.latest[id]; known {
 		return latest
 	}
 	known := b.stored(id)
 	if address := b.config.Peers[id]; address != "" {
-		known.peer = address
+		known.Peer = address
 	}
 	return known
 }
 
 // stored returns the addresses that are on this server's disk.
-func (b *addressBook) stored(id raft.ID) addresses {
+func (b *addressBook) stored(id raft.ID) peers.Addresses {
 	if logged := b.logged[id]; logged.index > b.state.applied {
-		return logged.addresses
+		return logged.Addresses
 	}
 	if replicated, known := b.state.addresses[id]; known {
 		return replicated
@@ -61,14 +62,14 @@ func (b *addressBook) stored(id raft.ID) addresses {
 }
 
 // number gives a new handshake its number.
-func (b *addressBook) number(h *handshake) {
+func (b *addressBook) number(h *peers.Handshake) {
 	b.received++
-	h.sequence = b.received
+	h.Sequence = b.received
 }
 
 // handshakeOf returns the latest handshake of a member, or nil.
-func (b *addressBook) handshakeOf(m raft.Member) *handshake {
-	if h := b.handshakes[m.ID]; h != nil && h.identity.Self == m {
+func (b *addressBook) handshakeOf(m raft.Member) *peers.Handshake {
+	if h := b.handshakes[m.ID]; h != nil && h.Identity.Self == m {
 		return h
 	}
 	return nil
@@ -76,8 +77,8 @@ func (b *addressBook) handshakeOf(m raft.Member) *handshake {
 
 // addHandshake takes in what a peer has said about itself, unless another incarnation has replaced it. The leader is
 // always believed: a server that is catching up may still know its predecessor, and must answer it to learn more.
-func (t *transport) addHandshake(h *handshake) {
-	self := h.identity.Self
+func (t *transport) addHandshake(h *peers.Handshake) {
+	self := h.Identity.Self
 	members, _ := t.driver.Node().Configuration()
 	replaced := members.Find(self) == 0 && slices.ContainsFunc(members.Members[:], func(other raft.Member) bool { return other.ID == self.ID })
 	if replaced && self != t.driver.Node().Leader() {
@@ -85,23 +86,23 @@ func (t *transport) addHandshake(h *handshake) {
 	}
 	t.addresses.handshakes[self.ID] = h
 	t.onHandshake(self.ID)
-	t.setAddresses(self.ID, h.addresses)
+	t.setAddresses(self.ID, h.Addresses)
 }
 
 // refreshAddresses applies the handshake of a connected peer again if it was ignored earlier, or if an entry of the log
 // has overwritten its addresses since. Late messages of older connections change nothing.
-func (t *transport) refreshAddresses(h *handshake) {
-	id := h.identity.Self.ID
-	if last := t.addresses.handshakes[id]; last == nil || h.sequence > last.sequence || h == last && h.addresses != t.addresses.latest[id] {
+func (t *transport) refreshAddresses(h *peers.Handshake) {
+	id := h.Identity.Self.ID
+	if last := t.addresses.handshakes[id]; last == nil || h.Sequence > last.Sequence || h == last && h.Addresses != t.addresses.latest[id] {
 		t.addHandshake(h)
 	}
 }
 
 // setAddresses notes a member's latest addresses, and has the link to it use them.
-func (t *transport) setAddresses(id raft.ID, to addresses) {
+func (t *transport) setAddresses(id raft.ID, to peers.Addresses) {
 	t.addresses.latest[id] = to
 	t.connected = false
 	if peer := t.byPeer[id]; peer != nil {
-		peer.setAddress(to.peer)
+		peer.SetAddress(to.Peer)
 	}
 }

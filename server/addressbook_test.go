@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 func TestTheMostRecentSourceOfAnAddressCounts(t *testing.T) {
@@ -14,15 +15,15 @@ func TestTheMostRecentSourceOfAnAddressCounts(t *testing.T) {
 	b := newAddressBook(config, state, file)
 	for _, step := range []struct {
 		add  func()
-		want addresses
+		want peers.Addresses
 	}{
-		{func() {}, addresses{}},
-		{func() { file.addresses = map[raft.ID]initialMemberAddresses{2: {"file", "f"}} }, addresses{"file", "f"}},
-		{func() { state.addresses[2] = addresses{"state", "s"} }, addresses{"state", "s"}},
-		{func() { b.logged[2] = loggedAddresses{addresses{"applied", "a"}, 5} }, addresses{"state", "s"}},
-		{func() { b.logged[2] = loggedAddresses{addresses{"logged", "l"}, 6} }, addresses{"logged", "l"}},
-		{func() { config.Peers = map[raft.ID]string{2: "settings"} }, addresses{"settings", "l"}},
-		{func() { b.latest[2] = addresses{"latest", "h"} }, addresses{"latest", "h"}},
+		{func() {}, peers.Addresses{}},
+		{func() { file.addresses = map[raft.ID]initialMemberAddresses{2: {"file", "f"}} }, peers.Addresses{Peer: "file", Client: "f"}},
+		{func() { state.addresses[2] = peers.Addresses{Peer: "state", Client: "s"} }, peers.Addresses{Peer: "state", Client: "s"}},
+		{func() { b.logged[2] = loggedAddresses{peers.Addresses{Peer: "applied", Client: "a"}, 5} }, peers.Addresses{Peer: "state", Client: "s"}},
+		{func() { b.logged[2] = loggedAddresses{peers.Addresses{Peer: "logged", Client: "l"}, 6} }, peers.Addresses{Peer: "logged", Client: "l"}},
+		{func() { config.Peers = map[raft.ID]string{2: "settings"} }, peers.Addresses{Peer: "settings", Client: "l"}},
+		{func() { b.latest[2] = peers.Addresses{Peer: "latest", Client: "h"} }, peers.Addresses{Peer: "latest", Client: "h"}},
 	} {
 		if step.add(); b.of(2) != step.want {
 			t.Errorf("got %v, want %v", b.of(2), step.want)
@@ -32,40 +33,40 @@ func TestTheMostRecentSourceOfAnAddressCounts(t *testing.T) {
 
 func TestARestartedServerReadsMetadataFromUncommittedEntries(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.replicate(0, encodeClusterVersionCommand(2), encodeAddressCommand(2, addresses{"b", "B"}), []byte{programCommand}, []byte("\x01damaged"))
-		s.replicate(0, encodeAddressCommand(3, addresses{"c", "C"}))
+		s.replicate(0, encodeClusterVersionCommand(2), encodeAddressCommand(2, peers.Addresses{Peer: "b", Client: "B"}), []byte{programCommand}, []byte("\x01damaged"))
+		s.replicate(0, encodeAddressCommand(3, peers.Addresses{Peer: "c", Client: "C"}))
 		s.log.WriteEndMarker()
 		s.completeWrites()
 		file, offset, _, _ := s.log.Body(4)
 		s.stop()
 		path := filepath.Join(s.settings.Directory, file.String())
 		segment, err := os.ReadFile(path)
-		mustSucceed(s.t, err)
+		mustSucceed(s.T, err)
 		segment[offset] ^= 1
-		mustSucceed(s.t, os.WriteFile(path, segment, 0o600))
+		mustSucceed(s.T, os.WriteFile(path, segment, 0o600))
 		s.restart()
-		s.equal("the damaged entry", s.log.Room().Damaged, 4)
-		s.equal("addresses", s.transport.addresses.logged, "map[2:{{b B} 2} 3:{{c C} 5}]")
-		s.equal("the cluster version", s.metadata.loggedClusterVersion, loggedClusterVersion{2, 1})
+		s.Equal("the damaged entry", s.log.Room().Damaged, 4)
+		s.Equal("addresses", s.transport.addresses.logged, "map[2:{{b B} 2} 3:{{c C} 5}]")
+		s.Equal("the cluster version", s.metadata.loggedClusterVersion, loggedClusterVersion{2, 1})
 	})
 }
 
 func TestAnotherIncarnationOfAMemberIsBelievedOnlyIfItLeads(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		member, stranger := s.sender(2), s.sender(4)
-		s.equal("a member and another server", []addresses{s.transport.addresses.of(2), s.transport.addresses.of(4)}, []addresses{member.addresses, stranger.addresses})
+		s.Equal("a member and another server", []peers.Addresses{s.transport.addresses.of(2), s.transport.addresses.of(4)}, []peers.Addresses{member.Addresses, stranger.Addresses})
 		for _, id := range []raft.ID{2, 3} { // one has connected before, and one has not
 			other := peerHandshake(raft.Member{ID: id, Incarnation: 2})
-			other.addresses.peer = "moved"
+			other.Addresses.Peer = "moved"
 			before := s.transport.addresses.of(id)
 			s.greet(other)
-			s.equal("the address", s.transport.addresses.of(id), before)
-			s.equal("the handshake is known", s.transport.addresses.handshakeOf(other.identity.Self) != nil, false)
+			s.Equal("the address", s.transport.addresses.of(id), before)
+			s.Equal("the handshake is known", s.transport.addresses.handshakeOf(other.Identity.Self) != nil, false)
 			for range 2 { // the first one makes it the leader
 				s.hear(id, raft.Message{Kind: raft.Heartbeat, Term: raft.Term(id)}, raft.Payload{})
 			}
-			s.equal("the leader's address, and its link's", []string{s.transport.addresses.of(id).peer, s.transport.linkTo(id).currentAddress()}, "[moved moved]")
-			s.equal("the leader's handshake is known", s.transport.addresses.handshakeOf(other.identity.Self) == other, true)
+			s.Equal("the leader's address, and its link's", []string{s.transport.addresses.of(id).Peer, s.transport.linkTo(id).CurrentAddress()}, "[moved moved]")
+			s.Equal("the leader's handshake is known", s.transport.addresses.handshakeOf(other.Identity.Self) == other, true)
 		}
 	})
 }
@@ -73,12 +74,12 @@ func TestAnotherIncarnationOfAMemberIsBelievedOnlyIfItLeads(t *testing.T) {
 func TestOnlyThePeersLatestConnectionCorrectsAnAddressFromTheLog(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		earlier, latest := s.sender(2), peerHandshake(firstIncarnation(2))
-		latest.addresses.peer = "moved"
+		latest.Addresses.Peer = "moved"
 		s.greet(latest)
-		s.replicate(1, encodeAddressCommand(2, addresses{"logged", ""}))
+		s.replicate(1, encodeAddressCommand(2, peers.Addresses{Peer: "logged", Client: ""}))
 		s.deliver(earlier, raft.Message{Kind: raft.Heartbeat}, raft.Payload{})
-		s.equal("after a late message", s.transport.addresses.of(2).peer, "logged")
+		s.Equal("after a late message", s.transport.addresses.of(2).Peer, "logged")
 		s.deliver(latest, raft.Message{Kind: raft.Heartbeat}, raft.Payload{})
-		s.equal("after a new message", s.transport.addresses.of(2).peer, "moved")
+		s.Equal("after a new message", s.transport.addresses.of(2).Peer, "moved")
 	})
 }

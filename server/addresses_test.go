@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 func TestAServerIsFoundAtItsNewAddress(t *testing.T) {
@@ -107,7 +108,7 @@ func TestAnAddressThatIsTooLongIsRefused(t *testing.T) {
 		leader := c.leader(ctx)
 		ctx, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
-		for _, length := range []int{maxAddressBytes + 1, 2 << 20} { // the second is longer than any message
+		for _, length := range []int{peers.MaxAddressBytes + 1, 2 << 20} { // the second is longer than any message
 			err := leader.server.Introduce(ctx, 2, strings.Repeat("a", length), "")
 			if refused, is := errors.AsType[*Error](err); !is || refused.Code != raft.TooLarge {
 				return fmt.Errorf("an address of %d bytes was answered with %w", length, err)
@@ -149,9 +150,9 @@ func TestALateMessageDoesNotRestoreAnOldAddress(t *testing.T) {
 		if _, err := c.replace(ctx, s, leader, 0); err != nil {
 			return err
 		}
-		late := new(inboundMessage)
-		late.frame.Message.From = s.member()
-		if err := leader.server.inLoop(ctx, func(m *mainLoop) { late.sender = m.transport.addresses.handshakes[s.member().ID] }); err != nil {
+		late := new(peers.Inbound)
+		late.Frame.Message.From = s.member()
+		if err := leader.server.inLoop(ctx, func(m *mainLoop) { late.Sender = m.transport.addresses.handshakes[s.member().ID] }); err != nil {
 			return err
 		}
 		s.crash()

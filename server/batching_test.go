@@ -27,7 +27,7 @@ func TestCommandsWaitWhileNeitherDiskNorQuorumHasTheLastBatch(t *testing.T) {
 			s.propose("a")
 			s.propose("b")
 			c.then(s)
-			s.equal(name, s.currentMetrics().Last-last, c.added)
+			s.Equal(name, s.currentMetrics().Last-last, c.added)
 		})
 	}
 }
@@ -46,9 +46,9 @@ func TestACommandDoesNotWaitForOtherEntriesOrAtAFormerLeader(t *testing.T) {
 		s.lead("vvv")
 		last := s.currentMetrics().Last
 		s.disk.hold()
-		s.must(s.Change(s.t.Context(), membersOf("vvvl")))
+		s.must(s.Change(s.T.Context(), membersOf("vvvl")))
 		s.propose("a")
-		s.equal("entries", s.currentMetrics().Last-last, 2)
+		s.Equal("entries", s.currentMetrics().Last-last, 2)
 		queued := s.propose("b").is("pending")
 		s.depose()
 		queued.is(outcomeRedirected)
@@ -79,7 +79,7 @@ func TestNewCommandsAreWrittenWhileEarlierOnesAreApplied(t *testing.T) {
 			s.acknowledge(2)
 			s.propose("b")
 		})
-		s.equal("applied, and syncs", []int{len(s.machine.commands), s.disk.syncs() - syncs}, []int{0, 1})
+		s.Equal("applied, and syncs", []int{len(s.machine.commands), s.disk.syncs() - syncs}, []int{0, 1})
 	})
 }
 

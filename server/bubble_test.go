@@ -15,15 +15,6 @@ type bubble struct {
 	ended chan struct{}
 }
 
-// skipUnderRaceDetector skips a test that uses a bubble if the race detector is on, which sometimes crashes there
-// (go.dev/issue/78156). Tests in real time run the same code under the detector.
-func skipUnderRaceDetector(t *testing.T) {
-	t.Helper()
-	if racing {
-		t.Skip("the race detector and virtual time don't go together: go.dev/issue/78156")
-	}
-}
-
 func newBubble(t *testing.T) *bubble {
 	b := &bubble{work: make(chan func()), done: make(chan struct{}), ended: make(chan struct{})}
 	go func() {
@@ -49,11 +40,4 @@ func (b *bubble) do(work func()) {
 func (b *bubble) close() {
 	close(b.work)
 	<-b.ended
-}
-
-// runInVirtualTime runs a test in a bubble of its own.
-func runInVirtualTime(t *testing.T, test func(*testing.T)) {
-	t.Helper()
-	skipUnderRaceDetector(t)
-	virtualtime.Test(t, test)
 }

@@ -34,7 +34,7 @@ func TestCallsThatEndTogetherAreReportedTogether(t *testing.T) {
 			&Call{Of: 5, Command: []byte{}, FirstByteReserved: true})
 		s.acknowledge(2)
 		const tooLong = `"" refused: the proposal is too large: the command is too long`
-		s.equal("notifications", *notified, [][]string{
+		s.Equal("notifications", *notified, [][]string{
 			{"2: " + tooLong, "4: " + tooLong}, {`1: "did one" <nil>`, `3: "did two" <nil>`, `5: "did " <nil>`},
 		})
 	})
@@ -53,7 +53,7 @@ func TestACallKeepsNothingOfItsLastUse(t *testing.T) {
 		s.acknowledge(2)
 		s.must(s.stop())
 		start(call)
-		s.equal("notifications", *notified, [][]string{
+		s.Equal("notifications", *notified, [][]string{
 			{`1: "" refused: ` + errReadMode.Error()}, {`1: "" <nil>`}, {`1: "did a" <nil>`}, {`1: "" ` + outcomeClosed},
 		})
 	})
@@ -65,10 +65,10 @@ func TestACallWithAStalenessIsServedFromAFreshState(t *testing.T) {
 		start, _ := s.newCalls()
 		looks := 0
 		start(&Call{Look: func() { looks++ }})
-		s.equal("before the leader has answered", looks, 0)
+		s.Equal("before the leader has answered", looks, 0)
 		s.confirmRead(0)
 		start(&Call{Staleness: time.Second, Look: func() { looks++ }})
-		s.equal("after that", looks, 2)
+		s.Equal("after that", looks, 2)
 	})
 }
 
@@ -79,7 +79,7 @@ func TestTheTraceOfACallCountsOnlyWithATracer(t *testing.T) {
 			start, notified := s.newCalls()
 			start(&Call{Command: []byte("a"), Trace: sampledTrace}, &Call{Mode: raft.Stale, Trace: sampledTrace})
 			s.acknowledge(2)
-			s.equal("notifications and spans", []int{len(*notified), len(s.spans)}, []int{2, spans})
+			s.Equal("notifications and spans", []int{len(*notified), len(s.spans)}, []int{2, spans})
 		})
 	}
 }

@@ -1,6 +1,9 @@
 package server
 
-import "github.com/driftless-raft/driftless/raft"
+import (
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
+)
 
 // clusterMetadata keeps the members' addresses and the cluster version in the replicated state.
 type clusterMetadata struct {
@@ -14,7 +17,7 @@ type clusterMetadata struct {
 // proposedMetadata is what this server has proposed for the replicated state while it leads in a term.
 type proposedMetadata struct {
 	term                   raft.Term
-	addresses              map[raft.ID]addresses
+	addresses              map[raft.ID]peers.Addresses
 	isFirstLeader          bool // the log had no addresses: no leader was before this one
 	choosingClusterVersion bool // the first cluster version is not proposed yet
 }
@@ -28,7 +31,7 @@ func (c *clusterMetadata) propose() {
 	}
 	if p.term != n.Term() {
 		isFirst := len(c.state.addresses) == 0
-		*p = proposedMetadata{term: n.Term(), addresses: map[raft.ID]addresses{}, isFirstLeader: isFirst, choosingClusterVersion: isFirst}
+		*p = proposedMetadata{term: n.Term(), addresses: map[raft.ID]peers.Addresses{}, isFirstLeader: isFirst, choosingClusterVersion: isFirst}
 	}
 	if p.choosingClusterVersion {
 		c.chooseFirstClusterVersion()

@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // expectMetadata has the server propose metadata, and compares the entries that this adds.
 func (s *steppedServer) expectMetadata(when string, want ...string) {
-	s.t.Helper()
+	s.T.Helper()
 	before := s.driver.Node().Last()
 	s.metadata.propose()
 	var got []string
@@ -17,32 +18,32 @@ func (s *steppedServer) expectMetadata(when string, want ...string) {
 		var entry [1]raft.Entry
 		s.log.Entries(index, index, chunkBytes, entry[:])
 		if id, a, valid := decodeAddressCommand(entry[0].Data); valid {
-			got = append(got, fmt.Sprint(id, " at ", a.peer))
+			got = append(got, fmt.Sprint(id, " at ", a.Peer))
 		} else {
 			version, _ := decodeClusterVersionCommand(entry[0].Data)
 			got = append(got, fmt.Sprint("release ", version))
 		}
 	}
-	s.equal(when, got, want)
+	s.Equal(when, got, want)
 }
 
 func TestTheFirstLeaderProposesTheClusterVersionAndEachMembersAddressOnce(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.sender(3)
-		s.transport.setAddresses(0, addresses{peer: "of no member"})
+		s.transport.setAddresses(0, peers.Addresses{Peer: "of no member"})
 		s.electByTransfer()
 		s.expectMetadata("before its first entry is committed")
 		s.commitAll()
 		s.expectMetadata("afterwards", fmt.Sprint("release ", newestClusterVersion), "1 at peer-1", "2 at peer-2", "3 at peer-3")
-		s.equal("the first leader", s.status().FirstLeader, true)
+		s.Equal("the first leader", s.status().FirstLeader, true)
 		s.hear(2, raft.Message{Kind: raft.AppendReply, Index: 1}, raft.Payload{})
 		s.expectMetadata("while they are not committed")
 		s.commitAll()
 
-		s.metadata.proposeInternal(encodeAddressCommand(3, addresses{peer: "outdated"}))
+		s.metadata.proposeInternal(encodeAddressCommand(3, peers.Addresses{Peer: "outdated"}))
 		s.completeWrites()
 		s.deliver(s.sender(2), raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()}, raft.Payload{})
-		s.transport.setAddresses(2, addresses{peer: "moved"})
+		s.transport.setAddresses(2, peers.Addresses{Peer: "moved"})
 		s.expectMetadata("while a committed entry is not applied")
 		s.apply()
 		s.greet(peerHandshake(firstIncarnation(3)))
@@ -52,16 +53,16 @@ func TestTheFirstLeaderProposesTheClusterVersionAndEachMembersAddressOnce(t *tes
 
 func TestALaterLeaderProposesOnlyAddressesThatItKnowsBetter(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.replicate(2, encodeAddressCommand(2, s.sender(2).addresses), encodeAddressCommand(3, addresses{peer: "logged"}))
+		s.replicate(2, encodeAddressCommand(2, s.sender(2).Addresses), encodeAddressCommand(3, peers.Addresses{Peer: "logged"}))
 		delete(s.transport.addresses.latest, 3) // as after a restart
 		s.expectMetadata("as a follower")
-		s.equal("the term in which it has proposed", s.metadata.proposed.term, 0)
+		s.Equal("the term in which it has proposed", s.metadata.proposed.term, 0)
 		s.electByTransfer()
 		s.commitAll()
 		s.driver.Transfer(firstIncarnation(2))
 		s.expectMetadata("during a transfer")
 		s.driver.Transfer(raft.Member{})
 		s.expectMetadata("after it", "1 at peer-1")
-		s.equal("the first leader", s.status().FirstLeader, false)
+		s.Equal("the first leader", s.status().FirstLeader, false)
 	})
 }

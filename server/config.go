@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/wire"
 )
@@ -176,4 +177,14 @@ func (c *Config) frameBytes() uint32 {
 		message, _ = wire.Fit(frame)
 	}
 	return frame
+}
+
+// forPeers returns the settings of the connections with peers.
+func (c *Config) forPeers() *peers.Config {
+	return &peers.Config{
+		ElectionTimeout: c.ElectionTimeout, Heartbeat: c.Heartbeat, SnapshotRate: c.SnapshotRate,
+		MaxFrameBytes:  c.frameBytes(),
+		MaxQueuedBytes: int(c.settings().MaxInflightBytes) + 4*chunkBytes + int(c.frameBytes()),
+		TLS:            c.TLS, Dial: c.host.dial, Logger: c.Logger,
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/leaks"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
 
 // A runner starts servers in this process, in virtual time. They have real files, and are connected by pipes.
@@ -224,7 +225,7 @@ func (c *testCluster) Close() error {
 
 func TestTheContractHoldsForServersInOneProcess(t *testing.T) {
 	t.Parallel()
-	skipUnderRaceDetector(t)
+	fixtures.SkipUnderRaceDetector(t)
 	compareResults(t, contract.Run(t, runner{t}), "server")
 }
 

@@ -11,10 +11,11 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
 
 func TestARestartedServerContinuesOnceItHasTheDigestOfTheMajority(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := storeWithDigests(t)
 		s := b.file(datadir.Mismatch, b.digestFrom(2, 5, divergence.Digest{}).Encode(nil)).startStepped()
 		for _, applied := range []raft.Index{4, 5, 6} {
@@ -24,12 +25,12 @@ func TestARestartedServerContinuesOnceItHasTheDigestOfTheMajority(t *testing.T) 
 				t.Errorf("at %d: failure %v, file %v, unverified %+v", applied, s.failure(), err, s.comparison.check.Unverified)
 			}
 		}
-		s.expectLogged("with the right data")
+		s.ExpectLogged("with the right data")
 	})
 }
 
 func TestARestartedServerStopsAgainUnlessItHasTheDigestOfTheMajority(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		differs, skips := storeWithDigests(t), storeWithDigests(t).snapshot(6)
 		differs.file(datadir.Mismatch, differs.digestFrom(2, 5, divergence.Digest{State: 1}).Encode(nil))
 		skips.file(datadir.Mismatch, (&divergence.IndexDigest{Index: 5, Digest: skips.stateAt(6).digest}).Encode(nil))
@@ -50,9 +51,8 @@ func TestARestartedServerGivesNoPeerTheDataThatIsInDoubt(t *testing.T) {
 		s.comparison.check.Unverified.Index = 5
 		link := s.idleLinkTo(2)
 		isSent := func(kind raft.MessageKind, index raft.Index) bool {
-			link.frames, link.chunk = nil, nil
 			s.Send(&raft.Message{Kind: kind, To: raft.Member{ID: 2}, Index: index, Last: index}, &raft.Payload{Snapshot: &raft.Snapshot{}})
-			return link.frames != nil || link.chunk != nil
+			return len(takeFrames(link)) > 0
 		}
 		if isSent(raft.SnapshotChunk, 3) || isSent(raft.Append, 4) || !isSent(raft.Append, 5) {
 			t.Error("in doubt, it must send the entries after 5 and no other data")
@@ -64,12 +64,12 @@ func TestARestartedServerGivesNoPeerTheDataThatIsInDoubt(t *testing.T) {
 }
 
 func TestAMismatchThatCanNotBeStoredIsLogged(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := storeWithDigests(t)
 		s := b.startStepped()
 		mustSucceed(t, os.Mkdir(filepath.Join(b.path, datadir.Mismatch+".part"), 0o700))
 		s.comparison.storeMismatch(divergence.IndexDigest{Index: 5})
-		s.expectLogged("without the file", `WARN msg="the result of comparing this server's data can't be stored" error=`)
+		s.ExpectLogged("without the file", `WARN msg="the result of comparing this server's data can't be stored" error=`)
 	})
 }
 
@@ -79,7 +79,7 @@ func TestTheMismatchOfADeletedLogDoesNotStopANewMember(t *testing.T) {
 		s.restart()
 		s.follow("vvv")
 		s.commitEntries(commandEntry("first"), commandEntry("later"))
-		s.equal("applied", s.machine.commands, []string{"first", "later"})
+		s.Equal("applied", s.machine.commands, []string{"first", "later"})
 	})
 }
 
@@ -101,7 +101,7 @@ func TestAMismatchStaysStoredUntilTheLeadersSnapshotIsDurable(t *testing.T) {
 			_, missing := os.Stat(filepath.Join(s.config.Directory, datadir.Mismatch))
 			s.log.Stored(&s.stored)
 			durable, _ := s.log.Durable()
-			s.equal("applied, durable, the file is gone", []any{s.state.applied, durable == s.stored.Written, missing != nil}, []any{20, works, works})
+			s.Equal("applied, durable, the file is gone", []any{s.state.applied, durable == s.stored.Written, missing != nil}, []any{20, works, works})
 		})
 	}
 }
@@ -116,15 +116,15 @@ func TestALeaderThatCanNotVerifyItselfSaysSoAndHasAPeerLead(t *testing.T) {
 		s.commitAll()
 		s.sleep(steppedTimeout / 2)
 		s.maintain()
-		s.equal("logged", strings.Contains(fmt.Sprint(s.take("")), "this leader withholds its data"), true)
+		s.Equal("logged", strings.Contains(fmt.Sprint(s.Take("")), "this leader withholds its data"), true)
 		s.comparison.check.Unverified.Index = 2 // as if server 2 were too few for a majority
 		s.maintain()
-		s.equal("another transfer", s.driver.Transfer(firstIncarnation(3)).Code, raft.Transferring)
+		s.Equal("another transfer", s.driver.Transfer(firstIncarnation(3)).Code, raft.Transferring)
 	})
 }
 
 func TestRecoveryWarnsOfADifferenceUntilAMajorityConfirmsTheData(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := storeWithDigests(t)
 		s := b.startStepped()
 		for _, step := range []struct {

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/history"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // updateHistoryAfter lets time pass, and has the server advance its generation if that is due.
@@ -24,7 +26,7 @@ func (s *steppedServer) updateHistoryAfter(after time.Duration) {
 }
 
 func TestPeersAreToldOfCommitsEachSecondAndOfGenerationsEveryTen(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("abc").startStepped()
 		link := s.idleLinkTo(3)
 		expect := func(after time.Duration, want ...string) {
@@ -32,7 +34,7 @@ func TestPeersAreToldOfCommitsEachSecondAndOfGenerationsEveryTen(t *testing.T) {
 			s.updateHistoryAfter(after)
 			var sent []string
 			for _, frame := range takeFrames(link) {
-				info, _ := decodePeerInfo(frame)
+				info, _ := peers.DecodeInfo(frame)
 				sent = append(sent, fmt.Sprintf("generation %d, index %d", info.Generation.Count, info.Index))
 			}
 			if !slices.Equal(sent, want) {
@@ -53,7 +55,7 @@ func TestPeersAreToldOfCommitsEachSecondAndOfGenerationsEveryTen(t *testing.T) {
 }
 
 func TestAGenerationThatCouldNotBeWrittenIsTriedAgainWithoutFurtherWrites(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := buildStore(t, membersOf("vvv")).letters("abc")
 		s := b.startStepped()
 		s.commitUpTo(3)
@@ -77,7 +79,7 @@ func TestRemovedFilesAreNoticedWithTheNextGeneration(t *testing.T) {
 		"log-*":     {logged: []string{`ERROR msg="the files of the log were removed" directory=`}},
 		"[il][do]*": {err: ErrDirectoryRemoved}, // the identity, too
 	} {
-		runInVirtualTime(t, func(t *testing.T) {
+		fixtures.RunInVirtualTime(t, func(t *testing.T) {
 			b := buildStore(t, membersOf("vvv")).letters("a")
 			s := b.startStepped()
 			s.appendToCore()
@@ -87,7 +89,7 @@ func TestRemovedFilesAreNoticedWithTheNextGeneration(t *testing.T) {
 			}
 			b.file("log-of-the-operator", nil)
 			s.updateHistoryAfter(history.GenerationInterval)
-			s.expectLogged("without "+pattern, c.logged...)
+			s.ExpectLogged("without "+pattern, c.logged...)
 			if err := s.failure(); !errors.Is(err, c.err) {
 				t.Errorf("without %s the server fails with %v, want %v", pattern, err, c.err)
 			}

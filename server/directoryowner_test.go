@@ -28,23 +28,23 @@ func TestADirectoryIsRefusedByEveryKindOfMachineThatHasNotWrittenIt(t *testing.T
 		config.Listener = &pipeListener{closed: make(chan struct{})}
 		opened, err := New(&config, new(framedMachine))
 		if err == nil {
-			_ = opened.Close(s.t.Context())
-			s.t.Error("the store has opened a directory of package server")
+			_ = opened.Close(s.T.Context())
+			s.T.Error("the store has opened a directory of package server")
 		}
 		machines := map[string]statemachine.Machine{"server": new(letterMachine), "service": new(framedMachine), "service-machine": new(customMachine)}
 		for writer := range machines {
-			mustSucceed(s.t, os.WriteFile(file, []byte(writer), 0o600))
+			mustSucceed(s.T, os.WriteFile(file, []byte(writer), 0o600))
 			for reader, machine := range machines {
 				_, err := ReadForRecovery(config.Directory, machine, func() {})
 				if (err == nil) != (reader == writer) || err != nil && !strings.Contains(err.Error(), "holds the data of "+ownerNames[writer]) {
-					s.t.Errorf("%s in a directory of %s: %v", reader, writer, err)
+					s.T.Errorf("%s in a directory of %s: %v", reader, writer, err)
 				}
 			}
 		}
-		mustSucceed(s.t, os.Remove(file))
+		mustSucceed(s.T, os.Remove(file))
 		for reader, machine := range machines {
 			if _, err := ReadForRecovery(config.Directory, machine, func() {}); (err != nil) != (reader == customOwner) {
-				s.t.Errorf("%s in a directory of 0.6.0: %v", reader, err)
+				s.T.Errorf("%s in a directory of 0.6.0: %v", reader, err)
 			}
 		}
 	})

@@ -5,6 +5,7 @@ import (
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
@@ -21,13 +22,13 @@ func (s *snapshotTask) updateDiskSpace(done *osfile.Completion) {
 
 // hasSpaceFor reports whether there is space for a message. A snapshot that does not fit would use up the space of the
 // log, or end the server.
-func (s *snapshotTask) hasSpaceFor(in *inboundMessage) bool {
-	snapshot := in.frame.Payload.Snapshot
-	if in.frame.Message.Kind != raft.SnapshotChunk || snapshot == nil {
+func (s *snapshotTask) hasSpaceFor(in *peers.Inbound) bool {
+	snapshot := in.Frame.Payload.Snapshot
+	if in.Frame.Message.Kind != raft.SnapshotChunk || snapshot == nil {
 		return true
 	}
 	free, known := s.disk.Free()
-	needed := snapshot.Size - min(snapshot.Size, in.frame.Message.Offset) + compaction.MarginBytes
+	needed := snapshot.Size - min(snapshot.Size, in.Frame.Message.Offset) + compaction.MarginBytes
 	if !known || needed <= free {
 		return true
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
@@ -289,9 +291,9 @@ func TestASnapshotIsAcceptedIfTheRestOfItFits(t *testing.T) {
 				offset uint64
 				takes  bool
 			}{{0, false}, {snapshot.Size - free/2, true}, {snapshot.Size - free, false}} {
-				chunk := &inboundMessage{}
-				chunk.frame.Message = raft.Message{Kind: raft.SnapshotChunk, Offset: c.offset}
-				chunk.frame.Payload.Snapshot = &snapshot
+				chunk := &peers.Inbound{}
+				chunk.Frame.Message = raft.Message{Kind: raft.SnapshotChunk, Offset: c.offset}
+				chunk.Frame.Payload.Snapshot = &snapshot
 				if m.snapshot.hasSpaceFor(chunk) != c.takes {
 					t.Errorf("with %d bytes free a snapshot of %d is taken from %d on: %v", free, snapshot.Size, c.offset, !c.takes)
 				}
@@ -322,7 +324,7 @@ func TestFreeSpaceIsComparedWithWhatTheNextSnapshotAndTheLogNeed(t *testing.T) {
 		{oneSegment: true},
 		{oneSegment: true, full: true, free: needed, dropOld: true},
 	} {
-		runInVirtualTime(t, func(t *testing.T) {
+		fixtures.RunInVirtualTime(t, func(t *testing.T) {
 			b := buildStore(t, membersOf("vvv")).letters("abcde").hardState(1, 4)
 			s := b.startStepped(func(s *steppedServer) { s.settings.JournalBytes, s.device.full = 1<<20, c.oneSegment })
 			s.appendToCore()
@@ -341,7 +343,7 @@ func TestFreeSpaceIsComparedWithWhatTheNextSnapshotAndTheLogNeed(t *testing.T) {
 			if c.noSnapshot {
 				logged = append(logged, `msg="there is no space for a snapshot" error="65543 bytes are free, and it needs 65544"`)
 			}
-			s.expectLogged(fmt.Sprintf("%+v", c), logged...)
+			s.ExpectLogged(fmt.Sprintf("%+v", c), logged...)
 			s.log.WriteEndMarker() // it tries to reserve a segment again
 			if s.completeWrites(); c.oneSegment && s.device.spare != needed {
 				t.Errorf("the next segment is to leave %d bytes free, want %d", s.device.spare, needed)
@@ -369,18 +371,18 @@ func TestOnlyASnapshotChunkWhoseRestIsKnownNotToFitIsDropped(t *testing.T) {
 			logged: []string{"66135 bytes are free, and the rest of the leader's snapshot needs 66136"},
 		},
 	} {
-		log, in := newTimeline(t), new(inboundMessage)
-		r := &replica{config: &Config{Logger: log.logger()}, disk: &instantDisk{free: c.free, freeKnown: !c.unknown}}
-		in.frame.Message, in.frame.Payload.Snapshot = raft.Message{Kind: c.kind, Offset: c.offset}, c.snapshot
+		log, in := fixtures.NewTimeline(t), new(peers.Inbound)
+		r := &replica{config: &Config{Logger: log.Logger()}, disk: &instantDisk{free: c.free, freeKnown: !c.unknown}}
+		in.Frame.Message, in.Frame.Payload.Snapshot = raft.Message{Kind: c.kind, Offset: c.offset}, c.snapshot
 		if fits := (&snapshotTask{replica: r}).hasSpaceFor(in); fits != (c.logged == nil) {
 			t.Errorf("%+v: it fits: %t", c, fits)
 		}
-		log.expectLogged(fmt.Sprintf("%+v", c), c.logged...)
+		log.ExpectLogged(fmt.Sprintf("%+v", c), c.logged...)
 	}
 }
 
 func TestTheReserveOfAFullLogIsUsedOnlyToGetALeader(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("a").startStepped(withoutNextSegment)
 		for i, step := range []struct {
 			leader  raft.ID

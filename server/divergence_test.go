@@ -135,7 +135,7 @@ func TestDifferentResponsesAreOnlyReportedUnlessTheyAreStable(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		leader := c.leader(ctx)
 		for _, s := range c.servers {
-			if err := s.server.inLoop(ctx, func(m *mainLoop) { m.config.StableResponses = false }); err != nil {
+			if err := s.server.inLoop(ctx, func(m *mainLoop) { m.comparison.check.StableResponses = false }); err != nil {
 				return err
 			}
 		}

@@ -1,13 +1,13 @@
 package server
 
 import (
-	"bytes"
 	"fmt"
-	"sync"
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // storeWithDigests has ten entries, and digests from the second on.
@@ -25,14 +25,14 @@ func (b *storeBuilder) digestFrom(from raft.ID, index raft.Index, offset diverge
 
 // expectComparison expects what the status says about the data of server 2.
 func (s *steppedServer) expectComparison(when string, equal, differs raft.Index) {
-	s.t.Helper()
+	s.T.Helper()
 	if peer := s.status().Members[1]; peer.Equal != equal || peer.Differs != differs {
-		s.t.Errorf("%s: equal at %d and different at %d, want %d and %d", when, peer.Equal, peer.Differs, equal, differs)
+		s.T.Errorf("%s: equal at %d and different at %d, want %d and %d", when, peer.Equal, peer.Differs, equal, differs)
 	}
 }
 
 // expectDigestSent expects that the digest of an index is queued on a link, or none for index 0.
-func (b *storeBuilder) expectDigestSent(when string, link *peerLink, index raft.Index) {
+func (b *storeBuilder) expectDigestSent(when string, link *peers.Link, index raft.Index) {
 	b.t.Helper()
 	var sent divergence.IndexDigest
 	for _, frame := range takeFrames(link) {
@@ -46,13 +46,13 @@ func (b *storeBuilder) expectDigestSent(when string, link *peerLink, index raft.
 }
 
 func TestAPeersDigestIsComparedOnceItsEntryIsApplied(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := storeWithDigests(t)
 		s := b.startStepped()
 		s.commitUpTo(5)
 		s.comparison.receiveDigest(b.digestFrom(2, 1, divergence.Digest{Commands: 1}))
 		s.comparison.receiveDigest(b.digestFrom(9, 5, divergence.Digest{Commands: 1}))
-		s.expectLogged("from before the cluster version, and from a server that is no member")
+		s.ExpectLogged("from before the cluster version, and from a server that is no member")
 		for _, index := range []raft.Index{5, 3, 7, 9} {
 			s.comparison.receiveDigest(b.digestFrom(2, index, divergence.Digest{}))
 			s.expectComparison(fmt.Sprint("after the digest of ", index), 5, 0)
@@ -66,12 +66,12 @@ func TestAPeersDigestIsComparedOnceItsEntryIsApplied(t *testing.T) {
 		s.commitUpTo(10)
 		s.comparison.compareDigests()
 		s.expectComparison("after the next digest that had to wait", 10, 0)
-		s.expectLogged("with equal data")
+		s.ExpectLogged("with equal data")
 	})
 }
 
 func TestTheBeginningAndTheEndOfADifferenceAreLoggedOnce(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := storeWithDigests(t)
 		s := b.startStepped()
 		s.commitUpTo(10)
@@ -82,16 +82,16 @@ func TestTheBeginningAndTheEndOfADifferenceAreLoggedOnce(t *testing.T) {
 			s.expectComparison("after a different digest", 3, index)
 			b.expectDigestSent("after a different digest", link, index)
 		}
-		s.expectLogged("after different digests", `ERROR msg="the data of a peer differs" peer=2 index=4 equal=3`)
+		s.ExpectLogged("after different digests", `ERROR msg="the data of a peer differs" peer=2 index=4 equal=3`)
 		s.comparison.receiveDigest(b.digestFrom(2, 6, divergence.Digest{}))
 		s.comparison.receiveDigest(b.digestFrom(2, 7, divergence.Digest{}))
 		s.expectComparison("after equal digests", 7, 0)
-		s.expectLogged("after equal digests", `INFO msg="the data of a peer is the same again" peer=2 index=6`)
+		s.ExpectLogged("after equal digests", `INFO msg="the data of a peer is the same again" peer=2 index=6`)
 	})
 }
 
 func TestADifferenceIsInTheStatusAlsoAfterARestartUntilAMajorityConfirmsTheData(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := storeWithDigests(t)
 		s := b.startStepped()
 		s.commitUpTo(10)
@@ -111,7 +111,7 @@ func TestADifferenceIsInTheStatusAlsoAfterARestartUntilAMajorityConfirmsTheData(
 }
 
 func TestNoDigestMakesAServerDialAPeerThatIsNoMember(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := storeWithDigests(t)
 		s := b.startStepped()
 		member, removed := s.idleLinkTo(3), s.idleLinkTo(4)
@@ -119,31 +119,5 @@ func TestNoDigestMakesAServerDialAPeerThatIsNoMember(t *testing.T) {
 		s.comparison.compareDigests()
 		b.expectDigestSent("to a member", member, 5)
 		b.expectDigestSent("to a removed member", removed, 0)
-		if len(removed.wake) != 0 {
-			t.Error("the link to a removed member is woken")
-		}
 	})
-}
-
-func TestALinkSendsItsLatestDigestOnceToPeersThatKnowDigests(t *testing.T) {
-	link := newLink(2, new(Config), nil, "")
-	link.startProtocol(peerInfoProtocol - 1)
-	var tasks sync.WaitGroup
-	tasks.Go(func() { link.sendDigest(divergence.IndexDigest{Index: 1}) })
-	frames := takeFrames(link)
-	tasks.Wait()
-	latest := divergence.IndexDigest{Index: 2}
-	link.sendDigest(latest)
-	if frames = append(frames, takeFrames(link)...); len(frames) != 0 || len(link.wake) != 1 {
-		t.Errorf("an older program is sent %x; the link is woken %d times", frames, len(link.wake))
-	}
-	link.startProtocol(peerInfoProtocol)
-	frames = append(takeFrames(link), takeFrames(link)...)
-	if len(frames) != 1 || !bytes.Equal(frames[0], latest.Encode(nil)) {
-		t.Errorf("sent %x", frames)
-	}
-	link.recycle(frames)
-	if waiting, _ := link.queueMetrics(); waiting != 0 {
-		t.Errorf("%d bytes count as queued afterwards", waiting)
-	}
 }

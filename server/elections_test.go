@@ -11,43 +11,43 @@ import (
 func TestAnElectionIsLoggedCountedAndTraced(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.sleep(time.Second)
+		s.Sleep(time.Second)
 		s.heartbeat(0)
 		start := time.Now()
-		s.sleep(scriptedTimeout + 100*time.Millisecond)
+		s.Sleep(scriptedTimeout + 100*time.Millisecond)
 		s.term++
 		s.send(2, raft.Message{Kind: raft.PreVoteReply})
-		s.sleep(200 * time.Millisecond)
-		s.equal("without a leader so far", s.currentMetrics().Leaderless, 300*time.Millisecond)
+		s.Sleep(200 * time.Millisecond)
+		s.Equal("without a leader so far", s.currentMetrics().Leaderless, 300*time.Millisecond)
 		s.send(2, raft.Message{Kind: raft.VoteReply})
 		won := time.Now()
-		s.sleep(time.Second)
+		s.Sleep(time.Second)
 
-		s.equal("spans", describeSpans(s.spans, start), []string{"election 2s-2.3s", "prevote 2s-2.1s", "vote 2.1s-2.3s"})
+		s.Equal("spans", describeSpans(s.spans, start), []string{"election 2s-2.3s", "prevote 2s-2.1s", "vote 2.1s-2.3s"})
 		f := s.currentMetrics()
-		s.equal("won, and without a leader", []any{f.Won, f.Leaderless}, []any{1, 300 * time.Millisecond})
-		s.equal("leaderships", f.Leaderships, []Leadership{
+		s.Equal("won, and without a leader", []any{f.Won, f.Leaderless}, []any{1, 300 * time.Millisecond})
+		s.Equal("leaderships", f.Leaderships, []Leadership{
 			{Leader: 2, Term: 1, Since: start.Add(-time.Second)}, {Leader: 1, Term: 2, Since: won, Leaderless: 300 * time.Millisecond},
 		})
-		s.expectCount(1, `INFO msg="there is a leader" leader=2 term=1 role=follower`)
-		s.expectCount(1, `DEBUG msg="there is no leader" term=1 role=pre-candidate`)
-		s.expectCount(1, `DEBUG msg="there is no leader" term=2 role=candidate`)
-		s.expectCount(1, `INFO msg="there is a leader" leader=1 term=2 role=leader`)
+		s.ExpectCount(1, `INFO msg="there is a leader" leader=2 term=1 role=follower`)
+		s.ExpectCount(1, `DEBUG msg="there is no leader" term=1 role=pre-candidate`)
+		s.ExpectCount(1, `DEBUG msg="there is no leader" term=2 role=candidate`)
+		s.ExpectCount(1, `INFO msg="there is a leader" leader=1 term=2 role=leader`)
 	})
 }
 
 func TestAnElectionByTransferHasNoPreVote(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.sleep(scriptedTimeout) // a pre-vote, which the same leader ends
+		s.Sleep(scriptedTimeout) // a pre-vote, which the same leader ends
 		s.heartbeat(0)
-		s.equal("leaderships", len(s.currentMetrics().Leaderships), 1)
+		s.Equal("leaderships", len(s.currentMetrics().Leaderships), 1)
 		start := time.Now()
 		s.send(2, raft.Message{Kind: raft.TimeoutNow})
-		s.sleep(time.Second)
+		s.Sleep(time.Second)
 		s.send(2, raft.Message{Kind: raft.VoteReply, Term: 2})
-		s.equal("spans", describeSpans(s.spans, start), []string{"election 0s-1s", "vote 0s-1s"})
-		s.equal("the leadership", s.currentMetrics().Leaderships[1], Leadership{Leader: 1, Term: 2, Since: time.Now(), Leaderless: time.Second, Asked: true})
+		s.Equal("spans", describeSpans(s.spans, start), []string{"election 0s-1s", "vote 0s-1s"})
+		s.Equal("the leadership", s.currentMetrics().Leaderships[1], Leadership{Leader: 1, Term: 2, Since: time.Now(), Leaderless: time.Second, Asked: true})
 	})
 }
 
@@ -55,9 +55,9 @@ func TestALeaderIsNotTakenAsAskedByATransferInAnotherTerm(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.send(3, raft.Message{Kind: raft.Vote, Force: true, Term: 9, To: raft.Member{ID: 1, Incarnation: 2}})
-		s.sleep(time.Second)
+		s.Sleep(time.Second)
 		s.depose()
-		s.equal("the leadership", s.currentMetrics().Leaderships[1], Leadership{Leader: 2, Term: 2, Since: time.Now()})
+		s.Equal("the leadership", s.currentMetrics().Leaderships[1], Leadership{Leader: 2, Term: 2, Since: time.Now()})
 	})
 }
 
@@ -68,7 +68,7 @@ func TestOnlyTheLatestLeadershipsAreRemembered(t *testing.T) {
 			s.depose()
 		}
 		all := s.currentMetrics().Leaderships
-		s.equal("their number, and the first and last term", []any{len(all), all[0].Term, all[len(all)-1].Term}, []any{16, 2, 17})
+		s.Equal("their number, and the first and last term", []any{len(all), all[0].Term, all[len(all)-1].Term}, []any{16, 2, 17})
 	})
 }
 

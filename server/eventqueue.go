@@ -2,14 +2,16 @@ package server
 
 import (
 	"sync"
+	"time"
 
 	"github.com/driftless-raft/driftless/server/internal/divergence"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // An event is something for the main loop: exactly one of its fields is set.
 type event struct {
-	message   *inboundMessage        // from a peer
-	handshake *handshake             // a peer has connected
+	message   *peers.Inbound         // from a peer
+	handshake *peers.Handshake       // a peer has connected
 	traced    *tracedCommand         // a leader has named a sampled command
 	digest    *divergence.PeerDigest // a peer has sent a digest of its data
 	request   *request
@@ -107,4 +109,13 @@ func (q *eventQueue) isClosed() bool {
 	q.mutex.Lock()
 	defer q.mutex.Unlock()
 	return q.closed
+}
+
+// pushArrival queues what a peer has sent. If a message is dropped, Raft sends it again.
+func (q *eventQueue) pushArrival(a peers.Arrival) {
+	e := event{handshake: a.Handshake, message: a.Message, digest: a.Digest}
+	if t := a.Traced; t != nil {
+		e.traced = &tracedCommand{trace: Trace{t.Trace, t.Parent}, index: t.Index, term: t.Term, since: time.Now()}
+	}
+	_ = q.push(e)
 }

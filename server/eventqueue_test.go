@@ -4,6 +4,8 @@ import (
 	"errors"
 	"sync"
 	"testing"
+
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // expectPush pushes an event a number of times, and expects the same result each time.
@@ -17,7 +19,7 @@ func expectPush(t *testing.T, q *eventQueue, e event, times int, want error) {
 }
 
 func TestAQueueFullOfMessagesDropsOnlyMessages(t *testing.T) {
-	q, message := newEventQueue(), event{message: new(inboundMessage)}
+	q, message := newEventQueue(), event{message: new(peers.Inbound)}
 	expectPush(t, q, event{request: new(request)}, 1, nil)
 	expectPush(t, q, message, maxQueuedMessages-1, nil)
 	expectPush(t, q, event{traced: new(tracedCommand)}, 1, nil)
@@ -41,7 +43,7 @@ func TestAQueueFullOfRequestsRefusesOnlyRequests(t *testing.T) {
 	expectPush(t, q, one, 1, nil)
 	expectPush(t, q, one, 1, ErrBusy)
 	q.drain(nil, maxWaitingRequests+1)
-	expectPush(t, q, event{message: new(inboundMessage)}, 1, nil)
+	expectPush(t, q, event{message: new(peers.Inbound)}, 1, nil)
 	expectPush(t, q, event{action: new(loopCall)}, 1, nil)
 	if dropped, refused := q.overflow(); dropped != 0 || refused != 5 {
 		t.Errorf("%d were dropped and %d refused", dropped, refused)

@@ -65,6 +65,6 @@ func TestNoReadSeesAMachineThatHasRefusedASnapshot(t *testing.T) {
 		r.mode, r.read = raft.Stale, func() { served = true }
 		s.enqueue(r)
 		s.processPending()
-		s.equal("refused, served", []any{s.snapshot.unreadable != nil, served}, []any{true, false})
+		s.Equal("refused, served", []any{s.snapshot.unreadable != nil, served}, []any{true, false})
 	})
 }

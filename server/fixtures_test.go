@@ -12,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // mustSucceed ends a test if a step of its set-up has failed.
@@ -46,10 +47,10 @@ func membersOf(roles string) *raft.Configuration {
 }
 
 // peerHandshake returns the handshake of a member whose addresses are peer-N and client-N.
-func peerHandshake(member raft.Member) *handshake {
-	return &handshake{
-		oldest: oldestProtocol, newest: newestProtocol, identity: raft.Identity{Cluster: clusterNumber, Self: member}, newestClusterVersion: newestClusterVersion,
-		addresses: addresses{fmt.Sprint("peer-", member.ID), fmt.Sprint("client-", member.ID)},
+func peerHandshake(member raft.Member) *peers.Handshake {
+	return &peers.Handshake{
+		Oldest: peers.OldestProtocol, Newest: peers.NewestProtocol, Identity: raft.Identity{Cluster: clusterNumber, Self: member}, NewestClusterVersion: newestClusterVersion,
+		Addresses: peers.Addresses{Peer: fmt.Sprint("peer-", member.ID), Client: fmt.Sprint("client-", member.ID)},
 	}
 }
 
@@ -64,7 +65,7 @@ func commandsOf(count, bytes int) [][]byte {
 }
 
 func addressEntry(id raft.ID, address string) raft.Entry {
-	return raft.Entry{Data: encodeAddressCommand(id, addresses{peer: address})}
+	return raft.Entry{Data: encodeAddressCommand(id, peers.Addresses{Peer: address})}
 }
 
 // leadersSnapshot returns the bytes of a state, and their description as a snapshot of three voters.

@@ -16,6 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/trace"
 )
 
@@ -76,7 +77,7 @@ func TestTheJournalsOfAllServersMergeInOrder(t *testing.T) {
 }
 
 func TestTheFlightRecorderStaysWithinItsSize(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		const most = 8 * 64 << 10
 		directory := t.TempDir()
 		s := startSingleServer(t, directory, &Config{JournalBytes: most, ElectionTimeout: time.Second})
@@ -106,7 +107,7 @@ func TestTheFlightRecorderStaysWithinItsSize(t *testing.T) {
 }
 
 func TestANewJournalFileIsNotARestart(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		directory := t.TempDir()
 		s := startSingleServer(t, directory, &Config{JournalBytes: 8 * 64 << 10, ElectionTimeout: time.Second})
 		for range 10_000 {
@@ -134,7 +135,7 @@ func TestANewJournalFileIsNotARestart(t *testing.T) {
 }
 
 func TestTheFlightRecorderKeepsTheJournalsOfEarlierRuns(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		directory := t.TempDir()
 		for range 20 {
 			s := startSingleServer(t, directory, &Config{ElectionTimeout: time.Second})
@@ -152,7 +153,7 @@ func TestTheFlightRecorderKeepsTheJournalsOfEarlierRuns(t *testing.T) {
 }
 
 func TestAnEmptyJournalLeftByACrashDoesNotHideTheOthers(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := startRecording(buildStore(t, membersOf("vvv")), 1<<20)
 		s.recordInput(0)
 		s.stop()
@@ -188,14 +189,14 @@ func (s *steppedServer) replayedJournals() (all []*trace.Replayed) {
 }
 
 func (s *steppedServer) expectJournals(when string, want ...uint64) {
-	s.t.Helper()
+	s.T.Helper()
 	if got := s.recorder.files(); !slices.Equal(got, want) {
-		s.t.Errorf("%s: the journals are %v, want %v", when, got, want)
+		s.T.Errorf("%s: the journals are %v, want %v", when, got, want)
 	}
 }
 
 func TestAJournalIsWrittenOnceASecondAndCompletedAtTheEnd(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := startRecording(buildStore(t, membersOf("vvv")), 1<<20)
 		for i, step := range []struct {
 			after  time.Duration
@@ -214,7 +215,7 @@ func TestAJournalIsWrittenOnceASecondAndCompletedAtTheEnd(t *testing.T) {
 }
 
 func TestAFullJournalIsContinuedInTheFileWithTheNextNumber(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := buildStore(t, membersOf("vvv")).file("journal-0000000000000010", nil).file("journal-2", nil).file("journal-notes", nil).file("ff", nil)
 		s := startRecording(b, 1<<20)
 		s.recordInput(0)
@@ -234,7 +235,7 @@ func TestAFullJournalIsContinuedInTheFileWithTheNextNumber(t *testing.T) {
 }
 
 func TestTheRecorderPausesForASecondAfterTheDiskWasTooSlow(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := startRecording(buildStore(t, membersOf("vvv")), 1<<20)
 		s.recordInput(0)
 		s.recorder.output.failed.Store(true)
@@ -250,10 +251,10 @@ func TestTheRecorderPausesForASecondAfterTheDiskWasTooSlow(t *testing.T) {
 }
 
 // recorderWithFiles returns a recorder that keeps 700 bytes of earlier files, and has files of some sizes, from number 1 on.
-func recorderWithFiles(t *testing.T, sizes ...int) (*flightRecorder, *timeline) {
+func recorderWithFiles(t *testing.T, sizes ...int) (*flightRecorder, *fixtures.Timeline) {
 	t.Helper()
-	log := newTimeline(t)
-	r := &flightRecorder{directory: directoryAt(t.TempDir()), maxBytes: 800, logger: log.logger()}
+	log := fixtures.NewTimeline(t)
+	r := &flightRecorder{directory: directoryAt(t.TempDir()), maxBytes: 800, logger: log.Logger()}
 	for _, size := range sizes {
 		r.number++
 		mustSucceed(t, os.WriteFile(r.directory.Path(r.name(r.number)), make([]byte, size), 0o600))
@@ -268,7 +269,7 @@ func TestANewJournalRemovesTheOldestThatExceedTheSize(t *testing.T) {
 	if got := r.files(); !slices.Equal(got, []uint64{3, 4, 5}) {
 		t.Errorf("the journals are %v", got)
 	}
-	log.expectLogged("after removals")
+	log.ExpectLogged("after removals")
 }
 
 func TestTheNumberOfJournalsIsLimited(t *testing.T) {
@@ -289,7 +290,7 @@ func TestAnOldJournalThatCanNotBeRemovedIsLogged(t *testing.T) {
 	mustSucceed(t, os.Remove(r.directory.Path(r.name(1))), os.MkdirAll(filepath.Join(r.directory.Path(r.name(1)), "content"), 0o700))
 	mustSucceed(t, os.Rename(r.directory.Path(r.name(2)), filepath.Join(r.directory.String(), "journal-2"))) // it is listed, and then not found
 	r.trim(4)
-	log.expectLogged("after two failed removals", `WARN msg="an old journal remains" error=`)
+	log.ExpectLogged("after two failed removals", `WARN msg="an old journal remains" error=`)
 }
 
 func TestEarlierJournalsAreRemovedWhenSpaceBecomesLow(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
 
 func TestABlockedJournalFileDoesNotBlockTheServer(t *testing.T) {
@@ -47,7 +48,7 @@ func TestABlockedJournalFileDoesNotBlockTheServer(t *testing.T) {
 }
 
 func TestTheFlightRecorderResumesOnceThereIsSpace(t *testing.T) {
-	skipUnderRaceDetector(t)
+	fixtures.SkipUnderRaceDetector(t)
 	const full = "/dev/full"
 	if _, err := os.Stat(full); err != nil {
 		t.Skipf("only a system with %s has a disk that is always full", full)
@@ -101,7 +102,7 @@ func TestJournalsThatCanNotBeWrittenAreRemovedAndLoggedOnce(t *testing.T) {
 		if _, err := os.Stat(target); err != nil && filepath.IsAbs(target) {
 			continue
 		}
-		runInVirtualTime(t, func(t *testing.T) {
+		fixtures.RunInVirtualTime(t, func(t *testing.T) {
 			s := startRecording(buildStore(t, membersOf("vvv")), 1<<20)
 			r := s.recorder
 			for _, first := range []uint64{2, 5} {
@@ -112,10 +113,10 @@ func TestJournalsThatCanNotBeWrittenAreRemovedAndLoggedOnce(t *testing.T) {
 					s.recordInput(journalRetry)
 				}
 				s.recordInput(journalFlush)
-				if !strings.Contains(s.text(), cause) {
-					t.Errorf("logged %q, want the cause %s", s.text(), cause)
+				if !strings.Contains(s.Text(), cause) {
+					t.Errorf("logged %q, want the cause %s", s.Text(), cause)
 				}
-				s.expectLogged(target, `WARN msg="nothing is recorded for now" error=`)
+				s.ExpectLogged(target, `WARN msg="nothing is recorded for now" error=`)
 			}
 			s.stop()
 			s.expectJournals(target, 1, 4, 7)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
 
 const (
@@ -29,7 +30,7 @@ func TestTheTimeWithSpaceIsSubtractedFromTheTimeThatALogWasFull(t *testing.T) {
 }
 
 func TestAFollowerWhoseLogStaysFullOnlyLogsThat(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("abc").startStepped(func(s *steppedServer) { s.settings.Storage.Entries = 3 })
 		for range 4 {
 			s.fullLog.transferIfFull()
@@ -37,12 +38,12 @@ func TestAFollowerWhoseLogStaysFullOnlyLogsThat(t *testing.T) {
 			s.leaders.lastContact[2] = s.now
 			s.fullLog.transferIfFull()
 		}
-		s.expectLogged("after two election timeouts", fullLogWarning)
+		s.ExpectLogged("after two election timeouts", fullLogWarning)
 	})
 }
 
 func TestALeaderWhoseLogStaysFullRarelyTransfersToAPeerWithSpace(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		const logBytes = 100
 		s := buildStore(t, membersOf("vvv")).startStepped(func(s *steppedServer) { s.settings.Storage.Bytes = logBytes })
 		s.electByTimeout()
@@ -57,7 +58,7 @@ func TestALeaderWhoseLogStaysFullRarelyTransfersToAPeerWithSpace(t *testing.T) {
 			s.deliverToCore(2, raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()})
 			s.leaders.lastContact[2], s.leaders.lastContact[3] = s.now, s.now
 			s.fullLog.transferIfFull()
-			s.expectLogged(fmt.Sprint("after ", duration), logged...)
+			s.ExpectLogged(fmt.Sprint("after ", duration), logged...)
 		}
 		s.fullLog.peers = fullPeers{firstIncarnation(2): {log: true}}
 		propose()

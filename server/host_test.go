@@ -8,6 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/memnet"
 	"github.com/driftless-raft/driftless/internal/platform"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
 
 var hasBootTime = environment.SystemClock(true).CountsSuspendedTime()
@@ -33,7 +34,7 @@ func TestAHostHasAllRealPartsByDefault(t *testing.T) {
 }
 
 func TestAServerDialsAndTellsTheTimeInItsEnvironment(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		n := memnet.New()
 		config := Config{Directory: "unused", Listener: n.Listen("127.0.0.1:0"), LeaseReads: true}
 		environment.Set(&config, environment.Environment{Dialer: n.Dialer("a"), Clock: environment.NewVirtualClock()})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
 
 // A slowClock shows the bubble's time until it is slowed down.
@@ -108,9 +109,9 @@ func TestALeaderWhoseClockMayStopServesNoStaleReadUnlessItIsTrusted(t *testing.T
 }
 
 func TestAServerWarnsOfAClockAndAFileSystemThatItCannotRelyOn(t *testing.T) {
-	withTimeline(t, func(l *timeline) {
+	fixtures.WithTimeline(t, func(l *fixtures.Timeline) {
 		warn := func(leases, mayStop, trusted bool, fileSystem string) {
-			c := Config{Directory: "data", Logger: l.logger(), LeaseReads: leases, TrustVMClock: trusted}
+			c := Config{Directory: "data", Logger: l.Logger(), LeaseReads: leases, TrustVMClock: trusted}
 			c.host.clockMayStop = mayStop
 			c.host.sharedFileSystem = func(directory string) string { return map[string]string{"data": fileSystem}[directory] }
 			c.warnOfPlatform()
@@ -118,9 +119,9 @@ func TestAServerWarnsOfAClockAndAFileSystemThatItCannotRelyOn(t *testing.T) {
 		warn(false, true, false, "")
 		warn(true, false, false, "")
 		warn(true, true, true, "")
-		l.expect("")
+		l.Expect("")
 		warn(true, true, false, "NFS")
-		l.expect("", fmt.Sprintf(`0s WARN msg="no read is served by lease" from="this machine" error=%q`, errClockMayStop),
+		l.Expect("", fmt.Sprintf(`0s WARN msg="no read is served by lease" from="this machine" error=%q`, errClockMayStop),
 			`0s WARN msg="the data directory may be on a network file system" kind=NFS advice="use a local disk or a block volume: `+
 				`only the file system's locks keep a second machine out, and they can be off or expire"`)
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // initialMembers are the contents of [datadir.Founders].
@@ -40,12 +41,12 @@ func (f *initialMembers) open(directory *datadir.Directory, c *Config) {
 }
 
 // add stores addresses. They are durable when it returns.
-func (f *initialMembers) add(id raft.ID, a addresses) error {
+func (f *initialMembers) add(id raft.ID, a peers.Addresses) error {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	all := map[raft.ID]initialMemberAddresses{} // a copy: an address that is not stored must not be used
 	maps.Copy(all, f.addresses)
-	all[id] = initialMemberAddresses{a.peer, a.client}
+	all[id] = initialMemberAddresses{a.Peer, a.Client}
 	text, err := json.Marshal(all)
 	if err == nil {
 		err = f.directory.Write(datadir.Founders, text)
@@ -58,8 +59,8 @@ func (f *initialMembers) add(id raft.ID, a addresses) error {
 }
 
 // addressesOf returns the addresses of an initial member, empty if the file has none.
-func (f *initialMembers) addressesOf(id raft.ID) addresses {
+func (f *initialMembers) addressesOf(id raft.ID) peers.Addresses {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	return addresses{f.addresses[id].Peers, f.addresses[id].Clients}
+	return peers.Addresses{Peer: f.addresses[id].Peers, Client: f.addresses[id].Clients}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // initialMembersIn returns a new directory's path, and a function that reads the directory and says what was logged.
@@ -29,8 +30,8 @@ func TestAddressesOfInitialMembersAreReadAgainAfterARestart(t *testing.T) {
 	f, first := open()
 	var callers sync.WaitGroup
 	var failed [2]error
-	callers.Go(func() { failed[0] = f.add(2, addresses{"peer2", "client2"}) })
-	callers.Go(func() { failed[1] = f.add(3, addresses{peer: "peer3"}) })
+	callers.Go(func() { failed[0] = f.add(2, peers.Addresses{Peer: "peer2", Client: "client2"}) })
+	callers.Go(func() { failed[1] = f.add(3, peers.Addresses{Peer: "peer3"}) })
 	callers.Go(func() { f.addressesOf(2) })
 	callers.Wait()
 	f, second := open()
@@ -39,7 +40,7 @@ func TestAddressesOfInitialMembersAreReadAgainAfterARestart(t *testing.T) {
 		t.Errorf("got %s, and the log %q", got, first+second)
 	}
 	_ = f.directory.Close()
-	if err := f.add(4, addresses{}); !strings.HasPrefix(fmt.Sprint(err), "the address of server 4 can't be stored: ") {
+	if err := f.add(4, peers.Addresses{}); !strings.HasPrefix(fmt.Sprint(err), "the address of server 4 can't be stored: ") {
 		t.Errorf("with a closed directory: %v", err)
 	}
 }
@@ -54,7 +55,7 @@ func TestADamagedFileOfInitialMembersIsReplaced(t *testing.T) {
 		if strings.Contains(logged, `level=WARN msg="the founders' addresses can't be read" file=founders.json error=`) != reported {
 			t.Errorf("%s: the log is %q", text, logged)
 		}
-		if err := f.add(2, addresses{peer: "peer2"}); err != nil {
+		if err := f.add(2, peers.Addresses{Peer: "peer2"}); err != nil {
 			t.Errorf("%s: %v", text, err)
 		}
 	}

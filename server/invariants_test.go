@@ -57,24 +57,8 @@ func (c *testCluster) checkEnded() error {
 	for _, run := range c.runs {
 		ledgers = append(ledgers, run.server.ledger)
 		for _, l := range run.server.loop.transport.byPeer {
-			failed = errors.Join(failed, l.checkCounters())
+			failed = errors.Join(failed, l.CheckCounters())
 		}
 	}
 	return errors.Join(failed, checkAnswers(ledgers))
-}
-
-// checkCounters compares what a link counts with what it holds. Its goroutine must have ended. A count that is too high
-// would in the end have the link drop every message.
-func (l *peerLink) checkCounters() error {
-	queued, free := len(l.chunk), 0
-	for _, frame := range l.frames {
-		queued += len(frame)
-	}
-	for _, frame := range l.freeFrames {
-		free += cap(frame)
-	}
-	if queued != l.queuedBytes || free != l.freeBytes {
-		return fmt.Errorf("the link to server %d counts %d queued and %d free bytes, and holds %d and %d", l.peer, l.queuedBytes, l.freeBytes, queued, free)
-	}
-	return nil
 }

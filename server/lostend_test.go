@@ -12,7 +12,9 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/history"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 func TestAPeerThatAnswersLateRevealsALostEndAlthoughTheLogHasGrown(t *testing.T) {
@@ -22,7 +24,7 @@ func TestAPeerThatAnswersLateRevealsALostEndAlthoughTheLogHasGrown(t *testing.T)
 		boot  int // that the peer has last heard from
 		lost  bool
 	}{{1, 3, 0, false}, {1, 4, 0, true}, {2, 3, 0, true}, {2, 4, 1, false}, {2, 5, 1, true}, {2, 5, 2, false}} {
-		runInVirtualTime(t, func(t *testing.T) {
+		fixtures.RunInVirtualTime(t, func(t *testing.T) {
 			s := buildStore(t, membersOf("vvv")).letters("abc").startStepped()
 			generations := []oldcopy.Generation{generationOf(s.server)}
 			for range 2 {
@@ -41,7 +43,7 @@ func TestAPeerThatAnswersLateRevealsALostEndAlthoughTheLogHasGrown(t *testing.T)
 }
 
 func TestWhatAServerAcknowledgesAfterADowngradeIsNotExpectedOfAnEarlierStart(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("abc").startStepped()
 		heard := generationOf(s.server)
 		s.restart() // the peer does not hear of this boot
@@ -52,12 +54,12 @@ func TestWhatAServerAcknowledgesAfterADowngradeIsNotExpectedOfAnEarlierStart(t *
 		// The server plays the peer as well, and remembers its own directory as that of server 2.
 		peer, downgraded := firstIncarnation(2), peerHandshake(firstIncarnation(2))
 		s.history.PeerReported(peer, oldcopy.Report{Generation: heard})
-		downgraded.newest = peerInfoProtocol - 1
-		_, err := s.serveRecorded("", downgraded.encode(nil))
-		s.equal("the end", err, io.EOF)
+		downgraded.Newest = peers.InfoProtocol - 1
+		_, err := s.serveRecorded("", downgraded.Encode(nil))
+		s.Equal("the end", err, io.EOF)
 		s.history.PeerReported(peer, oldcopy.Report{Index: 4})
 		remembered := s.history.RecordOf(peer)
-		s.equal("the boot, which a copy may lack", remembered.Generation.BootID, heard.BootID)
+		s.Equal("the boot, which a copy may lack", remembered.Generation.BootID, heard.BootID)
 
 		s.restart()
 		s.checkNotOldCopy(oldcopy.Answer{From: 3, Remembered: remembered})
@@ -82,7 +84,7 @@ func TestAServerRefusesALogThatLacksWhatItHadCommitted(t *testing.T) {
 				config.Listener = &pipeListener{closed: make(chan struct{})}
 				again, err := New(&config, new(letterMachine))
 				if err == nil {
-					again.Close(s.t.Context())
+					again.Close(s.T.Context())
 				}
 				if !errors.Is(err, ErrOldCopy) || !strings.Contains(err.Error(), fmt.Sprint("it had the committed entry 2, and it ends at ", last)) {
 					t.Errorf("with %d entries: %v", last, err)
@@ -96,7 +98,7 @@ func TestAServerRefusesALogThatLacksWhatItHadCommitted(t *testing.T) {
 }
 
 func TestTheHistoryOfAnIdleServerNamesItsLastEntry(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("a").startStepped()
 		s.appendToCore()
 		s.updateHistoryAfter(history.GenerationInterval)
@@ -110,10 +112,10 @@ func TestTheHistoryOfAnIdleServerNamesItsLastEntry(t *testing.T) {
 }
 
 func TestADroppedEndOfTheLogIsAWarning(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := buildStore(t, membersOf("vvv")).letters("a").overwrite(damagedBatchAt+2*4096, []byte("torn"))
 		s := newSteppedServer(t, Config{Directory: b.path})
 		s.restart()
-		s.expectCount(1, `WARN msg="the end of the log was dropped" bytes=4`)
+		s.ExpectCount(1, `WARN msg="the end of the log was dropped" bytes=4`)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/history"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -30,7 +31,7 @@ type mainLoop struct {
 
 	// Peers.
 	history    *history.Keeper
-	acceptor   acceptor
+	acceptor   peers.Acceptor
 	transport  transport
 	leaders    leaders
 	metadata   clusterMetadata
@@ -58,14 +59,15 @@ func newMainLoop(c *Config, directory *datadir.Directory, machine statemachine.M
 	}
 	r, founders := &m.replica, new(initialMembers)
 	founders.open(directory, c)
-	m.acceptor = acceptor{
-		config: c, background: &m.background, history: m.history, warnings: warnings,
-		cloneDetector: cloneDetector{process: rand.Uint64() | 1}, refusedPeers: refusedPeers{listeningSince: time.Now()},
+	m.acceptor = peers.Acceptor{
+		Config: c.forPeers(), History: m.history, Warnings: warnings,
+		CloneDetector: peers.CloneDetector{Process: rand.Uint64() | 1},
+		Refused:       peers.Refused{ListeningSince: time.Now()},
 	}
 	m.transport = transport{
-		replica: r, background: &m.background, history: m.history,
-		onHandshake: m.metadata.forgetProposed, reportProcess: m.acceptor.cloneDetector.set,
-		addresses: newAddressBook(c, m.state, founders), byPeer: map[raft.ID]*peerLink{},
+		replica: r, settings: m.acceptor.Config, background: &m.background, history: m.history,
+		onHandshake: m.metadata.forgetProposed, reportProcess: m.acceptor.CloneDetector.Set,
+		addresses: newAddressBook(c, m.state, founders), byPeer: map[raft.ID]*peers.Link{},
 	}
 	m.leaders = leaders{replica: r, counters: &m.counters, lastContact: map[raft.ID]time.Time{}}
 	m.metadata = clusterMetadata{replica: r, addresses: &m.transport.addresses}
@@ -144,7 +146,7 @@ func (m *mainLoop) start(isNew bool) error {
 	}
 	identity := m.stored.Identity
 	m.transport.present(&identity)
-	m.acceptor.identity.Store(&identity)
+	m.acceptor.Identity.Store(&identity)
 	m.metadata.readLogged()
 	m.comparison.start()
 	if m.config.JournalBytes > 0 {
@@ -161,7 +163,7 @@ func (m *mainLoop) start(isNew bool) error {
 		m.transport.warnOfUnknownAddresses()
 	}
 	last, self := m.stored.Last, m.stored.Identity.Self.ID
-	m.state.onAddress = func(index raft.Index, id raft.ID, to addresses) {
+	m.state.onAddress = func(index raft.Index, id raft.ID, to peers.Addresses) {
 		if index > last && id != self { // earlier entries may be older than the settings
 			m.transport.setAddresses(id, to)
 		}
@@ -184,7 +186,7 @@ func (m *mainLoop) run(ctx context.Context, queue *eventQueue) error {
 		case <-timer.C:
 		}
 		if m.now = time.Now(); !m.running {
-			m.acceptor.refusedPeers.skipStall(m.config.ElectionTimeout / 2)
+			m.acceptor.Refused.SkipStall(m.config.ElectionTimeout / 2)
 		}
 		events = queue.drain(events, m.proposals.count()+len(m.reads.waiting))
 		for i := range events {
@@ -208,7 +210,7 @@ func (m *mainLoop) handle(e *event) {
 		if m.running {
 			m.receive(e.message)
 		}
-		inboundMessages.Put(e.message)
+		e.message.Release()
 	case e.handshake != nil:
 		m.transport.addresses.number(e.handshake)
 		m.transport.addHandshake(e.handshake)

@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -38,10 +39,10 @@ func TestAServerWhoseDiskFailsStopsAndSaysWhy(t *testing.T) {
 func TestAnIdleServerWithoutADeadlineSleeps(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lvv")
-		s.sleep(time.Minute)
+		s.Sleep(time.Minute)
 		reads := s.clock.reads.Load()
-		s.sleep(10 * time.Minute)
-		s.equal("reads of the clock", s.clock.reads.Load(), reads)
+		s.Sleep(10 * time.Minute)
+		s.Equal("reads of the clock", s.clock.reads.Load(), reads)
 	})
 }
 
@@ -50,11 +51,11 @@ func TestADeadlineThatPassesWhileEntriesAreAppliedIsMetAtOnce(t *testing.T) {
 		withScriptedServer(t, nil, func(s *scriptedServer) {
 			s.follow("vvv")
 			s.appendEntries(commandEntry("a"))
-			s.sleep(time.Second)
+			s.Sleep(time.Second)
 			s.machine.delay = delay
 			s.heartbeat(1)
-			s.sleep(delay)
-			s.equal("pre-votes", len(s.sentTo(2, raft.PreVote)), 1)
+			s.Sleep(delay)
+			s.Equal("pre-votes", len(s.sentTo(2, raft.PreVote)), 1)
 		})
 	}
 }
@@ -63,14 +64,14 @@ func TestALogThatIsIdleFor100MillisecondsGetsAnEndMarker(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lvv")
 		for range 2 {
-			s.sleep(endMarkerAfter / 2)
+			s.Sleep(endMarkerAfter / 2)
 			s.appendEntries(commandEntry("a"))
 			syncs := s.disk.syncs()
-			s.sleep(endMarkerAfter - 1)
+			s.Sleep(endMarkerAfter - 1)
 			s.heartbeat(0)
-			s.equal("syncs before", s.disk.syncs()-syncs, 0)
-			s.sleep(1)
-			s.equal("syncs then", s.disk.syncs()-syncs, 1)
+			s.Equal("syncs before", s.disk.syncs()-syncs, 0)
+			s.Sleep(1)
+			s.Equal("syncs then", s.disk.syncs()-syncs, 1)
 		}
 	})
 }
@@ -86,15 +87,15 @@ func TestDamageToTheLastEntryOfAClosedServerIsLoggedOnceAndNotTakenForATornWrite
 		segment[offset]++
 		mustSucceed(t, os.WriteFile(path, segment, 0o600))
 		s.restart()
-		s.equal("the last and the damaged entry", []raft.Index{s.driver.Node().Last(), s.log.Room().Damaged}, "[1 1]")
+		s.Equal("the last and the damaged entry", []raft.Index{s.driver.Node().Last(), s.log.Room().Damaged}, "[1 1]")
 		s.maintain()
 		s.maintain()
-		s.expectCount(1, "an entry can't be read")
+		s.ExpectCount(1, "an entry can't be read")
 	})
 }
 
 func TestTheLastBatchOfADamagedLogIsConfirmedBeforeTheCoreStarts(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := buildStore(t, membersOf("vvv")).letters("a").letters("b")
 		_, last, _, _ := b.log.Body(2)
 		b.damageEntry(1).overwrite(last+2*4096, make([]byte, 2*4096)) // the end marker
@@ -104,13 +105,13 @@ func TestTheLastBatchOfADamagedLogIsConfirmedBeforeTheCoreStarts(t *testing.T) {
 		s.stop()
 		b.file(firstSegmentName, afterCrash).overwrite(last, []byte{0xff})
 		s.restart()
-		s.equal("the last entry", s.driver.Node().Last(), 2)
+		s.Equal("the last entry", s.driver.Node().Last(), 2)
 		s.stop()
 	})
 }
 
 func TestALoneServerServesAgainOnceItsEntriesCanBeRead(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := newSteppedServer(t, Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
 		s.launch()
 		mustSucceed(t, s.server.Bootstrap(t.Context(), &identityOfServer1, membersOf("v")))
@@ -130,13 +131,13 @@ func TestALoneServerServesAgainOnceItsEntriesCanBeRead(t *testing.T) {
 		s.resume()
 		time.Sleep(10 * steppedTimeout)
 		s.holdLoop()
-		s.equal("applied while reads fail", s.machine.text, "")
+		s.Equal("applied while reads fail", s.machine.text, "")
 		mustSucceed(t, os.WriteFile(path, segment, 0o600))
 		s.resume()
 		time.Sleep(10 * steppedTimeout)
 		s.holdLoop()
-		s.equal("applied then", s.machine.text, "ab")
-		s.expectCount(1, "an entry can't be read")
+		s.Equal("applied then", s.machine.text, "ab")
+		s.ExpectCount(1, "an entry can't be read")
 	})
 }
 
@@ -144,8 +145,8 @@ func TestAFullLogIsReportedWithoutAnyEvent(t *testing.T) {
 	withScriptedServer(t, func(c *Config) { c.Storage.Entries = 1 }, func(s *scriptedServer) {
 		s.follow("lvv")
 		s.appendEntries(raft.Entry{Kind: raft.NoOp})
-		s.sleep(scriptedTimeout)
-		s.expectCount(1, "nothing can be written here")
+		s.Sleep(scriptedTimeout)
+		s.ExpectCount(1, "nothing can be written here")
 	})
 }
 
@@ -154,9 +155,9 @@ func TestAnIdleServerReportsItsDurableIndexAfterASecond(t *testing.T) {
 		s.follow("lvv")
 		s.commitEntries(commandEntry("a"))
 		s.commitEntries(commandEntry("b"))
-		s.equal("at first", s.reported, 1)
-		s.sleep(history.ReportInterval)
-		s.equal("then", s.reported, 2)
+		s.Equal("at first", s.reported, 1)
+		s.Sleep(history.ReportInterval)
+		s.Equal("then", s.reported, 2)
 	})
 }
 
@@ -166,18 +167,18 @@ func TestAnIdleServerSendsItsDigestAfterASecond(t *testing.T) {
 		s.disk.hold() // so that there is nothing else to report
 		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)})
 		s.commitEntries(commandEntry("a"))
-		s.equal("at first", len(s.digests), 1)
-		s.sleep(divergence.SendInterval)
-		s.equal("then", len(s.digests), 2)
+		s.Equal("at first", len(s.digests), 1)
+		s.Sleep(divergence.SendInterval)
+		s.Equal("then", len(s.digests), 2)
 	})
 }
 
 func TestTheJournalIsWrittenWhileTheServerRuns(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lvv")
-		s.sleep(journalFlush)
+		s.Sleep(journalFlush)
 		s.heartbeat(0)
-		s.equal("messages", s.recorded(raft.Receive), 2)
+		s.Equal("messages", s.recorded(raft.Receive), 2)
 	})
 }
 
@@ -187,7 +188,7 @@ func TestEntriesThatALeaderAddsItselfAreWrittenAtOnce(t *testing.T) {
 		s.elect()
 		s.acknowledge(2)
 		f := s.currentMetrics()
-		s.equal("last and durable", []raft.Index{f.Last, f.Durable}, []raft.Index{5, 5})
+		s.Equal("last and durable", []raft.Index{f.Last, f.Durable}, []raft.Index{5, 5})
 	})
 }
 
@@ -197,7 +198,7 @@ func TestDiskOperationsThatEndTogetherAreAllTakenIn(t *testing.T) {
 		s.disk.hold()
 		s.appendEntries(commandEntry("a"))
 		s.together(s.disk.release)
-		s.equal("durable", s.currentMetrics().Durable, 1)
+		s.Equal("durable", s.currentMetrics().Durable, 1)
 	})
 }
 
@@ -208,10 +209,10 @@ func TestTheLeadersSnapshotIsLoadedReportedAndCompared(t *testing.T) {
 		same := s.sendSnapshot(5, raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)}, commandEntry("a"))
 		s.write(2, same.Encode(nil))
 		f := s.currentMetrics()
-		s.equal("applied, installed, equal", []any{f.Applied, f.SnapshotsInstalled, f.Members[1].Equal}, []any{5, 1, 5})
-		s.equal("the state", s.machine.commands, []string{"a"})
-		s.expectCount(1, `INFO msg="loaded a snapshot" index=5 bytes=`)
-		s.expectCount(0, "WARN") // there is no mismatch to clear
+		s.Equal("applied, installed, equal", []any{f.Applied, f.SnapshotsInstalled, f.Members[1].Equal}, []any{5, 1, 5})
+		s.Equal("the state", s.machine.commands, []string{"a"})
+		s.ExpectCount(1, `INFO msg="loaded a snapshot" index=5 bytes=`)
+		s.ExpectCount(0, "WARN") // there is no mismatch to clear
 	})
 }
 
@@ -228,11 +229,11 @@ func TestAFullDiskIsReportedAndLeavesRoomForALeadersFirstEntry(t *testing.T) {
 			s.appendEntries(commandEntry("a"))
 			s.last.Index = s.currentMetrics().Last
 		}
-		s.expectCount(1, `msg="there is no space for a snapshot" error="0 bytes are free, and it needs`)
-		s.equal("full", s.lastTo(2, raft.AppendReply).Full, true)
+		s.ExpectCount(1, `msg="there is no space for a snapshot" error="0 bytes are free, and it needs`)
+		s.Equal("full", s.lastTo(2, raft.AppendReply).Full, true)
 		s.depose()
 		s.appendEntries(raft.Entry{Kind: raft.NoOp})
-		s.equal("the last entry", s.currentMetrics().Last, s.last.Index)
+		s.Equal("the last entry", s.currentMetrics().Last, s.last.Index)
 	})
 }
 

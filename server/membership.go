@@ -7,6 +7,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // Bootstrap makes an empty server an initial member of a new cluster. It is called once for each member of the
@@ -24,8 +25,8 @@ func (s *Server) Bootstrap(ctx context.Context, identity *raft.Identity, initial
 func (s *Server) Locate(ctx context.Context, id raft.ID, address, clientAddress string) error {
 	var failure error
 	err := s.inLoop(ctx, func(m *mainLoop) { // a call that is refused must not write the file
-		if failure = m.transport.addresses.initialMembers.add(id, addresses{address, clientAddress}); failure == nil {
-			m.transport.setAddresses(id, addresses{address, clientAddress})
+		if failure = m.transport.addresses.initialMembers.add(id, peers.Addresses{Peer: address, Client: clientAddress}); failure == nil {
+			m.transport.setAddresses(id, peers.Addresses{Peer: address, Client: clientAddress})
 		}
 	})
 	if failure != nil {
@@ -145,10 +146,10 @@ func (s *Server) Compact(ctx context.Context) error {
 // Introduce tells the cluster the addresses of a member before it is added, since members must reach it before it can
 // tell them itself. Only the leader can.
 func (s *Server) Introduce(ctx context.Context, id raft.ID, address, clientAddress string) error {
-	if max(len(address), len(clientAddress)) > maxAddressBytes {
+	if max(len(address), len(clientAddress)) > peers.MaxAddressBytes {
 		return &Error{Code: raft.TooLarge, Err: errAddressTooLong}
 	}
 	r := newRequest()
-	r.command = encodeAddressCommand(id, addresses{address, clientAddress})
+	r.command = encodeAddressCommand(id, peers.Addresses{Peer: address, Client: clientAddress})
 	return s.submit(ctx, r)
 }

@@ -41,7 +41,7 @@ func TestJoinReturnsOnceTheIdentityIsDurable(t *testing.T) {
 		if err := s.open(); err != nil {
 			return err
 		}
-		if s.server.loop.acceptor.identity.Load() == nil {
+		if s.server.loop.acceptor.Identity.Load() == nil {
 			return errors.New("it has forgotten its identity")
 		}
 		return nil
@@ -109,12 +109,12 @@ func TestAServerTakesOneValidIdentity(t *testing.T) {
 			is("refused: the configuration is malformed")
 		s.disk.hold()
 		join := s.begin(func(ctx context.Context) error { return s.Join(ctx, &identityOfServer1) })
-		s.sleep(time.Minute)
+		s.Sleep(time.Minute)
 		join.is("pending")
 		s.disk.release()
 		join.is("ok")
-		s.sleep(time.Second)
-		s.equal("without a leader since it has joined", s.currentMetrics().Leaderless, time.Second)
+		s.Sleep(time.Second)
+		s.Equal("without a leader since it has joined", s.currentMetrics().Leaderless, time.Second)
 		s.begin(func(ctx context.Context) error { return s.Bootstrap(ctx, &identityOfServer1, membersOf("-v")) }).
 			is("refused: the store is not empty")
 	})
@@ -131,17 +131,17 @@ func TestTheCoresRefusalsReachTheCaller(t *testing.T) {
 
 func TestALocatedAddressOverridesTheSettingsIfItCanBeStored(t *testing.T) {
 	withScriptedServer(t, func(c *Config) { c.Peers = map[raft.ID]string{2: "configured"} }, func(s *scriptedServer) {
-		s.must(s.Bootstrap(s.t.Context(), &identityOfServer1, membersOf("vv")))
-		s.equal("dialled without a message to send", s.dialled, []string{"configured"})
-		s.must(s.Locate(s.t.Context(), 2, "located", ""))
-		s.equal("the address", s.currentMetrics().Members[1].Address, "located")
+		s.must(s.Bootstrap(s.T.Context(), &identityOfServer1, membersOf("vv")))
+		s.Equal("dialled without a message to send", s.dialled, []string{"configured"})
+		s.must(s.Locate(s.T.Context(), 2, "located", ""))
+		s.Equal("the address", s.currentMetrics().Members[1].Address, "located")
 		s.settings.Peers = nil
 		s.restart()
 		file := filepath.Join(s.settings.Directory, datadir.Founders)
-		s.equal("after a restart", s.currentMetrics().Members[1].Address, "located")
+		s.Equal("after a restart", s.currentMetrics().Members[1].Address, "located")
 		s.must(errors.Join(os.Remove(file), os.MkdirAll(filepath.Join(file, "in its place"), 0o700)))
-		err := s.Locate(s.t.Context(), 2, "lost", "")
-		s.equal(fmt.Sprint(err), strings.HasPrefix(fmt.Sprint(err), "refused: the address of server 2 can't be stored"), true)
+		err := s.Locate(s.T.Context(), 2, "lost", "")
+		s.Equal(fmt.Sprint(err), strings.HasPrefix(fmt.Sprint(err), "refused: the address of server 2 can't be stored"), true)
 	})
 }
 
@@ -150,16 +150,16 @@ func TestARefusedLocateStoresNoAddress(t *testing.T) {
 		s.must(s.stop())
 		s.begin(func(ctx context.Context) error { return s.Locate(ctx, 2, "late", "") }).is(outcomeClosed)
 		_, err := os.Stat(filepath.Join(s.settings.Directory, datadir.Founders))
-		s.equal("there is no file", errors.Is(err, os.ErrNotExist), true)
+		s.Equal("there is no file", errors.Is(err, os.ErrNotExist), true)
 	})
 }
 
 func TestAnIdentityWhoseWriteFailsMayHaveBeenStored(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.disk.fail()
-		err := s.Join(s.t.Context(), &identityOfServer1)
+		err := s.Join(s.T.Context(), &identityOfServer1)
 		failure, is := errors.AsType[*Error](err)
-		s.equal(fmt.Sprint(err), is && failure.Unknown && errors.Is(err, errPower), true)
+		s.Equal(fmt.Sprint(err), is && failure.Unknown && errors.Is(err, errPower), true)
 	})
 }
 
@@ -176,9 +176,9 @@ func TestAnIntroducedAddressHasAtMost1024Bytes(t *testing.T) {
 		introduced := introduce("peer-4", longest)
 		s.acknowledge(2)
 		introduced.is("ok")
-		s.must(s.Change(s.t.Context(), membersOf("vvvl")))
+		s.must(s.Change(s.T.Context(), membersOf("vvvl")))
 		added := s.currentMetrics().Members[3]
-		s.equal("its addresses", []string{added.Address, added.ClientAddress}, []string{"peer-4", longest})
+		s.Equal("its addresses", []string{added.Address, added.ClientAddress}, []string{"peer-4", longest})
 	})
 }
 
@@ -186,7 +186,7 @@ func TestAPeerThatIsNoMemberHereIsDialledBack(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.connect(9)
-		s.equal(fmt.Sprint(s.dialled), slices.Contains(s.dialled, "peer-9"), true)
+		s.Equal(fmt.Sprint(s.dialled), slices.Contains(s.dialled, "peer-9"), true)
 	})
 }
 
@@ -195,9 +195,9 @@ func TestTheAddressOfAnotherIncarnationCountsOnceItLeads(t *testing.T) {
 		s.bootstrap("vvv")
 		_, err := s.connectAs(raft.Member{ID: 2, Incarnation: 2}, "moved")
 		s.must(err)
-		s.equal("at first", s.currentMetrics().Members[1].Address, "peer-2")
+		s.Equal("at first", s.currentMetrics().Members[1].Address, "peer-2")
 		s.heartbeat(0)
 		s.heartbeat(0)
-		s.equal("as the leader", s.currentMetrics().Members[1].Address, "moved")
+		s.Equal("as the leader", s.currentMetrics().Members[1].Address, "moved")
 	})
 }

@@ -1,6 +1,9 @@
 package server
 
-import "github.com/driftless-raft/driftless/raft"
+import (
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
+)
 
 // Send implements [raft.Transport].
 func (m *mainLoop) Send(message *raft.Message, payload *raft.Payload) {
@@ -16,26 +19,26 @@ func (m *mainLoop) Send(message *raft.Message, payload *raft.Payload) {
 	case raft.Vote:
 		m.leaders.countCampaign(message)
 	}
-	peer.send(message, payload)
+	peer.Send(message, payload)
 }
 
 // receive gives the core a message, unless this server does not take part yet, another boot of the sender is heard
 // instead, it is an outdated program's part in an election, or there is no space for what the message brings.
-func (m *mainLoop) receive(in *inboundMessage) {
-	message, n := &in.frame.Message, m.driver.Node()
-	superseded := m.history.Superseded(message.From, in.sender.info.Generation)
+func (m *mainLoop) receive(in *peers.Inbound) {
+	message, n := &in.Frame.Message, m.driver.Node()
+	superseded := m.history.Superseded(message.From, in.Sender.Info.Generation)
 	if m.history.Admitted() && !superseded && !m.metadata.isOutdatedVoter(in) && m.snapshot.hasSpaceFor(in) {
 		m.history.BeforeReceive(message, n)
 		m.observe(in)
-		m.driver.Receive(message, &in.frame.Payload)
+		m.driver.Receive(message, &in.Frame.Payload)
 	}
 }
 
 // observe shows the parts a message, before the core gets it.
-func (m *mainLoop) observe(in *inboundMessage) {
-	message := &in.frame.Message
+func (m *mainLoop) observe(in *peers.Inbound) {
+	message := &in.Frame.Message
 	m.leaders.observe(message)
-	m.transport.refreshAddresses(in.sender)
+	m.transport.refreshAddresses(in.Sender)
 	m.fullLog.peers.update(message, m.now)
 	if message.Kind == raft.SnapshotChunk && message.Offset == 0 {
 		m.snapshot.arrivingSince = m.now

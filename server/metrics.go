@@ -124,7 +124,7 @@ func (m *mainLoop) addPeerMetrics(f *Metrics) {
 		}
 		peer := PeerMetrics{ID: id, Lag: f.Last - min(f.Last, m.driver.Node().Match(slot)), Silence: m.leaders.silence(id)}
 		if l := m.transport.byPeer[id]; l != nil {
-			peer.Waiting, peer.Lost = l.queueMetrics()
+			peer.Waiting, peer.Lost = l.QueueMetrics()
 		}
 		if m.leaders.hears(id) {
 			heard |= bit

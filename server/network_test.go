@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -13,6 +12,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // A network connects servers by pipes in memory, and disturbs their messages as a scenario demands.
@@ -62,8 +63,6 @@ func (n *network) listen(address string) net.Listener {
 	return p
 }
 
-var errRefused = errors.New("connection refused")
-
 // dial connects to a listener by its address. The last digit of an address is the server's number.
 func (n *network) dial(ctx context.Context, address string) (net.Conn, error) {
 	to, err := strconv.Atoi(address) // its last digit is the server's number
@@ -75,14 +74,14 @@ func (n *network) dial(ctx context.Context, address string) (net.Conn, error) {
 	listener := n.listeners[address]
 	n.mutex.Unlock()
 	if listener == nil {
-		return nil, errRefused
+		return nil, fixtures.ErrRefused
 	}
 	own, near := net.Pipe()
 	far, end := net.Pipe()
 	select {
 	case listener.ends <- end:
 	case <-listener.closed:
-		return nil, errRefused
+		return nil, fixtures.ErrRefused
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -120,27 +119,27 @@ func (n *network) forwardMessages(from, to net.Conn, receiver int) {
 	defer from.Close()
 	defer to.Close()
 	in := bufio.NewReader(from)
-	h, err := readHandshake(in)
+	h, err := peers.ReadHandshake(in)
 	if err != nil {
 		return
 	}
-	if _, err := to.Write(h.encode(nil)); err != nil {
+	if _, err := to.Write(h.Encode(nil)); err != nil {
 		return
 	}
-	if h.commonProtocol() >= peerInfoProtocol {
-		var info inboundMessage
-		if info.read(in, 1<<24) != nil {
+	if h.CommonProtocol() >= peers.InfoProtocol {
+		var info peers.Inbound
+		if info.Read(in, 1<<24) != nil {
 			return
 		}
-		if _, err := to.Write(info.bytes); err != nil {
+		if _, err := to.Write(info.Bytes); err != nil {
 			return
 		}
 	}
 	out := &sync.Mutex{}
-	var a inboundMessage
-	for a.read(in, 1<<24) == nil {
-		frame := bytes.Clone(a.bytes)
-		for _, delay := range n.delays(int(h.identity.Self.ID), receiver) {
+	var a peers.Inbound
+	for a.Read(in, 1<<24) == nil {
+		frame := bytes.Clone(a.Bytes)
+		for _, delay := range n.delays(int(h.Identity.Self.ID), receiver) {
 			write := func() {
 				out.Lock()
 				defer out.Unlock()

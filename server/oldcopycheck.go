@@ -7,6 +7,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // awaitOldCopyCheck does what a server may do before it takes part.
@@ -24,16 +25,16 @@ func (s *Server) comparePeerRecord(ctx context.Context, peer raft.ID, remembered
 	})
 }
 
-// checkPeerRecord is called by a link with what its peer remembers of this server's directory. It returns the peerInfo
+// checkPeerRecord is called by a link with what its peer remembers of this server's directory. It returns the peers.Info
 // to send to the peer, or an error if nothing may be sent.
-func (s *Server) checkPeerRecord(ctx context.Context, peer raft.ID, reply *handshakeReply) (own peerInfo, err error) {
-	if reply.linkedProcess != 0 && reply.linkedProcess != s.loop.acceptor.cloneDetector.process {
+func (s *Server) checkPeerRecord(ctx context.Context, peer raft.ID, reply *peers.HandshakeReply) (own peers.Info, err error) {
+	if reply.LinkedProcess != 0 && reply.LinkedProcess != s.loop.acceptor.CloneDetector.Process {
 		// The link may lead to a machine that has died unnoticed, and outlast this server's wait for its peers.
-		return own, cmp.Or(s.comparePeerRecord(ctx, peer, reply.remembered), errAlreadyRunning)
+		return own, cmp.Or(s.comparePeerRecord(ctx, peer, reply.Remembered), errAlreadyRunning)
 	}
 	var oldCopy error
 	err = s.inLoop(ctx, func(m *mainLoop) {
-		oldCopy = m.checkNotOldCopy(oldcopy.Answer{From: peer, Remembered: reply.remembered})
+		oldCopy = m.checkNotOldCopy(oldcopy.Answer{From: peer, Remembered: reply.Remembered})
 		own = m.transport.ownPeerInfo()
 	})
 	return own, errors.Join(err, oldCopy)
@@ -60,3 +61,6 @@ func (m *mainLoop) updateHistory() {
 		})
 	}
 }
+
+// errAlreadyRunning: the peer has a link to another process with this server's ID.
+var errAlreadyRunning = errors.New("refused: this server runs already, and this one was started from a copy of its data directory: stop this one")

@@ -12,10 +12,12 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 func TestARestartedServerAppliesItsLogAndDialsWhileItWaitsForPeers(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("abc").hardState(1, 2).startStepped(func(s *steppedServer) {
 			s.settings.Peers = map[raft.ID]string{2: "two"}
 		})
@@ -35,9 +37,9 @@ func TestARestartedServerAppliesItsLogAndDialsWhileItWaitsForPeers(t *testing.T)
 }
 
 func TestARestartedServerTakesPartOnceAllPeersHaveConfirmedIt(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("abc").hardState(1, 2).startStepped()
-		generation, process := generationOf(s.server), s.acceptor.cloneDetector.process
+		generation, process := generationOf(s.server), s.acceptor.CloneDetector.Process
 		s.resume()
 		for i, step := range []struct {
 			peer    raft.ID
@@ -45,10 +47,10 @@ func TestARestartedServerTakesPartOnceAllPeersHaveConfirmedIt(t *testing.T) {
 			err     error
 			pending bool
 		}{{2, 0, nil, true}, {3, process + 2, errAlreadyRunning, true}, {9, 0, nil, true}, {3, process, nil, false}} {
-			reply := &handshakeReply{linkedProcess: step.linked, remembered: oldcopy.PeerRecord{Generation: generation, Term: 1, Index: 3}}
+			reply := &peers.HandshakeReply{LinkedProcess: step.linked, Remembered: oldcopy.PeerRecord{Generation: generation, Term: 1, Index: 3}}
 			own, err := s.server.checkPeerRecord(t.Context(), step.peer, reply)
 			synctest.Wait()
-			if !errors.Is(err, step.err) || err == nil && own != (peerInfo{Report: oldcopy.Report{Generation: generation, Index: 2}}) || !s.history.Admitted() != step.pending {
+			if !errors.Is(err, step.err) || err == nil && own != (peers.Info{Report: oldcopy.Report{Generation: generation, Index: 2}}) || !s.history.Admitted() != step.pending {
 				t.Errorf("step %d: %+v, %v; it waits: %t", i, own, err, !s.history.Admitted())
 			}
 		}
@@ -64,11 +66,11 @@ func TestAnOldCopyEndsWithWhatThePeerRemembersAndNeverStartsAgain(t *testing.T) 
 		"term 2, and this directory knows terms up to 1":       {Term: 2, Index: 3},
 		"a later state of it":                                  {Term: 1, Index: 3, Generation: oldcopy.Generation{BootID: 2, Count: 9}},
 	} {
-		runInVirtualTime(t, func(t *testing.T) {
+		fixtures.RunInVirtualTime(t, func(t *testing.T) {
 			b := buildStore(t, membersOf("vv")).letters("abc")
 			s := b.startStepped()
 			s.resume()
-			_, refused := s.server.checkPeerRecord(t.Context(), 2, &handshakeReply{remembered: remembered})
+			_, refused := s.server.checkPeerRecord(t.Context(), 2, &peers.HandshakeReply{Remembered: remembered})
 			s.stop()
 			s.checkNotOldCopy(oldcopy.Answer{From: 3, Remembered: remembered}) // the first reason stays
 			config := *s.config
@@ -90,10 +92,10 @@ func TestAnOldCopyEndsWithWhatThePeerRemembersAndNeverStartsAgain(t *testing.T) 
 }
 
 func TestAnOldCopyEndsAlthoughThePeerIsStillLinkedToTheMachineThatDied(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).letters("abc").startStepped()
 		s.resume()
-		reply := &handshakeReply{linkedProcess: s.acceptor.cloneDetector.process + 2, remembered: oldcopy.PeerRecord{Term: 1, Index: 4}}
+		reply := &peers.HandshakeReply{LinkedProcess: s.acceptor.CloneDetector.Process + 2, Remembered: oldcopy.PeerRecord{Term: 1, Index: 4}}
 		_, refused := s.server.checkPeerRecord(t.Context(), 2, reply)
 		if s.stop(); refused == nil || !errors.Is(s.server.Wait(), ErrOldCopy) {
 			t.Errorf("the link ends with %v, and the server with %v", refused, s.server.Wait())
@@ -132,8 +134,8 @@ func answerWithRecord(id raft.ID, record oldcopy.PeerRecord, sentMore chan<- boo
 		near, far := net.Pipe()
 		go func() {
 			defer far.Close()
-			readHandshake(far)
-			writeHandshakeReply(far, id, newestProtocol, strings.Repeat("\x00", timeoutsBytes)+encodePeerRecord(&record))
+			peers.ReadHandshake(far)
+			peers.WriteHandshakeReply(far, id, peers.NewestProtocol, strings.Repeat("\x00", peers.TimeoutsBytes)+peers.EncodePeerRecord(&record))
 			_, err := far.Read(make([]byte, 1))
 			sentMore <- err == nil
 		}()
@@ -155,13 +157,13 @@ func TestAPeerThatIsNoMemberInTheLogIsAskedWhatItRemembers(t *testing.T) {
 		"a replacement":             {peer: raft.Member{ID: 2, Incarnation: 2}, address: "there", want: []bool{false}},
 		"one that remembers better": {peer: raft.Member{ID: 2, Incarnation: 2}, address: "there", index: 1, want: []bool{false}, err: ErrOldCopy},
 	} {
-		runInVirtualTime(t, func(t *testing.T) {
+		fixtures.RunInVirtualTime(t, func(t *testing.T) {
 			sentMore := make(chan bool, 9)
 			s := buildStore(t, membersOf("vvv")).startStepped(func(s *steppedServer) {
 				s.settings.Peers = map[raft.ID]string{9: c.address}
 				s.settings.host.dial = answerWithRecord(c.peer.ID, oldcopy.PeerRecord{Index: c.index}, sentMore)
 			})
-			s.transport.dialBack(&handshake{identity: raft.Identity{Self: c.peer}, addresses: addresses{peer: c.address}})
+			s.transport.dialBack(&peers.Handshake{Identity: raft.Identity{Self: c.peer}, Addresses: peers.Addresses{Peer: c.address}})
 			s.resume()
 			synctest.Wait()
 			var got []bool
@@ -176,7 +178,7 @@ func TestAPeerThatIsNoMemberInTheLogIsAskedWhatItRemembers(t *testing.T) {
 }
 
 func TestALeaderRemembersTheCommittedEntriesThatPeersHaveAcknowledged(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		members := membersOf("vvvl") // the learner has not connected
 		s := buildStore(t, members).letters("abcde").hardState(1, 3).startStepped()
 		s.electByTimeout()
@@ -198,7 +200,7 @@ func TestALeaderRemembersAnAcknowledgementThatArrivesTogetherWithALaterTerm(t *t
 		n := s.driver.Node()
 		s.hear(3, raft.Message{Kind: raft.Heartbeat, Term: n.Term() + 1}, raft.Payload{})
 		s.updateHistory()
-		s.equal("the peer's entry", s.history.RecordOf(firstIncarnation(2)).Index, n.Last())
+		s.Equal("the peer's entry", s.history.RecordOf(firstIncarnation(2)).Index, n.Last())
 	})
 }
 
@@ -208,7 +210,7 @@ func TestALeaderRemembersNothingThatARemovedLearnerAcknowledges(t *testing.T) {
 		s.commitAll()
 		change := func(to *raft.Configuration) {
 			_, refusal := s.driver.Change(to)
-			s.equal("the change", refusal.Code, raft.OK)
+			s.Equal("the change", refusal.Code, raft.OK)
 			s.completeWrites()
 		}
 		change(membersOf("vvvl"))
@@ -218,12 +220,12 @@ func TestALeaderRemembersNothingThatARemovedLearnerAcknowledges(t *testing.T) {
 		s.hear(4, raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()}, raft.Payload{})
 		s.commitAll()
 		s.updateHistory()
-		s.equal("the learner's entry", s.history.RecordOf(learner.identity.Self).Index, raft.Index(0))
+		s.Equal("the learner's entry", s.history.RecordOf(learner.Identity.Self).Index, raft.Index(0))
 	})
 }
 
 func TestBootstrapOverARefusedHistoryLeavesTheServerEmpty(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := newSteppedServer(t, Config{Directory: t.TempDir(), Advertise: "peer-1"})
 		s.launch()
 		mustSucceed(t, s.directory.Write(datadir.History, []byte(`{"cluster":7,"id":1,"incarnation":1,"refused":"why"}`)))

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
 
 func TestAPeerIsFullUntilBothKindsOfRepliesSayOtherwise(t *testing.T) {
@@ -38,7 +39,7 @@ type peerSpace struct{ full, silent time.Duration }
 
 // expectBlocked expects whether servers 2 and 3 block a server that has had its role for a time.
 func (s *steppedServer) expectBlocked(want bool, since time.Duration, peers ...peerSpace) {
-	s.t.Helper()
+	s.T.Helper()
 	s.leaders.lastRoleAt, s.fullLog.peers = s.now.Add(-since), fullPeers{}
 	for i, peer := range peers {
 		id := raft.ID(2 + i)
@@ -47,12 +48,12 @@ func (s *steppedServer) expectBlocked(want bool, since time.Duration, peers ...p
 		}
 	}
 	if s.fullLog.blockedByFullPeers() != want {
-		s.t.Errorf("after %v with %+v: blocked: %t", since, peers, !want)
+		s.T.Errorf("after %v with %+v: blocked: %t", since, peers, !want)
 	}
 }
 
 func TestALeaderIsBlockedIfItHearsAQuorumAndNoQuorumHasSpace(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		const long = 5 * steppedTimeout
 		healthy, full := peerSpace{}, peerSpace{full: steppedTimeout}
 		s := buildStore(t, membersOf("vvv")).letters("abcd").hardState(1, 4).startStepped()

@@ -11,10 +11,11 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
 
 func TestCloseDoesNotWaitForAHandshake(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		config := &Config{
 			Directory: t.TempDir(), Listener: &pipeListener{closed: make(chan struct{})}, Peers: map[raft.ID]string{2: "2"}, ElectionTimeout: time.Minute,
 		}
@@ -38,39 +39,6 @@ func TestCloseDoesNotWaitForAHandshake(t *testing.T) {
 		}
 		if took := time.Since(begun); took >= time.Second {
 			t.Errorf("it took %v", took)
-		}
-	})
-}
-
-func TestAPeerThatClosesEachConnectionIsDialledLessOften(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
-		config, calls := &Config{Directory: "none"}, 0
-		config.host.dial = func(context.Context, string) (net.Conn, error) {
-			calls++
-			near, far := net.Pipe()
-			go func() {
-				_, _ = readHandshake(far)
-				_ = writeHandshakeReply(far, 2, oldestProtocol, "")
-				_ = far.Close() // as if it could not take what it is sent
-			}()
-			return near, nil
-		}
-		if err := config.setDefaultsAndCheck(); err != nil {
-			t.Fatal(err)
-		}
-		h := handshake{identity: raft.Identity{Self: raft.Member{ID: 1}}}
-		l := newLink(2, config, &h, "2")
-		l.checkPeerRecord = func(context.Context, raft.ID, *handshakeReply) (peerInfo, error) { return peerInfo{}, nil }
-		l.reportProcess = func(raft.ID, uint64) {}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		go l.run(ctx)
-		for ctx.Err() == nil {
-			l.signal() // there is always something to send
-			time.Sleep(time.Millisecond)
-		}
-		if most := int(time.Minute / config.ElectionTimeout); calls > most+10 {
-			t.Errorf("it was called %d times within a minute", calls)
 		}
 	})
 }

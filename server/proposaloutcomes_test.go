@@ -14,7 +14,7 @@ const outcomeUnknown = "it may or may not have happened: the leader has changed"
 
 // leadUntilDeposed has the server lead, propose commands, and lose leadership to a server that has its earlier entries.
 func (s *scriptedServer) leadUntilDeposed(commands ...string) (proposed []*startedCall) {
-	s.t.Helper()
+	s.T.Helper()
 	s.lead("vvv")
 	s.last = raft.Entry{Index: s.currentMetrics().Last, Term: s.term}
 	for _, command := range commands {
@@ -33,7 +33,7 @@ func TestTheNextLeadersEntriesDecideTheOutcomeOfCommands(t *testing.T) {
 		commands[1].is("refused: another entry was committed in its place")
 		commands[2].is("pending")
 		f := s.currentMetrics()
-		s.equal("committed, superseded, refused, waiting", []any{f.Committed, f.Superseded, f.Refused, f.WaitingCommands}, []any{1, 1, 0, 1})
+		s.Equal("committed, superseded, refused, waiting", []any{f.Committed, f.Superseded, f.Refused, f.WaitingCommands}, []any{1, 1, 0, 1})
 	})
 }
 
@@ -51,11 +51,11 @@ func TestOnlyItsOwnEntryCommitsACommand(t *testing.T) {
 func TestACommandIsInDoubtAnElectionTimeoutAfterItsLeaderWasDeposed(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		command := s.leadUntilDeposed("a")[0]
-		s.sleep(scriptedTimeout / 4)
+		s.Sleep(scriptedTimeout / 4)
 		s.heartbeat(0)
 		command.becomes(outcomeUnknown, scriptedTimeout*3/4)
 		f := s.currentMetrics()
-		s.equal("unknown, refused, waiting", []any{f.Unknown, f.Refused, f.WaitingCommands}, []any{1, 0, 0})
+		s.Equal("unknown, refused, waiting", []any{f.Unknown, f.Refused, f.WaitingCommands}, []any{1, 0, 0})
 	})
 }
 
@@ -86,7 +86,7 @@ func TestASnapshotLeavesTheCommandsThatItCoversInDoubt(t *testing.T) {
 		s.sendSnapshot(s.last.Index + 1)
 		commands[0].is("it may or may not have happened: a snapshot has taken the entry's place")
 		commands[1].is("pending")
-		s.equal("waiting", s.currentMetrics().WaitingCommands, 1)
+		s.Equal("waiting", s.currentMetrics().WaitingCommands, 1)
 	})
 }
 
@@ -96,21 +96,21 @@ func TestCommandsAreAnsweredWhileAMajorityHasNoSpace(t *testing.T) {
 		command := s.propose("a")
 		for range 1 + scriptedTimeout/scriptedHeartbeat {
 			command.is("pending")
-			s.sleep(scriptedHeartbeat)
+			s.Sleep(scriptedHeartbeat)
 			s.answerHeartbeats(true, 2, 3)
 		}
 		command.is("it may or may not have happened: the log is full: a majority of the servers has no space for it")
 		s.disk.hold()
-		s.must(s.Compact(s.t.Context())) // it frees no space there
+		s.must(s.Compact(s.T.Context())) // it frees no space there
 		s.propose("b").is("refused: the log is full")
-		s.equal("waiting", s.currentMetrics().WaitingCommands, 0)
+		s.Equal("waiting", s.currentMetrics().WaitingCommands, 0)
 	})
 }
 
 func TestAFullLogIsRefusedWithTheReasonWhyTheStateIsNotSaved(t *testing.T) {
 	withScriptedServer(t, func(c *Config) { c.Storage.Entries = reservedEntries + 5 }, func(s *scriptedServer) {
 		s.lead("vvv") // with five entries
-		s.must(s.inLoop(s.t.Context(), func(m *mainLoop) { m.state.program = unsavedMachine{new(register.Machine)} }))
+		s.must(s.inLoop(s.T.Context(), func(m *mainLoop) { m.state.program = unsavedMachine{new(register.Machine)} }))
 		s.propose("a").is("refused: the log is full")
 		s.propose("b").is(fmt.Sprintf("refused: the log is full: the state machine has not saved its state: statemachine: SnapshotBytes says %d, and Save wrote 0", new(register.Machine).SnapshotBytes()))
 	})

@@ -34,15 +34,15 @@ func TestReadsThatArriveTogetherAreServedEachInItsMode(t *testing.T) {
 		for i, want := range []string{"pending", "ok", outcomeRedirected, "refused: " + errReadMode.Error(), "pending"} {
 			reads[i].is(want)
 		}
-		s.equal("waiting", s.currentMetrics().WaitingReads, 2)
-		s.sleep(time.Second)
+		s.Equal("waiting", s.currentMetrics().WaitingReads, 2)
+		s.Sleep(time.Second)
 		s.confirmRead(0)
 		reads[0].is("ok")
 		reads[4].is("pending")
 		s.confirmRead(0)
 		reads[4].is("ok")
 		times := &s.currentMetrics().ReadTimes
-		s.equal("times", []any{countOf(&times[raft.Linearizable]), times[raft.Linearizable].Sum, countOf(&times[raft.Stale])}, []any{2, 2 * time.Second, 1})
+		s.Equal("times", []any{countOf(&times[raft.Linearizable]), times[raft.Linearizable].Sum, countOf(&times[raft.Stale])}, []any{2, 2 * time.Second, 1})
 	})
 }
 
@@ -59,7 +59,7 @@ func TestARefusalNamesTheLeaderAndItsAddress(t *testing.T) {
 		want := &Error{Code: raft.NotLeader, Leader: 2, LeaderAddress: "client-2"}
 		for _, r := range []*startedCall{s.read(raft.Lease), s.propose("a")} {
 			if got, is := errors.AsType[*Error](r.err); !is || *got != *want {
-				s.t.Errorf("got %#v", r.err)
+				s.T.Errorf("got %#v", r.err)
 			}
 		}
 	})
@@ -75,7 +75,7 @@ func TestAReadWithinATimeIsServedAloneWhileTheStateIsFresh(t *testing.T) {
 		s.confirmRead(1)
 		s.heartbeat(1)
 		s.readWithin(0).is("pending")
-		s.sleep(time.Second)
+		s.Sleep(time.Second)
 		s.readWithin(time.Second).is("ok")
 		s.readWithin(time.Second - 1).is("pending")
 	})
@@ -94,7 +94,7 @@ func TestAReadWithinATimeAsksTheLeaderAfterTheMachineWasSuspended(t *testing.T) 
 		s.follow("vvv")
 		s.readWithin(time.Second).is("pending")
 		s.confirmRead(0)
-		s.sleep(time.Millisecond)
+		s.Sleep(time.Millisecond)
 		suspended.Store(int64(lagJitter))
 		s.readWithin(time.Second).is("ok")
 		suspended.Store(int64(time.Hour))
@@ -117,10 +117,10 @@ func TestAReadFailsWhenTheLeaderChanges(t *testing.T) {
 func TestALearnerGivesUpItsLeaderAfterTwoElectionTimeouts(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lvv")
-		s.sleep(endMarkerAfter)
+		s.Sleep(endMarkerAfter)
 		s.heartbeat(0)
 		s.read(raft.Linearizable).becomes(outcomeLeaderLost, 2*scriptedTimeout)
-		s.equal("the leader", s.currentMetrics().Leader, raft.Member{})
+		s.Equal("the leader", s.currentMetrics().Leader, raft.Member{})
 		s.read(raft.Stale).is("ok")
 	})
 }
@@ -128,16 +128,16 @@ func TestALearnerGivesUpItsLeaderAfterTwoElectionTimeouts(t *testing.T) {
 func TestAReadIsRedirectedIfItsEntriesDoNotArriveInTime(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lvv")
-		s.sleep(endMarkerAfter)
+		s.Sleep(endMarkerAfter)
 		read := s.read(raft.Linearizable)
 		s.confirmRead(1)
 		read.becomes(outcomeRedirected, scriptedTimeout)
-		s.equal("waiting", s.currentMetrics().WaitingReads, 0)
+		s.Equal("waiting", s.currentMetrics().WaitingReads, 0)
 
 		s.appendEntries(commandEntry("a"))
 		read = s.read(raft.Linearizable)
 		s.confirmRead(1)
-		s.sleep(scriptedTimeout)
+		s.Sleep(scriptedTimeout)
 		s.heartbeat(0)
 		read.is("pending") // only the commit index is missing
 		s.heartbeat(1)
@@ -165,7 +165,7 @@ func TestAnAnsweredReadIsNotKeptInMemory(t *testing.T) {
 		}()
 		synctest.Wait()
 		runtime.GC()
-		s.equal("it is kept", held.Value() != nil, false)
+		s.Equal("it is kept", held.Value() != nil, false)
 	})
 }
 
@@ -177,6 +177,6 @@ func TestACallWithANegativeStalenessIsNotServedAtAnyAge(t *testing.T) {
 			s.handle(&e)
 		}
 		s.processPending()
-		s.equal("refused", call.Err != nil, true)
+		s.Equal("refused", call.Err != nil, true)
 	})
 }

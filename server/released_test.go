@@ -26,7 +26,7 @@ func TestAReleasedFounderKnowsWhereTheOthersAre(t *testing.T) {
 	config := releasedDirectory(t, "0.7.0/founder")
 	founders.open(directoryAt(config.Directory), config)
 	for id, want := range map[raft.ID]string{6: "127.0.0.1:2936", 7: "127.0.0.1:2937"} {
-		if got := founders.addressesOf(id).peer; got != want {
+		if got := founders.addressesOf(id).Peer; got != want {
 			t.Errorf("server %d: got %q, want %q", id, got, want)
 		}
 	}

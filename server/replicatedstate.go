@@ -9,6 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -19,11 +20,7 @@ const (
 	clusterVersionCommand = 3 // cluster version (4 bytes)
 
 	commandHeaderBytes = 1 // in front of a program's command
-	maxAddressBytes    = 1 << 10
 )
-
-// addresses are where peers and clients find a member.
-type addresses struct{ peer, client string }
 
 // A replicatedState is the state machine that the log drives: the program's own, and around it the cluster's metadata,
 // which are the addresses of members and the cluster version.
@@ -31,39 +28,39 @@ type replicatedState struct {
 	program        statemachine.Machine
 	framed         bool // program is package service's: see [protocol.Framed]
 	applied        raft.Index
-	addresses      map[raft.ID]addresses
+	addresses      map[raft.ID]peers.Addresses
 	clusterVersion uint32
 	hasDigest      bool // digestClusterVersion is in force
 	digest         divergence.Digest
-	firstDigest    uint64                               // the program's, before any command
-	onAddress      func(raft.Index, raft.ID, addresses) // called before an address changes; or nil
+	firstDigest    uint64                                     // the program's, before any command
+	onAddress      func(raft.Index, raft.ID, peers.Addresses) // called before an address changes; or nil
 }
 
 func newReplicatedState(program statemachine.Machine) *replicatedState {
-	r := &replicatedState{program: program, framed: protocol.IsFramed(program), addresses: map[raft.ID]addresses{}, clusterVersion: 1}
+	r := &replicatedState{program: program, framed: protocol.IsFramed(program), addresses: map[raft.ID]peers.Addresses{}, clusterVersion: 1}
 	r.firstDigest = r.stateDigest()
 	return r
 }
 
 // encodeAddressCommand returns the command that sets a member's addresses.
-func encodeAddressCommand(id raft.ID, a addresses) []byte {
+func encodeAddressCommand(id raft.ID, a peers.Addresses) []byte {
 	command := binary.LittleEndian.AppendUint32([]byte{addressCommand}, uint32(id))
-	command = binary.LittleEndian.AppendUint16(command, uint16(len(a.peer)))
-	return append(append(command, a.peer...), a.client...)
+	command = binary.LittleEndian.AppendUint16(command, uint16(len(a.Peer)))
+	return append(append(command, a.Peer...), a.Client...)
 }
 
 // decodeAddressCommand returns false if the command is another one.
-func decodeAddressCommand(command []byte) (id raft.ID, a addresses, valid bool) {
+func decodeAddressCommand(command []byte) (id raft.ID, a peers.Addresses, valid bool) {
 	const head = 7
-	if len(command) < head || len(command) > head+2*maxAddressBytes || command[0] != addressCommand {
-		return 0, addresses{}, false
+	if len(command) < head || len(command) > head+2*peers.MaxAddressBytes || command[0] != addressCommand {
+		return 0, peers.Addresses{}, false
 	}
 	id, rest := raft.ID(binary.LittleEndian.Uint32(command[1:])), command[head:]
 	length := int(binary.LittleEndian.Uint16(command[5:]))
 	if length > len(rest) {
-		return 0, addresses{}, false
+		return 0, peers.Addresses{}, false
 	}
-	return id, addresses{string(rest[:length]), string(rest[length:])}, true
+	return id, peers.Addresses{Peer: string(rest[:length]), Client: string(rest[length:])}, true
 }
 
 // encodeClusterVersionCommand returns the command that raises the cluster version.
@@ -126,7 +123,7 @@ func (r *replicatedState) execute(index raft.Index, command []byte) []byte {
 }
 
 // reportAddress calls onAddress if the entry at the index changes a member's addresses.
-func (r *replicatedState) reportAddress(index raft.Index, id raft.ID, a addresses) {
+func (r *replicatedState) reportAddress(index raft.Index, id raft.ID, a peers.Addresses) {
 	if r.onAddress != nil && r.addresses[id] != a {
 		r.onAddress(index, id, a)
 	}
@@ -161,9 +158,9 @@ func (r *replicatedState) freeze() (uint64, func(io.Writer) error) {
 	for _, id := range slices.Sorted(maps.Keys(r.addresses)) {
 		p := r.addresses[id]
 		head = binary.LittleEndian.AppendUint32(head, uint32(id))
-		head = binary.LittleEndian.AppendUint16(head, uint16(len(p.peer)))
-		head = binary.LittleEndian.AppendUint16(head, uint16(len(p.client)))
-		head = append(append(head, p.peer...), p.client...)
+		head = binary.LittleEndian.AppendUint16(head, uint16(len(p.Peer)))
+		head = binary.LittleEndian.AppendUint16(head, uint16(len(p.Client)))
+		head = append(append(head, p.Peer...), p.Client...)
 	}
 	program := statemachine.Freeze(r.program)
 	body := uint64(len(head) + program.SnapshotBytes())
@@ -210,18 +207,18 @@ func (r *replicatedState) loadMetadata(from io.Reader) error {
 	if _, err := io.ReadFull(from, counts[:]); err != nil {
 		return err
 	}
-	r.clusterVersion, r.addresses = binary.LittleEndian.Uint32(counts[:]), map[raft.ID]addresses{}
+	r.clusterVersion, r.addresses = binary.LittleEndian.Uint32(counts[:]), map[raft.ID]peers.Addresses{}
 	for range binary.LittleEndian.Uint32(counts[4:]) {
 		var one [8]byte
 		if _, err := io.ReadFull(from, one[:]); err != nil {
 			return err
 		}
-		peers, clients := int(binary.LittleEndian.Uint16(one[4:])), int(binary.LittleEndian.Uint16(one[6:]))
-		text := make([]byte, peers+clients)
+		peerBytes, clientBytes := int(binary.LittleEndian.Uint16(one[4:])), int(binary.LittleEndian.Uint16(one[6:]))
+		text := make([]byte, peerBytes+clientBytes)
 		if _, err := io.ReadFull(from, text); err != nil {
 			return err
 		}
-		r.addresses[raft.ID(binary.LittleEndian.Uint32(one[:]))] = addresses{string(text[:peers]), string(text[peers:])}
+		r.addresses[raft.ID(binary.LittleEndian.Uint32(one[:]))] = peers.Addresses{Peer: string(text[:peerBytes]), Client: string(text[peerBytes:])}
 	}
 	return nil
 }

@@ -11,19 +11,20 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
 func TestOnlyWellFormedAddressCommandsAreDecoded(t *testing.T) {
-	longest := strings.Repeat("x", maxAddressBytes)
-	for _, a := range []addresses{{}, {"peer", ""}, {"peer", "client"}, {longest, longest}} {
+	longest := strings.Repeat("x", peers.MaxAddressBytes)
+	for _, a := range []peers.Addresses{{}, {Peer: "peer", Client: ""}, {Peer: "peer", Client: "client"}, {Peer: longest, Client: longest}} {
 		if id, decoded, valid := decodeAddressCommand(encodeAddressCommand(3, a)); id != 3 || decoded != a || !valid {
 			t.Errorf("%.20q is decoded as %.20q of server %d: %t", a, decoded, id, valid)
 		}
 	}
-	command := encodeAddressCommand(3, addresses{"peer", ""})
+	command := encodeAddressCommand(3, peers.Addresses{Peer: "peer", Client: ""})
 	for _, bad := range [][]byte{
-		nil, command[:6], command[:len(command)-1], encodedCommand(string(command[1:])), encodeAddressCommand(3, addresses{longest, longest + "x"}),
+		nil, command[:6], command[:len(command)-1], encodedCommand(string(command[1:])), encodeAddressCommand(3, peers.Addresses{Peer: longest, Client: longest + "x"}),
 	} {
 		if _, a, valid := decodeAddressCommand(bad); valid {
 			t.Errorf("%.20x is decoded as %.20q", bad, a)
@@ -76,7 +77,7 @@ func TestTheClusterVersionOnlyRisesAndDigestsBeginWhenItReachesTheirs(t *testing
 func stateWithAddresses(version uint32) *replicatedState {
 	r := newReplicatedState(new(letterMachine))
 	for _, command := range [][]byte{
-		encodeClusterVersionCommand(version), encodeAddressCommand(2, addresses{"p2", "c2"}), encodeAddressCommand(3, addresses{"p3", "c3"}), encodedCommand("a"),
+		encodeClusterVersionCommand(version), encodeAddressCommand(2, peers.Addresses{Peer: "p2", Client: "c2"}), encodeAddressCommand(3, peers.Addresses{Peer: "p3", Client: "c3"}), encodedCommand("a"),
 	} {
 		r.apply(&raft.Entry{Data: command})
 	}
@@ -86,11 +87,11 @@ func stateWithAddresses(version uint32) *replicatedState {
 func TestEntriesAndSnapshotsReportOnlyAddressesThatChange(t *testing.T) {
 	r := newReplicatedState(new(letterMachine))
 	var reported []string
-	r.onAddress = func(index raft.Index, id raft.ID, a addresses) {
+	r.onAddress = func(index raft.Index, id raft.ID, a peers.Addresses) {
 		reported = append(reported, fmt.Sprint(int64(index), id, a))
 	}
 	for index := range raft.Index(2) {
-		r.apply(&raft.Entry{Index: index + 1, Data: encodeAddressCommand(2, addresses{"p2", "c2"})})
+		r.apply(&raft.Entry{Index: index + 1, Data: encodeAddressCommand(2, peers.Addresses{Peer: "p2", Client: "c2"})})
 	}
 	r.load(bytes.NewReader(snapshotOf(stateWithAddresses(1))))
 	if want := []string{"1 2 {p2 c2}", "-1 3 {p3 c3}"}; !slices.Equal(reported, want) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 func TestAReadAtALearnerFailsWhenTheLeaderIsLost(t *testing.T) {
@@ -184,17 +185,17 @@ func TestARequestThatIsCancelledInTimeHasNoEffect(t *testing.T) {
 			for _, r := range []*startedCall{
 				s.propose("a"),
 				s.begin(func(ctx context.Context) error { return s.Transfer(ctx, firstIncarnation(2)) }),
-				s.begin(func(ctx context.Context) error { return s.Read(ctx, raft.Stale, func() { s.t.Error("it was served") }) }),
+				s.begin(func(ctx context.Context) error { return s.Read(ctx, raft.Stale, func() { s.T.Error("it was served") }) }),
 			} {
 				r.cancel()
 				r.is(outcomeCancelled)
 			}
 		})
 		f := s.currentMetrics()
-		s.equal("last, abandoned, waiting", []any{f.Last, f.Abandoned, f.WaitingCommands}, []any{last, 1, 0})
-		s.equal("transfers", len(s.sentTo(2, raft.TimeoutNow)), 0)
+		s.Equal("last, abandoned, waiting", []any{f.Last, f.Abandoned, f.WaitingCommands}, []any{last, 1, 0})
+		s.Equal("transfers", len(s.sentTo(2, raft.TimeoutNow)), 0)
 		s.must(s.stop())
-		s.equal("proposals in the journal", s.recorded(raft.Propose), last-1) // all but the no-op
+		s.Equal("proposals in the journal", s.recorded(raft.Propose), last-1) // all but the no-op
 	})
 }
 
@@ -204,7 +205,7 @@ func TestTheErrorThatHasEndedAContextIsNotTheOutcomeOfTheCommand(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(context.Background())
 		time.AfterFunc(time.Millisecond, func() { cancel(&Error{Err: ErrSuperseded}) })
 		_, err := s.Propose(ctx, []byte("a"))
-		s.equal("superseded, cancelled", []bool{errors.Is(err, ErrSuperseded), errors.Is(err, context.Canceled)}, []bool{false, true})
+		s.Equal("superseded, cancelled", []bool{errors.Is(err, ErrSuperseded), errors.Is(err, context.Canceled)}, []bool{false, true})
 	})
 }
 
@@ -247,7 +248,7 @@ func TestARequestIsRefusedWhileTooManyWait(t *testing.T) {
 			s.events.drain(nil, maxWaitingRequests) // as if so many had no answer
 			s.propose("a").is("refused: too many requests are waiting")
 		})
-		s.equal("refused", s.currentMetrics().RefusedRequests, 1)
+		s.Equal("refused", s.currentMetrics().RefusedRequests, 1)
 	})
 }
 
@@ -259,9 +260,9 @@ func TestACommandThatTakesLongerThanAnElectionTimeoutIsLogged(t *testing.T) {
 			s.propose("b")
 			s.leadFor(scriptedTimeout+time.Duration(slow), 2)
 			s.acknowledge(2)
-			s.expectCount(slow, `WARN msg="a command was slow"`) // one a second
+			s.ExpectCount(slow, `WARN msg="a command was slow"`) // one a second
 		}
-		s.expectCount(1, `took=2.000000001s bytes=2`)
+		s.ExpectCount(1, `took=2.000000001s bytes=2`)
 	})
 }
 
@@ -274,15 +275,15 @@ func TestTheSpansOfACommandFollowEachOther(t *testing.T) {
 		s.disk.hold()
 		s.machine.delay = 4 * time.Millisecond
 		command := s.propose("traced")
-		s.sleep(time.Millisecond)
+		s.Sleep(time.Millisecond)
 		s.disk.release()
-		s.sleep(2 * time.Millisecond)
+		s.Sleep(2 * time.Millisecond)
 		s.acknowledge(2)
 		command.becomes("ok", s.machine.delay)
-		s.equal("spans", describeSpans(s.spans, start), []string{"append 0s-0s", "fsync 0s-1ms", "quorum 0s-3ms", "apply 3ms-7ms", "reply 7ms-7ms"})
+		s.Equal("spans", describeSpans(s.spans, start), []string{"append 0s-0s", "fsync 0s-1ms", "quorum 0s-3ms", "apply 3ms-7ms", "reply 7ms-7ms"})
 		f := s.currentMetrics()
-		s.equal("the exemplar", f.Followed, Exemplar{sampledTrace, 3 * time.Millisecond, start.Add(3 * time.Millisecond)})
-		s.equal("committed, and the times", []any{f.Committed, countOf(&f.CommitTimes), f.CommitTimes.Sum, f.ApplyTimes.Sum},
+		s.Equal("the exemplar", f.Followed, Exemplar{sampledTrace, 3 * time.Millisecond, start.Add(3 * time.Millisecond)})
+		s.Equal("committed, and the times", []any{f.Committed, countOf(&f.CommitTimes), f.CommitTimes.Sum, f.ApplyTimes.Sum},
 			[]any{2, 2, 3 * time.Millisecond, 4 * time.Millisecond})
 	})
 }
@@ -292,17 +293,17 @@ func TestARefusedCommandHasNoSpans(t *testing.T) {
 		s.follow("vvv")
 		s.propose("traced").is(outcomeRedirected)
 		s.commitEntries(commandEntry("at its index"))
-		s.equal("spans and refusals", []any{len(s.spans), s.currentMetrics().Refused}, []any{0, 1})
+		s.Equal("spans and refusals", []any{len(s.spans), s.currentMetrics().Refused}, []any{0, 1})
 	})
 }
 
 func TestAFollowerTracesTheCommandsThatItsLeaderNames(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		frame := make([]byte, tracedFrameBytes)
-		(&tracedCommand{trace: sampledTrace, index: 1, term: 1}).encode(frame)
+		frame := make([]byte, peers.TracedFrameBytes)
+		(&peers.TracedEntry{Trace: sampledTrace.ID, Parent: sampledTrace.Parent, Index: 1, Term: 1}).Encode(frame)
 		s.write(2, frame)
 		s.commitEntries(commandEntry("a"))
-		s.equal("spans", describeSpans(s.spans, time.Now()), []string{"append 0s-0s", "fsync 0s-0s", "apply 0s-0s"})
+		s.Equal("spans", describeSpans(s.spans, time.Now()), []string{"append 0s-0s", "fsync 0s-0s", "apply 0s-0s"})
 	})
 }

@@ -63,7 +63,7 @@ func startServer(directory string, earlier bool, config *Config) (*runningServer
 
 // identify makes an empty server an initial member, or a new member if there are no initial members.
 func (s *runningServer) identify(self contract.Member, initial []contract.Member) error {
-	if s.server.loop.acceptor.identity.Load() != nil {
+	if s.server.loop.acceptor.Identity.Load() != nil {
 		return nil
 	}
 	identity := raft.Identity{Cluster: clusterNumber, Self: raftMember(self)}

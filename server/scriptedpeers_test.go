@@ -13,6 +13,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/wire"
 )
 
@@ -20,7 +22,7 @@ import (
 type scriptedPeers struct {
 	// What they answer when they are dialled.
 	down       map[raft.ID]bool
-	timeouts   map[raft.ID]leaseTimeouts // by default the server's own
+	timeouts   map[raft.ID]peers.LeaseTimeouts // by default the server's own
 	remembered oldcopy.PeerRecord
 
 	// What they have got.
@@ -37,7 +39,7 @@ type scriptedPeers struct {
 
 func newScriptedPeers() scriptedPeers {
 	return scriptedPeers{
-		down: map[raft.ID]bool{}, timeouts: map[raft.ID]leaseTimeouts{},
+		down: map[raft.ID]bool{}, timeouts: map[raft.ID]peers.LeaseTimeouts{},
 		connections: map[raft.ID]net.Conn{}, members: map[raft.ID]raft.Member{}, term: 1,
 	}
 }
@@ -49,32 +51,32 @@ func (s *scriptedServer) answerDial(_ context.Context, address string) (net.Conn
 	s.dialled = append(s.dialled, address)
 	var id raft.ID
 	if _, err := fmt.Sscanf(address, "peer-%d", &id); err != nil || s.down[id] {
-		return nil, errRefused
+		return nil, fixtures.ErrRefused
 	}
-	rest := cmp.Or(s.timeouts[id], leaseTimeouts{scriptedTimeout, scriptedHeartbeat}).encode() + encodePeerRecord(&s.remembered)
+	rest := cmp.Or(s.timeouts[id], peers.LeaseTimeouts{ElectionTimeout: scriptedTimeout, Heartbeat: scriptedHeartbeat}).Encode() + peers.EncodePeerRecord(&s.remembered)
 	near, far := net.Pipe()
 	go func() {
 		defer far.Close()
-		in, message := bufio.NewReader(far), new(inboundMessage)
-		if _, err := readHandshake(in); err != nil || writeHandshakeReply(far, id, newestProtocol, rest) != nil {
+		in, message := bufio.NewReader(far), new(peers.Inbound)
+		if _, err := peers.ReadHandshake(in); err != nil || peers.WriteHandshakeReply(far, id, peers.NewestProtocol, rest) != nil {
 			return
 		}
-		for message.read(in, 1<<24) == nil {
+		for message.Read(in, 1<<24) == nil {
 			s.noteFrame(message)
 		}
 	}()
 	return near, nil
 }
 
-func (s *scriptedServer) noteFrame(in *inboundMessage) {
+func (s *scriptedServer) noteFrame(in *peers.Inbound) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	if d := divergence.DecodeFrame(in.bytes); d != nil {
+	if d := divergence.DecodeFrame(in.Bytes); d != nil {
 		s.digests = append(s.digests, *d)
-	} else if info, err := decodePeerInfo(in.bytes); err == nil {
+	} else if info, err := peers.DecodeInfo(in.Bytes); err == nil {
 		s.reported = info.Index
-	} else if in.frame.Decode(in.bytes) == wire.Intact {
-		s.messages = append(s.messages, in.frame.Message)
+	} else if in.Frame.Decode(in.Bytes) == wire.Intact {
+		s.messages = append(s.messages, in.Frame.Message)
 	}
 }
 
@@ -84,50 +86,50 @@ func (s *scriptedServer) sentTo(id raft.ID, kind raft.MessageKind) []raft.Messag
 }
 
 func (s *scriptedServer) lastTo(id raft.ID, kind raft.MessageKind) raft.Message {
-	s.t.Helper()
+	s.T.Helper()
 	all := s.sentTo(id, kind)
 	if len(all) == 0 {
-		s.t.Fatalf("server %d has got no message of kind %v", id, kind)
+		s.T.Fatalf("server %d has got no message of kind %v", id, kind)
 	}
 	return all[len(all)-1]
 }
 
 // connect has a peer dial the server.
-func (s *scriptedServer) connect(id raft.ID) handshakeReply {
-	s.t.Helper()
+func (s *scriptedServer) connect(id raft.ID) peers.HandshakeReply {
+	s.T.Helper()
 	reply, err := s.connectAs(firstIncarnation(id), fmt.Sprint("peer-", id))
 	s.must(err)
 	return reply
 }
 
-func (s *scriptedServer) connectAs(member raft.Member, address string) (handshakeReply, error) {
+func (s *scriptedServer) connectAs(member raft.Member, address string) (peers.HandshakeReply, error) {
 	near, far := net.Pipe()
 	s.listener.(*pipeListener).ends <- far
 	s.connections[member.ID], s.members[member.ID] = near, member
 	h := peerHandshake(member)
-	h.addresses.peer = address
-	s.write(member.ID, h.encode(nil))
-	reply, err := readHandshakeReply(near, 1)
+	h.Addresses.Peer = address
+	s.write(member.ID, h.Encode(nil))
+	reply, err := peers.ReadHandshakeReply(near, 1)
 	if err == nil {
-		s.write(member.ID, (&peerInfo{version: fmt.Sprint("version-", member.ID)}).encode())
+		s.write(member.ID, (&peers.Info{Version: fmt.Sprint("version-", member.ID)}).Encode())
 	}
 	return reply, err
 }
 
 func (s *scriptedServer) write(from raft.ID, frame []byte) {
-	s.t.Helper()
+	s.T.Helper()
 	_, err := s.connections[from].Write(frame)
 	s.must(err)
 }
 
 // send has a peer send a message, by default of the peers' term.
 func (s *scriptedServer) send(from raft.ID, m raft.Message) {
-	s.t.Helper()
+	s.T.Helper()
 	s.sendWith(from, m, new(raft.Payload))
 }
 
 func (s *scriptedServer) sendWith(from raft.ID, m raft.Message, payload *raft.Payload) {
-	s.t.Helper()
+	s.T.Helper()
 	m.Cluster, m.From, m.To, m.Term = clusterNumber, s.members[from], cmp.Or(m.To, firstIncarnation(1)), cmp.Or(m.Term, s.term)
 	frame := make([]byte, 2048+m.Bytes)
 	s.write(from, frame[:wire.Encode(&m, payload, frame)])
@@ -135,8 +137,8 @@ func (s *scriptedServer) sendWith(from raft.ID, m raft.Message, payload *raft.Pa
 
 // bootstrap makes the server an initial member (see membersOf), and has the others dial it.
 func (s *scriptedServer) bootstrap(roles string) {
-	s.t.Helper()
-	s.must(s.Bootstrap(s.t.Context(), &identityOfServer1, membersOf(roles)))
+	s.T.Helper()
+	s.must(s.Bootstrap(s.T.Context(), &identityOfServer1, membersOf(roles)))
 	for slot := 1; slot < len(roles); slot++ {
 		s.connect(raft.ID(slot + 1))
 	}
@@ -144,20 +146,20 @@ func (s *scriptedServer) bootstrap(roles string) {
 
 // follow makes the server an initial member that follows server 2.
 func (s *scriptedServer) follow(roles string) {
-	s.t.Helper()
+	s.T.Helper()
 	s.bootstrap(roles)
 	s.heartbeat(0)
 }
 
 // heartbeat has server 2 send one.
 func (s *scriptedServer) heartbeat(commit raft.Index) {
-	s.t.Helper()
+	s.T.Helper()
 	s.send(2, raft.Message{Kind: raft.Heartbeat, Commit: commit, Stamp: s.clock.bubbleClock.Now()})
 }
 
 // appendEntries has server 2 send entries after those that it has sent before, without committing them.
 func (s *scriptedServer) appendEntries(entries ...raft.Entry) {
-	s.t.Helper()
+	s.T.Helper()
 	m := raft.Message{Kind: raft.Append, Index: s.last.Index, LogTerm: s.last.Term, EntryTerm: s.term}
 	for i := range entries {
 		entries[i].Index, entries[i].Term = s.last.Index+1, s.term
@@ -170,14 +172,14 @@ func (s *scriptedServer) appendEntries(entries ...raft.Entry) {
 
 // commitEntries has server 2 send entries and commit them.
 func (s *scriptedServer) commitEntries(entries ...raft.Entry) {
-	s.t.Helper()
+	s.T.Helper()
 	s.appendEntries(entries...)
 	s.heartbeat(s.last.Index)
 }
 
 // sendSnapshot has server 2 send the snapshot of three voters after the entries, and returns its digest.
 func (s *scriptedServer) sendSnapshot(index raft.Index, entries ...raft.Entry) divergence.IndexDigest {
-	s.t.Helper()
+	s.T.Helper()
 	state := newReplicatedState(new(listMachine))
 	for i := range entries {
 		state.apply(&entries[i])
@@ -191,17 +193,17 @@ func (s *scriptedServer) sendSnapshot(index raft.Index, entries ...raft.Entry) d
 
 // elect lets an election timeout pass, and has server 2 vote for the server.
 func (s *scriptedServer) elect() {
-	s.t.Helper()
-	s.sleep(scriptedTimeout)
+	s.T.Helper()
+	s.Sleep(scriptedTimeout)
 	s.term = s.lastTo(2, raft.PreVote).Term
 	s.send(2, raft.Message{Kind: raft.PreVoteReply})
 	s.send(2, raft.Message{Kind: raft.VoteReply})
-	s.equal("the role", s.currentMetrics().Role, raft.Leader)
+	s.Equal("the role", s.currentMetrics().Role, raft.Leader)
 }
 
 // lead makes the server the first leader of a cluster, whose members have all its entries.
 func (s *scriptedServer) lead(roles string) {
-	s.t.Helper()
+	s.T.Helper()
 	s.bootstrap(roles)
 	s.elect()
 	for range 2 { // the no-op, and then the cluster's metadata
@@ -214,7 +216,7 @@ func (s *scriptedServer) lead(roles string) {
 
 // acknowledge has peers acknowledge the entries that they have got.
 func (s *scriptedServer) acknowledge(ids ...raft.ID) {
-	s.t.Helper()
+	s.T.Helper()
 	for _, id := range ids {
 		if !s.down[id] {
 			m := s.lastTo(id, raft.Append)
@@ -225,7 +227,7 @@ func (s *scriptedServer) acknowledge(ids ...raft.ID) {
 
 // answerHeartbeats has peers answer the last heartbeat. full: their logs are.
 func (s *scriptedServer) answerHeartbeats(full bool, ids ...raft.ID) {
-	s.t.Helper()
+	s.T.Helper()
 	for _, id := range ids {
 		m := s.lastTo(id, raft.Heartbeat)
 		s.send(id, raft.Message{Kind: raft.HeartbeatReply, Round: m.Round, Stamp: m.Stamp, Full: full})
@@ -234,23 +236,23 @@ func (s *scriptedServer) answerHeartbeats(full bool, ids ...raft.ID) {
 
 // leadFor lets time pass, in which peers answer heartbeats.
 func (s *scriptedServer) leadFor(duration time.Duration, ids ...raft.ID) {
-	s.t.Helper()
+	s.T.Helper()
 	for ; duration > 0; duration -= scriptedHeartbeat {
-		s.sleep(min(duration, scriptedHeartbeat))
+		s.Sleep(min(duration, scriptedHeartbeat))
 		s.answerHeartbeats(false, ids...)
 	}
 }
 
 // depose has server 2 lead in the next term.
 func (s *scriptedServer) depose() {
-	s.t.Helper()
+	s.T.Helper()
 	s.term++
 	s.heartbeat(0)
 }
 
 // confirmRead has server 2 answer the server's last request for a read index.
 func (s *scriptedServer) confirmRead(index raft.Index) {
-	s.t.Helper()
+	s.T.Helper()
 	s.send(2, raft.Message{Kind: raft.ReadIndexReply, Round: s.lastTo(2, raft.ReadIndex).Round, Index: index})
 }
 

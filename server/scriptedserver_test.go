@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -38,7 +39,7 @@ const (
 // and the time of all that happens. Its methods return once the server has nothing left to do.
 type scriptedServer struct {
 	*Server
-	*timeline
+	*fixtures.Timeline
 	scriptedPeers
 	settings Config // for the next start
 	disk     *syncCountingDisk
@@ -52,12 +53,12 @@ type scriptedServer struct {
 // withScriptedServer runs a test with a server that belongs to no cluster yet. adapt may be nil.
 func withScriptedServer(t *testing.T, adapt func(*Config), do func(s *scriptedServer)) {
 	t.Helper()
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		defer time.AfterFunc(20*time.Minute, func() { panic(t.Name() + " hangs") }).Stop()
-		s := &scriptedServer{timeline: newTimeline(t), scriptedPeers: newScriptedPeers(), clock: newExactClock()}
+		s := &scriptedServer{Timeline: fixtures.NewTimeline(t), scriptedPeers: newScriptedPeers(), clock: newExactClock()}
 		s.settings = Config{
 			Directory: t.TempDir(), ElectionTimeout: scriptedTimeout, ClientAddress: "client-1", Version: "version-1", LeaseReads: true,
-			Storage: wal.Options{SegmentBytes: 256 << 10, BlockBytes: 512, Entries: 4096}, Tracer: s, Logger: s.logger(),
+			Storage: wal.Options{SegmentBytes: 256 << 10, BlockBytes: 512, Entries: 4096}, Tracer: s, Logger: s.Logger(),
 		}
 		s.settings.host = host{clock: s.clock, dial: s.answerDial, sharedFileSystem: localFileSystem, disk: func(d *osfile.Directory) disk {
 			s.disk = newSyncCountingDisk(d)
@@ -96,21 +97,21 @@ func (s *scriptedServer) stop() error {
 
 // restart stops the server and starts it again. No peer has dialled it then.
 func (s *scriptedServer) restart() {
-	s.t.Helper()
+	s.T.Helper()
 	s.stop()
 	s.must(s.launch(new(listMachine)))
 }
 
 func (s *scriptedServer) must(err error) {
-	s.t.Helper()
-	mustSucceed(s.t, err)
+	s.T.Helper()
+	mustSucceed(s.T, err)
 	synctest.Wait()
 }
 
 // currentMetrics returns the server's metrics and status.
 func (s *scriptedServer) currentMetrics() *Metrics {
-	s.t.Helper()
-	f, err := s.Metrics(s.t.Context())
+	s.T.Helper()
+	f, err := s.Metrics(s.T.Context())
 	s.must(err)
 	return f
 }
@@ -134,7 +135,7 @@ type startedCall struct {
 
 // begin makes a call in a goroutine of its own.
 func (s *scriptedServer) begin(call func(context.Context) error) *startedCall {
-	ctx, cancel := context.WithCancel(s.t.Context())
+	ctx, cancel := context.WithCancel(s.T.Context())
 	r := &startedCall{s: s, outcome: "pending", cancel: func() { cancel(); synctest.Wait() }}
 	go func() {
 		if r.err = call(ctx); r.err != nil {
@@ -148,17 +149,17 @@ func (s *scriptedServer) begin(call func(context.Context) error) *startedCall {
 }
 
 func (r *startedCall) is(outcome string) *startedCall {
-	r.s.t.Helper()
-	r.s.equal("the outcome", r.outcome, outcome)
+	r.s.T.Helper()
+	r.s.Equal("the outcome", r.outcome, outcome)
 	return r
 }
 
 // becomes expects the outcome after exactly the given time.
 func (r *startedCall) becomes(outcome string, after time.Duration) {
-	r.s.t.Helper()
-	r.s.sleep(after - 1)
+	r.s.T.Helper()
+	r.s.Sleep(after - 1)
 	r.is("pending")
-	r.s.sleep(1)
+	r.s.Sleep(1)
 	r.is(outcome)
 }
 
@@ -218,7 +219,7 @@ func describeSpans(spans []Span, start time.Time) (lines []string) {
 
 // recorded counts the core's inputs of a kind that are in the journals.
 func (s *scriptedServer) recorded(kind raft.InputKind) (count int) {
-	s.t.Helper()
+	s.T.Helper()
 	for _, name := range Journals(s.settings.Directory) {
 		file, err := os.Open(name)
 		s.must(err)

@@ -68,6 +68,7 @@ func (s *Server) open(machine statemachine.Machine) error {
 	}
 	s.config.warnOfPlatform()
 	s.loop = newMainLoop(&s.config, directory, machine, &s.warnings)
+	s.loop.acceptor.Tasks, s.loop.acceptor.Deliver = &s.tasks, s.events.pushArrival
 	s.loop.transport.comparePeerRecord, s.loop.transport.checkPeerRecord = s.comparePeerRecord, s.checkPeerRecord
 	if err := s.start(); err != nil {
 		return errors.Join(err, s.loop.close())
@@ -94,7 +95,7 @@ func (s *Server) start() error {
 		s.tasks.Wait()
 		return err
 	}
-	s.tasks.Go(func() { s.loop.acceptor.accept(ctx, s.listener) })
+	s.tasks.Go(func() { s.loop.acceptor.Accept(ctx, s.listener) })
 	go s.run(ctx)
 	return nil
 }

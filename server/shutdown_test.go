@@ -21,19 +21,19 @@ func TestCloseRepeatsATransferUntilAnotherServerLeads(t *testing.T) {
 		closed := s.begin(s.Close)
 		s.leadFor(scriptedTimeout+scriptedHeartbeat-1, 2)
 		sent := len(s.sentTo(2, raft.TimeoutNow))
-		s.sleep(1)
-		s.equal("messages for the second transfer", len(s.sentTo(2, raft.TimeoutNow))-sent, 1)
+		s.Sleep(1)
+		s.Equal("messages for the second transfer", len(s.sentTo(2, raft.TimeoutNow))-sent, 1)
 		s.depose()
 		closed.becomes("ok", scriptedHeartbeat/8)
-		s.equal("transfers", s.recorded(raft.Transfer), 2)
+		s.Equal("transfers", s.recorded(raft.Transfer), 2)
 	})
 }
 
 func TestALeaderWithoutAnotherVoterClosesAtOnce(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.bootstrap("vl")
-		s.sleep(scriptedTimeout)
-		s.equal("the role", s.currentMetrics().Role, raft.Leader)
+		s.Sleep(scriptedTimeout)
+		s.Equal("the role", s.currentMetrics().Role, raft.Leader)
 		s.begin(s.Close).is("ok")
 	})
 }
@@ -71,7 +71,7 @@ func TestCloseWaitsTenElectionTimeoutsForTheDisk(t *testing.T) {
 
 		s.settings.Peers = map[raft.ID]string{2: "peer-2", 3: "peer-3"}
 		s.restart()
-		s.equal("entries", s.currentMetrics().Last, 2)
+		s.Equal("entries", s.currentMetrics().Last, 2)
 		s.connect(2)
 		s.disk.hold()
 		s.appendEntries(commandEntry("c"))
@@ -91,7 +91,7 @@ func TestWhatPeersHaveAcknowledgedIsStoredAtTheEnd(t *testing.T) {
 		})
 		last := s.currentMetrics().Last
 		s.restart()
-		s.equal("remembered", s.connect(2).remembered.Index, last)
+		s.Equal("remembered", s.connect(2).Remembered.Index, last)
 	})
 }
 
@@ -106,8 +106,8 @@ func TestAServerWhoseDataDiffersServesNothingAndTellsItsPeers(t *testing.T) {
 			read = s.read(raft.Stale)
 		})
 		read.becomes(outcomeClosed, scriptedHeartbeat) // the time for its links
-		s.equal("it has ended for that", errors.Is(s.Wait(), ErrDiverged), true)
-		s.expectCount(1, `ERROR msg="this server refuses to go on" error="server: the data of this server differs`)
+		s.Equal("it has ended for that", errors.Is(s.Wait(), ErrDiverged), true)
+		s.ExpectCount(1, `ERROR msg="this server refuses to go on" error="server: the data of this server differs`)
 	})
 }
 
@@ -123,15 +123,15 @@ func TestAServerThatCannotContinueSaysWhy(t *testing.T) {
 		{func(s *scriptedServer) { s.heartbeat(1) }, "this server refuses to go on", "refused: input that no correct peer can have sent"},
 		{func(s *scriptedServer) {
 			s.must(os.Remove(filepath.Join(s.settings.Directory, wal.File{Kind: wal.IdentityFile}.String())))
-			s.sleep(history.GenerationInterval)
+			s.Sleep(history.GenerationInterval)
 		}, "this server can store nothing any more, and stops", ErrDirectoryRemoved.Error()},
 	} {
 		withScriptedServer(t, nil, func(s *scriptedServer) {
 			s.follow("lvv")
 			c.cause(s)
 			ended := s.ending().outcome
-			s.equal(ended, strings.Contains(ended, c.text), true)
-			s.expectCount(1, fmt.Sprintf("ERROR msg=%q error=%q", c.event, ended))
+			s.Equal(ended, strings.Contains(ended, c.text), true)
+			s.ExpectCount(1, fmt.Sprintf("ERROR msg=%q error=%q", c.event, ended))
 		})
 	}
 }
@@ -141,6 +141,6 @@ func TestNothingIsAppliedAfterAClusterVersionThatIsTooNew(t *testing.T) {
 		s.follow("vvv")
 		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(2)}, commandEntry("before"), raft.Entry{Data: encodeClusterVersionCommand(3)}, commandEntry("after"))
 		s.ending().is("server: the cluster requires release 3, and this program supports releases up to 2: install a newer one")
-		s.equal("applied", s.machine.commands, []string{"before"})
+		s.Equal("applied", s.machine.commands, []string{"before"})
 	})
 }

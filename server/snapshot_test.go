@@ -12,6 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -76,7 +78,7 @@ func (c *testCluster) startWithoutSnapshot(ctx context.Context, s, leader *testS
 	grow := func(s *testServer) (machine *largeMachine, err error) {
 		return machine, s.server.inLoop(ctx, func(m *mainLoop) {
 			machine = &largeMachine{Machine: s.machine.Machine}
-			s.machine.Machine, m.config.SnapshotRate = machine, chunkBytes
+			s.machine.Machine, m.transport.settings.SnapshotRate = machine, chunkBytes
 		})
 	}
 	s.crash()
@@ -92,7 +94,7 @@ func (c *testCluster) startWithoutSnapshot(ctx context.Context, s, leader *testS
 			return nil, err
 		}
 	}
-	time.Sleep(maxReconnectDelay) // the entry was sent before the log was cut, and waits for a connection
+	time.Sleep(peers.MaxReconnectDelay) // the entry was sent before the log was cut, and waits for a connection
 	if err := s.start(nil); err != nil {
 		return nil, err
 	}
@@ -239,7 +241,7 @@ func TestASnapshotUnderLoadRestoresTheStateAtItsIndex(t *testing.T) {
 }
 
 func TestAStartLoadsTheSnapshotThoughTheLogWasNotCutYet(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := buildStore(t, membersOf("vvv")).letters("ab").hardState(1, 2)
 		rejected := b.stateAt(2)
 		rejected.program.(*letterMachine).text = "a" // the earlier program has rejected b

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	simdisk "github.com/driftless-raft/driftless/sim/disk"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -53,7 +54,7 @@ func TestAStateReachesTheLogInChunksAsFastAsPausesAndTheDiskAllow(t *testing.T) 
 				<-s.server.events.wake
 			}
 			ended, complete := stream.writeTo(s.log, result, time.Second)
-			s.equal(when+": woken, bytes left, ended, complete", []any{woken, stream.bytesLeft, ended, complete}, want)
+			s.Equal(when+": woken, bytes left, ended, complete", []any{woken, stream.bytesLeft, ended, complete}, want)
 		}
 		step("with a busy disk", 0, true, last+streamChunkBytes, false, false)
 		s.completeWrites()
@@ -63,7 +64,7 @@ func TestAStateReachesTheLogInChunksAsFastAsPausesAndTheDiskAllow(t *testing.T) 
 		step("when the writer has ended", time.Second, true, 0, true, true)
 		hash := fnv.New64a()
 		hash.Write(state)
-		s.equal("the digest, and chunks left", []any{result.Digest, len(stream.chunks)}, []any{hash.Sum64(), 0})
+		s.Equal("the digest, and chunks left", []any{result.Digest, len(stream.chunks)}, []any{hash.Sum64(), 0})
 	})
 }
 
@@ -75,7 +76,7 @@ type chunkWriter struct {
 
 func (w *chunkWriter) Write(b []byte) (int, error) {
 	if w.writes--; w.writes < 0 || len(b) > chunkBytes {
-		return 0, errInjected
+		return 0, fixtures.ErrInjected
 	}
 	w.taken = append(w.taken, b...)
 	return len(b), nil
@@ -118,27 +119,27 @@ func storeTwoChunks(t *testing.T) (*slowDisk, func() *snapshotReader) {
 }
 
 func TestASnapshotIsReadInChunksUntilItOrItsWriterEnds(t *testing.T) {
-	withTimeline(t, func(l *timeline) {
+	fixtures.WithTimeline(t, func(l *fixtures.Timeline) {
 		want := twoChunks()
-		_, open := storeTwoChunks(l.t)
+		_, open := storeTwoChunks(l.T)
 		to := &chunkWriter{writes: 2}
 		written, err := open().WriteTo(to)
-		l.equal("written", []any{written, err, bytes.Equal(to.taken, want)}, []any{len(want), nil, true})
-		l.equal("to a writer that fails", fmt.Sprint(open().WriteTo(&chunkWriter{writes: 1})), fmt.Sprint(chunkBytes, errInjected))
+		l.Equal("written", []any{written, err, bytes.Equal(to.taken, want)}, []any{len(want), nil, true})
+		l.Equal("to a writer that fails", fmt.Sprint(open().WriteTo(&chunkWriter{writes: 1})), fmt.Sprint(chunkBytes, fixtures.ErrInjected))
 
 		from, got := open(), make([]byte, len(want))
 		_, err = io.ReadFull(iotest.HalfReader(from), got)
-		l.equal("read", []any{err, bytes.Equal(got, want)}, "[<nil> true]")
-		l.equal("at the end", fmt.Sprint(from.Read(got)), "0 EOF")
+		l.Equal("read", []any{err, bytes.Equal(got, want)}, "[<nil> true]")
+		l.Equal("at the end", fmt.Sprint(from.Read(got)), "0 EOF")
 	})
 }
 
 func TestLoadingASnapshotEndsWithItsReaderAndReportsDamage(t *testing.T) {
-	withTimeline(t, func(l *timeline) {
-		device, open := storeTwoChunks(l.t)
+	fixtures.WithTimeline(t, func(l *fixtures.Timeline) {
+		device, open := storeTwoChunks(l.T)
 		device.readTime = time.Second
 		damage := open().load(func(io.Reader) statemachine.Damage { return statemachine.WrongFormat })
-		l.equal("a refused one, after the read that was under way", []any{damage, time.Since(l.begun)}, []any{statemachine.WrongFormat, time.Second})
+		l.Equal("a refused one, after the read that was under way", []any{damage, time.Since(l.Begun)}, []any{statemachine.WrongFormat, time.Second})
 
 		files, _ := device.List()
 		for _, file := range files {
@@ -152,6 +153,6 @@ func TestLoadingASnapshotEndsWithItsReaderAndReportsDamage(t *testing.T) {
 			_, err = io.CopyN(io.Discard, from, 2*chunkBytes)
 			return statemachine.Truncated
 		})
-		l.equal("a damaged one", []any{err, from.failed}, []any{io.ErrUnexpectedEOF, true})
+		l.Equal("a damaged one", []any{err, from.failed}, []any{io.ErrUnexpectedEOF, true})
 	})
 }

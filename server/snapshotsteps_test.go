@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/wire"
 )
@@ -23,8 +24,8 @@ func (s *steppedServer) cuts() [2]raft.Index {
 
 // compactNow takes a snapshot of everything that is applied.
 func (s *steppedServer) compactNow() {
-	s.t.Helper()
-	s.equal("compact", s.snapshot.compact(), nil)
+	s.T.Helper()
+	s.Equal("compact", s.snapshot.compact(), nil)
 	s.finishSnapshot()
 }
 
@@ -33,7 +34,7 @@ func (s *steppedServer) overflowLog() { s.replicate(0, commandsOf(1, 65<<10)...)
 
 func TestAnImportIsSavedAtOnceButNotAfterARestart(t *testing.T) {
 	for restarts, want := range map[bool][2]raft.Index{false: {3, 3}, true: {}} {
-		runInVirtualTime(t, func(t *testing.T) {
+		fixtures.RunInVirtualTime(t, func(t *testing.T) {
 			s := newSteppedServer(t, Config{Directory: t.TempDir(), Advertise: "peer-1", Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
 			s.imports = true
 			s.launch()
@@ -47,7 +48,7 @@ func TestAnImportIsSavedAtOnceButNotAfterARestart(t *testing.T) {
 				s.snapshot.advance()
 				s.finishSnapshot()
 				s.snapshot.updateCompaction()
-				s.equal("cuts", s.cuts(), want)
+				s.Equal("cuts", s.cuts(), want)
 				s.sleep(steppedTimeout)
 			}
 		})
@@ -56,19 +57,19 @@ func TestAnImportIsSavedAtOnceButNotAfterARestart(t *testing.T) {
 
 func TestASnapshotCutsTheLogOnlyOnceItIsDurable(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.equal("nothing is applied", s.snapshot.compact(), &Error{Err: ErrNothingToCompact})
+		s.Equal("nothing is applied", s.snapshot.compact(), &Error{Err: ErrNothingToCompact})
 		s.replicate(10, commandsOf(10, 1)...)
-		s.equal("compact", s.snapshot.compact(), nil)
-		s.equal("a second one", s.snapshot.compact(), &Error{Code: raft.SnapshotPending})
+		s.Equal("compact", s.snapshot.compact(), nil)
+		s.Equal("a second one", s.snapshot.compact(), &Error{Code: raft.SnapshotPending})
 		for range 3 {
 			s.snapshot.advance()
 			s.sleep(10 * time.Millisecond)
 		}
-		s.equal("before it is durable", []any{s.cuts(), s.snapshot.willFreeSpace()}, "[[0 0] true]")
+		s.Equal("before it is durable", []any{s.cuts(), s.snapshot.willFreeSpace()}, "[[0 0] true]")
 		s.finishSnapshot()
-		s.equal("afterwards", []any{s.cuts(), s.snapshot.willFreeSpace(), s.counters.SnapshotsTaken}, "[[10 10] false 1]")
-		s.expect("snapshot", fmt.Sprintf(`30ms INFO msg="took a snapshot" index=10 bytes=%d took=30ms`, len(snapshotOf(s.state))))
-		s.equal("nothing more is applied", s.snapshot.compact(), &Error{Err: ErrNothingToCompact})
+		s.Equal("afterwards", []any{s.cuts(), s.snapshot.willFreeSpace(), s.counters.SnapshotsTaken}, "[[10 10] false 1]")
+		s.Expect("snapshot", fmt.Sprintf(`30ms INFO msg="took a snapshot" index=10 bytes=%d took=30ms`, len(snapshotOf(s.state))))
+		s.Equal("nothing more is applied", s.snapshot.compact(), &Error{Err: ErrNothingToCompact})
 	})
 }
 
@@ -84,7 +85,7 @@ func TestSnapshotsStartAtLeastAnElectionTimeoutApart(t *testing.T) {
 		s.sleep(s.config.ElectionTimeout - 1)
 		for _, want := range []bool{false, true} {
 			s.snapshot.advance()
-			s.equal("the next one has started", s.snapshot.active, want)
+			s.Equal("the next one has started", s.snapshot.active, want)
 			s.sleep(1)
 		}
 	})
@@ -97,37 +98,37 @@ func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
 		save := func(write func(io.Writer) error, want ...string) {
 			t.Helper()
 			s.snapshot.retryAt = time.Time{}
-			s.equal("compact", s.snapshot.compact(), nil)
+			s.Equal("compact", s.snapshot.compact(), nil)
 			s.snapshot.stream.stop()
 			s.snapshot.stream = s.background.streamState(s.snapshot.stream.length, write)
 			s.finishSnapshot()
-			s.expect("save", want...)
-			s.equal("the log, and a snapshot under way", []any{s.cuts(), s.snapshot.active}, "[[0 0] false]")
+			s.Expect("save", want...)
+			s.Equal("the log, and a snapshot under way", []any{s.cuts(), s.snapshot.active}, "[[0 0] false]")
 		}
-		save(func(io.Writer) error { return errInjected }, event+"injected")
+		save(func(io.Writer) error { return fixtures.ErrInjected }, event+"injected")
 		save(func(io.Writer) error { return nil }, event+`"it wrote another length"`)
 		var ended error
 		save(func(to io.Writer) error {
 			_, ended = to.Write(make([]byte, streamChunkBytes+1))
 			return ended
 		}, event+`"it wrote another length"`)
-		s.equal("the writer of too much", ended, "context canceled")
+		s.Equal("the writer of too much", ended, "context canceled")
 		s.server.cancel()
-		save(func(io.Writer) error { return errInjected })
+		save(func(io.Writer) error { return fixtures.ErrInjected })
 	})
 }
 
 func TestCompactSaysWhyTheStateWasNotSavedAndTriesAgainLater(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.replicate(10, commandsOf(10, 1)...)
-		s.equal("compact", s.snapshot.compact(), nil)
+		s.Equal("compact", s.snapshot.compact(), nil)
 		s.snapshot.stream.stop()
-		s.snapshot.stream = s.background.streamState(s.snapshot.stream.length, func(io.Writer) error { return errInjected })
+		s.snapshot.stream = s.background.streamState(s.snapshot.stream.length, func(io.Writer) error { return fixtures.ErrInjected })
 		s.finishSnapshot()
-		s.equal("after the failure", s.snapshot.compact(), "refused: the state machine has not saved its state: injected")
+		s.Equal("after the failure", s.snapshot.compact(), "refused: the state machine has not saved its state: injected")
 		s.sleep(s.config.ElectionTimeout)
 		s.compactNow()
-		s.equal("snapshots", s.counters.SnapshotsTaken, 1)
+		s.Equal("snapshots", s.counters.SnapshotsTaken, 1)
 	})
 }
 
@@ -137,7 +138,7 @@ func TestWithoutSpaceASnapshotIsReportedOnceAndTriedAgainLater(t *testing.T) {
 			t.Helper()
 			err := s.snapshot.compact()
 			if e, is := errors.AsType[*Error](err); !is || e.Code != raft.NoRoom || !errors.Is(err, wal.ErrNoSpace) {
-				s.t.Fatalf("%s: %v", when, err)
+				s.T.Fatalf("%s: %v", when, err)
 			}
 		}
 		s.replicate(10, commandsOf(10, 1)...)
@@ -148,17 +149,17 @@ func TestWithoutSpaceASnapshotIsReportedOnceAndTriedAgainLater(t *testing.T) {
 			refused("within ten election timeouts")
 			s.sleep(1)
 		}
-		if got := s.take("snapshot"); len(got) != 1 || !strings.HasPrefix(got[0], `0s WARN msg="there is no space for a snapshot" error=`) {
-			s.t.Errorf("the log is %q", got)
+		if got := s.Take("snapshot"); len(got) != 1 || !strings.HasPrefix(got[0], `0s WARN msg="there is no space for a snapshot" error=`) {
+			s.T.Errorf("the log is %q", got)
 		}
 		s.snapshot.space.NoneForSnapshot = true
 		refused("while too little is free")
 		s.snapshot.space.NoneForSnapshot = false
 		s.device.full = false
-		s.equal("compact", s.snapshot.compact(), nil)
-		s.equal("it will free space", s.snapshot.willFreeSpace(), false)
+		s.Equal("compact", s.snapshot.compact(), nil)
+		s.Equal("it will free space", s.snapshot.willFreeSpace(), false)
 		s.finishSnapshot()
-		s.equal("with space", []any{s.cuts(), s.snapshot.compact()}, []any{"[10 10]", &Error{Err: ErrNothingToCompact}})
+		s.Equal("with space", []any{s.cuts(), s.snapshot.compact()}, []any{"[10 10]", &Error{Err: ErrNothingToCompact}})
 	})
 }
 
@@ -181,7 +182,7 @@ func TestASnapshotWaitsWhileAPeerReceivesTheEarlierOne(t *testing.T) {
 		s.sleep(s.config.Heartbeat - 1)
 		for _, want := range []raft.Index{10, 11} {
 			s.finishSnapshot()
-			s.equal("the snapshot", s.cuts()[0], want)
+			s.Equal("the snapshot", s.cuts()[0], want)
 			s.sleep(1)
 		}
 	})
@@ -189,9 +190,9 @@ func TestASnapshotWaitsWhileAPeerReceivesTheEarlierOne(t *testing.T) {
 
 func TestTheLeadersSnapshotIsCountedAndTracedAndReplacesTheOwnOne(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.config.Tracer = timelineTracer{s.timeline}
+		s.config.Tracer = timelineTracer{s.Timeline}
 		s.replicate(10, commandsOf(10, 1)...)
-		s.equal("compact", s.snapshot.compact(), nil)
+		s.Equal("compact", s.snapshot.compact(), nil)
 		s.snapshot.noSpace = wal.ErrNoSpace
 		send, length := s.snapshotSender(20)
 		s.sleep(time.Millisecond)
@@ -200,13 +201,13 @@ func TestTheLeadersSnapshotIsCountedAndTracedAndReplacesTheOwnOne(t *testing.T) 
 		s.machine.loadTime = time.Millisecond
 		send(10, length)
 		const rest = ", trace 0, server 1, term 1, index 20"
-		s.expect("span", "3ms span install snapshot from 1ms to 3ms"+rest, "3ms span receive from 1ms to 2ms"+rest, "3ms span load from 2ms to 3ms"+rest)
-		s.equal("the state", []any{s.machine.text, s.snapshot.noSpace, s.snapshot.arrivingSince.IsZero()}, "[the leader's <nil> true]")
+		s.Expect("span", "3ms span install snapshot from 1ms to 3ms"+rest, "3ms span receive from 1ms to 2ms"+rest, "3ms span load from 2ms to 3ms"+rest)
+		s.Equal("the state", []any{s.machine.text, s.snapshot.noSpace, s.snapshot.arrivingSince.IsZero()}, "[the leader's <nil> true]")
 		s.finishSnapshot()
-		s.expect("snapshot", fmt.Sprintf(`3ms DEBUG msg="a snapshot was refused" index=10 reason=%q`, raft.SnapshotOutOfRange))
-		s.equal("installed and taken", []uint64{s.counters.SnapshotsInstalled, s.counters.SnapshotsTaken}, "[1 0]")
+		s.Expect("snapshot", fmt.Sprintf(`3ms DEBUG msg="a snapshot was refused" index=10 reason=%q`, raft.SnapshotOutOfRange))
+		s.Equal("installed and taken", []uint64{s.counters.SnapshotsInstalled, s.counters.SnapshotsTaken}, "[1 0]")
 		s.restart()
-		s.equal("applied and installed after a restart", []any{s.state.applied, s.counters.SnapshotsInstalled}, "[20 0]")
+		s.Equal("applied and installed after a restart", []any{s.state.applied, s.counters.SnapshotsInstalled}, "[20 0]")
 	})
 }
 
@@ -215,10 +216,10 @@ func TestARefusedSnapshotLeavesNoFileThatARecoveryWouldTakeForTheNewest(t *testi
 		s.replicate(10, commandsOf(10, 1)...)
 		send, length := s.snapshotSender(20)
 		send(0, 10)
-		s.equal("compact", s.snapshot.compact(), nil)
+		s.Equal("compact", s.snapshot.compact(), nil)
 		send(10, length)
 		s.finishSnapshot()
 		files, err := filepath.Glob(filepath.Join(s.config.Directory, "snapshot-*"))
-		s.equal("snapshot files, error and index", []any{len(files), err, s.status().Snapshot}, "[1 <nil> 20]")
+		s.Equal("snapshot files, error and index", []any{len(files), err, s.status().Snapshot}, "[1 <nil> 20]")
 	})
 }

@@ -19,7 +19,7 @@ import (
 )
 
 func (s *scriptedServer) memberAddresses() (all []string) {
-	s.t.Helper()
+	s.T.Helper()
 	for _, m := range s.currentMetrics().Members {
 		all = append(all, m.Address)
 	}
@@ -30,7 +30,7 @@ func TestAServerThatDoesNotStartSaysWhyAndReleasesWhatItHolds(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		valid := s.settings
 		if err := s.launch(new(listMachine)); err == nil {
-			s.t.Fatal("a second server runs in the directory")
+			s.T.Fatal("a second server runs in the directory")
 		}
 		s.must(s.stop())
 		for want, adapt := range map[string]func(*Config){
@@ -45,7 +45,7 @@ func TestAServerThatDoesNotStartSaysWhyAndReleasesWhatItHolds(t *testing.T) {
 			s.settings.Listener = listener
 			adapt(&s.settings)
 			if err := s.launch(new(listMachine)); err == nil || !strings.Contains(err.Error(), want) {
-				s.t.Fatalf("got %v, want %s", err, want)
+				s.T.Fatalf("got %v, want %s", err, want)
 			}
 			s.begin(func(context.Context) error { _, err := listener.Accept(); return err }).is(net.ErrClosed.Error())
 		}
@@ -91,12 +91,12 @@ func TestARestartedServerWaitsAnElectionTimeoutForSilentPeers(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lvv")
 		s.appendEntries(addressEntry(2, "peer-2"), addressEntry(3, "peer-3"))
-		s.expectCount(0, "opened the log")
+		s.ExpectCount(0, "opened the log")
 		s.down[3] = true
 		s.restart()
-		s.expectCount(1, `INFO msg="opened the log" entries=2 last=2 snapshot=0 torn=0 damaged=0`)
+		s.ExpectCount(1, `INFO msg="opened the log" entries=2 last=2 snapshot=0 torn=0 damaged=0`)
 		s.read(raft.Stale).becomes("ok", scriptedTimeout)
-		s.equal("without a leader", s.currentMetrics().Leaderless, scriptedTimeout)
+		s.Equal("without a leader", s.currentMetrics().Leaderless, scriptedTimeout)
 
 		s.down[3] = false
 		s.restart()
@@ -108,15 +108,15 @@ func TestOnlyEntriesAfterAStartOverrideConfiguredAddresses(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvvv")
 		s.commitEntries(addressEntry(2, "peer-2"), addressEntry(3, "in the snapshot"))
-		s.must(s.Compact(s.t.Context()))
+		s.must(s.Compact(s.T.Context()))
 		s.appendEntries(addressEntry(4, "in the log"))
 		s.settings.Peers = map[raft.ID]string{3: "peer-3", 4: "peer-4"}
 		s.restart()
 		s.connect(2)
 		s.heartbeat(3)
-		s.equal("addresses", s.memberAddresses(), []string{"peer-1", "peer-2", "peer-3", "peer-4"})
+		s.Equal("addresses", s.memberAddresses(), []string{"peer-1", "peer-2", "peer-3", "peer-4"})
 		s.commitEntries(addressEntry(1, "not its own"), addressEntry(3, "moved"))
-		s.equal("addresses", s.memberAddresses(), []string{"peer-1", "peer-2", "moved", "peer-4"})
+		s.Equal("addresses", s.memberAddresses(), []string{"peer-1", "peer-2", "moved", "peer-4"})
 	})
 }
 
@@ -125,9 +125,9 @@ func TestAnOlderCopyStopsAndDoesNotStartAgain(t *testing.T) {
 		s.follow("vv")
 		s.remembered.Index = 1
 		s.restart()
-		s.equal("it has ended as an older copy", errors.Is(s.ending().err, ErrOldCopy), true)
-		s.expectCount(1, `ERROR msg="the data directory is an older copy"`)
-		s.equal("it is refused as one", errors.Is(s.launch(new(listMachine)), ErrOldCopy), true)
+		s.Equal("it has ended as an older copy", errors.Is(s.ending().err, ErrOldCopy), true)
+		s.ExpectCount(1, `ERROR msg="the data directory is an older copy"`)
+		s.Equal("it is refused as one", errors.Is(s.launch(new(listMachine)), ErrOldCopy), true)
 	})
 }
 
@@ -138,7 +138,7 @@ func TestASnapshotThatCannotBeLoadedEndsTheServer(t *testing.T) {
 		s.must(s.stop())
 		s.must(s.launch(&listMachine{damage: statemachine.WrongShape}))
 		ended := s.ending().outcome
-		s.equal(ended, strings.HasPrefix(ended, "server: the snapshot at index 5, ") && strings.HasSuffix(ended, statemachine.WrongShape.String()), true)
+		s.Equal(ended, strings.HasPrefix(ended, "server: the snapshot at index 5, ") && strings.HasSuffix(ended, statemachine.WrongShape.String()), true)
 
 		names, _ := filepath.Glob(filepath.Join(s.settings.Directory, "snapshot-*"))
 		image, err := os.ReadFile(names[0])
@@ -147,13 +147,13 @@ func TestASnapshotThatCannotBeLoadedEndsTheServer(t *testing.T) {
 		s.must(os.WriteFile(names[0], image, 0o600))
 		s.must(s.launch(new(listMachine))) // it is read once, when it is loaded
 		_, damaged := errors.AsType[*wal.DamageError](s.ending().err)
-		s.equal(s.ending().outcome, damaged, true)
+		s.Equal(s.ending().outcome, damaged, true)
 	})
 }
 
 // restartUnverified restarts a follower that has stopped because a majority had this digest.
 func (s *scriptedServer) restartUnverified(majority divergence.IndexDigest) {
-	s.t.Helper()
+	s.T.Helper()
 	s.settings.Peers = map[raft.ID]string{2: "peer-2", 3: "peer-3"}
 	s.must(os.WriteFile(filepath.Join(s.settings.Directory, datadir.Mismatch), majority.Encode(nil), 0o600))
 	s.restart()
@@ -166,8 +166,8 @@ func TestAServerWhoseDataStillDiffersAppliesNothingFurther(t *testing.T) {
 		s.follow("vvv")
 		s.restartUnverified(divergence.IndexDigest{Index: 1, Digest: divergence.Digest{Commands: 1}})
 		s.commitEntries(commandEntry("differs"), commandEntry("later"))
-		s.equal("it has ended for that", errors.Is(s.Wait(), ErrDiverged), true)
-		s.equal("applied", s.machine.commands, []string{"differs"})
+		s.Equal("it has ended for that", errors.Is(s.Wait(), ErrDiverged), true)
+		s.Equal("applied", s.machine.commands, []string{"differs"})
 	})
 }
 

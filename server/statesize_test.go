@@ -3,6 +3,7 @@ package server
 import (
 	"testing"
 
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
@@ -19,14 +20,14 @@ func (m *measuredMachine) SnapshotBytes() int {
 }
 
 func TestAStateIsMeasuredOnlyWhenSpaceIsShort(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := storeWithDigests(t).startStepped()
 		machine := &measuredMachine{Machine: s.state.program}
 		s.state.program = machine
 		_, log := s.log.Segments()
 		s.updateDiskSpace(&osfile.Completion{Free: 1 << 40})
-		s.equal("questions with ample space", machine.asked, 0)
+		s.Equal("questions with ample space", machine.asked, 0)
 		s.updateDiskSpace(&osfile.Completion{Free: 4 * log})
-		s.equal("questions with little", machine.asked, 1)
+		s.Equal("questions with little", machine.asked, 1)
 	})
 }

@@ -70,8 +70,8 @@ func (m *mainLoop) status() Status {
 	m.log.Stored(&m.stored)
 	status := Status{Identity: m.stored.Identity, Release: m.state.clusterVersion, NewestRelease: m.config.host.newestClusterVersion}
 	if status.Identity.Cluster == 0 {
-		r := &m.acceptor.refusedPeers // as of the beginning of this round: a stall since is not subtracted yet
-		status.DialledBy, status.JustStarted = r.recent(r.awakeAt), r.awakeAt.Sub(r.listeningSince) < m.config.longestDialGap()
+		dialledBy, listened := m.acceptor.Refused.DialledBy()
+		status.DialledBy, status.JustStarted = dialledBy, listened < m.transport.settings.LongestDialGap()
 	}
 	if !m.running {
 		return status
@@ -96,11 +96,11 @@ func (m *mainLoop) status() Status {
 		at := m.transport.addresses.of(member.ID)
 		one := MemberStatus{
 			Member: member, Match: n.Match(slot), Heard: member == status.Identity.Self || m.leaders.hears(member.ID),
-			Address: at.peer, ClientAddress: at.client,
+			Address: at.Peer, ClientAddress: at.Client,
 			Voter: configuration.Voters&bit != 0, Outgoing: configuration.Outgoing&bit != 0, Learner: configuration.Learners&bit != 0,
 		}
 		if h := m.transport.addresses.handshakeOf(member); h != nil {
-			one.NewestRelease, one.Version = h.newestClusterVersion, h.info.version
+			one.NewestRelease, one.Version = h.NewestClusterVersion, h.Info.Version
 		}
 		result := m.comparison.check.ResultOf(member)
 		one.Equal, one.Differs = result.Equal, result.Differs

@@ -9,28 +9,29 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 func TestAServerWithoutAClusterSaysWhoHasDialledIt(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
-		s.sleep(protocol.DialledByWindow / 2)
+		s.Sleep(protocol.DialledByWindow / 2)
 		s.connectAs(firstIncarnation(2), "peer-2")
 		want := Status{Release: 1, NewestRelease: newestClusterVersion, DialledBy: []string{"client-2"}, JustStarted: true}
-		s.sleep(2*scriptedTimeout - 1)
-		s.equal("the status", s.currentMetrics().Status, want)
-		s.sleep(1)
+		s.Sleep(2*scriptedTimeout - 1)
+		s.Equal("the status", s.currentMetrics().Status, want)
+		s.Sleep(1)
 		want.JustStarted = false
 		f := s.currentMetrics()
-		s.equal("the status", f.Status, want)
-		s.equal("without a leader", f.Leaderless, time.Duration(0))
+		s.Equal("the status", f.Status, want)
+		s.Equal("without a leader", f.Leaderless, time.Duration(0))
 	})
 }
 
 func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvl") // a no-op, the cluster version, and three addresses
-		s.must(s.Compact(s.t.Context()))
+		s.must(s.Compact(s.T.Context()))
 		s.propose("a")
 		s.acknowledge(2)
 		s.write(3, (&divergence.IndexDigest{Index: 6, Digest: s.loop.state.digest}).Encode(nil))
@@ -38,14 +39,14 @@ func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 		s.propose("b")
 		s.disk.hold()
 		s.propose("c")
-		status, err := s.Status(s.t.Context())
+		status, err := s.Status(s.T.Context())
 		s.must(err)
 		member := func(id raft.ID, m MemberStatus) MemberStatus {
 			m.Member, m.Heard, m.NewestRelease = firstIncarnation(id), true, newestClusterVersion
 			m.Address, m.ClientAddress, m.Version = fmt.Sprint("peer-", id), fmt.Sprint("client-", id), fmt.Sprint("version-", id)
 			return m
 		}
-		s.equal("the status", status, Status{
+		s.Equal("the status", status, Status{
 			Identity: identityOfServer1, Role: raft.Leader, Term: 1, Leader: firstIncarnation(1), FirstLeader: true, Settled: true,
 			First: 6, Last: 8, Durable: 7, Commit: 6, Applied: 6, Snapshot: 5, Release: newestClusterVersion, NewestRelease: newestClusterVersion,
 			Members: []MemberStatus{
@@ -62,24 +63,24 @@ func TestAConfigurationIsSettledWhenItIsCommittedAndNotJoint(t *testing.T) {
 		joint := membersOf("vvl")
 		joint.Outgoing = 0b111
 		s.commitEntries(raft.Entry{Kind: raft.ConfigurationChange, Configuration: joint})
-		s.equal("joint", s.currentMetrics().Settled, false)
+		s.Equal("joint", s.currentMetrics().Settled, false)
 		s.appendEntries(raft.Entry{Kind: raft.ConfigurationChange, Configuration: membersOf("vvl")})
-		s.equal("uncommitted", s.currentMetrics().Settled, false)
+		s.Equal("uncommitted", s.currentMetrics().Settled, false)
 		s.heartbeat(2)
-		s.equal("committed", s.currentMetrics().Settled, true)
+		s.Equal("committed", s.currentMetrics().Settled, true)
 	})
 }
 
 func TestAServerIsTheFirstLeaderOnlyWhileItLeadsInThatTerm(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvv")
-		s.sleep(scriptedTimeout)
+		s.Sleep(scriptedTimeout)
 		f := s.currentMetrics()
-		s.equal("after it has stepped down", []any{f.Role, f.Term, f.FirstLeader}, []any{raft.Follower, 1, false})
+		s.Equal("after it has stepped down", []any{f.Role, f.Term, f.FirstLeader}, []any{raft.Follower, 1, false})
 		s.elect()
-		s.equal("elected again", s.currentMetrics().FirstLeader, false)
+		s.Equal("elected again", s.currentMetrics().FirstLeader, false)
 		s.acknowledge(2)
-		s.equal("with an entry committed", s.currentMetrics().FirstLeader, false)
+		s.Equal("with an entry committed", s.currentMetrics().FirstLeader, false)
 	})
 }
 
@@ -111,20 +112,20 @@ func TestAPeerCountsAsFailedAfterTwoSilentElectionTimeouts(t *testing.T) {
 		s.acknowledge(2)
 		s.leadFor(2*scriptedTimeout-1, 2)
 		f := s.currentMetrics()
-		s.equal("peers", f.Peers, []PeerMetrics{{ID: 2}, {ID: 3, Lag: 1, Silence: 2*scriptedTimeout - 1}})
-		s.equal("heard, and spare voters", []any{f.Members[2].Heard, f.SpareVoters}, []any{true, 1})
-		s.sleep(1)
+		s.Equal("peers", f.Peers, []PeerMetrics{{ID: 2}, {ID: 3, Lag: 1, Silence: 2*scriptedTimeout - 1}})
+		s.Equal("heard, and spare voters", []any{f.Members[2].Heard, f.SpareVoters}, []any{true, 1})
+		s.Sleep(1)
 		f = s.currentMetrics()
-		s.equal("heard, and spare voters", []any{f.Members[0].Heard, f.Members[2].Heard, f.SpareVoters}, []any{true, false, 0})
-		s.equal("the leader", f.Leader, firstIncarnation(1))
+		s.Equal("heard, and spare voters", []any{f.Members[0].Heard, f.Members[2].Heard, f.SpareVoters}, []any{true, false, 0})
+		s.Equal("the leader", f.Leader, firstIncarnation(1))
 	})
 }
 
 func TestSpareVotersAreThoseOfTheWeakerHalfOfAJointConfiguration(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.lead("vvl")
-		s.must(s.Change(s.t.Context(), membersOf("vvv")))
-		s.equal("spare voters", s.currentMetrics().SpareVoters, 0)
+		s.must(s.Change(s.T.Context(), membersOf("vvv")))
+		s.Equal("spare voters", s.currentMetrics().SpareVoters, 0)
 	})
 }
 
@@ -134,7 +135,7 @@ func TestMessagesToAPeerThatIsDownAreCountedAsLost(t *testing.T) {
 		s.lead("vvv")
 		s.leadFor(scriptedTimeout, 2)
 		peers := s.currentMetrics().Peers
-		s.equal("whether some were lost", []bool{peers[0].Lost > 0, peers[1].Lost > 0}, []bool{false, true})
+		s.Equal("whether some were lost", []bool{peers[0].Lost > 0, peers[1].Lost > 0}, []bool{false, true})
 	})
 }
 
@@ -144,38 +145,38 @@ func TestMetricsShowTheSizeOfTheLogAndEachSync(t *testing.T) {
 		before, syncs := s.currentMetrics().FsyncTimes, s.disk.syncs()
 		s.appendEntries(commandEntry("four"))
 		f := s.currentMetrics()
-		s.equal("bytes", []uint64{f.LogBytes, f.LogBytesMost}, []uint64{5, 1000})
-		s.equal("segments", []any{f.Segments > 0, f.SegmentBytes >= 256<<10}, []any{true, true})
-		s.equal("syncs", []any{s.disk.syncs() - syncs, countOf(&f.FsyncTimes) - countOf(&before), f.FsyncTimes.Sum - before.Sum}, []any{1, 1, reportedSyncTime})
+		s.Equal("bytes", []uint64{f.LogBytes, f.LogBytesMost}, []uint64{5, 1000})
+		s.Equal("segments", []any{f.Segments > 0, f.SegmentBytes >= 256<<10}, []any{true, true})
+		s.Equal("syncs", []any{s.disk.syncs() - syncs, countOf(&f.FsyncTimes) - countOf(&before), f.FsyncTimes.Sum - before.Sum}, []any{1, 1, reportedSyncTime})
 	})
 }
 
 func TestMetricsShowWhetherTheFlightRecorderWrites(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.equal("by default", s.currentMetrics().Recording, true)
+		s.Equal("by default", s.currentMetrics().Recording, true)
 		s.together(func() {
 			s.loop.recorder.end() // as after a failure
 			s.loop.recorder.retryAt = time.Now().Add(time.Second)
 		})
-		s.equal("after a failure", s.currentMetrics().Recording, false)
+		s.Equal("after a failure", s.currentMetrics().Recording, false)
 		s.settings.JournalBytes = -1
 		s.restart()
-		s.equal("when it is off", s.currentMetrics().Recording, false)
+		s.Equal("when it is off", s.currentMetrics().Recording, false)
 	})
 }
 
 func TestTheClockDriftIsKnownOnlyForThePresentLeader(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lvv")
-		s.equal("at first", s.currentMetrics().ClockDriftKnown, false)
+		s.Equal("at first", s.currentMetrics().ClockDriftKnown, false)
 		for range 2 {
-			s.sleep(driftWindow)
+			s.Sleep(driftWindow)
 			s.heartbeat(0)
 		}
-		s.equal("after two minutes", s.currentMetrics().ClockDriftKnown, true)
-		s.sleep(2 * scriptedTimeout)
-		s.equal("without the leader", s.currentMetrics().ClockDriftKnown, false)
+		s.Equal("after two minutes", s.currentMetrics().ClockDriftKnown, true)
+		s.Sleep(2 * scriptedTimeout)
+		s.Equal("without the leader", s.currentMetrics().ClockDriftKnown, false)
 	})
 }
 
@@ -187,7 +188,7 @@ func TestTheStatusIncludesMessagesThatArrivedJustBefore(t *testing.T) {
 			s.sendSnapshot(5)
 			s.begin(func(ctx context.Context) (err error) { status, err = s.Status(ctx); return err })
 		})
-		s.equal("commit, last", []raft.Index{status.Commit, status.Last}, []raft.Index{5, 5})
+		s.Equal("commit, last", []raft.Index{status.Commit, status.Last}, []raft.Index{5, 5})
 	})
 }
 
@@ -196,12 +197,12 @@ func TestTheStatusShowsASnapshotAndACutOnlyOnceTheyAreDurable(t *testing.T) {
 		expect := func(when string, snapshot, first raft.Index) {
 			t.Helper()
 			status := s.status()
-			s.equal("snapshot and first "+when, []raft.Index{status.Snapshot, status.First}, []raft.Index{snapshot, first})
+			s.Equal("snapshot and first "+when, []raft.Index{status.Snapshot, status.First}, []raft.Index{snapshot, first})
 		}
 		s.replicate(2, commandEntry("a").Data, commandEntry("b").Data)
 		var taken raft.Snapshot
 		s.log.TakeSnapshot(2, snapshotOf(s.state), &taken)
-		s.equal("the snapshot", s.driver.Compact(&taken, 2).Code, raft.OK)
+		s.Equal("the snapshot", s.driver.Compact(&taken, 2).Code, raft.OK)
 		expect("before the snapshot is durable", 0, 1)
 		s.device.drain(s.log)
 		s.driver.Wake()
@@ -215,17 +216,17 @@ func TestTheStatusShowsASnapshotAndACutOnlyOnceTheyAreDurable(t *testing.T) {
 }
 
 func TestAServerWithoutAClusterDoesNotCountTheTimeInWhichItWasFrozen(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := newSteppedServer(t, Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
 		s.launch()
-		s.acceptor.refusedPeers.add("client-2")
+		s.acceptor.Refused.Add("client-2")
 		s.holdLoop()
-		s.timeline.sleep(time.Minute)
+		s.Timeline.Sleep(time.Minute)
 		s.resume()
 		if status, err := s.server.Status(t.Context()); err != nil || !status.JustStarted || len(status.DialledBy) != 1 {
 			t.Errorf("after the stall: %+v, %v", status, err)
 		}
-		s.timeline.sleep(protocol.DialledByWindow)
+		s.Timeline.Sleep(protocol.DialledByWindow)
 		if status, err := s.server.Status(t.Context()); err != nil || status.JustStarted || len(status.DialledBy) != 0 {
 			t.Errorf("after it has listened: %+v, %v", status, err)
 		}
@@ -233,10 +234,10 @@ func TestAServerWithoutAClusterDoesNotCountTheTimeInWhichItWasFrozen(t *testing.
 }
 
 func TestAServerWithoutAClusterDoesNotCountAStallWithinARound(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := newSteppedServer(t, Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
 		s.launch()
-		s.acceptor.refusedPeers.add("client-2")
+		s.acceptor.Refused.Add("client-2")
 		var status Status
 		err := s.server.inLoop(t.Context(), func(m *mainLoop) {
 			time.Sleep(time.Minute)

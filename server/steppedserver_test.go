@@ -13,6 +13,8 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/wire"
 )
@@ -23,15 +25,15 @@ const steppedTimeout = time.Second
 // A steppedServer is server 1 in virtual time, with a main loop that stands still. The test does the loop's steps, and
 // plays the peers. The server's links never get a connection, so they keep what they are sent.
 type steppedServer struct {
-	*timeline
+	*fixtures.Timeline
 	*mainLoop
 	server   *Server
 	settings Config // for the next start
 	device   instantDisk
 	machine  *letterMachine
-	imports  bool                   // the machine of the next start
-	senders  map[raft.ID]*handshake // the latest of each peer
-	resume   func()                 // lets the main loop continue
+	imports  bool                         // the machine of the next start
+	senders  map[raft.ID]*peers.Handshake // the latest of each peer
+	resume   func()                       // lets the main loop continue
 	stop     func()
 }
 
@@ -39,7 +41,7 @@ type steppedServer struct {
 // entries and 64 KiB.
 func withSteppedServer(t *testing.T, settings Config, do func(*steppedServer)) {
 	t.Helper()
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		settings.Directory, settings.Advertise, settings.ClientAddress, settings.Version = t.TempDir(), "peer-1", "client-1", "v1"
 		if settings.Storage == (wal.Options{}) {
 			settings.Storage = wal.Options{Entries: 256, Bytes: 64 << 10, SegmentBytes: builtSegmentBytes, BlockBytes: 512}
@@ -52,7 +54,7 @@ func withSteppedServer(t *testing.T, settings Config, do func(*steppedServer)) {
 	})
 }
 
-// startStepped starts a steppedServer on the directory, within runInVirtualTime. As after any restart, it waits for its
+// startStepped starts a steppedServer on the directory, within fixtures.RunInVirtualTime. As after any restart, it waits for its
 // peers. Functions may change its settings and its disk before.
 func (b *storeBuilder) startStepped(changes ...func(*steppedServer)) *steppedServer {
 	b.t.Helper()
@@ -62,13 +64,13 @@ func (b *storeBuilder) startStepped(changes ...func(*steppedServer)) *steppedSer
 		change(s)
 	}
 	s.restart()
-	s.take("")
+	s.Take("")
 	return s
 }
 
 func newSteppedServer(t *testing.T, settings Config) *steppedServer {
-	s := &steppedServer{timeline: newTimeline(t), settings: settings, resume: func() {}, stop: func() {}}
-	s.settings.ElectionTimeout, s.settings.JournalBytes, s.settings.Logger = steppedTimeout, -1, s.logger()
+	s := &steppedServer{Timeline: fixtures.NewTimeline(t), settings: settings, resume: func() {}, stop: func() {}}
+	s.settings.ElectionTimeout, s.settings.JournalBytes, s.settings.Logger = steppedTimeout, -1, s.Logger()
 	s.settings.host = host{clock: newExactClock(), disk: s.device.attach, sharedFileSystem: localFileSystem}
 	t.Cleanup(func() { s.stop() })
 	return s
@@ -76,20 +78,20 @@ func newSteppedServer(t *testing.T, settings Config) *steppedServer {
 
 // launch starts the server on its directory. Its main loop runs.
 func (s *steppedServer) launch() {
-	s.t.Helper()
+	s.T.Helper()
 	config, stopping := s.settings, make(chan struct{})
 	listener := &pipeListener{closed: make(chan struct{})}
 	config.Listener = listener
 	if config.host.dial == nil {
 		config.host.dial = func(_ context.Context, address string) (net.Conn, error) {
-			s.note("dial %s", address)
+			s.Note("dial %s", address)
 			<-stopping
 			return nil, net.ErrClosed
 		}
 	}
-	s.machine, s.senders = &letterMachine{imports: s.imports}, map[raft.ID]*handshake{}
+	s.machine, s.senders = &letterMachine{imports: s.imports}, map[raft.ID]*peers.Handshake{}
 	server, err := New(&config, s.machine)
-	mustSucceed(s.t, err)
+	mustSucceed(s.T, err)
 	s.server, s.mainLoop = server, server.loop
 	s.stop = sync.OnceFunc(func() {
 		server.cancel()
@@ -111,7 +113,7 @@ func (s *steppedServer) holdLoop() {
 
 // restart stops the server, if it runs, and starts it. It then waits for its peers.
 func (s *steppedServer) restart() {
-	s.t.Helper()
+	s.T.Helper()
 	s.stop()
 	s.launch()
 	s.holdLoop()
@@ -119,7 +121,7 @@ func (s *steppedServer) restart() {
 
 // sleep lets time pass. The core notices that with its next input.
 func (s *steppedServer) sleep(duration time.Duration) {
-	s.timeline.sleep(duration)
+	s.Timeline.Sleep(duration)
 	s.now = time.Now()
 }
 
@@ -133,15 +135,15 @@ func (s *steppedServer) completeWrites() {
 }
 
 // greet has a peer connect.
-func (s *steppedServer) greet(h *handshake) *handshake {
+func (s *steppedServer) greet(h *peers.Handshake) *peers.Handshake {
 	s.transport.addresses.number(h)
 	s.transport.addHandshake(h)
-	s.senders[h.identity.Self.ID] = h
+	s.senders[h.Identity.Self.ID] = h
 	return h
 }
 
 // sender returns the latest handshake of a peer, which connects if it has not.
-func (s *steppedServer) sender(id raft.ID) *handshake {
+func (s *steppedServer) sender(id raft.ID) *peers.Handshake {
 	if s.senders[id] == nil {
 		s.greet(peerHandshake(firstIncarnation(id)))
 	}
@@ -149,18 +151,18 @@ func (s *steppedServer) sender(id raft.ID) *handshake {
 }
 
 // deliver gives the server a message, by default of its own term, but neither writes nor applies anything.
-func (s *steppedServer) deliver(from *handshake, m raft.Message, payload raft.Payload) {
+func (s *steppedServer) deliver(from *peers.Handshake, m raft.Message, payload raft.Payload) {
 	s.now = time.Now()
-	s.receive(&inboundMessage{frame: wire.Frame{Message: s.addressed(from.identity.Self, m), Payload: payload}, sender: from})
+	s.receive(&peers.Inbound{Frame: wire.Frame{Message: s.addressed(from.Identity.Self, m), Payload: payload}, Sender: from})
 }
 
 // deliverToCore is deliver without the server's own checks and records, so it also works while the server waits for its
 // peers.
 func (s *steppedServer) deliverToCore(from raft.ID, m raft.Message, entries ...raft.Entry) {
-	s.t.Helper()
+	s.T.Helper()
 	m = s.addressed(firstIncarnation(from), m)
 	if refusal := s.driver.Receive(&m, &raft.Payload{Entries: entries}); refusal.Code != raft.OK {
-		s.t.Fatalf("%+v is refused: %v", m, refusal.Code)
+		s.T.Fatalf("%+v is refused: %v", m, refusal.Code)
 	}
 }
 
@@ -203,35 +205,35 @@ func (s *steppedServer) replicate(commit raft.Index, commands ...[]byte) {
 
 // appendToCore has server 2, as the leader of term 1, add an entry of two bytes. It is not durable yet.
 func (s *steppedServer) appendToCore() {
-	s.t.Helper()
+	s.T.Helper()
 	m, payload := s.appendOf(1, 0, commandEntry("+"))
 	s.deliverToCore(2, m, payload.Entries...)
 }
 
 // commitUpTo has server 2, as the leader, commit entries, and applies them.
 func (s *steppedServer) commitUpTo(index raft.Index) {
-	s.t.Helper()
+	s.T.Helper()
 	s.deliverToCore(2, raft.Message{Kind: raft.Heartbeat, Commit: index})
 	s.apply()
 }
 
 // electByTimeout makes the server the leader of the next term, with the vote of server 2. It takes two election timeouts.
 func (s *steppedServer) electByTimeout() {
-	s.t.Helper()
+	s.T.Helper()
 	s.sleep(2 * steppedTimeout)
 	s.completeWrites()
 	s.deliverToCore(2, raft.Message{Kind: raft.PreVoteReply, Term: s.driver.Node().Term() + 1})
 	s.completeWrites()
 	s.deliverToCore(2, raft.Message{Kind: raft.VoteReply})
 	s.completeWrites()
-	s.equal("the role", s.driver.Node().Role(), raft.Leader)
+	s.Equal("the role", s.driver.Node().Role(), raft.Leader)
 }
 
 // electByTransfer has server 2 transfer leadership to the server, whose first entry is not committed yet.
 func (s *steppedServer) electByTransfer() {
 	s.hear(2, raft.Message{Kind: raft.TimeoutNow}, raft.Payload{})
 	s.hear(2, raft.Message{Kind: raft.VoteReply}, raft.Payload{})
-	s.equal("the role", s.driver.Node().Role(), raft.Leader)
+	s.Equal("the role", s.driver.Node().Role(), raft.Leader)
 }
 
 // commitAll has server 2 acknowledge the leader's whole log.
@@ -250,10 +252,10 @@ func (s *steppedServer) finishSnapshot() {
 
 // cutLog has the core take a snapshot of the applied entries, and remove them from the log.
 func (s *steppedServer) cutLog() {
-	s.t.Helper()
+	s.T.Helper()
 	var taken raft.Snapshot
 	s.log.TakeSnapshot(s.state.applied, snapshotOf(s.state), &taken)
-	s.equal("the snapshot", s.driver.Compact(&taken, taken.Index).Code, raft.OK)
+	s.Equal("the snapshot", s.driver.Compact(&taken, taken.Index).Code, raft.OK)
 	s.completeWrites()
 }
 
@@ -267,23 +269,23 @@ func (s *steppedServer) snapshotSender(index raft.Index) (send func(from, to int
 }
 
 // idleLinkTo adds a connected link whose goroutine does not run.
-func (s *steppedServer) idleLinkTo(id raft.ID) *peerLink {
-	link := newLink(id, s.config, s.transport.handshake, "")
-	link.startProtocol(newestProtocol)
+func (s *steppedServer) idleLinkTo(id raft.ID) *peers.Link {
+	link := peers.NewLink(id, s.transport.settings, s.transport.handshake, "")
+	link.StartProtocol(peers.NewestProtocol)
 	s.transport.byPeer[id] = link
 	return link
 }
 
 // takeFrames returns what a link was given since the last call.
-func takeFrames(link *peerLink) net.Buffers {
-	frames, _ := link.dequeue(nil, math.MaxInt)
+func takeFrames(link *peers.Link) net.Buffers {
+	frames, _ := link.Dequeue(nil, math.MaxInt)
 	return frames
 }
 
 // confirm has peers answer that they know nothing against the server's directory.
 func (s *steppedServer) confirm(ids ...raft.ID) {
 	for _, id := range ids {
-		mustSucceed(s.t, s.checkNotOldCopy(oldcopy.Answer{From: id}))
+		mustSucceed(s.T, s.checkNotOldCopy(oldcopy.Answer{From: id}))
 	}
 }
 

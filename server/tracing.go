@@ -2,10 +2,10 @@ package server
 
 import (
 	"context"
-	"encoding/binary"
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -59,12 +59,8 @@ type tracedCommand struct {
 }
 
 // tracedCommands are the sampled commands in flight. The leader names them to its peers: in front of each
-// message with such an entry it sends a frame of this package's own, so that entries and messages stay the
-// same. Its numbers are little endian.
-//
-//	0  'T', 1, and the length in three bytes, as frames of package wire have it
-//	5  index, term
-//	21 trace, parent
+// message with such an entry it sends a [peers.TracedEntry], so that entries and messages stay the
+// same.
 type tracedCommands struct {
 	tracer     Tracer
 	current    []tracedCommand
@@ -74,8 +70,6 @@ type tracedCommands struct {
 }
 
 const (
-	tracedMagic       = 'T'
-	tracedFrameBytes  = 45
 	maxTracedCommands = 1024        // further samples are not traced
 	maxRecentCommands = 64          // for peers that lag
 	traceExpiry       = time.Minute // its entry was probably superseded
@@ -110,14 +104,14 @@ func (p *tracedCommands) addFromLeader(named *tracedCommand) {
 }
 
 // announce names the sampled entries of a message to its receiver, before the message is sent.
-func (p *tracedCommands) announce(m *raft.Message, to *peerLink) {
+func (p *tracedCommands) announce(m *raft.Message, to *peers.Link) {
 	if m.Index >= p.newest {
 		return // most messages, if few commands are sampled
 	}
 	for _, some := range [][]tracedCommand{p.recent[:], p.current} {
 		for i := range some {
 			if one := &some[i]; one.proposed && one.term == m.EntryTerm && one.index > m.Index && one.index <= m.Last {
-				to.sendTraced(one)
+				to.SendTraced(&peers.TracedEntry{Index: one.index, Term: one.term, Trace: one.trace.ID, Parent: one.trace.Parent})
 			}
 		}
 	}
@@ -167,26 +161,4 @@ func (p *tracedCommands) reportProgress(one *tracedCommand, n *raft.Node, applie
 		one.applied = true
 		ended("apply", one.committed)
 	}
-}
-
-func (one *tracedCommand) encode(into []byte) {
-	into[0], into[1] = tracedMagic, 1
-	into[2], into[3], into[4] = tracedFrameBytes, 0, 0
-	binary.LittleEndian.PutUint64(into[5:], uint64(one.index))
-	binary.LittleEndian.PutUint64(into[13:], uint64(one.term))
-	copy(into[21:], one.trace.ID[:])
-	copy(into[37:], one.trace.Parent[:])
-}
-
-// decodeTracedCommand returns nil if the frame is of another kind.
-func decodeTracedCommand(frame []byte) *tracedCommand {
-	if len(frame) != tracedFrameBytes || frame[0] != tracedMagic {
-		return nil
-	}
-	one := &tracedCommand{
-		index: raft.Index(binary.LittleEndian.Uint64(frame[5:])), term: raft.Term(binary.LittleEndian.Uint64(frame[13:])), since: time.Now(),
-	}
-	copy(one.trace.ID[:], frame[21:])
-	copy(one.trace.Parent[:], frame[37:])
-	return one
 }

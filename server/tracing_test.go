@@ -2,23 +2,25 @@ package server
 
 import (
 	"context"
-	"encoding/hex"
 	"fmt"
+	"net"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // A timelineTracer notes spans and their parts in a timeline.
-type timelineTracer struct{ *timeline }
+type timelineTracer struct{ *fixtures.Timeline }
 
 func (timelineTracer) Sampled(context.Context) Trace { return Trace{} }
 
 func (l timelineTracer) Ended(s *Span) {
-	l.note("span %s from %v to %v, trace %d, server %d, term %d, index %d",
-		s.Name, s.Begin.Sub(l.begun), s.End.Sub(l.begun), s.Trace.ID[0], s.Server, s.Term, s.Index)
+	l.Note("span %s from %v to %v, trace %d, server %d, term %d, index %d",
+		s.Name, s.Begin.Sub(l.Begun), s.End.Sub(l.Begun), s.Trace.ID[0], s.Server, s.Term, s.Index)
 	for i := range s.Parts {
 		l.Ended(&s.Parts[i])
 	}
@@ -35,7 +37,7 @@ func (s *steppedServer) updateTraces(after func()) {
 
 func TestALeaderReportsEachStepOfASampledCommandWhenItEnds(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.traced.tracer = timelineTracer{s.timeline}
+		s.traced.tracer = timelineTracer{s.Timeline}
 		s.electByTransfer()
 		s.commitAll()
 		takeFrames(s.transport.linkTo(2))
@@ -47,20 +49,20 @@ func TestALeaderReportsEachStepOfASampledCommandWhenItEnds(t *testing.T) {
 		s.updateTraces(func() { s.deliver(s.sender(2), raft.Message{Kind: raft.AppendReply, Index: 3}, raft.Payload{}) })
 		s.updateTraces(s.apply)
 		const rest = ", trace 9, server 1, term 2, index 3"
-		s.expect("span", "1ms span append from 0s to 1ms"+rest, "2ms span fsync from 1ms to 2ms"+rest,
+		s.Expect("span", "1ms span append from 0s to 1ms"+rest, "2ms span fsync from 1ms to 2ms"+rest,
 			"3ms span quorum from 1ms to 3ms"+rest, "4ms span apply from 3ms to 4ms"+rest)
-		s.equal("commands in flight", len(s.traced.current), 0)
+		s.Equal("commands in flight", len(s.traced.current), 0)
 
 		takeFrames(s.transport.linkTo(2))
 		s.Send(&raft.Message{Kind: raft.Append, To: firstIncarnation(2), Index: 2, Last: 3, EntryTerm: 2}, &raft.Payload{})
 		frames := takeFrames(s.transport.linkTo(2))
-		s.equal("a peer that lags gets", []any{len(frames), describeFrame(frames[0])}, "[2 traced 3]")
+		s.Equal("a peer that lags gets", []any{len(frames), describeTraced(frames)[0]}, "[2 traced 3]")
 	})
 }
 
 func TestAFollowerReportsTheStepsOfEntriesThatTheLeaderHasNamed(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.traced.tracer = timelineTracer{s.timeline}
+		s.traced.tracer = timelineTracer{s.Timeline}
 		for _, named := range []tracedCommand{{index: 1, term: 2}, {index: 1, term: 1}, {index: 1, term: 3}, {index: 2, term: 0}} {
 			named.trace, named.since = sampledTrace, time.Now()
 			s.traced.addFromLeader(&named)
@@ -73,18 +75,18 @@ func TestAFollowerReportsTheStepsOfEntriesThatTheLeaderHasNamed(t *testing.T) {
 		})
 		s.updateTraces(s.completeWrites)
 		const rest = ", trace 9, server 1, term 2, index 1"
-		s.expect("span", "2ms span append from 0s to 2ms"+rest, "2ms span apply from 2ms to 2ms"+rest, "3ms span fsync from 2ms to 3ms"+rest)
+		s.Expect("span", "2ms span append from 0s to 2ms"+rest, "2ms span apply from 2ms to 2ms"+rest, "3ms span fsync from 2ms to 3ms"+rest)
 		s.sleep(traceExpiry - 5*time.Millisecond)
 		for _, want := range []int{3, 0} {
 			s.updateTraces(func() {})
-			s.equal("commands that never arrived", len(s.traced.current), want)
+			s.Equal("commands that never arrived", len(s.traced.current), want)
 		}
 	})
 }
 
 func TestALeaderNamesTheLast64SampledCommandsToAPeerThatLags(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.traced.tracer = timelineTracer{s.timeline}
+		s.traced.tracer = timelineTracer{s.Timeline}
 		s.traced.addBatch(slices.Repeat([]*request{{trace: sampledTrace}}, maxRecentCommands+1), 1, 2)
 		s.traced.update(s.driver.Node(), s.log, 0) // they have expired
 		s.traced.addFromLeader(&tracedCommand{index: 66, term: 2})
@@ -96,9 +98,9 @@ func TestALeaderNamesTheLast64SampledCommandsToAPeerThatLags(t *testing.T) {
 		}{
 			{0, 3, 2, "[traced 2 traced 3]"}, {64, 70, 2, "[traced 65 traced 67]"}, {0, 70, 1, "[]"}, {0, 70, 3, "[]"}, {67, 70, 2, "[]"},
 		} {
-			link := idleLink()
+			link := s.idleLinkTo(3)
 			s.traced.announce(&raft.Message{Index: test.after, Last: test.last, EntryTerm: test.term}, link)
-			s.equal(fmt.Sprintf("%+v", test), describeFrames(link.frames), test.want)
+			s.Equal(fmt.Sprintf("%+v", test), describeTraced(takeFrames(link)), test.want)
 		}
 	})
 }
@@ -118,18 +120,13 @@ func TestCommandsAreTracedOnceWithATracerAndUpToALimit(t *testing.T) {
 	}
 }
 
-func TestTheFrameOfASampledCommandKeepsItsFormat(t *testing.T) {
-	const want = "54012d0000" + "2c01000000000000" + "0700000000000000" + "01000000000000000000000000000002" + "0300000000000004"
-	one := tracedCommand{index: 300, term: 7, trace: Trace{[16]byte{1, 15: 2}, [8]byte{3, 7: 4}}}
-	frame := make([]byte, tracedFrameBytes)
-	one.encode(frame)
-	got := decodeTracedCommand(frame)
-	if hex.EncodeToString(frame) != want || got == nil || got.index != one.index || got.term != one.term || got.trace != one.trace {
-		t.Errorf("%x is understood as %+v", frame, got)
-	}
-	for _, other := range [][]byte{append(slices.Clone(frame), 0), append([]byte{'X'}, frame[1:]...)} {
-		if got := decodeTracedCommand(other); got != nil {
-			t.Errorf("%x is understood as %+v", other, got)
+func describeTraced(frames net.Buffers) (described []string) {
+	for _, frame := range frames {
+		text := "another frame"
+		if entry := peers.DecodeTracedEntry(frame); entry != nil {
+			text = fmt.Sprint("traced ", entry.Index)
 		}
+		described = append(described, text)
 	}
+	return described
 }

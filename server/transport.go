@@ -1,58 +1,59 @@
 package server
 
 import (
-	"cmp"
 	"context"
-	"io"
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/history"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // A transport holds the links to peers, on which this server sends.
 type transport struct {
 	*replica
+	settings    *peers.Config
 	background  *backgroundTasks
 	history     *history.Keeper
 	onHandshake func(raft.ID) // a peer has named its addresses
 
 	addresses addressBook
-	handshake *handshake // of this server
-	byPeer    map[raft.ID]*peerLink
+	handshake *peers.Handshake // of this server
+	byPeer    map[raft.ID]*peers.Link
 	members   raft.Configuration // whose members have links
 	connected bool               // all of them, as far as their addresses are known
 
 	comparePeerRecord func(context.Context, raft.ID, oldcopy.PeerRecord) error // for dialBack
 
 	// See the fields of link.
-	checkPeerRecord func(context.Context, raft.ID, *handshakeReply) (peerInfo, error)
+	checkPeerRecord func(context.Context, raft.ID, *peers.HandshakeReply) (peers.Info, error)
 	reportProcess   func(raft.ID, uint64)
 }
 
 // present has the server present itself to peers from now on.
 func (t *transport) present(identity *raft.Identity) {
 	own := *identity
-	at := addresses{t.config.Advertise, t.config.ClientAddress}
-	t.handshake = &handshake{
-		oldest: oldestProtocol, newest: newestProtocol, identity: own, newestClusterVersion: t.config.host.newestClusterVersion, addresses: at,
-		info: peerInfo{version: t.config.Version},
+	at := peers.Addresses{Peer: t.config.Advertise, Client: t.config.ClientAddress}
+	t.handshake = &peers.Handshake{
+		Oldest: peers.OldestProtocol, Newest: peers.NewestProtocol, Identity: own,
+		NewestClusterVersion: t.config.host.newestClusterVersion, Addresses: at,
+		Info: peers.Info{Version: t.config.Version},
 	}
 	t.addresses.handshakes[own.Self.ID], t.addresses.latest[own.Self.ID] = t.handshake, at
 }
 
 // linkTo returns the link to a peer, or nil if its address is not known.
-func (t *transport) linkTo(id raft.ID) *peerLink {
+func (t *transport) linkTo(id raft.ID) *peers.Link {
 	peer := t.byPeer[id]
-	if address := t.addresses.of(id).peer; peer == nil && address != "" {
-		peer = newLink(id, t.config, t.handshake, address)
-		peer.checkPeerRecord, peer.reportProcess = t.checkPeerRecord, t.reportProcess
+	if address := t.addresses.of(id).Peer; peer == nil && address != "" {
+		peer = peers.NewLink(id, t.settings, t.handshake, address)
+		peer.CheckPeerRecord, peer.ReportProcess = t.checkPeerRecord, t.reportProcess
 		if _, known := t.addresses.latest[id]; !known {
-			peer.fallbackAddress = t.addresses.stored(id).peer
+			peer.FallbackAddress = t.addresses.stored(id).Peer
 		}
 		t.byPeer[id] = peer
-		t.background.tasks.Go(func() { peer.run(t.background.context) })
+		t.background.tasks.Go(func() { peer.Run(t.background.context) })
 	}
 	return peer
 }
@@ -74,7 +75,7 @@ func (t *transport) connectMembers() {
 		}
 	}
 	for id, peer := range t.byPeer {
-		peer.setMember(wanted[id])
+		peer.SetMember(wanted[id])
 	}
 }
 
@@ -83,15 +84,15 @@ func (t *transport) connectMembers() {
 func (t *transport) warnOfUnknownAddresses() {
 	members, _ := t.driver.Node().Configuration()
 	for slot, member := range members.Members {
-		if members.Voters>>slot&1 == 1 && member.ID != t.driver.Node().Self().ID && t.addresses.of(member.ID).peer == "" {
+		if members.Voters>>slot&1 == 1 && member.ID != t.driver.Node().Self().ID && t.addresses.of(member.ID).Peer == "" {
 			t.config.Logger.Warn("no link", "peer", member.ID, "address", "", "reason", "its address is not known: if no leader is elected, name it in the setting peers")
 		}
 	}
 }
 
 // ownPeerInfo returns what this server reports to its peers now.
-func (t *transport) ownPeerInfo() peerInfo {
-	d := t.handshake.info
+func (t *transport) ownPeerInfo() peers.Info {
+	d := t.handshake.Info
 	d.Report = t.history.Report(t.driver.Node())
 	return d
 }
@@ -100,27 +101,27 @@ func (t *transport) ownPeerInfo() peerInfo {
 func (t *transport) sendPeerInfo() {
 	info := t.ownPeerInfo()
 	for _, peer := range t.byPeer {
-		peer.sendPeerInfo(&info)
+		peer.SendPeerInfo(&info)
 	}
 }
 
 // dialBack connects to a peer that has dialled this server and is no member in its log. It may have joined after this
 // directory was copied, and may send nothing that this server would answer.
-func (t *transport) dialBack(h *handshake) {
-	peer := h.identity.Self
+func (t *transport) dialBack(h *peers.Handshake) {
+	peer := h.Identity.Self
 	switch members, _ := t.driver.Node().Configuration(); {
 	case slotsOf(members, peer.ID) == 0:
 		if link := t.linkTo(peer.ID); link != nil {
-			link.signal()
+			link.Signal()
 		}
 	case members.Find(peer) == 0:
-		// The link of that ID belongs to the incarnation in the log, so this one gets a connection that only reads its
-		// reply. The peer does not count that as a handshake, so it does not dial back in turn.
-		link, compare := newLink(peer.ID, t.config, t.handshake, h.addresses.peer), t.comparePeerRecord
-		link.checkPeerRecord = func(ctx context.Context, id raft.ID, reply *handshakeReply) (peerInfo, error) {
-			return peerInfo{}, cmp.Or(compare(ctx, id, reply.remembered), io.EOF)
-		}
-		t.background.tasks.Go(func() { _, _ = link.connect(t.background.context) })
+		// The link of that ID belongs to the incarnation in the log, so this one gets a connection of its own.
+		link, ctx := peers.NewLink(peer.ID, t.settings, t.handshake, h.Addresses.Peer), t.background.context
+		t.background.tasks.Go(func() {
+			if remembered, answered := link.AskRecord(ctx); answered {
+				_ = t.comparePeerRecord(ctx, peer.ID, remembered) // it fails only when the server ends
+			}
+		})
 	}
 }
 
@@ -141,7 +142,7 @@ func (t *transport) refusal(code raft.Code) *Error {
 		n := t.driver.Node()
 		if leader := n.Leader(); leader != n.Self() {
 			err.Leader = leader.ID
-			err.LeaderAddress = t.addresses.of(leader.ID).client
+			err.LeaderAddress = t.addresses.of(leader.ID).Client
 		}
 	}
 	return err
@@ -153,7 +154,7 @@ func (t *transport) sendDigest(own divergence.IndexDigest) {
 	members, _ := t.driver.Node().Configuration()
 	for slot, member := range members.Members {
 		if peer := t.byPeer[member.ID]; peer != nil && members.AllMembers()>>slot&1 == 1 {
-			peer.sendDigest(own)
+			peer.SendDigest(own)
 		}
 	}
 }

@@ -8,58 +8,57 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 func TestAServerPresentsItselfWithItsSettings(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		want := peerHandshake(firstIncarnation(1))
-		s.equal("the handshake", s.transport.handshake.encode(nil), want.encode(nil))
-		s.equal("the identity", s.acceptor.identity.Load(), &want.identity)
+		s.Equal("the handshake", s.transport.handshake.Encode(nil), want.Encode(nil))
+		s.Equal("the identity", s.acceptor.Identity.Load(), &want.Identity)
 		own := s.status().Members[0]
-		s.equal("the status", []any{own.Address, own.ClientAddress, own.Version, own.NewestRelease}, []any{"peer-1", "client-1", "v1", newestClusterVersion})
+		s.Equal("the status", []any{own.Address, own.ClientAddress, own.Version, own.NewestRelease}, []any{"peer-1", "client-1", "v1", newestClusterVersion})
 
 		s.replicate(2, commandsOf(3, 1)...)
 		takeFrames(s.transport.linkTo(2))
-		s.transport.linkTo(2).startProtocol(newestProtocol)
+		s.transport.linkTo(2).StartProtocol(peers.NewestProtocol)
 		s.transport.sendPeerInfo()
-		s.equal("the peer info", takeFrames(s.transport.linkTo(2)), [][]byte{(&peerInfo{version: "v1", Report: oldcopy.Report{Generation: generationOf(s.server), Index: 2}}).encode()})
+		s.Equal("the peer info", takeFrames(s.transport.linkTo(2)), [][]byte{(&peers.Info{Version: "v1", Report: oldcopy.Report{Generation: generationOf(s.server), Index: 2}}).Encode()})
 	})
 }
 
 func TestExactlyTheOtherMembersWithAddressesAreKeptConnected(t *testing.T) {
 	withSteppedServer(t, Config{Peers: map[raft.ID]string{0: "of no server", 2: "peer-2", 4: "peer-4"}}, func(s *steppedServer) {
-		s.expect("dial", "0s dial peer-2")
+		s.Expect("dial", "0s dial peer-2")
 		s.Send(&raft.Message{Kind: raft.Heartbeat, To: firstIncarnation(3)}, &raft.Payload{})
 		s.sender(2)
-		s.transport.setAddresses(3, addresses{peer: "peer-3"})
+		s.transport.setAddresses(3, peers.Addresses{Peer: "peer-3"})
 		s.transport.connectMembers()
-		s.expect("dial", "0s dial peer-3")
+		s.Expect("dial", "0s dial peer-3")
 
 		m, payload := s.appendOf(1, 0, raft.Entry{Kind: raft.ConfigurationChange, Configuration: membersOf("vv-v")})
 		s.hear(2, m, payload)
 		s.transport.connectMembers()
-		s.expect("dial", "0s dial peer-4")
+		s.Expect("dial", "0s dial peer-4")
 		var reconnected []raft.ID
 		for id, link := range s.transport.byPeer {
-			if link.reconnectTimer(0) != nil {
+			if link.IsMember() {
 				reconnected = append(reconnected, id)
 			}
-			s.equal("the link checks and reports handshakes", link.checkPeerRecord != nil && link.reportProcess != nil, true)
+			s.Equal("the link checks and reports handshakes", link.CheckPeerRecord != nil && link.ReportProcess != nil, true)
 		}
 		slices.Sort(reconnected)
-		s.equal("reconnected", reconnected, "[2 4]")
+		s.Equal("reconnected", reconnected, "[2 4]")
 	})
 }
 
 func TestALinkFallsBackToTheStoredAddressOfAPeerThatWasNotHeard(t *testing.T) {
 	withSteppedServer(t, Config{Peers: map[raft.ID]string{4: "configured", 5: "configured"}}, func(s *steppedServer) {
-		s.state.addresses[4], s.state.addresses[5] = addresses{peer: "stored"}, addresses{peer: "stored"}
+		s.state.addresses[4], s.state.addresses[5] = peers.Addresses{Peer: "stored"}, peers.Addresses{Peer: "stored"}
 		s.sender(5)
-		for id, want := range map[raft.ID]string{4: "[configured stored]", 5: "[peer-5 peer-5]"} {
+		for id, want := range map[raft.ID]string{4: "[configured stored]", 5: "[peer-5 ]"} {
 			link := s.transport.linkTo(id)
-			first := link.currentAddress()
-			link.switchAddress()
-			s.equal("addresses", []string{first, link.currentAddress()}, want)
+			s.Equal("addresses", []string{link.CurrentAddress(), link.FallbackAddress}, want)
 		}
 	})
 }
@@ -71,22 +70,22 @@ func TestARestartedServerIsSilentUntilAllPeersHaveConfirmedItsDirectory(t *testi
 		beat := raft.Message{Kind: raft.Heartbeat, Term: 5, To: firstIncarnation(2)}
 		s.hear(2, beat, raft.Payload{})
 		s.Send(&beat, &raft.Payload{})
-		s.equal("the term, and frames", []any{s.driver.Node().Term(), len(takeFrames(s.transport.linkTo(2)))}, "[0 0]")
+		s.Equal("the term, and frames", []any{s.driver.Node().Term(), len(takeFrames(s.transport.linkTo(2)))}, "[0 0]")
 		s.confirm(3)
 		s.hear(2, beat, raft.Payload{})
-		s.equal("the term, and frames afterwards", []any{s.driver.Node().Term(), len(takeFrames(s.transport.linkTo(2)))}, "[5 1]")
+		s.Equal("the term, and frames afterwards", []any{s.driver.Node().Term(), len(takeFrames(s.transport.linkTo(2)))}, "[5 1]")
 	})
 }
 
 func TestTheCoreGetsNoMessageThatItMustNotRelyOn(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		replaced, outdated := *s.sender(2), *s.sender(2)
-		replaced.info.Generation.BootID, outdated.newestClusterVersion, s.device.freeKnown = 5, 0, true // and nothing is free
+		replaced.Info.Generation.BootID, outdated.NewestClusterVersion, s.device.freeKnown = 5, 0, true // and nothing is free
 		s.deliver(&replaced, raft.Message{Kind: raft.Heartbeat, Term: 1}, raft.Payload{})
 		s.deliver(&outdated, raft.Message{Kind: raft.Vote, Term: 2, Force: true}, raft.Payload{})
 		send, length := s.snapshotSender(10)
 		send(0, length)
-		s.equal("the term, and contacts", []any{s.driver.Node().Term(), s.leaders.lastContact}, "[0 map[]]")
+		s.Equal("the term, and contacts", []any{s.driver.Node().Term(), s.leaders.lastContact}, "[0 map[]]")
 	})
 }
 
@@ -96,18 +95,18 @@ func TestAServerNotesWhatMessagesSayAboutTheirSender(t *testing.T) {
 		s.hear(2, raft.Message{Kind: raft.Vote, Term: 1, Force: true}, raft.Payload{})
 		s.hear(2, raft.Message{Kind: raft.Vote, Term: 2}, raft.Payload{})
 		s.hear(2, raft.Message{Kind: raft.HeartbeatReply, Term: 3, Force: true, Full: true}, raft.Payload{})
-		s.equal("the term of the last transfer", s.leaders.transferTerm, 1)
-		s.equal("the sender is full", s.fullLog.peers.fullFor(firstIncarnation(2), s.now, 0), true)
-		s.equal("the sender's term", s.history.RecordOf(firstIncarnation(2)).Term, 3)
-		s.equal("a snapshot is arriving", !s.snapshot.arrivingSince.IsZero(), false)
+		s.Equal("the term of the last transfer", s.leaders.transferTerm, 1)
+		s.Equal("the sender is full", s.fullLog.peers.fullFor(firstIncarnation(2), s.now, 0), true)
+		s.Equal("the sender's term", s.history.RecordOf(firstIncarnation(2)).Term, 3)
+		s.Equal("a snapshot is arriving", !s.snapshot.arrivingSince.IsZero(), false)
 		s.sleep(50 * time.Millisecond)
-		s.equal("silences", []time.Duration{s.leaders.silence(2), s.leaders.silence(3)}, "[50ms 150ms]")
+		s.Equal("silences", []time.Duration{s.leaders.silence(2), s.leaders.silence(3)}, "[50ms 150ms]")
 		for minute := range raft.Instant(3) {
 			s.hear(2, raft.Message{Kind: raft.Heartbeat, Stamp: minute * raft.Instant(59_940*time.Millisecond)}, raft.Payload{})
 			s.sleep(time.Minute)
 		}
 		f := s.metrics()
-		s.equal("the drift", []any{s.leaders.clockDrift.known, f.ClockDrift}, "[true 0.001]")
+		s.Equal("the drift", []any{s.leaders.clockDrift.known, f.ClockDrift}, "[true 0.001]")
 	})
 }
 
@@ -133,7 +132,7 @@ func TestCampaignsAndSnapshotsAreCountedOnceHoweverOftenTheyAreSent(t *testing.T
 			for range 2 {
 				s.Send(&step.message, &raft.Payload{Snapshot: &raft.Snapshot{Size: 2}, Chunk: []byte{1}})
 			}
-			s.equal(fmt.Sprint("step ", i), []any{s.counters.CampaignsByTimeout, s.counters.CampaignsByTransfer, s.leaders.transferTerm, s.counters.SnapshotsSent}, step.want)
+			s.Equal(fmt.Sprint("step ", i), []any{s.counters.CampaignsByTimeout, s.counters.CampaignsByTransfer, s.leaders.transferTerm, s.counters.SnapshotsSent}, step.want)
 		}
 	})
 }

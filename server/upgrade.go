@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 // The cluster version numbers the set of rules that all members of a cluster share. Exported names, messages and the
@@ -90,7 +91,7 @@ func (c *clusterMetadata) chooseFirstClusterVersion() {
 			continue
 		}
 		if h := c.addresses.handshakeOf(member); h != nil {
-			version = min(version, h.newestClusterVersion)
+			version = min(version, h.NewestClusterVersion)
 		} else {
 			complete = false
 		}
@@ -112,13 +113,13 @@ type loggedClusterVersion struct {
 // isOutdatedVoter reports whether a message is a vote, or a request for one, from a program that does not support the
 // cluster version. All members did when it was proposed, so that machine was rolled back, and may have forgotten entries.
 // A program of 0.6.0 does not notice that itself.
-func (c *clusterMetadata) isOutdatedVoter(in *inboundMessage) bool {
+func (c *clusterMetadata) isOutdatedVoter(in *peers.Inbound) bool {
 	inForce := c.state.clusterVersion
 	if c.loggedClusterVersion.index > c.state.applied {
 		inForce = max(inForce, c.loggedClusterVersion.clusterVersion)
 	}
-	kind := in.frame.Message.Kind
-	return in.sender.newestClusterVersion < inForce && (kind == raft.PreVote || kind == raft.PreVoteReply || kind == raft.Vote || kind == raft.VoteReply)
+	kind := in.Frame.Message.Kind
+	return in.Sender.NewestClusterVersion < inForce && (kind == raft.PreVote || kind == raft.PreVoteReply || kind == raft.Vote || kind == raft.VoteReply)
 }
 
 // checkNewVoters refuses a vote to a learner whose program is too old. That ends once it applies the cluster version, which may
@@ -132,9 +133,9 @@ func (c *clusterMetadata) checkNewVoters(next *raft.Configuration) error {
 		if next.Voters>>slot&1 == 0 || now.Find(member)&now.Learners == 0 {
 			continue
 		}
-		if h := c.addresses.handshakeOf(member); h != nil && h.newestClusterVersion < c.state.clusterVersion {
+		if h := c.addresses.handshakeOf(member); h != nil && h.NewestClusterVersion < c.state.clusterVersion {
 			return &Error{Err: fmt.Errorf("%w: server %d stays a learner, since its program supports releases up to %d, and release %d is in force: upgrade it",
-				ErrNotUpgraded, member.ID, h.newestClusterVersion, c.state.clusterVersion)}
+				ErrNotUpgraded, member.ID, h.NewestClusterVersion, c.state.clusterVersion)}
 		}
 	}
 	return nil

@@ -17,6 +17,8 @@ import (
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
+	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -202,8 +204,8 @@ func TestMetadataIsSavedAsBy060(t *testing.T) {
 		"01000000" + "0d001000" + "31302e302e302e313a37303030" + "6578616d706c652e6f72673a37303031" +
 		"03000000" + "0d000000" + "31302e302e302e333a37303030" + "ae5fce80"
 	r := newReplicatedState(new(idleMachine))
-	r.apply(&raft.Entry{Index: 1, Data: encodeAddressCommand(1, addresses{"10.0.0.1:7000", "example.org:7001"})})
-	r.apply(&raft.Entry{Index: 2, Data: encodeAddressCommand(3, addresses{"10.0.0.3:7000", ""})})
+	r.apply(&raft.Entry{Index: 1, Data: encodeAddressCommand(1, peers.Addresses{Peer: "10.0.0.1:7000", Client: "example.org:7001"})})
+	r.apply(&raft.Entry{Index: 2, Data: encodeAddressCommand(3, peers.Addresses{Peer: "10.0.0.3:7000", Client: ""})})
 	if now := hex.EncodeToString(snapshotOf(r)); now != saved {
 		t.Errorf("it is saved as %s, and was as %s", now, saved)
 	}
@@ -213,7 +215,7 @@ func TestMetadataWithADigestIsSavedAsInClusterVersion2(t *testing.T) {
 	const saved = "726f7374020000003d00000000000000" + "cac2c65db74e0ce8" + "ae91b43ddea66198" + "02000000" + "01000000" +
 		"01000000" + "0d001000" + "31302e302e302e313a37303030" + "6578616d706c652e6f72673a37303031" + "582c28ff"
 	r := newReplicatedState(new(idleMachine))
-	r.apply(&raft.Entry{Index: 1, Data: encodeAddressCommand(1, addresses{"10.0.0.1:7000", "example.org:7001"})})
+	r.apply(&raft.Entry{Index: 1, Data: encodeAddressCommand(1, peers.Addresses{Peer: "10.0.0.1:7000", Client: "example.org:7001"})})
 	r.apply(&raft.Entry{Index: 2, Data: encodeClusterVersionCommand(2)})
 	r.apply(&raft.Entry{Index: 3, Data: []byte{programCommand, 'x'}})
 	if now := hex.EncodeToString(snapshotOf(r)); now != saved {
@@ -320,8 +322,8 @@ func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
 		"a silent learner": {members: membersOf("vl"), want: "refused: " + ErrNotUpgraded.Error()},
 		"a full log":       {members: membersOf("v"), room: reservedEntries, want: "the log is full"},
 	} {
-		runInVirtualTime(t, func(t *testing.T) {
-			b := buildStore(t, c.members).add(raft.Entry{Data: encodeAddressCommand(1, addresses{})}) // the cluster is not new
+		fixtures.RunInVirtualTime(t, func(t *testing.T) {
+			b := buildStore(t, c.members).add(raft.Entry{Data: encodeAddressCommand(1, peers.Addresses{})}) // the cluster is not new
 			s := b.startStepped(func(s *steppedServer) { s.settings.Storage.Entries = c.room })
 			s.resume()
 			time.Sleep(3 * steppedTimeout)
@@ -334,7 +336,7 @@ func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
 			}
 			after, _ := s.server.Status(t.Context())
 			s.stop()
-			logged := strings.Count(s.text(), `INFO msg="the upgrade is final" release=2`)
+			logged := strings.Count(s.Text(), `INFO msg="the upgrade is final" release=2`)
 			if written := int(after.Last - before.Last); written != logged || after.Release != 1+uint32(written) || (written == 1) != (c.want == "") {
 				t.Errorf("%s: %d entries were written and %d logged; release %d is in force", name, written, logged, after.Release)
 			}
@@ -343,7 +345,7 @@ func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
 }
 
 func TestTheFirstLeaderProposesTheNewestClusterVersionOfAllInitialMembers(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := buildStore(t, membersOf("vvv")).startStepped(func(s *steppedServer) { s.settings.host.newestClusterVersion = 4 })
 		s.electByTimeout()
 		for _, c := range []struct {
@@ -359,7 +361,7 @@ func TestTheFirstLeaderProposesTheNewestClusterVersionOfAllInitialMembers(t *tes
 		} {
 			for i, version := range c.supported {
 				id := raft.ID(2 + i)
-				s.transport.addresses.handshakes[id] = &handshake{identity: raft.Identity{Self: firstIncarnation(id)}, newestClusterVersion: version}
+				s.transport.addresses.handshakes[id] = &peers.Handshake{Identity: raft.Identity{Self: firstIncarnation(id)}, NewestClusterVersion: version}
 			}
 			if c.transferring {
 				s.driver.Transfer(firstIncarnation(2))
@@ -388,9 +390,9 @@ func TestOnlyElectionMessagesOfProgramsOlderThanTheClusterVersionAreIgnored(t *t
 		{loggedClusterVersion{1, 6}, 1, true},
 	} {
 		m := &clusterMetadata{replica: &replica{state: &replicatedState{clusterVersion: 2, applied: 5}}, loggedClusterVersion: c.logged}
-		in := &inboundMessage{sender: &handshake{newestClusterVersion: c.sender}}
+		in := &peers.Inbound{Sender: &peers.Handshake{NewestClusterVersion: c.sender}}
 		for kind := raft.PreVote; kind <= raft.FetchEntryReply; kind++ {
-			if in.frame.Message.Kind = kind; m.isOutdatedVoter(in) != (c.outdated && kind <= raft.VoteReply) {
+			if in.Frame.Message.Kind = kind; m.isOutdatedVoter(in) != (c.outdated && kind <= raft.VoteReply) {
 				t.Errorf("%+v: %v is ignored: %t", c, kind, m.isOutdatedVoter(in))
 			}
 		}
@@ -414,7 +416,7 @@ func TestALearnerGetsNoVoteWhileItsProgramIsTooOld(t *testing.T) {
 		promote := func(supports uint32) error { // a real one would end at a time that the test can't choose
 			return errors.Join(leader.server.inLoop(ctx, func(m *mainLoop) {
 				h := *m.transport.addresses.handshakes[learner.ID]
-				h.newestClusterVersion, m.transport.addresses.handshakes[learner.ID] = supports, &h
+				h.NewestClusterVersion, m.transport.addresses.handshakes[learner.ID] = supports, &h
 			}), leader.server.Change(ctx, &all))
 		}
 		if err := promote(newestClusterVersion); !errors.Is(err, ErrNotUpgraded) {

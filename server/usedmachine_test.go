@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
 func TestAMachineThatHasServedIsRefusedWhereItWouldApplyTheLogAgain(t *testing.T) {
-	runInVirtualTime(t, func(t *testing.T) {
+	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		directory, used := t.TempDir(), new(letterMachine)
 		open := func(machine statemachine.Machine) (*Server, error) {
 			return New(&Config{Directory: directory, Listener: &pipeListener{closed: make(chan struct{})}}, machine)

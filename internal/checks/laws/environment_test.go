@@ -14,7 +14,7 @@ import (
 
 // inEnvironment are the packages that reach files and the network only through internal/environment.
 var inEnvironment = []string{
-	"server/internal/history", "server/internal/divergence", "server/internal/compaction",
+	"server/internal/history", "server/internal/peers", "server/internal/divergence", "server/internal/compaction",
 	"server", "service", "client", "storage/wal", "storage/wal/osfile", "internal/clientconn", "internal/datadir",
 	"internal/operator", "internal/clusterview", "internal/atomicfile",
 }

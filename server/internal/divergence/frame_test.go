@@ -3,6 +3,7 @@ package divergence
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/hex"
 	"slices"
 	"testing"
 

@@ -1,27 +1,23 @@
-package server
+package peers
 
 import (
 	"encoding/binary"
-	"errors"
 	"sync"
 
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A cloneDetector distinguishes a restarted server from a copy of one that still runs: in the second case peers have a
+// A CloneDetector distinguishes a restarted server from a copy of one that still runs: in the second case peers have a
 // link to the original. Each process has a random number.
-type cloneDetector struct {
-	process uint64
+type CloneDetector struct {
+	Process uint64
 
 	mutex  sync.Mutex
 	linked map[raft.ID]uint64 // the process at the other end of each link; 0: the link has ended
 }
 
-// errAlreadyRunning: the peer has a link to another process with this server's ID.
-var errAlreadyRunning = errors.New("refused: this server runs already, and this one was started from a copy of its data directory: stop this one")
-
-// set notes the process at the other end of a link, or 0 when the link has ended.
-func (d *cloneDetector) set(peer raft.ID, process uint64) {
+// Set notes the process at the other end of a link, or 0 when the link has ended.
+func (d *CloneDetector) Set(peer raft.ID, process uint64) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	if d.linked == nil {
@@ -31,10 +27,10 @@ func (d *cloneDetector) set(peer raft.ID, process uint64) {
 }
 
 // encodeFor returns the part of a handshake's reply that says which processes run.
-func (d *cloneDetector) encodeFor(peer raft.ID) string {
+func (d *CloneDetector) encodeFor(peer raft.ID) string {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
-	return encodeProcesses(d.process, d.linked[peer])
+	return encodeProcesses(d.Process, d.linked[peer])
 }
 
 func encodeProcesses(own, linked uint64) string {

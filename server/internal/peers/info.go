@@ -1,4 +1,4 @@
-package server
+package peers
 
 import (
 	"encoding/binary"
@@ -9,8 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A peerInfo is what a server tells a peer about itself besides its handshake. It is the first frame on a
-// link since [peerInfoProtocol]:
+// An Info is what a server tells a peer about itself besides its handshake. It is the first frame on a
+// link since [InfoProtocol]:
 //
 //	0  'D', 1, and the length in three bytes, as frames of package wire have it
 //	5  length of the version (1 byte), the version
@@ -19,8 +19,8 @@ import (
 //	…  fields of newer programs
 //
 // It is sent again when its generation or index has changed.
-type peerInfo struct {
-	version string // of the program, as text
+type Info struct {
+	Version string // of the program, as text
 	oldcopy.Report
 }
 
@@ -29,8 +29,8 @@ const (
 	maxVersionBytes = 1<<8 - 1
 )
 
-func (d *peerInfo) encode() []byte {
-	version := d.version[:min(len(d.version), maxVersionBytes)]
+func (d *Info) Encode() []byte {
+	version := d.Version[:min(len(d.Version), maxVersionBytes)]
 	into := append([]byte{peerInfoMagic, 1, 0, 0, 0, byte(len(version))}, version...)
 	into = binary.LittleEndian.AppendUint64(into, d.Generation.BootID)
 	into = binary.LittleEndian.AppendUint64(into, d.Generation.Count)
@@ -39,7 +39,7 @@ func (d *peerInfo) encode() []byte {
 	return into
 }
 
-func decodePeerInfo(frame []byte) (d peerInfo, err error) {
+func DecodeInfo(frame []byte) (d Info, err error) {
 	if frame[0] != peerInfoMagic {
 		return d, fmt.Errorf("the first frame begins with %#x, and peer info with %#x", frame[0], peerInfoMagic)
 	}
@@ -51,7 +51,7 @@ func decodePeerInfo(frame []byte) (d peerInfo, err error) {
 	if len(fields) <= length {
 		return d, fmt.Errorf("peer info ends within a version of %d bytes", length)
 	}
-	d.version = strings.ToValidUTF8(string(fields[1:1+length]), "") // clients get it as text
+	d.Version = strings.ToValidUTF8(string(fields[1:1+length]), "") // clients get it as text
 	if rest := fields[1+length:]; len(rest) >= 24 {
 		d.Generation = oldcopy.Generation{BootID: binary.LittleEndian.Uint64(rest), Count: binary.LittleEndian.Uint64(rest[8:])}
 		d.Index = raft.Index(binary.LittleEndian.Uint64(rest[16:]))

@@ -1,9 +1,11 @@
-package server
+package peers
 
 import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
+	"io"
 	"log/slog"
 	"math/bits"
 	"net"
@@ -12,34 +14,33 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// A peerLink sends frames to one peer, in a goroutine of its own. Frames that the peer does not take are dropped: Raft sends
+// A Link sends frames to one peer, in a goroutine of its own. Frames that the peer does not take are dropped: Raft sends
 // again.
-type peerLink struct {
-	peer           raft.ID
-	config         *Config
-	handshake      *handshake
-	maxQueuedBytes int
+type Link struct {
+	peer      raft.ID
+	config    *Config
+	handshake *Handshake
 
-	timeouts atomic.Pointer[leaseTimeouts] // the peer's, of the latest handshake; nil: there was none
-	// checkPeerRecord is called with the reply to a handshake, before anything else is sent. It returns the
-	// peerInfo to send next, or an error if nothing may be sent.
-	checkPeerRecord func(context.Context, raft.ID, *handshakeReply) (peerInfo, error)
-	// reportProcess is called with the process at the other end of a connection, and with 0 when the connection
+	timeouts atomic.Pointer[LeaseTimeouts] // the peer's, of the latest handshake; nil: there was none
+	// CheckPeerRecord is called with the reply to a handshake, before anything else is sent. It returns the
+	// Info to send next, or an error if nothing may be sent.
+	CheckPeerRecord func(context.Context, raft.ID, *HandshakeReply) (Info, error)
+	// ReportProcess is called with the process at the other end of a connection, and with 0 when the connection
 	// has ended.
-	reportProcess func(raft.ID, uint64)
+	ReportProcess func(raft.ID, uint64)
 
 	mutex   sync.Mutex
 	address string
-	// fallbackAddress is tried if address fails: one is from the settings, the other from the log, and either may
+	// FallbackAddress is tried if address fails: one is from the settings, the other from the log, and either may
 	// be outdated. Empty: the peer has told its address itself.
-	fallbackAddress string
+	FallbackAddress string
 	member          bool               // the peer is one: the link stays connected even if there is nothing to send
 	protocol        uint16             // of the connection; 0: not connected
 	disconnect      context.CancelFunc // ends the connection
@@ -58,18 +59,19 @@ type peerLink struct {
 	dropped        uint64
 }
 
-func newLink(to raft.ID, c *Config, own *handshake, address string) *peerLink {
-	return &peerLink{
-		peer: to, config: c, handshake: own, address: address, disconnect: func() {}, wake: make(chan struct{}, 1), addressChanged: make(chan struct{}, 1),
-		maxQueuedBytes: int(c.settings().MaxInflightBytes) + 4*chunkBytes + int(c.frameBytes()),
+// NewLink returns a link that does not run yet.
+func NewLink(to raft.ID, c *Config, own *Handshake, address string) *Link {
+	return &Link{
+		peer: to, config: c, handshake: own, address: address, disconnect: func() {},
+		wake: make(chan struct{}, 1), addressChanged: make(chan struct{}, 1),
 	}
 }
 
-// send queues a message, or drops it if the queue is full.
-func (l *peerLink) send(m *raft.Message, payload *raft.Payload) {
+// Send queues a message, or drops it if the queue is full.
+func (l *Link) Send(m *raft.Message, payload *raft.Payload) {
 	size := 1024 + int(m.Bytes) + 64*len(payload.Entries) + 16*raft.MaxMembers
 	l.mutex.Lock()
-	if l.queuedBytes+size > l.maxQueuedBytes {
+	if l.queuedBytes+size > l.config.MaxQueuedBytes {
 		l.dropped++
 		l.mutex.Unlock()
 		return
@@ -86,53 +88,53 @@ func (l *peerLink) send(m *raft.Message, payload *raft.Payload) {
 		l.frames = append(l.frames, frame)
 	}
 	l.mutex.Unlock()
-	l.signal()
+	l.Signal()
 }
 
-// signal wakes up the link's goroutine.
-func (l *peerLink) signal() {
+// Signal wakes up the link's goroutine.
+func (l *Link) Signal() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
 	}
 }
 
-// sendTraced queues the frame that names a sampled command, if there is space.
-func (l *peerLink) sendTraced(one *tracedCommand) {
+// SendTraced queues the frame that names a sampled command, if there is space.
+func (l *Link) SendTraced(one *TracedEntry) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if l.queuedBytes+tracedFrameBytes > l.maxQueuedBytes {
+	if l.queuedBytes+TracedFrameBytes > l.config.MaxQueuedBytes {
 		return
 	}
-	frame := l.newFrame(tracedFrameBytes)[:tracedFrameBytes]
-	one.encode(frame)
-	l.queuedBytes += tracedFrameBytes
+	frame := l.newFrame(TracedFrameBytes)[:TracedFrameBytes]
+	one.Encode(frame)
+	l.queuedBytes += TracedFrameBytes
 	l.frames = append(l.frames, frame)
 }
 
-// sendPeerInfo queues a new peerInfo, if the peer's program supports it. It needs so little space that it is never
+// SendPeerInfo queues a new Info, if the peer's program supports it. It needs so little space that it is never
 // dropped.
-func (l *peerLink) sendPeerInfo(d *peerInfo) {
+func (l *Link) SendPeerInfo(d *Info) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if l.protocol < peerInfoProtocol {
+	if l.protocol < InfoProtocol {
 		return
 	}
-	frame := d.encode()
+	frame := d.Encode()
 	l.queuedBytes += len(frame)
 	l.frames = append(l.frames, frame)
-	l.signal()
+	l.Signal()
 }
 
-// queueMetrics returns how many bytes are queued, and how many messages were dropped.
-func (l *peerLink) queueMetrics() (waiting int, lost uint64) {
+// QueueMetrics returns how many bytes are queued, and how many messages were dropped.
+func (l *Link) QueueMetrics() (waiting int, lost uint64) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	return l.queuedBytes, l.dropped
 }
 
 // newFrame returns memory for a frame, reused if possible.
-func (l *peerLink) newFrame(size int) []byte {
+func (l *Link) newFrame(size int) []byte {
 	if l.smallFrames++; size > smallFrameBytes {
 		l.smallFrames = 0
 	} else if l.smallFrames == smallFramesAfterBurst {
@@ -149,8 +151,8 @@ func (l *peerLink) newFrame(size int) []byte {
 	return make([]byte, max(1<<bits.Len(uint(size-1)), smallFrameBytes)) // a power of two, so that slightly longer frames can reuse it
 }
 
-// dequeue returns the frames that may be sent now, and for how long the next chunk has to wait.
-func (l *peerLink) dequeue(into net.Buffers, rate int) (net.Buffers, time.Duration) {
+// Dequeue returns the frames that may be sent now, and for how long the next chunk has to wait.
+func (l *Link) Dequeue(into net.Buffers, rate int) (net.Buffers, time.Duration) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	into = l.takeDigest(append(into, l.frames...))
@@ -176,7 +178,7 @@ const (
 )
 
 // recycle takes back the memory of frames.
-func (l *peerLink) recycle(frames net.Buffers) {
+func (l *Link) recycle(frames net.Buffers) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	for _, f := range frames {
@@ -187,34 +189,39 @@ func (l *peerLink) recycle(frames net.Buffers) {
 	}
 }
 
-// maxReconnectDelay is the longest time until a broken link to a member is reconnected although there is nothing to
+// MaxReconnectDelay is the longest time until a broken link to a member is reconnected although there is nothing to
 // send.
-const maxReconnectDelay = 5 * time.Second
+const MaxReconnectDelay = 5 * time.Second
 
-// setMember says whether the peer is a member.
-func (l *peerLink) setMember(member bool) {
+// SetMember says whether the peer is a member.
+func (l *Link) SetMember(member bool) {
 	l.mutex.Lock()
 	joined := member && !l.member
 	l.member = member
 	l.mutex.Unlock()
 	if joined {
-		l.signal()
+		l.Signal()
 	}
+}
+
+// IsMember returns what setMember has said.
+func (l *Link) IsMember() bool {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	return l.member
 }
 
 // reconnectTimer fires when the link is reconnected although there is nothing to send. For a peer that is no member it
 // never does.
-func (l *peerLink) reconnectTimer(backoff time.Duration) <-chan time.Time {
-	l.mutex.Lock()
-	defer l.mutex.Unlock()
-	if !l.member {
+func (l *Link) reconnectTimer(backoff time.Duration) <-chan time.Time {
+	if !l.IsMember() {
 		return nil
 	}
-	return time.After(min(10*backoff, maxReconnectDelay))
+	return time.After(min(10*backoff, MaxReconnectDelay))
 }
 
-// run connects the link whenever there is something to send, and to a member at once, until the context ends.
-func (l *peerLink) run(ctx context.Context) {
+// Run connects the link whenever there is something to send, and to a member at once, until the context ends.
+func (l *Link) Run(ctx context.Context) {
 	for backoff := time.Duration(0); ; {
 		select {
 		case <-ctx.Done():
@@ -258,7 +265,7 @@ func (l *peerLink) run(ctx context.Context) {
 }
 
 // logState logs a change of the link's state once.
-func (l *peerLink) logState(level slog.Level, event string, why error) {
+func (l *Link) logState(level slog.Level, event string, why error) {
 	reason, now := "", event
 	if why != nil {
 		reason, now = why.Error(), event+ratelog.StableMessage(why)
@@ -267,31 +274,32 @@ func (l *peerLink) logState(level slog.Level, event string, why error) {
 		return
 	}
 	l.lastLogged = now
-	l.config.Logger.Log(context.Background(), level, event, "peer", l.peer, "address", l.currentAddress(), "reason", reason)
+	l.config.Logger.Log(context.Background(), level, event, "peer", l.peer, "address", l.CurrentAddress(), "reason", reason)
 }
 
-func (l *peerLink) currentAddress() string {
+// CurrentAddress returns the address that the link dials.
+func (l *Link) CurrentAddress() string {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	return l.address
 }
 
 // switchAddress has the link use the fallback address, if there is one.
-func (l *peerLink) switchAddress() bool {
+func (l *Link) switchAddress() bool {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if l.fallbackAddress == "" || l.fallbackAddress == l.address {
+	if l.FallbackAddress == "" || l.FallbackAddress == l.address {
 		return false
 	}
-	l.address, l.fallbackAddress = l.fallbackAddress, l.address
+	l.address, l.FallbackAddress = l.FallbackAddress, l.address
 	return true
 }
 
-// setAddress has the link connect to another address at once, even if the old one still answers.
-func (l *peerLink) setAddress(address string) {
+// SetAddress has the link connect to another address at once, even if the old one still answers.
+func (l *Link) SetAddress(address string) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	l.fallbackAddress = ""
+	l.FallbackAddress = ""
 	if l.address != address {
 		l.address = address
 		l.disconnect()
@@ -303,7 +311,7 @@ func (l *peerLink) setAddress(address string) {
 }
 
 // dropQueue drops everything that is queued.
-func (l *peerLink) dropQueue() {
+func (l *Link) dropQueue() {
 	frames := net.Buffers(nil)
 	l.mutex.Lock()
 	frames = append(frames, l.frames...)
@@ -314,15 +322,15 @@ func (l *peerLink) dropQueue() {
 	l.dropped += uint64(len(frames))
 	l.mutex.Unlock()
 	l.recycle(frames)
-	l.reportProcess(l.peer, 0)
+	l.ReportProcess(l.peer, 0)
 }
 
 // connect opens a connection. It gives up after a timeout, since a process that is stopped accepts connections and never
 // answers.
-func (l *peerLink) connect(parent context.Context) (net.Conn, error) {
+func (l *Link) connect(parent context.Context) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(parent, l.config.ioTimeout())
 	defer cancel()
-	plain, err := l.config.host.dial(ctx, l.currentAddress())
+	plain, err := l.config.Dial(ctx, l.CurrentAddress())
 	if err != nil {
 		return nil, err
 	}
@@ -331,7 +339,7 @@ func (l *peerLink) connect(parent context.Context) (net.Conn, error) {
 	if l.config.TLS != nil {
 		settings := l.config.TLS.Clone()
 		if settings.ServerName == "" {
-			settings.ServerName, _, _ = net.SplitHostPort(l.currentAddress())
+			settings.ServerName, _, _ = net.SplitHostPort(l.CurrentAddress())
 		}
 		secured := tls.Client(connection, settings)
 		if err := secured.HandshakeContext(ctx); err != nil {
@@ -347,51 +355,39 @@ func (l *peerLink) connect(parent context.Context) (net.Conn, error) {
 	return connection, nil
 }
 
-// startProtocol notes which protocol a new connection uses. From now on a changed peerInfo is sent on it.
-func (l *peerLink) startProtocol(protocol uint16) {
+// StartProtocol notes which protocol a new connection uses. From now on a changed Info is sent on it.
+func (l *Link) StartProtocol(protocol uint16) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.protocol, l.digest.queued = protocol, l.digest.Index > 0
 }
 
-// ioTimeout is how long a peer may take to answer, or to accept data, before the connection is given up.
-func (c *Config) ioTimeout() time.Duration { return max(4*c.ElectionTimeout, time.Second) }
-
-// maxDialPause keeps a peer listed for [protocol.DialledByWindow] from one dial to the next, whatever the election timeout.
-const maxDialPause = protocol.DialledByWindow / 4
-
-// longestDialGap is how long a member that has just come back may wait for the leader's dial: one to a host that was gone
-// must time out first, and a pause follows. During longer dials, TCP tries again.
-func (c *Config) longestDialGap() time.Duration {
-	return min(c.ioTimeout(), protocol.DialledByWindow/2) + 2*c.ElectionTimeout
-}
-
-func (l *peerLink) performHandshake(ctx context.Context, connection net.Conn) error {
+func (l *Link) performHandshake(ctx context.Context, connection net.Conn) error {
 	if err := connection.SetDeadline(time.Now().Add(l.config.ioTimeout())); err != nil {
 		return err
 	}
-	if _, err := connection.Write(l.handshake.encode(nil)); err != nil {
+	if _, err := connection.Write(l.handshake.Encode(nil)); err != nil {
 		return err
 	}
-	answered, err := readHandshakeReply(connection, l.peer)
+	answered, err := ReadHandshakeReply(connection, l.peer)
 	if err != nil {
 		return err
 	}
-	l.timeouts.Store(&answered.timeouts)
-	l.startProtocol(answered.protocol)
-	info, err := l.checkPeerRecord(ctx, l.peer, &answered)
+	l.timeouts.Store(&answered.Timeouts)
+	l.StartProtocol(answered.Protocol)
+	info, err := l.CheckPeerRecord(ctx, l.peer, &answered)
 	if err != nil {
 		return err
 	}
-	l.reportProcess(l.peer, answered.process)
-	if answered.protocol >= peerInfoProtocol {
-		_, err = connection.Write(info.encode())
+	l.ReportProcess(l.peer, answered.Process)
+	if answered.Protocol >= InfoProtocol {
+		_, err = connection.Write(info.Encode())
 	}
 	return err
 }
 
 // sendFrames sends what is queued until the connection fails.
-func (l *peerLink) sendFrames(ctx context.Context, connection net.Conn) error {
+func (l *Link) sendFrames(ctx context.Context, connection net.Conn) error {
 	stop := context.AfterFunc(ctx, func() { _ = connection.Close() })
 	defer stop()
 	defer connection.Close() //nolint:errcheck // what was lost is sent again
@@ -400,7 +396,7 @@ func (l *peerLink) sendFrames(ctx context.Context, connection net.Conn) error {
 	var frames net.Buffers
 	for {
 		var pause time.Duration
-		frames, pause = l.dequeue(frames[:0], l.config.SnapshotRate)
+		frames, pause = l.Dequeue(frames[:0], l.config.SnapshotRate)
 		if len(frames) > 0 {
 			err := l.write(connection, frames)
 			l.recycle(frames)
@@ -439,7 +435,7 @@ func waitForClose(connection net.Conn) error {
 }
 
 // write sends frames in as few writes as possible.
-func (l *peerLink) write(connection net.Conn, frames net.Buffers) error {
+func (l *Link) write(connection net.Conn, frames net.Buffers) error {
 	if err := connection.SetWriteDeadline(time.Now().Add(l.config.ioTimeout())); err != nil {
 		return err
 	}
@@ -472,20 +468,50 @@ type queuedDigest struct {
 	queued bool // it must still be sent
 }
 
-// sendDigest queues a digest in place of the previous one.
-func (l *peerLink) sendDigest(c divergence.IndexDigest) {
+// SendDigest queues a digest in place of the previous one.
+func (l *Link) SendDigest(c divergence.IndexDigest) {
 	l.mutex.Lock()
 	l.digest.IndexDigest, l.digest.queued = c, true
 	l.mutex.Unlock()
-	l.signal()
+	l.Signal()
 }
 
 // takeDigest appends the queued digest to the frames that are sent now. The caller holds the mutex.
-func (l *peerLink) takeDigest(into net.Buffers) net.Buffers {
-	if !l.digest.queued || l.protocol < peerInfoProtocol {
+func (l *Link) takeDigest(into net.Buffers) net.Buffers {
+	if !l.digest.queued || l.protocol < InfoProtocol {
 		return into
 	}
 	l.digest.queued = false
 	l.queuedBytes += divergence.FrameBytes
 	return append(into, l.digest.Encode(l.newFrame(divergence.FrameBytes)))
+}
+
+// AskRecord connects only to learn what the peer remembers of this server's directory, on a link that does not run. The
+// peer does not count that as a handshake, so it does not dial back in turn.
+func (l *Link) AskRecord(ctx context.Context) (remembered oldcopy.PeerRecord, answered bool) {
+	l.CheckPeerRecord = func(_ context.Context, _ raft.ID, reply *HandshakeReply) (Info, error) {
+		remembered, answered = reply.Remembered, true
+		return Info{}, io.EOF
+	}
+	_, _ = l.connect(ctx)
+	return remembered, answered
+}
+
+// PeerTimeouts returns those of the latest handshake, or nil if there was none.
+func (l *Link) PeerTimeouts() *LeaseTimeouts { return l.timeouts.Load() }
+
+// CheckCounters compares what a link counts with what it holds. Its goroutine must have ended. A count that is too high
+// would in the end have the link drop every message.
+func (l *Link) CheckCounters() error {
+	queued, free := len(l.chunk), 0
+	for _, frame := range l.frames {
+		queued += len(frame)
+	}
+	for _, frame := range l.freeFrames {
+		free += cap(frame)
+	}
+	if queued != l.queuedBytes || free != l.freeBytes {
+		return fmt.Errorf("the link to server %d counts %d queued and %d free bytes, and holds %d and %d", l.peer, l.queuedBytes, l.freeBytes, queued, free)
+	}
+	return nil
 }

@@ -1,4 +1,4 @@
-package server
+package peers
 
 import (
 	"sync"
@@ -8,13 +8,13 @@ import (
 )
 
 func TestAPeerLearnsTheProcessThatIsLinkedUnderItsID(t *testing.T) {
-	d := cloneDetector{process: 9}
+	d := CloneDetector{Process: 9}
 	var links sync.WaitGroup
-	links.Go(func() { d.set(2, 20) })
-	links.Go(func() { d.set(3, 30) })
+	links.Go(func() { d.Set(2, 20) })
+	links.Go(func() { d.Set(3, 30) })
 	links.Go(func() { d.encodeFor(2) })
 	links.Wait()
-	d.set(3, 0)
+	d.Set(3, 0)
 	for peer, want := range map[raft.ID]uint64{2: 20, 3: 0, 4: 0} {
 		if own, linked := decodeProcesses([]byte(d.encodeFor(peer))); own != 9 || linked != want {
 			t.Errorf("server %d learns of the processes %d and %d", peer, own, linked)

@@ -1,6 +1,7 @@
-package server
+package peers
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"math"
@@ -20,30 +21,30 @@ import (
 )
 
 // idleLink returns a link to server 2 whose goroutine does not run.
-func idleLink() *peerLink {
-	l := newLink(2, &Config{}, peerHandshake(firstIncarnation(1)), "a")
-	l.reportProcess = func(raft.ID, uint64) {}
+func idleLink() *Link {
+	l := NewLink(2, &Config{MaxQueuedBytes: 8 << 20}, handshakeOf(1), "a")
+	l.ReportProcess = func(raft.ID, uint64) {}
 	return l
 }
 
-func queueHeartbeat(l *peerLink, round uint64) {
-	l.send(&raft.Message{Kind: raft.Heartbeat, Round: round}, &raft.Payload{})
+func queueHeartbeat(l *Link, round uint64) {
+	l.Send(&raft.Message{Kind: raft.Heartbeat, Round: round}, &raft.Payload{})
 }
 
-func queueChunk(l *peerLink, round uint64, bytes int) {
-	payload := raft.Payload{Snapshot: &raft.Snapshot{Configuration: *membersOf("v")}, Chunk: make([]byte, bytes)}
-	l.send(&raft.Message{Kind: raft.SnapshotChunk, Round: round, Bytes: uint32(bytes)}, &payload)
+func queueChunk(l *Link, round uint64, bytes int) {
+	payload := raft.Payload{Snapshot: &raft.Snapshot{Configuration: raft.Configuration{Members: [raft.MaxMembers]raft.Member{{ID: 1}}, Voters: 1}}, Chunk: make([]byte, bytes)}
+	l.Send(&raft.Message{Kind: raft.SnapshotChunk, Round: round, Bytes: uint32(bytes)}, &payload)
 }
 
 // describeFrame returns the kind of a frame, and its index or round.
 func describeFrame(frame []byte) string {
-	if traced := decodeTracedCommand(frame); traced != nil {
-		return fmt.Sprint("traced ", traced.index)
+	if traced := DecodeTracedEntry(frame); traced != nil {
+		return fmt.Sprint("traced ", traced.Index)
 	}
 	if digest := divergence.DecodeFrame(frame); digest != nil {
 		return fmt.Sprint("digest ", digest.Index)
 	}
-	if info, err := decodePeerInfo(frame); err == nil {
+	if info, err := DecodeInfo(frame); err == nil {
 		return fmt.Sprint("info ", info.Index)
 	}
 	var f wire.Frame
@@ -63,21 +64,21 @@ func describeFrames(frames net.Buffers) (described []string) {
 
 func TestALinkQueuesFramesInOrderAndOnlyTheLastChunkAfterThem(t *testing.T) {
 	l := idleLink()
-	l.startProtocol(peerInfoProtocol)
+	l.StartProtocol(InfoProtocol)
 	for _, chunkBytes := range []int{10, 10_000, 10} { // the second round needs more memory than the first has left
 		queueChunk(l, 1, 20)
 		queueHeartbeat(l, 2)
-		l.sendTraced(&tracedCommand{index: 3})
+		l.SendTraced(&TracedEntry{Index: 3})
 		queueChunk(l, 4, chunkBytes)
-		l.sendPeerInfo(&peerInfo{Report: oldcopy.Report{Index: 5}})
+		l.SendPeerInfo(&Info{Report: oldcopy.Report{Index: 5}})
 		queueHeartbeat(l, 6)
-		waiting, _ := l.queueMetrics()
-		frames, _ := l.dequeue(nil, math.MaxInt)
+		waiting, _ := l.QueueMetrics()
+		frames, _ := l.Dequeue(nil, math.MaxInt)
 		if got := fmt.Sprint(describeFrames(frames)); got != "[heartbeat 2 traced 3 info 5 heartbeat 6 chunk 4]" || waiting != len(concatenate(frames)) {
 			t.Fatalf("got %s, of %d bytes, and %d were waiting", got, len(concatenate(frames)), waiting)
 		}
 		l.recycle(frames)
-		if waiting, lost := l.queueMetrics(); waiting != 0 || lost != 0 {
+		if waiting, lost := l.QueueMetrics(); waiting != 0 || lost != 0 {
 			t.Fatalf("at the end %d bytes wait, and %d messages are lost", waiting, lost)
 		}
 	}
@@ -86,17 +87,17 @@ func TestALinkQueuesFramesInOrderAndOnlyTheLastChunkAfterThem(t *testing.T) {
 func TestAFullLinkDropsFramesAndCountsTheMessages(t *testing.T) {
 	const reserved = 1024 + 16*raft.MaxMembers // for a message without data
 	for limit, want := range map[int]string{
-		tracedFrameBytes - 1:            "[] 1",
-		tracedFrameBytes:                "[traced 1] 1",
-		tracedFrameBytes + reserved - 1: "[traced 1] 1",
-		tracedFrameBytes + reserved:     "[traced 1 heartbeat 2] 0",
+		TracedFrameBytes - 1:            "[] 1",
+		TracedFrameBytes:                "[traced 1] 1",
+		TracedFrameBytes + reserved - 1: "[traced 1] 1",
+		TracedFrameBytes + reserved:     "[traced 1 heartbeat 2] 0",
 	} {
 		l := idleLink()
-		l.maxQueuedBytes = limit
-		l.sendTraced(&tracedCommand{index: 1})
+		l.config.MaxQueuedBytes = limit
+		l.SendTraced(&TracedEntry{Index: 1})
 		queueHeartbeat(l, 2)
-		frames, _ := l.dequeue(nil, 1)
-		if _, lost := l.queueMetrics(); fmt.Sprint(describeFrames(frames), lost) != want {
+		frames, _ := l.Dequeue(nil, 1)
+		if _, lost := l.QueueMetrics(); fmt.Sprint(describeFrames(frames), lost) != want {
 			t.Errorf("with a limit of %d: got %s and %d lost, want %s", limit, describeFrames(frames), lost, want)
 		}
 	}
@@ -104,13 +105,13 @@ func TestAFullLinkDropsFramesAndCountsTheMessages(t *testing.T) {
 
 func TestALinkWithoutAConnectionLosesWhatWasQueued(t *testing.T) {
 	l := idleLink()
-	l.startProtocol(peerInfoProtocol)
+	l.StartProtocol(InfoProtocol)
 	queueHeartbeat(l, 1)
 	queueChunk(l, 2, 10)
 	l.dropQueue()
-	l.sendPeerInfo(&peerInfo{}) // the next connection begins with a newer one
-	frames, _ := l.dequeue(nil, 1)
-	if waiting, lost := l.queueMetrics(); waiting != 0 || lost != 2 || len(frames) > 0 {
+	l.SendPeerInfo(&Info{}) // the next connection begins with a newer one
+	frames, _ := l.Dequeue(nil, 1)
+	if waiting, lost := l.QueueMetrics(); waiting != 0 || lost != 2 || len(frames) > 0 {
 		t.Errorf("%d bytes wait, %d messages are lost, and %s is sent", waiting, lost, describeFrames(frames))
 	}
 }
@@ -135,10 +136,10 @@ func TestALinkReleasesTheMemoryOfABurst(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const frameBytes, burst = maxFreeBytes / 8, 16
 		l := idleLink()
-		l.maxQueuedBytes = math.MaxInt
+		l.config.MaxQueuedBytes = math.MaxInt
 		var frames []weak.Pointer[byte]
 		for i := range burst {
-			l.send(&raft.Message{Kind: raft.Heartbeat, Bytes: frameBytes * 3 / 4}, &raft.Payload{})
+			l.Send(&raft.Message{Kind: raft.Heartbeat, Bytes: frameBytes * 3 / 4}, &raft.Payload{})
 			frames = append(frames, weak.Make(&l.frames[i][0]))
 		}
 		expectAlive := func(want int) {
@@ -163,32 +164,60 @@ func TestALinkReleasesTheMemoryOfABurst(t *testing.T) {
 
 // The race detector judges this.
 func TestAnyTwoCallsOfALinkMayBeConcurrent(t *testing.T) {
-	calls := []func(*peerLink){
-		func(l *peerLink) { queueHeartbeat(l, 1) },
-		func(l *peerLink) { l.sendTraced(&tracedCommand{}) },
-		func(l *peerLink) { l.sendPeerInfo(&peerInfo{}) },
-		func(l *peerLink) { l.queueMetrics() },
-		func(l *peerLink) { l.dequeue(nil, 1) },
-		func(l *peerLink) { l.recycle(net.Buffers{{1}}) },
-		func(l *peerLink) { l.setMember(false) },
-		func(l *peerLink) { l.reconnectTimer(0) },
-		func(l *peerLink) { l.currentAddress() },
-		func(l *peerLink) { l.switchAddress() },
-		func(l *peerLink) { l.setAddress("c") },
-		func(l *peerLink) { l.dropQueue() },
-		func(l *peerLink) { l.startProtocol(peerInfoProtocol) },
+	calls := []func(*Link){
+		func(l *Link) { queueHeartbeat(l, 1) },
+		func(l *Link) { l.SendTraced(&TracedEntry{}) },
+		func(l *Link) { l.SendPeerInfo(&Info{}) },
+		func(l *Link) { l.QueueMetrics() },
+		func(l *Link) { l.Dequeue(nil, 1) },
+		func(l *Link) { l.recycle(net.Buffers{{1}}) },
+		func(l *Link) { l.SetMember(false) },
+		func(l *Link) { l.reconnectTimer(0) },
+		func(l *Link) { l.CurrentAddress() },
+		func(l *Link) { l.switchAddress() },
+		func(l *Link) { l.SetAddress("c") },
+		func(l *Link) { l.dropQueue() },
+		func(l *Link) { l.StartProtocol(InfoProtocol) },
 	}
 	for i, first := range calls {
 		for _, second := range calls[i:] {
 			l := idleLink()
-			l.protocol, l.fallbackAddress = peerInfoProtocol, "b"
+			l.protocol, l.FallbackAddress = InfoProtocol, "b"
 			var both sync.WaitGroup
 			both.Go(func() { first(l) })
 			both.Go(func() { second(l) })
 			both.Wait()
-			if address := l.currentAddress(); address == "" {
+			if address := l.CurrentAddress(); address == "" {
 				t.Fatalf("after call %d and another one the address is %q", i, address)
 			}
 		}
 	}
+}
+
+func TestALinkSendsItsLatestDigestOnceToPeersThatKnowDigests(t *testing.T) {
+	link := idleLink()
+	link.StartProtocol(InfoProtocol - 1)
+	var tasks sync.WaitGroup
+	tasks.Go(func() { link.SendDigest(divergence.IndexDigest{Index: 1}) })
+	frames := takeFrames(link)
+	tasks.Wait()
+	latest := divergence.IndexDigest{Index: 2}
+	link.SendDigest(latest)
+	if frames = append(frames, takeFrames(link)...); len(frames) != 0 || len(link.wake) != 1 {
+		t.Errorf("an older program is sent %x; the link is woken %d times", frames, len(link.wake))
+	}
+	link.StartProtocol(InfoProtocol)
+	frames = append(takeFrames(link), takeFrames(link)...)
+	if len(frames) != 1 || !bytes.Equal(frames[0], latest.Encode(nil)) {
+		t.Errorf("sent %x", frames)
+	}
+	link.recycle(frames)
+	if waiting, _ := link.QueueMetrics(); waiting != 0 {
+		t.Errorf("%d bytes count as queued afterwards", waiting)
+	}
+}
+
+func takeFrames(l *Link) net.Buffers {
+	frames, _ := l.Dequeue(nil, math.MaxInt)
+	return frames
 }

@@ -1,0 +1,177 @@
+package peers
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/driftless-raft/driftless/internal/oldcopy"
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// The server that dials sends a handshake, and the other one a reply. After that only the dialling server
+// sends: its Info, then frames of package wire, and between them frames that name sampled commands
+// ([TracedEntry]) and, since [InfoProtocol], digests (package divergence). Numbers are little endian.
+//
+//	handshake                               reply
+//	4   "DRFT"                              4  "DRFT"
+//	2+2 oldest and newest protocol          2  the protocol that both use; 0: refused
+//	8   cluster                             2  length of what follows the ID
+//	4+4 ID and incarnation of the sender    4  ID of the sender
+//	4   its newest cluster version          …  why it refuses, as text; or else
+//	2+2 lengths of the addresses            8  its election timeout, in nanoseconds
+//	…   address for peers, and for clients  8  its heartbeat interval, in nanoseconds
+//	                                        32 what it remembers of the other server's data directory:
+//	                                           generation (boot ID, count), term, index; zero: nothing
+//	                                        16 the number of its process, and of the process to which it has a
+//	                                           link under the other server's ID; zero: none
+//
+// New fields of the dialling server go to the end of its [Info], new fields of the other one to the end of
+// the reply, which may have 1,024 bytes after the ID. A program ignores bytes after the fields that it knows,
+// and reads missing fields as zero.
+const (
+	linkMagic           = "DRFT"
+	HandshakeBytes      = 32
+	handshakeReplyBytes = 12
+	maxReplyBytes       = 1 << 10
+
+	// OldestProtocol stays 1: each program supports all protocols since the first, so that servers
+	// can be upgraded one by one from any release.
+	OldestProtocol = 1
+	// InfoProtocol is the first with Info.
+	InfoProtocol   = 2
+	NewestProtocol = InfoProtocol
+)
+
+// A Handshake is what a server says about itself when it opens a link.
+type Handshake struct {
+	Oldest, Newest       uint16 // protocols
+	Identity             raft.Identity
+	NewestClusterVersion uint32 // that its program supports
+	Addresses            Addresses
+	Info                 Info
+	reportedRecord       oldcopy.PeerRecord // what the sender was told about its data directory
+	Sequence             uint64             // counts the handshakes that this server has received
+}
+
+func (h *Handshake) Encode(into []byte) []byte {
+	into = append(into, linkMagic...)
+	into = binary.LittleEndian.AppendUint16(into, h.Oldest)
+	into = binary.LittleEndian.AppendUint16(into, h.Newest)
+	into = binary.LittleEndian.AppendUint64(into, h.Identity.Cluster)
+	into = binary.LittleEndian.AppendUint32(into, uint32(h.Identity.Self.ID))
+	into = binary.LittleEndian.AppendUint32(into, h.Identity.Self.Incarnation)
+	into = binary.LittleEndian.AppendUint32(into, h.NewestClusterVersion)
+	into = binary.LittleEndian.AppendUint16(into, uint16(len(h.Addresses.Peer)))
+	into = binary.LittleEndian.AppendUint16(into, uint16(len(h.Addresses.Client)))
+	return append(append(into, h.Addresses.Peer...), h.Addresses.Client...)
+}
+
+var (
+	ErrNoHandshake = errors.New("the connection does not begin with the handshake of a driftless server")
+	errNotAPeer    = errors.New("the peer did not complete the handshake: is this the peer port of a driftless server?")
+)
+
+func ReadHandshake(from io.Reader) (*Handshake, error) {
+	var head [HandshakeBytes]byte
+	if _, err := io.ReadFull(from, head[:]); err != nil {
+		return nil, err
+	}
+	if string(head[:4]) != linkMagic {
+		return nil, ErrNoHandshake
+	}
+	h := &Handshake{
+		Oldest: binary.LittleEndian.Uint16(head[4:]), Newest: binary.LittleEndian.Uint16(head[6:]),
+		NewestClusterVersion: binary.LittleEndian.Uint32(head[24:]),
+	}
+	h.Identity.Cluster = binary.LittleEndian.Uint64(head[8:])
+	h.Identity.Self = raft.Member{ID: raft.ID(binary.LittleEndian.Uint32(head[16:])), Incarnation: binary.LittleEndian.Uint32(head[20:])}
+	peers, clients := binary.LittleEndian.Uint16(head[28:]), binary.LittleEndian.Uint16(head[30:])
+	if peers > MaxAddressBytes || clients > MaxAddressBytes || h.Identity.Self.ID == 0 {
+		return nil, ErrNoHandshake
+	}
+	text := make([]byte, int(peers)+int(clients))
+	if _, err := io.ReadFull(from, text); err != nil {
+		return nil, err
+	}
+	h.Addresses = Addresses{string(text[:peers]), string(text[peers:])}
+	return h, nil
+}
+
+// CommonProtocol returns the newest protocol that both sides support, or 0.
+func (h *Handshake) CommonProtocol() uint16 {
+	if common := min(h.Newest, NewestProtocol); common >= max(h.Oldest, OldestProtocol) {
+		return common
+	}
+	return 0
+}
+
+// A HandshakeReply is the answer to a handshake.
+type HandshakeReply struct {
+	Protocol      uint16
+	Timeouts      LeaseTimeouts
+	Remembered    oldcopy.PeerRecord // of the dialling server's data directory
+	Process       uint64             // number of the answering process
+	LinkedProcess uint64             // to which the answering server has a link under the dialling server's ID; 0: none
+}
+
+const peerRecordBytes = 32
+
+// EncodePeerRecord encodes what follows the timeouts in a reply. Programs up to 0.6.0 ignore it.
+func EncodePeerRecord(m *oldcopy.PeerRecord) string {
+	into := binary.LittleEndian.AppendUint64(nil, m.Generation.BootID)
+	into = binary.LittleEndian.AppendUint64(into, m.Generation.Count)
+	into = binary.LittleEndian.AppendUint64(into, uint64(m.Term))
+	return string(binary.LittleEndian.AppendUint64(into, uint64(m.Index)))
+}
+
+func decodePeerRecord(from []byte) (m oldcopy.PeerRecord) {
+	if len(from) >= peerRecordBytes {
+		m.Generation = oldcopy.Generation{BootID: binary.LittleEndian.Uint64(from), Count: binary.LittleEndian.Uint64(from[8:])}
+		m.Term, m.Index = raft.Term(binary.LittleEndian.Uint64(from[16:])), raft.Index(binary.LittleEndian.Uint64(from[24:]))
+	}
+	return m
+}
+
+// WriteHandshakeReply writes the protocol and the fields of a reply, or 0 and the reason for a refusal.
+func WriteHandshakeReply(to io.Writer, own raft.ID, protocol uint16, rest string) error {
+	rest = rest[:min(len(rest), maxReplyBytes)]
+	into := binary.LittleEndian.AppendUint16([]byte(linkMagic), protocol)
+	into = binary.LittleEndian.AppendUint16(into, uint16(len(rest)))
+	into = binary.LittleEndian.AppendUint32(into, uint32(own))
+	_, err := to.Write(append(into, rest...))
+	return err
+}
+
+// ReadHandshakeReply returns an error if the handshake was refused, or another server has answered.
+func ReadHandshakeReply(from io.Reader, to raft.ID) (w HandshakeReply, err error) {
+	var head [handshakeReplyBytes]byte
+	if _, err := io.ReadFull(from, head[:]); err != nil {
+		return w, fmt.Errorf("the peer has not answered the handshake: %w", err)
+	}
+	length := binary.LittleEndian.Uint16(head[6:])
+	if string(head[:4]) != linkMagic || length > maxReplyBytes {
+		return w, errNotAPeer
+	}
+	rest := make([]byte, length)
+	if _, err := io.ReadFull(from, rest); err != nil {
+		return w, err
+	}
+	protocol := binary.LittleEndian.Uint16(head[4:])
+	if protocol < OldestProtocol || protocol > NewestProtocol {
+		return w, fmt.Errorf("refused: %s", rest)
+	}
+	if there := raft.ID(binary.LittleEndian.Uint32(head[8:])); there != to {
+		return w, fmt.Errorf("this is the address of server %d", there)
+	}
+	w = HandshakeReply{Protocol: protocol, Timeouts: decodeTimeouts(rest), Remembered: decodePeerRecord(rest[min(TimeoutsBytes, length):])}
+	w.Process, w.LinkedProcess = decodeProcesses(rest[min(TimeoutsBytes+peerRecordBytes, length):])
+	return w, nil
+}
+
+// Addresses are where peers and clients find a member.
+type Addresses struct{ Peer, Client string }
+
+// MaxAddressBytes is the length of the longest address.
+const MaxAddressBytes = 1 << 10
