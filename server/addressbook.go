@@ -34,7 +34,8 @@ type loggedAddresses struct {
 func newAddressBook(c *Config, state *replicatedState, f *initialMembers) addressBook {
 	return addressBook{
 		config: c, state: state, initialMembers: f,
-		latest: map[raft.ID]peers.Addresses{}, logged: map[raft.ID]loggedAddresses{}, handshakes: map[raft.ID]*peers.Handshake{},
+		latest: map[raft.ID]peers.Addresses{}, logged: map[raft.ID]loggedAddresses{},
+		handshakes: map[raft.ID]*peers.Handshake{},
 	}
 }
 
@@ -93,7 +94,8 @@ func (t *transport) addHandshake(h *peers.Handshake) {
 // has overwritten its addresses since. Late messages of older connections change nothing.
 func (t *transport) refreshAddresses(h *peers.Handshake) {
 	id := h.Identity.Self.ID
-	if last := t.addresses.handshakes[id]; last == nil || h.Sequence > last.Sequence || h == last && h.Addresses != t.addresses.latest[id] {
+	last := t.addresses.handshakes[id]
+	if last == nil || h.Sequence > last.Sequence || h == last && h.Addresses != t.addresses.latest[id] {
 		t.addHandshake(h)
 	}
 }

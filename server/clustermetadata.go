@@ -31,7 +31,9 @@ func (c *clusterMetadata) propose() {
 	}
 	if p.term != n.Term() {
 		isFirst := len(c.state.addresses) == 0
-		*p = proposedMetadata{term: n.Term(), addresses: map[raft.ID]peers.Addresses{}, isFirstLeader: isFirst, choosingClusterVersion: isFirst}
+		*p = proposedMetadata{
+			term: n.Term(), addresses: map[raft.ID]peers.Addresses{}, isFirstLeader: isFirst, choosingClusterVersion: isFirst,
+		}
 	}
 	if p.choosingClusterVersion {
 		c.chooseFirstClusterVersion()
@@ -42,7 +44,8 @@ func (c *clusterMetadata) propose() {
 			continue
 		}
 		latest, known := c.addresses.latest[member.ID]
-		if known && c.state.addresses[member.ID] != latest && p.addresses[member.ID] != latest && c.proposeInternal(encodeAddressCommand(member.ID, latest)) {
+		isNew := known && c.state.addresses[member.ID] != latest && p.addresses[member.ID] != latest
+		if isNew && c.proposeInternal(encodeAddressCommand(member.ID, latest)) {
 			p.addresses[member.ID] = latest
 		}
 	}
@@ -55,8 +58,9 @@ func (c *clusterMetadata) proposeInternal(command []byte) bool {
 	return refusal.Code == raft.OK
 }
 
-// readLogged reads addresses and cluster versions from entries that may be uncommitted. After a start only entries from before the
-// last election are known to be committed, and servers that have all restarted must find each other to commit more.
+// readLogged reads addresses and cluster versions from entries that may be uncommitted. After a start only entries from
+// before the last election are known to be committed, and servers that have all restarted must find each other to
+// commit more.
 func (c *clusterMetadata) readLogged() {
 	for index := c.driver.Node().Commit() + 1; index <= c.stored.Last; {
 		count := c.log.Entries(index, c.stored.Last, chunkBytes, c.entries[:])

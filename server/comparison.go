@@ -94,8 +94,8 @@ func (c *comparison) clearMismatch() {
 
 var errUnverified = errors.New("the data of this server differed from that of a majority, and it has not repeated its log yet")
 
-// transferIfUnverified has a peer lead that has the entry in doubt. A leader that withholds entries from too many voters
-// commits nothing, so it would never verify itself, and its heartbeats would prevent an election.
+// transferIfUnverified has a peer lead that has the entry in doubt. A leader that withholds entries from too many
+// voters commits nothing, so it would never verify itself, and its heartbeats would prevent an election.
 func (c *comparison) transferIfUnverified() {
 	n, doubted := c.driver.Node(), c.check.Unverified.Index
 	if doubted == 0 || n.Role() != raft.Leader || c.now.Sub(c.leaders.lastRoleAt) < c.config.ElectionTimeout {

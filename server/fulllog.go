@@ -33,8 +33,8 @@ func (f *fullLog) update(full bool, now time.Time) {
 }
 
 // transferIfFull logs that the log stays full, as when the disk hangs or has no space, and has another server lead. The
-// core does not notice, since nothing is written, or only a few entries after each snapshot. The next leader may soon be
-// full as well, and do the same, so transfers are rare.
+// core does not notice, since nothing is written, or only a few entries after each snapshot. The next leader may soon
+// be full as well, and do the same, so transfers are rare.
 func (f *fullLog) transferIfFull() {
 	now := time.Now()
 	switch f.update(f.isLogFull(), now); {
@@ -53,9 +53,9 @@ func (f *fullLog) transferIfFull() {
 	}
 }
 
-// allowReserve lets the core use the last entries of a full log when the cluster needs them to have a leader: one must be
-// elected, and commit an entry of its own, before reads are served and the log can be cut. Commands are still refused.
-// Servers with space get the first chance.
+// allowReserve lets the core use the last entries of a full log when the cluster needs them to have a leader: one must
+// be elected, and commit an entry of its own, before reads are served and the log can be cut. Commands are still
+// refused. Servers with space get the first chance.
 func (f *fullLog) allowReserve() {
 	n := f.driver.Node()
 	switch {

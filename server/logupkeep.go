@@ -12,8 +12,8 @@ type logUpkeep struct {
 
 func (u *logUpkeep) deadline() time.Time { return earliest(u.markAt, u.rereadAt) }
 
-// endMarkerAfter is how long the log must be idle before it gets an end marker. Damage before that marker is not mistaken for a
-// torn write.
+// endMarkerAfter is how long the log must be idle before it gets an end marker. Damage before that marker is not
+// mistaken for a torn write.
 const endMarkerAfter = 100 * time.Millisecond
 
 func (u *logUpkeep) markLogEnd() {

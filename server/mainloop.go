@@ -49,7 +49,9 @@ type mainLoop struct {
 }
 
 // newMainLoop connects the parts.
-func newMainLoop(c *Config, directory *datadir.Directory, machine statemachine.Machine, warnings *ratelog.Logger) *mainLoop {
+func newMainLoop(
+	c *Config, directory *datadir.Directory, machine statemachine.Machine, warnings *ratelog.Logger,
+) *mainLoop {
 	m := &mainLoop{
 		replica: replica{
 			config: c, directory: directory, disk: c.host.disk(directory.Log()), state: newReplicatedState(machine),

@@ -25,8 +25,9 @@ func (s *Server) Bootstrap(ctx context.Context, identity *raft.Identity, initial
 func (s *Server) Locate(ctx context.Context, id raft.ID, address, clientAddress string) error {
 	var failure error
 	err := s.inLoop(ctx, func(m *mainLoop) { // a call that is refused must not write the file
-		if failure = m.transport.addresses.initialMembers.add(id, peers.Addresses{Peer: address, Client: clientAddress}); failure == nil {
-			m.transport.setAddresses(id, peers.Addresses{Peer: address, Client: clientAddress})
+		at := peers.Addresses{Peer: address, Client: clientAddress}
+		if failure = m.transport.addresses.initialMembers.add(id, at); failure == nil {
+			m.transport.setAddresses(id, at)
 		}
 	})
 	if failure != nil {

@@ -99,7 +99,8 @@ func (m *mainLoop) metrics() *Metrics {
 	}
 	f.Leaderships = slices.Clone(m.leaders.leaderships)
 	f.Recording = m.recorder != nil && m.recorder.output != nil
-	f.ClockDrift, f.ClockDriftKnown = m.leaders.clockDrift.ratio, m.leaders.clockDrift.known && m.leaders.clockDrift.leader == f.Leader
+	drift := &m.leaders.clockDrift
+	f.ClockDrift, f.ClockDriftKnown = drift.ratio, drift.known && drift.leader == f.Leader
 	if m.leaders.lastRole.leader == 0 {
 		f.Leaderless += time.Since(m.leaders.lastRoleAt)
 	}

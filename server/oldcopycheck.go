@@ -25,9 +25,11 @@ func (s *Server) comparePeerRecord(ctx context.Context, peer raft.ID, remembered
 	})
 }
 
-// checkPeerRecord is called by a link with what its peer remembers of this server's directory. It returns the peers.Info
-// to send to the peer, or an error if nothing may be sent.
-func (s *Server) checkPeerRecord(ctx context.Context, peer raft.ID, reply *peers.HandshakeReply) (own peers.Info, err error) {
+// checkPeerRecord is called by a link with what its peer remembers of this server's directory. It returns the
+// peers.Info to send to the peer, or an error if nothing may be sent.
+func (s *Server) checkPeerRecord(
+	ctx context.Context, peer raft.ID, reply *peers.HandshakeReply,
+) (own peers.Info, err error) {
 	if reply.LinkedProcess != 0 && reply.LinkedProcess != s.loop.acceptor.CloneDetector.Process {
 		// The link may lead to a machine that has died unnoticed, and outlast this server's wait for its peers.
 		return own, cmp.Or(s.comparePeerRecord(ctx, peer, reply.Remembered), errAlreadyRunning)

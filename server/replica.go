@@ -51,8 +51,8 @@ func (r *replica) flushAll(timeout <-chan time.Time) {
 	}
 }
 
-// submitEndMarker gives the disk the end marker, without which damage during the downtime would pass for a torn write. The
-// disk carries it out before it stops. Right after a start, the marker must wait for the log's repairs.
+// submitEndMarker gives the disk the end marker, without which damage during the downtime would pass for a torn write.
+// The disk carries it out before it stops. Right after a start, the marker must wait for the log's repairs.
 func (r *replica) submitEndMarker(timeout <-chan time.Time) {
 	for r.log.WriteEndMarker(); r.log.NeedsEndMarker() && r.log.Room().Entries > 0; {
 		select {
@@ -65,7 +65,8 @@ func (r *replica) submitEndMarker(timeout <-chan time.Time) {
 }
 
 // confirmLastBatch makes sure that no later start cuts off the log's last batch, before the core acknowledges its
-// entries: see [wal.Open]. It writes the hard state again, because the log does not report when an end marker is durable.
+// entries: see [wal.Open]. It writes the hard state again, because the log does not report when an end marker is
+// durable.
 func (r *replica) confirmLastBatch() error {
 	if !r.log.NeedsEndMarker() {
 		return nil

@@ -37,7 +37,9 @@ type replicatedState struct {
 }
 
 func newReplicatedState(program statemachine.Machine) *replicatedState {
-	r := &replicatedState{program: program, framed: protocol.IsFramed(program), addresses: map[raft.ID]peers.Addresses{}, clusterVersion: 1}
+	r := &replicatedState{
+		program: program, framed: protocol.IsFramed(program), addresses: map[raft.ID]peers.Addresses{}, clusterVersion: 1,
+	}
 	r.firstDigest = r.stateDigest()
 	return r
 }
@@ -218,7 +220,8 @@ func (r *replicatedState) loadMetadata(from io.Reader) error {
 		if _, err := io.ReadFull(from, text); err != nil {
 			return err
 		}
-		r.addresses[raft.ID(binary.LittleEndian.Uint32(one[:]))] = peers.Addresses{Peer: string(text[:peerBytes]), Client: string(text[peerBytes:])}
+		id := raft.ID(binary.LittleEndian.Uint32(one[:]))
+		r.addresses[id] = peers.Addresses{Peer: string(text[:peerBytes]), Client: string(text[peerBytes:])}
 	}
 	return nil
 }

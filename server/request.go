@@ -179,7 +179,10 @@ func (s *Server) reportReply(ctx context.Context, r *request, failed error, now 
 		}
 	}
 	if failed == nil && r.trace != (Trace{}) {
-		s.config.Tracer.Ended(&Span{Trace: r.trace, Name: "reply", Begin: r.answeredAt, End: now, Server: s.loop.acceptor.Identity.Load().Self.ID, Term: r.term, Index: r.index})
+		s.config.Tracer.Ended(&Span{
+			Trace: r.trace, Name: "reply", Begin: r.answeredAt, End: now,
+			Server: s.loop.acceptor.Identity.Load().Self.ID, Term: r.term, Index: r.index,
+		})
 	}
 }
 

@@ -137,7 +137,8 @@ func (s *snapshotTask) storeState() {
 	if !complete { // the log must not be cut for it
 		s.active = false
 		if s.background.context.Err() == nil { // else the stream has ended with the server
-			s.config.Logger.Error("the state machine has not saved as many bytes as it said", "index", uint64(s.index), "reason", reason)
+			s.config.Logger.Error("the state machine has not saved as many bytes as it said",
+				"index", uint64(s.index), "reason", reason)
 			s.unsaved = fmt.Errorf("the state machine has not saved its state: %s", reason)
 			s.retryAt = time.Now().Add(s.config.ElectionTimeout) // the server may stand still for each try
 		}
@@ -160,7 +161,8 @@ func (s *snapshotTask) complete() {
 		s.active, s.noSpace = false, nil
 		if refusal.Code == raft.OK {
 			s.counters.SnapshotsTaken++
-			s.config.Logger.Info("took a snapshot", "index", uint64(s.result.Index), "bytes", s.result.Size, "took", time.Since(s.since))
+			s.config.Logger.Info("took a snapshot",
+				"index", uint64(s.result.Index), "bytes", s.result.Size, "took", time.Since(s.since))
 		} else {
 			s.config.Logger.Debug("a snapshot was refused", "index", uint64(s.result.Index), "reason", refusal.Code.String())
 			s.log.BeginSnapshot(0, 0) // removes its file, which ReadForRecovery would prefer to newer data

@@ -85,7 +85,8 @@ func (m *mainLoop) status() Status {
 	cut := m.snapshot.updateCompaction()
 	status.First, status.Last, status.Durable = cut.Base+1, n.Last(), n.Durable()
 	status.Commit, status.Applied, status.Snapshot = n.Commit(), m.state.applied, cut.Snapshot
-	status.FirstLeader = n.Role() == raft.Leader && m.metadata.proposed.isFirstLeader && m.metadata.proposed.term == n.Term()
+	status.FirstLeader = n.Role() == raft.Leader && m.metadata.proposed.isFirstLeader &&
+		m.metadata.proposed.term == n.Term()
 	status.Settled = index <= n.Commit() && configuration.Outgoing == 0
 	for slot := range configuration.Members {
 		bit := raft.MemberSet(1) << slot

@@ -85,7 +85,8 @@ func (t *transport) warnOfUnknownAddresses() {
 	members, _ := t.driver.Node().Configuration()
 	for slot, member := range members.Members {
 		if members.Voters>>slot&1 == 1 && member.ID != t.driver.Node().Self().ID && t.addresses.of(member.ID).Peer == "" {
-			t.config.Logger.Warn("no link", "peer", member.ID, "address", "", "reason", "its address is not known: if no leader is elected, name it in the setting peers")
+			t.config.Logger.Warn("no link", "peer", member.ID, "address", "",
+				"reason", "its address is not known: if no leader is elected, name it in the setting peers")
 		}
 	}
 }

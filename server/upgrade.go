@@ -119,7 +119,8 @@ func (c *clusterMetadata) isOutdatedVoter(in *peers.Inbound) bool {
 		inForce = max(inForce, c.loggedClusterVersion.clusterVersion)
 	}
 	kind := in.Frame.Message.Kind
-	return in.Sender.NewestClusterVersion < inForce && (kind == raft.PreVote || kind == raft.PreVoteReply || kind == raft.Vote || kind == raft.VoteReply)
+	return in.Sender.NewestClusterVersion < inForce &&
+		(kind == raft.PreVote || kind == raft.PreVoteReply || kind == raft.Vote || kind == raft.VoteReply)
 }
 
 // checkNewVoters refuses a vote to a learner whose program is too old. That ends once it applies the cluster version, which may

@@ -74,7 +74,11 @@ func (o *options) run(ctx context.Context, testSets []testSet, out io.Writer) er
 		return err
 	}
 	if len(o.Packages) == 0 {
-		o.Packages = []string{"./service", "./server", "./client", "./wire", "./statemachine/...", "./storage/...", "./raft"}
+		o.Packages = []string{
+			"./service", "./server", "./client", "./wire", "./statemachine/...", "./storage/...", "./raft",
+			"./server/internal/compaction", "./server/internal/divergence", "./server/internal/history",
+			"./server/internal/peers", "./internal/oldcopy",
+		}
 	}
 	all, err := module.mutations(ctx, o.Packages)
 	if err != nil {

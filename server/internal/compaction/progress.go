@@ -11,7 +11,8 @@ type Progress struct {
 	write            uint64 // the number of a write with which written is durable
 }
 
-// Update takes in the log's cut, and the numbers of its last write and its last durable one. It returns the durable cut.
+// Update takes in the log's cut, and the numbers of its last write and its last durable one. It returns the durable
+// cut.
 func (p *Progress) Update(now Cut, written, durable uint64) Cut {
 	if durable >= p.write {
 		p.durable = p.written

@@ -7,8 +7,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A Digest sums up the commands that a state machine has applied, and its responses, since the entry that put
-// cluster version 2 in force. Servers that have applied the same entries have the same digest. It is stored in snapshots and
+// A Digest sums up the commands that a state machine has applied, and its responses, since the entry that put cluster
+// version 2 in force. Servers that have applied the same entries have the same digest. It is stored in snapshots and
 // sent to peers, so the way to compute it never changes.
 type Digest struct {
 	Commands  uint64 // with their indexes

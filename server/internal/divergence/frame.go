@@ -43,10 +43,12 @@ func (c *IndexDigest) Encode(into []byte) []byte {
 // DecodeFrame returns nil if the frame is of another kind or damaged.
 func DecodeFrame(frame []byte) *IndexDigest {
 	const end = FrameBytes - 4
-	if len(frame) != FrameBytes || frame[0] != digestMagic || binary.LittleEndian.Uint32(frame[end:]) != statemachine.Checksum(0, frame[:end]) {
+	if len(frame) != FrameBytes || frame[0] != digestMagic ||
+		binary.LittleEndian.Uint32(frame[end:]) != statemachine.Checksum(0, frame[:end]) {
 		return nil
 	}
-	c := &IndexDigest{raft.Index(binary.LittleEndian.Uint64(frame[frameHeadBytes:])), DecodeStored(frame[frameHeadBytes+8:])}
+	index := raft.Index(binary.LittleEndian.Uint64(frame[frameHeadBytes:]))
+	c := &IndexDigest{index, DecodeStored(frame[frameHeadBytes+8:])}
 	c.Digest.State = binary.LittleEndian.Uint64(frame[end-8:])
 	return c
 }

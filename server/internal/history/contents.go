@@ -52,7 +52,8 @@ type storedBoot struct {
 	Found  storedEnd `json:"found,omitzero"`
 }
 
-// A storedEnd is the term, and the index after the last entry, that a boot has found in the log. Zero: that is not known.
+// A storedEnd is the term, and the index after the last entry, that a boot has found in the log. Zero: that is not
+// known.
 type storedEnd struct {
 	Term raft.Term  `json:"term"`
 	Next raft.Index `json:"next"`

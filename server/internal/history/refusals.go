@@ -90,8 +90,8 @@ func oldCopyError(why string, self raft.ID) error {
 		"If most servers report this, create a new cluster with driftless cluster recover or driftless cluster restore", ErrOldCopy, why, self)
 }
 
-// checkNotEmptied returns an error if a directory is there without its log. A path that leads nowhere proves nothing: the
-// directory may have been renamed, or the program may have changed its working directory.
+// checkNotEmptied returns an error if a directory is there without its log. A path that leads nowhere proves nothing:
+// the directory may have been renamed, or the program may have changed its working directory.
 func checkNotEmptied(directory *datadir.Directory) error {
 	_, err := directory.Stat(wal.File{Kind: wal.IdentityFile}.String())
 	if _, unreachable := directory.Stat(""); unreachable == nil && errors.Is(err, fs.ErrNotExist) {

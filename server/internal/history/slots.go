@@ -13,8 +13,8 @@ import (
 const historySlotBytes = 32 << 10
 
 // A slotFile stores the state so that a change needs no new space, which a full disk would refuse. The file has two
-// halves, each one line of JSON that is padded with spaces. They are overwritten in turns, so a crash damages at most the
-// older one.
+// halves, each one line of JSON that is padded with spaces. They are overwritten in turns, so a crash damages at most
+// the older one.
 type slotFile struct {
 	directory *datadir.Directory
 	slotBytes int    // 0: the file has no slots yet
@@ -56,7 +56,8 @@ func (f *slotFile) read() ([]byte, error) {
 	return f.readBlocks(file, info.Size())
 }
 
-// readBlocks is read for an open file. A block that can't be read is taken for padding, so that it costs one slot at most.
+// readBlocks is read for an open file. A block that can't be read is taken for padding, so that it costs one slot at
+// most.
 func (f *slotFile) readBlocks(file io.ReaderAt, size int64) ([]byte, error) {
 	const blockBytes = 4096
 	var unreadable error
@@ -75,8 +76,8 @@ func (f *slotFile) readBlocks(file io.ReaderAt, size int64) ([]byte, error) {
 	return nil, unreadable
 }
 
-// newest returns the history in the newer intact slot. A file without one is taken to be a history and nothing else, which
-// is the earlier format.
+// newest returns the history in the newer intact slot. A file without one is taken to be a history and nothing else,
+// which is the earlier format.
 func (f *slotFile) newest(file []byte) []byte {
 	history, half := file, len(file)/2
 	for position := range 2 {

@@ -173,8 +173,8 @@ func (a *Acceptor) handleFrame(from *Handshake, in *Inbound) error {
 	return nil
 }
 
-// updatePeerInfo takes in what a peer reports about its data directory after the handshake. A later generation is stored in the
-// background: an earlier one is on disk, and a disk that hangs must not keep this server from receiving.
+// updatePeerInfo takes in what a peer reports about its data directory after the handshake. A later generation is
+// stored in the background: an earlier one is on disk, and a disk that hangs must not keep this server from receiving.
 func (a *Acceptor) updatePeerInfo(from *Handshake, frame []byte) error {
 	now, err := DecodeInfo(frame)
 	if err != nil {
@@ -211,8 +211,8 @@ func (in *Inbound) Read(from *bufio.Reader, maxBytes uint32) error {
 	return err
 }
 
-// replyToHandshake answers a handshake, and returns the protocol to speak. A member of another cluster gets the reason, rather
-// than being ignored.
+// replyToHandshake answers a handshake, and returns the protocol to speak. A member of another cluster gets the reason,
+// rather than being ignored.
 func (a *Acceptor) replyToHandshake(to io.Writer, h *Handshake) (uint16, error) {
 	version := h.CommonProtocol()
 	var rest string
@@ -225,10 +225,12 @@ func (a *Acceptor) replyToHandshake(to io.Writer, h *Handshake) (uint16, error) 
 	case h.Identity.Cluster != own.Cluster:
 		version, rest = 0, fmt.Sprintf("this server belongs to cluster %016x, not to %016x", own.Cluster, h.Identity.Cluster)
 	case version == 0:
-		rest = fmt.Sprintf("this server speaks the protocols %d to %d, not %d to %d", OldestProtocol, NewestProtocol, h.Oldest, h.Newest)
+		rest = fmt.Sprintf("this server speaks the protocols %d to %d, not %d to %d",
+			OldestProtocol, NewestProtocol, h.Oldest, h.Newest)
 	default:
 		h.reportedRecord = a.History.RecordOf(h.Identity.Self)
-		rest = a.Config.Timeouts().Encode() + EncodePeerRecord(&h.reportedRecord) + a.CloneDetector.encodeFor(h.Identity.Self.ID)
+		rest = a.Config.Timeouts().Encode() + EncodePeerRecord(&h.reportedRecord) +
+			a.CloneDetector.encodeFor(h.Identity.Self.ID)
 	}
 	if err := WriteHandshakeReply(to, own.Self.ID, version, rest); err != nil {
 		return 0, err
@@ -242,5 +244,5 @@ func (a *Acceptor) replyToHandshake(to io.Writer, h *Handshake) (uint16, error) 
 	return version, nil
 }
 
-// ErrRestartedSince: only the latest boot of a server counts, be it a restart or a copy.
+// ErrRestartedSince ends a connection: only the latest boot of a server counts, be it a restart or a copy.
 var ErrRestartedSince = errors.New("this server has been started again since, from the same data directory or a copy of it")

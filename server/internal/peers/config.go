@@ -24,11 +24,12 @@ type Config struct {
 // ioTimeout is how long a peer may take to answer, or to accept data, before the connection is given up.
 func (c *Config) ioTimeout() time.Duration { return max(4*c.ElectionTimeout, time.Second) }
 
-// maxDialPause keeps a peer listed for [protocol.DialledByWindow] from one dial to the next, whatever the election timeout.
+// maxDialPause keeps a peer listed for [protocol.DialledByWindow] from one dial to the next, whatever the election
+// timeout.
 const maxDialPause = protocol.DialledByWindow / 4
 
-// LongestDialGap is how long a member that has just come back may wait for the leader's dial: one to a host that was gone
-// must time out first, and a pause follows. During longer dials, TCP tries again.
+// LongestDialGap is how long a member that has just come back may wait for the leader's dial: one to a host that was
+// gone must time out first, and a pause follows. During longer dials, TCP tries again.
 func (c *Config) LongestDialGap() time.Duration {
 	return min(c.ioTimeout(), protocol.DialledByWindow/2) + 2*c.ElectionTimeout
 }

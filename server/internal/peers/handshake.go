@@ -55,6 +55,7 @@ type Handshake struct {
 	Sequence             uint64             // counts the handshakes that this server has received
 }
 
+// Encode appends the handshake.
 func (h *Handshake) Encode(into []byte) []byte {
 	into = append(into, linkMagic...)
 	into = binary.LittleEndian.AppendUint16(into, h.Oldest)
@@ -68,11 +69,13 @@ func (h *Handshake) Encode(into []byte) []byte {
 	return append(append(into, h.Addresses.Peer...), h.Addresses.Client...)
 }
 
+// Errors about a program that is no server.
 var (
 	ErrNoHandshake = errors.New("the connection does not begin with the handshake of a driftless server")
 	errNotAPeer    = errors.New("the peer did not complete the handshake: is this the peer port of a driftless server?")
 )
 
+// ReadHandshake reads what a connection begins with.
 func ReadHandshake(from io.Reader) (*Handshake, error) {
 	var head [HandshakeBytes]byte
 	if _, err := io.ReadFull(from, head[:]); err != nil {
@@ -86,7 +89,9 @@ func ReadHandshake(from io.Reader) (*Handshake, error) {
 		NewestClusterVersion: binary.LittleEndian.Uint32(head[24:]),
 	}
 	h.Identity.Cluster = binary.LittleEndian.Uint64(head[8:])
-	h.Identity.Self = raft.Member{ID: raft.ID(binary.LittleEndian.Uint32(head[16:])), Incarnation: binary.LittleEndian.Uint32(head[20:])}
+	h.Identity.Self = raft.Member{
+		ID: raft.ID(binary.LittleEndian.Uint32(head[16:])), Incarnation: binary.LittleEndian.Uint32(head[20:]),
+	}
 	peers, clients := binary.LittleEndian.Uint16(head[28:]), binary.LittleEndian.Uint16(head[30:])
 	if peers > MaxAddressBytes || clients > MaxAddressBytes || h.Identity.Self.ID == 0 {
 		return nil, ErrNoHandshake
@@ -165,7 +170,8 @@ func ReadHandshakeReply(from io.Reader, to raft.ID) (w HandshakeReply, err error
 	if there := raft.ID(binary.LittleEndian.Uint32(head[8:])); there != to {
 		return w, fmt.Errorf("this is the address of server %d", there)
 	}
-	w = HandshakeReply{Protocol: protocol, Timeouts: decodeTimeouts(rest), Remembered: decodePeerRecord(rest[min(TimeoutsBytes, length):])}
+	w = HandshakeReply{Protocol: protocol, Timeouts: decodeTimeouts(rest)}
+	w.Remembered = decodePeerRecord(rest[min(TimeoutsBytes, length):])
 	w.Process, w.LinkedProcess = decodeProcesses(rest[min(TimeoutsBytes+peerRecordBytes, length):])
 	return w, nil
 }

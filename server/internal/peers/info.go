@@ -29,6 +29,7 @@ const (
 	maxVersionBytes = 1<<8 - 1
 )
 
+// Encode returns the frame.
 func (d *Info) Encode() []byte {
 	version := d.Version[:min(len(d.Version), maxVersionBytes)]
 	into := append([]byte{peerInfoMagic, 1, 0, 0, 0, byte(len(version))}, version...)
@@ -39,6 +40,7 @@ func (d *Info) Encode() []byte {
 	return into
 }
 
+// DecodeInfo returns an error if the frame is of another kind, or ends too early.
 func DecodeInfo(frame []byte) (d Info, err error) {
 	if frame[0] != peerInfoMagic {
 		return d, fmt.Errorf("the first frame begins with %#x, and peer info with %#x", frame[0], peerInfoMagic)

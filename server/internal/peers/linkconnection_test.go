@@ -39,7 +39,8 @@ func (c *countingContext) AfterFunc(do func()) func() bool {
 	}
 }
 
-// A scriptedLink is a running link to server 2 at address a, whose other end the test plays. Its election timeout is 640 ms.
+// A scriptedLink is a running link to server 2 at address a, whose other end the test plays. Its election timeout is
+// 640 ms.
 type scriptedLink struct {
 	*fixtures.Timeline
 	*Link

@@ -25,6 +25,7 @@ type refusedPeer struct {
 	at            time.Time
 }
 
+// Add notes that a peer has dialled just now.
 func (r *Refused) Add(clientAddress string) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()

@@ -7,13 +7,15 @@ import (
 	"time"
 )
 
-// LeaseTimeouts are settings that decide for how long a voter protects a leader that it has heard from. A leader that serves
-// reads by its lease relies on its own settings (dissertation, §6.4.1), so servers tell theirs in the reply to a
+// LeaseTimeouts are settings that decide for how long a voter protects a leader that it has heard from. A leader that
+// serves reads by its lease relies on its own settings (dissertation, §6.4.1), so servers tell theirs in the reply to a
 // handshake. Zero stands for programs that do not.
 type LeaseTimeouts struct{ ElectionTimeout, Heartbeat time.Duration }
 
+// TimeoutsBytes is their length in a reply.
 const TimeoutsBytes = 16
 
+// Encode returns their part of a reply.
 func (p LeaseTimeouts) Encode() string {
 	into := binary.LittleEndian.AppendUint64(nil, uint64(p.ElectionTimeout))
 	return string(binary.LittleEndian.AppendUint64(into, uint64(p.Heartbeat)))

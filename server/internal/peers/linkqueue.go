@@ -1,0 +1,184 @@
+package peers
+
+import (
+	"fmt"
+	"math/bits"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
+	"github.com/driftless-raft/driftless/wire"
+)
+
+// Send queues a message, or drops it if the queue is full.
+func (l *Link) Send(m *raft.Message, payload *raft.Payload) {
+	size := 1024 + int(m.Bytes) + 64*len(payload.Entries) + 16*raft.MaxMembers
+	l.mutex.Lock()
+	if l.queuedBytes+size > l.config.MaxQueuedBytes {
+		l.dropped++
+		l.mutex.Unlock()
+		return
+	}
+	frame := l.newFrame(size)
+	frame = frame[:wire.Encode(m, payload, frame)]
+	l.queuedBytes += len(frame)
+	if m.Kind == raft.SnapshotChunk {
+		// The core sends one chunk at a time. If a heartbeat has overtaken it here, the core takes it for lost
+		// and sends it again: so only the last one counts.
+		l.queuedBytes -= len(l.chunk)
+		l.chunk = frame
+	} else {
+		l.frames = append(l.frames, frame)
+	}
+	l.mutex.Unlock()
+	l.Signal()
+}
+
+// SendTraced queues the frame that names a sampled command, if there is space.
+func (l *Link) SendTraced(one *TracedEntry) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if l.queuedBytes+TracedFrameBytes > l.config.MaxQueuedBytes {
+		return
+	}
+	frame := l.newFrame(TracedFrameBytes)[:TracedFrameBytes]
+	one.Encode(frame)
+	l.queuedBytes += TracedFrameBytes
+	l.frames = append(l.frames, frame)
+}
+
+// SendPeerInfo queues a new Info, if the peer's program supports it. It needs so little space that it is never
+// dropped.
+func (l *Link) SendPeerInfo(d *Info) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if l.protocol < InfoProtocol {
+		return
+	}
+	frame := d.Encode()
+	l.queuedBytes += len(frame)
+	l.frames = append(l.frames, frame)
+	l.Signal()
+}
+
+// A queuedDigest is the latest digest for a peer. It is sent again on each new connection, so that servers also compare
+// their data if nothing was written since they were apart.
+type queuedDigest struct {
+	divergence.IndexDigest
+	queued bool // it must still be sent
+}
+
+// SendDigest queues a digest in place of the previous one.
+func (l *Link) SendDigest(c divergence.IndexDigest) {
+	l.mutex.Lock()
+	l.digest.IndexDigest, l.digest.queued = c, true
+	l.mutex.Unlock()
+	l.Signal()
+}
+
+// takeDigest appends the queued digest to the frames that are sent now. The caller holds the mutex.
+func (l *Link) takeDigest(into net.Buffers) net.Buffers {
+	if !l.digest.queued || l.protocol < InfoProtocol {
+		return into
+	}
+	l.digest.queued = false
+	l.queuedBytes += divergence.FrameBytes
+	return append(into, l.digest.Encode(l.newFrame(divergence.FrameBytes)))
+}
+
+// QueueMetrics returns how many bytes are queued, and how many messages were dropped.
+func (l *Link) QueueMetrics() (waiting int, lost uint64) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	return l.queuedBytes, l.dropped
+}
+
+// newFrame returns memory for a frame, reused if possible.
+func (l *Link) newFrame(size int) []byte {
+	if l.smallFrames++; size > smallFrameBytes {
+		l.smallFrames = 0
+	} else if l.smallFrames == smallFramesAfterBurst {
+		l.freeFrames, l.freeBytes = nil, 0
+	}
+	if n := len(l.freeFrames); n > 0 {
+		frame := l.freeFrames[n-1]
+		l.freeFrames = slices.Delete(l.freeFrames, n-1, n)
+		l.freeBytes -= cap(frame)
+		if cap(frame) >= size {
+			return frame[:cap(frame)]
+		}
+	}
+	return make([]byte, max(1<<bits.Len(uint(size-1)), smallFrameBytes)) // a power of two, so that slightly longer frames can reuse it
+}
+
+// Dequeue returns the frames that may be sent now, and for how long the next chunk has to wait.
+func (l *Link) Dequeue(into net.Buffers, rate int) (net.Buffers, time.Duration) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	into = l.takeDigest(append(into, l.frames...))
+	l.frames = slices.Delete(l.frames, 0, len(l.frames)) // slicing would keep the frames of the longest queue alive
+	pause := time.Duration(0)
+	if l.chunk != nil {
+		now := time.Now()
+		if pause = l.nextChunkAt.Sub(now); pause <= 0 {
+			into = append(into, l.chunk)
+			pause = time.Duration(len(l.chunk)) * time.Second / time.Duration(rate)
+			l.nextChunkAt, l.chunk = now.Add(pause), nil
+		}
+	}
+	return into, pause
+}
+
+const (
+	// maxFreeBytes is how much memory a link keeps for reuse: enough for the longest frames that are in flight at a time.
+	maxFreeBytes = 4 << 20
+	// After smallFramesAfterBurst frames in a row of at most smallFrameBytes, the link releases that memory.
+	smallFrameBytes       = 4096
+	smallFramesAfterBurst = 256
+)
+
+// recycle takes back the memory of frames.
+func (l *Link) recycle(frames net.Buffers) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	for _, f := range frames {
+		l.queuedBytes -= len(f)
+		if l.freeBytes+cap(f) <= maxFreeBytes {
+			l.freeFrames, l.freeBytes = append(l.freeFrames, f), l.freeBytes+cap(f)
+		}
+	}
+}
+
+// dropQueue drops everything that is queued.
+func (l *Link) dropQueue() {
+	frames := net.Buffers(nil)
+	l.mutex.Lock()
+	frames = append(frames, l.frames...)
+	if l.chunk != nil {
+		frames = append(frames, l.chunk)
+	}
+	l.frames, l.chunk, l.protocol = nil, nil, 0
+	l.dropped += uint64(len(frames))
+	l.mutex.Unlock()
+	l.recycle(frames)
+	l.ReportProcess(l.peer, 0)
+}
+
+// CheckCounters compares what a link counts with what it holds. Its goroutine must have ended. A count that is too high
+// would in the end have the link drop every message.
+func (l *Link) CheckCounters() error {
+	queued, free := len(l.chunk), 0
+	for _, frame := range l.frames {
+		queued += len(frame)
+	}
+	for _, frame := range l.freeFrames {
+		free += cap(frame)
+	}
+	if queued != l.queuedBytes || free != l.freeBytes {
+		return fmt.Errorf("the link to server %d counts %d queued and %d free bytes, and holds %d and %d",
+			l.peer, l.queuedBytes, l.freeBytes, queued, free)
+	}
+	return nil
+}
