@@ -3,14 +3,22 @@ package peers
 import (
 	"bufio"
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
+	"log/slog"
+	"net"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
+	"github.com/driftless-raft/driftless/server/internal/history"
 )
 
 func TestAFrameIsReadOnlyIfItsLengthIsWithinTheLimits(t *testing.T) {
@@ -51,5 +59,50 @@ func TestRefusedPeersAreAddedAndListedConcurrently(t *testing.T) {
 	all.Go(func() { d.Recent(time.Now()) })
 	if all.Wait(); len(d.latest) != 2 {
 		t.Errorf("the dialers are %v", d.latest)
+	}
+}
+
+// A singleListener has one connection, and is closed after it.
+type singleListener struct {
+	net.Listener
+	connection net.Conn
+}
+
+func (l *singleListener) Accept() (net.Conn, error) {
+	connection := l.connection
+	if l.connection = nil; connection == nil {
+		return nil, net.ErrClosed
+	}
+	return connection, nil
+}
+
+func TestAnAcceptorDoesNotWaitForASilentPeerWhenItEnds(t *testing.T) {
+	fixtures.WithTimeline(t, func(l *fixtures.Timeline) {
+		near, far := net.Pipe()
+		defer near.Close()
+		ctx, cancel := context.WithCancel(l.T.Context())
+		a := &Acceptor{Config: new(Config), Tasks: new(sync.WaitGroup)}
+		a.Accept(ctx, &singleListener{connection: far})
+		cancel()
+		a.Tasks.Wait()
+		l.Equal("the virtual time until its goroutines have ended", time.Since(l.Begun), time.Duration(0))
+	})
+}
+
+func TestAPeersLaterGenerationIsSavedWhileItsConnectionLasts(t *testing.T) {
+	directory, err := datadir.Open(environment.Environment{}, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer directory.Close()
+	a := &Acceptor{History: history.NewKeeper(directory, time.Second, slog.Default()), Tasks: new(sync.WaitGroup)}
+	from, want := handshakeOf(2), oldcopy.Generation{BootID: 5, Count: 2}
+	err = errors.Join(
+		a.History.Start(0, handshakeOf(1).Identity, new(raft.Node), true),
+		a.updatePeerInfo(from, (&Info{Report: oldcopy.Report{Generation: want}}).Encode()),
+	)
+	a.Tasks.Wait()
+	if got := history.Read(directory).RecordOf(from.Identity.Self).Generation; err != nil || got != want {
+		t.Errorf("got %+v and %v, want %+v", got, err, want)
 	}
 }
