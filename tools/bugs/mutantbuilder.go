@@ -2,8 +2,7 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
+	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -15,49 +14,45 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/driftless-raft/driftless/tools/internal/seeded"
 )
 
 // The harness as one program, by its package in the repository.
 const trialPackage = "./tools/bugs/trial"
 
-// A mutantBuilder builds programs with bugs in them. It leaves the repository unchanged
-// and passes the mutated files to the go command as an overlay.
+// A mutantBuilder builds programs with bugs in them.
 type mutantBuilder struct {
-	root      string // of the repository
+	*seeded.Builder
 	directory string // temporary, for all outputs
 	budget    time.Duration
 	known     map[string]bool // the packages that the harness is made of
-
-	environment []string // of the go command, beside this program's
 
 	unmutated func() (string, error) // the harness without a bug, built once
 	baseline  func() []finding       // what that finds in scenarios and by exploring
 }
 
 func newMutantBuilder(budget time.Duration) (*mutantBuilder, error) {
-	module, err := exec.Command("go", "env", "GOMOD").Output()
+	builder, err := seeded.NewBuilder(context.Background())
 	if err != nil {
-		return nil, fmt.Errorf("the go command does not say where the module is: %w", err)
+		return nil, err
 	}
-	w := &mutantBuilder{root: filepath.Dir(strings.TrimSpace(string(module))), budget: budget, known: map[string]bool{}}
-	if _, err := os.Stat(filepath.Join(w.root, trialPackage)); err != nil {
-		return nil, fmt.Errorf("run it in the repository: %w", err)
-	}
+	w := &mutantBuilder{Builder: builder, budget: budget, known: map[string]bool{}}
 	if w.directory, err = os.MkdirTemp("", "bugs"); err != nil {
 		return nil, err
 	}
-	list, err := w.goCommand("list", "-deps", "-f", "{{if .Module}}{{.Dir}}{{end}}", trialPackage)
+	list, err := w.Go(context.Background(), "list", "-deps", "-f", "{{if .Module}}{{.Dir}}{{end}}", trialPackage)
 	if err != nil {
 		return nil, err
 	}
 	for directory := range strings.Lines(list) {
-		if pkg, err := filepath.Rel(w.root, strings.TrimSpace(directory)); err == nil {
+		if pkg, err := filepath.Rel(w.Root, strings.TrimSpace(directory)); err == nil {
 			w.known[filepath.ToSlash(pkg)] = true
 		}
 	}
 	w.unmutated = sync.OnceValues(func() (string, error) {
 		program := filepath.Join(w.directory, "unbroken")
-		_, err := w.goCommand("build", "-o", program, trialPackage)
+		_, err := w.Go(context.Background(), "build", "-o", program, trialPackage)
 		return program, err
 	})
 	w.baseline = sync.OnceValue(func() []finding {
@@ -76,21 +71,18 @@ func (w *mutantBuilder) close() {
 	}
 }
 
-// goCommand runs the go command in the repository and returns its output.
-func (w *mutantBuilder) goCommand(arguments ...string) (string, error) {
-	command := exec.Command("go", arguments...)
-	command.Dir = w.root
-	command.Env = append(append(os.Environ(), "GOWORK=off"), w.environment...)
-	out, err := command.Output()
-	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
-		err = errors.New(strings.TrimSpace(string(failed.Stderr)))
+// compile builds a package with a bug.
+func (w *mutantBuilder) compile(mutant *build, output, pkg string, flags ...string) error {
+	arguments := slices.Concat(flags, []string{"-ldflags=-s -w", "-o", output, pkg})
+	if err := w.GoWith(context.Background(), mutant.overlay, "build", arguments...); err != nil {
+		return fmt.Errorf("it does not compile:\n%w", err)
 	}
-	return string(out), err
+	return nil
 }
 
 // A build is a bug's changed files, and what is built with them.
 type build struct {
-	overlay   string
+	overlay   seeded.Overlay
 	program   string
 	packages  []string // of the changed files, as paths in the repository
 	simulated bool     // the harness contains one of them
@@ -106,8 +98,8 @@ func (w *mutantBuilder) explain(b *bug, report string) error {
 		return err
 	}
 	fmt.Fprintln(os.Stderr, "Building the simulator with this bug …")
-	if _, err := w.goCommand("build", "-ldflags=-s -w", "-overlay", mutant.overlay, "-o", mutant.program, reportPackage); err != nil {
-		return fmt.Errorf("it does not compile:\n%w", err)
+	if err := w.compile(mutant, mutant.program, reportPackage); err != nil {
+		return err
 	}
 	command := exec.Command(mutant.program, b.name, cmp.Or(report, b.name+".html"), strconv.FormatUint(b.seed, 10))
 	command.Stdout, command.Stderr = os.Stdout, os.Stderr
@@ -126,9 +118,8 @@ func (w *mutantBuilder) simulator(b *bug, output string) error {
 	if output, err = filepath.Abs(output); err != nil {
 		return err
 	}
-	w.environment = []string{"GOOS=wasip1", "GOARCH=wasm"}
-	_, err = w.goCommand("build", "-trimpath", "-buildmode=c-shared", "-gcflags=all=-l", "-ldflags=-s -w", "-overlay", mutant.overlay, "-o", output, "./viewer/playground")
-	return err
+	w.Environment = []string{"GOOS=wasip1", "GOARCH=wasm"}
+	return w.compile(mutant, output, "./viewer/playground", "-trimpath", "-buildmode=c-shared", "-gcflags=all=-l")
 }
 
 // build builds the harness and every changed package with a bug, so that a diff that does
@@ -139,13 +130,13 @@ func (w *mutantBuilder) build(b *bug) (*build, error) {
 		return nil, err
 	}
 	if mutant.simulated = slices.ContainsFunc(mutant.packages, func(pkg string) bool { return w.known[pkg] }); mutant.simulated {
-		if _, err := w.goCommand("build", "-ldflags=-s -w", "-overlay", mutant.overlay, "-o", mutant.program, trialPackage); err != nil {
-			return nil, fmt.Errorf("it does not compile:\n%w", err)
+		if err := w.compile(mutant, mutant.program, trialPackage); err != nil {
+			return nil, err
 		}
 	}
 	for _, pkg := range mutant.packages {
-		if _, err := w.goCommand("build", "-overlay", mutant.overlay, "-o", os.DevNull, "./"+pkg); err != nil {
-			return nil, fmt.Errorf("it does not compile:\n%w", err)
+		if err := w.compile(mutant, os.DevNull, "./"+pkg); err != nil {
+			return nil, err
 		}
 	}
 	return mutant, nil
@@ -153,7 +144,7 @@ func (w *mutantBuilder) build(b *bug) (*build, error) {
 
 // prepare applies a bug's diff to copies of the files that it changes.
 func (w *mutantBuilder) prepare(b *bug) (*build, error) {
-	files, err := b.patch.Apply(w.root)
+	files, err := b.patch.Apply(w.Root)
 	if err != nil {
 		return nil, err
 	}
@@ -161,24 +152,12 @@ func (w *mutantBuilder) prepare(b *bug) (*build, error) {
 	if err != nil {
 		return nil, err
 	}
-	mutant := &build{overlay: filepath.Join(directory, "overlay.json"), program: filepath.Join(directory, "trial")}
-	replace := map[string]string{}
-	for i, name := range slices.Sorted(maps.Keys(files)) {
-		copied := ""
-		if text := files[name]; text != nil {
-			copied = filepath.Join(directory, fmt.Sprintf("%d.go", i))
-			if err := os.WriteFile(copied, text, 0o600); err != nil {
-				return nil, err
-			}
-		}
-		replace[filepath.Join(w.root, name)] = copied
+	mutant := &build{program: filepath.Join(directory, "trial")}
+	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if pkg := path.Dir(filepath.ToSlash(name)); !slices.Contains(mutant.packages, pkg) && strings.HasSuffix(name, ".go") {
 			mutant.packages = append(mutant.packages, pkg)
 		}
 	}
-	text, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		return nil, err
-	}
-	return mutant, os.WriteFile(mutant.overlay, text, 0o600)
+	mutant.overlay, err = seeded.Store(directory, files)
+	return mutant, err
 }

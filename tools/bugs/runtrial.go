@@ -140,7 +140,9 @@ const testTimeout = 10 * time.Minute
 // returns the first failure. It is an error if they fail without the bug, too.
 func (w *mutantBuilder) runTests(mutant *build, pkg, test string) (f finding, failed bool, err error) {
 	program := filepath.Join(filepath.Dir(mutant.program), "tests")
-	if _, err := w.goCommand("test", "-c", "-tags=slow", "-vet=off", "-overlay", mutant.overlay, "-o", program, "./"+pkg); err != nil {
+	ctx := context.Background()
+	err = w.GoWith(ctx, mutant.overlay, "test", "-c", "-tags=slow", "-vet=off", "-o", program, "./"+pkg)
+	if err != nil {
 		return finding{}, false, fmt.Errorf("the tests of %s do not compile:\n%w", pkg, err)
 	}
 	flags := []string{"-test.short", "-test.timeout=" + testTimeout.String()}
@@ -148,7 +150,7 @@ func (w *mutantBuilder) runTests(mutant *build, pkg, test string) (f finding, fa
 		flags = append(flags, "-test.run=^"+test+"$")
 	}
 	command := exec.Command(program, append(flags, "-test.failfast")...)
-	command.Dir = filepath.Join(w.root, pkg)
+	command.Dir = filepath.Join(w.Root, pkg)
 	out, err := command.CombinedOutput()
 	var exited *exec.ExitError
 	if err == nil || !errors.As(err, &exited) {
@@ -159,7 +161,7 @@ func (w *mutantBuilder) runTests(mutant *build, pkg, test string) (f finding, fa
 		name = string(match[1])
 		flags = append(flags, "-test.run=^"+name+"$")
 	}
-	if _, err := w.goCommand(append([]string{"test", "-tags=slow", "-vet=off", "./" + pkg}, flags...)...); err != nil {
+	if _, err := w.Go(ctx, append([]string{"test", "-tags=slow", "-vet=off", "./" + pkg}, flags...)...); err != nil {
 		return finding{}, false, fmt.Errorf("the tests of %s fail without the bug, too (%s)", pkg, name)
 	}
 	spent := command.ProcessState.UserTime() + command.ProcessState.SystemTime()

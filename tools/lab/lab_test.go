@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/tools/internal/seeded"
 )
 
 var every = flag.Bool("every", false, "try every lab, and not only the first: each builds the simulator thrice")
@@ -18,7 +19,7 @@ func TestEveryLabFailsAsItIsHandedOutAndPassesWithTheTrueCode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the simulator with a bug")
 	}
-	root, err := repository()
+	builder, err := seeded.NewBuilder(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +29,7 @@ func TestEveryLabFailsAsItIsHandedOutAndPassesWithTheTrueCode(t *testing.T) {
 		}
 		l := &labs[i]
 		t.Run(l.bug, func(t *testing.T) {
-			w := &workspace{root: root, directory: filepath.Join(t.TempDir(), "1")}
+			w := &workspace{Builder: builder, directory: filepath.Join(t.TempDir(), "1")}
 			if fresh, err := w.create(l); err != nil || !fresh {
 				t.Fatal(fresh, err)
 			}
@@ -66,7 +67,7 @@ func TestEveryLabsRuleIsAStopOfTheTourThatDoesNotNameItsBug(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &workspace{root: "../.."}
+	w := &workspace{Builder: &seeded.Builder{Root: "../.."}}
 	sections, err := w.sections()
 	if err != nil {
 		t.Fatal(err)
@@ -81,6 +82,15 @@ func TestEveryLabsRuleIsAStopOfTheTourThatDoesNotNameItsBug(t *testing.T) {
 		}
 		if !l.isSection("§"+l.section) || l.isSection("9.9") {
 			t.Errorf("lab %d takes the wrong section for the right one", i+1)
+		}
+	}
+}
+
+func TestEveryLabsBugAppliesToACopyOfTheCore(t *testing.T) {
+	for i := range labs {
+		w := &workspace{Builder: &seeded.Builder{Root: "../.."}, directory: filepath.Join(t.TempDir(), "lab")}
+		if fresh, err := w.create(&labs[i]); err != nil || !fresh {
+			t.Errorf("lab %d: got %t and %v, want a fresh workspace", i+1, fresh, err)
 		}
 	}
 }

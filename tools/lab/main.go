@@ -2,6 +2,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+	"github.com/driftless-raft/driftless/tools/internal/seeded"
 )
 
 // The exit codes; 2 is bad usage.
@@ -59,11 +61,11 @@ func (l *lab) isSection(section string) bool {
 
 // checkAnswer says whether the rule of a section is the broken one, and returns the exit code.
 func (l *lab) checkAnswer(section string) int {
-	root, err := repository()
+	builder, err := seeded.NewBuilder(context.Background())
 	if err != nil {
 		return failed(err)
 	}
-	known, err := (&workspace{root: root}).sections()
+	known, err := (&workspace{Builder: builder}).sections()
 	switch {
 	case err != nil:
 		return failed(err)
@@ -81,11 +83,11 @@ func (l *lab) checkAnswer(section string) int {
 // run creates a lab's workspace, or checks the student's changes, and returns the exit
 // code.
 func run(number int, l *lab) int {
-	root, err := repository()
+	builder, err := seeded.NewBuilder(context.Background())
 	if err != nil {
 		return failed(err)
 	}
-	w := &workspace{root: root, directory: fmt.Sprintf("%s/_lab/%d", root, number)}
+	w := &workspace{Builder: builder, directory: fmt.Sprintf("%s/_lab/%d", builder.Root, number)}
 	fresh, err := w.create(l)
 	if err != nil {
 		return failed(err)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +10,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/driftless-raft/driftless/tools/internal/patch"
+	"github.com/driftless-raft/driftless/tools/internal/seeded"
 )
 
 const (
@@ -23,21 +25,8 @@ const (
 // A workspace holds a copy of the core for one lab, and its last failure. The go command
 // gets the copy as an overlay, so the real core stays unchanged.
 type workspace struct {
-	root      string // of the repository
+	*seeded.Builder
 	directory string
-}
-
-// repository is where the module's files are.
-func repository() (string, error) {
-	module, err := exec.Command("go", "env", "GOMOD").Output()
-	if err != nil {
-		return "", fmt.Errorf("the go command does not say where the module is: %w", err)
-	}
-	root := filepath.Dir(strings.TrimSpace(string(module)))
-	if _, err := os.Stat(filepath.Join(root, "tools", "lab")); err != nil {
-		return "", fmt.Errorf("run it in the repository: %w", err)
-	}
-	return root, nil
 }
 
 // sourceFiles lists a directory's Go files, without tests.
@@ -67,18 +56,20 @@ func (w *workspace) create(l *lab) (fresh bool, err error) {
 	if err := w.copyCore(); err != nil {
 		return false, err
 	}
-	apply := exec.Command("git", "apply", w.diff(l))
-	apply.Dir = w.directory
-	// Inside a repository git would look for the files at its root.
-	apply.Env = append(os.Environ(), "GIT_CEILING_DIRECTORIES="+filepath.Dir(w.directory))
-	if output, err := apply.CombinedOutput(); err != nil {
-		return false, fmt.Errorf("the bug can't be put in: %w\n%s", err, output)
+	files, err := patch.ApplyFile(w.diff(l), w.directory)
+	if err != nil {
+		return false, fmt.Errorf("the bug can't be put in: %w", err)
+	}
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(w.directory, name), text, 0o644); err != nil {
+			return false, err
+		}
 	}
 	return true, nil
 }
 
 func (w *workspace) copyCore() error {
-	files, err := sourceFiles(filepath.Join(w.root, "raft"))
+	files, err := sourceFiles(filepath.Join(w.Root, "raft"))
 	if err != nil {
 		return err
 	}
@@ -100,14 +91,14 @@ func (w *workspace) copyCore() error {
 // report is where the report about the last failure is, from the root of the repository.
 func (w *workspace) report() string {
 	name := filepath.Join(w.directory, "report.html")
-	if inside, err := filepath.Rel(w.root, name); err == nil {
+	if inside, err := filepath.Rel(w.Root, name); err == nil {
 		return inside
 	}
 	return name
 }
 
 func (w *workspace) diff(l *lab) string {
-	return filepath.Join(w.root, "tools", "bugs", "corpus", l.bug+".diff")
+	return filepath.Join(w.Root, "tools", "bugs", "corpus", l.bug+".diff")
 }
 
 // answer is what the corpus says about the lab's bug.
@@ -123,7 +114,7 @@ func (w *workspace) answer(l *lab) string {
 
 // sections are those of the rules that a lab may be about, by the headings of the tour.
 func (w *workspace) sections() ([]string, error) {
-	tour, err := os.ReadFile(filepath.Join(w.root, "docs", "tour.md"))
+	tour, err := os.ReadFile(filepath.Join(w.Root, "docs", "tour.md"))
 	if err != nil {
 		return nil, err
 	}
@@ -147,17 +138,15 @@ func (w *workspace) judge(seeds int) (verdict string, holds bool, err error) {
 		return "", false, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
-	overlay := filepath.Join(work, "overlay.json")
-	if err := w.overlay(overlay); err != nil {
+	overlay, err := w.overlay()
+	if err != nil {
 		return "", false, err
 	}
 	program := filepath.Join(work, "trial")
 	fmt.Fprintln(os.Stderr, "Building the simulator with this core …")
-	build := exec.Command("go", "build", "-ldflags=-s -w", "-overlay", overlay, "-o", program, "./tools/lab/trial")
-	build.Dir = w.root
-	build.Env = append(os.Environ(), "GOWORK=off")
-	if output, err := build.CombinedOutput(); err != nil {
-		return fmt.Sprintf("It does not compile:\n%s", output), false, nil
+	err = w.GoWith(context.Background(), overlay, "build", "-ldflags=-s -w", "-o", program, "./tools/lab/trial")
+	if err != nil {
+		return fmt.Sprintf("It does not compile:\n%v\n", err), false, nil
 	}
 	c, stop := context.WithTimeout(context.Background(), judgeTimeout)
 	defer stop()
@@ -175,26 +164,22 @@ func (w *workspace) judge(seeds int) (verdict string, holds bool, err error) {
 	return string(output), true, nil
 }
 
-// overlay writes the -overlay file that replaces the core with the copy.
-func (w *workspace) overlay(name string) error {
-	replace := map[string]string{}
-	originals, err := sourceFiles(filepath.Join(w.root, "raft"))
+// overlay replaces the core with the copy itself, so that the compiler's errors name the student's files.
+func (w *workspace) overlay() (seeded.Overlay, error) {
+	replace := seeded.Overlay{}
+	originals, err := sourceFiles(filepath.Join(w.Root, "raft"))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, file := range originals {
 		replace[file] = "" // gone, unless the copy has it
 	}
 	copies, err := sourceFiles(filepath.Join(w.directory, "raft"))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, file := range copies {
-		replace[filepath.Join(w.root, "raft", filepath.Base(file))] = file
+		replace[filepath.Join(w.Root, "raft", filepath.Base(file))] = file
 	}
-	text, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(name, text, 0o600)
+	return replace, nil
 }

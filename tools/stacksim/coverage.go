@@ -27,7 +27,7 @@ func (b *builder) coverage(ctx context.Context, name string) (map[string]float64
 	if err != nil {
 		return nil, err
 	}
-	if _, err := b.goCommand(ctx, "tool", "covdata", "textfmt", "-i", b.directory, "-o", name); err != nil {
+	if _, err := b.Go(ctx, "tool", "covdata", "textfmt", "-i", b.directory, "-o", name); err != nil {
 		return nil, err
 	}
 	profile, err := os.ReadFile(name)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/tools/internal/patch"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
@@ -21,7 +22,7 @@ func TestEveryDiffApplies(t *testing.T) {
 		t.Fatal("there are no diffs")
 	}
 	for _, diff := range diffs {
-		if err := (&builder{root: "../.."}).addPatched(map[string][]byte{}, diff); err != nil {
+		if _, err := patch.ApplyFile(diff, "../.."); err != nil {
 			t.Errorf("%s: %v", diff, err)
 		}
 	}

@@ -136,6 +136,19 @@ func (p Patch) Apply(root string) (map[string][]byte, error) {
 	return files, nil
 }
 
+// ApplyFile reads a file with a diff, and returns what [Patch.Apply] does.
+func ApplyFile(diff, root string) (map[string][]byte, error) {
+	text, err := os.ReadFile(diff)
+	if err != nil {
+		return nil, err
+	}
+	p, err := Parse(strings.Split(string(text), "\n"))
+	if err != nil {
+		return nil, err
+	}
+	return p.Apply(root)
+}
+
 // apply patches one file, which may have been changed already.
 func (f *filePatch) apply(root string, changed map[string][]byte) ([]byte, error) {
 	var lines []string
