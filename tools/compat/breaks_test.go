@@ -12,13 +12,13 @@ import (
 
 var withBreaks = flag.Bool("breaks", false, "break a copy of a release, and see that the checks find it")
 
-// breaks are changes to the source of 0.7.0, each with what a check has to say of it.
+// breaks are changes to the source of 0.7.0, by its own paths, each with what a check has to say of it.
 var breaks = []struct{ file, before, after, want string }{
-	{"cmd/driftless/internal/certificates/command.go", `help:"Renew`, `name:"again" help:"Renew`, "certificates --renew: the exit code is 2"},
-	{"cmd/driftless/internal/simulate/playground.go", `placeholder:"DIR"`, `name:"to"`, "playground --out DIR: the exit code is 2"},
-	{"cmd/driftless/internal/simulate/explain.go", `"seed-%d"`, `"run-%d"`, "the file seed-7.html is missing"},
+	{"cmd/driftless/certificates.go", `help:"Renew`, `name:"again" help:"Renew`, "certificates --renew: the exit code is 2"},
+	{"cmd/driftless/playground.go", `placeholder:"DIR"`, `name:"to"`, "playground --out DIR: the exit code is 2"},
+	{"cmd/driftless/explain.go", `"seed-%d"`, `"run-%d"`, "the file seed-7.html is missing"},
 	{
-		"cmd/driftless/internal/keys/commands.go", "c.Put(ctx, p.Key, value)", "c.Put(ctx, p.Key, value[:min(4, len(value))])",
+		"cmd/driftless/kv.go", "c.Put(ctx, p.Key, value)", "c.Put(ctx, p.Key, value[:min(4, len(value))])",
 		"kv put hello world: the list of keys is",
 	},
 	{"typed/client.go", "func Query[", "func Ask[", "typed.Query: removed"},
