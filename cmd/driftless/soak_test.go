@@ -76,6 +76,19 @@ func TestASoakTellsAFaultyServerFromAProgramThatCannotRun(t *testing.T) {
 	}
 }
 
+func TestASoakPrintsItsReportAsText(t *testing.T) {
+	older := filepath.Join(t.TempDir(), "older") // it ends the run at once
+	if err := os.WriteFile(older, []byte("#!/bin/sh\nexit 7\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	c := newUser(t).command("soak", "--from", older)
+	c.Env = append(c.Env, "TMPDIR="+t.TempDir())
+	got, err := c.Output()
+	if want := "fails with exit status 7"; !strings.Contains(string(got), want) {
+		t.Errorf("got %q and %v, want %q in it", got, err, want)
+	}
+}
+
 func TestASoakRefusesBadUsage(t *testing.T) {
 	checkUsageError(t, "soak --for 0s", "must be positive")
 	checkUsageError(t, "soak --for 5s", "less than --for")

@@ -78,7 +78,7 @@ func (r *run) restore(ctx context.Context, _ *node) error {
 		file, err := r.backUp(ctx)
 		for _, n := range r.nodes {
 			if err == nil {
-				err = n.destroy()
+				err = errors.Join(n.CheckRunning(), n.Wipe())
 			}
 		}
 		if err != nil {

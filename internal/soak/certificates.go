@@ -9,27 +9,34 @@ import (
 	"path/filepath"
 
 	"github.com/driftless-raft/driftless/internal/contexts"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
 // serverFile returns a file that `driftless certificates` has made for the servers, which share one host.
 func (r *run) serverFile(name string) string {
-	return filepath.Join(r.path("certificates"), "servers", r.host, name+".pem")
+	return filepath.Join(r.path("certificates"), "servers", r.processes.Host(1), name+".pem")
 }
 
 // clientContext returns the present addresses, with the files for clients.
 func (r *run) clientContext() *contexts.Context {
 	folder := filepath.Join(r.path("certificates"), "clients", "operator")
-	known := &contexts.Context{CA: filepath.Join(folder, "ca.pem"), Certificate: filepath.Join(folder, "client.pem")}
-	for _, n := range r.nodes {
-		known.Servers = append(known.Servers, n.clients)
+	return &contexts.Context{
+		Servers:     r.processes.ClientAddresses(),
+		CA:          filepath.Join(folder, "ca.pem"),
+		Certificate: filepath.Join(folder, "client.pem"),
 	}
-	return known
+}
+
+// issue runs `driftless certificates`, which an older program may lack.
+func (r *run) issue(ctx context.Context, flags ...string) error {
+	words := append([]string{"certificates", "--dir", r.path("certificates")}, flags...)
+	_, err := r.newOperator(r.Program).Run(ctx, words...)
+	return err
 }
 
 // renew renews all certificates, and checks that each server presents its new one.
 func (r *run) renew(ctx context.Context, _ *node) error {
-	if _, err := r.execute(ctx, r.Program, "certificates", "--dir", r.path("certificates"), "--renew"); err != nil {
+	if err := r.issue(ctx, "--renew"); err != nil {
 		return err
 	}
 	renewed, err := tls.LoadX509KeyPair(r.serverFile("server"), r.serverFile("server"))
@@ -41,7 +48,7 @@ func (r *run) renew(ctx context.Context, _ *node) error {
 		return err
 	}
 	for _, n := range r.nodes {
-		if err := r.retry(ctx, func() error { return checkPresents(ctx, n.clients, security, renewed.Certificate[0]) }); err != nil {
+		if err := r.retry(ctx, func() error { return checkPresents(ctx, n.ClientAddress, security, renewed.Certificate[0]) }); err != nil {
 			return err
 		}
 	}
@@ -57,7 +64,7 @@ func checkPresents(ctx context.Context, address string, security *tls.Config, ce
 		}
 		return nil
 	}
-	connection, err := (&tls.Dialer{NetDialer: &net.Dialer{Timeout: serverprocess.Timeout}, Config: security}).DialContext(ctx, "tcp", address)
+	connection, err := (&tls.Dialer{NetDialer: &net.Dialer{Timeout: proccluster.Timeout}, Config: security}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return err
 	}

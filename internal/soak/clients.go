@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
 const (
@@ -51,7 +51,7 @@ type clients struct {
 func (c *clients) start(ctx context.Context, rate int, fail func(error)) {
 	repeat := func(pause time.Duration, do func() error) {
 		c.tasks.Go(func() {
-			for serverprocess.Sleep(ctx, pause/2+rand.N(pause)) == nil {
+			for proccluster.Sleep(ctx, pause/2+rand.N(pause)) == nil {
 				if err := do(); err != nil {
 					fail(err)
 				}
@@ -77,7 +77,7 @@ func (c *clients) retry(ctx context.Context, request func(context.Context) error
 			return nil
 		}
 		c.countError(ctx, "", err)
-		if err := serverprocess.Sleep(ctx, retryPause); err != nil {
+		if err := proccluster.Sleep(ctx, retryPause); err != nil {
 			return err
 		}
 	}
@@ -89,7 +89,7 @@ func (c *clients) write(ctx context.Context, writer int) error {
 	began := time.Now()
 	for c.writing.Add(1); c.held.Load(); c.writing.Add(1) {
 		c.writing.Add(-1)
-		if err := serverprocess.Sleep(ctx, retryPause); err != nil {
+		if err := proccluster.Sleep(ctx, retryPause); err != nil {
 			return err
 		}
 	}
@@ -173,7 +173,7 @@ func (c *clients) readAll(ctx context.Context) (page client.Page, found, revisio
 
 // audit checks all keys, and returns their revisions.
 func (c *clients) audit(ctx context.Context) (versions, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, serverprocess.Timeout, finding("silent: the keys can't be read for %v", serverprocess.Timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, proccluster.Timeout, finding("silent: the keys can't be read for %v", proccluster.Timeout))
 	defer cancel()
 	_, _, revisions, err := c.readAll(ctx)
 	return revisions, err
@@ -187,7 +187,7 @@ func (c *clients) awaitProgress(ctx context.Context) error {
 	}
 	for i := range before {
 		silent := "silent: a " + []string{"writer", "reader"}[i/writers] + " has not succeeded for a minute, although a majority is healthy"
-		if err := serverprocess.Until(ctx, silent, func(context.Context) bool { return c.answers[i].Load() >= before[i]+2 }); err != nil {
+		if err := proccluster.Until(ctx, silent, func(context.Context) bool { return c.answers[i].Load() >= before[i]+2 }); err != nil {
 			return err
 		}
 	}
@@ -197,7 +197,7 @@ func (c *clients) awaitProgress(ctx context.Context) error {
 // withWritersPaused calls a function while no write is in flight. Writers then continue with the revisions that the keys have by then.
 func (c *clients) withWritersPaused(ctx context.Context, do func() error) error {
 	c.held.Store(true)
-	err := serverprocess.Until(ctx, "silent: a write has not succeeded for a minute", func(context.Context) bool { return c.writing.Load() == 0 })
+	err := proccluster.Until(ctx, "silent: a write has not succeeded for a minute", func(context.Context) bool { return c.writing.Load() == 0 })
 	if err == nil {
 		err = do()
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
@@ -96,7 +96,7 @@ func (s *faultyStore) Range(context.Context, client.Range) (client.Page, error) 
 
 func (s *faultyStore) WatchAfter(ctx context.Context, _ string, page client.Page) iter.Seq2[client.Event, error] {
 	return func(yield func(client.Event, error) bool) {
-		for next := int(page.Revision); serverprocess.Sleep(ctx, 20*time.Millisecond) == nil; {
+		for next := int(page.Revision); proccluster.Sleep(ctx, 20*time.Millisecond) == nil; {
 			s.mutex.Lock()
 			changes, faulty := s.changes, next >= 20
 			s.mutex.Unlock()
@@ -130,7 +130,7 @@ func tryClients(t *testing.T, s *faultyStore) (ClientImpact, error) {
 	c := &clients{store: func() store { return s }}
 	ctx, end := context.WithCancelCause(t.Context())
 	c.start(ctx, 10, end)
-	_ = serverprocess.Sleep(ctx, 10*time.Second)
+	_ = proccluster.Sleep(ctx, 10*time.Second)
 	err := c.awaitProgress(ctx)
 	if err == nil {
 		_, err = c.audit(ctx)
@@ -203,7 +203,7 @@ func TestTheWaitOfAHeldWriterIsReported(t *testing.T) {
 		c := &clients{store: func() store { return s }}
 		ctx, end := context.WithCancelCause(t.Context())
 		c.start(ctx, 10, end)
-		err := cmp.Or(c.awaitProgress(ctx), c.withWritersPaused(ctx, func() error { return serverprocess.Sleep(ctx, 9*time.Second) }), c.awaitProgress(ctx))
+		err := cmp.Or(c.awaitProgress(ctx), c.withWritersPaused(ctx, func() error { return proccluster.Sleep(ctx, 9*time.Second) }), c.awaitProgress(ctx))
 		end(nil)
 		c.tasks.Wait()
 		if noticed := c.takeImpact(); err != nil || noticed.LongestWriteMs < 8000 || noticed.LongestReadMs != 0 {

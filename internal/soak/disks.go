@@ -3,13 +3,9 @@ package soak
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
-	"syscall"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
 // Ballast uses up the space that a server has reserved for its log. It is a compare-and-swap that fails, so that neither the
@@ -18,26 +14,6 @@ const (
 	ballastKey   = "ballast"
 	ballastBytes = 256 << 10
 )
-
-func (n *node) filler() string { return filepath.Join(n.disk, "filler") }
-
-// fill takes all free space of a small disk.
-func (n *node) fill() error {
-	if !n.small {
-		return fmt.Errorf("%s is not a file system of this run, and is not filled", n.disk)
-	}
-	file, err := os.OpenFile(n.filler(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	for block := make([]byte, 64<<10); err == nil; {
-		_, err = file.Write(block)
-	}
-	if errors.Is(err, syscall.ENOSPC) {
-		err = nil
-	}
-	return errors.Join(err, file.Close())
-}
 
 func (r *run) writeBallast(ctx context.Context) error {
 	attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
@@ -54,7 +30,7 @@ func (r *run) whileFull(ctx context.Context, nodes []*node, do func(put func() e
 	var unfilled error
 	err := do(func() error {
 		for _, n := range nodes { // each time, since servers free space by cutting their logs
-			if unfilled = n.fill(); unfilled != nil {
+			if unfilled = n.FillDisk(); unfilled != nil {
 				return unfilled
 			}
 		}
@@ -64,7 +40,7 @@ func (r *run) whileFull(ctx context.Context, nodes []*node, do func(put func() e
 		return unfilled
 	}
 	for _, n := range nodes {
-		err = errors.Join(err, os.RemoveAll(n.filler()))
+		err = errors.Join(err, n.FreeDisk())
 	}
 	return err
 }
@@ -84,11 +60,11 @@ func (r *run) fillOne(ctx context.Context, n *node) error {
 // fillAll keeps all disks full until a write is refused with the reason. Reads must succeed then.
 func (r *run) fillAll(ctx context.Context, _ *node) error {
 	return r.whileFull(ctx, r.nodes, func(put func() error) error {
-		for late := time.Now().Add(3 * serverprocess.Timeout); reasonOf(put()) != "LOG_FULL"; {
+		for late := time.Now().Add(3 * proccluster.Timeout); reasonOf(put()) != "LOG_FULL"; {
 			if time.Now().After(late) {
 				return finding("silent: all disks are full, and no write is refused with LOG_FULL")
 			}
-			if err := serverprocess.Sleep(ctx, retryPause/10); err != nil {
+			if err := proccluster.Sleep(ctx, retryPause/10); err != nil {
 				return err
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
 // resources are what must not grow, each with the rise that is tolerated from one quarter of a process's life to the next.
@@ -128,7 +128,7 @@ func (r *run) measure(ctx context.Context) error {
 	}
 	for _, n := range r.nodes {
 		err := r.retry(ctx, func() error {
-			ctx, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
+			ctx, cancel := context.WithTimeout(ctx, proccluster.Timeout)
 			defer cancel()
 			s, err := n.measure(ctx)
 			if err == nil {
@@ -149,7 +149,7 @@ func (r *run) measure(ctx context.Context) error {
 // measure takes a sample of a server, after a garbage collection. It keeps the latest profiles, which show what has grown.
 func (n *node) measure(ctx context.Context) (s sample, err error) {
 	for _, name := range []string{"heap", "goroutine"} {
-		profile, err := fetch(ctx, "http://"+n.admin+"/debug/pprof/"+name+"?gc=1")
+		profile, err := fetch(ctx, "http://"+n.AdminAddress+"/debug/pprof/"+name+"?gc=1")
 		if err == nil {
 			err = os.WriteFile(strings.TrimSuffix(n.LogPath, "log")+name+".pprof", []byte(profile), 0o600)
 		}
@@ -157,13 +157,13 @@ func (n *node) measure(ctx context.Context) (s sample, err error) {
 			return s, err
 		}
 	}
-	metrics, err := fetch(ctx, "http://"+n.admin+"/metrics")
+	metrics, err := fetch(ctx, "http://"+n.AdminAddress+"/metrics")
 	if err != nil {
 		return s, err
 	}
 	for i, resource := range resources {
 		if resource.metric == "" {
-			s[i] = sizeOf(n.directory()) / resource.unit
+			s[i] = sizeOf(n.Directory) / resource.unit
 			continue
 		}
 		_, rest, _ := strings.Cut(metrics, "\n"+resource.metric+" ")

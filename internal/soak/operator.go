@@ -1,73 +1,36 @@
 package soak
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os/exec"
-	"slices"
-	"strings"
-	"syscall"
-	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
-// commandPause is the time between attempts at a command.
-const commandPause = 500 * time.Millisecond
-
-// execute runs a command once, and returns its output.
-func (r *run) execute(ctx context.Context, program string, words ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*serverprocess.Timeout)
-	defer cancel()
-	command := exec.CommandContext(ctx, program, words...)
-	command.Env = append(slices.Clip(r.Environment), "XDG_STATE_HOME="+r.folder) // the user's contexts stay as they are
-	endWithParent(command)
-	var complaint bytes.Buffer
-	command.Stderr = &complaint
-	out, err := command.Output()
-	if wasInterrupted(err) {
-		<-ctx.Done() // Ctrl-C has reached it before it had its own process group, and will end the run, too
+// newOperator returns an operator who runs a program. The calendar counts the commands that are repeated.
+func (r *run) newOperator(program string) *proccluster.Operator {
+	return &proccluster.Operator{
+		Program:      program,
+		Home:         r.processes.Folder,
+		Environment:  r.Environment,
+		CommandTime:  3 * proccluster.Timeout,
+		ClusterFlags: []string{"--timeout", proccluster.Timeout.String()},
+		Watched:      r.processes.Servers,
+		Failed:       func(subcommand string) { r.clients.count("cluster " + subcommand) },
 	}
-	if err != nil {
-		return nil, fmt.Errorf("'driftless %s' fails with %w: %s", strings.Join(words, " "), err, bytes.TrimSpace(append(complaint.Bytes(), out...)))
-	}
-	return out, nil
 }
 
-// retry repeats an attempt for a minute, but at least three times, as long as no server has crashed.
+// retry repeats an attempt until it succeeds, as long as no server has crashed.
 func (r *run) retry(ctx context.Context, attempt func() error) error {
-	for late, attempts := time.Now().Add(serverprocess.Timeout), 1; ; attempts++ {
-		err := attempt()
-		for _, n := range r.nodes {
-			if crashed := n.checkRunning(); crashed != nil {
-				return crashed
-			}
-		}
-		if err == nil {
-			return nil
-		}
-		if attempts >= 3 && time.Now().After(late) {
-			return finding("stuck: %v", err)
-		}
-		if err := serverprocess.Sleep(ctx, commandPause); err != nil {
-			return err
-		}
-	}
+	return proccluster.Retry(ctx, r.processes.Servers, attempt)
 }
 
-// cluster runs a subcommand of `driftless cluster` until it succeeds. The calendar counts the failures.
+// cluster runs a subcommand of `driftless cluster` until it succeeds.
 func (r *run) cluster(ctx context.Context, words ...string) error {
-	return r.retry(ctx, func() error {
-		_, err := r.execute(ctx, r.operator, slices.Concat([]string{"cluster"}, words, []string{"--timeout", serverprocess.Timeout.String()})...)
-		if err != nil && ctx.Err() == nil {
-			r.clients.count("cluster " + words[0])
-		}
-		return err
-	})
+	_, err := r.operator.Cluster(ctx, words...)
+	return err
 }
 
 // A status is the output of `cluster status`.
@@ -101,7 +64,7 @@ func (s *status) checkHealthy(index uint64) error {
 func (r *run) awaitHealthy(ctx context.Context) error {
 	index := uint64(0)
 	return r.retry(ctx, func() error {
-		out, err := r.execute(ctx, r.operator, "cluster", "status", "--json")
+		out, err := r.operator.Run(ctx, "cluster", "status", "--json")
 		if err != nil {
 			return err
 		}
@@ -122,7 +85,7 @@ func (r *run) awaitHealthy(ctx context.Context) error {
 func (r *run) awaitListening(ctx context.Context, nodes ...*node) error {
 	return r.retry(ctx, func() error {
 		for _, n := range nodes {
-			if _, err := serverprocess.Status(ctx, r.client.Load(), n.clients); err != nil {
+			if _, err := proccluster.Status(ctx, r.client.Load(), n.ClientAddress); err != nil {
 				return fmt.Errorf("server %d does not answer: %w", n.Number, err)
 			}
 		}
@@ -134,7 +97,7 @@ func (r *run) awaitListening(ctx context.Context, nodes ...*node) error {
 func (r *run) connect(ctx context.Context) error {
 	known := r.clientContext()
 	add := []string{"context", "add", "soak", "--ca", known.CA, "--certificate", known.Certificate}
-	if _, err := r.execute(ctx, r.operator, append(add, known.Servers...)...); err != nil {
+	if _, err := r.operator.Run(ctx, append(add, known.Servers...)...); err != nil {
 		return err
 	}
 	security, err := known.TLS()
@@ -157,20 +120,10 @@ func (r *run) create(ctx context.Context, words ...string) error {
 		if err := r.start(n); err != nil {
 			return err
 		}
-		words = append(words, n.member())
+		words = append(words, n.Argument())
 	}
 	if err := r.awaitListening(ctx, r.nodes...); err != nil {
 		return err
 	}
 	return r.cluster(ctx, words...)
-}
-
-// wasInterrupted reports whether a command has failed because of SIGINT.
-func wasInterrupted(err error) bool {
-	ended, is := errors.AsType[*exec.ExitError](err)
-	if !is {
-		return false
-	}
-	status, is := ended.Sys().(syscall.WaitStatus)
-	return is && status.Signal() == syscall.SIGINT
 }

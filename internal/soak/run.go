@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -35,39 +35,40 @@ type Options struct {
 	Seed        uint64
 	Only        []string  // names of steps; empty: all
 	Keep        bool      // keep the evidence of a run that passes
-	NoDisks     error     // the result of [EnterMountNamespace]
+	NoDisks     error     // the result of [proccluster.EnterMountNamespace]
 	Calendar    io.Writer // receives a line after each step
 }
 
 // A run is a cluster, its operator and its clients. One goroutine owns it.
 type run struct {
 	Options
-	folder, host string
-	began        time.Time
-	random       *rand.Rand
-	nodes        []*node
-	operator     string // the program that runs commands
-	status       status // when last asked
-	client       atomic.Pointer[client.Client]
-	clients      clients
-	backedUp     versions        // what was acknowledged at the last step "backup"
-	early        bool            // any server may be restarted; later server 1 is spared
-	samples      int             // how often the servers were measured
-	cached       int             // bytes of ballast that were written to fill their caches
-	longest      *processSamples // of all server processes
-	report       Report
+	processes *proccluster.Cluster
+	began     time.Time
+	random    *rand.Rand
+	nodes     []*node
+	operator  *proccluster.Operator
+	status    status // when last asked
+	client    atomic.Pointer[client.Client]
+	clients   clients
+	backedUp  versions        // what was acknowledged at the last step "backup"
+	early     bool            // any server may be restarted; later server 1 is spared
+	samples   int             // how often the servers were measured
+	cached    int             // bytes of ballast that were written to fill their caches
+	longest   *processSamples // of all server processes
+	report    Report
 }
 
 func newRun(o *Options) *run {
 	r := &run{
-		Options: *o, host: ownHost(), began: time.Now(), random: rand.New(rand.NewPCG(o.Seed, 0)), operator: cmp.Or(o.From, o.Program), longest: &processSamples{}, early: true,
+		Options: *o, processes: proccluster.New(proccluster.Config{}), began: time.Now(),
+		random: rand.New(rand.NewPCG(o.Seed, 0)), longest: &processSamples{}, early: true,
 		report: Report{Seed: o.Seed, Steps: map[string]int{}, Skipped: map[string]string{}, Growth: []Growth{}, Calendar: []Entry{}},
 	}
 	r.clients.store = func() store { return r.client.Load() }
 	return r
 }
 
-func (r *run) path(name string) string { return filepath.Join(r.folder, name) }
+func (r *run) path(name string) string { return filepath.Join(r.processes.Folder, name) }
 
 // Run runs a soak until its time is over, a check fails or the context ends. It leaves no process or mount behind.
 func Run(ctx context.Context, o *Options) *Report {
@@ -120,15 +121,16 @@ func (r *run) prepare(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if r.folder, err = os.MkdirTemp(temporary, "driftless-soak-"); err != nil {
+	if r.processes.Folder, err = os.MkdirTemp(temporary, "driftless-soak-"); err != nil {
 		return err
 	}
 	if err := r.createNodes(); err != nil {
 		return err
 	}
-	if _, err := r.execute(ctx, r.Program, "certificates", "--dir", r.path("certificates"), "--server", r.host, "--client", "operator"); err != nil {
+	if err := r.issue(ctx, "--server", r.processes.Host(1), "--client", "operator"); err != nil {
 		return err
 	}
+	r.operator = r.newOperator(cmp.Or(r.From, r.Program))
 	if err := r.connect(ctx); err != nil {
 		return err
 	}
@@ -148,11 +150,11 @@ func (r *run) possibleSteps() []step {
 	if r.NoDisks != nil {
 		skipped["disk_full"], skipped["all_disks_full"] = r.NoDisks.Error(), r.NoDisks.Error()
 	}
-	if err := tryClocks(); err != nil {
+	if err := proccluster.CheckClocks(); err != nil {
 		skipped["clocks"] = err.Error()
 	}
-	if pauseSignal == nil {
-		skipped["pause"] = "it needs Linux"
+	if err := proccluster.CheckPause(); err != nil {
+		skipped["pause"] = err.Error()
 	}
 	return slices.DeleteFunc(slices.Clone(steps), func(s step) bool {
 		if len(r.Only) > 0 && !slices.Contains(r.Only, s.name) {
@@ -164,7 +166,7 @@ func (r *run) possibleSteps() []step {
 
 // perform does a step after a pause, checks the cluster, and writes a line of the calendar.
 func (r *run) perform(ctx context.Context, s *step, pause time.Duration) error {
-	if err := serverprocess.Sleep(ctx, pause); err != nil {
+	if err := proccluster.Sleep(ctx, pause); err != nil {
 		return err
 	}
 	entry := Entry{Second: int(time.Since(r.began).Seconds()), Step: s.name}
@@ -224,19 +226,12 @@ func (r *run) setVerdict(err error, interrupted bool) {
 
 // cleanUp ends the servers, and removes their files unless they are evidence.
 func (r *run) cleanUp() (err error) {
-	keep := r.Keep || r.report.Finding != ""
 	if c := r.client.Load(); c != nil {
 		err = c.Close()
 	}
-	for _, n := range r.nodes {
-		err = errors.Join(err, n.Close())
+	if r.Keep || r.report.Finding != "" {
+		r.report.Evidence = r.processes.Folder
+		return errors.Join(err, r.processes.Close())
 	}
-	for _, n := range r.nodes {
-		err = errors.Join(err, n.release(keep))
-	}
-	if keep {
-		r.report.Evidence = r.folder
-		return err
-	}
-	return errors.Join(err, os.RemoveAll(r.folder))
+	return errors.Join(err, r.processes.Remove())
 }

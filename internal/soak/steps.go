@@ -3,6 +3,7 @@ package soak
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -53,7 +54,7 @@ func StepNames() (names []string) {
 
 // restart stops a server, changes its node, and waits until the cluster is healthy again.
 func (r *run) restart(ctx context.Context, n *node, change func()) error {
-	if err := n.stop(ctx); err != nil {
+	if err := n.Stop(ctx); err != nil {
 		return err
 	}
 	change()
@@ -73,7 +74,7 @@ func (r *run) restartEach(ctx context.Context, _ *node) error {
 }
 
 func (r *run) upgrade(ctx context.Context, n *node) error {
-	r.operator = r.Program
+	r.operator.Program = r.Program
 	for _, program := range []string{r.Program, r.From} {
 		if err := r.restart(ctx, n, func() { n.program = program }); err != nil {
 			return err
@@ -88,7 +89,7 @@ func (r *run) upgrade(ctx context.Context, n *node) error {
 	return r.cluster(ctx, "finalize-upgrade")
 }
 
-func (n *node) move() { n.addresses, n.other = n.other, n.addresses }
+func (n *node) move() { n.Addresses, n.other = n.other, n.Addresses }
 
 // move changes one server's addresses. Clients must succeed before they learn the new one.
 func (r *run) move(ctx context.Context, n *node) error {
@@ -104,11 +105,11 @@ func (r *run) move(ctx context.Context, n *node) error {
 func (r *run) moveAll(ctx context.Context, _ *node) error {
 	var peers []string
 	for _, n := range r.nodes {
-		if err := n.stop(ctx); err != nil {
+		if err := n.Stop(ctx); err != nil {
 			return err
 		}
 		n.move()
-		peers = append(peers, fmt.Sprintf("%d=%s", n.Number, n.peers))
+		peers = append(peers, fmt.Sprintf("%d=%s", n.Number, n.PeerAddress))
 	}
 	for _, n := range r.nodes {
 		if err := r.start(n, "--peers", strings.Join(peers, ",")); err != nil {
@@ -127,20 +128,17 @@ func (r *run) startAfterProgress(ctx context.Context, n *node) error {
 }
 
 func (r *run) killAndStart(ctx context.Context, n *node) error {
-	if err := n.kill(); err != nil {
+	if err := errors.Join(n.CheckRunning(), n.Kill()); err != nil {
 		return err
 	}
 	return r.startAfterProgress(ctx, n)
 }
 
 func (r *run) replace(ctx context.Context, n *node) error {
-	if err := n.destroy(); err != nil {
+	if err := n.CheckRunning(); err != nil {
 		return err
 	}
-	if err := r.startAfterProgress(ctx, n); err != nil {
-		return err
-	}
-	return r.cluster(ctx, "replace", n.member())
+	return r.operator.Replace(ctx, n.Server, func(ctx context.Context) error { return r.startAfterProgress(ctx, n) })
 }
 
 // shiftClocks moves a server's clocks forward or back by up to a year. A time namespace's offsets are fixed while it is in use.
@@ -150,8 +148,8 @@ func (r *run) shiftClocks(ctx context.Context, n *node) error {
 
 // pause stops a server until clients have succeeded without it. When it resumes, a lease read is waiting for it.
 func (r *run) pause(ctx context.Context, n *node) error {
-	connection, err := r.client.Load().At(n.clients)
-	if err := cmp.Or(err, r.awaitListening(ctx, n), n.Signal(pauseSignal)); err != nil {
+	connection, err := r.client.Load().At(n.ClientAddress)
+	if err := cmp.Or(err, r.awaitListening(ctx, n), n.Pause()); err != nil {
 		return err
 	}
 	if err := r.clients.awaitProgress(ctx); err != nil {
@@ -162,8 +160,8 @@ func (r *run) pause(ctx context.Context, n *node) error {
 	var resuming sync.WaitGroup
 	defer resuming.Wait()
 	resuming.Go(func() {
-		time.Sleep(retryPause)     // for the read to be sent
-		_ = n.Signal(resumeSignal) // if that fails, the cluster does not become healthy
+		time.Sleep(retryPause) // for the read to be sent
+		_ = n.Resume()         // if that fails, the cluster does not become healthy
 	})
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()

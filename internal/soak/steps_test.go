@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/virtualtime"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -50,12 +49,6 @@ func TestAClusterIsHealthyOnlyIfAllServersAre(t *testing.T) {
 	}
 }
 
-func TestACommandThatKeepsFailingIsAFinding(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		expectFinding(t, newRun(&Options{}).retry(t.Context(), func() error { return errors.New("refused") }), "stuck: refused")
-	})
-}
-
 func TestAServerThatPresentsAnotherCertificateIsNoticed(t *testing.T) {
 	server := httptest.NewTLSServer(nil)
 	defer server.Close()
@@ -64,13 +57,6 @@ func TestAServerThatPresentsAnotherCertificateIsNoticed(t *testing.T) {
 		t.Error(err)
 	}
 	if err := checkPresents(t.Context(), address, security, []byte("renewed")); err == nil || !strings.Contains(err.Error(), "renewed certificate") {
-		t.Error(err)
-	}
-}
-
-func TestOnlyADiskOfTheRunIsFilled(t *testing.T) {
-	n := &node{disk: filepath.Join(t.TempDir(), "missing")} // without the guard there is nothing to fill either
-	if err := n.fill(); err == nil || !strings.Contains(err.Error(), "not a file system of this run") {
 		t.Error(err)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
 // watch reads all keys, and then checks each change until the watch ends with an error.
@@ -51,7 +51,7 @@ func (c *clients) checkEvent(watcher int, event *client.Event) error {
 func (c *clients) awaitWatchers(ctx context.Context) error {
 	floor, began := c.oldestAllowed(), time.Now()
 	defer func() { c.addImpact(ClientImpact{LongestWatchMs: time.Since(began).Milliseconds()}) }()
-	return serverprocess.Until(ctx, "silent: a watcher has not seen an acknowledged write for a minute", func(context.Context) bool {
+	return proccluster.Until(ctx, "silent: a watcher has not seen an acknowledged write for a minute", func(context.Context) bool {
 		for i := range watchers * keys {
 			if c.copies[i/keys][i%keys].Load() < floor[i%keys] {
 				return false

@@ -27,10 +27,15 @@ const configVariable = "DRIFTLESS_FAULTS_SERVER"
 
 // A serverConfig describes the server that a process is to run.
 type serverConfig struct {
-	Directory       string
-	Address         string // to listen on for peers
-	Advertise       string // the address for peers; empty: Address
-	ClientAddress   string
+	Directory     string
+	Address       string // to listen on for peers
+	ClientAddress string
+	settings
+}
+
+// settings are the part of a serverConfig that the cluster of processes does not know.
+type settings struct {
+	Advertise       string // the address for peers; empty: the one that it listens on
 	Peers           map[raft.ID]string
 	ElectionTimeout time.Duration
 	SegmentBytes    uint32

@@ -9,12 +9,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
 func TestAServerSuspendedForLongerThanItsLeaseServesNoStaleRead(t *testing.T) {
@@ -32,7 +31,7 @@ func TestAServerSuspendedForLongerThanItsLeaseServesNoStaleRead(t *testing.T) {
 			if read, err := own.Get(t.Context(), &api.GetRequest{Key: "leased", Freshness: api.Freshness_LEASE}); err == nil && read.GetItem().GetRevision() != first {
 				t.Fatalf("revision %d instead of %d", read.GetItem().GetRevision(), first)
 			}
-			t.must(leader.Signal(syscall.SIGSTOP))
+			t.must(leader.Pause())
 			second := t.put("leased", fmt.Sprint("new ", round))
 			answer := make(chan error, 1)
 			go func() { // it arrives before the server knows the new leader
@@ -43,8 +42,8 @@ func TestAServerSuspendedForLongerThanItsLeaseServesNoStaleRead(t *testing.T) {
 				}
 				answer <- nil
 			}()
-			t.must(serverprocess.Sleep(t.Context(), t.timeout/10))
-			t.must(leader.Signal(syscall.SIGCONT))
+			t.must(proccluster.Sleep(t.Context(), t.timeout/10))
+			t.must(leader.Resume())
 			t.must(<-answer)
 		}
 	})
@@ -127,7 +126,7 @@ func TestWallClocksMayBeWrongAndJump(t *testing.T) {
 			t.must(restart(t.Context(), t.timeout, leader))
 			t.awaitProgress("a server was killed")
 		}
-		if _, err := t.logs.Await(t.Context(), 0, func(s *serverprocess.Line) bool { return time.Since(s.Time).Abs() > 24*time.Hour }); err != nil {
+		if _, err := t.logs.Await(t.Context(), 0, func(s *proccluster.Line) bool { return time.Since(s.Time).Abs() > 24*time.Hour }); err != nil {
 			t.Errorf("no clock was wrong: %v", err)
 		}
 	})

@@ -4,12 +4,12 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,7 +18,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/trace"
@@ -27,24 +27,22 @@ import (
 // A cluster is a number of servers, each a process of its own with real sockets and disks, and a client.
 type cluster struct {
 	*client.Client
-	others  []*client.Client // closed with the cluster
-	folder  string
-	timeout time.Duration // T
-	all     []*process    // the members and the spares
-	servers []*process    // the members
-	network *network
-	logs    *serverprocess.Logs
-	retired []string // directories of destroyed servers
+	others    []*client.Client // closed with the cluster
+	processes *proccluster.Cluster
+	timeout   time.Duration // T
+	all       []*process    // the members and the spares
+	servers   []*process    // the members
+	network   *network
+	logs      *proccluster.Logs
+	retired   []string // directories of destroyed servers
 }
 
 // A process is a server, whose process may be running or not.
 type process struct {
-	serverprocess.Process
-	serverConfig
+	*proccluster.Server
+	settings
 	program string   // the program to run; empty: this one
 	within  []string // a command that runs the process, for example in another namespace
-	disk    string   // the directory of its data directories
-	small   bool     // disk is a small mounted one, which can be filled
 	retired int      // how many directories it has lost
 }
 
@@ -56,19 +54,18 @@ const firstCluster = 7
 
 // newCluster prepares the servers, but does not start them.
 func newCluster(folder string, size int, timeout time.Duration) (*cluster, error) {
-	subnet := fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250)) // all of 127 is the loopback's
-	n, err := newNetwork(subnet, size+spares)
+	logs, ports := proccluster.NewLogs(), proccluster.Ports{Client: clientsPort, Peer: peersPort}
+	processes := proccluster.New(proccluster.Config{Folder: folder, Ports: ports, Logs: logs})
+	n, err := newNetwork(processes.Address, size+spares)
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{folder: folder, timeout: timeout, network: n, logs: serverprocess.NewLogs()}
+	c := &cluster{processes: processes, timeout: timeout, network: n, logs: logs}
 	for number := 1; number <= size+spares; number++ {
-		p := &process{disk: folder, serverConfig: serverConfig{
-			Directory: filepath.Join(folder, fmt.Sprint(number)), ElectionTimeout: timeout,
-			Address: n.address(number, peersPort), Advertise: n.address(number, linksPort), ClientAddress: n.address(number, clientsPort),
-			Peers: map[raft.ID]string{}, SegmentBytes: 4 << 20,
+		p := &process{Server: processes.Add(), settings: settings{
+			ElectionTimeout: timeout, SegmentBytes: 4 << 20,
+			Advertise: n.address(number, linksPort), Peers: map[raft.ID]string{},
 		}}
-		p.Number, p.Logs, p.LogPath = number, c.logs, filepath.Join(folder, fmt.Sprintf("server-%d.log", number))
 		for other := 1; other <= size+spares; other++ {
 			if other != number {
 				p.Peers[raft.ID(other)] = n.address(other, linksPort)
@@ -77,19 +74,11 @@ func newCluster(folder string, size int, timeout time.Duration) (*cluster, error
 		c.all = append(c.all, p)
 	}
 	c.servers = slices.Clone(c.all[:size])
-	c.Client, err = client.New(&client.Config{Servers: c.addresses()})
+	c.Client, err = client.New(&client.Config{Servers: c.processes.ClientAddresses()})
 	return c, err
 }
 
 func (c *cluster) at(number int) *process { return c.all[number-1] }
-
-// addresses returns the client addresses of all possible servers.
-func (c *cluster) addresses() (addresses []string) {
-	for _, p := range c.all {
-		addresses = append(addresses, p.ClientAddress)
-	}
-	return addresses
-}
 
 // without returns the members except some.
 func (c *cluster) without(some ...*process) []*process {
@@ -101,13 +90,13 @@ func (c *cluster) retire(p *process) error {
 	if err := p.Kill(); err != nil {
 		return err
 	}
-	old := filepath.Join(c.folder, "retired", fmt.Sprintf("%d-%d", p.Number, p.retired))
+	old := filepath.Join(c.processes.Folder, "retired", fmt.Sprintf("%d-%d", p.Number, p.retired))
 	p.retired++
 	if _, err := os.Stat(p.Directory); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	c.retired = append(c.retired, old)
-	return errors.Join(copyDirectory(p.Directory, old), os.RemoveAll(p.Directory))
+	return errors.Join(copyDirectory(p.Directory, old), p.Wipe())
 }
 
 // copyDirectory copies a server's directory, as `cp -a` does.
@@ -123,59 +112,41 @@ func copyDirectory(from, to string) error {
 
 // bootstrap starts all servers, and creates a cluster of them.
 func (c *cluster) bootstrap(ctx context.Context) error {
-	request := &api.BootstrapRequest{Cluster: firstCluster}
+	var members []*api.Member
 	for _, p := range c.servers {
 		if err := p.start(ctx); err != nil {
 			return err
 		}
-		request.Members = append(request.Members, &api.Member{Id: uint32(p.Number), Incarnation: 100 + uint32(p.Number)})
+		members = append(members, &api.Member{Id: uint32(p.Number), Incarnation: 100 + uint32(p.Number)})
 	}
-	for _, p := range c.servers {
-		connection, err := c.At(p.ClientAddress)
-		if err != nil {
-			return err
-		}
-		request.Id = uint32(p.Number)
-		if _, err := api.NewClusterClient(connection).Bootstrap(ctx, request); err != nil {
-			return fmt.Errorf("server %d can't create the cluster: %w", p.Number, err)
-		}
-	}
-	return nil
+	return c.processes.Bootstrap(ctx, c.Client, firstCluster, members)
 }
 
-// launch starts the server's process, without waiting until it serves.
-func (p *process) launch() error {
-	serverConfig, err := json.Marshal(&p.serverConfig)
+// command returns what runs the server.
+func (p *process) command() (*exec.Cmd, error) {
+	config, err := json.Marshal(&serverConfig{
+		Directory: p.Directory, Address: p.PeerAddress, ClientAddress: p.ClientAddress, settings: p.settings,
+	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	program := p.program
-	if program == "" {
-		if program, err = os.Executable(); err != nil {
-			return err
-		}
+	own, err := os.Executable()
+	if err != nil {
+		return nil, err
 	}
-	words := append(append([]string(nil), p.within...), program)
+	words := append(slices.Clip(p.within), cmp.Or(p.program, own))
 	command := exec.Command(words[0], words[1:]...)
-	command.Env = append(os.Environ(), configVariable+"="+string(serverConfig))
-	return p.Launch(command)
+	command.Env = append(os.Environ(), configVariable+"="+string(config))
+	return command, nil
 }
 
 // start starts the server, and waits until it serves.
 func (p *process) start(ctx context.Context) error {
-	before := p.Logs.Length()
-	if err := p.launch(); err != nil {
+	command, err := p.command()
+	if err != nil {
 		return err
 	}
-	within, cancel := context.WithTimeoutCause(ctx, serverprocess.Timeout, verdict.FindingError(fmt.Sprintf("server %d does not start", p.Number)))
-	defer cancel()
-	line, err := p.Logs.Await(within, before, func(l *serverprocess.Line) bool {
-		return l.Server == p.Number && (l.Message == eventReady || l.Message == eventEnded)
-	})
-	if err == nil && line.Message == eventEnded {
-		err = verdict.FindingError(fmt.Sprintf("server %d does not start: %s", p.Number, line.Error))
-	}
-	return err
+	return p.Start(ctx, command, eventReady)
 }
 
 // leader waits until all servers follow a leader and have all committed entries. It returns the leader and its term.
@@ -184,7 +155,7 @@ func (c *cluster) leader(ctx context.Context) (leader *process, term uint64, err
 	for _, p := range c.servers {
 		addresses = append(addresses, p.ClientAddress)
 	}
-	s, err := serverprocess.Leader(ctx, c.Client, addresses)
+	s, err := proccluster.Leader(ctx, c.Client, addresses)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -197,11 +168,9 @@ func (c *cluster) close() error {
 	for _, other := range c.others {
 		err = errors.Join(err, other.Close())
 	}
-	for _, p := range c.all {
-		err = errors.Join(err, p.Close())
-	}
+	err = errors.Join(err, c.processes.Close())
 	c.network.close()
-	return errors.Join(err, c.keepDisks())
+	return err
 }
 
 // replay replays the journals of all servers through the core, which must have the same effects again.

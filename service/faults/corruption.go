@@ -12,8 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -23,7 +22,7 @@ func corruptEntry(all bool) func(context.Context, *experiment, *process, time.Du
 	return func(ctx context.Context, e *experiment, leader *process, _ time.Duration) error {
 		victim := e.leaderOrOther(leader)
 		value := fmt.Sprintf("%016x", e.random.Uint64())
-		within, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
+		within, cancel := context.WithTimeout(ctx, proccluster.Timeout)
 		defer cancel()
 		if _, err := e.generation.group.Write(within, "spoiled", []byte(strings.Repeat(value, 64))); err != nil {
 			return verdict.FindingError(fmt.Sprintf("silent: nothing can be written before the fault: %v", err))
@@ -32,14 +31,7 @@ func corruptEntry(all bool) func(context.Context, *experiment, *process, time.Du
 			return err
 		}
 		for _, p := range e.without(victim) {
-			connection, err := e.At(p.ClientAddress)
-			if err != nil {
-				return err
-			}
-			if err := serverprocess.Until(ctx, fmt.Sprintf("silent: server %d takes no snapshot", p.Number), func(ctx context.Context) bool {
-				_, err := api.NewClusterClient(connection).Snapshot(ctx, &api.SnapshotRequest{})
-				return err == nil // it may be refused at first, if the disk was full just before
-			}); err != nil {
+			if err := p.Snapshot(ctx, e.Client); err != nil {
 				return err
 			}
 		}

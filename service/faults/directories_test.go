@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -55,7 +55,7 @@ func TestServersWithSwappedDirectoriesDoNoHarm(t *testing.T) {
 			t.must(other.start(t.Context()))
 		}
 		swap()
-		t.must(serverprocess.Sleep(t.Context(), 6*t.timeout))
+		t.must(proccluster.Sleep(t.Context(), 6*t.timeout))
 		swap()
 		t.awaitProgress("the directories were put back")
 		t.follows()

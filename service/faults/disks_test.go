@@ -12,7 +12,7 @@ import (
 	"testing"
 	"unsafe"
 
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
 // mount mounts a file system at a server's directory.
@@ -40,11 +40,11 @@ func TestAServerWhoseSyncsFailStopsWithAnErrorAndRestarts(t *testing.T) {
 			leader, _, err := t.leader(t.Context())
 			t.must(err)
 			before := t.logs.Length()
-			pid := strconv.Itoa(leader.ID())
+			pid := strconv.Itoa(leader.ProcessID())
 			tracer := exec.CommandContext(t.Context(), "strace", "-f", "-qq", "-o", "/dev/null", "-p", pid,
 				"-e", "trace=fdatasync", "-e", "inject=fdatasync:error=EIO")
 			t.must(tracer.Start())
-			line, err := t.logs.Await(t.Context(), before, serverprocess.HasMessage(leader.Number, eventEnded))
+			line, err := t.logs.Await(t.Context(), before, proccluster.HasMessage(leader.Number, eventEnded))
 			t.must(err)
 			if !strings.Contains(line.Error, "input/output error") {
 				t.Errorf("it ended with: %s", line.Error)

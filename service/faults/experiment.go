@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/service/faults/callers"
 )
@@ -21,7 +21,7 @@ type experiment struct {
 	*cluster
 	random     *rand.Rand
 	report     *report
-	operator   *operator
+	operator   *proccluster.Operator
 	fresh      *client.Client // that knows the present cluster only
 	watchers   *watchers
 	generation *clusterGeneration
@@ -33,14 +33,14 @@ func (o *options) begin(ctx context.Context, r *report, c *cluster) (*experiment
 	e := &experiment{cluster: c, random: rand.New(rand.NewPCG(*o.Seed, 0)), report: r, callers: o.Callers}
 	if o.Troubles > 0 {
 		var err error
-		if e.operator, err = newOperator(ctx, c.folder, o.Program, c.addresses()); err != nil {
+		if e.operator, err = newOperator(ctx, c.processes.Folder, o.Program, c.processes.ClientAddresses()); err != nil {
 			return nil, err
 		}
 	}
 	if err := c.bootstrap(ctx); err != nil {
 		return nil, err
 	}
-	second, err := client.New(&client.Config{Servers: c.addresses()})
+	second, err := client.New(&client.Config{Servers: c.processes.ClientAddresses()})
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func (o *options) begin(ctx context.Context, r *report, c *cluster) (*experiment
 
 // startGeneration starts callers on the next cluster. They use a client that knows the earlier clusters, and a new one.
 func (e *experiment) startGeneration(number int) (err error) {
-	if e.fresh, err = client.New(&client.Config{Servers: e.addresses()}); err != nil {
+	if e.fresh, err = client.New(&client.Config{Servers: e.processes.ClientAddresses()}); err != nil {
 		return err
 	}
 	e.others = append(e.others, e.fresh)
@@ -64,13 +64,13 @@ func (e *experiment) startGeneration(number int) (err error) {
 // awaitProgress waits until clients have made progress, and watchers have seen it.
 func (e *experiment) awaitProgress(ctx context.Context, after string) error {
 	done := e.generation.group.Progress()
-	if err := serverprocess.Until(ctx, "silent: clients make no progress after "+after, func(context.Context) bool {
+	if err := proccluster.Until(ctx, "silent: clients make no progress after "+after, func(context.Context) bool {
 		return e.generation.group.Progress() >= done+progressBetween
 	}); err != nil {
 		return err
 	}
 	var revision uint64
-	if err := serverprocess.Until(ctx, "silent: nothing can be written after "+after, func(ctx context.Context) bool {
+	if err := proccluster.Until(ctx, "silent: nothing can be written after "+after, func(ctx context.Context) bool {
 		var err error
 		revision, err = e.generation.group.Write(ctx, "progress", nil)
 		return err == nil // it may be refused for a moment, for example by a leader whose disk is full
@@ -121,7 +121,7 @@ func (e *experiment) checkHistory(ctx context.Context, of *clusterGeneration) er
 	e.report.Operations += g.Progress()
 	e.report.Unknown += g.Unknown()
 	if hung := g.Hung(); hung > 0 {
-		return verdict.FindingError(fmt.Sprintf("silent: %d operations had no answer within %v", hung, serverprocess.Timeout))
+		return verdict.FindingError(fmt.Sprintf("silent: %d operations had no answer within %v", hung, proccluster.Timeout))
 	}
 	err := g.JudgeWithUnknown(ctx, of.began, of.unsure)
 	if finding, is := errors.AsType[verdict.FindingError](err); is {
@@ -138,7 +138,7 @@ func (e *experiment) keysOf(ctx context.Context, p *process) (keys map[string]ui
 		return nil, 0, err
 	}
 	defer own.Close() //nolint:errcheck // all was read
-	ctx, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, proccluster.Timeout)
 	defer cancel()
 	for next, more := (client.Range{KeysOnly: true, Freshness: client.Stale(0)}), true; more; {
 		page, err := own.Range(ctx, next)

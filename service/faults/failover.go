@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service/faults/callers"
@@ -50,10 +50,10 @@ func (c *cluster) killLeaders(ctx context.Context, times int, w *callers.Group, 
 		}
 		// A server that was just started denies its vote for an election timeout. And a leader should fail at any moment
 		// between two heartbeats.
-		if err := serverprocess.Sleep(ctx, c.timeout+time.Duration(random.Int64N(int64(c.timeout)))); err != nil {
+		if err := proccluster.Sleep(ctx, c.timeout+time.Duration(random.Int64N(int64(c.timeout)))); err != nil {
 			return nil, err
 		}
-		if s, err := serverprocess.Status(ctx, c.Client, leader.ClientAddress); err != nil || s.GetRole() != raft.Leader.String() || s.GetTerm() != term {
+		if s, err := proccluster.Status(ctx, c.Client, leader.ClientAddress); err != nil || s.GetRole() != raft.Leader.String() || s.GetTerm() != term {
 			continue // on a busy machine another server may have become the leader
 		}
 		before, at := c.logs.Length(), time.Now()
@@ -83,7 +83,7 @@ func (c *cluster) killLeaders(ctx context.Context, times int, w *callers.Group, 
 
 // awaitWrite writes a key, and waits for the acknowledgement.
 func awaitWrite(ctx context.Context, w *callers.Group) error {
-	ctx, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, proccluster.Timeout)
 	defer cancel()
 	if _, err := w.Write(ctx, "probe", nil); err != nil {
 		return verdict.FindingError(fmt.Sprintf("nothing can be written after the leader was killed: %v", err))
@@ -92,8 +92,8 @@ func awaitWrite(ctx context.Context, w *callers.Group) error {
 }
 
 // leads matches the log line of a server that leads in a later term.
-func leads(after uint64) func(*serverprocess.Line) bool {
-	return func(l *serverprocess.Line) bool {
+func leads(after uint64) func(*proccluster.Line) bool {
+	return func(l *proccluster.Line) bool {
 		return l.Message == "there is a leader" && l.Role == "leader" && l.Term > after
 	}
 }

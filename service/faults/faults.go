@@ -7,11 +7,10 @@ import (
 	"errors"
 	"os"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
 // A fault is injected into a cluster while clients work, and then repaired. It lasts up to six election timeouts, which is
@@ -119,7 +118,7 @@ func restart(ctx context.Context, later time.Duration, victims ...*process) erro
 			return err
 		}
 	}
-	err := serverprocess.Sleep(ctx, later)
+	err := proccluster.Sleep(ctx, later)
 	for _, p := range victims {
 		err = errors.Join(err, p.start(ctx))
 	}
@@ -128,10 +127,10 @@ func restart(ctx context.Context, later time.Duration, victims ...*process) erro
 
 // suspend stops a server's process for a while, without its knowledge.
 func suspend(ctx context.Context, duration time.Duration, p *process) error {
-	if err := p.Signal(syscall.SIGSTOP); err != nil {
+	if err := p.Pause(); err != nil {
 		return err
 	}
-	return errors.Join(serverprocess.Sleep(ctx, duration), p.Signal(syscall.SIGCONT))
+	return errors.Join(proccluster.Sleep(ctx, duration), p.Resume())
 }
 
 // isolate drops the messages to a server, or those from it, or both.
@@ -145,7 +144,7 @@ func (c *cluster) isolate(ctx context.Context, p *process, deaf, dumb bool, dura
 		}
 	}
 	defer c.network.unblock()
-	return serverprocess.Sleep(ctx, duration)
+	return proccluster.Sleep(ctx, duration)
 }
 
 // progressBetween is how many operations clients complete between two faults, so that they meet each state of the

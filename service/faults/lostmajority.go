@@ -7,7 +7,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
 // loseMajority kills a majority. The other servers can't serve requests, and must answer each with an error from the start.
@@ -21,7 +21,7 @@ func (e *experiment) loseMajority(ctx context.Context, leader *process, duration
 		if _, err := e.callAll(ctx, "", e.without(most...)...); err != nil {
 			return err
 		}
-		if err := serverprocess.Sleep(ctx, duration); err != nil {
+		if err := proccluster.Sleep(ctx, duration); err != nil {
 			return err
 		}
 	}

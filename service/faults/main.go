@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/raft"
@@ -72,7 +73,9 @@ func (o *options) Validate() error {
 
 func main() {
 	runAsServer()
-	enterMountNamespace()
+	if program, err := os.Executable(); err == nil && os.Geteuid() == 0 {
+		_ = proccluster.EnterMountNamespace(program) // otherwise the mounts are this machine's
+	}
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/service/faults/callers"
 )
 
@@ -106,7 +106,7 @@ func (t *trial) awaitProgress(after string) {
 	t.Helper()
 	t.clients.Turn()
 	done := t.clients.Progress()
-	t.must(serverprocess.Until(t.Context(), "clients make no progress after "+after, func(context.Context) bool {
+	t.must(proccluster.Until(t.Context(), "clients make no progress after "+after, func(context.Context) bool {
 		return t.clients.Progress() >= done+progressBetween
 	}))
 }
@@ -121,7 +121,7 @@ func (t *trial) follows() {
 // put stores a value, besides the work of the clients, and returns its revision.
 func (t *trial) put(key, value string) uint64 {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), serverprocess.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), proccluster.Timeout)
 	defer cancel()
 	revision, err := t.clients.Write(ctx, key, []byte(value))
 	t.must(err)

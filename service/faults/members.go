@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -30,12 +30,9 @@ func (e *experiment) spare() *process {
 	return spare
 }
 
-// memberArgument returns a server's argument for the commands of an operator.
-func memberArgument(p *process) string { return fmt.Sprintf("%d=%s", p.Number, p.ClientAddress) }
-
 // isMember reports whether the cluster has a server, by `driftless cluster status`.
 func (e *experiment) isMember(ctx context.Context, p *process) (bool, error) {
-	out, err := e.operator.retry(ctx, "cluster", "status", "--json")
+	out, err := e.operator.Cluster(ctx, "status", "--json")
 	if err != nil {
 		return false, err
 	}
@@ -48,11 +45,10 @@ func (e *experiment) isMember(ctx context.Context, p *process) (bool, error) {
 
 // replace empties a server's disk, and has an operator replace the member that it was.
 func (e *experiment) replace(ctx context.Context, p *process) error {
-	if err := errors.Join(e.retire(p), p.start(ctx)); err != nil {
+	if err := e.retire(p); err != nil {
 		return err
 	}
-	_, err := e.operator.retry(ctx, "cluster", "replace", memberArgument(p))
-	return err
+	return e.operator.Replace(ctx, p.Server, p.start)
 }
 
 // add has an operator add an empty server.
@@ -60,7 +56,7 @@ func (e *experiment) add(ctx context.Context, p *process) error {
 	if err := errors.Join(e.retire(p), p.start(ctx)); err != nil {
 		return err
 	}
-	if _, err := e.operator.retry(ctx, "cluster", "add", memberArgument(p)); err != nil {
+	if _, err := e.operator.Cluster(ctx, "add", p.Argument()); err != nil {
 		return err
 	}
 	e.servers = append(e.servers, p)
@@ -69,10 +65,10 @@ func (e *experiment) add(ctx context.Context, p *process) error {
 
 // remove has an operator remove a member. It repeats the command until the member is gone.
 func (e *experiment) remove(ctx context.Context, p *process) error {
-	late := time.Now().Add(serverprocess.Timeout)
+	late := time.Now().Add(proccluster.Timeout)
 	for {
-		_, refusal := e.operator.command(ctx, "cluster", "remove", fmt.Sprint(p.Number))
-		if _, refused := errors.AsType[*commandError](refusal); refusal != nil && !refused {
+		_, refusal := e.operator.Run(ctx, "cluster", "remove", fmt.Sprint(p.Number))
+		if refusal != nil && !proccluster.IsRefusal(refusal) {
 			return refusal
 		}
 		is, err := e.isMember(ctx, p)
@@ -109,8 +105,8 @@ func removeDead(ctx context.Context, e *experiment, leader *process, _ time.Dura
 		return err
 	}
 	if living := e.without(victim); len(living) == 2 {
-		_, err := e.operator.command(ctx, "cluster", "remove", fmt.Sprint(living[0].Number))
-		if _, refused := errors.AsType[*commandError](err); !refused {
+		_, err := e.operator.Run(ctx, "cluster", "remove", fmt.Sprint(living[0].Number))
+		if !proccluster.IsRefusal(err) {
 			return errors.Join(err, verdict.FindingError(fmt.Sprintf("server %d was removed while server %d was dead, and no majority is left", living[0].Number, victim.Number)))
 		}
 	}
@@ -142,11 +138,11 @@ func loseNewMember(ctx context.Context, e *experiment, _ *process, duration time
 	}
 	ended := make(chan error, 1)
 	go func() {
-		_, err := e.operator.command(ctx, "cluster", "add", memberArgument(newMember))
+		_, err := e.operator.Run(ctx, "cluster", "add", newMember.Argument())
 		ended <- err
 	}()
-	err := errors.Join(serverprocess.Sleep(ctx, duration/4), e.retire(newMember))
-	if _, refused := errors.AsType[*commandError](<-ended); err != nil || refused && ctx.Err() != nil {
+	err := errors.Join(proccluster.Sleep(ctx, duration/4), e.retire(newMember))
+	if refused := proccluster.IsRefusal(<-ended); err != nil || refused && ctx.Err() != nil {
 		return err
 	}
 	if err := e.awaitProgress(ctx, "a server was lost while it was added"); err != nil {

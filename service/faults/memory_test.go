@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -16,7 +15,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
 // heap returns the size of a server's heap after a garbage collection, in MiB.
@@ -25,9 +24,9 @@ func (t *trial) heap(p *process) uint64 {
 	before := t.logs.Length()
 	_, err := io.WriteString(p, measureHeap)
 	t.must(err)
-	ctx, cancel := context.WithTimeoutCause(t.Context(), serverprocess.Timeout, fmt.Errorf("server %d does not measure its heap", p.Number))
+	ctx, cancel := context.WithTimeoutCause(t.Context(), proccluster.Timeout, fmt.Errorf("server %d does not measure its heap", p.Number))
 	defer cancel()
-	line, err := t.logs.Await(ctx, before, serverprocess.HasMessage(p.Number, eventHeap))
+	line, err := t.logs.Await(ctx, before, proccluster.HasMessage(p.Number, eventHeap))
 	t.must(err)
 	var heap struct{ Live uint64 }
 	t.must(json.Unmarshal([]byte(line.Text), &heap))
@@ -42,7 +41,7 @@ func (t *trial) bounded(what string, mostMiB uint64, of ...*process) {
 		for _, p := range of {
 			worst = max(worst, t.heap(p))
 		}
-		t.must(serverprocess.Sleep(t.Context(), 200*time.Millisecond))
+		t.must(proccluster.Sleep(t.Context(), 200*time.Millisecond))
 	}
 	t.Logf("%s: %d MiB", what, worst)
 	if worst > mostMiB {
@@ -53,9 +52,9 @@ func (t *trial) bounded(what string, mostMiB uint64, of ...*process) {
 // leading waits until a server leads, and returns it.
 func (t *trial) leading() (leader *process) {
 	t.Helper()
-	t.must(serverprocess.Until(t.Context(), "no server leads", func(ctx context.Context) bool {
+	t.must(proccluster.Until(t.Context(), "no server leads", func(ctx context.Context) bool {
 		for _, p := range t.servers {
-			if s, err := serverprocess.Status(ctx, t.Client, p.ClientAddress); err == nil && s.GetRole() == "leader" {
+			if s, err := proccluster.Status(ctx, t.Client, p.ClientAddress); err == nil && s.GetRole() == "leader" {
 				leader = p
 			}
 		}
@@ -108,7 +107,7 @@ func TestMemoryStaysBoundedUnderMisbehavingPeersAndClients(t *testing.T) {
 		t.bounded("and 10,000 watchers", 600, t.servers...)
 
 		suspended := t.next(t.leading())
-		t.must(suspended.Signal(syscall.SIGSTOP))
+		t.must(suspended.Pause())
 		value := make([]byte, 64<<10)
 		for caller := range 1000 {
 			tasks.Go(func() {
@@ -118,7 +117,7 @@ func TestMemoryStaysBoundedUnderMisbehavingPeersAndClients(t *testing.T) {
 			})
 		}
 		t.bounded("and many concurrent puts, while a peer does not answer", 1000, t.next(suspended), t.next(t.next(suspended)))
-		t.must(suspended.Signal(syscall.SIGCONT))
+		t.must(suspended.Resume())
 		stop()
 		tasks.Wait()
 		t.follows()

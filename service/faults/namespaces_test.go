@@ -59,7 +59,7 @@ func connect(t *testing.T, c *cluster) *bridge {
 		w.must("-n %s link set eth0 up", namespace)
 		w.must("-n %s link set lo up", namespace)
 		p.within = []string{"ip", "netns", "exec", namespace}
-		p.Address, p.Advertise = fmt.Sprintf("%s:%d", w.address(p.Number), peersPort), ""
+		p.PeerAddress, p.Advertise = fmt.Sprintf("%s:%d", w.address(p.Number), peersPort), ""
 		p.ClientAddress = fmt.Sprintf("%s:%d", w.address(p.Number), clientsPort)
 		for _, other := range c.servers {
 			if other != p {
@@ -104,7 +104,7 @@ func (w *bridge) move(p *process) error {
 	if err := p.Kill(); err != nil {
 		return err
 	}
-	p.Address = fmt.Sprintf("%s:%d", w.address(100+p.Number), peersPort)
+	p.PeerAddress = fmt.Sprintf("%s:%d", w.address(100+p.Number), peersPort)
 	p.ClientAddress = fmt.Sprintf("%s:%d", w.address(100+p.Number), clientsPort)
 	w.must("-n %s address flush dev eth0", w.namespace(p.Number))
 	w.must("-n %s address add %s/24 dev eth0", w.namespace(p.Number), w.address(100+p.Number))

@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"encoding/binary"
-	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -20,18 +19,18 @@ const (
 // A network forwards the connections between servers, whose advertised addresses are its own. It can block each
 // direction of a link, like a network that loses all packets.
 type network struct {
-	subnet string // the first three bytes of all addresses
-	ctx    context.Context
-	stop   context.CancelFunc
-	tasks  sync.WaitGroup
+	address func(server, port int) string
+	ctx     context.Context
+	stop    context.CancelFunc
+	tasks   sync.WaitGroup
 
 	mutex   sync.Mutex
 	blocked map[[2]int]chan struct{} // closed when the link is unblocked
 }
 
 // newNetwork listens for the connections to a number of servers.
-func newNetwork(subnet string, servers int) (*network, error) {
-	n := &network{subnet: subnet, blocked: map[[2]int]chan struct{}{}}
+func newNetwork(address func(server, port int) string, servers int) (*network, error) {
+	n := &network{address: address, blocked: map[[2]int]chan struct{}{}}
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	for to := 1; to <= servers; to++ {
 		listener, err := net.Listen("tcp", n.address(to, linksPort))
@@ -43,11 +42,6 @@ func newNetwork(subnet string, servers int) (*network, error) {
 		n.tasks.Go(func() { n.serve(listener, to) })
 	}
 	return n, nil
-}
-
-// address returns an address of a server.
-func (n *network) address(server, port int) string {
-	return fmt.Sprintf("%s.%d:%d", n.subnet, server, port)
 }
 
 // serve forwards the connections that others open to a server.

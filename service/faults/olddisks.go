@@ -8,10 +8,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -54,7 +53,7 @@ func restoreOldDisk(running, behind bool) func(context.Context, *experiment, *pr
 				return err
 			}
 		}
-		if err := errors.Join(victim.Kill(), os.RemoveAll(victim.Directory), copyDirectory(old, victim.Directory)); err != nil {
+		if err := errors.Join(victim.Wipe(), copyDirectory(old, victim.Directory)); err != nil {
 			return err
 		}
 		for _, p := range lagging {
@@ -82,23 +81,27 @@ func restoreOldDisk(running, behind bool) func(context.Context, *experiment, *pr
 
 // copyDisk takes a consistent copy of a server's directory.
 func (e *experiment) copyDisk(ctx context.Context, p *process, running bool) (old string, err error) {
-	old = filepath.Join(e.folder, "old")
+	old = filepath.Join(e.processes.Folder, "old")
 	if !running {
 		return old, errors.Join(p.Kill(), copyDirectory(p.Directory, old), p.start(ctx))
 	}
-	err = errors.Join(p.Signal(syscall.SIGSTOP), copyDirectory(p.Directory, old), p.Signal(syscall.SIGCONT))
-	return old, errors.Join(err, serverprocess.Sleep(ctx, renewal))
+	err = errors.Join(p.Pause(), copyDirectory(p.Directory, old), p.Resume())
+	return old, errors.Join(err, proccluster.Sleep(ctx, renewal))
 }
 
 // refusesToStart starts a server twice, and reports whether it ends with an error each time.
 func (e *experiment) refusesToStart(ctx context.Context, p *process) (bool, error) {
 	for range 2 {
+		command, err := p.command()
+		if err != nil {
+			return false, err
+		}
 		before := e.logs.Length()
-		if err := errors.Join(p.Kill(), p.launch()); err != nil {
+		if err := errors.Join(p.Kill(), p.Launch(command)); err != nil {
 			return false, err
 		}
 		within, cancel := context.WithTimeout(ctx, refusalTime)
-		line, err := e.logs.Await(within, before, serverprocess.HasMessage(p.Number, eventEnded))
+		line, err := e.logs.Await(within, before, proccluster.HasMessage(p.Number, eventEnded))
 		cancel()
 		if err != nil {
 			return false, context.Cause(ctx)

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -30,7 +30,8 @@ const (
 // and watchers have to find that out.
 func replaceCluster(with string) func(context.Context, *experiment, *process, time.Duration) error {
 	return func(ctx context.Context, e *experiment, leader *process, duration time.Duration) (err error) {
-		inherited, backup := kv.New(1).View(), filepath.Join(e.folder, fmt.Sprintf("%d.backup", e.generation.number))
+		inherited := kv.New(1).View()
+		backup := filepath.Join(e.processes.Folder, fmt.Sprintf("%d.backup", e.generation.number))
 		switch with {
 		case aBackup:
 			if inherited, err = e.backUp(ctx, backup); err != nil {
@@ -78,7 +79,7 @@ func replaceCluster(with string) func(context.Context, *experiment, *process, ti
 
 // backUp writes a backup while clients work, and returns its content.
 func (e *experiment) backUp(ctx context.Context, name string) (kv.View, error) {
-	if _, err := e.operator.retry(ctx, "cluster", "backup", name); err != nil {
+	if _, err := e.operator.Cluster(ctx, "backup", name); err != nil {
 		return kv.View{}, err
 	}
 	bytes, err := os.ReadFile(name)
@@ -120,12 +121,12 @@ func (e *experiment) create(ctx context.Context, command []string) error {
 		if err := p.start(ctx); err != nil {
 			return err
 		}
-		command = append(command, memberArgument(p))
+		command = append(command, p.Argument())
 	}
 	if err := e.startGeneration(e.generation.number + 1); err != nil {
 		return err
 	}
-	cluster, keys, err := e.operator.create(ctx, command...)
+	cluster, keys, err := e.runCreation(ctx, command...)
 	if err != nil {
 		return err
 	}
@@ -141,7 +142,7 @@ func (e *experiment) create(ctx context.Context, command []string) error {
 // checkInherited compares the data with which the present cluster was created with what it has. Changes that were in flight
 // when the old cluster ended may have been applied in this one.
 func (e *experiment) checkInherited(ctx context.Context, expected kv.View, old *clusterGeneration) error {
-	ctx, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, proccluster.Timeout)
 	defer cancel()
 	found := map[string]string{}
 	for next, more := (client.Range{}), true; more; {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -51,7 +51,7 @@ func (w *watcher) watch(ctx context.Context, known *generations) {
 	for ctx.Err() == nil && w.problem() == nil {
 		after, err := w.read(ctx, known)
 		if err != nil {
-			_ = serverprocess.Sleep(ctx, 10*time.Millisecond) // the loop ends with the context
+			_ = proccluster.Sleep(ctx, 10*time.Millisecond) // the loop ends with the context
 			continue
 		}
 		for event, err := range w.client.Watch(ctx, "", after) {
@@ -194,7 +194,7 @@ func (ws *watchers) awaitRevision(ctx context.Context, number int, revision uint
 	late := time.Now().Add(watchTime)
 	for i, w := range ws.all {
 		for !w.has(number, revision) {
-			if err := errors.Join(w.problem(), serverprocess.Sleep(ctx, 5*time.Millisecond)); err != nil {
+			if err := errors.Join(w.problem(), proccluster.Sleep(ctx, 5*time.Millisecond)); err != nil {
 				return err
 			}
 			if time.Now().After(late) {

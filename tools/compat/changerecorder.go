@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/service/faults/callers"
 )
@@ -129,7 +129,7 @@ func (l *changeRecorder) Range(ctx context.Context, r client.Range) (client.Page
 func (l *changeRecorder) awaitRevision(ctx context.Context, revision uint64) (map[string]client.Item, error) {
 	defer l.tasks.Wait()
 	defer l.stop()
-	err := serverprocess.Until(ctx, fmt.Sprintf("watches do not come to revision %d", revision), func(context.Context) bool {
+	err := proccluster.Until(ctx, fmt.Sprintf("watches do not come to revision %d", revision), func(context.Context) bool {
 		l.mutex.Lock()
 		defer l.mutex.Unlock()
 		there := l.failed == nil

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
 // A command is a line that users and scripts type. {1} is where server 1 serves clients.
@@ -132,27 +132,28 @@ func (u *user) awaitLeader(ctx context.Context) error {
 	}
 	var addresses []string
 	for _, number := range u.members {
-		addresses = append(addresses, u.cluster.at(number, clientPort))
+		addresses = append(addresses, u.cluster.Address(number, clientPort))
 	}
 	c, err := client.New(&client.Config{Servers: addresses})
 	if err != nil {
 		return err
 	}
 	defer c.Close() //nolint:errcheck // all that was asked has been answered
-	_, err = serverprocess.Leader(ctx, c, addresses)
+	_, err = proccluster.Leader(ctx, c, addresses)
 	return err
 }
 
 // run runs a command and records its outcome.
 func (u *user) run(ctx context.Context, c *command) (*outcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, proccluster.Timeout)
 	defer cancel()
 	var places []string
 	for number := range u.cluster.members {
-		places = append(places, fmt.Sprintf("{%d}", number+1), u.cluster.at(number+1, clientPort))
+		places = append(places, fmt.Sprintf("{%d}", number+1), u.cluster.Address(number+1, clientPort))
 	}
-	process := exec.CommandContext(ctx, u.program, strings.Fields(strings.NewReplacer(places...).Replace(c.line))...)
-	process.Dir, process.Env = u.home, append(append(withoutSettings(os.Environ()), "XDG_STATE_HOME="+u.home, "HOME="+u.home), c.environment...)
+	words := strings.Fields(strings.NewReplacer(places...).Replace(c.line))
+	process := newOperator(u.program, u.home).Command(ctx, words...)
+	process.Dir, process.Env = u.home, slices.Concat(process.Env, []string{"HOME=" + u.home}, c.environment)
 	process.Stdin = strings.NewReader(c.input)
 	var out, stderr bytes.Buffer
 	process.Stderr = &stderr
@@ -161,7 +162,7 @@ func (u *user) run(ctx context.Context, c *command) (*outcome, error) {
 		return nil, err
 	}
 	// Normalize paths and addresses, which differ between clusters.
-	text := strings.NewReplacer(u.home, "HOME", u.cluster.subnet, "127.x.y").Replace(out.String())
+	text := strings.NewReplacer(u.home, "HOME", u.cluster.Subnet, "127.x.y").Replace(out.String())
 	o := &outcome{name: "driftless " + c.line, code: process.ProcessState.ExitCode(), stderr: strings.TrimSpace(stderr.String()), loose: c.loose}
 	if c.text {
 		o.text = text

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -20,7 +20,7 @@ func (t *comparison) finalize(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	u := &user{program: t.old.program, home: filepath.Join(c.folder, "home"), cluster: c}
+	u := &user{program: t.old.program, home: filepath.Join(c.Folder, "home"), cluster: c}
 	m := c.add()
 	if err := errors.Join(os.Mkdir(u.home, 0o700), m.start(ctx, t.old.program)); err != nil {
 		return t.baselineError(err)
@@ -36,14 +36,14 @@ func (t *comparison) finalize(ctx context.Context) error {
 	if err == nil {
 		err = u.downgrade(ctx, m, t.old.program, raised)
 	}
-	t.recordError(what, errors.Join(err, c.close()))
+	t.recordError(what, errors.Join(err, c.Close()))
 	return nil
 }
 
 // finalize upgrades the server, finalizes, and reports whether the cluster's
 // release was raised.
 func (u *user) finalize(ctx context.Context, m *member, program string) (raised bool, err error) {
-	if err := errors.Join(m.stop(ctx), m.start(ctx, program)); err != nil {
+	if err := errors.Join(m.Stop(ctx), m.start(ctx, program)); err != nil {
 		return false, err
 	}
 	u.program = program
@@ -64,19 +64,19 @@ func (u *user) finalize(ctx context.Context, m *member, program string) (raised 
 
 // downgrade restarts the server with a released binary.
 func (u *user) downgrade(ctx context.Context, m *member, program string, refused bool) error {
-	if err := m.stop(ctx); err != nil {
+	if err := m.Stop(ctx); err != nil {
 		return err
 	}
-	before := m.Logs.Length()
+	before := u.cluster.Logs.Length()
 	err := m.start(ctx, program)
 	if refused {
-		within, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
+		within, cancel := context.WithTimeout(ctx, proccluster.Timeout)
 		defer cancel()
 		select { // it may serve until it has read the rule in its log
 		case <-m.Exited():
 		case <-within.Done():
 		}
-		if stderr := m.Logs.Last(m.Number, before); !strings.Contains(stderr, "install a newer") {
+		if stderr := u.cluster.Logs.Last(m.Number, before); !strings.Contains(stderr, "install a newer") {
 			return verdict.FindingError("a program that is too old for the rules in force does not end with a sentence that says so, but with " + stderr)
 		}
 		return nil

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -47,7 +46,7 @@ func (t *comparison) local(ctx context.Context) error {
 	}
 	var outcomes [2][]*outcome
 	for i, r := range []*release{t.old, t.new} {
-		u := &user{program: r.program, home: filepath.Join(c.folder, fmt.Sprint(i)), cluster: c}
+		u := &user{program: r.program, home: filepath.Join(c.Folder, fmt.Sprint(i)), cluster: c}
 		if err := os.Mkdir(u.home, 0o700); err != nil {
 			return err
 		}
@@ -57,7 +56,7 @@ func (t *comparison) local(ctx context.Context) error {
 	}
 	t.record("today's commands that need no cluster", compareAll(outcomes[0], outcomes[1]))
 
-	u := &user{home: filepath.Join(c.folder, "up"), cluster: c}
+	u := &user{home: filepath.Join(c.Folder, "up"), cluster: c}
 	if err := os.Mkdir(u.home, 0o700); err != nil {
 		return err
 	}
@@ -84,8 +83,9 @@ func (t *comparison) local(ctx context.Context) error {
 func (u *user) up(ctx context.Context, port, times int) (*outcome, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	process := exec.CommandContext(ctx, u.program, "up", "--dir=cluster", "--nodes=3", fmt.Sprintf("--port=%d", port), "--json")
-	process.Dir, process.Env = u.home, append(withoutSettings(os.Environ()), "XDG_STATE_HOME="+u.home)
+	words := []string{"up", "--dir=cluster", "--nodes=3", fmt.Sprintf("--port=%d", port), "--json"}
+	process := newOperator(u.program, u.home).Command(ctx, words...)
+	process.Dir = u.home
 	out, err := process.StdoutPipe()
 	if err != nil {
 		return nil, err

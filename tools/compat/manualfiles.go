@@ -5,7 +5,6 @@ import (
 	"compress/gzip"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -28,7 +27,7 @@ func (t *comparison) writeManualFiles(ctx context.Context, settings string) (_ *
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, s.cluster.close()) }()
+	defer func() { err = errors.Join(err, s.cluster.Close()) }()
 	if err := s.prepare(ctx, &plan{members: []int{1, 2, 3}, before: "kv put saved yes"}); err != nil {
 		return nil, err
 	}
@@ -37,10 +36,10 @@ func (t *comparison) writeManualFiles(ctx context.Context, settings string) (_ *
 	}
 	f := &manualFiles{program: t.old.program, settings: settings}
 	for _, m := range s.cluster.members[:3] {
-		if err := m.stop(ctx); err != nil {
+		if err := m.Stop(ctx); err != nil {
 			return nil, err
 		}
-		f.directories = append(f.directories, m.directory)
+		f.directories = append(f.directories, m.Directory)
 	}
 	if f.backup, err = os.ReadFile(filepath.Join(s.home, "saved.backup")); err != nil {
 		return nil, err
@@ -93,12 +92,12 @@ func (f *manualFiles) provide(s *setup, line string) (err error) {
 
 // writeSettings writes the manual's settings file, which is that of server 1, and the certificates that it names.
 func (f *manualFiles) writeSettings(s *setup, path string, joins bool) error {
-	text, err := relocate(f.settings, s.cluster.subnet, s.home)
+	text, err := relocate(f.settings, s.cluster.Subnet, s.home)
 	if err != nil {
 		return err
 	}
 	if joins {
-		text = strings.ReplaceAll(text, s.cluster.subnet+".1:", s.cluster.subnet+".4:")
+		text = strings.ReplaceAll(text, s.cluster.Subnet+".1:", s.cluster.Subnet+".4:")
 	}
 	return errors.Join(writeFile(path, []byte(text)), s.writeCertificates(filepath.Dir(path), text))
 }
@@ -109,7 +108,7 @@ var certificateName = regexp.MustCompile(`[\w/-]+\.(pem|key)\b`)
 func (s *setup) writeCertificates(folder, text string) (err error) {
 	var hosts []string
 	for _, m := range s.cluster.members {
-		hosts = append(hosts, fmt.Sprintf("%s.%d", s.cluster.subnet, m.Number))
+		hosts = append(hosts, s.cluster.Host(m.Number))
 	}
 	for _, name := range certificateName.FindAllString(text, -1) {
 		of := "clients"

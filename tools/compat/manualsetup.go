@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
 // A setup is the home directory and the servers for one line of a manual. No line sees what another has done.
@@ -45,8 +45,8 @@ func tryLine(ctx context.Context, folder, program, line string, p *plan, files *
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, s.cluster.close()) }()
-	if line, err = relocate(strings.TrimSpace(line+" "+withPort(p.flags)), s.cluster.subnet, s.home); err != nil {
+	defer func() { err = errors.Join(err, s.cluster.Close()) }()
+	if line, err = relocate(strings.TrimSpace(line+" "+withPort(p.flags)), s.cluster.Subnet, s.home); err != nil {
 		return nil, err
 	}
 	if err := errors.Join(files.provide(s, line), s.prepare(ctx, p)); err != nil {
@@ -129,7 +129,7 @@ func (s *setup) bootstrap(ctx context.Context, p *plan) error {
 	err := s.mustRun(ctx, "context add own"+addresses+clientFlags, "cluster bootstrap"+members, "kv put name Joan")
 	if err == nil && p.lost != 0 {
 		lost := s.cluster.members[p.lost-1]
-		err = errors.Join(s.mustRun(ctx, "cluster transfer 1"), lost.Kill(), os.RemoveAll(lost.directory))
+		err = errors.Join(s.mustRun(ctx, "cluster transfer 1"), lost.Wipe())
 	}
 	if err == nil {
 		err = s.mustRun(ctx, "kv put nation none")
@@ -143,12 +143,11 @@ func (s *setup) bootstrap(ctx context.Context, p *plan) error {
 }
 
 func (s *setup) startUp(ctx context.Context) error {
-	up := exec.Command(s.program, "up", "--nodes=1", withPort("--port={port}"))
-	up.Env = append(withoutSettings(os.Environ()), "XDG_STATE_HOME="+s.home)
+	up := newOperator(s.program, s.home).Command(ctx, "up", "--nodes=1", withPort("--port={port}"))
 	if err := s.cluster.add().Launch(up); err != nil {
 		return err
 	}
-	return serverprocess.Until(ctx, "'driftless up' does not start", func(ctx context.Context) bool {
+	return proccluster.Until(ctx, "'driftless up' does not start", func(ctx context.Context) bool {
 		return s.mustRun(ctx, "kv list") == nil
 	})
 }
@@ -158,7 +157,7 @@ var printsData = regexp.MustCompile(`^kv (get|list|watch)`)
 
 func (s *setup) runLine(ctx context.Context, line string, p *plan, backup []byte) (*outcome, error) {
 	program, arguments, _ := strings.Cut(line, " ")
-	c := &command{line: arguments, lines: p.lines, environment: []string{"PATH=" + s.cluster.folder}}
+	c := &command{line: arguments, lines: p.lines, environment: []string{"PATH=" + s.cluster.Folder}}
 	switch {
 	case strings.HasSuffix(line, "--help"):
 	case program == "curl":
@@ -187,18 +186,19 @@ func (s *setup) curl(ctx context.Context, c *command) (*outcome, error) {
 
 // serve starts a server and waits until it serves, or has joined.
 func (s *setup) serve(ctx context.Context, arguments string) error {
-	ctx, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, proccluster.Timeout)
 	defer cancel()
 	m := s.cluster.add()
 	m.home = s.home
 	environment := []string{"DRIFTLESS_LOG_FORMAT=json"}
 	if !strings.Contains(arguments, "--config") { // the default addresses may be in use
 		environment = append(environment,
-			"DRIFTLESS_ADDRESS="+s.cluster.at(1, clientPort), "DRIFTLESS_PEER_ADDRESS="+s.cluster.at(1, peerPort))
+			"DRIFTLESS_ADDRESS="+s.cluster.Address(1, clientPort),
+			"DRIFTLESS_PEER_ADDRESS="+s.cluster.Address(1, peerPort))
 	}
 	err := m.launch(ctx, environment, append([]string{s.program}, strings.Fields(arguments)...)...)
 	if err == nil && strings.Contains(arguments, "--join") {
-		err = m.await(ctx, 0, "joined")
+		err = m.Await(ctx, 0, "joined")
 	}
 	return err
 }

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
@@ -32,7 +32,7 @@ func (t *comparison) manifests(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.recordError("today's servers start as the released manifests say", errors.Join(runPods(ctx, c, both[0], t.new.program), c.close()))
+	t.recordError("today's servers start as the released manifests say", errors.Join(runPods(ctx, c, both[0], t.new.program), c.Close()))
 	return nil
 }
 
@@ -58,17 +58,17 @@ func runPods(ctx context.Context, c *cluster, objects map[string]object, program
 	if err != nil {
 		return err
 	}
-	within, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
+	within, cancel := context.WithTimeout(ctx, proccluster.Timeout)
 	defer cancel()
-	if _, err := output(within, c.folder, environment, words...); err != nil {
+	if _, err := output(within, c.Folder, environment, words...); err != nil {
 		return verdict.FindingError(err.Error())
 	}
 	for _, probe := range []string{"startupProbe", "livenessProbe", "readinessProbe"} {
 		path := containers[0].text(probe, "httpGet", "path")
 		for _, m := range c.members {
 			finding := fmt.Sprintf("%s of server %d, GET %s, does not succeed", probe, m.Number, path)
-			if err := serverprocess.Until(ctx, finding, func(ctx context.Context) bool {
-				o, err := (&request{method: "GET", path: path, plain: true}).send(ctx, c.at(m.Number, adminPort))
+			if err := proccluster.Until(ctx, finding, func(ctx context.Context) bool {
+				o, err := (&request{method: "GET", path: path, plain: true}).send(ctx, m.AdminAddress)
 				return err == nil && o.code == 200
 			}); err != nil {
 				return err
@@ -90,16 +90,17 @@ type pod struct {
 }
 
 func newPod(c *cluster, number int) *pod {
-	p := &pod{etc: filepath.Join(c.folder, fmt.Sprintf("etc-%d", number)), fields: map[string]string{
+	p := &pod{etc: filepath.Join(c.Folder, fmt.Sprintf("etc-%d", number)), fields: map[string]string{
 		"metadata.name": fmt.Sprintf("driftless-%d", number), "metadata.labels['apps.kubernetes.io/pod-index']": fmt.Sprint(number),
 		"metadata.labels['batch.kubernetes.io/controller-uid']": "job-1", "limits.memory": "1024",
 	}}
 	places := []string{
-		"driftless.default.svc.cluster.local", c.subnet + ".1", "/data", filepath.Join(c.folder, fmt.Sprintf("data-%d", number)),
-		`":7`, fmt.Sprintf(`"%s.%d:7`, c.subnet, number), "/etc", p.etc,
+		"driftless.default.svc.cluster.local", c.Host(1),
+		"/data", filepath.Join(c.Folder, fmt.Sprintf("data-%d", number)),
+		`":7`, fmt.Sprintf(`"%s.%d:7`, c.Subnet, number), "/etc", p.etc,
 	}
 	for other := 1; other <= podServers; other++ {
-		places = append(places, fmt.Sprintf("driftless-%d.driftless-peers.default.svc.cluster.local", other), fmt.Sprintf("%s.%d", c.subnet, other))
+		places = append(places, fmt.Sprintf("driftless-%d.driftless-peers.default.svc.cluster.local", other), c.Host(other))
 	}
 	p.places = strings.NewReplacer(places...)
 	return p

@@ -31,7 +31,7 @@ func runSession(ctx context.Context, folder string, programs, serving *release) 
 	if err != nil {
 		return s, err
 	}
-	defer func() { err = errors.Join(err, c.close()) }()
+	defer func() { err = errors.Join(err, c.Close()) }()
 	for range emptyServers {
 		if err := c.add("--lease-reads", "--election-timeout=1s").start(ctx, serving.program); err != nil {
 			return s, err
@@ -49,10 +49,10 @@ func runSession(ctx context.Context, folder string, programs, serving *release) 
 	if _, err := u.runAll(ctx, []command{{line: "cluster transfer 1"}}); err != nil {
 		return s, err
 	}
-	if s.store, err = send(ctx, c.at(2, clientPort), storeRequests); err != nil {
+	if s.store, err = send(ctx, c.Address(2, clientPort), storeRequests); err != nil {
 		return s, err
 	}
-	if s.admin, err = send(ctx, c.at(1, adminPort), adminRequests); err != nil {
+	if s.admin, err = send(ctx, c.Address(1, adminPort), adminRequests); err != nil {
 		return s, err
 	}
 	if s.calls, err = u.call(ctx, programs.caller); err != nil {
@@ -64,12 +64,12 @@ func runSession(ctx context.Context, folder string, programs, serving *release) 
 		return s, err
 	}
 	s.commands = append(s.commands, measured...)
-	asked, err := client.New(&client.Config{Servers: c.clients(1)})
+	asked, err := client.New(&client.Config{Servers: c.ClientAddresses()[:1]})
 	if err != nil {
 		return s, err
 	}
 	defer asked.Close() //nolint:errcheck // all that was asked has been answered
-	connection, err := asked.At(c.at(1, clientPort))
+	connection, err := asked.At(c.Address(1, clientPort))
 	if err != nil {
 		return s, err
 	}
@@ -79,12 +79,13 @@ func runSession(ctx context.Context, folder string, programs, serving *release) 
 
 // call has the client library's program make every call there is.
 func (u *user) call(ctx context.Context, program string) ([]*outcome, error) {
-	arguments := append([]string{"calls", u.cluster.at(emptyServers, clientPort)}, u.cluster.clients(2)...)
+	addresses := u.cluster.ClientAddresses()
+	arguments := []string{"calls", addresses[emptyServers-1], addresses[0], addresses[1]}
 	text, err := output(ctx, u.home, nil, append([]string{program}, arguments...)...)
 	if err != nil {
 		return nil, err
 	}
-	values, err := decode([]byte(strings.ReplaceAll(text, u.cluster.subnet, "127.x.y")))
+	values, err := decode([]byte(strings.ReplaceAll(text, u.cluster.Subnet, "127.x.y")))
 	if err != nil {
 		return nil, err
 	}

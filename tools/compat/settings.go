@@ -25,19 +25,21 @@ func settingsOf(c *cluster) []settings {
 	var all []settings
 	for number := 1; number <= 4; number++ {
 		all = append(all, settings{
-			"directory": filepath.Join(c.folder, fmt.Sprint(number)), "address": c.at(number, clientPort), "peer-address": c.at(number, peerPort),
+			"directory": filepath.Join(c.Folder, fmt.Sprint(number)),
+			"address":   c.Address(number, clientPort), "peer-address": c.Address(number, peerPort),
 			"log-format": "json", "log-level": "debug", "segment-bytes": "8388608", "journal-bytes": "16777216",
 		})
 	}
 	maps.Copy(all[0], settings{
-		"advertise": c.at(1, clientPort), "peer-advertise": c.at(1, peerPort), "peers": "1=" + c.at(1, peerPort) + ",2=" + c.at(2, peerPort), "plaintext": "true",
+		"advertise": c.Address(1, clientPort), "peer-advertise": c.Address(1, peerPort),
+		"peers": "1=" + c.Address(1, peerPort) + ",2=" + c.Address(2, peerPort), "plaintext": "true",
 		"election-timeout": "700ms", "heartbeat": "100ms", "lease-reads": "true", "clock-error": "400", "snapshot-rate": "1048576", "events": "2000",
-		"admin-address": c.at(1, adminPort), "trace-collector": "http://" + c.at(1, 4317), "trace-rate": "0.5",
-		"backup-to": filepath.Join(c.folder, "backups"), "backup-every": "2h", "backup-keep": "3", "backup-keep-for": "48h",
+		"admin-address": c.Address(1, adminPort), "trace-collector": "http://" + c.Address(1, 4317), "trace-rate": "0.5",
+		"backup-to": filepath.Join(c.Folder, "backups"), "backup-every": "2h", "backup-keep": "3", "backup-keep-for": "48h",
 		"hosts": "store.example", "origins": "https://page.example", "quota-bytes": "67108864", "trust-vm-clock": "true",
 	})
-	maps.Copy(all[1], settings{"join": c.at(1, clientPort), "id": "2", "learner": "true", "wait": "true"})
-	maps.Copy(all[2], settings{"join": c.at(1, clientPort), "id": "2", "replace": "true"})
+	maps.Copy(all[1], settings{"join": c.Address(1, clientPort), "id": "2", "learner": "true", "wait": "true"})
+	maps.Copy(all[2], settings{"join": c.Address(1, clientPort), "id": "2", "replace": "true"})
 	maps.Copy(all[3], settings{
 		"ca": certificateFile(c, "ca"), "certificate": certificateFile(c, "server"), "key": certificateFile(c, "server"), "operators": "alice,driftless server",
 		"peer-ca": certificateFile(c, "peer-ca"), "peer-certificate": certificateFile(c, "peer"), "peer-key": certificateFile(c, "peer"), "peer-name": "peers.driftless",
@@ -45,7 +47,7 @@ func settingsOf(c *cluster) []settings {
 	return all
 }
 
-func certificateFile(c *cluster, name string) string { return filepath.Join(c.folder, name+".pem") }
+func certificateFile(c *cluster, name string) string { return filepath.Join(c.Folder, name+".pem") }
 
 // writeCertificates writes certificates of two authorities.
 func writeCertificates(c *cluster) error {
@@ -54,7 +56,7 @@ func writeCertificates(c *cluster) error {
 		if err != nil {
 			return err
 		}
-		own, err := signing.Issue("driftless "+owner, c.subnet+".4", "peers.driftless")
+		own, err := signing.Issue("driftless "+owner, c.Host(4), "peers.driftless")
 		if err := errors.Join(err, os.WriteFile(certificateFile(c, authority), signing.PEM(), 0o600), os.WriteFile(certificateFile(c, owner), own, 0o600)); err != nil {
 			return err
 		}
@@ -118,7 +120,7 @@ func (t *comparison) configure(ctx context.Context) error {
 				return fmt.Errorf("release %s has a setting %s, and tools/compat/settings.go gives it no value", t.old.name, name)
 			}
 		}
-		tasks.Go(func() { failures[i] = errors.Join(t.startWith(ctx, c, given, way), c.close()) })
+		tasks.Go(func() { failures[i] = errors.Join(t.startWith(ctx, c, given, way), c.Close()) })
 	}
 	tasks.Wait()
 	for i, way := range told {
@@ -134,11 +136,11 @@ func (t *comparison) startWith(ctx context.Context, c *cluster, given []settings
 	}
 	for i, s := range given {
 		m := c.add()
-		arguments, environment, err := ways[way](s, m.directory+".yaml")
+		arguments, environment, err := ways[way](s, m.Directory+".yaml")
 		if err != nil {
 			return err
 		}
-		before := c.logs.Length()
+		before := c.Logs.Length()
 		if i == 2 { // which replaces it
 			if err := c.members[1].Kill(); err != nil {
 				return err
@@ -148,16 +150,16 @@ func (t *comparison) startWith(ctx context.Context, c *cluster, given []settings
 			return err
 		}
 		if i == 0 {
-			state := []string{"XDG_STATE_HOME=" + c.folder}
-			if _, err := output(ctx, c.folder, state, t.old.program, "context", "add", "c", c.at(1, clientPort)); err != nil {
+			operator := newOperator(t.old.program, c.Folder)
+			if _, err := operator.Run(ctx, "context", "add", "c", c.Address(1, clientPort)); err != nil {
 				return err
 			}
-			if _, err := output(ctx, c.folder, state, t.old.program, "cluster", "bootstrap", "1="+c.at(1, clientPort)); err != nil {
+			if _, err := operator.Run(ctx, "cluster", "bootstrap", m.Argument()); err != nil {
 				return verdict.FindingError(err.Error())
 			}
 		}
 		if s["join"] != "" {
-			if err := m.await(ctx, before, "joined"); err != nil {
+			if err := m.Await(ctx, before, "joined"); err != nil {
 				return err
 			}
 		}
@@ -181,11 +183,11 @@ func (t *comparison) misconfigure(ctx context.Context, names []string) error {
 		maps.Copy(all, s)
 	}
 	maps.DeleteFunc(all, func(name, _ string) bool { return !slices.Contains(names, name) }) // those of later releases
-	file := filepath.Join(c.folder, "settings.yaml")
+	file := filepath.Join(c.Folder, "settings.yaml")
 	if _, _, err := ways["a file"](all, file); err != nil {
 		return err
 	}
-	check := &user{home: c.folder, cluster: c}
+	check := &user{home: c.Folder, cluster: c}
 	var differences []string
 	for _, name := range append([]string{"nothing"}, names...) { // "nothing" is the control: the file alone is valid
 		var codes [2]int

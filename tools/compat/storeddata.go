@@ -15,7 +15,7 @@ func (t *comparison) storedData(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, c.close()) }()
+	defer func() { err = errors.Join(err, c.Close()) }()
 	const session = "../../session-1" // as a user's home sees it
 	var outcomes [2][]*outcome
 	for i, r := range []*release{t.old, t.new} {
@@ -23,7 +23,7 @@ func (t *comparison) storedData(ctx context.Context) (err error) {
 		if err := m.start(ctx, r.program); err != nil {
 			return err
 		}
-		u := &user{program: r.program, home: filepath.Join(c.folder, "home-"+fmt.Sprint(i)), cluster: c}
+		u := &user{program: r.program, home: filepath.Join(c.Folder, "home-"+fmt.Sprint(i)), cluster: c}
 		if err := os.Mkdir(u.home, 0o700); err != nil {
 			return err
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/clientprocess"
-	"github.com/driftless-raft/driftless/internal/serverprocess"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/service/faults/callers"
 )
@@ -40,14 +40,14 @@ func (t *comparison) upgrade(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer c.close() //nolint:errcheck // they were killed
+	defer c.Close() //nolint:errcheck // they were killed
 	for range upgradedServers {
 		if err := c.add("--lease-reads", "--events=1000000", "--log-level=debug").start(ctx, t.old.program); err != nil {
 			return t.baselineError(err)
 		}
 	}
 	u := &rollingUpgrade{cluster: c, random: rand.New(rand.NewPCG(*t.Seed, 0))}
-	if u.Client, err = client.New(&client.Config{Servers: c.clients(upgradedServers)}); err != nil {
+	if u.Client, err = client.New(&client.Config{Servers: c.ClientAddresses()}); err != nil {
 		return err
 	}
 	defer u.Client.Close() //nolint:errcheck // all that was asked has been answered
@@ -70,10 +70,10 @@ func (t *comparison) upgrade(ctx context.Context) error {
 	}
 	replay := []string{t.new.program, "replay"}
 	for _, m := range u.members {
-		replay = append(replay, m.directory)
+		replay = append(replay, m.Directory)
 	}
-	if err = c.close(); err == nil {
-		_, err = output(ctx, c.folder, nil, replay...)
+	if err = c.Close(); err == nil {
+		_, err = output(ctx, c.Folder, nil, replay...)
 	}
 	t.recordError("today's program replays what both have recorded", err)
 	return nil
@@ -94,34 +94,16 @@ func (t *comparison) rounds(ctx context.Context, u *rollingUpgrade) error {
 
 // bootstrap makes a cluster of the servers.
 func (u *rollingUpgrade) bootstrap(ctx context.Context) error {
-	request := &api.BootstrapRequest{Cluster: 7}
+	var members []*api.Member
 	for _, m := range u.members {
-		request.Members = append(request.Members, &api.Member{Id: uint32(m.Number), Incarnation: 1, Address: u.at(m.Number, peerPort)})
+		members = append(members, &api.Member{Id: uint32(m.Number), Incarnation: 1, Address: m.PeerAddress})
 	}
-	for _, m := range u.members {
-		request.Id = uint32(m.Number)
-		if err := u.callClusterService(m, func(c api.ClusterClient) error {
-			_, err := c.Bootstrap(ctx, request)
-			return err
-		}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// callClusterService calls one server's Cluster service.
-func (u *rollingUpgrade) callClusterService(m *member, do func(api.ClusterClient) error) error {
-	connection, err := u.Client.At(u.at(m.Number, clientPort))
-	if err != nil {
-		return err
-	}
-	return do(api.NewClusterClient(connection))
+	return u.Bootstrap(ctx, u.Client, 7, members)
 }
 
 // otherLibrary starts the program with a released client library.
 func (u *rollingUpgrade) otherLibrary(program string) (_ library, end func(), err error) {
-	process := exec.Command(program, append([]string{"serve"}, u.clients(upgradedServers)...)...)
+	process := exec.Command(program, append([]string{"serve"}, u.ClientAddresses()...)...)
 	requests, err := process.StdinPipe()
 	if err != nil {
 		return nil, nil, err
@@ -144,14 +126,14 @@ func (u *rollingUpgrade) rollingRestart(ctx context.Context, to *release) error 
 		m := u.members[number]
 		u.group.Turn()
 		if i == 1 {
-			if err := u.Cluster(ctx, func(c api.ClusterClient) error {
+			if err := u.Client.Cluster(ctx, func(c api.ClusterClient) error {
 				_, err := c.Transfer(ctx, &api.TransferRequest{})
 				return err
 			}); err != nil {
 				return fmt.Errorf("leadership is not transferred between programs of both releases: %w", err)
 			}
 		}
-		end := m.stop
+		end := m.Stop
 		if (i+first)%2 == 0 {
 			end = func(context.Context) error { return m.Kill() }
 		}
@@ -166,12 +148,12 @@ func (u *rollingUpgrade) rollingRestart(ctx context.Context, to *release) error 
 				return err
 			}
 		}
-		before := u.logs.Length()
+		before := u.Logs.Length()
 		if err := m.start(ctx, to.program); err != nil {
 			return err
 		}
-		if _, err := serverprocess.Leader(ctx, u.Client, u.clients(upgradedServers)); err != nil {
-			return fmt.Errorf("after server %d was started with %s program: %w: %s", m.Number, to.name, err, u.logs.Last(m.Number, before))
+		if _, err := proccluster.Leader(ctx, u.Client, u.ClientAddresses()); err != nil {
+			return fmt.Errorf("after server %d was started with %s program: %w: %s", m.Number, to.name, err, u.Logs.Last(m.Number, before))
 		}
 		if err := u.awaitProgress(ctx, fmt.Sprintf("with server %d on %s program", m.Number, to.name)); err != nil {
 			return err
@@ -182,7 +164,7 @@ func (u *rollingUpgrade) rollingRestart(ctx context.Context, to *release) error 
 
 // fill writes enough to start a new log segment.
 func (u *rollingUpgrade) fill(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, serverprocess.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, proccluster.Timeout)
 	defer cancel()
 	value := make([]byte, 256<<10)
 	for range segmentBytes/len(value) + 1 {
@@ -196,7 +178,7 @@ func (u *rollingUpgrade) fill(ctx context.Context) error {
 // awaitProgress waits until callers have been answered for a while.
 func (u *rollingUpgrade) awaitProgress(ctx context.Context, where string) error {
 	done := u.group.Progress()
-	return serverprocess.Until(ctx, "clients make no progress "+where, func(context.Context) bool {
+	return proccluster.Until(ctx, "clients make no progress "+where, func(context.Context) bool {
 		return u.group.Progress() >= done+progressBetween
 	})
 }
@@ -207,15 +189,8 @@ func (u *rollingUpgrade) snapshot(ctx context.Context, without *member) error {
 		if m == without {
 			continue
 		}
-		var last error
-		if err := serverprocess.Until(ctx, fmt.Sprintf("server %d takes no snapshot", m.Number), func(ctx context.Context) bool {
-			last = u.callClusterService(m, func(c api.ClusterClient) error {
-				_, err := c.Snapshot(ctx, &api.SnapshotRequest{})
-				return err
-			})
-			return last == nil
-		}); err != nil {
-			return errors.Join(err, last)
+		if err := m.Snapshot(ctx, u.Client); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -228,7 +203,7 @@ func (u *rollingUpgrade) verify(ctx context.Context) error {
 	if err := u.group.Judge(ctx, 0); err != nil {
 		return err
 	}
-	leader, err := serverprocess.Leader(ctx, u.Client, u.clients(upgradedServers))
+	leader, err := proccluster.Leader(ctx, u.Client, u.ClientAddresses())
 	if err != nil {
 		return err
 	}
@@ -250,12 +225,12 @@ func (u *rollingUpgrade) verify(ctx context.Context) error {
 
 // contentsAt returns a server's own contents once it has reached a revision.
 func (u *rollingUpgrade) contentsAt(ctx context.Context, m *member, revision uint64) (map[string]client.Item, error) {
-	connection, err := u.Client.At(u.at(m.Number, clientPort))
+	connection, err := u.Client.At(m.ClientAddress)
 	if err != nil {
 		return nil, err
 	}
-	if err := serverprocess.Until(ctx, fmt.Sprintf("server %d does not come to revision %d", m.Number, revision), func(ctx context.Context) bool {
-		s, err := serverprocess.Status(ctx, u.Client, u.at(m.Number, clientPort))
+	if err := proccluster.Until(ctx, fmt.Sprintf("server %d does not come to revision %d", m.Number, revision), func(ctx context.Context) bool {
+		s, err := proccluster.Status(ctx, u.Client, m.ClientAddress)
 		return err == nil && s.GetRevision() == revision
 	}); err != nil {
 		return nil, err

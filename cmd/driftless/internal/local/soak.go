@@ -3,7 +3,6 @@ package local
 import (
 	"context"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"os/signal"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 	"github.com/driftless-raft/driftless/internal/soak"
 	"github.com/driftless-raft/driftless/internal/verdict"
 )
@@ -58,11 +58,6 @@ func (c *SoakCommand) Validate() error {
 	return nil
 }
 
-// A soakResult is the output of `soak`.
-type soakResult struct{ *soak.Report }
-
-func (r soakResult) WriteText(out io.Writer) { r.WriteText(out) }
-
 // Run runs a soak, and prints its report.
 func (c *SoakCommand) Run(s cli.Streams) error {
 	program, err := os.Executable()
@@ -70,8 +65,10 @@ func (c *SoakCommand) Run(s cli.Streams) error {
 		return s.Fail(cli.ExitRefused, err)
 	}
 	options := &soak.Options{
-		Program: program, From: c.From, Environment: withoutSettings(os.Environ()), NoDisks: soak.EnterMountNamespace(program),
-		For: c.For, Every: c.Every, Rate: c.Rate, Seed: rand.Uint64N(1_000_000), Only: c.Only, Keep: c.Keep, Calendar: s.Out,
+		Program: program, From: c.From, Environment: withoutSettings(os.Environ()),
+		NoDisks: proccluster.EnterMountNamespace(program),
+		For:     c.For, Every: c.Every, Rate: c.Rate, Seed: rand.Uint64N(1_000_000),
+		Only: c.Only, Keep: c.Keep, Calendar: s.Out,
 	}
 	if c.Seed != nil {
 		options.Seed = *c.Seed
@@ -83,7 +80,7 @@ func (c *SoakCommand) Run(s cli.Streams) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	report := soak.Run(ctx, options)
-	if err := s.Print(c.JSON, soakResult{report}); err != nil {
+	if err := s.Print(c.JSON, report); err != nil {
 		return err
 	}
 	return map[string]error{verdict.Failed: cli.ExitError(cli.ExitFailed), soak.Broken: cli.ExitError(cli.ExitRefused), verdict.Interrupted: cli.ExitError(cli.ExitInterrupted)}[report.Verdict]

@@ -1,6 +1,4 @@
-// Package serverprocess runs real servers as local processes and observes their logs
-// and status. The commands that test real clusters share it.
-package serverprocess
+package proccluster
 
 import (
 	"bufio"
@@ -59,7 +57,12 @@ func (l *Logs) Length() int {
 
 // Await skips the first after lines, and waits for a line that matches.
 func (l *Logs) Await(ctx context.Context, after int, wanted func(*Line) bool) (Line, error) {
-	for {
+	return l.await(ctx, after, wanted, nil)
+}
+
+// await returns [io.EOF] if no line matches that was read before end is closed.
+func (l *Logs) await(ctx context.Context, after int, wanted func(*Line) bool, end <-chan struct{}) (Line, error) {
+	for ended := false; ; {
 		l.mutex.Lock()
 		lines, more := l.lines, l.more
 		l.mutex.Unlock()
@@ -68,8 +71,13 @@ func (l *Logs) Await(ctx context.Context, after int, wanted func(*Line) bool) (L
 				return lines[after], nil
 			}
 		}
+		if ended {
+			return Line{}, io.EOF
+		}
 		select {
 		case <-more:
+		case <-end:
+			ended = true // the last lines may have come since they were looked at
 		case <-ctx.Done():
 			return Line{}, context.Cause(ctx)
 		}

@@ -1,41 +1,16 @@
-package serverprocess
+package proccluster
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/raft"
 )
-
-// Timeout bounds every wait, allowing for a busy machine.
-const Timeout = time.Minute
-
-// Sleep waits, unless the context ends.
-func Sleep(ctx context.Context, length time.Duration) error {
-	select {
-	case <-time.After(length):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
-// Until polls a condition, and returns the finding if it does not hold within
-// [Timeout].
-func Until(ctx context.Context, finding string, holds func(ctx context.Context) bool) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, Timeout, verdict.FindingError(finding))
-	defer cancel()
-	for !holds(ctx) {
-		if err := Sleep(ctx, 5*time.Millisecond); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // Status asks the server at an address how it sees itself and the cluster.
 func Status(ctx context.Context, c *client.Client, address string) (*api.StatusResponse, error) {
@@ -71,7 +46,37 @@ func Leader(ctx context.Context, c *client.Client, addresses []string) (leader *
 		if leader, err = Status(ctx, c, at); err != nil || leader.GetRole() != raft.Leader.String() {
 			return false
 		}
-		return !slices.ContainsFunc(leader.GetMembers(), func(m *api.Member) bool { return asked[m.GetId()] && m.GetMatch() < commit })
+		lags := func(m *api.Member) bool { return asked[m.GetId()] && m.GetMatch() < commit }
+		return !slices.ContainsFunc(leader.GetMembers(), lags)
 	})
 	return leader, err
+}
+
+// Bootstrap creates a cluster with an ID, without an operator's program. A member's ID is its server's number.
+func (c *Cluster) Bootstrap(ctx context.Context, through *client.Client, id uint64, members []*api.Member) error {
+	for _, member := range members {
+		connection, err := through.At(c.Servers[member.GetId()-1].ClientAddress)
+		if err != nil {
+			return err
+		}
+		request := &api.BootstrapRequest{Cluster: id, Id: member.GetId(), Members: members}
+		if _, err := api.NewClusterClient(connection).Bootstrap(ctx, request); err != nil {
+			return fmt.Errorf("server %d can't create the cluster: %w", member.GetId(), err)
+		}
+	}
+	return nil
+}
+
+// Snapshot has the server take a snapshot and cut its log. It may refuse at first, if its disk was full just before.
+func (s *Server) Snapshot(ctx context.Context, through *client.Client) error {
+	connection, err := through.At(s.ClientAddress)
+	if err != nil {
+		return err
+	}
+	var refusal error
+	err = Until(ctx, fmt.Sprintf("silent: server %d takes no snapshot", s.Number), func(ctx context.Context) bool {
+		_, refusal = api.NewClusterClient(connection).Snapshot(ctx, &api.SnapshotRequest{})
+		return refusal == nil
+	})
+	return errors.Join(err, refusal)
 }

@@ -1,9 +1,8 @@
-package soak
+package proccluster
 
 import (
 	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"slices"
@@ -14,10 +13,8 @@ import (
 // isolatedVariable is in the environment of a process that has a mount namespace of its own.
 const isolatedVariable = "DRIFTLESS_SOAK_ISOLATED"
 
-var pauseSignal, resumeSignal os.Signal = syscall.SIGSTOP, syscall.SIGCONT
-
-// EnterMountNamespace restarts this program in a mount namespace of its own, so that its small disks vanish with it, however it ends.
-// It returns nil in the restarted program, and otherwise why there can be no such namespace.
+// EnterMountNamespace restarts this program in a mount namespace of its own, so that its small disks vanish with it,
+// however it ends. It returns nil in the restarted program, and otherwise why there can be no such namespace.
 func EnterMountNamespace(program string) error {
 	if os.Getenv(isolatedVariable) != "" {
 		return nil
@@ -28,7 +25,8 @@ func EnterMountNamespace(program string) error {
 	}
 	for _, flags := range [][]string{{"--mount"}, {"--mount", "--map-root-user"}} {
 		if err = tryUnshare(flags...); err == nil {
-			return syscall.Exec(unshare, slices.Concat([]string{"unshare"}, flags, []string{program}, os.Args[1:]), append(os.Environ(), isolatedVariable+"=1"))
+			words := slices.Concat([]string{"unshare"}, flags, []string{program}, os.Args[1:])
+			return syscall.Exec(unshare, words, append(os.Environ(), isolatedVariable+"=1"))
 		}
 	}
 	return err
@@ -42,16 +40,20 @@ func tryUnshare(flags ...string) error {
 	return nil
 }
 
-func mountDisk(path string) error {
-	return os.NewSyscallError("mount", syscall.Mount("tmpfs", path, "tmpfs", 0, fmt.Sprint("size=", diskBytes)))
+func mount(path string, bytes int) error {
+	return os.NewSyscallError("mount", syscall.Mount("tmpfs", path, "tmpfs", 0, fmt.Sprint("size=", bytes)))
 }
 
-func unmountDisk(path string) error { return syscall.Unmount(path, syscall.MNT_DETACH) }
+func unmount(path string) error { return syscall.Unmount(path, syscall.MNT_DETACH) }
 
-// ownHost returns a loopback address for one run, so that a port stays free while its server is down.
-func ownHost() string {
-	return fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254))
-}
+// CheckPause returns why a server can't be paused, or nil.
+func CheckPause() error { return nil }
+
+// Pause stops the server's process, without its knowledge.
+func (s *Server) Pause() error { return s.signal(syscall.SIGSTOP) }
+
+// Resume lets a paused process continue.
+func (s *Server) Resume() error { return s.signal(syscall.SIGCONT) }
 
 // endWithParent has a child killed when this process ends: a server that is paused does not notice its closed input.
 func endWithParent(command *exec.Cmd) {
@@ -59,9 +61,9 @@ func endWithParent(command *exec.Cmd) {
 	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 }
 
-// tryClocks returns why a server can't get clocks of its own, or nil. Older kernels leave the program that unshare starts
-// outside the new namespace.
-func tryClocks() error {
+// CheckClocks returns why a server can't get clocks of its own, or nil. Older kernels leave the program that
+// unshare starts outside the new namespace.
+func CheckClocks() error {
 	own, _ := os.Readlink("/proc/self/ns/time") // without it unshare fails too
 	its, err := exec.Command("unshare", "--time", "readlink", "/proc/self/ns/time").CombinedOutput()
 	if text := strings.TrimSpace(string(its)); err != nil || text == own {
