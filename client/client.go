@@ -39,11 +39,11 @@ type Config struct {
 	Tracing   trace.TracerProvider
 	TraceRate float64
 
-	environmentSlot
+	environmentSlot //nolint:unused // package environment reaches it through its promoted method
 }
 
 // environmentSlot lets [Config] carry an environment without exporting a name.
-type environmentSlot = environment.Slot
+type environmentSlot = environment.Slot //nolint:unused // package environment reaches it through its promoted method
 
 // A Client talks to one cluster. Its methods may be called by any goroutine.
 type Client struct {

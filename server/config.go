@@ -76,8 +76,8 @@ type Config struct {
 	// Tracer receives sampled commands, elections and snapshots. It is optional.
 	Tracer Tracer
 
-	environmentSlot
-	host host
+	environmentSlot //nolint:unused // package environment reaches it through its promoted method
+	host            host
 }
 
 const (

@@ -13,7 +13,7 @@ import (
 )
 
 // environmentSlot lets [Config] carry an environment without exporting a name.
-type environmentSlot = environment.Slot
+type environmentSlot = environment.Slot //nolint:unused // package environment reaches it through its promoted method
 
 // A host is what a server has chosen from its environment and found out about it. Tests of this package preset parts.
 type host struct {

@@ -29,6 +29,7 @@ func (v versionCommand) Run(s cli.Streams) error {
 	return s.Print(v.JSON, own)
 }
 
+// WriteText writes the result for people.
 func (v *versionReport) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "driftless %s\ncore %s\n%s %s\n", v.Version, v.Core, v.Go, v.System)
 	if v.Commit != "" {

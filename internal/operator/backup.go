@@ -36,6 +36,7 @@ type BackupResult struct {
 	disputed bool // see [protocol.DisputedTrailer]
 }
 
+// WriteText writes the result for people.
 func (b *BackupResult) WriteText(out io.Writer) {
 	what := "all keys"
 	if b.From != "" {
@@ -107,7 +108,6 @@ func (b *BackupResult) check(source *api.StatusResponse) (err error) {
 	if b.disputed {
 		return Partial(errors.Join(err, errors.New("the data of the server was found to differ from that of another, so the backup may be wrong: "+
 			"keep older backups, and see 'driftless cluster status'")))
-
 	}
 	return err
 }
@@ -145,7 +145,6 @@ func checkBackupSource(source *api.StatusResponse) error {
 	case left > 0:
 		return Partial(fmt.Errorf("the last %d entries of the server's log are not in the backup, because no leader has confirmed them, and they may hold "+
 			"acknowledged changes: stop the server and run 'driftless cluster recover' with its directory", left))
-
 	}
 	return nil
 }

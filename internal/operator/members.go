@@ -27,6 +27,7 @@ type MembershipResult struct {
 	message string
 }
 
+// WriteText writes the result for people.
 func (a *MembershipResult) WriteText(out io.Writer) { fmt.Fprintln(out, a.message) }
 
 // Add makes an empty server a new member. It may be repeated.

@@ -36,6 +36,7 @@ type RecoverResult struct {
 	committedRevision uint64
 }
 
+// WriteText writes the result for people.
 func (r *RecoverResult) WriteText(out io.Writer) {
 	switch owner := fmt.Sprintf("%s belongs to server %d of cluster %s.", r.Directory, r.Server, r.Cluster); {
 	case r.Read < r.Last: // by its last entry it would be preferred to directories that hold more

@@ -100,6 +100,7 @@ type RestoreResult struct {
 	Present  uint64 `json:"present"`  // keys that were there already, and were left as they are
 }
 
+// WriteText writes the result for people.
 func (r *RestoreResult) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "put %s into cluster %s", wording.Plural(r.Restored, "key"), r.Cluster)
 	if r.Present > 0 {
@@ -120,7 +121,6 @@ func (r *keyRestore) explainFailure(ctx context.Context, err error, done *Restor
 	if there := done.Restored + done.Present; there > 0 || len(r.servers) > 0 || is && refused.Unknown {
 		return Partial(fmt.Errorf("%d of %s are there, and perhaps some more: %s; run the same command again to continue",
 			there, keys, r.Steps.explain(ctx, err)))
-
 	}
 	return fmt.Errorf("nothing was restored: %s", r.Steps.explain(ctx, err))
 }
@@ -154,6 +154,7 @@ func (r *keyRestore) warnOrRefuseOpenCluster(ctx context.Context) error {
 	return nil
 }
 
+// SummaryOf returns what a cluster recognizes its backup by.
 func SummaryOf(backup kv.View) *api.BackupSummary {
 	hash := sha256.New()
 	_, _ = backup.WriteTo(hash) // a hash never fails

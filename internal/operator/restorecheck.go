@@ -14,7 +14,7 @@ import (
 // checkQuotas returns an error if the backup fits the quota of none of the servers. A cluster that was created for it
 // would get a part of the keys, and refuse its clients.
 func (r *keyRestore) checkQuotas(ctx context.Context, backup kv.View) error {
-	needed, largest := uint64(backup.SnapshotBytes()), uint64(0)
+	needed, largest := backup.SnapshotBytes(), uint64(0)
 	for _, one := range r.servers {
 		// A server that does not answer has no known quota. Creating the cluster then reports it.
 		now, _ := AwaitStatus(ctx, r.Client, one.Address)

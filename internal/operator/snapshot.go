@@ -17,6 +17,7 @@ type SnapshotResult struct {
 	Index  uint64 `json:"index"`  // the last index that the snapshot covers
 }
 
+// WriteText writes the result for people.
 func (t *SnapshotResult) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "%s has a snapshot up to entry %d\n", t.Server, t.Index)
 }

@@ -20,6 +20,7 @@ type FinalizeResult struct {
 	Release uint32 `json:"release"` // the release in force
 }
 
+// WriteText writes the result for people.
 func (f *FinalizeResult) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "Release %d is in force: servers with programs that support only earlier releases can't rejoin the cluster.\n", f.Release)
 }

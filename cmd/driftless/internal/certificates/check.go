@@ -17,6 +17,7 @@ import (
 // A certificateUse says which connections a certificate is for.
 type certificateUse int
 
+// The uses.
 const (
 	ForClients certificateUse = iota // a server presents it to clients, and to the leader when it forwards a request
 	ForPeers                         // servers present it to each other, in both directions
@@ -26,6 +27,7 @@ const (
 // A severity says what a problem with a certificate prevents. A server refuses to start only if it could not work.
 type severity int
 
+// The severities.
 const (
 	expiring          severity = iota // nothing yet
 	impaired                          // some connections, or all for a while

@@ -80,6 +80,7 @@ type issuedCertificate struct {
 	Expires string `json:"expires"` // in RFC 3339
 }
 
+// WriteText writes the result for people.
 func (r *certificatesResult) WriteText(out io.Writer) {
 	for _, one := range r.Certificates {
 		fmt.Fprintf(out, "%s is valid until %s\n", one.File, one.Expires)

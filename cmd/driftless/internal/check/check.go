@@ -175,6 +175,7 @@ func rateDisk(took []time.Duration, together float64) *diskReport {
 
 func inMs(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
+// WriteText writes the result for people.
 func (r *diskReport) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "%s\n\n", r.Directory)
 	fmt.Fprintf(out, "  A write is durable after %.2f ms (median of %d; p99 %.2f ms, maximum %.2f ms).\n", r.MedianMs, r.Writes, r.P99Ms, r.MaxMs)
@@ -244,6 +245,7 @@ func (p *portsCommand) Run(s cli.Streams) error {
 	return nil
 }
 
+// WriteText writes the result for people.
 func (r *portsReport) WriteText(out io.Writer) {
 	for _, p := range r.Ports {
 		free := "free "

@@ -31,6 +31,7 @@ func (c *clockCommand) Run(s cli.Streams) error {
 	return s.Print(c.JSON, r)
 }
 
+// WriteText writes the result for people.
 func (r *clockReport) WriteText(out io.Writer) {
 	if !r.CountsSuspendedTime {
 		fmt.Fprint(out, "No: no clock here is known to keep running while the system is suspended.\n"+

@@ -17,6 +17,7 @@ func (s Streams) WarnOfContextVariable(used string) {
 	}
 }
 
+// A slow command says why after this time, and then regularly.
 const (
 	FirstNoticeAfter = 2 * time.Second
 	noticeInterval   = 10 * time.Second

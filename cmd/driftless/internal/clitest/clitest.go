@@ -16,6 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/atomicfile"
 )
 
+// ReadText returns the text of a file.
 func ReadText(t *testing.T, path ...string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(path...))
@@ -25,6 +26,7 @@ func ReadText(t *testing.T, path ...string) string {
 	return string(text)
 }
 
+// WriteText writes a file, and its directory if need be.
 func WriteText(t *testing.T, path, text string) {
 	t.Helper()
 	if err := atomicfile.Replace(path, []byte(text)); err != nil {
@@ -73,7 +75,7 @@ func Page(t *testing.T, address, path string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer response.Body.Close()
+	defer response.Body.Close() //nolint:errcheck // it is only read
 	said, err := io.ReadAll(response.Body)
 	if err != nil {
 		t.Fatal(err)
@@ -81,6 +83,7 @@ func Page(t *testing.T, address, path string) string {
 	return string(said)
 }
 
+// WriteSettings writes a settings file, and returns its path.
 func WriteSettings(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "f.yaml")

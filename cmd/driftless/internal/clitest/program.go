@@ -31,6 +31,7 @@ func Mutated(t *testing.T, root, directory, name, rule, instead string) map[stri
 	return map[string]string{original: changed}
 }
 
+// OverlayOf writes an overlay for the go command that replaces files, and returns its path.
 func OverlayOf(t *testing.T, directory string, files map[string]string) string {
 	t.Helper()
 	overlay, failure := json.Marshal(map[string]any{"Replace": files})

@@ -63,6 +63,7 @@ func (c *contextListCommand) Run(s cli.Streams) error {
 	return s.Print(c.JSON, list)
 }
 
+// WriteText writes the result for people.
 func (c *contextListResult) WriteText(out io.Writer) {
 	if len(c.Contexts) == 0 {
 		fmt.Fprintln(out, "There are no contexts yet: 'driftless up' creates one for its cluster, 'driftless context add' one for any other.")
@@ -86,6 +87,7 @@ type contextResult struct {
 	Context string `json:"context"` // the new current context
 }
 
+// WriteText writes the result for people.
 func (c *contextResult) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "Commands now use %s.\n", c.Context)
 }

@@ -177,6 +177,7 @@ func statsOf(took []time.Duration, seconds float64) *requestStats {
 	return &requestStats{Count: len(took), PerSecond: float64(len(took)) / seconds, P50: at(0.5), P99: at(0.99), Worst: at(1)}
 }
 
+// WriteText writes the result for people.
 func (r *BenchResult) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "%d clients, %.1f s\n\n  %-8s %10s %10s %10s %10s\n", r.Clients, r.Seconds, "", "a second", "p50 ms", "p99 ms", "worst ms")
 	for _, row := range []struct {

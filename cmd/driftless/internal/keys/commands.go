@@ -79,6 +79,7 @@ type writeResult struct {
 	message  string
 }
 
+// WriteText writes the result for people.
 func (c *writeResult) WriteText(out io.Writer) { fmt.Fprintln(out, c.message) }
 
 // printWrite prints the result of a write, and returns the exit code.

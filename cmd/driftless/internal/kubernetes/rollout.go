@@ -32,6 +32,7 @@ const (
 	rolloutStepTimeout = time.Minute
 )
 
+// RolloutCommand is `driftless cluster rollout`.
 type RolloutCommand struct {
 	StatefulSet  string        `arg:"" help:"Name of the servers' StatefulSet."`
 	ReadyAddress string        `default:":7500" placeholder:"HOST:PORT" help:"Address that answers HTTP with 200 while all pods are ready and none is left to replace (${default})."`

@@ -77,6 +77,7 @@ func (c *Cluster) writePID() error {
 	return err
 }
 
+// Path returns a path in the cluster's directory.
 func (c *Cluster) Path(elements ...string) string {
 	return filepath.Join(append([]string{c.Directory}, elements...)...)
 }

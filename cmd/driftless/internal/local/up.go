@@ -193,6 +193,7 @@ func (u *UpCommand) printReady(s cli.Streams, c *Cluster, known *connect.Context
 	return s.Print(u.JSON, ready)
 }
 
+// WriteText writes the result for people.
 func (r *ReadyCluster) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "A cluster of %s runs on this machine, in %s.\n\n", wording.Plural(uint64(len(r.Nodes)), "node"), r.Directory)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)

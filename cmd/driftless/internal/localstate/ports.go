@@ -25,6 +25,7 @@ func IsFree(port int) bool {
 	return err == nil && listener.Close() == nil
 }
 
+// Address returns the loopback address with a port.
 func Address(port int) string { return net.JoinHostPort(Loopback, strconv.Itoa(port)) }
 
 // FreePort returns the first port from the wanted one on that is free and not yet assigned.

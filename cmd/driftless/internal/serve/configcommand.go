@@ -54,6 +54,7 @@ type configCheckResult struct {
 	Warnings []string `json:"warnings,omitempty"` // what needs attention
 }
 
+// WriteText writes the result for people.
 func (g *configCheckResult) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "%s: the settings are valid\n", g.File)
 }

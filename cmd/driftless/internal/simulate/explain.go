@@ -96,6 +96,7 @@ func (c *ExplainCommand) Run(s cli.Streams) error {
 	return nil
 }
 
+// WriteText writes the result for people.
 func (e *ExplainResult) WriteText(out io.Writer) {
 	switch {
 	case e.Rule != "":

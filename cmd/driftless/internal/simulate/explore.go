@@ -155,6 +155,7 @@ func newExploration(result *explore.Result, watch stopwatch) *exploreResult {
 	return r
 }
 
+// WriteText writes the result for people.
 func (r *exploreResult) WriteText(out io.Writer) {
 	verdict := "all rules hold in all of them"
 	switch {

@@ -294,6 +294,7 @@ func (c *ReplayCommand) showTrace(in io.Reader, out io.Writer, r *ReplayResult) 
 	return err
 }
 
+// WriteText writes the result for people.
 func (r *ReplayResult) WriteText(out io.Writer) {
 	verdict := "as recorded"
 	switch {

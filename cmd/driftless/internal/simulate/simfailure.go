@@ -83,6 +83,7 @@ func (f *simFailure) write(name string, write func(io.Writer) error) {
 	f.Files = append(f.Files, name)
 }
 
+// WriteText writes the result for people.
 func (f *simFailure) WriteText(out io.Writer) {
 	switch {
 	case f.Nondeterministic != "":

@@ -172,6 +172,7 @@ func (r *SimReport) measure() {
 	}
 }
 
+// WriteText writes the result for people.
 func (r *SimReport) WriteText(out io.Writer, sum *sim.Summary) {
 	verdict := "all rules held"
 	if r.Failed > 0 {
