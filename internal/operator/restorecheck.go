@@ -49,7 +49,6 @@ func (r *keyRestore) checkSkipped(ctx context.Context, backup kv.View) error {
 	}
 	return Partial(fmt.Errorf("clients have written %s meanwhile, such as %q, and may not have seen the earlier values: %s",
 		wording.Plural(count, "key"), example, beginAgain))
-
 }
 
 // checkComplete returns an error if a cluster that was created for the backup has served clients too early, as a server

@@ -18,6 +18,7 @@ type TracedEntry struct {
 	Parent [8]byte
 }
 
+// The first byte and the length of the frame.
 const (
 	tracedMagic      = 'T'
 	TracedFrameBytes = 45
