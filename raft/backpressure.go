@@ -13,8 +13,9 @@ type uncommittedSizes struct {
 }
 
 func (u *uncommittedSizes) reset(index Index) {
-	*u = uncommittedSizes{}
-	u.released = index
+	clear(u.index[:u.count])
+	clear(u.total[:u.count])
+	u.released, u.releasedBytes, u.totalBytes, u.count = index, 0, 0, 0
 }
 
 // bytes is the number of bytes counted.

@@ -14,8 +14,9 @@ type termRuns struct {
 
 // reset makes the log empty after base.
 func (l *termRuns) reset(base Index, term Term) {
-	*l = termRuns{}
-	l.base, l.baseTerm, l.last = base, term, base
+	clear(l.first[:l.count])
+	clear(l.term[:l.count])
+	l.base, l.baseTerm, l.last, l.count = base, term, base, 0
 }
 
 // lastTerm is the term of the last entry.
