@@ -19,20 +19,24 @@ import (
 // askOldClusterFor is how long the servers of another cluster may take to answer. Those of a lost one may be silent.
 const askOldClusterFor = 2 * time.Second
 
+// maxSlowRounds is how many slow rounds of answers are taken for restarts. After more, the servers are simply slow.
+const maxSlowRounds = 3
+
 // Decide observes servers until package formation has decided on an intent. It returns a refusal as an error. Only the
 // wait for the servers' own answers counts against the timeout of a step.
 func (s *Session) Decide(ctx context.Context, intent formation.Intent, servers []Server) (formation.Step, error) {
 	defer s.Steps.restart()
 	var seen formation.Observations
-	for last := time.Now(); ; {
+	for last, slowRounds := time.Now(), 0; ; {
 		asked := time.Now()
 		s.Steps.restart()
 		answers := s.observe(ctx, servers)
 		s.Steps.suspend()
 		// A server of 0.6.0 does not name its process, so one that was waited for may have restarted unnoticed.
 		isOld := func(one formation.Observed) bool { return one.Status.GetProcess() == 0 }
-		if time.Since(asked) > clusterview.StatusTimeout && slices.ContainsFunc(answers, isOld) {
+		if time.Since(asked) > clusterview.StatusTimeout && slices.ContainsFunc(answers, isOld) && slowRounds < maxSlowRounds {
 			seen = formation.Observations{}
+			slowRounds++
 		}
 		if seen, last = seen.Then(answers, asked.Sub(last)), asked; seen.AllEmpty() {
 			s.observeOtherClusters(ctx, &seen)
