@@ -65,7 +65,7 @@ linters:
     forbidigo:
       forbid:
         - pattern: ^synctest\.Test$
-          msg: use internal/virtualtime, so that CI does not retry the test
+          msg: use internal/harness/virtualtime, so that CI does not retry the test
     govet:
       enable-all: true
       disable:

@@ -15,7 +15,7 @@ import (
 
 	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/trace"
 )

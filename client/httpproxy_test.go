@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
 var direct dialer = environment.Environment{}.Dial

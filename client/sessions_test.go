@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 

@@ -8,7 +8,7 @@ import (
 	"go/types"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
 // labs is as much of the packages of MIT's labs as mit_test.go.txt uses.

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/script"
+	"github.com/driftless-raft/driftless/internal/harness/script"
 )
 
-var update = flag.Bool("update", false, "rewrite what the scripts in internal/script/scripts expect")
+var update = flag.Bool("update", false, "rewrite what the scripts in internal/harness/script/scripts expect")
 
-const scripts = "../internal/script/scripts"
+const scripts = "../internal/harness/script/scripts"
 
 func TestTheScripts(t *testing.T) {
 	player := new(script.Player)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
-	"github.com/driftless-raft/driftless/internal/leaks"
+	"github.com/driftless-raft/driftless/internal/harness/leaks"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )

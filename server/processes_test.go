@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 )
 

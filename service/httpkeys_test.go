@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 func TestAPutWhoseValueNeverArrivesEnds(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/memcluster"
-	"github.com/driftless-raft/driftless/internal/virtualtime"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 func TestAForwardedRequestEndsWhenAnotherServerLeads(t *testing.T) {

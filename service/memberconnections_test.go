@@ -12,10 +12,10 @@ import (
 	"google.golang.org/grpc/connectivity"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/memcluster"
-	"github.com/driftless-raft/driftless/internal/memnet"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/raft"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/contract"
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/scenarios"
 )

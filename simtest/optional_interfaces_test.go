@@ -5,7 +5,7 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/simtest"
 	"github.com/driftless-raft/driftless/statemachine"

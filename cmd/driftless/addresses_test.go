@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
 func TestAClusterRunsOnIPv6(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/formation"
+	"github.com/driftless-raft/driftless/internal/harness/scripted"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/operator"
-	"github.com/driftless-raft/driftless/internal/scripted"
-	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 // restartEmpty starts a stopped server again without its disk, and waits until its peers have dialled it.

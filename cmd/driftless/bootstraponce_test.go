@@ -7,7 +7,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/formation"
-	"github.com/driftless-raft/driftless/internal/scripted"
+	"github.com/driftless-raft/driftless/internal/harness/scripted"
 )
 
 func TestARepeatedBootstrapIsOnlyForTheProcessThatItHasSeenEmptyTwice(t *testing.T) {

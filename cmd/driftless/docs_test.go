@@ -52,7 +52,7 @@ func readSource(t *testing.T) *source {
 	procedures, _ := filepath.Glob("../../internal/operator/*.go")                       // The pattern is valid.
 	files = append(append(files, procedures...), "../../internal/clusterview/status.go") // Of equal names, the last counts.
 	s := &source{structs: map[string]*ast.StructType{}}
-	for _, name := range append(files, "version.go", "../../internal/contexts/contexts.go", "../../internal/soak/report.go") {
+	for _, name := range append(files, "version.go", "../../internal/contexts/contexts.go", "../../internal/harness/soak/report.go") {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/scripted"
+	"github.com/driftless-raft/driftless/internal/harness/scripted"
 )
 
 func TestAServerIsAddedOnlyToTheClusterThatWasChecked(t *testing.T) {

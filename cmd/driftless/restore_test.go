@@ -11,9 +11,9 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/checks/released"
 	"github.com/driftless-raft/driftless/internal/formation"
+	"github.com/driftless-raft/driftless/internal/harness/scripted"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/operator"
-	"github.com/driftless-raft/driftless/internal/scripted"
-	"github.com/driftless-raft/driftless/internal/slow"
 )
 
 func TestEmptyServersLeadToARestore(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/kubernetes"
 	"github.com/driftless-raft/driftless/internal/contexts"
-	"github.com/driftless-raft/driftless/internal/scripted"
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/scripted"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/slow"
-	"github.com/driftless-raft/driftless/internal/soak"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/harness/soak"
 )
 
 // runSoak runs a soak, and presses Ctrl-C once its calendar has a text. It returns the exit code, the report, and what is left

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
 func TestACommandThatTimesOutNamesTheCause(t *testing.T) {

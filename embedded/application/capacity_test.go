@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
 // Only a build with the capacities of boards reads their flash.

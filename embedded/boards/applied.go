@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/statemachine/register"
 	"github.com/driftless-raft/driftless/statemachine/session"

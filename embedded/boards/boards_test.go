@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/embedded/emulator/emulatortest"
-	"github.com/driftless-raft/driftless/internal/slow"
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 func TestMain(m *testing.M) { emulatortest.Main(m) }

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/statemachine/register"
 )

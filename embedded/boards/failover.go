@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/embedded/emulator"
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // failovers summarizes the time from losing a leader to the next leader, in

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/embedded/emulator"
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 	"github.com/driftless-raft/driftless/raft"
 )
 

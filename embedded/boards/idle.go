@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // idlePeriod is how long boards are observed without client load.

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/embedded/emulator"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 	"github.com/driftless-raft/driftless/internal/progress"
-	"github.com/driftless-raft/driftless/internal/verdict"
 )
 
 // options is the command line.

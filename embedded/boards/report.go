@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 	"github.com/driftless-raft/driftless/raft"
 )
 

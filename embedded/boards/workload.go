@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // A workload runs clients while faults are injected.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/embedded/emulator/emulatortest"
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
 // A budget is what the firmware for seven members may take, in bytes. Growth beyond it is

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/embedded/emulator/emulatortest"
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
 // A node has other capacities on a board than on a server, and the host replays the

@@ -12,7 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/embedded/emulator"
 	"github.com/driftless-raft/driftless/embedded/emulator/emulatortest"
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
 // boards are those that the proof programs run on: a 32-bit Arm and a 32-bit RISC-V.

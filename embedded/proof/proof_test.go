@@ -13,8 +13,8 @@ import (
 	"github.com/driftless-raft/driftless/embedded/emulator"
 	"github.com/driftless-raft/driftless/embedded/emulator/emulatortest"
 	"github.com/driftless-raft/driftless/embedded/proof"
-	"github.com/driftless-raft/driftless/internal/slow"
-	"github.com/driftless-raft/driftless/internal/wasi"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/harness/wasi"
 )
 
 func TestTheHostAllocatesNothing(t *testing.T) {

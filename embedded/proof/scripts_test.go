@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/script"
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/script"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
 // The scripts' files say what they must print wherever they are played. Package
@@ -52,7 +52,7 @@ func scriptFailures(output string) []string {
 			got, rest = got+"\n", "=== "+next
 		}
 		if d, differs := script.FirstDifference(got, file.Text); differs {
-			failures = append(failures, fmt.Sprintf("internal/script/scripts/%s:%d: after %q: got %q, want %q",
+			failures = append(failures, fmt.Sprintf("internal/harness/script/scripts/%s:%d: after %q: got %q, want %q",
 				file.Name, d.Line, d.After, d.Got, d.Want))
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/driftless-raft/driftless/embedded/emulator"
 	"github.com/driftless-raft/driftless/embedded/emulator/emulatortest"
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 )
 

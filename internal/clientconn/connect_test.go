@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/grpc/connectivity"
 
-	"github.com/driftless-raft/driftless/internal/virtualtime"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 const idle, connecting, ready = connectivity.Idle, connectivity.Connecting, connectivity.Ready

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/virtualtime"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 // answers are what the servers of a cluster answer, by ID. A server without an answer is suspended.

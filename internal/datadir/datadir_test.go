@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/memfs"
+	"github.com/driftless-raft/driftless/internal/harness/memfs"
 )
 
 func open(t *testing.T, disk *memfs.Disk) *Directory {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 func TestACommandWaitsForTheBootstrapAsLongAsItsTimeoutSays(t *testing.T) {

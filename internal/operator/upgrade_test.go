@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/scripted"
+	"github.com/driftless-raft/driftless/internal/harness/scripted"
 )
 
 func TestAFinalizationWhoseAnswerIsLostMayHaveHappened(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/ratelog"
-	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 func TestTheSameWarningIsLoggedOnceAnHour(t *testing.T) {

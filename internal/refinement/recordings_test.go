@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/checks/released"
-	"github.com/driftless-raft/driftless/internal/journaltest"
+	"github.com/driftless-raft/driftless/internal/harness/journaltest"
 	"github.com/driftless-raft/driftless/internal/refinement"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"

@@ -9,8 +9,8 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/sampling"
-	"github.com/driftless-raft/driftless/internal/virtualtime"
 )
 
 func TestSoManyRequestsASecondAreFollowedHoweverManyThereAre(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // corruptEntry returns a fault: an entry of a server's log is corrupted on its disk while the server is stopped. The

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service/faults/callers"
 )

@@ -9,8 +9,8 @@ import (
 	"os"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/slow"
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 func TestNoAcknowledgedChangeIsLostUnderFaults(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 	"github.com/driftless-raft/driftless/internal/progress"
-	"github.com/driftless-raft/driftless/internal/verdict"
 	"github.com/driftless-raft/driftless/raft"
 )
 

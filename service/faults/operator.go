@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // commandTime is how long a command may take, whatever the servers do. Its --timeout is for each step.

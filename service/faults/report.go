@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // A report is the result, as --json prints it.

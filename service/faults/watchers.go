@@ -12,7 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // A watcher keeps a copy of the whole store: it reads the store once, and then watches it, whatever happens to servers and

@@ -3,8 +3,8 @@ package servicetest
 import (
 	"runtime/debug"
 
-	"github.com/driftless-raft/driftless/internal/leaks"
-	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/leaks"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/service"
 )
 

@@ -26,7 +26,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/driftless-raft/driftless/internal/powercut"
+	"github.com/driftless-raft/driftless/internal/harness/powercut"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/driftless-raft/driftless/internal/powercut"
+	"github.com/driftless-raft/driftless/internal/harness/powercut"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/wasi"
+	"github.com/driftless-raft/driftless/internal/harness/wasi"
 )
 
 func TestWebAssemblyCountsTheSameStates(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/simtest"
 	"github.com/driftless-raft/driftless/statemachine"

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // finalize finalizes an upgrade. If that raises the cluster's release, the old

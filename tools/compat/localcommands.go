@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // machineCommands are those of docs/cli.md that need no cluster. What they measure and simulate is

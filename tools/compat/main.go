@@ -18,7 +18,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // options is the command line.

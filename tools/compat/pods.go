@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 const plainManifests = "deploy/kubernetes/driftless.yaml"

@@ -22,7 +22,7 @@ type release struct {
 	source string // the directory with its source
 
 	program string // driftless
-	caller  string // internal/clientprocess/program, with this release's client library
+	caller  string // internal/harness/clientprocess/program, with this release's client library
 
 	built      sync.Once // today's programs serve all comparisons
 	buildError error
@@ -81,7 +81,7 @@ func (r *release) checkOut(ctx context.Context, repository, folder string) error
 }
 
 // callerSource is a program that uses the client library.
-const callerSource = "internal/clientprocess"
+const callerSource = "internal/harness/clientprocess"
 
 // build builds the release's programs in a folder. The caller is always
 // today's source, and must compile against each release's client library.

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // A report holds the results of all checks, as printed with --json.

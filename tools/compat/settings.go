@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // settings are a server's settings, by their names in docs/cli.md.

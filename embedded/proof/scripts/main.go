@@ -5,7 +5,7 @@ package main
 
 import (
 	_ "github.com/driftless-raft/driftless/embedded/tinygo/target"
-	"github.com/driftless-raft/driftless/internal/script"
+	"github.com/driftless-raft/driftless/internal/harness/script"
 )
 
 var player script.Player

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/driftless-raft/driftless/internal/script"
+	"github.com/driftless-raft/driftless/internal/harness/script"
 	"github.com/driftless-raft/driftless/sim/explore"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
 const module = "github.com/driftless-raft/driftless"

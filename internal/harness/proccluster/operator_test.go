@@ -7,7 +7,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/virtualtime"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 func TestOnlyARefusedCommandIsRepeated(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // Timeout bounds every wait, allowing for a busy machine.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/virtualtime"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 func TestAHistorySurvivesAWriteThatIsTornAnywhere(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/simulation"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/rules"
 )

@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/journaltest"
+	"github.com/driftless-raft/driftless/internal/harness/journaltest"
 	"github.com/driftless-raft/driftless/internal/refinement"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"

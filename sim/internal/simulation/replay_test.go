@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/journaltest"
+	"github.com/driftless-raft/driftless/internal/harness/journaltest"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"

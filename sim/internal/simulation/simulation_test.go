@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/sim/internal/coverage"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"

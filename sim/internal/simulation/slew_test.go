@@ -3,8 +3,8 @@ package simulation
 import (
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/platform"
-	"github.com/driftless-raft/driftless/internal/slow"
 	"github.com/driftless-raft/driftless/sim/internal/decisions"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 )

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/virtualtime"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )

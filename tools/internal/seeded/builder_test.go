@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/driftless-raft/driftless/internal/slow"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
 func TestTheCompilerSeesTheChangedFiles(t *testing.T) {

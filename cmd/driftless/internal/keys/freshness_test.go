@@ -7,7 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/contexts"
-	"github.com/driftless-raft/driftless/internal/scripted"
+	"github.com/driftless-raft/driftless/internal/harness/scripted"
 )
 
 func TestTheLeaderOfAnotherClusterDoesNotHideThatAStaleReadMayMissEntries(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/localstate"
 	"github.com/driftless-raft/driftless/internal/formation"
-	"github.com/driftless-raft/driftless/internal/scripted"
+	"github.com/driftless-raft/driftless/internal/harness/scripted"
 )
 
 func TestUpContinuesAnInterruptedJoin(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
-	"github.com/driftless-raft/driftless/internal/soak"
-	"github.com/driftless-raft/driftless/internal/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/soak"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
 // SoakCommand is `driftless soak`.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
-	"github.com/driftless-raft/driftless/internal/virtualtime"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 func TestTheLogWarnsOfCertificatesAndAuthoritiesBeforeTheyExpire(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/memfs"
+	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/workload"

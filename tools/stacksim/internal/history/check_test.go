@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/virtualtime"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )

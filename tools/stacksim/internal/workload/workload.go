@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"

@@ -20,8 +20,8 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/memcluster"
-	"github.com/driftless-raft/driftless/internal/memnet"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/virtualtime"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 // lifeOf returns a life with a sample every 10 seconds, in which one resource changes.

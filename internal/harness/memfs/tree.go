@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/powercut"
+	"github.com/driftless-raft/driftless/internal/harness/powercut"
 )
 
 // A node is a file or a directory, whatever its names.

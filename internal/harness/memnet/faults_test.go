@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/virtualtime"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 // expectRead reads some bytes, for up to an hour, and checks how and after how long that ends.

@@ -13,7 +13,7 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/clientprocess"
+	"github.com/driftless-raft/driftless/internal/harness/clientprocess"
 )
 
 func main() {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/script"
+	"github.com/driftless-raft/driftless/internal/harness/script"
 )
 
 // play returns what a script prints, and whether it could be played.

@@ -24,7 +24,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/powercut"
+	"github.com/driftless-raft/driftless/internal/harness/powercut"
 )
 
 // AmpleBytes is the free space of a new disk.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
-	"github.com/driftless-raft/driftless/internal/verdict"
-	"github.com/driftless-raft/driftless/internal/virtualtime"
+	"github.com/driftless-raft/driftless/internal/harness/verdict"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 // A faultyStore is a store in memory that has one fault from its 20th change on.

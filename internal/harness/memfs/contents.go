@@ -1,6 +1,6 @@
 package memfs
 
-import "github.com/driftless-raft/driftless/internal/powercut"
+import "github.com/driftless-raft/driftless/internal/harness/powercut"
 
 const sectorBytes = 512
 
