@@ -122,6 +122,9 @@ func (n *Node) append(last Index, term Term, kind EntryKind, bytes uint32, out *
 // leader count its own entries, and a candidate its own vote.
 func (n *Node) handlePersisted(in *Input, out *Effects) {
 	assert(in.Number <= n.writes.issued, "a write is durable that was never made")
+	if n.storingVote() && in.Number >= n.writes.hardState {
+		n.allowForSlowVotes()
+	}
 	n.writes.persisted = max(n.writes.persisted, in.Number)
 	n.writes.persist(in.Number)
 	n.writes.pendingSince = n.now

@@ -8,6 +8,8 @@ type election struct {
 	noVoteBefore  Instant   // one election timeout after the node started
 	requestsOwed  MemberSet // voters that have not been asked yet
 	votes         MemberSet // voters that have granted their vote or pre-vote
+	preVotes      MemberSet // of a candidate that is retrying
+	retrying      bool      // the candidate asks for pre-votes for the next term, and still counts votes for this one
 	forced        bool      // the campaign was started by TimeoutNow
 }
 
@@ -41,14 +43,18 @@ func (n *Node) mayCampaign() bool {
 // has room for a no-op, and it is not checking a received snapshot. Callers check for
 // damaged entries: a node that has one leads only if no other server can.
 func (n *Node) fitToLead() bool {
-	return !n.diskStalled() && !n.logFull && n.canAppendTerm(n.term+1) && !n.incoming.checking
+	return !n.diskSlow() && n.hasRoomToLead() && !n.incoming.checking
 }
+
+func (n *Node) hasRoomToLead() bool { return !n.logFull && n.canAppendTerm(n.term+1) }
 
 // handleElectionTimeout starts a pre-vote. A node that is unfit to lead tries to free
 // space and repair its log instead.
 func (n *Node) handleElectionTimeout(in *Input, out *Effects) {
-	if in.Room.Damaged != 0 || !n.fitToLead() {
-		n.makeRoom(out)
+	if in.Room.Damaged != 0 || !n.fitToLead() || n.storingVote() {
+		if in.Room.Damaged != 0 || !n.hasRoomToLead() || !n.toleratesSlowness() { // a snapshot only burdens a slow disk
+			n.makeRoom(out)
+		}
 		n.resetElectionTimer(in, out)
 		n.fetchDamaged(in, out)
 		return
@@ -58,7 +64,16 @@ func (n *Node) handleElectionTimeout(in *Input, out *Effects) {
 
 // startPreVote asks whether the node could win before it raises its term, so that a
 // server returning from a partition does not depose the leader (§9.6).
+//
+// A candidate stays one meanwhile. A slow voter sends its vote before it answers another pre-vote, so the election ends
+// however long that takes.
 func (n *Node) startPreVote(in *Input, out *Effects) {
+	if n.role == Candidate && n.toleratesSlowness() {
+		n.resetElectionTimer(in, out)
+		n.election.retrying, n.election.preVotes = true, n.selfSlot
+		n.election.requestsOwed = n.config.allVoters() &^ n.selfSlot
+		return
+	}
 	n.role, n.leader = PreCandidate, Member{}
 	n.reads.cancel()
 	n.resetElectionTimer(in, out)
@@ -67,13 +82,17 @@ func (n *Node) startPreVote(in *Input, out *Effects) {
 	n.countVotes(in, out)
 }
 
+func (n *Node) asksForPreVotes() bool {
+	return n.role == PreCandidate || n.role == Candidate && n.election.retrying
+}
+
 // campaign starts an election (§3.4). The candidate counts its own vote when it
 // is durable.
 func (n *Node) campaign(forced bool, in *Input, out *Effects) {
 	n.role, n.leader = Candidate, Member{}
 	n.reads.cancel()
 	n.incoming = incomingSnapshot{}
-	n.election.forced = forced
+	n.election.forced, n.election.retrying = forced, false
 	n.term++
 	n.vote = n.self
 	n.saveHardState(out)
@@ -92,7 +111,7 @@ func (n *Node) sendVoteRequests(out *Effects) {
 		}
 		n.election.requestsOwed &^= 1 << slot
 		kind, term := Vote, n.term
-		if n.role == PreCandidate {
+		if n.asksForPreVotes() {
 			kind, term = PreVote, n.term+1
 		}
 		m := n.send(kind, to, out)
@@ -104,6 +123,9 @@ func (n *Node) sendVoteRequests(out *Effects) {
 // receivePreVote answers whether the node would vote for the candidate. It changes no
 // state (§9.6).
 func (n *Node) receivePreVote(in *Input, out *Effects) {
+	if n.storingVote() {
+		return
+	}
 	m := &in.Message
 	grant := m.Term > n.term && !n.protectsLeader(m) && n.upToDate(m)
 	reply := n.send(PreVoteReply, m.From, out)
@@ -133,8 +155,14 @@ func (n *Node) receiveVoteReply(in *Input, out *Effects) {
 	m := &in.Message
 	voter := n.config.Find(m.From)
 	asked := m.Kind == VoteReply && n.role == Candidate ||
-		m.Kind == PreVoteReply && n.role == PreCandidate && m.Term == n.term+1
+		m.Kind == PreVoteReply && n.asksForPreVotes() && m.Term == n.term+1
 	if !asked || m.Reject {
+		return
+	}
+	if m.Kind == PreVoteReply && n.role == Candidate {
+		if n.election.preVotes |= voter; n.config.Quorum(n.election.preVotes) {
+			n.campaign(false, in, out)
+		}
 		return
 	}
 	n.election.votes |= voter

@@ -16,7 +16,7 @@ type heartbeat struct {
 
 // handleHeartbeatTimeout checks that the node should remain leader, and starts a round of
 // heartbeats. A leader that has not heard from a quorum for an election timeout steps
-// down (CheckQuorum, §6.2). It transfers leadership if its disk is stalled, or if it
+// down (CheckQuorum, §6.2). It transfers leadership if a voter has a much faster disk, or if it
 // failed to fetch a damaged entry in the last round.
 func (n *Node) handleHeartbeatTimeout(in *Input, out *Effects) {
 	n.heartbeat.deadline = n.after(n.settings.Heartbeat)
@@ -24,9 +24,14 @@ func (n *Node) handleHeartbeatTimeout(in *Input, out *Effects) {
 		n.becomeFollower(n.term, Member{}, in, out)
 		return
 	}
+	if n.toleratesSlowness() {
+		n.measurePeers()
+	}
 	damaged := in.Room.Damaged != 0
-	if n.diskStalled() || damaged && n.leadership.fetching {
-		n.transferToBestVoter()
+	if damaged && n.leadership.fetching {
+		n.transferToBestVoter(n.config.Voters)
+	} else if fitter := n.fitterVoters(); fitter != 0 {
+		n.transferToBestVoter(fitter)
 	}
 	n.leadership.fetching = damaged
 	if n.commit >= n.leadership.termStart {
@@ -48,11 +53,6 @@ func (n *Node) inContact() MemberSet {
 		}
 	}
 	return set
-}
-
-// diskStalled reports whether a write has been pending for an election timeout.
-func (n *Node) diskStalled() bool {
-	return n.writes.issued > n.writes.persisted && n.since(n.writes.pendingSince) >= n.settings.ElectionTimeout
 }
 
 // beginRound starts a round of heartbeats. Peers echo its number and start time, which
@@ -130,7 +130,7 @@ func (n *Node) receiveHeartbeatReply(in *Input, out *Effects) {
 	if isPrefix {
 		n.advanceMatch(slot, m.Index, false, in, out)
 	}
-	if m.Round > p.sentInRound {
+	if m.Round > p.sentInRound && !m.Probe {
 		n.retransmit(slot, m.Last, isPrefix)
 	}
 }
@@ -148,7 +148,7 @@ func (n *Node) retransmit(slot int, last Index, isPrefix bool) {
 			p.stream(last + 1)
 		}
 	case p.mode != streaming:
-		p.paused = false
+		p.paused, p.bytes = false, 0
 	case p.match < n.log.last:
 		p.probe(min(p.next, last+1))
 	}

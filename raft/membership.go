@@ -103,10 +103,10 @@ func (n *Node) assignSlots(wanted, next *Configuration) Refusal {
 }
 
 // caughtUp reports whether a learner can become a voter without stalling the cluster
-// (§4.2.1): it has all committed entries and has replied within an election timeout.
+// (§4.2.1): it has all committed entries or keeps up with the leader, and has replied within an election timeout.
 func (n *Node) caughtUp(bit MemberSet) bool {
-	slot := bit.lowest()
-	return n.config.Learners&bit != 0 && n.inContact()&bit != 0 && n.peers[slot].match >= n.commit
+	p := &n.peers[bit.lowest()]
+	return n.config.Learners&bit != 0 && n.inContact()&bit != 0 && (p.match >= n.commit || p.pace.keepsUp && !p.full)
 }
 
 // appendConfiguration appends a configuration to the log and uses it from now on.

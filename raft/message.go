@@ -49,6 +49,7 @@ const (
 //	                Last, LogTerm    the last entry
 //	                Full             the log has no room
 //	                Reject           the sender does not support a lease that long
+//	                Probe            set by the leader's transport: the heartbeat has overtaken entries or chunks
 //	SnapshotChunk   Index, LogTerm   the snapshot's last entry
 //	                Offset, Bytes    the chunk's position and size
 //	                Round            the attempt
@@ -73,7 +74,7 @@ type Message struct {
 	Full bool
 	// Force overrides leader stickiness: the leader asked for this election (§3.10).
 	Force bool
-	// Probe changes how an Append or a FetchEntry is answered.
+	// Probe changes how an Append, a FetchEntry or a HeartbeatReply is answered.
 	Probe bool
 	// Configured marks an Append whose last entry is a ConfigurationChange.
 	Configured bool

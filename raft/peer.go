@@ -15,9 +15,11 @@ type peer struct {
 	match          Index   // matchIndex: up to here the peer's log is durable and matches
 	next           Index   // nextIndex: the next entry to send
 	commitSent     Index   // the commit index last sent
-	snapshotOffset uint64  // the offset of the next chunk to send
+	snapshotOffset uint64  // the offset of the first chunk that is not acknowledged
 	lastContact    Instant // when the peer last replied
 	sentInRound    uint64  // the heartbeat round during the last Append or chunk
+
+	pace pace
 
 	readRequest uint64 // the number of the peer's latest ReadIndex request
 	readRound   uint64 // the heartbeat round that it waits for, or 0
@@ -30,7 +32,7 @@ type peer struct {
 
 	// A queue of the Appends in flight: the size and the last index of each.
 	count uint8
-	bytes uint32 // the sum of the sizes
+	bytes uint32 // the sum of the sizes, or of the chunks in flight if there may be several
 	size  [maxInflight]uint32
 	last  [maxInflight]Index
 }

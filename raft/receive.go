@@ -65,7 +65,7 @@ func (n *Node) raiseTerm(in *Input, out *Effects) bool {
 		return true
 	case PreVoteReply:
 		if !m.Reject {
-			return n.role == PreCandidate && m.Term == n.term+1
+			return n.asksForPreVotes() && m.Term == n.term+1
 		}
 	case Vote:
 		if n.protectsLeader(m) {

@@ -7,6 +7,8 @@ func (s *Settings) check() Code {
 		s.MaxMessageBytes == 0 || s.MaxInflightBytes < s.MaxMessageBytes,
 		s.MaxUncommittedBytes < s.MaxMessageBytes || s.MaxUncommittedBytes >= 1<<31,
 		s.ChunkBytes == 0 || s.Reserve == 0 || s.Reserve >= MaxTermRuns,
+		s.ChunksInFlight > 1 && uint64(s.ChunksInFlight)*uint64(s.ChunkBytes) >= 1<<31,
+		s.StallTimeout != 0 && s.StallTimeout < s.ElectionTimeout,
 		s.MaxClockErrorPPM >= 1_000_000:
 		return BadSettings
 	}

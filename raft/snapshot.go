@@ -68,7 +68,7 @@ func (n *Node) snapshotReceivers(in *Input) MemberSet {
 func (n *Node) restartSnapshotSends() {
 	for rest := n.peerSlots(); rest != 0 && n.role == Leader; rest &= rest - 1 {
 		if p := &n.peers[rest.lowest()]; p.mode == sendingSnapshot {
-			p.snapshotOffset, p.paused = 0, false
+			p.snapshotOffset, p.bytes, p.paused = 0, 0, false
 		}
 	}
 }
@@ -117,7 +117,7 @@ func (n *Node) sendSnapshot(slot int, out *Effects) {
 	n.sendChunk(slot, out)
 }
 
-// sendChunk sends the next chunk of the snapshot. Only one is in flight at a time.
+// sendChunk sends the next chunk of the snapshot, unless too many are in flight.
 func (n *Node) sendChunk(slot int, out *Effects) {
 	p := &n.peers[slot]
 	n.leadership.entriesOwed &^= 1 << slot
@@ -127,9 +127,19 @@ func (n *Node) sendChunk(slot int, out *Effects) {
 	p.paused = true
 	p.sentInRound = n.heartbeat.round
 	m := n.send(SnapshotChunk, p.member, out)
-	m.Index, m.LogTerm, m.Offset, m.Round = n.snapshot.Index, n.snapshot.Term, p.snapshotOffset, uint64(p.attempt)
-	m.Bytes = uint32(min(n.snapshot.Size-p.snapshotOffset, uint64(n.settings.ChunkBytes)))
+	m.Index, m.LogTerm, m.Offset, m.Round = n.snapshot.Index, n.snapshot.Term, p.nextChunk(), uint64(p.attempt)
+	m.Bytes = uint32(min(n.snapshot.Size-m.Offset, uint64(n.settings.ChunkBytes)))
+	if n.settings.ChunksInFlight > 1 {
+		p.bytes += m.Bytes
+		if p.bytes < n.settings.ChunksInFlight*n.settings.ChunkBytes && p.nextChunk() < n.snapshot.Size {
+			p.paused = false
+			n.leadership.entriesOwed |= 1 << slot
+		}
+	}
 }
+
+// nextChunk is the offset after the chunks in flight.
+func (p *peer) nextChunk() uint64 { return p.snapshotOffset + uint64(p.bytes) }
 
 // receiveChunk handles InstallSnapshot (§5, Figure 5.3).
 func (n *Node) receiveChunk(in *Input, out *Effects) {
@@ -262,7 +272,11 @@ func (n *Node) receiveSnapshotReply(in *Input, out *Effects) {
 		n.stopDiverged(m.Index, m.LogTerm, out)
 		return
 	}
-	if m.Offset > p.snapshotOffset {
+	sent := p.nextChunk()
+	if p.bytes = 0; m.Offset >= p.snapshotOffset && m.Offset < sent {
+		p.bytes = uint32(sent - m.Offset)
+	}
+	if m.Offset > p.snapshotOffset && sent < n.snapshot.Size {
 		p.paused = false
 		n.leadership.entriesOwed |= bit
 	}

@@ -18,7 +18,7 @@ func (n *Node) Fields(v Visitor) {
 	s, l, e, h, w, r := &n.settings, &n.leadership, &n.election, &n.heartbeat, &n.writes, &n.incoming
 	visit(v, 0, 0, []*uint32{
 		&s.MaxMessageBytes, &s.MaxInflightBytes, &s.MaxUncommittedBytes, &s.ChunkBytes, &s.Reserve, &s.MaxClockErrorPPM,
-		&n.uncommitted.releasedBytes, &n.uncommitted.totalBytes,
+		&n.uncommitted.releasedBytes, &n.uncommitted.totalBytes, &s.ChunksInFlight,
 	})
 	visit(v, 16, 0, []*Index{
 		&n.commit, &n.log.base, &n.log.last, &n.uncommitted.released, &w.durable, &n.compaction.through, &l.termStart, &n.reads.index,
@@ -34,14 +34,15 @@ func (n *Node) Fields(v Visitor) {
 	})
 	visit(v, 64, 0, []*MemberSet{
 		&n.selfSlot, &e.requestsOwed, &e.votes, &l.commitOwed, &l.entriesOwed, &l.heartbeatOwed, &l.readReplyOwed, &l.timeoutNowOwed,
+		&e.preVotes,
 	})
-	visit(v, 80, 0, []*Duration{&s.ElectionTimeout, &s.Heartbeat, &e.timeout})
+	visit(v, 80, 0, []*Duration{&s.ElectionTimeout, &s.Heartbeat, &e.timeout, &s.StallTimeout})
 	visit(v, 88, 0, []*Term{&n.term, &n.log.baseTerm})
 	visit(v, 92, 0, []*uint8{(*uint8)(&n.role), (*uint8)(&n.stopCode)})
 	visit(v, 94, 0, []*uint16{&r.attempt})
 	visitFlags(v, 96, 0, []*bool{
 		&s.LeaseReads, &n.logFull, &e.forced, &r.active, &r.checking, &l.timeoutNowSent, &l.readWaiting, &l.removed,
-		&n.reads.inFlight, &n.reads.requestOwed, &n.reads.queued, &l.fetching,
+		&n.reads.inFlight, &n.reads.requestOwed, &n.reads.queued, &l.fetching, &e.retrying,
 	})
 	visitMembers(v, 112, 0, []*Member{&n.self, &n.leader, &n.vote, &l.transferTarget, &r.from})
 	n.config.visit(v, 128)
@@ -78,7 +79,9 @@ func (p *peer) visit(v Visitor, slot int) {
 	visit(v, 197, slot, []*uint32{&p.bytes})
 	visit(v, 198, slot, []*uint16{&p.attempt})
 	visit(v, 199, slot, []*sendMode{&p.mode})
-	visitFlags(v, 200, slot, []*bool{&p.paused, &p.full, &p.singleEntry})
+	visitFlags(v, 200, slot, []*bool{&p.paused, &p.full, &p.singleEntry, &p.pace.idle, &p.pace.keepsUp})
+	visit(v, 205, slot, []*uint16{&p.pace.waited, &p.pace.took})
+	visit(v, 207, slot, []*Index{&p.pace.goal})
 	visitQueue(v, 208, slot, &p.count, p.size[:], p.last[:])
 }
 

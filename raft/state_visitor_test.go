@@ -20,7 +20,7 @@ type fieldRecorder struct {
 // Visit implements [raft.Visitor].
 func (f *fieldRecorder) Visit(field, element int, value uint64) uint64 {
 	if f.invents {
-		value = 0x0101010101010101 * uint64(1+len(f.fields)%250)
+		value = 0x0101010101010101 * uint64(16+len(f.fields)%235) // even a byte fills its queue
 	}
 	f.fields, f.values = append(f.fields, field<<16|element), append(f.values, value)
 	return value

@@ -2,7 +2,7 @@ package raft
 
 // transferTo transfers leadership to a voter (§3.10): the leader stops accepting
 // proposals, brings the target up to date and sends it TimeoutNow. A transfer is aborted
-// after an election timeout.
+// after an election timeout, and the time that a slow target needs to store its entries and its vote.
 func (n *Node) transferTo(in *Input, out *Effects) {
 	l := &n.leadership
 	bit := n.config.Find(in.Peer)
@@ -22,7 +22,7 @@ func (n *Node) transferTo(in *Input, out *Effects) {
 
 func (n *Node) beginTransfer(slot int) {
 	n.leadership.transferTarget = n.peers[slot].member
-	n.transferDeadline = n.after(n.settings.ElectionTimeout)
+	n.transferDeadline = n.after(n.settings.ElectionTimeout + min(3*n.Lag(slot), n.settings.StallTimeout))
 	n.leadership.entriesOwed |= 1 << slot
 	n.advanceTransfer(slot)
 }
@@ -36,11 +36,11 @@ func (n *Node) abortTransfer() {
 }
 
 // handleTransferTimeout aborts a transfer that has taken too long. A leader with a
-// stalled disk or a damaged entry also steps down: the other servers may make progress
+// much slower disk or a damaged entry also steps down: the other servers may make progress
 // without it.
 func (n *Node) handleTransferTimeout(in *Input, out *Effects) {
 	n.abortTransfer()
-	if n.diskStalled() || in.Room.Damaged != 0 {
+	if n.fitterVoters() != 0 || in.Room.Damaged != 0 {
 		n.becomeFollower(n.term, Member{}, in, out)
 	}
 }
@@ -56,13 +56,13 @@ func (n *Node) advanceTransfer(slot int) {
 }
 
 // transferToBestVoter starts a transfer to the voter in contact with the highest match
-// index, if there is one.
-func (n *Node) transferToBestVoter() {
+// index, if a set has one.
+func (n *Node) transferToBestVoter(among MemberSet) {
 	if n.leadership.transferTarget != (Member{}) {
 		return
 	}
 	best, found := 0, false
-	for rest := n.config.Voters & n.inContact() &^ n.selfSlot; rest != 0; rest &= rest - 1 {
+	for rest := among & n.config.Voters & n.inContact() &^ n.selfSlot; rest != 0; rest &= rest - 1 {
 		if slot := rest.lowest(); !found || n.peers[slot].match > n.peers[best].match {
 			best, found = slot, true
 		}

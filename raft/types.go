@@ -169,4 +169,12 @@ type Settings struct {
 	// MaxClockErrorPPM bounds how much faster or slower than true time any
 	// clock in the cluster runs, in parts per million, below 1,000,000.
 	MaxClockErrorPPM uint32
+	// ChunksInFlight is how many chunks of a snapshot may be sent before the first is acknowledged; 0 stands for 1. More
+	// than 1 fills a long link, if the transport keeps the order of messages. Together they have less than 2³¹ bytes.
+	ChunksInFlight uint32
+	// StallTimeout is how long a write may take until a disk counts as stalled rather than slow. Elections and transfers
+	// then allow for slow disks, a leader yields only to a much faster voter, and a learner can be promoted while it
+	// trails. Use 20 times ElectionTimeout. It is at least ElectionTimeout, or 0: then all writes
+	// must be much shorter than ElectionTimeout.
+	StallTimeout Duration
 }

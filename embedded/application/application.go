@@ -35,6 +35,7 @@ func StartProgram(b *Board, p *Program) {
 		program.Snapshot = state[:]
 	}
 	settings.ElectionTimeout, settings.Heartbeat = board.Timing.ElectionTimeout, board.Timing.Heartbeat
+	settings.StallTimeout = 20 * settings.ElectionTimeout
 	deps.Clock, deps.Store, deps.Link, deps.Transport = glue{}, board.Log, link{}, glue{}
 	deps.Machine, deps.Client, deps.HistoryStore, deps.Flash = program.Machine, glue{}, nil, nil
 	room := len(program.Snapshot) // for a snapshot, in the log too

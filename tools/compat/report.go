@@ -43,8 +43,9 @@ const maxShown = 12
 
 // WriteText writes the report for people.
 func (r *report) WriteText(out io.Writer) {
-	for i := range r.Results {
-		one := &r.Results[i]
+	// Failures come last, where they survive if a long log is cut.
+	byDifferences := func(a, b result) int { return len(a.Differences) - len(b.Differences) }
+	for _, one := range slices.SortedStableFunc(slices.Values(r.Results), byDifferences) {
 		if one.Elsewhere != "" {
 			fmt.Fprintf(out, "-       %s: %s: compared by %s\n", one.Release, one.What, one.Elsewhere)
 			continue

@@ -25,7 +25,7 @@ const (
 
 var settings = embedded.Settings{
 	Settings: raft.Settings{
-		ElectionTimeout: 320 * millisecond, Heartbeat: 60 * millisecond,
+		ElectionTimeout: 320 * millisecond, Heartbeat: 60 * millisecond, StallTimeout: 20 * 320 * millisecond,
 		MaxMessageBytes: 128, MaxInflightBytes: 512, MaxUncommittedBytes: 4096, ChunkBytes: 64,
 		Reserve: 16 + logEntries/logBlocks, LeaseReads: true, MaxClockErrorPPM: 500,
 	},

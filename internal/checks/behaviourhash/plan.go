@@ -13,6 +13,7 @@ type plan struct {
 	terms        int    // the initial logs have one entry for each term up to this
 	snapshotOdds int    // a requested snapshot is taken with a chance of one in this
 	weights      [events]int
+	tolerant     bool // the servers have the settings for slow disks and long links
 }
 
 // An event is what may happen next.
@@ -73,7 +74,7 @@ var plans = []plan{
 	{name: "replication", voters: 3, runs: 15, steps: 2000, entries: 64, snapshotOdds: 20, weights: with(map[event]int{
 		proposal: 150, loss: 30, badMessage: 4, partition: 5,
 	})},
-	{name: "five servers", voters: 5, runs: 5, steps: 5000, entries: 64, snapshotOdds: 20, weights: with(map[event]int{
+	{name: "five servers", tolerant: true, voters: 5, runs: 5, steps: 5000, entries: 64, snapshotOdds: 20, weights: with(map[event]int{
 		delivery: 1200, partition: 6, transfer: 2,
 	})},
 	{name: "members", voters: 2, joiners: 3, runs: 20, steps: 3000, entries: 64, snapshotOdds: 20, weights: with(map[event]int{
@@ -91,8 +92,11 @@ var plans = []plan{
 	{name: "reads", voters: 3, runs: 15, steps: 2000, entries: 64, snapshotOdds: 20, weights: with(map[event]int{
 		reading: 200, transfer: 2, partition: 5, badMessage: 1,
 	})},
-	{name: "slow disks", voters: 3, runs: 8, steps: 4000, entries: 600, snapshotOdds: 20, weights: with(map[event]int{
+	{name: "slow disks", tolerant: true, voters: 3, runs: 8, steps: 4000, entries: 600, snapshotOdds: 20, weights: with(map[event]int{
 		proposal: 200, completion: 4, slowness: 4, burst: 1, change: 2, failure: 1, duplication: 150,
+	})},
+	{name: "slow members", tolerant: true, voters: 3, joiners: 1, runs: 15, steps: 3000, entries: 32, snapshotOdds: 5, weights: with(map[event]int{
+		snapshot: 20, change: 15, completion: 8, slowness: 6, transfer: 2, partition: 4,
 	})},
 	{name: "many terms", voters: 3, runs: 6, steps: 4000, entries: 2000, terms: raft.MaxTermRuns - 3, snapshotOdds: 500, weights: with(map[event]int{
 		proposal: 20, transfer: 30, snapshot: 0, crash: 1, partition: 2,

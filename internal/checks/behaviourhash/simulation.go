@@ -64,6 +64,9 @@ type server struct {
 // newSimulation bootstraps a cluster.
 func newSimulation(r *hasher, p *plan, seed int) *simulation {
 	w := &simulation{hasher: r, random: random(seed), plan: p, settings: settings, now: 1000 * millisecond}
+	if p.tolerant {
+		w.settings.StallTimeout, w.settings.ChunksInFlight = 4*settings.ElectionTimeout, 3
+	}
 	initial := raft.Configuration{Voters: 1<<p.voters - 1}
 	for i := range p.voters + p.joiners {
 		s := &server{simulation: w, member: raft.Member{ID: raft.ID(i + 1), Incarnation: 1}}

@@ -112,4 +112,7 @@ var edgeSettings = []func(*raft.Settings){
 	func(s *raft.Settings) { s.Reserve = raft.MaxTermRuns },
 	func(s *raft.Settings) { s.MaxClockErrorPPM = 999_999 },
 	func(s *raft.Settings) { s.MaxClockErrorPPM = 1_000_000 },
+	func(s *raft.Settings) { s.StallTimeout = s.ElectionTimeout - 1 },
+	func(s *raft.Settings) { s.StallTimeout = s.ElectionTimeout },
+	func(s *raft.Settings) { s.ChunksInFlight = 1 << 29 },
 }

@@ -27,6 +27,7 @@ func previousReleaseSettings(now raft.Settings) raft.Settings {
 	now.MaxInflightBytes /= 4
 	now.ChunkBytes /= 4
 	now.LeaseReads = false
+	now.StallTimeout, now.ChunksInFlight = 0, 0
 	return now
 }
 

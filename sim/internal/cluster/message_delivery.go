@@ -83,6 +83,9 @@ func (w *Cluster) transmit(l *network.Link, to *Server, handle uint32, earliest 
 	for {
 		packet.References++
 		e := events.Event{At: w.arrivalTime(l, to, earliest+packet.TransferTime(o)), Kind: events.Deliver, Server: to.Slot, Value: uint64(handle)}
+		if w.Degraded {
+			e.At = w.slowArrivalTime(l, to, &packet.Message)
+		}
 		if o.LinkCapacity > 0 && !w.Healed {
 			e.Value |= l.Buffer.Add(&w.Decisions, o.LinkCapacity) << network.TicketShift
 		}
@@ -110,6 +113,15 @@ func (w *Cluster) arrivalTime(l *network.Link, to *Server, earliest uint64) uint
 		l.Latest = at
 	}
 	return at
+}
+
+// slowArrivalTime is arrivalTime for a degraded link, which carries one message after the other.
+func (w *Cluster) slowArrivalTime(l *network.Link, to *Server, m *raft.Message) uint64 {
+	const headBytes = 64
+	a, b := w.Find(m.From.ID).Slowness, to.Slowness
+	earliest := w.Now + w.Options.DelayMin + max(a.Message, b.Message)
+	l.Latest = max(earliest, l.Latest+1) + (headBytes+uint64(m.Bytes))*max(a.Byte, b.Byte)
+	return l.Latest
 }
 
 // Deliver hands a packet to its server, or loses it on the last stretch.

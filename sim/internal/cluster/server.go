@@ -229,12 +229,14 @@ func (s *Server) Completed(number uint64) {
 // applySoon applies what is committed, now or a little later.
 func (s *Server) applySoon() {
 	w := s.Cluster
+	delay := w.SlownessOf(&s.Process).Apply
 	if w.Options.ApplyDelay != 0 && !w.Healed {
-		if delay := w.Decisions.Between(0, w.Options.ApplyDelay); delay > 0 {
-			s.Applies = true
-			w.Queue.Push(events.Event{At: w.Now + delay, Kind: events.Apply, Server: s.Slot, Boot: s.Boot})
-			return
-		}
+		delay = w.Decisions.Between(0, w.Options.ApplyDelay)
+	}
+	if delay > 0 {
+		s.Applies = true
+		w.Queue.Push(events.Event{At: w.Now + delay, Kind: events.Apply, Server: s.Slot, Boot: s.Boot})
+		return
 	}
 	s.Apply()
 }
@@ -379,9 +381,10 @@ func (s *Server) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
 }
 
 // awaitSnapshot transfers leadership if a snapshot that the leader needs is not durable within an
-// election timeout. The core has no write pending then, so it can't detect the hung disk itself.
+// election timeout, or the time after which a disk has stalled. The core has no write pending then, so it can't detect the hung disk itself.
 func (s *Server) awaitSnapshot() {
-	if s.LastState.Role == raft.Leader && s.Cluster.Now >= s.Disk.Wal.Since+s.Cluster.Options.ElectionTimeout {
+	o := &s.Cluster.Options
+	if s.LastState.Role == raft.Leader && s.Cluster.Now >= s.Disk.Wal.Since+max(o.ElectionTimeout, o.StallTimeout) {
 		s.Cluster.Workload.TransferToAny(s)
 	}
 }

@@ -26,7 +26,7 @@ func (l *Checker) trackStep(s *cluster.Server, in *raft.Input, out *raft.Effects
 	}
 	log := &s.Disk.WrittenLog
 	for next := l.CommitIndex() + 1; next <= min(n.Commit(), log.Last) && log.Holds(next); next++ {
-		l.Committed = append(l.Committed, CommittedEntry{Entry: log.At(next), In: n.Term()})
+		l.Committed = append(l.Committed, CommittedEntry{Entry: log.At(next), In: n.Term(), At: l.Now})
 	}
 }
 

@@ -39,6 +39,7 @@ type Checker struct {
 type CommittedEntry struct {
 	referencelog.Entry
 	In raft.Term // the term in which it was committed
+	At uint64    // the time
 }
 
 // Reset begins to watch a cluster.

@@ -69,7 +69,7 @@ func (l *Checker) CheckCommit(s *cluster.Server, n *raft.Node) {
 		if log.At(index).Term != n.Term() {
 			l.CountRare(coverage.OldTermCommitted)
 		}
-		l.Committed = append(l.Committed, CommittedEntry{Entry: log.At(index), In: n.Term()})
+		l.Committed = append(l.Committed, CommittedEntry{Entry: log.At(index), In: n.Term(), At: l.Now})
 	}
 }
 

@@ -51,9 +51,19 @@ func (l *Checker) checkPromotions(s *cluster.Server, old, next *raft.Configurati
 		slot := membership.FirstSlot(added)
 		m := next.Members[slot]
 		durable, _ := l.DurableLog(m)
-		if old.Learners>>slot&1 == 0 || durable == nil || durable.Last < s.LastState.Commit {
+		if old.Learners>>slot&1 == 0 || durable == nil || durable.Last < l.neededForVote(s) {
 			l.Fail("configuration-safety", "leader %d of term %d makes a voter of %v, who was no learner with all that is committed",
 				s.ID, s.Driver.Node().Term(), m)
 		}
 	}
+}
+
+// neededForVote returns the last entry that a learner must have. If the leader promotes by rounds, it may lack what was
+// committed in the present round and the one before. A third stall timeout allows for slow clocks.
+func (l *Checker) neededForVote(leader *cluster.Server) raft.Index {
+	index := min(leader.LastState.Commit, l.CommitIndex())
+	for l.Committed[index].In >= leader.LastState.Term && l.Now-l.Committed[index].At < 3*l.Options.StallTimeout {
+		index--
+	}
+	return index
 }

@@ -105,4 +105,7 @@ type Released struct {
 	Transfers         uint32
 	Abortions         uint32 // AbortedTransfers
 	Compactions       uint32
+	StallTimeout      uint64
+	ChunksInFlight    uint32
+	Degradation       uint32
 }

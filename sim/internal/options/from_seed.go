@@ -12,8 +12,21 @@ import (
 func FromSeed(seed uint64, nodes int) Options {
 	o := WithoutSevereFaults(seed, nodes)
 	o.chooseSevereFaults(seed, nodes)
+	o.chooseSlowness(seed)
 	o.fitCapacities()
 	return o
+}
+
+// chooseSlowness gives most seeds the settings of servers and boards. Programs may leave them out, so some seeds do.
+func (o *Options) chooseSlowness(seed uint64) {
+	t := decisions.Random(runhash.Mix(seed, 0x736c6f77))
+	if t.Draw(4) == 0 {
+		return
+	}
+	o.StallTimeout, o.Degradation = 20*o.ElectionTimeout, decisions.Million/4
+	if o.InOrder || t.Draw(4) == 0 {
+		o.ChunksInFlight = uint32(pick(&t, 2, 4, 16))
+	}
 }
 
 // fitCapacities keeps to what the core can hold, which is less when it is built for boards.

@@ -169,6 +169,11 @@ type Options struct {
 	Transfers           uint32 // weight of leadership transfers
 	AbortedTransfers    uint32 `released:"Abortions"` // chance that a transfer is given up soon after it has begun
 	Compactions         uint32 // weight of snapshots that the log does not need
+
+	// Slowness. Recordings of earlier releases have none of these, and so replay by their own rules.
+	StallTimeout   uint64
+	ChunksInFlight uint32
+	Degradation    uint32 // chance that a healed cluster becomes slow for good, and must keep serving
 }
 
 // String lists the options that are not zero.
@@ -192,5 +197,7 @@ func (o *Options) Settings() raft.Settings {
 		Reserve:             o.Reserve,
 		LeaseReads:          o.LeaseReads,
 		MaxClockErrorPPM:    o.ClockErrorPPM,
+		StallTimeout:        raft.Duration(o.StallTimeout),
+		ChunksInFlight:      o.ChunksInFlight,
 	}
 }

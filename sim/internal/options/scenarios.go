@@ -6,7 +6,7 @@ func ForScenarios(store StoreKind) Options {
 	return Options{
 		Store:           store,
 		Sessions:        1, // of no use to the scenarios, which bring a machine of their own
-		ElectionTimeout: 512 * Millisecond, Heartbeat: 100 * Millisecond,
+		ElectionTimeout: 512 * Millisecond, Heartbeat: 100 * Millisecond, StallTimeout: 20 * 512 * Millisecond,
 		MaxMessageBytes: 1024, MaxInflightBytes: 4096, MaxUncommitted: 8192, ChunkBytes: 128, LeaseReads: true,
 		StoreEntries: 1024, StoreBytes: 65536, Reserve: 16 + 1024/StoreBlocks, SnapshotBytes: 4096,
 		DelayMin: Millisecond, DelayMax: ScenarioDelay,

@@ -45,6 +45,7 @@ const (
 	AtScan
 	AtReplay
 	AtRefinement
+	AtDegradation
 	Triggers
 )
 

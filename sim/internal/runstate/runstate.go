@@ -21,6 +21,7 @@ type RunState struct {
 	Now       uint64 // true time since the start, in nanoseconds
 	Queue     events.Queue
 	Healed    bool // the faults are over
+	Degraded  bool // after that, servers have become slow for good
 
 	Events    uint64
 	Hash      uint64 // of everything that happened
@@ -39,9 +40,22 @@ type Process struct {
 	ID         raft.ID
 	Slot       uint8
 	Up         bool
-	Boot       uint32 // counts its starts and crashes
-	CrashAfter int64  // how many effects until it crashes; negative: no crash
-	Wrote      uint64 // the event in which it wrote last
+	Boot       uint32   // counts its starts and crashes
+	CrashAfter int64    // how many effects until it crashes; negative: no crash
+	Wrote      uint64   // the event in which it wrote last
+	Slowness   Slowness // counts only while the run is Degraded
+}
+
+// Slowness is what a degraded server adds to each sync, to each message from or to it and to each of its bytes, and to
+// the time from commit to apply. All are in nanoseconds.
+type Slowness struct{ Sync, Message, Byte, Apply uint64 }
+
+// SlownessOf returns how slow a server is.
+func (e *RunState) SlownessOf(p *Process) Slowness {
+	if !e.Degraded {
+		return Slowness{}
+	}
+	return p.Slowness
 }
 
 // CrashPoint counts one write or message. A crash that falls right before it ends the server's
@@ -58,7 +72,7 @@ func (p *Process) CrashPoint() {
 
 // Start prepares the state for a run.
 func (e *RunState) Start(o *options.Options, t decisions.Source) {
-	e.Options, e.Decisions, e.Now, e.Healed = *o, t, 1, false
+	e.Options, e.Decisions, e.Now, e.Healed, e.Degraded = *o, t, 1, false, false
 	if o.BlackBoxOnly {
 		e.Options.Spec, e.Options.ScanStores = false, false
 	}

@@ -42,7 +42,7 @@ func (w *Simulation) checkLiveness() {
 	steps := []func(*Simulation){
 		(*Simulation).expectLeader, (*Simulation).expectMembership, (*Simulation).expectAnswers, (*Simulation).expectConvergence,
 		(*Simulation).expectStableLeader, (*Simulation).isolateFollower, (*Simulation).cutLeaderToFollower,
-		(*Simulation).expectConvergence, (*Simulation).cutCandidate,
+		(*Simulation).expectConvergence, (*Simulation).cutCandidate, (*Simulation).degrade,
 	}
 	if w.Workload.Custom != nil {
 		steps = steps[:4] // the others concern Raft alone

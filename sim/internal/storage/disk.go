@@ -196,6 +196,7 @@ func (d *Disk) Write(w *raft.Write) {
 func (d *Disk) schedule(number uint64) {
 	w := d.Run
 	at := max(w.Now, d.HungUntil) + w.Decisions.Between(w.Options.DiskDelayMin, w.Options.DiskDelayMax)
+	at += w.SlownessOf(d.Owner).Sync
 	w.Queue.Push(events.Event{At: at, Kind: events.DiskComplete, Server: d.Owner.Slot, Boot: d.Owner.Boot, Value: number})
 }
 

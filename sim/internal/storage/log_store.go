@@ -199,7 +199,7 @@ func (l *LogStore) schedule(o *wal.Operation) {
 	w, s := l.run, l.owner
 	delay := w.Options.DiskDelayMin / 4
 	if o.Kind == wal.Sync || o.Kind == wal.SyncDirectory {
-		delay = w.Decisions.Between(w.Options.DiskDelayMin, w.Options.DiskDelayMax)
+		delay = w.Decisions.Between(w.Options.DiskDelayMin, w.Options.DiskDelayMax) + w.SlownessOf(s).Sync
 	}
 	if w.Now < l.SlowUntil {
 		delay *= l.Slowness

@@ -19,7 +19,7 @@ func (w *Workload) OperatorActs() {
 		return
 	}
 	if w.Healed {
-		if w.Surviving == 0 {
+		if w.Surviving == 0 && !w.Degraded {
 			w.repairMembership(leader)
 		}
 		return
