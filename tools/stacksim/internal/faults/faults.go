@@ -50,6 +50,7 @@ var kinds = map[plan.Kind]struct {
 	plan.Diverge:     {(*fault).diverge, alone},
 	plan.Stranger:    {(*fault).lendAddress, withOperator},
 	plan.Clone:       {(*fault).clone, alone},
+	plan.Degradation: {(*fault).degrade, alone},
 
 	plan.CutLinks:    {(*fault).cutLinks, withAll},
 	plan.OneWayLinks: {(*fault).cutOneWay, withAll},

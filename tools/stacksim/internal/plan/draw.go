@@ -43,7 +43,21 @@ func Draw(seed uint64) Plan {
 			Details: random.Uint64(),
 		})
 	}
+	if random.IntN(6) == 0 {
+		p.addDegradation(random)
+	}
 	return p
+}
+
+// addDegradation ends a plan with lasting slowness. That takes minutes, so it is not part of the mix. Its promises are
+// for default settings, under which a log does not fill up during one snapshot.
+func (p *Plan) addDegradation(random *rand.Rand) {
+	p.Cluster.LogEntries, p.Cluster.QuotaBytes = 1<<14, -1
+	p.Load.Think = max(p.Load.Think, 2*time.Second)
+	p.Faults = append(p.Faults, Fault{
+		Number: len(p.Faults) + 1, Kind: Degradation, Target: OneOf(random, All, All, Leader, Follower),
+		Lasts: 5 * time.Second, Details: random.Uint64(),
+	})
 }
 
 // drawMix returns the kinds of one seed, each as often as its weight says. Most kinds are left out, so that the others

@@ -22,6 +22,7 @@ const (
 	Diverge     Kind = "diverge"
 	Stranger    Kind = "stranger"
 	Clone       Kind = "clone"
+	Degradation Kind = "degradation"
 )
 
 // The faults of links.
@@ -135,7 +136,7 @@ var choices = []choice{
 
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (k *Kind) UnmarshalText(text []byte) error {
-	var all []Kind
+	all := []Kind{Degradation}
 	for _, c := range choices {
 		all = append(all, c.kind)
 	}

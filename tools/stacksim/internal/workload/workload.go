@@ -155,6 +155,13 @@ func (l *Workload) Fill(total int, limit time.Duration) {
 	_ = l.perform(context.Background(), via, l.newRequest("filler", linearizability.Delete, key), time.Second)
 }
 
+// Write has a Go client write a value of some length, in one call.
+func (l *Workload) Write(ctx context.Context, valueBytes int, timeout time.Duration) error {
+	r := l.newRequest("steady", linearizability.Put, prefixes[1]+"steady")
+	r.pad(min(valueBytes, l.world.Plan.Load.ValueBytes))
+	return l.perform(ctx, l.hosts[0].viaClient, r, timeout)
+}
+
 // probeTimeout is the time for one attempt of a request that must succeed in the end.
 const probeTimeout = 10 * time.Second
 

@@ -45,7 +45,7 @@ func (p *Process) newConfig() *service.Config {
 		config.TLS, config.Server.TLS, config.Operators = m.tls.Clone(), m.tls.Clone(), []string{OperatorName}
 	}
 	if cluster.Machine != plan.Store {
-		p.custom = &customMachine{store: kv.New(1), applied: p.applied}
+		p.custom = &customMachine{store: kv.New(1), applied: p.applied, host: m}
 		config.Machine = p.custom
 	}
 	if cluster.Machine == plan.Streaming {

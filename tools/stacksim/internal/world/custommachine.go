@@ -3,6 +3,8 @@ package world
 import (
 	"bytes"
 	"io"
+	"math/rand/v2"
+	"time"
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -17,6 +19,18 @@ type customMachine struct {
 	store    *kv.Store
 	applied  func(history.Change)
 	diverged bool
+	host     *Machine
+	called   bool
+}
+
+// work takes a share of the machine's delay, during which no other call may begin.
+func (m *customMachine) work(percent time.Duration) {
+	if m.called {
+		m.host.world.Fail(result.NoPanic, "two goroutines call the state machine of %s at once", m.host.Name)
+	}
+	m.called = true
+	time.Sleep(m.host.MachineDelay * percent / 100)
+	m.called = false
 }
 
 // applied records what a process's custom machine has done.
@@ -37,6 +51,7 @@ func (p *Process) Query(question []byte) []byte { return bytes.Clone(p.custom.Qu
 
 // Apply implements [statemachine.Machine].
 func (m *customMachine) Apply(index raft.Index, command []byte) []byte {
+	m.work(1)
 	response := m.store.Apply(index, command)
 	if outcome, revision := kv.ParseResponse(response); outcome == kv.Done {
 		e := Must(m.store.Events(nil, revision-1, 1))[0]
@@ -46,16 +61,27 @@ func (m *customMachine) Apply(index raft.Index, command []byte) []byte {
 }
 
 // Query implements [statemachine.Machine].
-func (m *customMachine) Query(question []byte) []byte { return m.store.Query(question) }
+func (m *customMachine) Query(question []byte) []byte {
+	if m.work(1); m.host.MachineDelay > 0 && rand.N(40) == 0 {
+		m.work(100)
+	}
+	return m.store.Query(question)
+}
 
 // SnapshotBytes implements [statemachine.Machine].
 func (m *customMachine) SnapshotBytes() int { return m.store.SnapshotBytes() }
 
 // Save implements [statemachine.Machine].
-func (m *customMachine) Save(into []byte) int { return m.store.Save(into) }
+func (m *customMachine) Save(into []byte) int {
+	m.work(100)
+	return m.store.Save(into)
+}
 
 // Load implements [statemachine.Machine].
-func (m *customMachine) Load(from []byte) statemachine.Damage { return m.store.Load(from) }
+func (m *customMachine) Load(from []byte) statemachine.Damage {
+	m.work(100)
+	return m.store.Load(from)
+}
 
 // A streamingMachine also has the optional methods.
 type streamingMachine struct{ *customMachine }
@@ -65,6 +91,7 @@ func (m *streamingMachine) Freeze() statemachine.State { return m.store.Freeze()
 
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *streamingMachine) LoadFrom(from io.Reader) statemachine.Damage {
+	m.work(100)
 	return m.store.LoadStream(from)
 }
 

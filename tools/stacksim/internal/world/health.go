@@ -66,7 +66,7 @@ func (w *World) AwaitHealth() {
 			if cluster = cmp.Or(cluster, own); own != 0 && own != cluster {
 				w.Fail(result.OneCluster, "%s belongs to cluster %016x, and others to %016x", m.Name, own, cluster)
 			}
-			problems = append(problems, m.checkMembers(&now.Status))
+			problems = append(problems, m.CheckMembers(&now.Status))
 		}
 		if err := cmp.Or(problems...); err != nil {
 			return err
@@ -81,7 +81,8 @@ func (w *World) AwaitHealth() {
 	})
 }
 
-func (m *Machine) checkMembers(now *server.Status) error {
+// CheckMembers returns an error unless a status shows the machine as a voter among all members, with a leader.
+func (m *Machine) CheckMembers(now *server.Status) error {
 	isSelf := func(one server.MemberStatus) bool { return one.Voter && one.Member == now.Identity.Self }
 	switch {
 	case now.Leader.ID == 0:

@@ -30,6 +30,11 @@ type Machine struct {
 	Process *Process
 	// DiskDelay is the longest time that is added to each operation of the disk.
 	DiskDelay time.Duration
+	// SyncDelay is added to each sync.
+	SyncDelay time.Duration
+	// MachineDelay is how long a custom machine takes to save or load its state, and for some queries. Other calls take
+	// a hundredth of that.
+	MachineDelay time.Duration
 	// BadData says that the server's data is wrong, so that it may end. Refusals are the errors with which it has.
 	BadData  bool
 	Refusals []error
@@ -69,7 +74,7 @@ func (m *Machine) delayOf(o memfs.Operation) time.Duration {
 		m.diskWrite = nil
 	}
 	if o.Kind == memfs.Sync {
-		return latency(m.world.Plan.Timing.Sync) + rand.N(1+m.DiskDelay)
+		return latency(m.world.Plan.Timing.Sync) + rand.N(1+m.DiskDelay) + m.SyncDelay
 	}
 	return latency(20*time.Microsecond) + rand.N(1+m.DiskDelay/10)
 }

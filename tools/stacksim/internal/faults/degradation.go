@@ -1,0 +1,150 @@
+package faults
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// A slowness lies within the bounds of docs/limits.md.
+type slowness struct{ Sync, RoundTrip, ByteTime, Machine time.Duration }
+
+func (f *fault) drawSlowness() slowness {
+	upTo := func(most time.Duration) time.Duration { return plan.OneOf(f.random, 0, f.upTo(most), most) }
+	return slowness{
+		Sync: upTo(2 * time.Second), RoundTrip: upTo(300 * time.Millisecond), ByteTime: upTo(4 * time.Microsecond),
+		Machine: upTo(2 * time.Second),
+	}
+}
+
+// writeTime is how long a write may take. It may need a session, and wait for other writes and for a long value.
+func (s slowness) writeTime() time.Duration {
+	return 2*time.Second + 8*(s.Sync+s.RoundTrip) + 4*s.Machine + 1_000_000*s.ByteTime
+}
+
+// degrade makes servers slow, and perhaps kills one. Unlike other faults, it demands progress while it lasts.
+func (f *fault) degrade() {
+	f.clients.AwaitService()
+	s := f.drawSlowness()
+	defer f.slowDown(s)()
+	defer f.writeSteadily(s)()
+	if f.Plan.Cluster.Servers < 3 || f.oneIn(3) {
+		f.expectSteadyService(s)
+		return
+	}
+	dead := plan.OneOf(f.random, f.Members()...)
+	restart := dead.Kill()
+	f.expectSteadyService(s)
+	if f.oneIn(2) {
+		f.snapshot()
+	}
+	f.Disturb(3 * s.writeTime())
+	if f.oneIn(2) {
+		dead.Wipe()
+		restart()
+		f.rejoin(dead)
+	} else {
+		restart()
+	}
+	f.expectCaughtUpVoter(dead)
+}
+
+func (f *fault) slowDown(s slowness) (repair func()) {
+	f.Logf("fault", "SLOW %+v", s)
+	var links []direction
+	for _, m := range f.servers {
+		m.SyncDelay, m.MachineDelay = s.Sync, s.Machine
+		for _, other := range without(f.Members(), m) {
+			links = append(links, direction{m.Host, other.Host})
+		}
+	}
+	if f.Target != plan.All {
+		links = bothWays(links)
+	}
+	repairLinks := f.impair(links, memnet.Impairment{Delay: s.RoundTrip / 2, ByteTime: s.ByteTime})
+	return func() {
+		repairLinks()
+		for _, m := range f.servers {
+			m.SyncDelay, m.MachineDelay = 0, 0
+		}
+	}
+}
+
+// writeSteadily writes so often that a slow server never has all entries.
+func (f *fault) writeSteadily(s slowness) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var writer sync.WaitGroup
+	writer.Go(func() {
+		for seeded.Sleep(ctx, max(50*time.Millisecond, (s.Sync+s.RoundTrip)/3)) {
+			_ = f.clients.Write(ctx, 0, s.writeTime()) // the history has the error
+		}
+	})
+	return func() {
+		cancel()
+		writer.Wait()
+	}
+}
+
+// expectSteadyService waits for a leader that stays, and then demands that every write succeeds in its term.
+func (f *fault) expectSteadyService(s slowness) {
+	const long = 1 << 20
+	write := func(bytes int) error { return f.clients.Write(context.Background(), bytes, s.writeTime()) }
+	for range 2 { // The first leader may be a slow one, which yields.
+		f.Await(result.SlowServes, "a write", func() error { return write(0) })
+		time.Sleep(time.Second + s.Sync)
+	}
+	before := f.highestTerm()
+	for _, bytes := range []int{0, long, 0, 0} {
+		if err := write(bytes); err != nil {
+			f.Fail(result.SlowServes, "a write has failed, with slowness %+v: %v", s, err)
+		}
+		time.Sleep(f.Lasts / 4)
+	}
+	if now := f.highestTerm(); now != before {
+		f.Fail(result.SlowStable, "the term has risen from %d to %d, with slowness %+v", before, now, s)
+	}
+}
+
+func (f *fault) highestTerm() (term raft.Term) {
+	f.Await(result.SlowServes, "a server that tells its term", func() (err error) {
+		for _, m := range f.Members() {
+			if now, failure := m.Metrics(); failure == nil {
+				term = max(term, now.Term)
+			} else if m.Process != nil {
+				err = failure
+			}
+		}
+		return err
+	})
+	return term
+}
+
+// expectCaughtUpVoter waits until a server is a voter, and has applied what was committed when it became one.
+func (f *fault) expectCaughtUpVoter(m *world.Machine) {
+	var goal raft.Index
+	f.Await(result.SlowCatchesUp, m.Name+" to catch up", func() error {
+		own, err := m.Metrics()
+		if err == nil {
+			err = m.CheckMembers(&own.Status)
+		}
+		if err != nil {
+			return err
+		}
+		if leader := f.Leader(); goal == 0 && leader != nil {
+			now, _ := leader.Status() // without one, the next attempt asks again
+			goal = raft.Index(now.GetCommit())
+		}
+		if goal == 0 || own.Applied < goal {
+			return fmt.Errorf("it has applied %d of %d entries", own.Applied, goal)
+		}
+		return nil
+	})
+}
