@@ -47,6 +47,8 @@ func run(args []string, out io.Writer) error {
 			return runCore(args[1:], out)
 		case "cluster":
 			return runCluster(args[1:], out)
+		case "degraded":
+			return runDegraded(args[1:], out)
 		case "memory":
 			return runMemory(args[1:], out)
 		case "tail":
@@ -55,7 +57,7 @@ func run(args []string, out io.Writer) error {
 			return servers.Node(args[1:])
 		}
 	}
-	return errors.New(strings.Join([]string{usage, clusterUsage, memoryUsage, tailUsage}, "\n"))
+	return errors.New(strings.Join([]string{usage, clusterUsage, degradedUsage, memoryUsage, tailUsage}, "\n"))
 }
 
 // runCore compares cores in this process.

@@ -35,9 +35,10 @@ func Node(args []string) error {
 		return err
 	}
 	s := &nodeConfig{
-		number: number, directory: args[2], election: election, answer: countCollections,
+		number: number, directory: args[2], election: election,
 		peers: strings.Split(args[3], ","), clients: strings.Split(args[4], ","), admins: strings.Split(args[5], ","),
 	}
+	s.answer = s.answerAny
 	stopProfile, err := profile(args[7])
 	if err != nil {
 		return err
@@ -79,6 +80,7 @@ func profile(name string) (stop func(), err error) {
 // A cluster is the nodes of one system.
 type cluster struct {
 	system
+	peers     []string
 	clients   []string
 	admins    []string
 	processes []*process
@@ -88,6 +90,7 @@ type cluster struct {
 type clusterConfig struct {
 	folder   string // for folders of their own
 	nodes    int
+	proxied  bool                        // the caller runs shapedLinks
 	election time.Duration               // the election timeout; 0: the default of each system
 	profile  func(process string) string // the file for a profile of its processor, or empty
 }
@@ -112,7 +115,7 @@ func start(s *system, at *clusterConfig) (*cluster, error) {
 			return nil, err
 		}
 	}
-	c := &cluster{system: *s, clients: clients, admins: admins}
+	c := &cluster{system: *s, peers: peers, clients: clients, admins: admins}
 	name := strings.NewReplacer("/", "-", ", ", "-").Replace(s.name)
 	for number := 1; number <= at.nodes; number++ {
 		directory, profile := filepath.Join(at.folder, fmt.Sprint(name, "-", number)), ""
@@ -123,6 +126,9 @@ func start(s *system, at *clusterConfig) (*cluster, error) {
 			"node", s.name, fmt.Sprint(number), directory,
 			strings.Join(peers, ","), strings.Join(clients, ","), strings.Join(admins, ","), at.election.String(), profile,
 		}}
+		if at.proxied {
+			p.variables = []string{proxiedVariable + "=1"}
+		}
 		err := os.MkdirAll(directory, 0o750)
 		if err == nil {
 			err = p.start()

@@ -62,11 +62,18 @@ func startDriftless(s *nodeConfig, traces trace.TracerProvider) (*service.Servic
 	if err != nil {
 		return nil, err
 	}
+	s.role = func() (bool, uint64) {
+		status, _ := node.Server().Status(context.Background()) // a server that has ended has no role
+		return status.Role == raft.Leader, uint64(status.Term)
+	}
 	return node, createDriftless(s, node.Server())
 }
 
 func configOfDriftless(s *nodeConfig) *server.Config {
-	c := &server.Config{Directory: s.directory, Address: s.peer(), Peers: map[raft.ID]string{}, JournalBytes: s.journal}
+	c := &server.Config{
+		Directory: s.directory, Address: s.listener(), Advertise: s.peer(), Peers: map[raft.ID]string{},
+		JournalBytes: s.journal,
+	}
 	for i, address := range s.peers {
 		c.Peers[raft.ID(i+1)] = address
 	}

@@ -34,7 +34,7 @@ func serveEtcd(s *nodeConfig) (func() error, error) {
 	}
 	config.QuotaBackendBytes = 8 << 30
 	peer, client := url.URL{Scheme: "http", Host: s.peer()}, url.URL{Scheme: "http", Host: s.client()}
-	config.ListenPeerUrls, config.AdvertisePeerUrls = []url.URL{peer}, []url.URL{peer}
+	config.ListenPeerUrls, config.AdvertisePeerUrls = []url.URL{{Scheme: "http", Host: s.listener()}}, []url.URL{peer}
 	config.ListenClientUrls, config.AdvertiseClientUrls = []url.URL{client}, []url.URL{client}
 	var members []string
 	for i, address := range s.peers {
@@ -45,6 +45,7 @@ func serveEtcd(s *nodeConfig) (func() error, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.role = func() (bool, uint64) { return node.Server.Leader() == node.Server.MemberID(), node.Server.Term() }
 	select {
 	case <-node.Server.ReadyNotify():
 	case err := <-node.Err():

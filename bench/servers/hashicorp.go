@@ -27,7 +27,7 @@ func serveHashicorp(s *nodeConfig) (func() error, error) {
 	logger := hclog.New(&hclog.LoggerOptions{Level: hclog.Error})
 	config := raft.DefaultConfig()
 	config.LocalID, config.Logger = raft.ServerID(s.peer()), logger
-	config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = electionTimeout, electionTimeout, electionTimeout
+	config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = s.election, s.election, s.election
 	config.MaxAppendEntries, config.BatchApplyCh = entriesMost, true
 	log, err := wal.Open(s.directory, wal.WithLogger(logger))
 	if err != nil {
@@ -41,7 +41,7 @@ func serveHashicorp(s *nodeConfig) (func() error, error) {
 	if err != nil {
 		return nil, err
 	}
-	transport, err := raft.NewTCPTransportWithLogger(s.peer(), address, len(s.peers), timeout, logger)
+	transport, err := raft.NewTCPTransportWithLogger(s.listener(), address, len(s.peers), timeout, logger)
 	if err != nil {
 		return nil, err
 	}
@@ -57,6 +57,7 @@ func serveHashicorp(s *nodeConfig) (func() error, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.role = func() (bool, uint64) { return node.State() == raft.Leader, node.CurrentTerm() }
 	stop, err := serveAdapter(s.client(), hashicorpNode{node}, machine)
 	if err != nil {
 		return nil, err

@@ -18,6 +18,7 @@ import (
 type process struct {
 	program   string
 	arguments []string
+	variables []string
 	command   *exec.Cmd
 	id        atomic.Int64   // read during restarts, too
 	questions io.WriteCloser // the process ends when this is closed, or we are gone
@@ -26,7 +27,7 @@ type process struct {
 
 func (p *process) start() error {
 	p.command = exec.Command(p.program, p.arguments...)
-	p.command.Stderr = os.Stderr
+	p.command.Stderr, p.command.Env = os.Stderr, append(os.Environ(), p.variables...)
 	answers, err := p.command.StdoutPipe()
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package servers
 import (
 	"context"
 	"fmt"
+	"os"
 	"time"
 )
 
@@ -66,6 +67,16 @@ type nodeConfig struct {
 
 	// answer answers a line that the process is asked.
 	answer func(question string) (string, error)
+	// role is set by the systems that run degraded.
+	role func() (leads bool, term uint64)
+}
+
+// listener returns the address at which the node listens for peers.
+func (s *nodeConfig) listener() string {
+	if os.Getenv(proxiedVariable) != "" {
+		return behindProxy(s.peer())
+	}
+	return s.peer()
 }
 
 func (s *nodeConfig) peer() string   { return s.peers[s.number-1] }
