@@ -31,7 +31,7 @@ func (a *Admin) alive(w http.ResponseWriter, r *http.Request) {
 func (a *Admin) ready(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), readyTimeout)
 	defer cancel()
-	if err := a.config.Server.ReadWithin(ctx, staleness, func() {}); err != nil {
+	if err := a.config.Server.ReadWithin(ctx, staleness, nil); err != nil {
 		respond(w, http.StatusServiceUnavailable, "this server has no leader, or lags behind it: "+err.Error()+"\n")
 		return
 	}

@@ -6,11 +6,13 @@ import (
 	"crypto/x509"
 	"fmt"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -63,9 +65,14 @@ var metrics = []metric{
 		e(float64(voters), "voter")
 		e(float64(learners), "learner")
 	}},
-	{name: "driftless_spare_voters", help: "At the leader: how many more voters may fail.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_spare_voters", help: "At the leader: how many more voters may fail. One that acknowledges no writes has failed.", read: func(r *scrape, e emitFunc) {
 		if r.Role == raft.Leader {
 			e(float64(r.SpareVoters))
+		}
+	}},
+	{name: "driftless_impaired", label: "kind", help: "Whether something is slow or stuck here: see the runbooks.", read: func(r *scrape, e emitFunc) {
+		for _, kind := range protocol.Impairments {
+			e(oneIf(slices.ContainsFunc(r.Impairments, func(one server.Impairment) bool { return one.Kind == kind })), kind)
 		}
 	}},
 	{name: "driftless_elections_total", label: "cause", counter: true, help: "Campaigns that sent vote requests, not pre-votes: timeout or transfer.", read: func(r *scrape, e emitFunc) {

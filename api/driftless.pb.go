@@ -201,8 +201,11 @@ type Question struct {
 	//	*Question_OpenSession
 	//	*Question_Apply
 	//	*Question_Query
-	Request       isQuestion_Request `protobuf_oneof:"request"`
-	Traceparent   string             `protobuf:"bytes,8,opt,name=traceparent,proto3" json:"traceparent,omitempty"` // W3C trace context, as in the metadata of a unary call
+	Request     isQuestion_Request `protobuf_oneof:"request"`
+	Traceparent string             `protobuf:"bytes,8,opt,name=traceparent,proto3" json:"traceparent,omitempty"` // W3C trace context, as in the metadata of a unary call
+	// How long the client will wait, in milliseconds; 0 stands for 3 seconds. An overloaded server
+	// refuses a write with BUSY if it would take longer.
+	TimeoutMs     uint32 `protobuf:"varint,11,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -328,6 +331,13 @@ func (x *Question) GetTraceparent() string {
 		return x.Traceparent
 	}
 	return ""
+}
+
+func (x *Question) GetTimeoutMs() uint32 {
+	if x != nil {
+		return x.TimeoutMs
+	}
+	return 0
 }
 
 type isQuestion_Request interface {
@@ -1838,6 +1848,7 @@ type Member struct {
 	Version       string                 `protobuf:"bytes,8,opt,name=version,proto3" json:"version,omitempty"`                                   // of its program, as far as the asked server knows
 	Differs       uint64                 `protobuf:"varint,9,opt,name=differs,proto3" json:"differs,omitempty"`                                  // the log index at which its data was found to differ from the asked server's, or that one's from a peer's until a majority confirms it; 0: it is the same, or not known
 	Heard         *bool                  `protobuf:"varint,10,opt,name=heard,proto3,oneof" json:"heard,omitempty"`                               // by the asked server, within two election timeouts; set only by a leader, and not by 0.6.0
+	Stalled       bool                   `protobuf:"varint,11,opt,name=stalled,proto3" json:"stalled,omitempty"`                                 // it is heard, but acknowledges no writes; a server knows that of itself, and a leader of all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1942,6 +1953,74 @@ func (x *Member) GetHeard() bool {
 	return false
 }
 
+func (x *Member) GetStalled() bool {
+	if x != nil {
+		return x.Stalled
+	}
+	return false
+}
+
+// An Impairment slows a server down, or keeps it from acknowledging writes: docs/runbooks.md.
+type Impairment struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`                       // hung-disk, full-disk, slow-disk, slow-link, narrow-link, slow-machine, overload
+	Peer          uint32                 `protobuf:"varint,2,opt,name=peer,proto3" json:"peer,omitempty"`                      // the other end of a link
+	TakesMs       uint64                 `protobuf:"varint,3,opt,name=takes_ms,json=takesMs,proto3" json:"takes_ms,omitempty"` // a sync, a round trip, or a turn of the state machine
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Impairment) Reset() {
+	*x = Impairment{}
+	mi := &file_driftless_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Impairment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Impairment) ProtoMessage() {}
+
+func (x *Impairment) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Impairment.ProtoReflect.Descriptor instead.
+func (*Impairment) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *Impairment) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Impairment) GetPeer() uint32 {
+	if x != nil {
+		return x.Peer
+	}
+	return 0
+}
+
+func (x *Impairment) GetTakesMs() uint64 {
+	if x != nil {
+		return x.TakesMs
+	}
+	return 0
+}
+
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1950,7 +2029,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_driftless_proto_msgTypes[26]
+	mi := &file_driftless_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1962,7 +2041,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[26]
+	mi := &file_driftless_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1975,7 +2054,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{26}
+	return file_driftless_proto_rawDescGZIP(), []int{27}
 }
 
 type StatusResponse struct {
@@ -2008,16 +2087,17 @@ type StatusResponse struct {
 	Warnings      []string               `protobuf:"bytes,26,rep,name=warnings,proto3" json:"warnings,omitempty"`                                 // sentences for operators, such as that a certificate ends soon
 	// If the asked server belongs to no cluster: the client addresses of the servers that have dialled it
 	// in the last 8 seconds, and so take it for a member of theirs.
-	DialledBy     []string `protobuf:"bytes,27,rep,name=dialled_by,json=dialledBy,proto3" json:"dialled_by,omitempty"`
-	JustStarted   bool     `protobuf:"varint,28,opt,name=just_started,json=justStarted,proto3" json:"just_started,omitempty"` // it belongs to none, and has listened too briefly for a leader to have dialled it: dialled_by may be incomplete
-	Process       uint64   `protobuf:"varint,29,opt,name=process,proto3" json:"process,omitempty"`                            // a random number that the asked server draws at each start; 0 in 0.6.0
+	DialledBy     []string      `protobuf:"bytes,27,rep,name=dialled_by,json=dialledBy,proto3" json:"dialled_by,omitempty"`
+	JustStarted   bool          `protobuf:"varint,28,opt,name=just_started,json=justStarted,proto3" json:"just_started,omitempty"` // it belongs to none, and has listened too briefly for a leader to have dialled it: dialled_by may be incomplete
+	Process       uint64        `protobuf:"varint,29,opt,name=process,proto3" json:"process,omitempty"`                            // a random number that the asked server draws at each start; 0 in 0.6.0
+	Impairments   []*Impairment `protobuf:"bytes,30,rep,name=impairments,proto3" json:"impairments,omitempty"`                     // of the asked server
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_driftless_proto_msgTypes[27]
+	mi := &file_driftless_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2029,7 +2109,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[27]
+	mi := &file_driftless_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2042,7 +2122,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{27}
+	return file_driftless_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StatusResponse) GetCluster() uint64 {
@@ -2248,6 +2328,13 @@ func (x *StatusResponse) GetProcess() uint64 {
 	return 0
 }
 
+func (x *StatusResponse) GetImpairments() []*Impairment {
+	if x != nil {
+		return x.Impairments
+	}
+	return nil
+}
+
 type BootstrapRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Cluster uint64                 `protobuf:"varint,1,opt,name=cluster,proto3" json:"cluster,omitempty"` // a random number
@@ -2265,7 +2352,7 @@ type BootstrapRequest struct {
 
 func (x *BootstrapRequest) Reset() {
 	*x = BootstrapRequest{}
-	mi := &file_driftless_proto_msgTypes[28]
+	mi := &file_driftless_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2277,7 +2364,7 @@ func (x *BootstrapRequest) String() string {
 func (*BootstrapRequest) ProtoMessage() {}
 
 func (x *BootstrapRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[28]
+	mi := &file_driftless_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2290,7 +2377,7 @@ func (x *BootstrapRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootstrapRequest.ProtoReflect.Descriptor instead.
 func (*BootstrapRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{28}
+	return file_driftless_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *BootstrapRequest) GetCluster() uint64 {
@@ -2338,7 +2425,7 @@ type BackupSummary struct {
 
 func (x *BackupSummary) Reset() {
 	*x = BackupSummary{}
-	mi := &file_driftless_proto_msgTypes[29]
+	mi := &file_driftless_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2350,7 +2437,7 @@ func (x *BackupSummary) String() string {
 func (*BackupSummary) ProtoMessage() {}
 
 func (x *BackupSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[29]
+	mi := &file_driftless_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2363,7 +2450,7 @@ func (x *BackupSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupSummary.ProtoReflect.Descriptor instead.
 func (*BackupSummary) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{29}
+	return file_driftless_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *BackupSummary) GetItems() uint64 {
@@ -2388,7 +2475,7 @@ type BootstrapResponse struct {
 
 func (x *BootstrapResponse) Reset() {
 	*x = BootstrapResponse{}
-	mi := &file_driftless_proto_msgTypes[30]
+	mi := &file_driftless_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2400,7 +2487,7 @@ func (x *BootstrapResponse) String() string {
 func (*BootstrapResponse) ProtoMessage() {}
 
 func (x *BootstrapResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[30]
+	mi := &file_driftless_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2413,7 +2500,7 @@ func (x *BootstrapResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootstrapResponse.ProtoReflect.Descriptor instead.
 func (*BootstrapResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{30}
+	return file_driftless_proto_rawDescGZIP(), []int{31}
 }
 
 type JoinRequest struct {
@@ -2428,7 +2515,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_driftless_proto_msgTypes[31]
+	mi := &file_driftless_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2440,7 +2527,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[31]
+	mi := &file_driftless_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2453,7 +2540,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{31}
+	return file_driftless_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *JoinRequest) GetThrough() string {
@@ -2494,7 +2581,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_driftless_proto_msgTypes[32]
+	mi := &file_driftless_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2506,7 +2593,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[32]
+	mi := &file_driftless_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2519,7 +2606,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{32}
+	return file_driftless_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *JoinResponse) GetCluster() uint64 {
@@ -2549,7 +2636,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_driftless_proto_msgTypes[33]
+	mi := &file_driftless_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2561,7 +2648,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[33]
+	mi := &file_driftless_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2574,7 +2661,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{33}
+	return file_driftless_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AddRequest) GetId() uint32 {
@@ -2622,7 +2709,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_driftless_proto_msgTypes[34]
+	mi := &file_driftless_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2634,7 +2721,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[34]
+	mi := &file_driftless_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2647,7 +2734,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{34}
+	return file_driftless_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AddResponse) GetCluster() uint64 {
@@ -2673,7 +2760,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_driftless_proto_msgTypes[35]
+	mi := &file_driftless_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2685,7 +2772,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[35]
+	mi := &file_driftless_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2698,7 +2785,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{35}
+	return file_driftless_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *PromoteRequest) GetId() uint32 {
@@ -2716,7 +2803,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_driftless_proto_msgTypes[36]
+	mi := &file_driftless_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2728,7 +2815,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[36]
+	mi := &file_driftless_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2741,7 +2828,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{36}
+	return file_driftless_proto_rawDescGZIP(), []int{37}
 }
 
 type RemoveRequest struct {
@@ -2754,7 +2841,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_driftless_proto_msgTypes[37]
+	mi := &file_driftless_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2766,7 +2853,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[37]
+	mi := &file_driftless_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2779,7 +2866,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{37}
+	return file_driftless_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RemoveRequest) GetId() uint32 {
@@ -2804,7 +2891,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_driftless_proto_msgTypes[38]
+	mi := &file_driftless_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2816,7 +2903,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[38]
+	mi := &file_driftless_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2829,7 +2916,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{38}
+	return file_driftless_proto_rawDescGZIP(), []int{39}
 }
 
 type TransferRequest struct {
@@ -2841,7 +2928,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_driftless_proto_msgTypes[39]
+	mi := &file_driftless_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2853,7 +2940,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[39]
+	mi := &file_driftless_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2866,7 +2953,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{39}
+	return file_driftless_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *TransferRequest) GetTo() uint32 {
@@ -2885,7 +2972,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_driftless_proto_msgTypes[40]
+	mi := &file_driftless_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2897,7 +2984,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[40]
+	mi := &file_driftless_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2910,7 +2997,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{40}
+	return file_driftless_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *TransferResponse) GetLeader() uint32 {
@@ -2928,7 +3015,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driftless_proto_msgTypes[41]
+	mi := &file_driftless_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2940,7 +3027,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[41]
+	mi := &file_driftless_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2953,7 +3040,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{41}
+	return file_driftless_proto_rawDescGZIP(), []int{42}
 }
 
 type SnapshotResponse struct {
@@ -2965,7 +3052,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driftless_proto_msgTypes[42]
+	mi := &file_driftless_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2977,7 +3064,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[42]
+	mi := &file_driftless_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2990,7 +3077,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{42}
+	return file_driftless_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SnapshotResponse) GetIndex() uint64 {
@@ -3008,7 +3095,7 @@ type FinalizeUpgradeRequest struct {
 
 func (x *FinalizeUpgradeRequest) Reset() {
 	*x = FinalizeUpgradeRequest{}
-	mi := &file_driftless_proto_msgTypes[43]
+	mi := &file_driftless_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3020,7 +3107,7 @@ func (x *FinalizeUpgradeRequest) String() string {
 func (*FinalizeUpgradeRequest) ProtoMessage() {}
 
 func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[43]
+	mi := &file_driftless_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3033,7 +3120,7 @@ func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{43}
+	return file_driftless_proto_rawDescGZIP(), []int{44}
 }
 
 type FinalizeUpgradeResponse struct {
@@ -3045,7 +3132,7 @@ type FinalizeUpgradeResponse struct {
 
 func (x *FinalizeUpgradeResponse) Reset() {
 	*x = FinalizeUpgradeResponse{}
-	mi := &file_driftless_proto_msgTypes[44]
+	mi := &file_driftless_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3057,7 +3144,7 @@ func (x *FinalizeUpgradeResponse) String() string {
 func (*FinalizeUpgradeResponse) ProtoMessage() {}
 
 func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[44]
+	mi := &file_driftless_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3070,7 +3157,7 @@ func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{44}
+	return file_driftless_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *FinalizeUpgradeResponse) GetRelease() uint32 {
@@ -3089,7 +3176,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_driftless_proto_msgTypes[45]
+	mi := &file_driftless_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3101,7 +3188,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[45]
+	mi := &file_driftless_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3114,7 +3201,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{45}
+	return file_driftless_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *BackupRequest) GetStale() bool {
@@ -3135,7 +3222,7 @@ type BackupResponse struct {
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_driftless_proto_msgTypes[46]
+	mi := &file_driftless_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3147,7 +3234,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[46]
+	mi := &file_driftless_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3160,7 +3247,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{46}
+	return file_driftless_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *BackupResponse) GetPiece() []byte {
@@ -3196,7 +3283,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_driftless_proto_msgTypes[47]
+	mi := &file_driftless_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3208,7 +3295,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[47]
+	mi := &file_driftless_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3221,7 +3308,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{47}
+	return file_driftless_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RestoreRequest) GetPiece() []byte {
@@ -3248,7 +3335,7 @@ type RestoreResponse struct {
 
 func (x *RestoreResponse) Reset() {
 	*x = RestoreResponse{}
-	mi := &file_driftless_proto_msgTypes[48]
+	mi := &file_driftless_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3260,7 +3347,7 @@ func (x *RestoreResponse) String() string {
 func (*RestoreResponse) ProtoMessage() {}
 
 func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[48]
+	mi := &file_driftless_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3273,7 +3360,7 @@ func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreResponse.ProtoReflect.Descriptor instead.
 func (*RestoreResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{48}
+	return file_driftless_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RestoreResponse) GetRestored() uint64 {
@@ -3297,7 +3384,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\x0fdriftless.proto\x12\fdriftless.v1\"a\n" +
 	"\x0fPipelineRequest\x124\n" +
 	"\tquestions\x18\x01 \x03(\v2\x16.driftless.v1.QuestionR\tquestions\x12\x18\n" +
-	"\acluster\x18\x02 \x01(\x04R\acluster\"\x96\x04\n" +
+	"\acluster\x18\x02 \x01(\x04R\acluster\"\xb5\x04\n" +
 	"\bQuestion\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12,\n" +
 	"\x03put\x18\x02 \x01(\v2\x18.driftless.v1.PutRequestH\x00R\x03put\x125\n" +
@@ -3309,7 +3396,9 @@ const file_driftless_proto_rawDesc = "" +
 	"\x05apply\x18\t \x01(\v2\x1a.driftless.v1.ApplyRequestH\x00R\x05apply\x122\n" +
 	"\x05query\x18\n" +
 	" \x01(\v2\x1a.driftless.v1.QueryRequestH\x00R\x05query\x12 \n" +
-	"\vtraceparent\x18\b \x01(\tR\vtraceparentB\t\n" +
+	"\vtraceparent\x18\b \x01(\tR\vtraceparent\x12\x1d\n" +
+	"\n" +
+	"timeout_ms\x18\v \x01(\rR\ttimeoutMsB\t\n" +
 	"\arequest\"\\\n" +
 	"\x10PipelineResponse\x12.\n" +
 	"\aanswers\x18\x01 \x03(\v2\x14.driftless.v1.AnswerR\aanswers\x12\x18\n" +
@@ -3403,7 +3492,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\tfreshness\x18\x02 \x01(\x0e2\x17.driftless.v1.FreshnessR\tfreshness\x12(\n" +
 	"\x10staleness_max_ms\x18\x03 \x01(\rR\x0estalenessMaxMs\"'\n" +
 	"\rQueryResponse\x12\x16\n" +
-	"\x06answer\x18\x01 \x01(\fR\x06answer\"\xf7\x02\n" +
+	"\x06answer\x18\x01 \x01(\fR\x06answer\"\x91\x03\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\rR\vincarnation\x12\x18\n" +
@@ -3415,14 +3504,20 @@ const file_driftless_proto_rawDesc = "" +
 	"\aversion\x18\b \x01(\tR\aversion\x12\x18\n" +
 	"\adiffers\x18\t \x01(\x04R\adiffers\x12\x19\n" +
 	"\x05heard\x18\n" +
-	" \x01(\bH\x00R\x05heard\x88\x01\x01\"5\n" +
+	" \x01(\bH\x00R\x05heard\x88\x01\x01\x12\x18\n" +
+	"\astalled\x18\v \x01(\bR\astalled\"5\n" +
 	"\x04Part\x12\b\n" +
 	"\x04NONE\x10\x00\x12\t\n" +
 	"\x05VOTER\x10\x01\x12\v\n" +
 	"\aLEARNER\x10\x02\x12\v\n" +
 	"\aLEAVING\x10\x03B\b\n" +
-	"\x06_heard\"\x0f\n" +
-	"\rStatusRequest\"\xa5\x06\n" +
+	"\x06_heard\"O\n" +
+	"\n" +
+	"Impairment\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04peer\x18\x02 \x01(\rR\x04peer\x12\x19\n" +
+	"\btakes_ms\x18\x03 \x01(\x04R\atakesMs\"\x0f\n" +
+	"\rStatusRequest\"\xe1\x06\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12 \n" +
@@ -3455,7 +3550,8 @@ const file_driftless_proto_rawDesc = "" +
 	"\n" +
 	"dialled_by\x18\x1b \x03(\tR\tdialledBy\x12!\n" +
 	"\fjust_started\x18\x1c \x01(\bR\vjustStarted\x12\x18\n" +
-	"\aprocess\x18\x1d \x01(\x04R\aprocess\"\xbd\x01\n" +
+	"\aprocess\x18\x1d \x01(\x04R\aprocess\x12:\n" +
+	"\vimpairments\x18\x1e \x03(\v2\x18.driftless.v1.ImpairmentR\vimpairments\"\xbd\x01\n" +
 	"\x10BootstrapRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12.\n" +
@@ -3555,7 +3651,7 @@ func file_driftless_proto_rawDescGZIP() []byte {
 }
 
 var file_driftless_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driftless_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_driftless_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_driftless_proto_goTypes = []any{
 	(Freshness)(0),                  // 0: driftless.v1.Freshness
 	(Member_Part)(0),                // 1: driftless.v1.Member.Part
@@ -3585,29 +3681,30 @@ var file_driftless_proto_goTypes = []any{
 	(*QueryRequest)(nil),            // 25: driftless.v1.QueryRequest
 	(*QueryResponse)(nil),           // 26: driftless.v1.QueryResponse
 	(*Member)(nil),                  // 27: driftless.v1.Member
-	(*StatusRequest)(nil),           // 28: driftless.v1.StatusRequest
-	(*StatusResponse)(nil),          // 29: driftless.v1.StatusResponse
-	(*BootstrapRequest)(nil),        // 30: driftless.v1.BootstrapRequest
-	(*BackupSummary)(nil),           // 31: driftless.v1.BackupSummary
-	(*BootstrapResponse)(nil),       // 32: driftless.v1.BootstrapResponse
-	(*JoinRequest)(nil),             // 33: driftless.v1.JoinRequest
-	(*JoinResponse)(nil),            // 34: driftless.v1.JoinResponse
-	(*AddRequest)(nil),              // 35: driftless.v1.AddRequest
-	(*AddResponse)(nil),             // 36: driftless.v1.AddResponse
-	(*PromoteRequest)(nil),          // 37: driftless.v1.PromoteRequest
-	(*PromoteResponse)(nil),         // 38: driftless.v1.PromoteResponse
-	(*RemoveRequest)(nil),           // 39: driftless.v1.RemoveRequest
-	(*RemoveResponse)(nil),          // 40: driftless.v1.RemoveResponse
-	(*TransferRequest)(nil),         // 41: driftless.v1.TransferRequest
-	(*TransferResponse)(nil),        // 42: driftless.v1.TransferResponse
-	(*SnapshotRequest)(nil),         // 43: driftless.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),        // 44: driftless.v1.SnapshotResponse
-	(*FinalizeUpgradeRequest)(nil),  // 45: driftless.v1.FinalizeUpgradeRequest
-	(*FinalizeUpgradeResponse)(nil), // 46: driftless.v1.FinalizeUpgradeResponse
-	(*BackupRequest)(nil),           // 47: driftless.v1.BackupRequest
-	(*BackupResponse)(nil),          // 48: driftless.v1.BackupResponse
-	(*RestoreRequest)(nil),          // 49: driftless.v1.RestoreRequest
-	(*RestoreResponse)(nil),         // 50: driftless.v1.RestoreResponse
+	(*Impairment)(nil),              // 28: driftless.v1.Impairment
+	(*StatusRequest)(nil),           // 29: driftless.v1.StatusRequest
+	(*StatusResponse)(nil),          // 30: driftless.v1.StatusResponse
+	(*BootstrapRequest)(nil),        // 31: driftless.v1.BootstrapRequest
+	(*BackupSummary)(nil),           // 32: driftless.v1.BackupSummary
+	(*BootstrapResponse)(nil),       // 33: driftless.v1.BootstrapResponse
+	(*JoinRequest)(nil),             // 34: driftless.v1.JoinRequest
+	(*JoinResponse)(nil),            // 35: driftless.v1.JoinResponse
+	(*AddRequest)(nil),              // 36: driftless.v1.AddRequest
+	(*AddResponse)(nil),             // 37: driftless.v1.AddResponse
+	(*PromoteRequest)(nil),          // 38: driftless.v1.PromoteRequest
+	(*PromoteResponse)(nil),         // 39: driftless.v1.PromoteResponse
+	(*RemoveRequest)(nil),           // 40: driftless.v1.RemoveRequest
+	(*RemoveResponse)(nil),          // 41: driftless.v1.RemoveResponse
+	(*TransferRequest)(nil),         // 42: driftless.v1.TransferRequest
+	(*TransferResponse)(nil),        // 43: driftless.v1.TransferResponse
+	(*SnapshotRequest)(nil),         // 44: driftless.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),        // 45: driftless.v1.SnapshotResponse
+	(*FinalizeUpgradeRequest)(nil),  // 46: driftless.v1.FinalizeUpgradeRequest
+	(*FinalizeUpgradeResponse)(nil), // 47: driftless.v1.FinalizeUpgradeResponse
+	(*BackupRequest)(nil),           // 48: driftless.v1.BackupRequest
+	(*BackupResponse)(nil),          // 49: driftless.v1.BackupResponse
+	(*RestoreRequest)(nil),          // 50: driftless.v1.RestoreRequest
+	(*RestoreResponse)(nil),         // 51: driftless.v1.RestoreResponse
 }
 var file_driftless_proto_depIdxs = []int32{
 	3,  // 0: driftless.v1.PipelineRequest.questions:type_name -> driftless.v1.Question
@@ -3641,57 +3738,58 @@ var file_driftless_proto_depIdxs = []int32{
 	0,  // 28: driftless.v1.QueryRequest.freshness:type_name -> driftless.v1.Freshness
 	1,  // 29: driftless.v1.Member.part:type_name -> driftless.v1.Member.Part
 	27, // 30: driftless.v1.StatusResponse.members:type_name -> driftless.v1.Member
-	27, // 31: driftless.v1.BootstrapRequest.members:type_name -> driftless.v1.Member
-	31, // 32: driftless.v1.BootstrapRequest.restore:type_name -> driftless.v1.BackupSummary
-	27, // 33: driftless.v1.AddResponse.members:type_name -> driftless.v1.Member
-	31, // 34: driftless.v1.RestoreRequest.restore:type_name -> driftless.v1.BackupSummary
-	10, // 35: driftless.v1.KeyValue.Put:input_type -> driftless.v1.PutRequest
-	12, // 36: driftless.v1.KeyValue.Delete:input_type -> driftless.v1.DeleteRequest
-	14, // 37: driftless.v1.KeyValue.CompareAndSwap:input_type -> driftless.v1.CompareAndSwapRequest
-	16, // 38: driftless.v1.KeyValue.Get:input_type -> driftless.v1.GetRequest
-	18, // 39: driftless.v1.KeyValue.Range:input_type -> driftless.v1.RangeRequest
-	20, // 40: driftless.v1.KeyValue.Watch:input_type -> driftless.v1.WatchRequest
-	7,  // 41: driftless.v1.KeyValue.OpenSession:input_type -> driftless.v1.OpenSessionRequest
-	2,  // 42: driftless.v1.KeyValue.Pipeline:input_type -> driftless.v1.PipelineRequest
-	23, // 43: driftless.v1.Machine.Apply:input_type -> driftless.v1.ApplyRequest
-	25, // 44: driftless.v1.Machine.Query:input_type -> driftless.v1.QueryRequest
-	28, // 45: driftless.v1.Cluster.Status:input_type -> driftless.v1.StatusRequest
-	30, // 46: driftless.v1.Cluster.Bootstrap:input_type -> driftless.v1.BootstrapRequest
-	33, // 47: driftless.v1.Cluster.Join:input_type -> driftless.v1.JoinRequest
-	35, // 48: driftless.v1.Cluster.Add:input_type -> driftless.v1.AddRequest
-	37, // 49: driftless.v1.Cluster.Promote:input_type -> driftless.v1.PromoteRequest
-	39, // 50: driftless.v1.Cluster.Remove:input_type -> driftless.v1.RemoveRequest
-	41, // 51: driftless.v1.Cluster.Transfer:input_type -> driftless.v1.TransferRequest
-	43, // 52: driftless.v1.Cluster.Snapshot:input_type -> driftless.v1.SnapshotRequest
-	45, // 53: driftless.v1.Cluster.FinalizeUpgrade:input_type -> driftless.v1.FinalizeUpgradeRequest
-	47, // 54: driftless.v1.Cluster.Backup:input_type -> driftless.v1.BackupRequest
-	49, // 55: driftless.v1.Cluster.Restore:input_type -> driftless.v1.RestoreRequest
-	11, // 56: driftless.v1.KeyValue.Put:output_type -> driftless.v1.PutResponse
-	13, // 57: driftless.v1.KeyValue.Delete:output_type -> driftless.v1.DeleteResponse
-	15, // 58: driftless.v1.KeyValue.CompareAndSwap:output_type -> driftless.v1.CompareAndSwapResponse
-	17, // 59: driftless.v1.KeyValue.Get:output_type -> driftless.v1.GetResponse
-	19, // 60: driftless.v1.KeyValue.Range:output_type -> driftless.v1.RangeResponse
-	21, // 61: driftless.v1.KeyValue.Watch:output_type -> driftless.v1.WatchResponse
-	8,  // 62: driftless.v1.KeyValue.OpenSession:output_type -> driftless.v1.OpenSessionResponse
-	4,  // 63: driftless.v1.KeyValue.Pipeline:output_type -> driftless.v1.PipelineResponse
-	24, // 64: driftless.v1.Machine.Apply:output_type -> driftless.v1.ApplyResponse
-	26, // 65: driftless.v1.Machine.Query:output_type -> driftless.v1.QueryResponse
-	29, // 66: driftless.v1.Cluster.Status:output_type -> driftless.v1.StatusResponse
-	32, // 67: driftless.v1.Cluster.Bootstrap:output_type -> driftless.v1.BootstrapResponse
-	34, // 68: driftless.v1.Cluster.Join:output_type -> driftless.v1.JoinResponse
-	36, // 69: driftless.v1.Cluster.Add:output_type -> driftless.v1.AddResponse
-	38, // 70: driftless.v1.Cluster.Promote:output_type -> driftless.v1.PromoteResponse
-	40, // 71: driftless.v1.Cluster.Remove:output_type -> driftless.v1.RemoveResponse
-	42, // 72: driftless.v1.Cluster.Transfer:output_type -> driftless.v1.TransferResponse
-	44, // 73: driftless.v1.Cluster.Snapshot:output_type -> driftless.v1.SnapshotResponse
-	46, // 74: driftless.v1.Cluster.FinalizeUpgrade:output_type -> driftless.v1.FinalizeUpgradeResponse
-	48, // 75: driftless.v1.Cluster.Backup:output_type -> driftless.v1.BackupResponse
-	50, // 76: driftless.v1.Cluster.Restore:output_type -> driftless.v1.RestoreResponse
-	56, // [56:77] is the sub-list for method output_type
-	35, // [35:56] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	28, // 31: driftless.v1.StatusResponse.impairments:type_name -> driftless.v1.Impairment
+	27, // 32: driftless.v1.BootstrapRequest.members:type_name -> driftless.v1.Member
+	32, // 33: driftless.v1.BootstrapRequest.restore:type_name -> driftless.v1.BackupSummary
+	27, // 34: driftless.v1.AddResponse.members:type_name -> driftless.v1.Member
+	32, // 35: driftless.v1.RestoreRequest.restore:type_name -> driftless.v1.BackupSummary
+	10, // 36: driftless.v1.KeyValue.Put:input_type -> driftless.v1.PutRequest
+	12, // 37: driftless.v1.KeyValue.Delete:input_type -> driftless.v1.DeleteRequest
+	14, // 38: driftless.v1.KeyValue.CompareAndSwap:input_type -> driftless.v1.CompareAndSwapRequest
+	16, // 39: driftless.v1.KeyValue.Get:input_type -> driftless.v1.GetRequest
+	18, // 40: driftless.v1.KeyValue.Range:input_type -> driftless.v1.RangeRequest
+	20, // 41: driftless.v1.KeyValue.Watch:input_type -> driftless.v1.WatchRequest
+	7,  // 42: driftless.v1.KeyValue.OpenSession:input_type -> driftless.v1.OpenSessionRequest
+	2,  // 43: driftless.v1.KeyValue.Pipeline:input_type -> driftless.v1.PipelineRequest
+	23, // 44: driftless.v1.Machine.Apply:input_type -> driftless.v1.ApplyRequest
+	25, // 45: driftless.v1.Machine.Query:input_type -> driftless.v1.QueryRequest
+	29, // 46: driftless.v1.Cluster.Status:input_type -> driftless.v1.StatusRequest
+	31, // 47: driftless.v1.Cluster.Bootstrap:input_type -> driftless.v1.BootstrapRequest
+	34, // 48: driftless.v1.Cluster.Join:input_type -> driftless.v1.JoinRequest
+	36, // 49: driftless.v1.Cluster.Add:input_type -> driftless.v1.AddRequest
+	38, // 50: driftless.v1.Cluster.Promote:input_type -> driftless.v1.PromoteRequest
+	40, // 51: driftless.v1.Cluster.Remove:input_type -> driftless.v1.RemoveRequest
+	42, // 52: driftless.v1.Cluster.Transfer:input_type -> driftless.v1.TransferRequest
+	44, // 53: driftless.v1.Cluster.Snapshot:input_type -> driftless.v1.SnapshotRequest
+	46, // 54: driftless.v1.Cluster.FinalizeUpgrade:input_type -> driftless.v1.FinalizeUpgradeRequest
+	48, // 55: driftless.v1.Cluster.Backup:input_type -> driftless.v1.BackupRequest
+	50, // 56: driftless.v1.Cluster.Restore:input_type -> driftless.v1.RestoreRequest
+	11, // 57: driftless.v1.KeyValue.Put:output_type -> driftless.v1.PutResponse
+	13, // 58: driftless.v1.KeyValue.Delete:output_type -> driftless.v1.DeleteResponse
+	15, // 59: driftless.v1.KeyValue.CompareAndSwap:output_type -> driftless.v1.CompareAndSwapResponse
+	17, // 60: driftless.v1.KeyValue.Get:output_type -> driftless.v1.GetResponse
+	19, // 61: driftless.v1.KeyValue.Range:output_type -> driftless.v1.RangeResponse
+	21, // 62: driftless.v1.KeyValue.Watch:output_type -> driftless.v1.WatchResponse
+	8,  // 63: driftless.v1.KeyValue.OpenSession:output_type -> driftless.v1.OpenSessionResponse
+	4,  // 64: driftless.v1.KeyValue.Pipeline:output_type -> driftless.v1.PipelineResponse
+	24, // 65: driftless.v1.Machine.Apply:output_type -> driftless.v1.ApplyResponse
+	26, // 66: driftless.v1.Machine.Query:output_type -> driftless.v1.QueryResponse
+	30, // 67: driftless.v1.Cluster.Status:output_type -> driftless.v1.StatusResponse
+	33, // 68: driftless.v1.Cluster.Bootstrap:output_type -> driftless.v1.BootstrapResponse
+	35, // 69: driftless.v1.Cluster.Join:output_type -> driftless.v1.JoinResponse
+	37, // 70: driftless.v1.Cluster.Add:output_type -> driftless.v1.AddResponse
+	39, // 71: driftless.v1.Cluster.Promote:output_type -> driftless.v1.PromoteResponse
+	41, // 72: driftless.v1.Cluster.Remove:output_type -> driftless.v1.RemoveResponse
+	43, // 73: driftless.v1.Cluster.Transfer:output_type -> driftless.v1.TransferResponse
+	45, // 74: driftless.v1.Cluster.Snapshot:output_type -> driftless.v1.SnapshotResponse
+	47, // 75: driftless.v1.Cluster.FinalizeUpgrade:output_type -> driftless.v1.FinalizeUpgradeResponse
+	49, // 76: driftless.v1.Cluster.Backup:output_type -> driftless.v1.BackupResponse
+	51, // 77: driftless.v1.Cluster.Restore:output_type -> driftless.v1.RestoreResponse
+	57, // [57:78] is the sub-list for method output_type
+	36, // [36:57] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_driftless_proto_init() }
@@ -3728,7 +3826,7 @@ func file_driftless_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driftless_proto_rawDesc), len(file_driftless_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   49,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -33,6 +33,7 @@ type pipeline struct {
 	waiting    map[uint64]*call // calls without an answer, by number
 	ticks      int              // since the pipeline was opened
 	lastAnswer int              // the tick of the last answer
+	ledAt      int              // the last tick at which the server is known to have led
 	broken     *Error           // why the pipeline has ended; nil: it has not
 
 	// encoding is held while a message is encoded. Until then the message refers to the callers' values.
@@ -55,7 +56,13 @@ const (
 	// requestTimeout is how long a server may take to answer. Then the client tries another one: this one may be
 	// cut off from the cluster.
 	requestTimeout = 3 * time.Second
-	// ticksPerTimeout is how often waiting calls are checked during that time. A timer for each call would cost
+	// slowRequestTimeout replaces it while the server confirms that it leads. To send a request again would only add to
+	// the load of a slow cluster.
+	slowRequestTimeout = time.Minute
+	tickInterval       = requestTimeout / ticksPerTimeout
+	// confirmAfterTicks is how often the server is asked for that while calls wait.
+	confirmAfterTicks = ticksPerTimeout / 3
+	// ticksPerTimeout is how often waiting calls are checked during requestTimeout. A timer for each call would cost
 	// more.
 	ticksPerTimeout = 30
 	// suspectAfterTicks is the number of ticks without any answer after which the client asks another server for the
@@ -73,7 +80,11 @@ func (s *server) roundTrip(ctx context.Context, traceparent string, question *ap
 
 // roundTripIn is roundTrip for a request in a session of a cluster.
 func (s *server) roundTripIn(ctx context.Context, cluster uint64, traceparent string, question *api.Question) (*api.Answer, error) {
-	question.Traceparent = traceparent
+	timeout := slowRequestTimeout
+	if deadline, has := ctx.Deadline(); has {
+		timeout = min(timeout, max(time.Until(deadline), time.Millisecond))
+	}
+	question.Traceparent, question.TimeoutMs = traceparent, uint32(timeout.Milliseconds())
 	p, c := s.enqueue(question, cluster)
 	select {
 	case <-c.done:
@@ -159,9 +170,8 @@ func (p *pipeline) cancel(c *call) bool {
 
 // monitor ends calls that time out, or whose server is no longer the leader, until the pipeline breaks. A pipeline
 // through another member ends as soon as the server itself can be reached, and after a timeout.
-func (p *pipeline) monitor(ctx context.Context, direct bool) {
-	const tick = requestTimeout / ticksPerTimeout
-	ticker := time.NewTicker(tick)
+func (p *pipeline) monitor(ctx context.Context, over route) {
+	ticker := time.NewTicker(tickInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -169,8 +179,11 @@ func (p *pipeline) monitor(ctx context.Context, direct bool) {
 			return
 		case <-ticker.C:
 		}
-		timedOut, suspect := p.tick()
-		if !direct {
+		timedOut, suspect, slow := p.tick()
+		if slow {
+			p.server.servers.tasks.Go(func() { p.confirmLeader(ctx, over) })
+		}
+		if over.via != over.to {
 			p.server.connection.Connect() // gRPC gives up a connection that is idle for half an hour
 			if timedOut || p.server.connection.GetState() == connectivity.Ready {
 				return
@@ -179,7 +192,7 @@ func (p *pipeline) monitor(ctx context.Context, direct bool) {
 		if !suspect {
 			continue
 		}
-		asking, cancel := context.WithTimeout(ctx, tick)
+		asking, cancel := context.WithTimeout(ctx, tickInterval)
 		if leader := p.server.servers.askForNewLeader(asking, p.server); leader != "" {
 			p.redirect(leader)
 		}
@@ -187,22 +200,35 @@ func (p *pipeline) monitor(ctx context.Context, direct bool) {
 	}
 }
 
+// confirmLeader gives the calls more time if their server still leads.
+func (p *pipeline) confirmLeader(ctx context.Context, over route) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if own, err := statusOf(ctx, over); err == nil && own.GetRole() == "leader" {
+		p.mutex.Lock()
+		defer p.mutex.Unlock()
+		p.ledAt = p.ticks
+	}
+}
+
 // tick ends the calls that have timed out, and reports whether there were any. The server is suspect if calls wait
-// and none was answered for a while.
-func (p *pipeline) tick() (timedOut, suspect bool) {
+// and none was answered for a while. If it is slow, it is time to ask whether it leads.
+func (p *pipeline) tick() (timedOut, suspect, slow bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.ticks++
 	for number, c := range p.waiting {
-		switch waited := p.ticks - c.queuedAt; {
-		case waited > ticksPerTimeout:
+		waited := p.ticks - c.queuedAt
+		slow = slow || waited >= confirmAfterTicks && p.ticks%confirmAfterTicks == 0
+		switch {
+		case min(waited, p.ticks-p.ledAt) > ticksPerTimeout || waited > int(slowRequestTimeout/tickInterval):
 			timedOut = true
 			p.fail(number, c, &Error{Message: p.server.address + " does not answer", code: codes.Unavailable})
 		case waited > suspectAfterTicks && p.ticks-p.lastAnswer > suspectAfterTicks:
 			suspect = true
 		}
 	}
-	return timedOut, suspect
+	return timedOut, suspect, slow
 }
 
 // redirect ends all calls because another server leads. Those that were sent may have taken effect: changes are
@@ -235,7 +261,7 @@ func (p *pipeline) run() {
 	routed, connection := chosen.address(ctx), chosen.via.connection
 	p.server.servers.tasks.Go(func() {
 		defer cancel()
-		p.monitor(ctx, connection == p.server.connection)
+		p.monitor(ctx, chosen)
 	})
 	stream, err := api.NewKeyValueClient(connection).Pipeline(routed, grpc.ForceCodecV2(codec{}))
 	if err == nil {

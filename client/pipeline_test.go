@@ -105,7 +105,7 @@ func TestAServerIsSuspectAfterTwoTicksAndACallTimesOutAfterThirty(t *testing.T) 
 		if tick == 11 {
 			p.lastAnswer = p.ticks // to another call
 		}
-		timedOut, suspect := p.tick()
+		timedOut, suspect, _ := p.tick()
 		if timedOut != (tick == 31) || suspect != (tick > 2 && tick <= 10 || tick > 12 && tick <= 30) {
 			t.Errorf("tick %d: timed out: %v, suspect: %v", tick, timedOut, suspect)
 		}

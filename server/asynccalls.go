@@ -22,6 +22,9 @@ type Call struct {
 	Look              func() // reads the state machine
 	// Trace is the trace that a command belongs to. It is ignored without a [Tracer].
 	Trace Trace
+	// Deadline, unless it is zero, is when the client gives up. Under overload, a command that would miss it is refused
+	// with [ErrBusy].
+	Deadline time.Time
 	// Of is user data: the server does not touch it.
 	Of any
 
@@ -57,7 +60,7 @@ func (c *Calls) Start(calls []*Call) {
 			panic("server: this Call is still in flight, and would get the answer to another command: wait for its answer, or make a new one")
 		}
 		call.inFlightAt.Store(nil)
-		*r = request{call: call, calls: c, since: now} // the call may have been used before
+		*r = request{call: call, calls: c, since: now, deadline: call.Deadline} // the call may have been used before
 		call.Response, call.Err = nil, nil
 		if c.server.config.Tracer != nil {
 			r.trace = call.Trace

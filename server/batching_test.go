@@ -90,7 +90,7 @@ func TestABatchIsLimitedInEntriesAndBytes(t *testing.T) {
 	}
 	p.queue[1].cancel()
 	for maxBytes, want := range map[int]int{5: 2, 6: 3, 1 << 20: raft.MaxBatch} {
-		if taken := p.fillBatch(maxBytes); len(p.batch) != want || taken != want+1 || slices.Contains(p.batch, p.queue[1]) {
+		if taken := p.fillBatch(batchLimit{entries: raft.MaxBatch, bytes: maxBytes}); len(p.batch) != want || taken != want+1 || slices.Contains(p.batch, p.queue[1]) {
 			t.Errorf("for %d bytes it takes %d commands into a batch of %d", maxBytes, taken, len(p.batch))
 		}
 	}

@@ -71,7 +71,7 @@ type Config struct {
 	JournalBytes int64
 	// Version is the program's version. Peers are told it, and journals name it.
 	Version string
-	// Logger receives log messages. By default they are discarded.
+	// Logger receives log messages. By default they are discarded. If it blocks, they are queued, and then dropped.
 	Logger *slog.Logger
 	// Tracer receives sampled commands, elections and snapshots. It is optional.
 	Tracer Tracer
@@ -88,6 +88,7 @@ const (
 	defaultSnapshotRate    = 64 << 20
 	defaultJournalBytes    = 64 << 20
 	chunkBytes             = 256 << 10
+	chunksInFlight         = 16 // they fill 100 Mbit/s at a round trip of 300 ms
 	reservedEntries        = 64 // entries that only no-ops and removals of members may use
 )
 
@@ -167,8 +168,13 @@ func (c *Config) settings() raft.Settings {
 		Reserve:             reservedEntries,
 		LeaseReads:          c.LeaseReads,
 		MaxClockErrorPPM:    c.clockErrorPPM(),
+		ChunksInFlight:      chunksInFlight,
+		StallTimeout:        raft.Duration(c.stallTimeout()),
 	}
 }
+
+// stallTimeout is how long a member may take to store an entry until it counts as stalled rather than slow.
+func (c *Config) stallTimeout() time.Duration { return 20 * c.ElectionTimeout }
 
 // frameBytes returns the length of the longest frame: that of the longest message, and what package wire adds to it.
 func (c *Config) frameBytes() uint32 {

@@ -13,7 +13,8 @@ import (
 func (s *snapshotTask) updateDiskSpace(done *osfile.Completion) {
 	log, disk := s.facts(), compaction.Disk{FreeBytes: done.Free, Full: done.Err != nil}
 	disk.Segments, disk.SegmentBytes = s.log.Segments()
-	s.space = log.SpaceOn(disk, s.state.program.SnapshotBytes)
+	s.space = log.SpaceOn(disk, s.state.programBytes)
+	s.diskFull = disk.Full
 	s.log.KeepFree(s.space.NeededBytes)
 	if s.space.NoneForSnapshot {
 		s.reportNoSpace(fmt.Errorf("%d bytes are free, and it needs %d", done.Free, s.space.NeededBytes))
@@ -26,6 +27,9 @@ func (s *snapshotTask) hasSpaceFor(in *peers.Inbound) bool {
 	snapshot := in.Frame.Payload.Snapshot
 	if in.Frame.Message.Kind != raft.SnapshotChunk || snapshot == nil {
 		return true
+	}
+	if s.loading != 0 && snapshot.Index > s.loading { // it would replace the file that is being read
+		return false
 	}
 	free, known := s.disk.Free()
 	needed := snapshot.Size - min(snapshot.Size, in.Frame.Message.Offset) + compaction.MarginBytes

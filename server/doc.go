@@ -14,7 +14,7 @@
 //
 // One goroutine, in mainloop.go, owns the driver, the log and the state machine, so a machine needs no locks.
 // Messages of peers, results of the disk and requests of callers are passed to it as events. It waits for none
-// of them.
+// of them. While a call of the machine takes long, a second goroutine keeps the server in its cluster.
 //
 // Stable: programs that use this package keep working in every later release.
 package server

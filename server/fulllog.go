@@ -18,6 +18,8 @@ type fullLog struct {
 	wasFull     bool // when last updated
 	updatedAt   time.Time
 
+	refusedBytes uint32 // of the last commands that the disk had no space for, until it has
+
 	logged     bool
 	transferAt time.Time // no transfer before
 }
@@ -32,12 +34,23 @@ func (f *fullLog) update(full bool, now time.Time) {
 	f.wasFull, f.updatedAt = full, now
 }
 
+// noteRefused has the log count as full until such commands fit.
+func (f *fullLog) noteRefused(entries []raft.Entry) {
+	f.refusedBytes = 0
+	for i := range entries {
+		f.refusedBytes += uint32(len(entries[i].Data))
+	}
+}
+
 // transferIfFull logs that the log stays full, as when the disk hangs or has no space, and has another server lead. The
 // core does not notice, since nothing is written, or only a few entries after each snapshot. The next leader may soon
 // be full as well, and do the same, so transfers are rare.
 func (f *fullLog) transferIfFull() {
 	now := time.Now()
-	switch f.update(f.isLogFull(), now); {
+	if f.refusedBytes <= f.log.Room().Bytes {
+		f.refusedBytes = 0
+	}
+	switch f.update(f.isLogFull() || f.refusedBytes > 0, now); {
 	case f.netTimeFull == 0:
 		f.transferAt, f.logged = time.Time{}, false
 	case f.netTimeFull < f.config.ElectionTimeout:

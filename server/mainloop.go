@@ -28,6 +28,11 @@ type mainLoop struct {
 	counters   Tally
 	traced     tracedCommands
 	recorder   *flightRecorder // or nil
+	events     []event
+	failed     error
+	applying   entryBatch
+	// machineWork is what events have asked of the state machine, other than commands and reads.
+	machineWork []func()
 
 	// Peers.
 	history    *history.Keeper
@@ -46,6 +51,8 @@ type mainLoop struct {
 	proposals     proposals
 	reads         reads
 	answeredCalls []*Calls
+
+	health health
 }
 
 // newMainLoop connects the parts.
@@ -55,12 +62,14 @@ func newMainLoop(
 	m := &mainLoop{
 		replica: replica{
 			config: c, directory: directory, disk: c.host.disk(directory.Log()), state: newReplicatedState(machine),
+			standIn: newStandIn(min(c.Heartbeat/10, 10*time.Millisecond)),
 		},
 		traced:  tracedCommands{tracer: c.Tracer},
 		history: history.NewKeeper(directory, c.ElectionTimeout, c.Logger),
 	}
 	r, founders := &m.replica, new(initialMembers)
 	founders.open(directory, c)
+	m.state.standIn, m.diskWatch = m.standIn, newDiskWatch(m.disk)
 	m.acceptor = peers.Acceptor{
 		Config: c.forPeers(), History: m.history, Warnings: warnings,
 		CloneDetector: peers.CloneDetector{Process: rand.Uint64() | 1},
@@ -77,7 +86,8 @@ func newMainLoop(
 		replica: r, history: m.history, transport: &m.transport, leaders: &m.leaders, warnings: warnings,
 	}
 	m.snapshot = snapshotTask{
-		replica: r, background: &m.background, counters: &m.counters, sent: map[raft.Member]raft.Index{},
+		replica: r, background: &m.background, leaders: &m.leaders, counters: &m.counters,
+		sent: map[raft.Member]raft.Index{},
 	}
 	m.fullLog = fullLog{replica: r, leaders: &m.leaders}
 	m.upkeep = logUpkeep{replica: r}
@@ -89,6 +99,8 @@ func newMainLoop(
 		replica: r, transport: &m.transport, leaders: &m.leaders, comparison: &m.comparison,
 		counters: &m.counters, warnings: warnings,
 	}
+	m.proposals.throttle = throttle{replica: r, transport: &m.transport, leaders: &m.leaders}
+	m.health = newHealth(r, &m.transport, &m.snapshot, &m.fullLog, &m.proposals.throttle)
 	return m
 }
 
@@ -104,7 +116,7 @@ func (m *mainLoop) open() error {
 	options := m.config.Storage
 	options.SnapshotLater = true // start loads it
 	options.Salt = rand.Uint64()
-	log, report, err := wal.Open(options, m.directory.Log(), m.disk)
+	log, report, err := wal.Open(options, m.directory.Log(), &m.diskWatch)
 	if err != nil {
 		return err
 	}
@@ -175,9 +187,11 @@ func (m *mainLoop) start(isNew bool) error {
 
 // run handles events until the context ends, or the server can't continue: then it returns the reason.
 func (m *mainLoop) run(ctx context.Context, queue *eventQueue) error {
+	ended := make(chan struct{})
+	defer close(ended)
+	m.background.tasks.Go(func() { m.standIn.run(ended, func() { m.runWithoutMachine(ctx, queue) }) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	var events []event
 	for {
 		select {
 		case <-ctx.Done():
@@ -187,21 +201,74 @@ func (m *mainLoop) run(ctx context.Context, queue *eventQueue) error {
 			m.completeOperation(&done)
 		case <-timer.C:
 		}
-		if m.now = time.Now(); !m.running {
-			m.acceptor.Refused.SkipStall(m.config.ElectionTimeout / 2)
-		}
-		events = queue.drain(events, m.proposals.count()+len(m.reads.waiting))
-		for i := range events {
-			m.handle(&events[i])
-		}
-		clear(events)
-		m.completeOperations()
+		m.takeEvents(queue)
+		m.standIn.allowed = m.running
 		m.processPending()
-		if err := m.failure(); err != nil {
-			return err
+		m.dismissStandIn()
+		m.standIn.allowed = false
+		if m.hasFailed() {
+			return m.failed
 		}
 		timer.Reset(m.sleepTime())
 	}
+}
+
+// runWithoutMachine is run for the stand-in. It falls silent if the server must end.
+func (m *mainLoop) runWithoutMachine(ctx context.Context, queue *eventQueue) {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for failed := false; !failed && ctx.Err() == nil; {
+		var completed *osfile.Completion
+		select {
+		case <-m.standIn.dismissed:
+			return
+		case <-queue.wake:
+		case done := <-m.disk.Done():
+			completed = &done
+		case <-timer.C:
+		}
+		<-m.standIn.token
+		if m.machineBusy = true; completed != nil {
+			m.completeOperation(completed)
+		}
+		m.takeEvents(queue)
+		m.health.machine.Begin(m.now)
+		m.processPending()
+		failed = m.hasFailed()
+		timer.Reset(m.sleepTime())
+		m.machineBusy = false
+		m.standIn.token <- struct{}{}
+	}
+	<-m.standIn.dismissed
+}
+
+// dismissStandIn has another turn follow, for the work that the stand-in has left.
+func (m *mainLoop) dismissStandIn() {
+	if m.standIn.dismiss() {
+		m.health.machine.End(time.Now())
+		m.background.events.signal()
+	}
+}
+
+// takeEvents takes in all that has happened.
+func (m *mainLoop) takeEvents(queue *eventQueue) {
+	if m.now = time.Now(); !m.running {
+		m.acceptor.Refused.SkipStall(m.config.ElectionTimeout / 2)
+	}
+	m.events = queue.drain(m.events, m.proposals.count()+m.reads.count())
+	for i := range m.events {
+		m.handle(&m.events[i])
+	}
+	clear(m.events)
+	m.completeOperations()
+}
+
+// hasFailed sets failed once the server can't continue.
+func (m *mainLoop) hasFailed() bool {
+	if m.failed == nil {
+		m.failed = m.failure()
+	}
+	return m.failed != nil
 }
 
 // handle takes in an event. Messages go to the core at once; commands and reads are only queued, and processPending handles all
@@ -221,12 +288,11 @@ func (m *mainLoop) handle(e *event) {
 		m.traced.addFromLeader(e.traced)
 	case e.digest != nil:
 		m.comparison.receiveDigest(e.digest)
+	case e.action != nil && e.action.usesMachine:
+		action := e.action
+		m.machineWork = append(m.machineWork, func() { m.call(action) })
 	case e.action != nil:
-		m.proposals.submit()
-		if e.action.claim() {
-			e.action.run(m)
-		}
-		close(e.action.done)
+		m.call(e.action)
 	case e.request != nil:
 		m.enqueue(e.request)
 	default:
@@ -234,6 +300,14 @@ func (m *mainLoop) handle(e *event) {
 			m.enqueue(r)
 		}
 	}
+}
+
+func (m *mainLoop) call(action *loopCall) {
+	m.proposals.submit()
+	if action.claim() {
+		action.run(m)
+	}
+	close(action.done)
 }
 
 func (m *mainLoop) enqueue(r *request) {
@@ -244,6 +318,8 @@ func (m *mainLoop) enqueue(r *request) {
 		m.proposals.answer(r, nil, m.transport.refusal(raft.EmptyStore))
 	case r.requiredTerm != 0 && r.requiredTerm != m.driver.Node().Term():
 		m.proposals.answer(r, nil, m.transport.refusal(raft.NotLeader))
+	case m.proposals.throttle.sheds(r, len(m.proposals.queue)):
+		m.proposals.answer(r, nil, errShed)
 	default:
 		m.proposals.queue = append(m.proposals.queue, r)
 	}
@@ -258,6 +334,7 @@ func (m *mainLoop) enqueue(r *request) {
 //  4. maintain does what no caller waits for.
 //  5. finish notifies callers last: it is the only phase that runs code of theirs.
 func (m *mainLoop) processPending() {
+	m.doMachineWork()
 	if m.running && !m.history.Admitted() {
 		if m.awaitOldCopyCheck(); !m.history.Admitted() {
 			return // requests wait until it is known that this directory is no old copy
@@ -295,6 +372,9 @@ func (m *mainLoop) answer() {
 
 // maintain keeps the log short, the peers informed, and the records of this server up to date.
 func (m *mainLoop) maintain() {
+	if m.proposals.throttle.holding() { // what was applied may have made room
+		m.proposals.submit()
+	}
 	m.snapshot.advance()
 	m.snapshot.updateCompaction()
 	m.fullLog.transferIfFull()
@@ -305,6 +385,7 @@ func (m *mainLoop) maintain() {
 	m.leaders.updateRole()
 	m.fullLog.allowReserve()
 	m.updateHistory()
+	m.health.logChanges()
 	if m.recorder != nil {
 		m.recorder.flush()
 	}
@@ -312,7 +393,9 @@ func (m *mainLoop) maintain() {
 
 // finish notifies callers, and starts the writes that the other phases have left.
 func (m *mainLoop) finish() {
-	m.notifyCallers()
+	if !m.machineBusy {
+		m.notifyCallers()
+	}
 	m.upkeep.markLogEnd()
 	m.log.Flush()
 }
@@ -375,68 +458,15 @@ func (m *mainLoop) failure() error {
 	return m.snapshot.unreadable
 }
 
-// apply applies the committed entries and answers their commands. It stops at an entry that raises the cluster version
-// beyond what this program supports: it might apply later entries wrongly.
-func (m *mainLoop) apply() {
-	var begun time.Time
-	for m.snapshot.unreadable == nil && !m.needsNewerProgram() {
-		count, snapshot := m.driver.Next(m.entries[:])
-		switch {
-		case snapshot != nil:
-			m.snapshot.unreadable = m.loadSnapshot(snapshot)
-			continue
-		case count == 0:
-			if !begun.IsZero() {
-				m.counters.ApplyTimes.add(time.Since(begun))
-			}
-			return
-		case begun.IsZero():
-			begun = time.Now()
-		}
-		for i := 0; i < count && !m.needsNewerProgram(); i++ {
-			e := &m.entries[i]
-			response := m.state.apply(e)
-			if m.comparison.recordDigest(); m.comparison.check.Err() != nil {
-				return
-			}
-			m.proposals.applied(e, response, begun)
-		}
-		m.driver.Applied(m.state.applied)
-	}
-}
-
-// loadSnapshot replaces the state by that of the present snapshot.
-func (m *mainLoop) loadSnapshot(s *raft.Snapshot) error {
-	begun := time.Now()
-	image := &snapshotReader{log: m.log, bytesLeft: s.Size}
-	switch damage := image.load(m.state.load); {
-	case image.failed:
-		return fmt.Errorf("server: the snapshot at index %d can't be read: %w", s.Index, m.log.Cause())
-	case damage != statemachine.Intact:
-		return fmt.Errorf("server: the snapshot at index %d, %d bytes: %v", s.Index, s.Size, damage)
-	}
-	m.state.applied = s.Index
-	if !m.snapshot.arrivingSince.IsZero() && m.comparison.check.Unverified.Index != 0 {
-		if m.flushAll(nil); m.log.Cause() == nil { // until then a crash brings the wrong data back
-			m.comparison.clearMismatch() // this is the leader's data
-		}
-	}
-	m.comparison.recordDigest()
-	m.driver.Applied(m.state.applied)
-	m.proposals.resolveBySnapshot(s.Index)
-	m.config.Logger.Info("loaded a snapshot", "index", uint64(s.Index), "bytes", s.Size)
-	m.snapshot.reportInstalled(s, begun)
-	return nil
-}
-
 // completeOperation takes in the result of a disk operation.
 func (m *mainLoop) completeOperation(done *osfile.Completion) {
-	m.log.Complete(done.Number, done.Err)
+	m.complete(done)
 	if done.Synced > 0 {
 		m.counters.FsyncTimes.add(done.Synced)
 	}
 	if done.Measured {
-		m.updateDiskSpace(done)
+		measured := *done // the machine may be asked for its size
+		m.machineWork = append(m.machineWork, func() { m.updateDiskSpace(&measured) })
 	}
 }
 

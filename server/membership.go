@@ -131,14 +131,14 @@ func (s *Server) askCore(ctx context.Context, do func(*mainLoop) raft.Code) erro
 // for a snapshot lately, and with the machine's reason if that has just failed to save one.
 func (s *Server) Compact(ctx context.Context) error {
 	var refusal error
-	err := s.inLoop(ctx, func(m *mainLoop) {
+	action := &loopCall{waitingCaller: newCaller(), usesMachine: true, run: func(m *mainLoop) {
 		if !m.running {
 			refusal = &Error{Code: raft.EmptyStore}
 			return
 		}
 		refusal = m.snapshot.compact()
-	})
-	if err != nil {
+	}}
+	if err := s.wait(ctx, event{action: action}, &action.waitingCaller, false); err != nil {
 		return err
 	}
 	return refusal

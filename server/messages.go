@@ -30,6 +30,10 @@ func (m *mainLoop) receive(in *peers.Inbound) {
 	if m.history.Admitted() && !superseded && !m.metadata.isOutdatedVoter(in) && m.snapshot.hasSpaceFor(in) {
 		m.history.BeforeReceive(message, n)
 		m.observe(in)
+		if message.Kind == raft.HeartbeatReply {
+			link := m.transport.byPeer[message.From.ID]
+			message.Probe = link != nil && link.Overtook(message.Round)
+		}
 		m.driver.Receive(message, &in.Frame.Payload)
 	}
 }

@@ -32,8 +32,8 @@ type Metrics struct {
 	Leaderships []Leadership
 	// Peers are the other members, as a leader sees them.
 	Peers []PeerMetrics
-	// SpareVoters is how many of the voters that a leader hears from could fail without the loss
-	// of the majority. It is negative if there is no majority.
+	// SpareVoters is how many of the voters that can acknowledge a leader's writes could fail without the
+	// loss of the majority. It is negative if there is no majority.
 	SpareVoters int
 }
 
@@ -91,7 +91,7 @@ func (s *Server) Metrics(ctx context.Context) (*Metrics, error) {
 
 func (m *mainLoop) metrics() *Metrics {
 	f := &Metrics{Status: m.status(), Tally: m.counters}
-	f.WaitingCommands, f.WaitingReads = m.proposals.count(), len(m.reads.waiting)
+	f.WaitingCommands, f.WaitingReads = m.proposals.count(), m.reads.count()
 	f.Segments, f.SegmentBytes = m.log.Segments()
 	f.LogBytes, f.LogBytesMost = m.log.Bytes()
 	if !m.running {
@@ -113,9 +113,12 @@ func (m *mainLoop) metrics() *Metrics {
 // addPeerMetrics adds what a leader knows about its peers.
 func (m *mainLoop) addPeerMetrics(f *Metrics) {
 	configuration, _ := m.driver.Node().Configuration()
-	heard := raft.MemberSet(0)
+	var heard, stalled raft.MemberSet
 	for slot := range configuration.Members {
 		bit, id := raft.MemberSet(1)<<slot, configuration.Members[slot].ID
+		if m.health.isStalled(slot, configuration.Members[slot]) {
+			stalled |= bit
+		}
 		switch {
 		case configuration.AllMembers()&bit == 0:
 			continue
@@ -132,9 +135,9 @@ func (m *mainLoop) addPeerMetrics(f *Metrics) {
 		}
 		f.Peers = append(f.Peers, peer)
 	}
-	f.SpareVoters = spareVoters(heard, configuration.Voters)
+	f.SpareVoters = spareVoters(heard&^stalled, configuration.Voters)
 	if configuration.Outgoing != 0 {
-		f.SpareVoters = min(f.SpareVoters, spareVoters(heard, configuration.Outgoing))
+		f.SpareVoters = min(f.SpareVoters, spareVoters(heard&^stalled, configuration.Outgoing))
 	}
 }
 

@@ -65,4 +65,14 @@ func (m *mainLoop) updateHistory() {
 }
 
 // errAlreadyRunning: the peer has a link to another process with this server's ID.
-var errAlreadyRunning = errors.New("refused: this server runs already, and this one was started from a copy of its data directory: stop this one")
+var errAlreadyRunning = errors.New("refused: the peer still has a link to another process with this ID. If that lasts, " +
+	"this server runs already, and this one was started from a copy of its data directory: stop this one")
+
+// doubtLink has the link to a peer checked, because that peer has dialled, perhaps after a restart.
+func (s *Server) doubtLink(peer raft.ID) {
+	_ = s.events.push(event{action: &loopCall{waitingCaller: newCaller(), run: func(m *mainLoop) {
+		if link := m.transport.byPeer[peer]; link != nil {
+			link.Doubt()
+		}
+	}}}) // it fails only when the server ends
+}

@@ -135,7 +135,7 @@ func answerWithRecord(id raft.ID, record oldcopy.PeerRecord, sentMore chan<- boo
 		go func() {
 			defer far.Close()
 			peers.ReadHandshake(far)
-			peers.WriteHandshakeReply(far, id, peers.NewestProtocol, strings.Repeat("\x00", peers.TimeoutsBytes)+peers.EncodePeerRecord(&record))
+			peers.WriteHandshakeReply(far, id, peers.InfoProtocol, strings.Repeat("\x00", peers.TimeoutsBytes)+peers.EncodePeerRecord(&record))
 			_, err := far.Read(make([]byte, 1))
 			sentMore <- err == nil
 		}()

@@ -15,6 +15,7 @@ type proposals struct {
 	fullLog   *fullLog
 	traced    *tracedCommands
 	counters  *Tally
+	throttle  throttle
 
 	queue        []*request // not yet in the log
 	batch        []*request // the part of the queue that is proposed next
@@ -37,45 +38,62 @@ func (p *proposals) deadline() time.Time {
 // count returns how many commands have no answer yet.
 func (p *proposals) count() int { return len(p.queue) + len(p.waiting) + len(p.staleTerm) }
 
-// submit proposes the queued commands in batches. Commands stay in the queue while too much is uncommitted.
+// submit proposes the queued commands in batches. They stay in the queue while the cluster has enough to do.
 func (p *proposals) submit() {
-	for len(p.queue) >= raft.MaxBatch || len(p.queue) > 0 && !p.shouldWaitForBatch() {
-		taken := p.fillBatch(p.config.messageBytes())
-		if len(p.batch) == 0 {
-			p.queue = removeFirst(p.queue, taken)
-			return
+	proposed, held := 0, false
+	for len(p.queue) > 0 && !held {
+		if first := p.queue[0]; p.throttle.sheds(first, 0) && first.claim() {
+			p.answer(first, nil, errShed)
+			p.queue[0], p.queue = nil, p.queue[1:]
+			continue
 		}
-		refusal := raft.Refusal{Code: raft.EmptyStore}
-		var first raft.Index
-		var term raft.Term
-		switch {
-		case p.running && p.fullLog.blockedByFullPeers():
-			refusal.Code = raft.NoRoom
-		case p.running:
-			before := p.traced.addBatch(p.batch, p.driver.Node().Last()+1, p.driver.Node().Term())
-			first, term, refusal = p.driver.Propose(p.batchEntries[:len(p.batch)])
-			if refusal.Code != raft.OK {
-				p.traced.current = p.traced.current[:before]
-			}
+		limit := p.throttle.limit()
+		if held = limit.entries <= 0; held || len(p.queue) < raft.MaxBatch && !limit.narrow && p.shouldWaitForBatch() {
+			break
 		}
-		switch refusal.Code {
-		case raft.OK:
-			p.trackBatch(first, term)
-		case raft.TooMuchUncommitted:
-			return
-		default:
-			err := p.transport.refusal(refusal.Code)
-			if refusal.Code == raft.NoRoom && p.snapshot.unsaved != nil { // the log event may be discarded
-				err.Err = p.snapshot.unsaved
-			} else if refusal.Code == raft.NoRoom && !p.fullLog.blockedByFullPeers() && p.snapshot.willFreeSpace() {
-				err.Code, err.Err = raft.TooMuchUncommitted, errSnapshotRunning
-			}
-			for _, r := range p.batch {
-				p.answer(r, nil, err)
-			}
+		taken := p.fillBatch(limit)
+		if held = len(p.batch) > 0 && !p.proposeBatch(); !held {
+			p.queue, proposed = removeFirst(p.queue, taken), proposed+len(p.batch)
 		}
-		p.queue = removeFirst(p.queue, taken)
 	}
+	p.throttle.update(proposed, held, len(p.queue))
+}
+
+// proposeBatch proposes or refuses the batch. It returns false if that must wait, because too much is uncommitted.
+func (p *proposals) proposeBatch() bool {
+	refusal, entries := raft.Refusal{Code: raft.EmptyStore}, p.batchEntries[:len(p.batch)]
+	var first raft.Index
+	var term raft.Term
+	switch {
+	case p.running && p.fullLog.blockedByFullPeers():
+		refusal.Code = raft.NoRoom
+	case p.running:
+		before := p.traced.addBatch(p.batch, p.driver.Node().Last()+1, p.driver.Node().Term())
+		first, term, refusal = p.driver.Propose(entries)
+		if refusal.Code != raft.OK {
+			p.traced.current = p.traced.current[:before]
+		}
+	}
+	switch refusal.Code {
+	case raft.OK:
+		p.trackBatch(first, term)
+	case raft.TooMuchUncommitted:
+		return false
+	default:
+		err := p.transport.refusal(refusal.Code)
+		if refusal.Code == raft.NoRoom && p.snapshot.unsaved != nil { // the log event may be discarded
+			err.Err = p.snapshot.unsaved
+		} else if refusal.Code == raft.NoRoom && !p.fullLog.blockedByFullPeers() && p.snapshot.willFreeSpace() {
+			err.Code, err.Err = raft.TooMuchUncommitted, errSnapshotRunning
+		}
+		if refusal.Code == raft.NoRoom && p.snapshot.diskFull {
+			p.fullLog.noteRefused(entries)
+		}
+		for _, r := range p.batch {
+			p.answer(r, nil, err)
+		}
+	}
+	return true
 }
 
 // shouldWaitForBatch reports whether new commands should wait, to be proposed together with later ones: while neither
@@ -89,10 +107,13 @@ func (p *proposals) shouldWaitForBatch() bool {
 
 // fillBatch fills the batch with commands from the queue, without the cancelled ones, and returns how much of the queue
 // it has used.
-func (p *proposals) fillBatch(maxBytes int) int {
+func (p *proposals) fillBatch(limit batchLimit) int {
 	p.batch = p.batch[:0]
 	bytes := 0
 	for i, r := range p.queue {
+		if len(p.batch) == limit.entries || len(p.batch) > 0 && bytes+len(r.command) > limit.bytes {
+			return i
+		}
 		if !r.claim() {
 			if !r.cancelCounted {
 				r.cancelCounted = true
@@ -100,9 +121,7 @@ func (p *proposals) fillBatch(maxBytes int) int {
 			}
 			continue
 		}
-		if bytes += len(r.command); len(p.batch) == raft.MaxBatch || bytes > maxBytes {
-			return i
-		}
+		bytes += len(r.command)
 		p.batchEntries[len(p.batch)] = raft.Entry{Data: r.command}
 		p.batch = append(p.batch, r)
 	}
@@ -147,10 +166,13 @@ func (p *proposals) expire() {
 		p.setTerm(0)
 	}
 	if len(p.staleTerm) > 0 && time.Since(p.staleSince) >= p.config.ElectionTimeout {
-		for _, r := range p.staleTerm {
+		p.staleTerm, p.staleSince = removeAnswered(p.staleTerm, func(r *request) bool {
+			if p.standIn.hasWorked() && r.index <= p.driver.Node().Commit() { // it only waits for the machine
+				return false
+			}
 			p.answer(r, nil, &Error{Unknown: true, Err: errLeaderChanged})
-		}
-		p.staleTerm = removeFirst(p.staleTerm, len(p.staleTerm))
+			return true
+		}), time.Now()
 	}
 }
 

@@ -18,9 +18,13 @@ type reads struct {
 
 	arrived []*request // since the core was last asked for a read point
 	waiting []*request // for their read points, oldest first
+	ready   []*request // for the state machine
 
 	clockStop clockStop
 }
+
+// count returns how many reads have no answer yet.
+func (q *reads) count() int { return len(q.waiting) + len(q.ready) }
 
 // deadline returns when waiting reads must be looked at again. The core of a server without a vote has no deadline.
 func (q *reads) deadline() time.Time {
@@ -81,9 +85,27 @@ func (q *reads) isFresh(staleness time.Duration) bool {
 	return since >= q.lastClockStop() && isRecent && q.state.applied >= index
 }
 
-// answer serves the reads whose points are reached, and refuses those that can't be served here. Reads that share a
-// point share the outcome, so it is determined once for each group.
+// answer serves the reads whose points are reached. Slow ones take turns with the commands.
 func (q *reads) answer() {
+	q.resolve()
+	if q.machineBusy || len(q.ready) == 0 {
+		return
+	}
+	begun, served := time.Now(), 0
+	for ; served < len(q.ready) && !q.hasHadItsTurn(begun) && q.comparison.check.Err() == nil; served++ {
+		q.serve(q.ready[served], begun)
+	}
+	q.ready = removeFirst(q.ready, served)
+}
+
+func (q *reads) serve(r *request, now time.Time) {
+	q.counters.ReadTimes[r.mode].add(now.Sub(r.since))
+	r.serve(q.standIn)
+}
+
+// resolve finds the reads whose points are reached, and refuses those that can't be served here. Reads that share a
+// point share the outcome, so it is determined once for each group.
+func (q *reads) resolve() {
 	if len(q.waiting) == 0 {
 		return
 	}
@@ -100,8 +122,11 @@ func (q *reads) answer() {
 		}
 		switch outcome {
 		case raft.ReadReady:
-			r.serve()
-			q.counters.ReadTimes[r.mode].add(now.Sub(r.since))
+			if r.read == nil {
+				q.serve(r, now)
+			} else {
+				q.ready = append(q.ready, r)
+			}
 		case raft.ReadLost:
 			r.answer(nil, &Error{Code: raft.NotLeader, Err: errLeaderChanged})
 		case raft.ReadPending:

@@ -6,10 +6,11 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal"
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// A replica is the core with its log and its state machine. The main loop and its parts work on it, in one goroutine.
-// It knows none of them.
+// A replica is the core with its log and its state machine. The main loop and its parts work on it, in one goroutine
+// at a time. It knows none of them.
 type replica struct {
 	config    *Config
 	directory *datadir.Directory
@@ -17,11 +18,25 @@ type replica struct {
 	log       *wal.Log
 	driver    raft.Driver
 	state     *replicatedState
+	standIn   *standIn
+	diskWatch diskWatch
 
-	running bool                      // it belongs to a cluster and takes part
-	now     time.Time                 // when the loop last woke up
-	stored  raft.Stored               // as of the last call of log.Stored
-	entries [raft.MaxBatch]raft.Entry // memory for reading and proposing
+	machineBusy bool                      // the stand-in runs the loop, and must not call the state machine
+	running     bool                      // it belongs to a cluster and takes part
+	now         time.Time                 // when the loop last woke up
+	stored      raft.Stored               // as of the last call of log.Stored
+	entries     [raft.MaxBatch]raft.Entry // memory for reading and proposing
+}
+
+// hasHadItsTurn reports whether commands or reads have kept the state machine for so long that the others are next.
+func (r *replica) hasHadItsTurn(since time.Time) bool {
+	return r.standIn.hasWorked() && time.Since(since) >= r.config.Heartbeat
+}
+
+// complete gives the log the result of an operation.
+func (r *replica) complete(done *osfile.Completion) {
+	r.diskWatch.completed(done)
+	r.log.Complete(done.Number, done.Err)
 }
 
 // isLogFull reports whether the log has no space for a command.
@@ -44,7 +59,7 @@ func (r *replica) flushAll(timeout <-chan time.Time) {
 		}
 		select {
 		case done := <-r.disk.Done():
-			r.log.Complete(done.Number, done.Err)
+			r.complete(&done)
 		case <-timeout:
 			return
 		}
@@ -57,7 +72,7 @@ func (r *replica) submitEndMarker(timeout <-chan time.Time) {
 	for r.log.WriteEndMarker(); r.log.NeedsEndMarker() && r.log.Room().Entries > 0; {
 		select {
 		case done := <-r.disk.Done():
-			r.log.Complete(done.Number, done.Err)
+			r.complete(&done)
 		case <-timeout:
 			return
 		}

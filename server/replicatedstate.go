@@ -34,6 +34,7 @@ type replicatedState struct {
 	digest         divergence.Digest
 	firstDigest    uint64                                     // the program's, before any command
 	onAddress      func(raft.Index, raft.ID, peers.Addresses) // called before an address changes; or nil
+	standIn        *standIn                                   // or nil. It never looks at program and digest
 }
 
 func newReplicatedState(program statemachine.Machine) *replicatedState {
@@ -81,11 +82,14 @@ func decodeClusterVersionCommand(command []byte) (version uint32, valid bool) {
 // apply applies an entry, and returns the program's response if it was a command for the program.
 func (r *replicatedState) apply(e *raft.Entry) (response []byte) {
 	if e.Kind == raft.Command {
+		r.applyMetadata(e.Index, e.Data)
+		r.standIn.release()
 		response = r.execute(e.Index, e.Data)
 		if r.hasDigest {
 			r.digest.Add(e.Index, e.Data, response)
 			r.digest.State = r.stateDigest()
 		}
+		r.standIn.acquire()
 	}
 	r.applied = e.Index
 	return response
@@ -99,16 +103,30 @@ func (r *replicatedState) stateDigest() uint64 {
 	return 0
 }
 
+// execute applies a command if it is the program's.
 func (r *replicatedState) execute(index raft.Index, command []byte) []byte {
-	if len(command) == 0 {
+	if len(command) == 0 || command[0] != programCommand {
 		return nil
 	}
+	if !r.framed { // package service copies them itself, except for the store
+		command = slices.Clone(command) // the machine may keep or change them
+	}
+	return r.program.Apply(index, command[1:])
+}
+
+// programBytes returns the length of the program's snapshot.
+func (r *replicatedState) programBytes() int {
+	r.standIn.release()
+	defer r.standIn.acquire()
+	return r.program.SnapshotBytes()
+}
+
+// applyMetadata applies a command if it is the server's own.
+func (r *replicatedState) applyMetadata(index raft.Index, command []byte) {
+	if len(command) == 0 {
+		return
+	}
 	switch command[0] {
-	case programCommand:
-		if !r.framed { // package service copies them itself, except for the store
-			command = slices.Clone(command) // the log reuses these bytes, and may yet send them to a follower
-		}
-		return r.program.Apply(index, command[1:])
 	case addressCommand:
 		if id, a, valid := decodeAddressCommand(command); valid {
 			r.reportAddress(index, id, a)
@@ -121,7 +139,6 @@ func (r *replicatedState) execute(index raft.Index, command []byte) []byte {
 			r.hasDigest = r.hasDigest || before < digestClusterVersion && r.clusterVersion >= digestClusterVersion
 		}
 	}
-	return nil
 }
 
 // reportAddress calls onAddress if the entry at the index changes a member's addresses.
@@ -164,6 +181,8 @@ func (r *replicatedState) freeze() (uint64, func(io.Writer) error) {
 		head = binary.LittleEndian.AppendUint16(head, uint16(len(p.Client)))
 		head = append(append(head, p.Peer...), p.Client...)
 	}
+	r.standIn.release()
+	defer r.standIn.acquire()
 	program := statemachine.Freeze(r.program)
 	body := uint64(len(head) + program.SnapshotBytes())
 	return statemachine.FrameBytes + body, func(to io.Writer) error {
@@ -179,21 +198,35 @@ func (r *replicatedState) freeze() (uint64, func(io.Writer) error) {
 
 // load replaces the state by a snapshot's. If it returns damage the state must not be used any more.
 func (r *replicatedState) load(from io.Reader) statemachine.Damage {
+	var metadata replicatedState
+	damage := r.read(from, &metadata)
+	if damage == statemachine.Intact {
+		r.adopt(&metadata)
+	}
+	return damage
+}
+
+// read is the part of load that takes long. It changes only the program's state.
+func (r *replicatedState) read(from io.Reader, metadata *replicatedState) statemachine.Damage {
 	return stateFormat.Read(from, func(version uint32, body io.Reader) statemachine.Damage {
-		next := replicatedState{hasDigest: version > stateFormatWithoutDigest.Version}
-		if err := next.loadMetadata(body); err != nil {
+		metadata.hasDigest = version > stateFormatWithoutDigest.Version
+		if err := metadata.loadMetadata(body); err != nil {
 			return statemachine.Truncated
 		}
-		if damage := statemachine.LoadState(r.program, body); damage != statemachine.Intact {
-			return damage
+		damage := statemachine.LoadState(r.program, body)
+		if damage == statemachine.Intact {
+			metadata.digest.State = r.stateDigest()
 		}
-		for id, p := range next.addresses {
-			r.reportAddress(^raft.Index(0), id, p)
-		}
-		r.clusterVersion, r.addresses, r.hasDigest, r.digest = next.clusterVersion, next.addresses, next.hasDigest, next.digest
-		r.digest.State = r.stateDigest()
-		return statemachine.Intact
+		return damage
 	})
+}
+
+// adopt takes the metadata of a snapshot.
+func (r *replicatedState) adopt(next *replicatedState) {
+	for id, p := range next.addresses {
+		r.reportAddress(^raft.Index(0), id, p)
+	}
+	r.clusterVersion, r.addresses, r.hasDigest, r.digest = next.clusterVersion, next.addresses, next.hasDigest, next.digest
 }
 
 // loadMetadata reads the part before the program's snapshot.

@@ -35,14 +35,16 @@ func (c *waitingCaller) cancel() bool { return c.claimed.CompareAndSwap(unclaime
 // A loopCall is a function that the main loop calls.
 type loopCall struct {
 	waitingCaller
-	run func(*mainLoop)
+	run         func(*mainLoop)
+	usesMachine bool
 }
 
 // A request is a command or a read. One type serves both because a [Call] may be either and embeds its request, so that
 // starting calls allocates nothing for each. A command uses the second group of fields, a read the third.
 type request struct {
 	waitingCaller
-	since time.Time
+	since    time.Time
+	deadline time.Time // when its caller gives up, or zero
 
 	command       []byte // with its header, as in the log; nil: this is a read
 	index         raft.Index
@@ -77,9 +79,11 @@ func (r *request) answer(response []byte, err *Error) {
 }
 
 // serve calls the function of a read, unless the caller has cancelled.
-func (r *request) serve() {
+func (r *request) serve(s *standIn) {
 	if r.claim() && r.read != nil {
+		s.release()
 		r.read()
+		s.acquire()
 	}
 	r.answer(nil, nil)
 }
@@ -113,6 +117,7 @@ func (s *Server) wait(ctx context.Context, e event, c *waitingCaller, isCommand 
 // submit waits for the answer to a request.
 func (s *Server) submit(ctx context.Context, r *request) error {
 	r.since = time.Now()
+	r.deadline, _ = ctx.Deadline()
 	if err := s.wait(ctx, event{request: r}, &r.waitingCaller, r.command != nil); err != nil {
 		return err
 	}
@@ -124,13 +129,14 @@ func (s *Server) submit(ctx context.Context, r *request) error {
 
 // inLoop has the main loop call a function, and waits until it has returned.
 func (s *Server) inLoop(ctx context.Context, do func(*mainLoop)) error {
-	a := &loopCall{newCaller(), do}
+	a := &loopCall{waitingCaller: newCaller(), run: do}
 	return s.wait(ctx, event{action: a}, &a.waitingCaller, false)
 }
 
 // Propose has a command replicated and returns the state machine's response, once this
 // server has applied it. Only the leader can: others refuse and say who leads. An [*Error]
 // says whether the command may have taken effect all the same. The command is copied, and so is the response.
+// If so many commands are waiting that this one would miss the context's deadline, it is refused with [ErrBusy].
 //
 // The server of a service refuses all commands but the service's own. It accepts an empty one as a barrier, which reaches no machine.
 func (s *Server) Propose(ctx context.Context, command []byte) ([]byte, error) {
@@ -186,9 +192,9 @@ func (s *Server) reportReply(ctx context.Context, r *request, failed error, now 
 	}
 }
 
-// Read calls a function once it may read the state machine in the given mode. The server does nothing else while the
+// Read calls a function once it may read the state machine in the given mode. Commands and other reads wait while the
 // function runs: it should copy what it needs and return, and must not call the server. When Read returns, the function
-// has returned, or is never called.
+// has returned, or is never called. A read with a nil function does not wait for the machine to be free.
 //
 // [raft.Linearizable] reads see every write that was acknowledged before Read was called, at any member;
 // [raft.Lease] reads the same, at the leader only; [raft.Stale] reads see what this server has applied.

@@ -58,7 +58,7 @@ func (s *scriptedServer) answerDial(_ context.Context, address string) (net.Conn
 	go func() {
 		defer far.Close()
 		in, message := bufio.NewReader(far), new(peers.Inbound)
-		if _, err := peers.ReadHandshake(in); err != nil || peers.WriteHandshakeReply(far, id, peers.NewestProtocol, rest) != nil {
+		if _, err := peers.ReadHandshake(in); err != nil || peers.WriteHandshakeReply(far, id, peers.InfoProtocol, rest) != nil {
 			return
 		}
 		for message.Read(in, 1<<24) == nil {

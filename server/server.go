@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/logqueue"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
@@ -62,13 +63,14 @@ func (s *Server) open(machine statemachine.Machine) error {
 	if err := s.config.setDefaultsAndCheck(); err != nil {
 		return err
 	}
+	s.config.Logger = logqueue.Wrap(s.config.Logger)
 	directory, err := datadir.Open(environment.Of(&s.config), s.config.Directory)
 	if err != nil {
 		return err
 	}
 	s.config.warnOfPlatform()
 	s.loop = newMainLoop(&s.config, directory, machine, &s.warnings)
-	s.loop.acceptor.Tasks, s.loop.acceptor.Deliver = &s.tasks, s.events.pushArrival
+	s.loop.acceptor.Tasks, s.loop.acceptor.Deliver, s.loop.acceptor.Dialled = &s.tasks, s.events.pushArrival, s.doubtLink
 	s.loop.transport.comparePeerRecord, s.loop.transport.checkPeerRecord = s.comparePeerRecord, s.checkPeerRecord
 	if err := s.start(); err != nil {
 		return errors.Join(err, s.loop.close())
@@ -133,6 +135,7 @@ func (s *Server) run(ctx context.Context) {
 	s.tasks.Wait()
 	s.loop.rememberLastState()
 	s.cause = errors.Join(cause, err, s.loop.close())
+	logqueue.Flush(s.config.Logger)
 	close(s.ended)
 }
 

@@ -13,8 +13,10 @@ import (
 type snapshotTask struct {
 	*replica
 	background *backgroundTasks
+	leaders    *leaders
 	counters   *Tally
 
+	diskFull bool // the log's next segment does not fit
 	space    compaction.Space
 	progress compaction.Progress
 	sent     map[raft.Member]raft.Index // the last snapshot that each peer was sent completely
@@ -36,8 +38,9 @@ type snapshotTask struct {
 	noSpace        error     // why there was no space for the last one, or nil
 	unsaved        error     // why the state machine has not saved the last one, or nil
 
-	unreadable    error     // the snapshot that had to be loaded is damaged
-	arrivingSince time.Time // zero: the leader sends none
+	loading       raft.Index // of the snapshot that is being loaded, or 0
+	unreadable    error      // the snapshot that had to be loaded is damaged
+	arrivingSince time.Time  // zero: the leader sends none
 }
 
 // An importer is a machine that may start with the data of an earlier cluster, as that of adapters/hashicorp.
@@ -50,7 +53,7 @@ func (s *snapshotTask) advance() {
 		s.storeState()
 	case s.active:
 		s.complete()
-	case !time.Now().Before(s.retryAt):
+	case !s.machineBusy && !time.Now().Before(s.retryAt):
 		log := s.facts()
 		if cutAt, due := log.Due(); due {
 			_ = s.start(cutAt) // it fails if nothing was applied since the last one
@@ -153,8 +156,11 @@ func (s *snapshotTask) complete() {
 		s.retryAt = time.Now().Add(10 * s.config.ElectionTimeout) // each try costs much
 		s.reportNoSpace(err)
 	case durable && !time.Now().Before(s.retryCompactAt):
-		refusal := s.driver.Compact(&s.result, s.cutAt)
-		if refusal.Code == raft.SnapshotPinned { // the previous one is being sent to a peer: this one stays valid
+		refusal := raft.Refusal{Code: raft.SnapshotPinned}
+		if !s.awaitsPeer() {
+			refusal = s.driver.Compact(&s.result, s.cutAt)
+		}
+		if refusal.Code == raft.SnapshotPinned { // a peer needs the previous one, or the entries after it: this one stays valid
 			s.retryCompactAt = time.Now().Add(s.config.Heartbeat)
 			return
 		}
@@ -168,6 +174,25 @@ func (s *snapshotTask) complete() {
 			s.log.BeginSnapshot(0, 0) // removes its file, which ReadForRecovery would prefer to newer data
 		}
 	}
+}
+
+// awaitsPeer reports whether the cut should wait for a peer that is catching up, and would need a snapshot afterwards.
+func (s *snapshotTask) awaitsPeer() bool {
+	n, log := s.driver.Node(), s.facts()
+	if n.Role() != raft.Leader || s.requested || s.diskFull || !log.MayWaitForPeers() {
+		return false
+	}
+	members, _ := n.Configuration()
+	for slot, peer := range members.Members {
+		if members.AllMembers()>>slot&1 == 0 || peer == n.Self() || n.Match(slot) >= s.cutAt || !s.leaders.hears(peer.ID) {
+			continue
+		}
+		wasSent := log.Snapshot != 0 && s.sent[peer] == log.Snapshot
+		if wasSent || n.Match(slot) > log.Base && time.Duration(n.Lag(slot)) < s.config.stallTimeout() {
+			return true
+		}
+	}
+	return false
 }
 
 // reportNoSpace notes why there is no space for a snapshot, and logs it once.

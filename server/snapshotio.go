@@ -104,14 +104,15 @@ func (w snapshotStreamWriter) Write(b []byte) (int, error) {
 // A snapshotReader reads the present snapshot of a log.
 type snapshotReader struct {
 	log       *wal.Log
+	standIn   *standIn // with which the log is shared, or nil
+	buffer    []byte
 	offset    uint64
 	bytesLeft uint64
 	chunk     []byte // that was read from the log, and not from this reader
 	failed    bool   // the log could not read it
 }
 
-// load calls a function that loads the snapshot, while another goroutine reads ahead. The log belongs to that goroutine
-// until load returns.
+// load calls a function that loads the snapshot, while another goroutine reads ahead.
 func (s *snapshotReader) load(load func(io.Reader) statemachine.Damage) statemachine.Damage {
 	from, to := io.Pipe()
 	ended := make(chan struct{})
@@ -134,8 +135,10 @@ func (s *snapshotReader) next() error {
 	case s.bytesLeft == 0:
 		return io.EOF
 	}
-	s.chunk = s.log.Chunk(s.offset, uint32(min(s.bytesLeft, chunkBytes)))
-	if len(s.chunk) == 0 {
+	s.standIn.acquire()
+	s.buffer = append(s.buffer[:0], s.log.Chunk(s.offset, uint32(min(s.bytesLeft, chunkBytes)))...)
+	s.standIn.release()
+	if s.chunk = s.buffer; len(s.chunk) == 0 {
 		s.failed = true
 		return io.ErrUnexpectedEOF
 	}
@@ -154,7 +157,7 @@ func (s *snapshotReader) Read(into []byte) (int, error) {
 	return n, nil
 }
 
-// WriteTo implements [io.WriterTo]. It does not copy the chunks.
+// WriteTo implements [io.WriterTo].
 func (s *snapshotReader) WriteTo(to io.Writer) (written int64, err error) {
 	for err = s.next(); err == nil; err = s.next() {
 		n, err := to.Write(s.chunk)

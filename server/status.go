@@ -34,6 +34,8 @@ type Status struct {
 	DialledBy []string
 	// JustStarted: it belongs to no cluster, and has listened too briefly for a leader to have dialled it.
 	JustStarted bool
+	// Impairments are what is slow or stuck at this server.
+	Impairments []Impairment
 }
 
 // A MemberStatus is what a server knows about a member, itself included.
@@ -57,6 +59,9 @@ type MemberStatus struct {
 	// index at which its data was found to be different, or 0. Data is compared since cluster version 2.
 	// For this server itself, it is a difference from any peer, also before a restart, until a majority confirms its data.
 	Equal, Differs raft.Index
+	// Stalled: it is heard, but acknowledges no writes, because its disk hangs or is full, or it is far behind. A server
+	// knows that of itself, and a leader of all.
+	Stalled bool
 }
 
 // Status returns the server's view of itself and its cluster.
@@ -78,7 +83,7 @@ func (m *mainLoop) status() Status {
 	}
 	n := m.driver.Node()
 	configuration, index := n.Configuration()
-	status.Role, status.Term = n.Role(), n.Term()
+	status.Role, status.Term, status.Impairments = n.Role(), n.Term(), m.health.impairments()
 	if !m.leaders.lostLeaderContact() {
 		status.Leader = n.Leader()
 	}
@@ -103,6 +108,7 @@ func (m *mainLoop) status() Status {
 		if h := m.transport.addresses.handshakeOf(member); h != nil {
 			one.NewestRelease, one.Version = h.NewestClusterVersion, h.Info.Version
 		}
+		one.Stalled = one.Heard && m.health.isStalled(slot, member)
 		result := m.comparison.check.ResultOf(member)
 		one.Equal, one.Differs = result.Equal, result.Differs
 		if member == status.Identity.Self && configuration.AllMembers() != bit { // no peer could ever confirm the only member's data

@@ -271,7 +271,7 @@ func (s *steppedServer) snapshotSender(index raft.Index) (send func(from, to int
 // idleLinkTo adds a connected link whose goroutine does not run.
 func (s *steppedServer) idleLinkTo(id raft.ID) *peers.Link {
 	link := peers.NewLink(id, s.transport.settings, s.transport.handshake, "")
-	link.StartProtocol(peers.NewestProtocol)
+	link.StartProtocol(peers.InfoProtocol)
 	s.transport.byPeer[id] = link
 	return link
 }

@@ -48,7 +48,7 @@ func (t *transport) linkTo(id raft.ID) *peers.Link {
 	peer := t.byPeer[id]
 	if address := t.addresses.of(id).Peer; peer == nil && address != "" {
 		peer = peers.NewLink(id, t.settings, t.handshake, address)
-		peer.CheckPeerRecord, peer.ReportProcess = t.checkPeerRecord, t.reportProcess
+		peer.CheckPeerRecord, peer.ReportProcess, peer.Drained = t.checkPeerRecord, t.reportProcess, t.background.events.signal
 		if _, known := t.addresses.latest[id]; !known {
 			peer.FallbackAddress = t.addresses.stored(id).Peer
 		}

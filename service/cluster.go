@@ -53,10 +53,10 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 		response.Version = build.Main.Version
 	}
 	if status.Identity.Cluster != 0 {
-		view, err := c.host.view(ctx, api.Freshness_STALE, 0)
-		if err != nil {
+		if err := c.host.readMachine(ctx, api.Freshness_STALE, 0, nil); err != nil {
 			return nil, err
 		}
+		view := c.host.machine.view()
 		response.Revision, response.Items = view.Revision(), uint64(view.Items())
 		response.StoredBytes, response.Restoring = view.SnapshotBytes(), c.host.checkRestored() != nil
 	}

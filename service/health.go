@@ -27,7 +27,7 @@ const (
 func (h *healthServer) status(ctx context.Context) grpc_health_v1.HealthCheckResponse_ServingStatus {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	if _, err := h.host.view(ctx, api.Freshness_STALE, healthStaleMs); err != nil {
+	if err := h.host.readMachine(ctx, api.Freshness_STALE, healthStaleMs, nil); err != nil {
 		return grpc_health_v1.HealthCheckResponse_NOT_SERVING
 	}
 	return grpc_health_v1.HealthCheckResponse_SERVING

@@ -31,7 +31,8 @@ type host struct {
 	gate           restoreGate
 	savedHistory   atomic.Pointer[savedWatchHistory] // nil: none
 	progress       watchProgress
-	quota          int64 // of the store, in bytes; 0: none
+	leaderSilences atomic.Uint64 // how often sleeping watchers were woken because no leader was heard
+	quota          int64         // of the store, in bytes; 0: none
 
 	awaitsVoters, closing atomic.Bool // see [conditions]
 }

@@ -124,7 +124,7 @@ func markBegun(err error) error {
 // confirmLeadership returns an error unless a majority still follows the leader of a term. A server that is cut off does not
 // know of a later leader, or of its changes.
 func (c *clusterServer) confirmLeadership(ctx context.Context, term raft.Term) error {
-	if err := c.server.Read(ctx, raft.Linearizable, func() {}); err != nil {
+	if err := c.server.Read(ctx, raft.Linearizable, nil); err != nil {
 		return clientError(err)
 	}
 	status, err := c.server.Status(ctx)

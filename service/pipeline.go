@@ -1,11 +1,13 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"slices"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
@@ -24,6 +26,9 @@ const pipelinedMax = 4096
 
 // pipelinedQueriesMax is how many of them may be queries of a custom machine with an answer, which takes memory until it is sent.
 const pipelinedQueriesMax = 128
+
+// defaultTimeoutMs is after how long clients up to 0.7.0, which name no timeout, send a request again.
+const defaultTimeoutMs = 3000
 
 // A pipeline answers the requests of one stream. Nearly all of them are calls of the server, which need no goroutine
 // each.
@@ -124,10 +129,11 @@ func (p *pipeline) fail(questions []*api.Question, err error) {
 
 // start starts requests: as calls of the server or, if that is not possible, in a goroutine each.
 func (p *pipeline) start(ctx context.Context, codec sessionCodec, questions []*api.Question) {
-	calls := make([]*server.Call, 0, len(questions))
+	calls, now := make([]*server.Call, 0, len(questions)), time.Now()
 	for _, question := range questions {
 		r := &pipelinedRequest{number: question.GetNumber(), operation: operationOf(question)}
 		if p.prepareCall(codec, r) {
+			r.call.Deadline = now.Add(time.Duration(cmp.Or(question.GetTimeoutMs(), defaultTimeoutMs)) * time.Millisecond)
 			if traces := p.host.traces; traces != nil {
 				var traced context.Context
 				traced, r.end = traces.start(context.Background(), r.operation.method()[1:], question.GetTraceparent())

@@ -72,6 +72,9 @@ func (m *protocolMux) run(ctx context.Context) {
 		}
 		if err != nil { // it may be temporary, such as too many open files
 			m.warnings.Warn(m.logger, "no client can be served", "", err)
+			if errors.Is(err, errTooManyConnections) { // the next client should learn that at once, too
+				continue
+			}
 			select {
 			case <-ctx.Done():
 				return

@@ -25,6 +25,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
+	"github.com/driftless-raft/driftless/internal/logqueue"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -137,6 +138,7 @@ func New(config *Config) (*Service, error) {
 	if c.Server.Logger == nil {
 		c.Server.Logger = slog.New(slog.DiscardHandler)
 	}
+	c.Server.Logger = logqueue.Wrap(c.Server.Logger)
 	c.Events = max(1, cmp.Or(c.Events, defaultEvents))
 	c.Server.CommandBytes = commandBytes
 	host := &host{inProgress: make(chan struct{}, requestsMax), traces: newTracing(c.Tracing, c.TraceRate)}
@@ -229,6 +231,9 @@ func (s *Service) serve(c *Config, host *host) {
 	s.tasks.Go(func() { _ = s.http.Serve(s.mux.http) })
 	s.tasks.Go(func() { s.mux.run(ctx) })
 	s.tasks.Go(func() { s.monitor(ctx) })
+	if host.store() != nil {
+		s.tasks.Go(func() { host.tendWatchers(ctx, c.Events) })
+	}
 }
 
 // Ready waits until the server is a member and knows a leader; with [Config.Members], until it is a voter and takes
@@ -296,6 +301,7 @@ func (s *Service) Close(ctx context.Context) error {
 		s.grpc.GracefulStop()
 		s.connections.close()
 		s.tasks.Wait()
+		logqueue.Flush(s.logger)
 	})
 	return s.closeErr
 }

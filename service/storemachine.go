@@ -33,8 +33,9 @@ type storeMachine struct {
 	store *kv.Store
 	size  atomic.Int64 // of a snapshot of the store
 
-	mutex  sync.Mutex    // locked while the store changes, and while a view of it is taken
-	change chan struct{} // closed by the next change; nil: no goroutine waits for it
+	mutex    sync.Mutex // locked while a command changes the store, and for these fields
+	loading  *kv.View   // the state before the snapshot that is being loaded, or nil
+	sleepers sleepers
 }
 
 func newStoreMachine(events, sessions int) *storeMachine {
@@ -66,8 +67,14 @@ func withSessions(store *kv.Store, sessions int) session.Machine {
 // Apply implements [statemachine.Machine].
 func (m *storeMachine) Apply(index raft.Index, command []byte) []byte {
 	m.mutex.Lock()
-	defer m.notifyAndUnlock()
-	return m.apply(index, command, command)
+	defer m.mutex.Unlock()
+	response := m.apply(index, command, command)
+	m.size.Store(int64(m.store.SnapshotBytes()))
+	var last [1]kv.Event
+	if changes, _ := m.store.Events(last[:0], m.sleepers.revision, 1); len(changes) > 0 { // the last one is always kept
+		m.sleepers.changed(changes[0].Key, changes[0].Revision)
+	}
+	return response
 }
 
 // Classify tells package server whether a command in a directory of 0.6.0 is the store's, or another program's. The one
@@ -88,8 +95,7 @@ func (*storeMachine) Classify(command []byte) (isOwn, isForeign bool) {
 
 // Load implements [statemachine.Machine]. If the snapshot has memory for more sessions, so has the machine then.
 func (m *storeMachine) Load(from []byte) statemachine.Damage {
-	m.mutex.Lock()
-	defer m.notifyAndUnlock()
+	defer m.beginLoad()()
 	damage := m.Machine.Load(from)
 	if larger := m.enlargedFor(from); damage == statemachine.WrongShape && larger != nil {
 		if damage = larger.Load(from); damage == statemachine.Intact {
@@ -101,8 +107,7 @@ func (m *storeMachine) Load(from []byte) statemachine.Damage {
 
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *storeMachine) LoadFrom(from io.Reader) statemachine.Damage {
-	m.mutex.Lock()
-	defer m.notifyAndUnlock()
+	defer m.beginLoad()()
 	in := bufio.NewReader(from)
 	head, _ := in.Peek(session.CapacityBytes) // if there is less, LoadStream reports the damage
 	if larger := m.enlargedFor(head); larger != nil {
@@ -128,30 +133,34 @@ type streamedStore struct{ *kv.Store }
 // LoadFrom implements [statemachine.StreamLoader].
 func (s streamedStore) LoadFrom(from io.Reader) statemachine.Damage { return s.LoadStream(from) }
 
-// notifyAndUnlock ends a change: it notifies the goroutines that wait for one, and unlocks the machine.
-func (m *storeMachine) notifyAndUnlock() {
-	m.size.Store(int64(m.store.SnapshotBytes()))
-	if m.change != nil {
-		close(m.change)
-		m.change = nil
-	}
-	m.mutex.Unlock()
-}
-
-// nextChange returns a channel that is closed by the next change.
-func (m *storeMachine) nextChange() <-chan struct{} {
+// beginLoad has views show the earlier state until a load has ended, so that a status need not wait for it.
+func (m *storeMachine) beginLoad() (end func()) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
-	if m.change == nil {
-		m.change = make(chan struct{})
+	m.loading = new(m.store.View())
+	return func() {
+		m.mutex.Lock()
+		defer m.mutex.Unlock()
+		m.size.Store(int64(m.store.SnapshotBytes()))
+		m.sleepers.wakeAll()
+		m.loading, m.sleepers.revision = nil, m.store.View().Revision()
 	}
-	return m.change
+}
+
+// withSleepers calls a function that may use the sleeping watchers.
+func (m *storeMachine) withSleepers(do func(*sleepers)) {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	do(&m.sleepers)
 }
 
 // view returns the present state of the store. Any goroutine may call it.
 func (m *storeMachine) view() kv.View {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
+	if m.loading != nil {
+		return *m.loading
+	}
 	return m.store.View()
 }
 

@@ -117,6 +117,12 @@ func isClosed(change <-chan struct{}) bool {
 	}
 }
 
+// nextChange returns a channel that is closed by the next change of any key.
+func nextChange(m *storeMachine) (woken <-chan struct{}) {
+	m.withSleepers(func(s *sleepers) { woken = s.add("", s.revision).woken })
+	return woken
+}
+
 func TestEachChangeWakesAllThatWaitAndUpdatesTheStoredBytes(t *testing.T) {
 	source := newStoreMachine(1, 2)
 	source.Apply(1, directPut("key"))
@@ -127,13 +133,13 @@ func TestEachChangeWakesAllThatWaitAndUpdatesTheStoredBytes(t *testing.T) {
 		"a stream":   func(m *storeMachine) { m.LoadFrom(bytes.NewReader(snapshotOf(source))) },
 	} {
 		m := newStoreMachine(1, 2)
-		first, second := m.nextChange(), m.nextChange()
+		first, second := nextChange(m), nextChange(m)
 		change(m)
 		if !m.mutex.TryLock() {
 			t.Fatalf("%s leaves the machine locked", name)
 		}
 		m.mutex.Unlock()
-		if later := m.nextChange(); !isClosed(first) || !isClosed(second) || isClosed(later) {
+		if later := nextChange(m); !isClosed(first) || !isClosed(second) || isClosed(later) {
 			t.Errorf("%s wakes two earlier waiters: %v, %v; a later one: %v", name, isClosed(first), isClosed(second), isClosed(later))
 		}
 		if got, want := m.storedBytes(), int64(source.store.SnapshotBytes()); got != want || source.Sessions() != 1 {
@@ -168,7 +174,7 @@ func TestTheStoreMayBeReadWhileItChanges(t *testing.T) {
 	m := newStoreMachine(1, 2)
 	index := raft.Index(0)
 	for range 10 {
-		for _, read := range []func(){func() { m.view() }, func() { m.nextChange() }, func() { m.Freeze() }} {
+		for _, read := range []func(){func() { m.view() }, func() { nextChange(m) }, func() { m.Freeze() }} {
 			var reader sync.WaitGroup
 			reader.Go(read)
 			index++

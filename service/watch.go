@@ -102,48 +102,69 @@ func (h *host) firstRevision(ctx context.Context, r *api.WatchRequest) (uint64, 
 // run hands over one response after another.
 func (w *watcher) run(ctx context.Context, responses chan<- *api.WatchResponse, failed <-chan error) error {
 	var sentAt time.Time // of the last response
-	idle := time.NewTimer(leaderSilenceMax)
-	defer idle.Stop()
 	for {
-		changed := w.store().nextChange()
 		response, err := w.next(ctx)
 		if err != nil {
 			return err
 		}
 		due := sentAt.IsZero() || w.keepAlive && time.Since(sentAt) >= leaderSilenceMax
-		if !due && len(response.Events) == 0 && response.Revision-w.sent < unmatchedMax {
-			if len(w.events) == watchBatchEvents { // the history may have more
-				continue
-			}
-			idle.Reset(leaderSilenceMax)
-			if w.keepAlive {
-				idle.Reset(leaderSilenceMax - time.Since(sentAt))
-			}
-			select {
-			case <-changed:
-				continue
-			case <-idle.C:
-				if err := w.checkLeader(ctx); err != nil {
-					return err
-				}
-				continue
-			case <-w.ended:
-				return clientError(&server.Error{Err: server.ErrClosed})
-			case <-ctx.Done():
-				return ctx.Err()
-			}
+		if due || len(response.Events) > 0 || response.Revision-w.sent >= unmatchedMax {
+			sentAt, err = time.Now(), w.deliver(ctx, response, responses, failed)
 		}
-		sentAt = time.Now()
-		if err := w.deliver(ctx, response, responses, failed); err != nil {
+		if err == nil {
+			err = w.sleep(ctx, sentAt)
+		}
+		if err != nil {
 			return err
 		}
 	}
 }
 
+// sleep returns when there may be something to send, or the watch must end.
+func (w *watcher) sleep(ctx context.Context, sentAt time.Time) (err error) {
+	var keepAlive <-chan time.Time
+	if w.keepAlive {
+		keepAlive = time.After(leaderSilenceMax - time.Since(sentAt))
+	}
+	var own *sleeper
+	silences := w.leaderSilences.Load()
+	w.store().withSleepers(func(s *sleepers) { own = s.add(w.prefix, w.after) })
+	select {
+	case <-own.woken:
+	case <-keepAlive:
+	case <-w.ended:
+		err = clientError(&server.Error{Err: server.ErrClosed})
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	w.store().withSleepers(func(s *sleepers) { s.wake(own) })
+	if w.after = own.revision; err == nil && w.leaderSilences.Load() != silences {
+		return errLeaderSilent
+	}
+	return err
+}
+
+// tendWatchers does for all sleeping watchers what each would need a timer for. It ends them if no leader is heard. And
+// it has them tell their clients the revision before the history, of some length, has moved past their last one.
+func (h *host) tendWatchers(ctx context.Context, history int) {
+	for pause(ctx, leaderSilenceMax) == nil {
+		sleeping := false
+		h.store().withSleepers(func(s *sleepers) { sleeping = s.byAge.Len() > 0 })
+		changes := uint64(max(unmatchedMax, history/2))
+		if sleeping && !h.hearsLeader(ctx) {
+			h.leaderSilences.Add(1)
+			changes = 0
+		}
+		h.store().withSleepers(func(s *sleepers) { s.wakeOlder(changes) })
+	}
+}
+
+var errLeaderSilent = refuse(protocol.NoLeader, "this server has not heard from a leader for a while: continue at another one")
+
 // checkLeader returns an error if this server may miss changes for good: it was cut off from the others, or removed.
 func (h *host) checkLeader(ctx context.Context) error {
 	if !h.hearsLeader(ctx) && ctx.Err() == nil {
-		return refuse(protocol.NoLeader, "this server has not heard from a leader for a while: continue at another one")
+		return errLeaderSilent
 	}
 	return ctx.Err()
 }
@@ -152,8 +173,7 @@ func (h *host) checkLeader(ctx context.Context) error {
 func (h *host) hearsLeader(ctx context.Context) bool {
 	limited, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	_, err := h.view(limited, api.Freshness_STALE, uint32(leaderSilenceMax.Milliseconds()))
-	return err == nil
+	return h.readMachine(limited, api.Freshness_STALE, uint32(leaderSilenceMax.Milliseconds()), nil) == nil
 }
 
 // deliver waits until the sender takes a response, as long as the history has the change after it.

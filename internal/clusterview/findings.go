@@ -12,8 +12,8 @@ import (
 
 // checks find what needs attention. Findings of one level keep this order.
 var checks = []func(*Status) []Finding{
-	checkOwnMembership, checkLeader, checkData, checkRestore, checkStates, checkAddresses, checkSnapshots, checkLearners,
-	checkQuota, checkReports,
+	checkOwnMembership, checkWritable, checkLeader, checkData, checkRestore, checkImpairments, checkStates,
+	checkAddresses, checkSnapshots, checkLearners, checkQuota, checkReports,
 }
 
 func findingsOf(c *Status) []Finding {
@@ -47,7 +47,7 @@ func checkOwnMembership(c *Status) []Finding {
 
 func checkLeader(c *Status) []Finding {
 	switch quorum := c.Quorum(); {
-	case c.Leader != 0 || quorum.Voters == 0 || c.Newest.GetRemoved():
+	case c.Leader != 0 || quorum.Voters == 0 || c.Newest.GetRemoved() || checkWritable(c) != nil:
 		return nil
 	case c.from.Alone:
 		return []Finding{{
@@ -64,6 +64,11 @@ func checkLeader(c *Status) []Finding {
 				"If all addresses have changed, restart the servers with --peers ID=HOST:PORT,… for the new ones. " +
 				"If a majority is lost for good, keep the survivors' directories, which usually are newer than any backup, and see:",
 			Command: "driftless cluster recover --help",
+		}}
+	case slices.ContainsFunc(c.Servers, func(s Server) bool { return hasSlowDisk(s.Answer) }):
+		return []Finding{{
+			Level: Failing, Text: "No leader: no writes, although a majority answers.",
+			Advice: "Votes must be stored, so on slow disks an election takes several syncs.",
 		}}
 	}
 	var peers []string
@@ -125,6 +130,11 @@ var stateFindings = []struct {
 		advice: "Start each silent server again, and restart no other one meanwhile. " +
 			"If a machine or disk is lost for good, start an empty server and run:",
 		command: "driftless cluster replace ID=HOST:PORT",
+	},
+	{
+		state: Stalled, level: Degraded,
+		one: "answers, but acknowledges no writes", many: "answer, but acknowledge no writes",
+		advice: "Such a server does not count towards a majority until its disk works, and it has caught up.",
 	},
 	{
 		state: CutOff, level: Degraded,

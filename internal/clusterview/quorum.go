@@ -16,6 +16,7 @@ const (
 	Following   State = "follower"
 	Leaderless  State = "leaderless"  // it answers, and the cluster has no leader
 	Behind      State = "behind"      // it follows, and has not applied what was committed at the previous poll
+	Stalled     State = "stalled"     // it answers, and acknowledges no writes
 	CutOff      State = "cut off"     // it answers, and has no contact with the leader
 	Unreachable State = "unreachable" // it does not answer this server, and takes part in the cluster
 	Silent      State = "silent"      // it does not answer, and is not known to take part
@@ -23,7 +24,9 @@ const (
 )
 
 // countsForQuorum reports whether a voter in this state counts towards a majority.
-func (s State) countsForQuorum() bool { return s != Silent && s != CutOff && s != NotAsked }
+func (s State) countsForQuorum() bool {
+	return s != Silent && s != CutOff && s != Stalled && s != NotAsked
+}
 
 func (c *Status) stateOf(m *api.Member, answer *api.StatusResponse) State {
 	leader, asked, committedBefore := c.Leader, !c.from.Alone, c.from.CommittedBefore
@@ -31,6 +34,8 @@ func (c *Status) stateOf(m *api.Member, answer *api.StatusResponse) State {
 	// but has no match index for those that are gone.
 	heard, unheard := m.GetHeard() && m.GetMatch() > 0, m.Heard != nil && !m.GetHeard()
 	switch {
+	case isStalled(m, answer):
+		return Stalled
 	case answer == nil && asked && (heard || m.GetId() == leader):
 		return Unreachable
 	case m.GetId() == leader:
@@ -45,6 +50,8 @@ func (c *Status) stateOf(m *api.Member, answer *api.StatusResponse) State {
 		return Following
 	case leader == 0:
 		return Leaderless
+	case answer.GetLeader() != 0 && unheard && hasSlowDisk(answer): // it may say nothing until it has stored the term
+		return Stalled
 	case answer.GetLeader() == 0 || unheard:
 		return CutOff
 	case answer.GetApplied() < committedBefore:
@@ -56,7 +63,8 @@ func (c *Status) stateOf(m *api.Member, answer *api.StatusResponse) State {
 // Follows reports whether a member has itself confirmed that it leads or follows in the cluster's term. Stopping another
 // server on purpose needs this certainty, and not just a member that is probably there.
 func (c *Status) Follows(s *Server) bool {
-	return (s.Role == raft.Leader.String() || s.Role == raft.Follower.String()) && s.Term == c.Term && s.State != CutOff
+	return (s.Role == raft.Leader.String() || s.Role == raft.Follower.String()) && s.Term == c.Term &&
+		s.State.countsForQuorum()
 }
 
 // A Quorum counts the voters of a configuration.

@@ -189,7 +189,7 @@ func snapshotLag(member, best *api.StatusResponse) string {
 		return ""
 	}
 	return fmt.Sprintf("needs a snapshot, since it has entries up to %d and the leader's log begins at %d. If the first number rises and this message stays, "+
-		"the log is cut faster than a snapshot is sent: raise snapshot-rate, or write less for a while", member.GetLast(), best.GetFirst())
+		"the log fills up before a snapshot has arrived: write less for a while, or check the link and snapshot-rate", member.GetLast(), best.GetFirst())
 }
 
 // noteDifferences notes at each server which others have found that its data differs from theirs.

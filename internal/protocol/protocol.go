@@ -91,3 +91,17 @@ const QuotaWarningPercent = 80
 // DialledByWindow is for how long the status of a server without a cluster lists a peer that has dialled it. A peer dials a
 // member again within a quarter of it, or a reconnect delay later if it has nothing to send.
 const DialledByWindow = 8 * time.Second
+
+// The kinds of impairments that a server reports. docs/runbooks.md explains them.
+const (
+	HungDisk    = "hung-disk"
+	FullDisk    = "full-disk"
+	SlowDisk    = "slow-disk"
+	SlowLink    = "slow-link"
+	NarrowLink  = "narrow-link"
+	SlowMachine = "slow-machine"
+	Overload    = "overload"
+)
+
+// Impairments are all kinds, the worst first.
+var Impairments = []string{HungDisk, FullDisk, SlowDisk, SlowLink, NarrowLink, SlowMachine, Overload}

@@ -53,6 +53,9 @@ func (l *Log) Due() (cutAt raft.Index, due bool) {
 	return 0, false
 }
 
+// MayWaitForPeers reports whether the log has room to put off a cut.
+func (l *Log) MayWaitForPeers() bool { return !l.CoreAsks && l.usage() < 0.9 }
+
 // fillsDisk reports whether the disk is filling up, and a snapshot would free the older segments.
 func (l *Log) fillsDisk() bool {
 	return l.Space.LogUsesHalf && l.Applied >= l.Space.Last && l.Snapshot < l.Space.Last

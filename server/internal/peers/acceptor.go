@@ -47,6 +47,8 @@ type Acceptor struct {
 	Warnings *ratelog.Logger
 	Tasks    *sync.WaitGroup // of its goroutines
 	Deliver  func(Arrival)   // it must not block
+	// Dialled, unless it is nil, is called when a peer dials to which this server has a link. It must not block.
+	Dialled func(raft.ID)
 
 	Identity      atomic.Pointer[raft.Identity] // nil: the server belongs to no cluster
 	CloneDetector CloneDetector
@@ -98,16 +100,31 @@ func (a *Acceptor) ReceiveFromPeer(connection net.Conn) error {
 		return err
 	}
 	a.Deliver(Arrival{Handshake: h})
-	maxBytes := a.Config.MaxFrameBytes
-	for {
+	for long := new(assembly); ; {
 		message := inboundMessages.Get().(*Inbound) //nolint:errcheck // the pool holds nothing else
-		if err := message.Read(in, maxBytes); err != nil {
+		if err := a.readWholeFrame(message, long, in, connection); err != nil {
 			return err
 		}
 		if err := a.handleFrame(h, message); err != nil {
 			return err
 		}
 	}
+}
+
+// readWholeFrame reads up to the end of the next frame. On the way it puts pieces together, and sends receipts.
+func (a *Acceptor) readWholeFrame(frame *Inbound, long *assembly, in *bufio.Reader, out io.Writer) (err error) {
+	for whole := false; !whole && err == nil; {
+		switch err = frame.Read(in, a.Config.MaxFrameBytes); {
+		case err != nil:
+		case frame.Bytes[0] == receiptMagic:
+			_, _ = out.Write(frame.Bytes[:1]) // a peer that has closed its end may still have sent frames
+		case frame.Bytes[0] == pieceMagic:
+			whole, err = long.add(frame, a.Config.MaxFrameBytes)
+		default:
+			whole = true
+		}
+	}
+	return err
 }
 
 // acceptHandshake answers a peer's handshake, and checks its data directory against what this server remembers of it.
@@ -193,13 +210,17 @@ func (a *Acceptor) updatePeerInfo(from *Handshake, frame []byte) error {
 // frameHeadBytes is the length of the part of each frame that holds the frame's length.
 const frameHeadBytes = 5
 
+func lengthOf(head []byte) uint32 {
+	return uint32(head[2]) | uint32(binary.LittleEndian.Uint16(head[3:]))<<8
+}
+
 // Read reads the next frame.
 func (in *Inbound) Read(from *bufio.Reader, maxBytes uint32) error {
 	head, err := from.Peek(frameHeadBytes)
 	if err != nil {
 		return err
 	}
-	length := uint32(head[2]) | uint32(binary.LittleEndian.Uint16(head[3:]))<<8
+	length := lengthOf(head)
 	if length < frameHeadBytes || length > maxBytes {
 		return fmt.Errorf("a frame of %d bytes, where the longest has %d", length, maxBytes)
 	}
@@ -228,6 +249,9 @@ func (a *Acceptor) replyToHandshake(to io.Writer, h *Handshake) (uint16, error) 
 		rest = fmt.Sprintf("this server speaks the protocols %d to %d, not %d to %d",
 			OldestProtocol, NewestProtocol, h.Oldest, h.Newest)
 	default:
+		if a.Dialled != nil && a.CloneDetector.isLinked(h.Identity.Self.ID) {
+			a.Dialled(h.Identity.Self.ID)
+		}
 		h.reportedRecord = a.History.RecordOf(h.Identity.Self)
 		rest = a.Config.Timeouts().Encode() + EncodePeerRecord(&h.reportedRecord) +
 			a.CloneDetector.encodeFor(h.Identity.Self.ID)

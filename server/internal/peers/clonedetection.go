@@ -26,6 +26,12 @@ func (d *CloneDetector) Set(peer raft.ID, process uint64) {
 	d.linked[peer] = process
 }
 
+func (d *CloneDetector) isLinked(peer raft.ID) bool {
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	return d.linked[peer] != 0
+}
+
 // encodeFor returns the part of a handshake's reply that says which processes run.
 func (d *CloneDetector) encodeFor(peer raft.ID) string {
 	d.mutex.Lock()

@@ -24,6 +24,9 @@ type Config struct {
 // ioTimeout is how long a peer may take to answer, or to accept data, before the connection is given up.
 func (c *Config) ioTimeout() time.Duration { return max(4*c.ElectionTimeout, time.Second) }
 
+// maxSilence is how long a receipt may take. A peer waits for its disk before it reads from a new connection.
+func (c *Config) maxSilence() time.Duration { return max(10*c.ElectionTimeout, 5*time.Second) }
+
 // maxDialPause keeps a peer listed for [protocol.DialledByWindow] from one dial to the next, whatever the election
 // timeout.
 const maxDialPause = protocol.DialledByWindow / 4

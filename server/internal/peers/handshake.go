@@ -11,7 +11,7 @@ import (
 )
 
 // The server that dials sends a handshake, and the other one a reply. After that only the dialling server
-// sends: its Info, then frames of package wire, and between them frames that name sampled commands
+// sends frames: its Info, then frames of package wire, and between them frames that name sampled commands
 // ([TracedEntry]) and, since [InfoProtocol], digests (package divergence). Numbers are little endian.
 //
 //	handshake                               reply
@@ -40,8 +40,10 @@ const (
 	// can be upgraded one by one from any release.
 	OldestProtocol = 1
 	// InfoProtocol is the first with Info.
-	InfoProtocol   = 2
-	NewestProtocol = InfoProtocol
+	InfoProtocol = 2
+	// ReceiptProtocol is the first with pieces and receipts: see bulk.go.
+	ReceiptProtocol = 3
+	NewestProtocol  = ReceiptProtocol
 )
 
 // A Handshake is what a server says about itself when it opens a link.

@@ -30,6 +30,8 @@ type Link struct {
 	// ReportProcess is called with the process at the other end of a connection, and with 0 when the connection
 	// has ended.
 	ReportProcess func(raft.ID, uint64)
+	// Drained, unless it is nil, is called when no more bulk data waits for a full path. It must not call the link.
+	Drained func()
 
 	mutex   sync.Mutex
 	address string
@@ -40,9 +42,12 @@ type Link struct {
 	protocol        uint16             // of the connection; 0: not connected
 	disconnect      context.CancelFunc // ends the connection
 	frames          [][]byte
-	chunk           []byte // of a snapshot, or nil. It is sent apart from frames, so that nothing waits behind it
+	bulk            bulkQueue
+	window          window
+	doubted         bool        // a receipt is to be requested
+	silence         *time.Timer // ends the connection if a receipt is overdue
 	digest          queuedDigest
-	queuedBytes     int      // of frames, chunk and digest
+	queuedBytes     int      // of frames, bulk and digest
 	freeFrames      [][]byte // memory of sent frames, to be reused
 	freeBytes       int      // their capacity
 	smallFrames     uint64   // in a row
@@ -57,7 +62,7 @@ type Link struct {
 // NewLink returns a link that does not run yet.
 func NewLink(to raft.ID, c *Config, own *Handshake, address string) *Link {
 	return &Link{
-		peer: to, config: c, handshake: own, address: address, disconnect: func() {},
+		peer: to, config: c, handshake: own, address: address, disconnect: func() {}, window: newWindow(c),
 		wake: make(chan struct{}, 1), addressChanged: make(chan struct{}, 1),
 	}
 }
@@ -255,11 +260,22 @@ func (l *Link) performHandshake(ctx context.Context, connection net.Conn) error 
 
 // sendFrames sends what is queued until the connection fails.
 func (l *Link) sendFrames(ctx context.Context, connection net.Conn) error {
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
 	stop := context.AfterFunc(ctx, func() { _ = connection.Close() })
 	defer stop()
 	defer connection.Close() //nolint:errcheck // what was lost is sent again
+	l.silence = time.AfterFunc(l.config.maxSilence(), func() { end(errSilent) })
+	l.silence.Stop()
+	defer l.silence.Stop()
 	gone := make(chan error, 1)
-	go func() { gone <- waitForClose(connection) }()
+	go func() {
+		err := l.receiveReceipts(connection)
+		if errors.Is(context.Cause(ctx), errSilent) {
+			err = errSilent
+		}
+		gone <- err
+	}()
 	var frames net.Buffers
 	for {
 		var pause time.Duration
@@ -272,9 +288,7 @@ func (l *Link) sendFrames(ctx context.Context, connection net.Conn) error {
 				_ = connection.Close()
 				return errors.Join(err, <-gone)
 			}
-			if pause == 0 {
-				continue
-			}
+			continue
 		}
 		var paced <-chan time.Time
 		if pause > 0 {
@@ -289,16 +303,23 @@ func (l *Link) sendFrames(ctx context.Context, connection net.Conn) error {
 	}
 }
 
-// waitForClose returns when the peer has closed the connection. A peer never sends anything after its reply.
-func waitForClose(connection net.Conn) error {
+// errSilent: a proxy may keep a connection open although the server behind it is gone.
+var errSilent = errors.New("the connection is open, but the peer does not answer on it")
+
+// receiveReceipts returns when the connection has ended. A peer sends nothing else after its reply.
+func (l *Link) receiveReceipts(connection net.Conn) error {
 	if err := connection.SetReadDeadline(time.Time{}); err != nil {
 		return err
 	}
-	var one [1]byte
-	if _, err := connection.Read(one[:]); err != nil {
-		return err
+	for receipts := make([]byte, 64); ; {
+		count, err := connection.Read(receipts)
+		if err == nil {
+			err = l.takeReceipts(receipts[:count])
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return errNotAPeer
 }
 
 // write sends frames in as few writes as possible.

@@ -234,6 +234,7 @@ func TestChunksKeepToTheirRateAndDelayNoOtherFrame(t *testing.T) {
 		queueHeartbeat(p.Link, 3)
 		p.Sleep(time.Minute)
 		p.Expect("got", "0s got chunk 1", "100ms got heartbeat 3", "1s got chunk 2")
+		queueChunk(measured, 1, 1000)
 		_, pause := measured.Dequeue(nil, 2*p.config.SnapshotRate)
 		p.Equal("the pause at twice the rate", pause, "500ms")
 	})

@@ -16,6 +16,7 @@ import (
 func (l *Link) Send(m *raft.Message, payload *raft.Payload) {
 	size := 1024 + int(m.Bytes) + 64*len(payload.Entries) + 16*raft.MaxMembers
 	l.mutex.Lock()
+	l.dropOutdated(m)
 	if l.queuedBytes+size > l.config.MaxQueuedBytes {
 		l.dropped++
 		l.mutex.Unlock()
@@ -24,14 +25,7 @@ func (l *Link) Send(m *raft.Message, payload *raft.Payload) {
 	frame := l.newFrame(size)
 	frame = frame[:wire.Encode(m, payload, frame)]
 	l.queuedBytes += len(frame)
-	if m.Kind == raft.SnapshotChunk {
-		// The core sends one chunk at a time. If a heartbeat has overtaken it here, the core takes it for lost
-		// and sends it again: so only the last one counts.
-		l.queuedBytes -= len(l.chunk)
-		l.chunk = frame
-	} else {
-		l.frames = append(l.frames, frame)
-	}
+	l.enqueue(m, frame)
 	l.mutex.Unlock()
 	l.Signal()
 }
@@ -119,16 +113,8 @@ func (l *Link) Dequeue(into net.Buffers, rate int) (net.Buffers, time.Duration) 
 	defer l.mutex.Unlock()
 	into = l.takeDigest(append(into, l.frames...))
 	l.frames = slices.Delete(l.frames, 0, len(l.frames)) // slicing would keep the frames of the longest queue alive
-	pause := time.Duration(0)
-	if l.chunk != nil {
-		now := time.Now()
-		if pause = l.nextChunkAt.Sub(now); pause <= 0 {
-			into = append(into, l.chunk)
-			pause = time.Duration(len(l.chunk)) * time.Second / time.Duration(rate)
-			l.nextChunkAt, l.chunk = now.Add(pause), nil
-		}
-	}
-	return into, pause
+	now := time.Now()
+	return l.takeBulk(l.askIfDue(into, now), rate, now)
 }
 
 const (
@@ -144,23 +130,25 @@ func (l *Link) recycle(frames net.Buffers) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	for _, f := range frames {
-		l.queuedBytes -= len(f)
-		if l.freeBytes+cap(f) <= maxFreeBytes {
-			l.freeFrames, l.freeBytes = append(l.freeFrames, f), l.freeBytes+cap(f)
-		}
+		l.release(f)
+	}
+}
+
+// release takes back the memory of a queued frame. The caller holds the mutex.
+func (l *Link) release(frame []byte) {
+	l.queuedBytes -= len(frame)
+	if l.freeBytes+cap(frame) <= maxFreeBytes {
+		l.freeFrames, l.freeBytes = append(l.freeFrames, frame), l.freeBytes+cap(frame)
 	}
 }
 
 // dropQueue drops everything that is queued.
 func (l *Link) dropQueue() {
-	frames := net.Buffers(nil)
 	l.mutex.Lock()
-	frames = append(frames, l.frames...)
-	if l.chunk != nil {
-		frames = append(frames, l.chunk)
-	}
-	l.frames, l.chunk, l.protocol = nil, nil, 0
-	l.dropped += uint64(len(frames))
+	frames := l.frames
+	l.dropped += uint64(len(frames) + len(l.bulk.frames))
+	l.dropBulk()
+	l.frames, l.protocol, l.window = nil, 0, newWindow(l.config)
 	l.mutex.Unlock()
 	l.recycle(frames)
 	l.ReportProcess(l.peer, 0)
@@ -169,7 +157,10 @@ func (l *Link) dropQueue() {
 // CheckCounters compares what a link counts with what it holds. Its goroutine must have ended. A count that is too high
 // would in the end have the link drop every message.
 func (l *Link) CheckCounters() error {
-	queued, free := len(l.chunk), 0
+	queued, free := 0, 0
+	for _, frame := range l.bulk.frames {
+		queued += len(frame.bytes)
+	}
 	for _, frame := range l.frames {
 		queued += len(frame)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/gctuning"
+	"github.com/driftless-raft/driftless/internal/logqueue"
 	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
@@ -53,6 +54,8 @@ var errOrphaned = errors.New("standard input has ended")
 // Run serves until a signal arrives or the server fails.
 func (c *Command) Run(s cli.Streams) error {
 	logger, level := c.logger(s.Err)
+	logger = logqueue.Wrap(logger)
+	defer logqueue.Flush(logger)
 	for _, warning := range c.settingWarnings() {
 		logger.Warn("a setting needs attention", "problem", warning)
 	}

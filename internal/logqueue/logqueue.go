@@ -1,0 +1,131 @@
+// Package logqueue keeps a log that blocks from blocking the program.
+//
+// # Invariants
+//
+//   - While the log is fast, a line is written when its call returns. So a crash loses none.
+//   - Callers wait for the log for at most maxWait in a second. Beyond that lines are queued, and beyond maxLines dropped.
+//   - Lines keep their order, and a line says how many were dropped.
+package logqueue
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+const (
+	maxWait      = 100 * time.Millisecond
+	maxLines     = 1000
+	flushTimeout = time.Second
+)
+
+// Wrap returns a logger that writes through a queue, unless the given one does already.
+func Wrap(logger *slog.Logger) *slog.Logger {
+	if _, is := logger.Handler().(handler); is {
+		return logger
+	}
+	return slog.New(handler{logger.Handler(), &queue{logger: logger}})
+}
+
+// Flush waits for up to a second until a wrapped logger has written all lines, and its goroutine has ended.
+func Flush(logger *slog.Logger) {
+	h, is := logger.Handler().(handler)
+	if !is {
+		return
+	}
+	h.queue.mutex.Lock()
+	empty := h.queue.empty
+	h.queue.mutex.Unlock()
+	if empty != nil {
+		await(empty, flushTimeout)
+	}
+}
+
+func await(done <-chan struct{}, limit time.Duration) {
+	select {
+	case <-done:
+	case <-time.After(limit):
+	}
+}
+
+type handler struct {
+	slog.Handler
+	queue *queue
+}
+
+// WithAttrs implements [slog.Handler].
+func (h handler) WithAttrs(attributes []slog.Attr) slog.Handler {
+	return handler{h.Handler.WithAttrs(attributes), h.queue}
+}
+
+// WithGroup implements [slog.Handler].
+func (h handler) WithGroup(name string) slog.Handler {
+	return handler{h.Handler.WithGroup(name), h.queue}
+}
+
+// Handle implements [slog.Handler].
+func (h handler) Handle(ctx context.Context, record slog.Record) error {
+	record, q, begun := record.Clone(), h.queue, time.Now()
+	empty, limit := q.add(begun, func() { _ = h.Handler.Handle(ctx, record) }) // a logger ignores the error, too
+	if limit > 0 {
+		await(empty, limit)
+		q.mutex.Lock()
+		defer q.mutex.Unlock()
+		q.waited += time.Since(begun)
+	}
+	return nil
+}
+
+// A queue has a goroutine for as long as it has lines.
+type queue struct {
+	logger *slog.Logger // behind it
+
+	mutex   sync.Mutex
+	lines   []func()
+	dropped int
+	empty   chan struct{} // closed when the goroutine ends; nil: there is none
+	second  time.Time
+	waited  time.Duration // by callers, since then
+}
+
+// add queues a line, and returns what its caller should wait for, and for how long.
+func (q *queue) add(now time.Time, line func()) (empty <-chan struct{}, limit time.Duration) {
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	if len(q.lines) == maxLines {
+		q.dropped++
+		return nil, 0
+	}
+	q.lines = append(q.lines, line)
+	if q.empty == nil {
+		if now.Sub(q.second) >= time.Second {
+			q.second, q.waited = now, 0
+		}
+		q.empty = make(chan struct{})
+		go q.write()
+	}
+	return q.empty, maxWait - q.waited
+}
+
+func (q *queue) write() {
+	for lines, dropped := q.take(); len(lines) > 0; lines, dropped = q.take() {
+		for _, line := range lines {
+			line()
+		}
+		if dropped > 0 {
+			q.logger.Warn("log lines were dropped", "lines", dropped)
+		}
+	}
+}
+
+func (q *queue) take() (lines []func(), dropped int) {
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	lines, dropped, q.lines, q.dropped = q.lines, q.dropped, nil, 0
+	if len(lines) == 0 {
+		close(q.empty)
+		q.empty = nil
+	}
+	return lines, dropped
+}

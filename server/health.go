@@ -1,0 +1,146 @@
+package server
+
+import (
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/pace"
+	"github.com/driftless-raft/driftless/storage/wal"
+	"github.com/driftless-raft/driftless/storage/wal/osfile"
+)
+
+// An Impairment is something that slows a server down, or keeps it from acknowledging writes.
+type Impairment struct {
+	// Kind is hung-disk, full-disk, slow-disk, slow-link, narrow-link, slow-machine or overload. Later releases may
+	// have more.
+	Kind string
+	// Peer is the other end of a link.
+	Peer raft.ID
+	// Takes is the time of a sync, a round trip, or a turn of the state machine. It is 0 for other kinds.
+	Takes time.Duration
+}
+
+// impairmentMemory is for how long an impairment that comes and goes counts as one.
+const impairmentMemory = 10 * time.Second
+
+// health is the one place that decides what is wrong with this server, and which members can acknowledge a write.
+// Status, metrics and the log all report it.
+type health struct {
+	*replica
+	transport *transport
+	snapshot  *snapshotTask
+	fullLog   *fullLog
+	throttle  *throttle
+
+	machine   pace.Meter
+	logged    []loggedImpairment
+	checkedAt time.Time
+}
+
+type loggedImpairment struct {
+	Impairment
+	seenAt time.Time
+}
+
+func newHealth(r *replica, t *transport, s *snapshotTask, f *fullLog, load *throttle) health {
+	return health{
+		replica: r, transport: t, snapshot: s, fullLog: f, throttle: load, machine: pace.Meter{Memory: impairmentMemory},
+	}
+}
+
+func (h *health) diskHangs() bool {
+	return h.diskWatch.Waited(h.now) >= max(h.config.stallTimeout()/2, 5*time.Second)
+}
+
+// diskIsFull reports whether the disk has no space for the longest command, and no snapshot is about to free some.
+func (h *health) diskIsFull() bool {
+	return h.snapshot.diskFull && int(h.log.Room().Bytes) < h.config.CommandBytes && !h.snapshot.willFreeSpace()
+}
+
+// impairments returns this server's own.
+func (h *health) impairments() (found []Impairment) {
+	add := func(holds bool, kind string, peer raft.ID, takes time.Duration) {
+		if holds {
+			found = append(found, Impairment{kind, peer, takes.Round(time.Millisecond)})
+		}
+	}
+	disk, machine := h.diskWatch.Slowness(h.now), h.machine.Slowness(h.now)
+	add(h.diskHangs(), protocol.HungDisk, 0, disk)
+	add(h.diskIsFull(), protocol.FullDisk, 0, 0)
+	add(disk > 0 && !h.diskHangs(), protocol.SlowDisk, 0, disk)
+	for _, member := range h.transport.members.Members {
+		if link := h.transport.byPeer[member.ID]; link != nil {
+			path := link.Path(h.now)
+			add(path.Slow, protocol.SlowLink, member.ID, path.RoundTrip)
+			add(path.Narrow, protocol.NarrowLink, member.ID, 0)
+		}
+	}
+	add(machine > 0, protocol.SlowMachine, 0, machine)
+	add(h.now.Sub(h.throttle.shedAt) < impairmentMemory, protocol.Overload, 0, 0)
+	return found
+}
+
+// isStalled reports whether the member in a slot is known to acknowledge no writes, even if it answers. Only a leader
+// knows that of others.
+func (h *health) isStalled(slot int, member raft.Member) bool {
+	n := h.driver.Node()
+	if member == n.Self() {
+		return h.diskHangs() || h.diskIsFull()
+	}
+	behind := n.Match(slot) < n.Last() && time.Duration(n.Lag(slot)) >= h.config.stallTimeout()
+	return behind || n.Role() == raft.Leader && h.fullLog.peers.fullFor(member, h.now, h.config.ElectionTimeout)
+}
+
+// logChanges logs when an impairment begins, and when it has been gone for a while.
+func (h *health) logChanges() {
+	if h.now.Sub(h.checkedAt) < h.config.ElectionTimeout {
+		return
+	}
+	h.checkedAt = h.now
+	for _, one := range h.impairments() {
+		at := slices.IndexFunc(h.logged, func(l loggedImpairment) bool { return l.Kind == one.Kind && l.Peer == one.Peer })
+		if at >= 0 {
+			h.logged[at].seenAt = h.now
+			continue
+		}
+		h.logged = append(h.logged, loggedImpairment{one, h.now})
+		h.config.Logger.Warn("this server is impaired", "kind", one.Kind, "peer", one.Peer, "takes", one.Takes)
+	}
+	h.logged = slices.DeleteFunc(h.logged, func(l loggedImpairment) bool {
+		ended := h.now.Sub(l.seenAt) >= impairmentMemory
+		if ended {
+			h.config.Logger.Info("an impairment has ended", "kind", l.Kind, "peer", l.Peer)
+		}
+		return ended
+	})
+}
+
+// A diskWatch measures the operations of a disk, also those that never end.
+type diskWatch struct {
+	pace.Meter
+	disk      wal.Executor
+	submitted uint64 // the number of the last one
+}
+
+func newDiskWatch(d wal.Executor) diskWatch {
+	return diskWatch{Meter: pace.Meter{Memory: time.Minute}, disk: d}
+}
+
+// Submit implements [wal.Executor].
+func (w *diskWatch) Submit(o wal.Operation) {
+	w.submitted = o.Number
+	w.Begin(time.Now())
+	w.disk.Submit(o)
+}
+
+func (w *diskWatch) completed(done *osfile.Completion) {
+	now := time.Now()
+	if done.Synced > 0 {
+		w.Add(now, done.Synced)
+	}
+	if w.Idle(); done.Number < w.submitted {
+		w.Begin(now)
+	}
+}

@@ -1,0 +1,132 @@
+package peers
+
+import "time"
+
+// A window limits the bulk data that is under way on a connection. A heartbeat can overtake only what the link still
+// holds, and not what waits in the buffers of systems, routers and proxies. So the link asks for receipts, and hands
+// over only as much as the path carries in one round trip and a small allowance.
+//
+// For example, a path has a round trip of 10 ms, and 50 ms are allowed. If a receipt takes 120 ms with 64 KiB under
+// way, then half of that is enough.
+type window struct {
+	allowance time.Duration
+	size      int
+	roundTrip time.Duration // without a queue; 0: not known yet
+
+	underWay int       // bytes without a receipt
+	unasked  int       // those of them that follow the last request
+	requests []request // for receipts, oldest first
+	askedAt  time.Time
+
+	periodStart time.Time
+	delivered   int       // since then
+	usedAt      time.Time // when a good part of the size was last needed
+
+	fullSince, fullAt time.Time // the first and the last of a series of receipts that found a queue
+	slowSince         time.Time // the first of a series of round trips above longRoundTrip
+	longRoundTrip     time.Duration
+}
+
+type request struct {
+	at              time.Time
+	bytes, underWay int // since the previous one, and in all
+}
+
+const (
+	// firstWindowBytes take an eighth of a second at 2 Mbit/s.
+	firstWindowBytes = 32 << 10
+	minWindowBytes   = 16 << 10
+	maxWindowBytes   = 16 << 20
+	// maxPieceBytes is less than any server's longest frame.
+	maxPieceBytes = 1 << 20
+	// pathMemory is for how long a measurement is trusted.
+	pathMemory = 2 * time.Second
+)
+
+func newWindow(c *Config) window {
+	return window{
+		allowance: max(c.Heartbeat/2, 20*time.Millisecond), longRoundTrip: max(c.ElectionTimeout/2, 100*time.Millisecond),
+		size: firstWindowBytes,
+	}
+}
+
+// pieceBytes is the most that is sent at once. Several pieces are under way, so that the path stays busy.
+func (w *window) pieceBytes() int { return min(w.size/4, maxPieceBytes) }
+
+func (w *window) isOpen() bool { return w.underWay < w.size }
+
+func (w *window) add(bytes int) {
+	w.underWay += bytes
+	w.unasked += bytes
+}
+
+// ask notes that a receipt is requested for all that was added.
+func (w *window) ask(now time.Time) {
+	w.requests = append(w.requests, request{now, w.unasked, w.underWay})
+	w.unasked, w.askedAt = 0, now
+}
+
+// receive takes in the receipt for the oldest request.
+func (w *window) receive(now time.Time) {
+	r := w.requests[0]
+	w.requests, w.underWay = w.requests[1:], w.underWay-r.bytes
+	took := max(now.Sub(r.at), 1)
+	if w.roundTrip == 0 || took < w.roundTrip || r.underWay <= minWindowBytes+minWindowBytes/2 {
+		w.roundTrip = took
+	}
+	allowed := w.roundTrip + w.allowance
+	if now.Sub(w.periodStart) > allowed {
+		w.periodStart, w.delivered = now, 0
+	}
+	if w.delivered += r.bytes; w.delivered >= w.size/8 {
+		w.usedAt = now
+	}
+	queued := took > w.roundTrip+w.allowance/2
+	w.noteTrouble(now, queued && r.underWay >= w.size/2)
+
+	fitting := int(min(2, float64(allowed)/float64(took)) * float64(r.underWay))
+	switch {
+	case took > allowed:
+		w.size = max(min(w.size, fitting), w.size/2, minWindowBytes)
+	case now.Sub(w.usedAt) > pathMemory: // the path may have become narrower
+		w.size = min(w.size, firstWindowBytes)
+	case queued:
+		w.size = max(w.size, fitting)
+	default:
+		w.size = max(w.size, 2*r.underWay, w.delivered)
+	}
+	w.size = min(w.size, maxWindowBytes)
+}
+
+func (w *window) noteTrouble(now time.Time, full bool) {
+	if full && now.Sub(w.fullAt) > pathMemory {
+		w.fullSince = now
+	}
+	if full {
+		w.fullAt = now
+	}
+	if w.roundTrip < w.longRoundTrip {
+		w.slowSince = time.Time{}
+	} else if w.slowSince.IsZero() {
+		w.slowSince = now
+	}
+}
+
+// A Path is what a link knows about the way to its peer. It is zero if the peer sends no receipts.
+type Path struct {
+	RoundTrip  time.Duration
+	Full       bool // it has lately carried all that it can
+	Waiting    bool // bulk data waits in the link
+	PieceBytes int  // it carries so much in a fraction of a heartbeat
+	// Narrow and Slow: it has been full, or its round trips have been long, for seconds.
+	Narrow, Slow bool
+}
+
+func (w *window) path(now time.Time) Path {
+	full := now.Sub(w.fullAt) <= pathMemory
+	return Path{
+		RoundTrip: w.roundTrip, Full: full, PieceBytes: w.pieceBytes(),
+		Narrow: full && w.fullAt.Sub(w.fullSince) >= pathMemory,
+		Slow:   !w.slowSince.IsZero() && w.askedAt.Sub(w.slowSince) >= pathMemory && now.Sub(w.askedAt) <= 5*pathMemory,
+	}
+}
