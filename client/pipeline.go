@@ -219,7 +219,7 @@ func (p *pipeline) tick() (timedOut, suspect, slow bool) {
 	p.ticks++
 	for number, c := range p.waiting {
 		waited := p.ticks - c.queuedAt
-		slow = slow || waited >= confirmAfterTicks && p.ticks%confirmAfterTicks == 0
+		slow = slow || waited > confirmAfterTicks && p.ticks%confirmAfterTicks == 0
 		switch {
 		case min(waited, p.ticks-p.ledAt) > ticksPerTimeout || waited > int(slowRequestTimeout/tickInterval):
 			timedOut = true

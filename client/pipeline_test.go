@@ -138,7 +138,7 @@ func TestAServerThatAnswersOtherCallsIsLeftOnlyAfterTheTimeout(t *testing.T) {
 			time.Sleep(200 * time.Millisecond)
 		}
 		caller.Wait()
-		requests := slices.DeleteFunc(f.received(), func(r fakeRequest) bool { return strings.HasSuffix(r.summary, "a get") })
+		requests := slices.DeleteFunc(f.received(), func(r fakeRequest) bool { return strings.Contains(r.summary, " a ") })
 		if len(requests) != 1 || requests[0].summary != "3.11s b get" {
 			t.Errorf("the other server received %v", requests)
 		}

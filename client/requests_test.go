@@ -33,6 +33,7 @@ func TestEachMethodSendsItsArgumentsAndReturnsTheAnswer(t *testing.T) {
 				}
 			}
 			err := prototext.Unmarshal([]byte(question), wanted)
+			wanted.TimeoutMs = 10_000 // what the context has left
 			if sent.Number = 0; err != nil || !proto.Equal(sent, wanted) || got != want {
 				t.Errorf("sent %v and got %s, want %s and %s (%v)", sent, got, question, want, err)
 			}

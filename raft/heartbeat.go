@@ -148,6 +148,7 @@ func (n *Node) retransmit(slot int, last Index, isPrefix bool) {
 			p.stream(last + 1)
 		}
 	case p.mode != streaming:
+		p.singleEntry = p.singleEntry || p.bytes != 0 // a peer without space would drop all chunks again
 		p.paused, p.bytes = false, 0
 	case p.match < n.log.last:
 		p.probe(min(p.next, last+1))

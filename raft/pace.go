@@ -11,7 +11,7 @@ type pace struct {
 	waited  uint16 // in the present round
 	took    uint16 // the last round, or half of what this was before, whichever is more
 	idle    bool   // the present round has no entries, so it measures nothing
-	keepsUp bool   // the last round was short, or waiting for a shorter one is pointless
+	keepsUp bool   // the last round was short, or about as long as those before
 }
 
 // fitterBy is how many times faster a voter must be for a leader to yield to it. On equal disks, a write that waits for
@@ -38,8 +38,10 @@ func (p *pace) update(match, last Index, s *Settings) {
 		}
 		return
 	}
-	if !p.idle && p.goal != 0 {
-		p.keepsUp = short || !stalled && p.took != 0 && p.waited > p.took/2
+	if stalled { // an outage says nothing about the peer's pace
+		p.took = 0
+	} else if !p.idle && p.goal != 0 {
+		p.keepsUp = short || p.waited > p.took/2 && p.waited-p.waited/4 <= p.took
 		p.took = max(p.waited, p.took/2)
 	}
 	p.idle, p.goal, p.waited = last == p.goal, last, 0

@@ -79,6 +79,7 @@ func TestALearnerIsPromotedByItsRounds(t *testing.T) {
 		{name: "a short one", rounds: []raft.Duration{timeout / 2}, want: raft.OK},
 		{name: "a long one", rounds: []raft.Duration{4 * timeout}, want: raft.NotCaughtUp},
 		{name: "they shrink", rounds: []raft.Duration{8 * timeout, 2 * timeout}, want: raft.NotCaughtUp},
+		{name: "they grow", rounds: []raft.Duration{2 * timeout, 8 * timeout}, want: raft.NotCaughtUp},
 		{name: "they are steady", rounds: []raft.Duration{4 * timeout, 4 * timeout}, want: raft.OK},
 		{name: "they stall", rounds: []raft.Duration{2 * stallTimeout, 2 * stallTimeout}, want: raft.NotCaughtUp},
 	} {
@@ -132,5 +133,19 @@ func TestSeveralChunksAreInFlight(t *testing.T) {
 		got := tc.deliver(kind(raft.SnapshotChunk))
 		tc.check(got == window, "round trip %d: got %d chunks, want %d", round, got, window)
 		tc.deliver(kind(raft.SnapshotReply))
+	}
+}
+
+func TestATransferWaitsForASlowTargetButNotForADeadOne(t *testing.T) {
+	for want, open := range map[raft.Code]func(*packet) bool{raft.Transferring: cutOff(), raft.OK: cutOff(3)} {
+		tc := newTestCluster(t, 3, tolerant)
+		leader := tc.elect(1)
+		tc.slowDown(3)
+		leader.propose("a")
+		tc.runWhere(3*timeout, open)
+		leader.driver.Transfer(memberOf(3))
+		tc.runWhere(2*timeout, open)
+		_, _, got := leader.tryPropose("b")
+		tc.check(got.Code == want, "got %v, want %v", got.Code, want)
 	}
 }

@@ -27,7 +27,7 @@ type peer struct {
 	mode        sendMode
 	paused      bool   // send no more until a reply arrives, even to a heartbeat
 	full        bool   // the peer's log has no room
-	singleEntry bool   // a batch did not fit: try one entry
+	singleEntry bool   // a batch did not fit, or chunks were lost: try one entry or chunk
 	attempt     uint16 // how often the leader has started over with this peer, modulo 2¹⁶
 
 	// A queue of the Appends in flight: the size and the last index of each.

@@ -131,7 +131,7 @@ func (n *Node) sendChunk(slot int, out *Effects) {
 	m.Bytes = uint32(min(n.snapshot.Size-m.Offset, uint64(n.settings.ChunkBytes)))
 	if n.settings.ChunksInFlight > 1 {
 		p.bytes += m.Bytes
-		if p.bytes < n.settings.ChunksInFlight*n.settings.ChunkBytes && p.nextChunk() < n.snapshot.Size {
+		if !p.singleEntry && p.bytes < n.settings.ChunksInFlight*n.settings.ChunkBytes && p.nextChunk() < n.snapshot.Size {
 			p.paused = false
 			n.leadership.entriesOwed |= 1 << slot
 		}
@@ -273,6 +273,9 @@ func (n *Node) receiveSnapshotReply(in *Input, out *Effects) {
 		return
 	}
 	sent := p.nextChunk()
+	if p.bytes != 0 && m.Offset > p.snapshotOffset {
+		p.singleEntry = false
+	}
 	if p.bytes = 0; m.Offset >= p.snapshotOffset && m.Offset < sent {
 		p.bytes = uint32(sent - m.Offset)
 	}

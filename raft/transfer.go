@@ -22,7 +22,10 @@ func (n *Node) transferTo(in *Input, out *Effects) {
 
 func (n *Node) beginTransfer(slot int) {
 	n.leadership.transferTarget = n.peers[slot].member
-	n.transferDeadline = n.after(n.settings.ElectionTimeout + min(3*n.Lag(slot), n.settings.StallTimeout))
+	n.transferDeadline = n.after(n.settings.ElectionTimeout)
+	if lag := n.Lag(slot); lag < n.settings.StallTimeout && n.inContact()>>slot&1 != 0 {
+		n.transferDeadline += Instant(min(3*lag, n.settings.StallTimeout))
+	}
 	n.leadership.entriesOwed |= 1 << slot
 	n.advanceTransfer(slot)
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -124,7 +125,10 @@ func (m *mainLoop) notifyCallers() {
 		return
 	}
 	now := time.Now()
-	for i, c := range m.answeredCalls {
+	m.answeredCalls = slices.DeleteFunc(m.answeredCalls, func(c *Calls) bool {
+		if m.machineBusy && !protocol.IsFramed(c.ended[0].Of) { // unlike a service's, a program's function may use the machine
+			return false
+		}
 		for _, call := range c.ended {
 			if call.Command != nil {
 				c.server.reportReply(context.Background(), &call.request, call.Err, now)
@@ -132,8 +136,8 @@ func (m *mainLoop) notifyCallers() {
 			call.inFlightAt.Store(nil)
 		}
 		ended := c.ended
-		c.ended, m.answeredCalls[i] = nil, nil
+		c.ended = nil
 		c.notify(ended)
-	}
-	m.answeredCalls = m.answeredCalls[:0]
+		return true
+	})
 }

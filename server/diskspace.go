@@ -14,7 +14,7 @@ func (s *snapshotTask) updateDiskSpace(done *osfile.Completion) {
 	log, disk := s.facts(), compaction.Disk{FreeBytes: done.Free, Full: done.Err != nil}
 	disk.Segments, disk.SegmentBytes = s.log.Segments()
 	s.space = log.SpaceOn(disk, s.state.programBytes)
-	s.diskFull = disk.Full
+	s.diskFull, s.diskTight = disk.Full, disk.IsTight(s.space)
 	s.log.KeepFree(s.space.NeededBytes)
 	if s.space.NoneForSnapshot {
 		s.reportNoSpace(fmt.Errorf("%d bytes are free, and it needs %d", done.Free, s.space.NeededBytes))

@@ -34,9 +34,10 @@ type health struct {
 	fullLog   *fullLog
 	throttle  *throttle
 
-	machine   pace.Meter
-	logged    []loggedImpairment
-	checkedAt time.Time
+	machine    pace.Meter
+	logged     []loggedImpairment
+	checkedAt  time.Time
+	transferAt time.Time // no transfer before
 }
 
 type loggedImpairment struct {
@@ -52,6 +53,24 @@ func newHealth(r *replica, t *transport, s *snapshotTask, f *fullLog, load *thro
 
 func (h *health) diskHangs() bool {
 	return h.diskWatch.Waited(h.now) >= max(h.config.stallTimeout()/2, 5*time.Second)
+}
+
+// machineHangs reports whether one call of the state machine has lasted so long that another server should lead.
+func (h *health) machineHangs() bool {
+	return h.machine.Waited(h.now) >= max(h.config.stallTimeout(), 10*time.Second)
+}
+
+// transferIfMachineHangs has another server lead. One whose machine hangs, too, declines.
+func (h *health) transferIfMachineHangs() {
+	if h.machineHangs() && h.driver.Node().Role() == raft.Leader && h.now.After(h.transferAt) {
+		h.transferAt = h.now.Add(h.config.stallTimeout() / 2)
+		h.driver.Transfer(h.fullLog.transferTargetWithSpace())
+	}
+}
+
+// declines reports whether a message would help this server to lead while its machine hangs.
+func (h *health) declines(m *raft.Message) bool {
+	return (m.Kind == raft.TimeoutNow || m.Kind == raft.PreVoteReply && !m.Reject) && h.machineHangs()
 }
 
 // diskIsFull reports whether the disk has no space for the longest command, and no snapshot is about to free some.
@@ -87,7 +106,7 @@ func (h *health) impairments() (found []Impairment) {
 func (h *health) isStalled(slot int, member raft.Member) bool {
 	n := h.driver.Node()
 	if member == n.Self() {
-		return h.diskHangs() || h.diskIsFull()
+		return h.diskHangs() || h.diskIsFull() || h.machineHangs()
 	}
 	behind := n.Match(slot) < n.Last() && time.Duration(n.Lag(slot)) >= h.config.stallTimeout()
 	return behind || n.Role() == raft.Leader && h.fullLog.peers.fullFor(member, h.now, h.config.ElectionTimeout)

@@ -378,6 +378,7 @@ func (m *mainLoop) maintain() {
 	m.snapshot.advance()
 	m.snapshot.updateCompaction()
 	m.fullLog.transferIfFull()
+	m.health.transferIfMachineHangs()
 	m.upkeep.handleDamage()
 	m.comparison.transferIfUnverified()
 	m.transport.connectMembers()
@@ -393,9 +394,7 @@ func (m *mainLoop) maintain() {
 
 // finish notifies callers, and starts the writes that the other phases have left.
 func (m *mainLoop) finish() {
-	if !m.machineBusy {
-		m.notifyCallers()
-	}
+	m.notifyCallers()
 	m.upkeep.markLogEnd()
 	m.log.Flush()
 }

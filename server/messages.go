@@ -27,12 +27,12 @@ func (m *mainLoop) Send(message *raft.Message, payload *raft.Payload) {
 func (m *mainLoop) receive(in *peers.Inbound) {
 	message, n := &in.Frame.Message, m.driver.Node()
 	superseded := m.history.Superseded(message.From, in.Sender.Info.Generation)
-	if m.history.Admitted() && !superseded && !m.metadata.isOutdatedVoter(in) && m.snapshot.hasSpaceFor(in) {
+	unwanted := superseded || m.metadata.isOutdatedVoter(in) || m.health.declines(message)
+	if m.history.Admitted() && !unwanted && m.snapshot.hasSpaceFor(in) {
 		m.history.BeforeReceive(message, n)
 		m.observe(in)
-		if message.Kind == raft.HeartbeatReply {
-			link := m.transport.byPeer[message.From.ID]
-			message.Probe = link != nil && link.Overtook(message.Round)
+		if link := m.transport.byPeer[message.From.ID]; link != nil {
+			link.Observe(message)
 		}
 		m.driver.Receive(message, &in.Frame.Payload)
 	}

@@ -42,8 +42,12 @@ func (p *proposals) count() int { return len(p.queue) + len(p.waiting) + len(p.s
 func (p *proposals) submit() {
 	proposed, held := 0, false
 	for len(p.queue) > 0 && !held {
-		if first := p.queue[0]; p.throttle.sheds(first, 0) && first.claim() {
-			p.answer(first, nil, errShed)
+		if first := p.queue[0]; p.throttle.sheds(first, 0) {
+			if first.claim() {
+				p.answer(first, nil, errShed)
+			} else if !first.cancelCounted {
+				p.counters.Abandoned++
+			}
 			p.queue[0], p.queue = nil, p.queue[1:]
 			continue
 		}

@@ -16,10 +16,11 @@ type snapshotTask struct {
 	leaders    *leaders
 	counters   *Tally
 
-	diskFull bool // the log's next segment does not fit
-	space    compaction.Space
-	progress compaction.Progress
-	sent     map[raft.Member]raft.Index // the last snapshot that each peer was sent completely
+	diskFull  bool // the log's next segment does not fit
+	diskTight bool // it soon will not
+	space     compaction.Space
+	progress  compaction.Progress
+	sent      map[raft.Member]raft.Index // the last snapshot that each peer was sent completely
 
 	active    bool
 	requested bool            // by Compact: a caller may wait for it
@@ -179,7 +180,7 @@ func (s *snapshotTask) complete() {
 // awaitsPeer reports whether the cut should wait for a peer that is catching up, and would need a snapshot afterwards.
 func (s *snapshotTask) awaitsPeer() bool {
 	n, log := s.driver.Node(), s.facts()
-	if n.Role() != raft.Leader || s.requested || s.diskFull || !log.MayWaitForPeers() {
+	if n.Role() != raft.Leader || s.requested || s.diskTight || !log.MayWaitForPeers() {
 		return false
 	}
 	members, _ := n.Configuration()

@@ -11,7 +11,7 @@ import (
 //
 // # Invariants
 //
-//   - Only the main goroutine calls the machine, a read's function, or the function of [Calls].
+//   - Only the main goroutine calls the machine, a read's function, or a program's function for [Calls].
 //   - One goroutine at a time works on the loop's parts. The main one lets go of them only between release and acquire.
 //     Whatever it has read from the core or the log before may have changed afterwards.
 //   - From the first release of a turn until dismiss, the main goroutine takes no event and no result of the disk.

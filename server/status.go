@@ -59,8 +59,8 @@ type MemberStatus struct {
 	// index at which its data was found to be different, or 0. Data is compared since cluster version 2.
 	// For this server itself, it is a difference from any peer, also before a restart, until a majority confirms its data.
 	Equal, Differs raft.Index
-	// Stalled: it is heard, but acknowledges no writes, because its disk hangs or is full, or it is far behind. A server
-	// knows that of itself, and a leader of all.
+	// Stalled: it is heard, but acknowledges no writes, because its disk or machine hangs, its disk is full, or it is far
+	// behind. A server knows that of itself, and a leader of all.
 	Stalled bool
 }
 

@@ -19,6 +19,7 @@ type throttle struct {
 	queue   pace.Rate // of proposing, while commands are held back
 
 	movedAt time.Time // when commands were last proposed while others were held back; zero: none is
+	endedAt time.Time // of the last hold
 	shedAt  time.Time
 }
 
@@ -107,14 +108,22 @@ func (t *throttle) holding() bool { return !t.movedAt.IsZero() }
 
 // update takes in how many commands were just proposed, whether others were held back, and how many are left.
 func (t *throttle) update(proposed int, held bool, left int) {
+	if !held && !t.holding() {
+		return
+	}
+	now := time.Now()
 	switch {
-	case left == 0 || proposed > 0 && !held:
-		t.movedAt = time.Time{}
-	case held && !t.holding():
-		t.movedAt = time.Now()
-	case held && proposed > 0:
-		t.queue.Add(proposed, time.Since(t.movedAt))
-		t.movedAt = time.Now()
+	case !t.holding():
+		if now.Sub(t.endedAt) > time.Second { // this hold may have another cause
+			t.queue = pace.Rate{}
+		}
+		t.movedAt = now
+	case proposed > 0:
+		t.queue.Add(proposed, now.Sub(t.movedAt))
+		t.movedAt = now
+	}
+	if left == 0 || proposed > 0 && !held {
+		t.movedAt, t.endedAt = time.Time{}, now
 	}
 }
 

@@ -232,7 +232,7 @@ func (s *Service) serve(c *Config, host *host) {
 	s.tasks.Go(func() { s.mux.run(ctx) })
 	s.tasks.Go(func() { s.monitor(ctx) })
 	if host.store() != nil {
-		s.tasks.Go(func() { host.tendWatchers(ctx, c.Events) })
+		s.tasks.Go(func() { host.tendWatchers(ctx) })
 	}
 }
 

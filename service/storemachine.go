@@ -39,7 +39,7 @@ type storeMachine struct {
 }
 
 func newStoreMachine(events, sessions int) *storeMachine {
-	m := &storeMachine{store: kv.New(events)}
+	m := &storeMachine{store: kv.New(events), sleepers: sleepers{history: uint64(events)}}
 	m.Machine, m.inner = withSessions(m.store, sessions), m.store
 	return m
 }

@@ -20,7 +20,8 @@ const (
 	// watchBatchEvents is how many changes are read from the history at a time.
 	watchBatchEvents = 512
 	// unmatchedMax is after how many changes of other keys a watcher gets an empty response with the present
-	// revision. Without it, the history might no longer reach back to where the watcher would continue.
+	// revision, unless there are many watchers: see [changesPerProgress].
+	// Without it, the history might no longer reach back to where the watcher would continue.
 	unmatchedMax = 1000
 	// leaderSilenceMax is for how long a server may have heard from no leader until its watchers have to continue at
 	// another one.
@@ -144,18 +145,15 @@ func (w *watcher) sleep(ctx context.Context, sentAt time.Time) (err error) {
 	return err
 }
 
-// tendWatchers does for all sleeping watchers what each would need a timer for. It ends them if no leader is heard. And
-// it has them tell their clients the revision before the history, of some length, has moved past their last one.
-func (h *host) tendWatchers(ctx context.Context, history int) {
+// tendWatchers ends the sleeping watchers if no leader is heard. Otherwise each would need a timer.
+func (h *host) tendWatchers(ctx context.Context) {
 	for pause(ctx, leaderSilenceMax) == nil {
 		sleeping := false
 		h.store().withSleepers(func(s *sleepers) { sleeping = s.byAge.Len() > 0 })
-		changes := uint64(max(unmatchedMax, history/2))
 		if sleeping && !h.hearsLeader(ctx) {
 			h.leaderSilences.Add(1)
-			changes = 0
+			h.store().withSleepers((*sleepers).wakeAll)
 		}
-		h.store().withSleepers(func(s *sleepers) { s.wakeOlder(changes) })
 	}
 }
 

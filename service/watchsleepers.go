@@ -8,10 +8,12 @@ import (
 // sleepers are the watchers that have seen every change. A change wakes only those whose prefix it has, and costs one
 // lookup for each length of a prefix.
 type sleepers struct {
-	revision uint64 // of the store
-	byPrefix map[string]map[*sleeper]struct{}
-	lengths  []prefixLength
-	byAge    list.List // of *sleeper
+	revision   uint64 // of the store
+	history    uint64 // how many changes the store keeps
+	progressAt uint64 // the revision before which no watcher is woken just to be on time
+	byPrefix   map[string]map[*sleeper]struct{}
+	lengths    []prefixLength
+	byAge      list.List // of *sleeper
 }
 
 type prefixLength struct{ bytes, prefixes int }
@@ -79,9 +81,10 @@ func (s *sleepers) changed(key string, revision uint64) {
 			}
 		}
 	}
-	if s.revision = revision; revision%changesPerProgress == 0 {
-		s.wakeOldest(unmatchedMax)
+	if s.revision = revision; revision >= s.progressAt && s.wakeOldest(unmatchedMax) {
+		s.progressAt = revision + changesPerProgress
 	}
+	s.wakeOlder(max(unmatchedMax, s.history/4*3)) // or its client could not resume at another server
 }
 
 // wakeOldest ends the longest sleep if it has lasted for some changes, and reports whether it has.

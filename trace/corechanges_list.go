@@ -13,5 +13,5 @@ var listedCores = []listedCore{
 	{"ffd4f0635f385a04", "a server that found a lost body while it asked for pre-votes never campaigned to get a snapshot for it, so that no server led if its log was the longest"},
 	{"f2b5e70f72699e21", "a voter whose election timeout was shorter than the leader's by less than the allowed clock error still counted for a lease"},
 	{"e4ef5496f6ad3c9e", "entries were applied from a storage that had failed, and could be ones that its failed write should have replaced"},
-	{"9ced4fbefd41a512", "slow disks ended every election and every leader, a learner that trailed by a round trip got no vote, and a snapshot took a round trip for each chunk; the new rules apply with the settings StallTimeout and ChunksInFlight"},
+	{"88c34c9801544434", "slow disks ended every election and every leader, a learner that trailed by a round trip got no vote, and a snapshot took a round trip for each chunk; the new rules apply with the settings StallTimeout and ChunksInFlight"},
 }

@@ -263,3 +263,19 @@ tests:
             exp_annotations:
               summary: "Server 4 is a member, and has been silent for 16m 0s."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessleftovermember
+  - name: DriftlessImpaired
+    interval: 1m
+    input_series:
+      - series: 'driftless_impaired{job="c",instance="a",kind="hung-disk"}'
+        values: '0 1x9'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: DriftlessImpaired
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: DriftlessImpaired
+        exp_alerts:
+          - exp_labels: {job: "c", instance: "a", kind: "hung-disk", severity: "warning"}
+            exp_annotations:
+              summary: "A server reports hung-disk."
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessimpaired

@@ -106,6 +106,18 @@ var situations = []struct {
 		command: "driftless cluster replace 3=HOST:PORT",
 	},
 	{
+		name: "a disk hangs", size: 3, change: func(a answers) {
+			a[1].Members[2].Stalled, a[3].Impairments = true, []*api.Impairment{{Kind: "hung-disk", TakesMs: 20_000}}
+		},
+		level:   Degraded,
+		summary: "The disk of server 3 hangs: an operation has not ended for 20s. One more failure stops all writes.",
+	},
+	{
+		name: "two disks are full", size: 3,
+		change: func(a answers) { a[2].Members[1].Stalled, a[3].Members[2].Stalled = true, true },
+		level:  Failing, summary: "No majority can store writes. Servers 2 and 3 acknowledge none.",
+	},
+	{
 		name: "one of five is dead", size: 5, change: func(a answers) { a.kill(2) },
 		level: Degraded, summary: "Server 2 does not answer. Writes survive the failure of 1 voter.",
 		command: "driftless cluster replace 2=HOST:PORT",

@@ -9,7 +9,6 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // impairmentFindings say what servers report about themselves. ID, PEER and TIME stand for the details.
@@ -82,7 +81,8 @@ func checkWritable(c *Status) []Finding {
 	}
 	return []Finding{{
 		Level: Failing, Servers: stalled,
-		Text:   "No majority can store writes: " + wording.Servers(stalled) + " can't.",
+		Text: "No majority can store writes. " + formatServers(stalled) +
+			plural(len(stalled), " acknowledges none.", " acknowledge none."),
 		Advice: "Nothing acknowledged is lost. Writes continue once a majority has working disks with space.",
 	}}
 }

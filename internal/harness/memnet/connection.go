@@ -2,6 +2,7 @@ package memnet
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"net"
 	"os"
@@ -76,7 +77,7 @@ func (c *connection) Read(into []byte) (int, error) {
 
 // receive takes what has arrived.
 func (c *connection) receive(into []byte) (read int) {
-	if c.unread.Len() == bufferBytes {
+	if c.unread.Len() == cmp.Or(c.network.BufferBytes, bufferBytes) {
 		c.changed.Broadcast()
 	}
 	for read < len(into) && len(c.packets) > 0 && passed(c.packets[0].arrivesAt) {
@@ -101,7 +102,7 @@ func (c *connection) Write(from []byte) (written int, err error) {
 		if c.other.closed && c.other.failure == nil && c.answered() {
 			return written, syscall.EPIPE
 		}
-		fits := min(len(from)-written, bufferBytes-c.other.unread.Len())
+		fits := min(len(from)-written, cmp.Or(c.network.BufferBytes, bufferBytes)-c.other.unread.Len())
 		for data := range slices.Chunk(from[written:written+fits], packetBytes) {
 			c.send(data)
 		}

@@ -26,6 +26,8 @@ type Network struct {
 	Latency func(from, to string, data []byte) time.Duration
 	// MaxSilence returns after how long without an acknowledgement a host gives up its connection to an address.
 	MaxSilence func(remote string) time.Duration
+	// BufferBytes is how much may be under way or unread on a connection, by default 256 KiB.
+	BufferBytes int
 
 	mutex     sync.Mutex // also of all processes, listeners and connections
 	changed   *sync.Cond // a link or a host

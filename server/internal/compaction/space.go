@@ -13,6 +13,11 @@ type Disk struct {
 	SegmentBytes uint64 // of all of them
 }
 
+// IsTight reports whether the log can grow by fewer than two more segments.
+func (d Disk) IsTight(s Space) bool {
+	return d.Full || d.FreeBytes < s.NeededBytes+2*d.SegmentBytes/uint64(max(d.Segments, 1))
+}
+
 // A Space is what follows from a measurement.
 type Space struct {
 	Last            raft.Index // the end of the log at that time

@@ -31,6 +31,8 @@ type bulkQueue struct {
 	attempt uint64
 	// overtakenBy is the latest round of heartbeats that has passed some of them.
 	overtakenBy uint64
+	// replyBy is until when the next chunk waits for the reply to the last one, if the peer sends no receipts.
+	replyBy time.Time
 }
 
 type bulkFrame struct {
@@ -87,8 +89,11 @@ func (l *Link) takeBulk(into net.Buffers, rate int, now time.Time) (net.Buffers,
 	for q := &l.bulk; len(q.frames) > 0 && l.window.isOpen(); {
 		next := q.frames[0]
 		if next.isChunk && q.sent == 0 {
-			if pause := l.nextChunkAt.Sub(now); pause > 0 {
+			if pause := max(l.nextChunkAt.Sub(now), q.replyBy.Sub(now)); pause > 0 {
 				return into, pause
+			}
+			if l.protocol < ReceiptProtocol {
+				q.replyBy = now.Add(l.config.ElectionTimeout)
 			}
 			l.nextChunkAt = now.Add(time.Duration(len(next.bytes)) * time.Second / time.Duration(rate))
 		}
@@ -163,11 +168,20 @@ func (l *Link) Doubt() {
 	}
 }
 
-// Overtook reports whether a round of heartbeats may have passed entries or chunks that were queued before it.
-func (l *Link) Overtook(round uint64) bool {
+// Observe takes in a message from the link's peer. It marks the reply to a heartbeat that may have overtaken entries or
+// chunks, or the core would take those for lost.
+func (l *Link) Observe(m *raft.Message) {
+	if m.Kind != raft.HeartbeatReply && m.Kind != raft.SnapshotReply {
+		return
+	}
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	return l.bulk.overtakenBy != 0 && round <= l.bulk.overtakenBy
+	if m.Kind == raft.HeartbeatReply {
+		m.Probe = l.bulk.overtakenBy != 0 && m.Round <= l.bulk.overtakenBy
+	} else if !l.bulk.replyBy.IsZero() {
+		l.bulk.replyBy = time.Time{}
+		l.Signal()
+	}
 }
 
 // Path returns what the link has measured.

@@ -32,7 +32,7 @@ func TestEveryRuleThatCanFailIsListedAndNoOther(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	call := regexp.MustCompile(`(?:\.Fail\("|Rule\{\s*Name: ")([^"]+)"`)
+	call := regexp.MustCompile(`(?:\.(?:Fail|expect)\("|Rule\{\s*Name: ")([^"]+)"`)
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {

@@ -3,11 +3,14 @@ package faults
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
@@ -110,6 +113,17 @@ func (f *fault) expectSteadyService(s slowness) {
 	}
 	if now := f.highestTerm(); now != before {
 		f.Fail(result.SlowStable, "the term has risen from %d to %d, with slowness %+v", before, now, s)
+	}
+	f.expectSlowDisksNamed(s)
+}
+
+func (f *fault) expectSlowDisksNamed(s slowness) {
+	for _, m := range f.servers {
+		now, err := m.Metrics()
+		if err == nil && s.Sync > 100*time.Millisecond &&
+			!slices.ContainsFunc(now.Impairments, func(one server.Impairment) bool { return one.Kind == protocol.SlowDisk }) {
+			f.Fail(result.ReportsTrue, "%s reports %v, with slowness %+v", m.Name, now.Impairments, s)
+		}
 	}
 }
 
