@@ -44,6 +44,14 @@ groups:
         annotations:
           summary: "If one more server fails, nothing can be written."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessquorumatrisk
+      - alert: DriftlessImpaired
+        expr: 'driftless_impaired{job=~".+"} == 1'
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A server reports {{ $labels.kind }}."
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessimpaired
       - alert: DriftlessFollowerLagging
         expr: 'driftless_peer_lag_entries{job=~".+"} > 10000'
         for: 5m
