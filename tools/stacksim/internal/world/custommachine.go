@@ -24,12 +24,12 @@ type customMachine struct {
 }
 
 // work takes a share of the machine's delay, during which no other call may begin.
-func (m *customMachine) work(percent time.Duration) {
+func (m *customMachine) work(percent int) {
 	if m.called {
 		m.host.world.Fail(result.NoPanic, "two goroutines call the state machine of %s at once", m.host.Name)
 	}
 	m.called = true
-	time.Sleep(m.host.MachineDelay * percent / 100)
+	time.Sleep(m.host.MachineDelay * time.Duration(percent) / 100)
 	m.called = false
 }
 
