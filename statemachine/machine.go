@@ -1,25 +1,14 @@
-// Package statemachine is the interface of all replicated state machines:
-// commands go in by the order of the log, responses come out, and the whole state
-// goes into and comes out of a snapshot's bytes.
+// Package statemachine says what a replicated state machine is. Commands go in by the order of the log, responses come
+// out, and the whole state goes into a snapshot and comes back from it.
 //
-//	for {
-//		count, snapshot := driver.Next(entries[:])
-//		switch {
-//		case snapshot != nil:
-//			machine.Load(bytes) // of the snapshot
-//		case count == 0:
-//			return
-//		}
-//		for i := range entries[:count] {
-//			if e := &entries[i]; e.Kind == raft.Command {
-//				response := machine.Apply(e.Index, e.Data)
-//				…
-//			}
-//		}
-//		driver.Applied(…)
-//	}
+// For a server, write the four methods of [Streaming]:
 //
-// A machine is not safe for concurrent use: the owner of the driver owns it.
+//	s, err := service.New(&service.Config{Machine: statemachine.Adapt(machine), …})
+//
+// Add [Durable] if the machine keeps a database, and [Versioned] before you add a kind of command. Package typed writes
+// the machine for you if its state is a small Go value. On a board, which has no heap, implement [Machine] itself.
+//
+// A machine is called by one goroutine at a time, unless a method says otherwise.
 //
 // Stable: programs that use this package keep working in every later release.
 package statemachine

@@ -1,7 +1,10 @@
 package statemachine
 
 import (
+	"bufio"
+	"cmp"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 )
@@ -54,6 +57,10 @@ func loadAll(load func(io.Reader) Damage, from io.Reader) Damage {
 	return Intact
 }
 
+// UnknownLength is the length of a body that reaches up to the checksum at the end of its stream. Only [Format.Read]
+// reads such a frame, since release 0.8.0.
+const UnknownLength = 1<<64 - 1
+
 // Write writes a frame around a body of the given length, which write writes. It returns how many bytes were written.
 // A body of another length is an error. Surplus bytes are not written: they could take the place of the checksum, and a
 // log would be cut for a snapshot that can't be loaded.
@@ -93,7 +100,7 @@ func (w *limitedWriter) Write(b []byte) (n int, err error) {
 
 // check returns an error unless exactly the limit was written.
 func (w *limitedWriter) check() error {
-	if w.err == nil && w.offered != w.limit {
+	if w.err == nil && w.offered != w.limit && w.limit != UnknownLength {
 		return fmt.Errorf("statemachine: the body of a snapshot was to have %d bytes, and has %d", w.limit, w.offered)
 	}
 	return w.err
@@ -113,6 +120,10 @@ func (f *Format) Read(from io.Reader, load func(version uint32, body io.Reader) 
 		return WrongFormat
 	case version > f.Version:
 		return UnknownVersion
+	case binary.LittleEndian.Uint64(head[8:]) == UnknownLength:
+		body := &openBody{from: bufio.NewReaderSize(from, 64<<10), checksum: in.checksum}
+		damage := loadAll(func(body io.Reader) Damage { return load(version, body) }, body)
+		return cmp.Or(body.damage, damage)
 	case binary.LittleEndian.Uint64(head[8:]) >= 1<<63:
 		return Truncated
 	}
@@ -151,4 +162,30 @@ func (s *checksumStream) Read(b []byte) (int, error) {
 	n, err := s.Reader.Read(b)
 	s.checksum = Checksum(s.checksum, b[:n])
 	return n, err
+}
+
+// An openBody reads a body of [UnknownLength]. It ends with [io.EOF] only if the checksum is right.
+type openBody struct {
+	from     *bufio.Reader
+	checksum uint32
+	damage   Damage
+}
+
+// Read implements [io.Reader].
+func (b *openBody) Read(into []byte) (int, error) {
+	ahead, err := b.from.Peek(max(trailerBytes+1, b.from.Buffered()))
+	switch {
+	case b.damage != Intact:
+	case len(ahead) > trailerBytes:
+		n := copy(into, ahead[:len(ahead)-trailerBytes])
+		b.checksum = Checksum(b.checksum, into[:n])
+		return b.from.Discard(n)
+	case !errors.Is(err, io.EOF) || len(ahead) < trailerBytes:
+		b.damage = Truncated
+	case binary.LittleEndian.Uint32(ahead) != b.checksum:
+		b.damage = WrongChecksum
+	default:
+		return 0, io.EOF
+	}
+	return 0, errors.New(b.damage.String())
 }

@@ -13,6 +13,9 @@ import (
 //	1, length of the key (2 bytes), key, value                       put
 //	2, length of the key (2 bytes), key                              delete
 //	3, expected revision (8 bytes), length (2 bytes), key, value     compare and swap
+//	6, …                                                             transaction: see transaction.go
+//	7, expected revision (8 bytes), length (2 bytes), key            renew
+//	8, clock (8 bytes), index (8 bytes)                              tick: see expiry.go
 //
 // A response is an [Outcome] and a revision (8 bytes).
 //
@@ -31,6 +34,9 @@ const (
 	compareAndSwap = 3
 	get            = 4
 	scan           = 5
+	transact       = protocol.TransactCommand
+	renew          = protocol.RenewCommand
+	tick           = protocol.TickCommand
 
 	// KeyBytesMax is the length of the longest key, 1 KiB. The shortest has one byte.
 	KeyBytesMax = protocol.KeyBytesMax
@@ -139,7 +145,7 @@ func encode(to []byte, what byte, expected uint64, key string, value []byte) ([]
 		return nil, err
 	}
 	command := append(slices.Grow(to, headBytesMost+len(key)+len(value)), what)
-	if what == compareAndSwap {
+	if what == compareAndSwap || what == renew {
 		command = binary.LittleEndian.AppendUint64(command, expected)
 	}
 	command = binary.LittleEndian.AppendUint16(command, uint16(len(key)))
@@ -163,7 +169,7 @@ func parse(command []byte) (parsedCommand, Outcome) {
 	c.what = command[0]
 	rest := command[1:]
 	switch c.what {
-	case compareAndSwap:
+	case compareAndSwap, renew:
 		if len(rest) < 10 {
 			return c, Malformed
 		}
@@ -174,7 +180,7 @@ func parse(command []byte) (parsedCommand, Outcome) {
 		return c, Malformed
 	}
 	length := int(binary.LittleEndian.Uint16(rest))
-	if rest = rest[2:]; len(rest) < length || c.what == remove && len(rest) > length {
+	if rest = rest[2:]; len(rest) < length || (c.what == remove || c.what == renew) && len(rest) > length {
 		return c, Malformed
 	}
 	if length == 0 || length > KeyBytesMax || len(rest)-length > ValueBytesMax {

@@ -1,5 +1,5 @@
-// Package kv is a key-value store as a state machine: put, delete, compare-and-swap,
-// get, ordered ranges, and what has changed since a revision. It is for servers, and
+// Package kv is a key-value store as a state machine: put, delete, compare-and-swap, transactions, keys that
+// expire, get, ordered ranges, and what has changed since a revision. It is for servers, and
 // usually wrapped in a
 // [github.com/driftless-raft/driftless/statemachine/session.Machine].
 //
@@ -32,7 +32,7 @@
 //
 // The store itself is not safe for concurrent use; its views are.
 //
-// A new command touches more than this package: service/doc.go lists the files.
+// A new command touches more than this package: service/operations.go lists the files.
 //
 // Stable: programs that use this package keep working in every later release.
 package kv

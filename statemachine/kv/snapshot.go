@@ -2,7 +2,6 @@ package kv
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -14,18 +13,37 @@ import (
 //
 //	8 bytes  the store's revision
 //	8 bytes  how many items there are
-//	         for each, by rising key:
+//	8 + 8    in version 2: the clock, and how many keys expire
+//	…        in version 2: an item for each of those, as in expiry.byKey
+//	         for each item, by rising key:
 //	8 bytes    its revision
 //	2 bytes    the length of its key
 //	4 bytes    the length of its value
 //	…          key and value
 //
-// The checksum at the end of the frame (CRC-32C) serves as its digest.
-var format = statemachine.Format{Name: [4]byte{'k', 'v', 's', 't'}, Version: 1}
+// The checksum at the end of the frame (CRC-32C) serves as its digest. Version 2 is written only while keys expire.
+var (
+	format           = statemachine.Format{Name: [4]byte{'k', 'v', 's', 't'}, Version: 1}
+	formatWithExpiry = statemachine.Format{Name: format.Name, Version: 2}
+)
 
 const storeBytes = 16
 
-func (v View) bodyBytes() uint64 { return storeBytes + itemBytes*uint64(v.items) + v.bytes }
+// head returns the format of a view, and the numbers before its first item.
+func (v View) head() (*statemachine.Format, []uint64) {
+	if v.expiry.count == 0 {
+		return &format, []uint64{v.revision, uint64(v.items)}
+	}
+	return &formatWithExpiry, []uint64{v.revision, uint64(v.items), v.expiry.clock, uint64(v.expiry.count)}
+}
+
+func (v View) bodyBytes() uint64 {
+	bytes := storeBytes + itemBytes*uint64(v.items) + v.bytes
+	if v.expiry.count > 0 {
+		bytes += storeBytes + v.expiry.bytes
+	}
+	return bytes
+}
 
 // SnapshotBytes is how many bytes WriteTo writes.
 func (v View) SnapshotBytes() uint64 { return statemachine.FrameBytes + v.bodyBytes() }
@@ -34,17 +52,19 @@ func (v View) SnapshotBytes() uint64 { return statemachine.FrameBytes + v.bodyBy
 // [Store.Load] loads, without ever holding more of it than an item. Equal views are
 // written as equal bytes. It fails if an item has changed in memory, so that the damage gets no valid checksum.
 func (v View) WriteTo(w io.Writer) (int64, error) {
+	format, head := v.head()
 	return format.Write(w, v.bodyBytes(), func(to io.Writer) error {
 		buffer := bufio.NewWriterSize(to, bufferBytes)
-		head := binary.LittleEndian.AppendUint64(nil, v.revision)
-		_, _ = buffer.Write(binary.LittleEndian.AppendUint64(head, uint64(v.items))) // Flush returns the error
+		_ = binary.Write(buffer, binary.LittleEndian, head) // Flush returns the error
 		sum := uint64(0)
-		v.root.ascend("", "", func(r record) bool {
-			sum += r.digest()
-			_, err := buffer.WriteString(string(r))
-			return err == nil
-		})
-		if err := buffer.Flush(); err != nil || sum == v.digest {
+		for _, tree := range []*node{v.expiry.byKey, v.root} {
+			tree.ascend("", "", func(r record) bool {
+				sum += r.digest()
+				_, err := buffer.WriteString(string(r))
+				return err == nil
+			})
+		}
+		if err := buffer.Flush(); err != nil || sum == v.digest+v.expiry.digest {
 			return err
 		}
 		return errChangedInMemory
@@ -104,57 +124,3 @@ func (b *buffer) Write(p []byte) (int, error) {
 
 // WriteTo implements [io.WriterTo].
 func (s state) WriteTo(w io.Writer) (int64, error) { return s.view.WriteTo(w) }
-
-// Load implements [statemachine.Machine]. It restores the store from a snapshot, and keeps nothing of the bytes.
-func (s *Store) Load(from []byte) statemachine.Damage { return s.LoadStream(bytes.NewReader(from)) }
-
-// LoadStream is Load of what a stream holds, read piece by piece. Nothing is changed if there is damage. A program that
-// has a Store in a machine of its own calls it from that machine's [statemachine.StreamLoader].
-func (s *Store) LoadStream(from io.Reader) statemachine.Damage {
-	var loaded View
-	damage := format.Read(from, func(_ uint32, body io.Reader) (damage statemachine.Damage) {
-		loaded, damage = read(bufio.NewReaderSize(body, bufferBytes), s.epoch.Load())
-		return damage
-	})
-	if damage == statemachine.Intact {
-		s.view = loaded
-		s.history.restartAfter(s.view.revision)
-	}
-	return damage
-}
-
-// read reads the body of a snapshot, into nodes of an epoch.
-func read(from *bufio.Reader, epoch uint64) (View, statemachine.Damage) {
-	var head [storeBytes]byte
-	if _, err := io.ReadFull(from, head[:]); err != nil {
-		return View{}, statemachine.Truncated
-	}
-	v, count := View{revision: binary.LittleEndian.Uint64(head[:])}, binary.LittleEndian.Uint64(head[8:])
-	records := builder{epoch: epoch}
-	for uint64(v.items) < count {
-		lengths, err := from.Peek(itemBytes)
-		if err != nil {
-			return View{}, statemachine.Truncated
-		}
-		key, value := int(binary.LittleEndian.Uint16(lengths[8:])), int64(binary.LittleEndian.Uint32(lengths[10:]))
-		if key > KeyBytesMax || value > ValueBytesMax {
-			return View{}, statemachine.Contradictory
-		}
-		item := records.allocate(itemBytes + key + int(value))
-		if _, err := io.ReadFull(from, item); err != nil {
-			return View{}, statemachine.Truncated
-		}
-		r := asRecord(item)
-		if r.revision() == 0 || r.revision() > v.revision || !records.add(r) {
-			return View{}, statemachine.Contradictory
-		}
-		v.items++
-		v.bytes += r.size()
-		v.digest += r.digest()
-	}
-	if _, err := from.Peek(1); err == nil {
-		return View{}, statemachine.Truncated
-	}
-	v.root = records.tree()
-	return v, statemachine.Intact
-}

@@ -30,7 +30,13 @@ func (s *Store) View() View {
 }
 
 // Apply implements [statemachine.Machine].
-func (s *Store) Apply(_ raft.Index, command []byte) []byte {
+func (s *Store) Apply(index raft.Index, command []byte) []byte {
+	switch {
+	case len(command) > 0 && command[0] == transact:
+		return s.transact(index, command[1:])
+	case len(command) == tickBytes && command[0] == tick:
+		return s.tick(command[1:])
+	}
 	c, outcome := parse(command)
 	if outcome != Done {
 		return s.respond(outcome, 0)
@@ -41,24 +47,32 @@ func (s *Store) Apply(_ raft.Index, command []byte) []byte {
 		revision = old.revision()
 	}
 	switch {
+	case c.what == renew:
+		return s.renew(index, &c, revision)
 	case c.what == compareAndSwap && c.expected != revision:
 		return s.respond(Mismatch, revision)
 	case c.what == remove && !found:
 		return s.respond(NotFound, 0)
 	}
-	if found {
+	s.change(old, &Change{Key: c.key, Value: c.value, Delete: c.what == remove})
+	return s.respond(Done, s.view.revision)
+}
+
+// change takes the next revision to replace a key's record, which is empty if there is none.
+func (s *Store) change(old record, c *Change) {
+	if old != "" {
 		s.view.items--
 		s.view.bytes -= old.size()
 		s.view.digest -= old.digest() // anew, so that memory that has changed is noticed
 	}
 	s.view.revision++
-	if c.what == remove {
-		s.view.root = s.view.root.without(c.key, s.epoch.Load())
-		s.history.add(Event{Deleted: true, Item: Item{Key: c.key, Revision: s.view.revision}})
+	if c.Delete {
+		s.view.root = s.view.root.without(c.Key, s.epoch.Load())
+		s.view.expiry.clear(c.Key, s.epoch.Load())
+		s.history.add(Event{Deleted: true, Item: Item{Key: c.Key, Revision: s.view.revision}})
 	} else {
-		s.put(&Item{Key: c.key, Value: c.value, Revision: s.view.revision})
+		s.put(&Item{Key: c.Key, Value: c.Value, Revision: s.view.revision})
 	}
-	return s.respond(Done, s.view.revision)
 }
 
 func (s *Store) put(item *Item) {
@@ -71,4 +85,6 @@ func (s *Store) put(item *Item) {
 }
 
 // Digest implements [statemachine.Digester].
-func (s *Store) Digest() uint64 { return digest.Mix(s.view.digest, s.view.revision) }
+func (s *Store) Digest() uint64 {
+	return digest.Mix(s.view.digest+s.view.expiry.digest+s.view.expiry.clock, s.view.revision)
+}

@@ -10,6 +10,7 @@ type View struct {
 	items    int
 	bytes    uint64 // of keys and values
 	digest   uint64 // the sum of the records' digests
+	expiry   expiry
 }
 
 // Revision is that of the last change the view holds; 0 before the first.

@@ -7,6 +7,8 @@ import "fmt"
 type Event struct {
 	Item
 	Deleted bool
+	// More says that the next event belongs to the same transaction.
+	More bool `json:",omitzero"`
 }
 
 // CompactedError is returned to a watcher that asks for events the store no longer
@@ -44,6 +46,9 @@ func (h *history) add(e Event) {
 		h.drop()
 	}
 }
+
+// continueLast marks the last event as one whose transaction has more.
+func (h *history) continueLast() { h.ring[h.last%uint64(len(h.ring))].More = true }
 
 // drop forgets the oldest event.
 func (h *history) drop() {

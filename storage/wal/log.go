@@ -124,7 +124,10 @@ func (l *Log) Write(w *raft.Write) {
 	assert(w.Number == l.written+1, "the numbers of writes must be consecutive")
 	problem := l.invalidWrite(w)
 	assert(problem == "", problem)
-	b := l.batchFor(w)
+	l.writeInto(l.batchFor(w), w)
+}
+
+func (l *Log) writeInto(b *batch, w *raft.Write) {
 	b.records++
 	b.head = append(b.head, uint8(w.Kind))
 	switch w.Kind {

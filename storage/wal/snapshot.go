@@ -141,6 +141,23 @@ func (l *Log) AddSnapshot(state []byte, taken *raft.Snapshot) []byte {
 	return state[len(piece):]
 }
 
+// EndSnapshot ends a snapshot that was begun with a size that it has not reached, because the true one was not known.
+func (l *Log) EndSnapshot(taken *raft.Snapshot) {
+	l.taken.snapshot.Size = l.taken.arrived
+	l.describeTaken(taken)
+}
+
+// Bootstrap makes an empty store an initial member of a cluster that begins with the snapshot that was put aside. The
+// caller has added an index, a term and the members to its description. All of that is one batch, so a crash leaves
+// the store empty or complete.
+func (l *Log) Bootstrap(identity *raft.Identity, first *raft.Snapshot) {
+	l.Write(&raft.Write{Number: l.written + 1, Kind: raft.WriteIdentity, Identity: *identity, Snapshot: &raft.Snapshot{}})
+	l.Write(&raft.Write{Number: l.written + 1, Kind: raft.WriteHardState, HardState: raft.HardState{Term: first.Term}})
+	l.received, l.taken = l.taken, nil
+	l.received.snapshot.Index = first.Index
+	l.writeInto(l.at(l.newest), &raft.Write{Number: l.written + 1, Kind: raft.WriteInstall, Snapshot: first})
+}
+
 // describeTaken ends a snapshot that was taken, and describes it.
 func (l *Log) describeTaken(taken *raft.Snapshot) {
 	l.taken.snapshot.Digest = l.taken.digest

@@ -1,0 +1,202 @@
+package kvjson
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// An Export reads the keys that Driftless, etcd or Consul has written. Its fields allow it to drop what a key can't have here.
+type Export struct {
+	SkipLeased bool
+	DropFlags  bool
+}
+
+// entryBytesMax is more than the JSON of the longest key and value.
+const entryBytesMax = 8 << 20
+
+var (
+	etcdStart   = regexp.MustCompile(`^\s*\{\s*"(header|kvs|count)"`)
+	consulStart = regexp.MustCompile(`^\s*\[`)
+)
+
+// Read passes on each key, and holds only one at a time. An error of the input names its line.
+func (e Export) Read(from io.Reader, each func(*api.Change) error) error {
+	text := bufio.NewReader(transform.NewReader(from, unicode.BOMOverride(transform.Nop)))
+	start, _ := text.Peek(512) // The decoder reports an error.
+	r := &exportReader{Export: e, from: text, each: each}
+	r.decoder = json.NewDecoder(r)
+	var err error
+	switch {
+	case etcdStart.Match(start):
+		err = r.readEtcd()
+	case consulStart.Match(start):
+		err = r.readList(r.consulEntry)
+	default:
+		err = r.readEntries(ownEntry)
+	}
+	if err == nil {
+		r.noteLine()
+		if _, end := r.decoder.Token(); !errors.Is(end, io.EOF) {
+			err = cmp.Or(end, errors.New("more text follows the keys"))
+		}
+	}
+	switch {
+	case err == nil || r.stopped:
+		return err
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		err = errors.New("the text ends too early")
+	}
+	return fmt.Errorf("line %d: %w", max(1, r.line), err)
+}
+
+type exportReader struct {
+	Export
+	from    io.Reader
+	each    func(*api.Change) error
+	decoder *json.Decoder
+
+	ahead   []byte // what the decoder has read after offset
+	offset  int64
+	breaks  int // before offset
+	line    int // on which the present entry begins
+	stopped bool
+}
+
+// Read implements [io.Reader].
+func (r *exportReader) Read(into []byte) (int, error) {
+	if len(r.ahead) > entryBytesMax {
+		return 0, fmt.Errorf("an entry has more than %d MiB", entryBytesMax>>20)
+	}
+	n, err := r.from.Read(into[:min(len(into), 64<<10)])
+	r.ahead = append(r.ahead, into[:n]...)
+	return n, err
+}
+
+// noteLine finds the line of the next value.
+func (r *exportReader) noteLine() {
+	used := r.decoder.InputOffset() - r.offset
+	r.breaks += bytes.Count(r.ahead[:used], []byte("\n"))
+	r.ahead, r.offset = r.ahead[used:], r.offset+used
+	gap := len(r.ahead) - len(bytes.TrimLeft(r.ahead, ", \t\r\n"))
+	r.line = 1 + r.breaks + bytes.Count(r.ahead[:gap], []byte("\n"))
+}
+
+// An entryParser returns nil for a key that is left out.
+type entryParser func(text []byte) (*api.Change, error)
+
+func (r *exportReader) readEntries(parse entryParser) error {
+	for r.decoder.More() {
+		r.noteLine()
+		var text json.RawMessage
+		if err := r.decoder.Decode(&text); err != nil {
+			return err
+		}
+		change, err := parse(text)
+		switch key := change.GetKey(); {
+		case err != nil:
+			return err
+		case change == nil:
+			continue
+		case key == "" || len(key) > protocol.KeyBytesMax || !utf8.ValidString(key):
+			return fmt.Errorf("keys have 1 to %d bytes of UTF-8, not %.40q", protocol.KeyBytesMax, key)
+		case len(change.GetValue()) > protocol.ValueBytesMax:
+			return fmt.Errorf("the value of %q has %d bytes, and may have %d", key, len(change.GetValue()), protocol.ValueBytesMax)
+		}
+		if err := r.each(change); err != nil {
+			r.stopped = true
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *exportReader) readList(parse entryParser) error {
+	if token, err := r.decoder.Token(); token != json.Delim('[') {
+		return cmp.Or(err, errors.New("a list of keys is expected"))
+	}
+	if err := r.readEntries(parse); err != nil {
+		return err
+	}
+	_, err := r.decoder.Token()
+	return err
+}
+
+func ownEntry(text []byte) (*api.Change, error) {
+	var line struct {
+		Change
+		Revision uint64 `json:"revision"`
+	}
+	if err := Decode(text, &line); err != nil {
+		return nil, err
+	}
+	line.TTL = cmp.Or(line.TTL, new("forever"))
+	if line.Delete {
+		return nil, fmt.Errorf("an import can't delete %q", line.Key)
+	}
+	return line.message()
+}
+
+func (r *exportReader) consulEntry(text []byte) (*api.Change, error) {
+	var entry struct {
+		Key, Namespace, Partition string
+		Flags                     *uint64
+		Value                     []byte
+	}
+	switch err := Decode(text, &entry); {
+	case err != nil:
+		return nil, fmt.Errorf("a list must come from 'consul kv export': %w", err)
+	case entry.Flags == nil: // Another list may have plain values that happen to be base64.
+		return nil, errors.New(`a list must come from 'consul kv export', and this entry has no "flags"`)
+	case *entry.Flags != 0 && !r.DropFlags:
+		return nil, fmt.Errorf("%q has flags, which would be lost: allow that with --drop-flags", entry.Key)
+	}
+	return &api.Change{Key: entry.Key, Value: entry.Value, TtlMs: -1}, nil
+}
+
+func (r *exportReader) readEtcd() error {
+	_, err := r.decoder.Token()
+	for err == nil && r.decoder.More() {
+		r.noteLine()
+		var name, value any
+		if name, err = r.decoder.Token(); name == "kvs" {
+			err = r.readList(r.etcdEntry)
+		} else if err == nil {
+			err = r.decoder.Decode(&value)
+		}
+		if more, _ := value.(bool); more && name == "more" {
+			return errors.New("etcd has left out keys: export them without --limit")
+		}
+	}
+	if err == nil {
+		_, err = r.decoder.Token()
+	}
+	return err
+}
+
+func (r *exportReader) etcdEntry(text []byte) (*api.Change, error) {
+	var entry struct {
+		Key, Value []byte
+		Lease      json.Number
+	}
+	err := json.Unmarshal(text, &entry)
+	switch isLeased := entry.Lease != "" && entry.Lease != "0"; {
+	case err != nil || isLeased && r.SkipLeased:
+		return nil, err
+	case isLeased:
+		return nil, fmt.Errorf("%q has a lease, and would never expire here: leave such keys out with --skip-leased", entry.Key)
+	}
+	return &api.Change{Key: string(entry.Key), Value: entry.Value, TtlMs: -1}, nil
+}

@@ -1,0 +1,19 @@
+package statemachine
+
+// A Durable machine keeps its state in a database. After a restart, a server continues where that database has ended,
+// and does not load its snapshot.
+//
+// Apply collects its changes in an open transaction, and Commit ends that. The log already has the commands, so a
+// server answers them at once, and commits many together: after 10 ms or as long as the last Commit took, and before any
+// query, read, snapshot or restore. Loading a snapshot must replace the database completely or not at all, even if the
+// power fails.
+//
+// The database belongs to one member, like the data directory. Empty both together.
+type Durable interface {
+	// Commit stores the record under the key, in place of an earlier one, in the same transaction as all changes since
+	// the last Commit. Records hold the applied index and the clients' sessions, under at most 1,024 short keys.
+	// Snapshots may contain them or not. An error stops the server.
+	Commit(key string, record []byte) error
+	// Record returns a copy of what was last committed under a key, or nil.
+	Record(key string) ([]byte, error)
+}
