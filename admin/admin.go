@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -134,6 +135,13 @@ const index = `/console/                the server and its cluster as a page, fo
 /debug/flight-recorder   the core's recorded inputs, for 'driftless explain'
 /debug/pprof/            profiles
 `
+
+// Collector returns the server's metrics for a program's own registry, in place of an admin port.
+func Collector(config *Config) prometheus.Collector {
+	own := *config
+	own.MaxClockErrorPPM, own.Logger = cmp.Or(own.MaxClockErrorPPM, defaultClockErrorPPM), cmp.Or(own.Logger, slog.New(slog.DiscardHandler))
+	return &collector{config: &own}
+}
 
 func (a *Admin) registry() (*prometheus.Registry, error) {
 	registry := prometheus.NewRegistry()

@@ -134,6 +134,11 @@ var metrics = []metric{
 			e(float64(r.service.GetStoredBytes()))
 		}
 	}},
+	{name: "driftless_expiring_keys", help: "Keys with a time to live, such as locks.", read: func(r *scrape, e emitFunc) {
+		if r.service != nil && !r.service.GetProgram() {
+			e(float64(r.service.GetExpiring()))
+		}
+	}},
 	{name: "driftless_quota_bytes", unit: "B", help: "The quota that applies if this server leads. Missing without one.", read: func(r *scrape, e emitFunc) {
 		if quota := r.service.GetQuotaBytes(); quota > 0 {
 			e(float64(quota))

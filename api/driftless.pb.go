@@ -130,7 +130,7 @@ func (x Member_Part) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Member_Part.Descriptor instead.
 func (Member_Part) EnumDescriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{25, 0}
+	return file_driftless_proto_rawDescGZIP(), []int{33, 0}
 }
 
 type PipelineRequest struct {
@@ -201,6 +201,8 @@ type Question struct {
 	//	*Question_OpenSession
 	//	*Question_Apply
 	//	*Question_Query
+	//	*Question_Transact
+	//	*Question_Renew
 	Request     isQuestion_Request `protobuf_oneof:"request"`
 	Traceparent string             `protobuf:"bytes,8,opt,name=traceparent,proto3" json:"traceparent,omitempty"` // W3C trace context, as in the metadata of a unary call
 	// How long the client will wait, in milliseconds; 0 stands for 3 seconds. An overloaded server
@@ -326,6 +328,24 @@ func (x *Question) GetQuery() *QueryRequest {
 	return nil
 }
 
+func (x *Question) GetTransact() *TransactRequest {
+	if x != nil {
+		if x, ok := x.Request.(*Question_Transact); ok {
+			return x.Transact
+		}
+	}
+	return nil
+}
+
+func (x *Question) GetRenew() *RenewRequest {
+	if x != nil {
+		if x, ok := x.Request.(*Question_Renew); ok {
+			return x.Renew
+		}
+	}
+	return nil
+}
+
 func (x *Question) GetTraceparent() string {
 	if x != nil {
 		return x.Traceparent
@@ -376,6 +396,14 @@ type Question_Query struct {
 	Query *QueryRequest `protobuf:"bytes,10,opt,name=query,proto3,oneof"`
 }
 
+type Question_Transact struct {
+	Transact *TransactRequest `protobuf:"bytes,12,opt,name=transact,proto3,oneof"`
+}
+
+type Question_Renew struct {
+	Renew *RenewRequest `protobuf:"bytes,13,opt,name=renew,proto3,oneof"`
+}
+
 func (*Question_Put) isQuestion_Request() {}
 
 func (*Question_Delete) isQuestion_Request() {}
@@ -391,6 +419,10 @@ func (*Question_OpenSession) isQuestion_Request() {}
 func (*Question_Apply) isQuestion_Request() {}
 
 func (*Question_Query) isQuestion_Request() {}
+
+func (*Question_Transact) isQuestion_Request() {}
+
+func (*Question_Renew) isQuestion_Request() {}
 
 type PipelineResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -459,6 +491,8 @@ type Answer struct {
 	//	*Answer_Error
 	//	*Answer_Apply
 	//	*Answer_Query
+	//	*Answer_Transact
+	//	*Answer_Renew
 	Response      isAnswer_Response `protobuf_oneof:"response"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -589,6 +623,24 @@ func (x *Answer) GetQuery() *QueryResponse {
 	return nil
 }
 
+func (x *Answer) GetTransact() *TransactResponse {
+	if x != nil {
+		if x, ok := x.Response.(*Answer_Transact); ok {
+			return x.Transact
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetRenew() *RenewResponse {
+	if x != nil {
+		if x, ok := x.Response.(*Answer_Renew); ok {
+			return x.Renew
+		}
+	}
+	return nil
+}
+
 type isAnswer_Response interface {
 	isAnswer_Response()
 }
@@ -629,6 +681,14 @@ type Answer_Query struct {
 	Query *QueryResponse `protobuf:"bytes,10,opt,name=query,proto3,oneof"`
 }
 
+type Answer_Transact struct {
+	Transact *TransactResponse `protobuf:"bytes,12,opt,name=transact,proto3,oneof"`
+}
+
+type Answer_Renew struct {
+	Renew *RenewResponse `protobuf:"bytes,13,opt,name=renew,proto3,oneof"`
+}
+
 func (*Answer_Put) isAnswer_Response() {}
 
 func (*Answer_Delete) isAnswer_Response() {}
@@ -646,6 +706,10 @@ func (*Answer_Error) isAnswer_Response() {}
 func (*Answer_Apply) isAnswer_Response() {}
 
 func (*Answer_Query) isAnswer_Response() {}
+
+func (*Answer_Transact) isAnswer_Response() {}
+
+func (*Answer_Renew) isAnswer_Response() {}
 
 // A Session identifies a command within a session. Without one, a command that is sent twice may
 // be applied twice.
@@ -791,6 +855,7 @@ type Item struct {
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
 	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	TtlMs         uint64                 `protobuf:"varint,4,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"` // the whole time to live of a key that expires; not set in events
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -842,6 +907,13 @@ func (x *Item) GetValue() []byte {
 func (x *Item) GetRevision() uint64 {
 	if x != nil {
 		return x.Revision
+	}
+	return 0
+}
+
+func (x *Item) GetTtlMs() uint64 {
+	if x != nil {
+		return x.TtlMs
 	}
 	return 0
 }
@@ -1587,6 +1659,7 @@ type Event struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Item          *Item                  `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`
 	Deleted       bool                   `protobuf:"varint,2,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"` // the next event, which is in the same response, belongs to the same transaction
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1635,6 +1708,366 @@ func (x *Event) GetDeleted() bool {
 	return false
 }
 
+func (x *Event) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+type Condition struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // that the item must have; 0: there must be none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Condition) Reset() {
+	*x = Condition{}
+	mi := &file_driftless_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Condition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Condition) ProtoMessage() {}
+
+func (x *Condition) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Condition.ProtoReflect.Descriptor instead.
+func (*Condition) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *Condition) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Condition) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+type Change struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Key    string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value  []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	Delete bool                   `protobuf:"varint,3,opt,name=delete,proto3" json:"delete,omitempty"`
+	// The key's time to live from now on: a second to a year. 0 keeps any deadline, and -1 removes it.
+	TtlMs         int64 `protobuf:"varint,4,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Change) Reset() {
+	*x = Change{}
+	mi := &file_driftless_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Change) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Change) ProtoMessage() {}
+
+func (x *Change) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Change.ProtoReflect.Descriptor instead.
+func (*Change) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *Change) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Change) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *Change) GetDelete() bool {
+	if x != nil {
+		return x.Delete
+	}
+	return false
+}
+
+func (x *Change) GetTtlMs() int64 {
+	if x != nil {
+		return x.TtlMs
+	}
+	return 0
+}
+
+type TransactRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conditions    []*Condition           `protobuf:"bytes,1,rep,name=conditions,proto3" json:"conditions,omitempty"` // up to 128
+	Changes       []*Change              `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`       // up to 128, of different keys; about 1 MiB together with the conditions
+	Session       *Session               `protobuf:"bytes,3,opt,name=session,proto3" json:"session,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransactRequest) Reset() {
+	*x = TransactRequest{}
+	mi := &file_driftless_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransactRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransactRequest) ProtoMessage() {}
+
+func (x *TransactRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
+func (*TransactRequest) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *TransactRequest) GetConditions() []*Condition {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
+func (x *TransactRequest) GetChanges() []*Change {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *TransactRequest) GetSession() *Session {
+	if x != nil {
+		return x.Session
+	}
+	return nil
+}
+
+type TransactResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Applied       bool                   `protobuf:"varint,1,opt,name=applied,proto3" json:"applied,omitempty"`
+	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // if applied: of the store, which is that of the last change
+	Failed        uint32                 `protobuf:"varint,3,opt,name=failed,proto3" json:"failed,omitempty"`     // otherwise: the index of the first condition that does not hold
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransactResponse) Reset() {
+	*x = TransactResponse{}
+	mi := &file_driftless_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransactResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransactResponse) ProtoMessage() {}
+
+func (x *TransactResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
+func (*TransactResponse) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *TransactResponse) GetApplied() bool {
+	if x != nil {
+		return x.Applied
+	}
+	return false
+}
+
+func (x *TransactResponse) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *TransactResponse) GetFailed() uint32 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+type RenewRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // that the item must have; 0: any
+	Session       *Session               `protobuf:"bytes,3,opt,name=session,proto3" json:"session,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewRequest) Reset() {
+	*x = RenewRequest{}
+	mi := &file_driftless_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewRequest) ProtoMessage() {}
+
+func (x *RenewRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
+func (*RenewRequest) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *RenewRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *RenewRequest) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *RenewRequest) GetSession() *Session {
+	if x != nil {
+		return x.Session
+	}
+	return nil
+}
+
+type RenewResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Renewed       bool                   `protobuf:"varint,1,opt,name=renewed,proto3" json:"renewed,omitempty"`   // false: the key is missing, has another revision, or does not expire
+	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // of the item; 0 if there is none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewResponse) Reset() {
+	*x = RenewResponse{}
+	mi := &file_driftless_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewResponse) ProtoMessage() {}
+
+func (x *RenewResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
+func (*RenewResponse) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *RenewResponse) GetRenewed() bool {
+	if x != nil {
+		return x.Renewed
+	}
+	return false
+}
+
+func (x *RenewResponse) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 type ApplyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Command       []byte                 `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"` // up to 1 MiB
@@ -1645,7 +2078,7 @@ type ApplyRequest struct {
 
 func (x *ApplyRequest) Reset() {
 	*x = ApplyRequest{}
-	mi := &file_driftless_proto_msgTypes[21]
+	mi := &file_driftless_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1657,7 +2090,7 @@ func (x *ApplyRequest) String() string {
 func (*ApplyRequest) ProtoMessage() {}
 
 func (x *ApplyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[21]
+	mi := &file_driftless_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1670,7 +2103,7 @@ func (x *ApplyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRequest.ProtoReflect.Descriptor instead.
 func (*ApplyRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{21}
+	return file_driftless_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ApplyRequest) GetCommand() []byte {
@@ -1696,7 +2129,7 @@ type ApplyResponse struct {
 
 func (x *ApplyResponse) Reset() {
 	*x = ApplyResponse{}
-	mi := &file_driftless_proto_msgTypes[22]
+	mi := &file_driftless_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1708,7 +2141,7 @@ func (x *ApplyResponse) String() string {
 func (*ApplyResponse) ProtoMessage() {}
 
 func (x *ApplyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[22]
+	mi := &file_driftless_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1721,7 +2154,7 @@ func (x *ApplyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyResponse.ProtoReflect.Descriptor instead.
 func (*ApplyResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{22}
+	return file_driftless_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ApplyResponse) GetResponse() []byte {
@@ -1742,7 +2175,7 @@ type QueryRequest struct {
 
 func (x *QueryRequest) Reset() {
 	*x = QueryRequest{}
-	mi := &file_driftless_proto_msgTypes[23]
+	mi := &file_driftless_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1754,7 +2187,7 @@ func (x *QueryRequest) String() string {
 func (*QueryRequest) ProtoMessage() {}
 
 func (x *QueryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[23]
+	mi := &file_driftless_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1767,7 +2200,7 @@ func (x *QueryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryRequest.ProtoReflect.Descriptor instead.
 func (*QueryRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{23}
+	return file_driftless_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *QueryRequest) GetQuestion() []byte {
@@ -1800,7 +2233,7 @@ type QueryResponse struct {
 
 func (x *QueryResponse) Reset() {
 	*x = QueryResponse{}
-	mi := &file_driftless_proto_msgTypes[24]
+	mi := &file_driftless_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1812,7 +2245,7 @@ func (x *QueryResponse) String() string {
 func (*QueryResponse) ProtoMessage() {}
 
 func (x *QueryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[24]
+	mi := &file_driftless_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1825,7 +2258,7 @@ func (x *QueryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryResponse.ProtoReflect.Descriptor instead.
 func (*QueryResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{24}
+	return file_driftless_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *QueryResponse) GetAnswer() []byte {
@@ -1835,27 +2268,116 @@ func (x *QueryResponse) GetAnswer() []byte {
 	return nil
 }
 
-// A Member is one incarnation of a server: a server that has lost its disk is another member.
-type Member struct {
+type StageRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	Incarnation   uint32                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Address       string                 `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"` // for peers
-	ClientAddress string                 `protobuf:"bytes,4,opt,name=client_address,json=clientAddress,proto3" json:"client_address,omitempty"`
-	Part          Member_Part            `protobuf:"varint,5,opt,name=part,proto3,enum=driftless.v1.Member_Part" json:"part,omitempty"`
-	Match         uint64                 `protobuf:"varint,6,opt,name=match,proto3" json:"match,omitempty"`                                      // the last index that the leader knows to be durable at this member
-	NewestRelease uint32                 `protobuf:"varint,7,opt,name=newest_release,json=newestRelease,proto3" json:"newest_release,omitempty"` // that its program supports, as far as the asked server knows; 0: unknown
-	Version       string                 `protobuf:"bytes,8,opt,name=version,proto3" json:"version,omitempty"`                                   // of its program, as far as the asked server knows
-	Differs       uint64                 `protobuf:"varint,9,opt,name=differs,proto3" json:"differs,omitempty"`                                  // the log index at which its data was found to differ from the asked server's, or that one's from a peer's until a majority confirms it; 0: it is the same, or not known
-	Heard         *bool                  `protobuf:"varint,10,opt,name=heard,proto3,oneof" json:"heard,omitempty"`                               // by the asked server, within two election timeouts; set only by a leader, and not by 0.6.0
-	Stalled       bool                   `protobuf:"varint,11,opt,name=stalled,proto3" json:"stalled,omitempty"`                                 // it is heard, but acknowledges no writes; a server knows that of itself, and a leader of all
+	Piece         []byte                 `protobuf:"bytes,1,opt,name=piece,proto3" json:"piece,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
+func (x *StageRequest) Reset() {
+	*x = StageRequest{}
+	mi := &file_driftless_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StageRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StageRequest) ProtoMessage() {}
+
+func (x *StageRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StageRequest.ProtoReflect.Descriptor instead.
+func (*StageRequest) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *StageRequest) GetPiece() []byte {
+	if x != nil {
+		return x.Piece
+	}
+	return nil
+}
+
+type StageResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // for BootstrapRequest
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StageResponse) Reset() {
+	*x = StageResponse{}
+	mi := &file_driftless_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StageResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StageResponse) ProtoMessage() {}
+
+func (x *StageResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StageResponse.ProtoReflect.Descriptor instead.
+func (*StageResponse) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *StageResponse) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+// A Member is one incarnation of a server: a server that has lost its disk is another member.
+type Member struct {
+	state                protoimpl.MessageState `protogen:"open.v1"`
+	Id                   uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Incarnation          uint32                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Address              string                 `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"` // for peers
+	ClientAddress        string                 `protobuf:"bytes,4,opt,name=client_address,json=clientAddress,proto3" json:"client_address,omitempty"`
+	Part                 Member_Part            `protobuf:"varint,5,opt,name=part,proto3,enum=driftless.v1.Member_Part" json:"part,omitempty"`
+	Match                uint64                 `protobuf:"varint,6,opt,name=match,proto3" json:"match,omitempty"`                                                              // the last index that the leader knows to be durable at this member
+	NewestRelease        uint32                 `protobuf:"varint,7,opt,name=newest_release,json=newestRelease,proto3" json:"newest_release,omitempty"`                         // that its program supports, as far as the asked server knows; 0: unknown
+	Version              string                 `protobuf:"bytes,8,opt,name=version,proto3" json:"version,omitempty"`                                                           // of its program, as far as the asked server knows
+	Differs              uint64                 `protobuf:"varint,9,opt,name=differs,proto3" json:"differs,omitempty"`                                                          // the log index at which its data was found to differ from the asked server's, or that one's from a peer's until a majority confirms it; 0: it is the same, or not known
+	Heard                *bool                  `protobuf:"varint,10,opt,name=heard,proto3,oneof" json:"heard,omitempty"`                                                       // by the asked server, within two election timeouts; set only by a leader, and not by 0.6.0
+	Stalled              bool                   `protobuf:"varint,11,opt,name=stalled,proto3" json:"stalled,omitempty"`                                                         // it is heard, but acknowledges no writes; a server knows that of itself, and a leader of all
+	NewestMachineVersion uint32                 `protobuf:"varint,12,opt,name=newest_machine_version,json=newestMachineVersion,proto3" json:"newest_machine_version,omitempty"` // that its state machine supports; 0: unknown
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
+}
+
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_driftless_proto_msgTypes[25]
+	mi := &file_driftless_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1867,7 +2389,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[25]
+	mi := &file_driftless_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1880,7 +2402,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{25}
+	return file_driftless_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Member) GetId() uint32 {
@@ -1960,6 +2482,13 @@ func (x *Member) GetStalled() bool {
 	return false
 }
 
+func (x *Member) GetNewestMachineVersion() uint32 {
+	if x != nil {
+		return x.NewestMachineVersion
+	}
+	return 0
+}
+
 // An Impairment slows a server down, or keeps it from acknowledging writes: docs/runbooks.md.
 type Impairment struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1972,7 +2501,7 @@ type Impairment struct {
 
 func (x *Impairment) Reset() {
 	*x = Impairment{}
-	mi := &file_driftless_proto_msgTypes[26]
+	mi := &file_driftless_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1984,7 +2513,7 @@ func (x *Impairment) String() string {
 func (*Impairment) ProtoMessage() {}
 
 func (x *Impairment) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[26]
+	mi := &file_driftless_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1997,7 +2526,7 @@ func (x *Impairment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Impairment.ProtoReflect.Descriptor instead.
 func (*Impairment) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{26}
+	return file_driftless_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Impairment) GetKind() string {
@@ -2029,7 +2558,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_driftless_proto_msgTypes[27]
+	mi := &file_driftless_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2041,7 +2570,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[27]
+	mi := &file_driftless_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2054,7 +2583,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{27}
+	return file_driftless_proto_rawDescGZIP(), []int{35}
 }
 
 type StatusResponse struct {
@@ -2081,23 +2610,29 @@ type StatusResponse struct {
 	Program       bool                   `protobuf:"varint,20,opt,name=program,proto3" json:"program,omitempty"`                                  // it runs a custom state machine instead of the store
 	NewestRelease uint32                 `protobuf:"varint,21,opt,name=newest_release,json=newestRelease,proto3" json:"newest_release,omitempty"` // that the asked server supports; 0 in 0.6.0
 	Removed       bool                   `protobuf:"varint,22,opt,name=removed,proto3" json:"removed,omitempty"`                                  // the leader has told that the asked server is no longer a member
-	Restoring     bool                   `protobuf:"varint,23,opt,name=restoring,proto3" json:"restoring,omitempty"`                              // the asked server refuses clients, because it has not seen its cluster's restore end
+	Restoring     bool                   `protobuf:"varint,23,opt,name=restoring,proto3" json:"restoring,omitempty"`                              // the asked server refuses clients, because it has not seen its cluster's restore end; or it is empty, and has Config.Restore
 	StoredBytes   uint64                 `protobuf:"varint,24,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`       // the size of a backup of the store
 	QuotaBytes    uint64                 `protobuf:"varint,25,opt,name=quota_bytes,json=quotaBytes,proto3" json:"quota_bytes,omitempty"`          // the limit of stored_bytes while the asked server leads; 0: none
 	Warnings      []string               `protobuf:"bytes,26,rep,name=warnings,proto3" json:"warnings,omitempty"`                                 // sentences for operators, such as that a certificate ends soon
 	// If the asked server belongs to no cluster: the client addresses of the servers that have dialled it
 	// in the last 8 seconds, and so take it for a member of theirs.
-	DialledBy     []string      `protobuf:"bytes,27,rep,name=dialled_by,json=dialledBy,proto3" json:"dialled_by,omitempty"`
-	JustStarted   bool          `protobuf:"varint,28,opt,name=just_started,json=justStarted,proto3" json:"just_started,omitempty"` // it belongs to none, and has listened too briefly for a leader to have dialled it: dialled_by may be incomplete
-	Process       uint64        `protobuf:"varint,29,opt,name=process,proto3" json:"process,omitempty"`                            // a random number that the asked server draws at each start; 0 in 0.6.0
-	Impairments   []*Impairment `protobuf:"bytes,30,rep,name=impairments,proto3" json:"impairments,omitempty"`                     // of the asked server
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	DialledBy      []string          `protobuf:"bytes,27,rep,name=dialled_by,json=dialledBy,proto3" json:"dialled_by,omitempty"`
+	JustStarted    bool              `protobuf:"varint,28,opt,name=just_started,json=justStarted,proto3" json:"just_started,omitempty"`                                                 // it belongs to none, and has listened too briefly for a leader to have dialled it: dialled_by may be incomplete
+	Process        uint64            `protobuf:"varint,29,opt,name=process,proto3" json:"process,omitempty"`                                                                            // a random number that the asked server draws at each start; 0 in 0.6.0
+	Impairments    []*Impairment     `protobuf:"bytes,30,rep,name=impairments,proto3" json:"impairments,omitempty"`                                                                     // of the asked server
+	MachineVersion uint32            `protobuf:"varint,31,opt,name=machine_version,json=machineVersion,proto3" json:"machine_version,omitempty"`                                        // of a program's own state machine: the one in force
+	TimeUs         int64             `protobuf:"varint,32,opt,name=time_us,json=timeUs,proto3" json:"time_us,omitempty"`                                                                // by the asked server's clock, since 1970
+	Settings       map[string]string `protobuf:"bytes,33,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // those that all members should share, by name
+	Backups        *BackupSchedule   `protobuf:"bytes,34,opt,name=backups,proto3" json:"backups,omitempty"`                                                                             // not set if the asked server takes none
+	FreeBytes      uint64            `protobuf:"varint,35,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"`                                                       // on the disk of an empty server; 0: unknown
+	Expiring       uint64            `protobuf:"varint,36,opt,name=expiring,proto3" json:"expiring,omitempty"`                                                                          // items with a time to live
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_driftless_proto_msgTypes[28]
+	mi := &file_driftless_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2109,7 +2644,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[28]
+	mi := &file_driftless_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2122,7 +2657,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{28}
+	return file_driftless_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *StatusResponse) GetCluster() uint64 {
@@ -2335,6 +2870,108 @@ func (x *StatusResponse) GetImpairments() []*Impairment {
 	return nil
 }
 
+func (x *StatusResponse) GetMachineVersion() uint32 {
+	if x != nil {
+		return x.MachineVersion
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetTimeUs() int64 {
+	if x != nil {
+		return x.TimeUs
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetBackups() *BackupSchedule {
+	if x != nil {
+		return x.Backups
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetFreeBytes() uint64 {
+	if x != nil {
+		return x.FreeBytes
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetExpiring() uint64 {
+	if x != nil {
+		return x.Expiring
+	}
+	return 0
+}
+
+type BackupSchedule struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Last          string                 `protobuf:"bytes,1,opt,name=last,proto3" json:"last,omitempty"`                          // the name of the newest verified backup; empty: none is known
+	LastTime      int64                  `protobuf:"varint,2,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"` // when that was taken, in seconds since 1970
+	Problem       string                 `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`                    // why the last attempt has failed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupSchedule) Reset() {
+	*x = BackupSchedule{}
+	mi := &file_driftless_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupSchedule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupSchedule) ProtoMessage() {}
+
+func (x *BackupSchedule) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupSchedule.ProtoReflect.Descriptor instead.
+func (*BackupSchedule) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *BackupSchedule) GetLast() string {
+	if x != nil {
+		return x.Last
+	}
+	return ""
+}
+
+func (x *BackupSchedule) GetLastTime() int64 {
+	if x != nil {
+		return x.LastTime
+	}
+	return 0
+}
+
+func (x *BackupSchedule) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
 type BootstrapRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Cluster uint64                 `protobuf:"varint,1,opt,name=cluster,proto3" json:"cluster,omitempty"` // a random number
@@ -2345,14 +2982,18 @@ type BootstrapRequest struct {
 	Restore *BackupSummary `protobuf:"bytes,4,opt,name=restore,proto3" json:"restore,omitempty"`
 	// The process of the status in which the server was seen empty, or 0. Another process refuses: it may
 	// have been bootstrapped by another caller, have voted, and have lost its disk since.
-	Process       uint64 `protobuf:"varint,5,opt,name=process,proto3" json:"process,omitempty"`
+	Process uint64 `protobuf:"varint,5,opt,name=process,proto3" json:"process,omitempty"`
+	// The ID of a staged backup with which the cluster begins, and the index that it gets. Both are
+	// the same for all members. Revisions continue after that index: use the time in microseconds.
+	Staged        string `protobuf:"bytes,6,opt,name=staged,proto3" json:"staged,omitempty"`
+	FirstIndex    uint64 `protobuf:"varint,7,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BootstrapRequest) Reset() {
 	*x = BootstrapRequest{}
-	mi := &file_driftless_proto_msgTypes[29]
+	mi := &file_driftless_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2364,7 +3005,7 @@ func (x *BootstrapRequest) String() string {
 func (*BootstrapRequest) ProtoMessage() {}
 
 func (x *BootstrapRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[29]
+	mi := &file_driftless_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2377,7 +3018,7 @@ func (x *BootstrapRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootstrapRequest.ProtoReflect.Descriptor instead.
 func (*BootstrapRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{29}
+	return file_driftless_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *BootstrapRequest) GetCluster() uint64 {
@@ -2415,6 +3056,20 @@ func (x *BootstrapRequest) GetProcess() uint64 {
 	return 0
 }
 
+func (x *BootstrapRequest) GetStaged() string {
+	if x != nil {
+		return x.Staged
+	}
+	return ""
+}
+
+func (x *BootstrapRequest) GetFirstIndex() uint64 {
+	if x != nil {
+		return x.FirstIndex
+	}
+	return 0
+}
+
 type BackupSummary struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Items         uint64                 `protobuf:"varint,1,opt,name=items,proto3" json:"items,omitempty"`
@@ -2425,7 +3080,7 @@ type BackupSummary struct {
 
 func (x *BackupSummary) Reset() {
 	*x = BackupSummary{}
-	mi := &file_driftless_proto_msgTypes[30]
+	mi := &file_driftless_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2437,7 +3092,7 @@ func (x *BackupSummary) String() string {
 func (*BackupSummary) ProtoMessage() {}
 
 func (x *BackupSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[30]
+	mi := &file_driftless_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2450,7 +3105,7 @@ func (x *BackupSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupSummary.ProtoReflect.Descriptor instead.
 func (*BackupSummary) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{30}
+	return file_driftless_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *BackupSummary) GetItems() uint64 {
@@ -2475,7 +3130,7 @@ type BootstrapResponse struct {
 
 func (x *BootstrapResponse) Reset() {
 	*x = BootstrapResponse{}
-	mi := &file_driftless_proto_msgTypes[31]
+	mi := &file_driftless_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2487,7 +3142,7 @@ func (x *BootstrapResponse) String() string {
 func (*BootstrapResponse) ProtoMessage() {}
 
 func (x *BootstrapResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[31]
+	mi := &file_driftless_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2500,7 +3155,7 @@ func (x *BootstrapResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootstrapResponse.ProtoReflect.Descriptor instead.
 func (*BootstrapResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{31}
+	return file_driftless_proto_rawDescGZIP(), []int{40}
 }
 
 type JoinRequest struct {
@@ -2515,7 +3170,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_driftless_proto_msgTypes[32]
+	mi := &file_driftless_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2527,7 +3182,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[32]
+	mi := &file_driftless_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2540,7 +3195,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{32}
+	return file_driftless_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *JoinRequest) GetThrough() string {
@@ -2581,7 +3236,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_driftless_proto_msgTypes[33]
+	mi := &file_driftless_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2593,7 +3248,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[33]
+	mi := &file_driftless_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2606,7 +3261,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{33}
+	return file_driftless_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *JoinResponse) GetCluster() uint64 {
@@ -2636,7 +3291,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_driftless_proto_msgTypes[34]
+	mi := &file_driftless_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2648,7 +3303,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[34]
+	mi := &file_driftless_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2661,7 +3316,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{34}
+	return file_driftless_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AddRequest) GetId() uint32 {
@@ -2709,7 +3364,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_driftless_proto_msgTypes[35]
+	mi := &file_driftless_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2721,7 +3376,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[35]
+	mi := &file_driftless_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2734,7 +3389,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{35}
+	return file_driftless_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *AddResponse) GetCluster() uint64 {
@@ -2760,7 +3415,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_driftless_proto_msgTypes[36]
+	mi := &file_driftless_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2772,7 +3427,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[36]
+	mi := &file_driftless_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2785,7 +3440,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{36}
+	return file_driftless_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PromoteRequest) GetId() uint32 {
@@ -2803,7 +3458,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_driftless_proto_msgTypes[37]
+	mi := &file_driftless_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2815,7 +3470,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[37]
+	mi := &file_driftless_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2828,7 +3483,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{37}
+	return file_driftless_proto_rawDescGZIP(), []int{46}
 }
 
 type RemoveRequest struct {
@@ -2841,7 +3496,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_driftless_proto_msgTypes[38]
+	mi := &file_driftless_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2853,7 +3508,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[38]
+	mi := &file_driftless_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2866,7 +3521,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{38}
+	return file_driftless_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RemoveRequest) GetId() uint32 {
@@ -2891,7 +3546,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_driftless_proto_msgTypes[39]
+	mi := &file_driftless_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2903,7 +3558,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[39]
+	mi := &file_driftless_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2916,7 +3571,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{39}
+	return file_driftless_proto_rawDescGZIP(), []int{48}
 }
 
 type TransferRequest struct {
@@ -2928,7 +3583,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_driftless_proto_msgTypes[40]
+	mi := &file_driftless_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2940,7 +3595,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[40]
+	mi := &file_driftless_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2953,7 +3608,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{40}
+	return file_driftless_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *TransferRequest) GetTo() uint32 {
@@ -2972,7 +3627,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_driftless_proto_msgTypes[41]
+	mi := &file_driftless_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2984,7 +3639,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[41]
+	mi := &file_driftless_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2997,7 +3652,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{41}
+	return file_driftless_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *TransferResponse) GetLeader() uint32 {
@@ -3015,7 +3670,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driftless_proto_msgTypes[42]
+	mi := &file_driftless_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3027,7 +3682,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[42]
+	mi := &file_driftless_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3040,7 +3695,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{42}
+	return file_driftless_proto_rawDescGZIP(), []int{51}
 }
 
 type SnapshotResponse struct {
@@ -3052,7 +3707,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driftless_proto_msgTypes[43]
+	mi := &file_driftless_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3064,7 +3719,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[43]
+	mi := &file_driftless_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3077,7 +3732,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{43}
+	return file_driftless_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SnapshotResponse) GetIndex() uint64 {
@@ -3095,7 +3750,7 @@ type FinalizeUpgradeRequest struct {
 
 func (x *FinalizeUpgradeRequest) Reset() {
 	*x = FinalizeUpgradeRequest{}
-	mi := &file_driftless_proto_msgTypes[44]
+	mi := &file_driftless_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3107,7 +3762,7 @@ func (x *FinalizeUpgradeRequest) String() string {
 func (*FinalizeUpgradeRequest) ProtoMessage() {}
 
 func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[44]
+	mi := &file_driftless_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3120,19 +3775,20 @@ func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{44}
+	return file_driftless_proto_rawDescGZIP(), []int{53}
 }
 
 type FinalizeUpgradeResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Release       uint32                 `protobuf:"varint,1,opt,name=release,proto3" json:"release,omitempty"` // the one in force now
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Release        uint32                 `protobuf:"varint,1,opt,name=release,proto3" json:"release,omitempty"`                                     // the one in force now
+	MachineVersion uint32                 `protobuf:"varint,2,opt,name=machine_version,json=machineVersion,proto3" json:"machine_version,omitempty"` // likewise
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *FinalizeUpgradeResponse) Reset() {
 	*x = FinalizeUpgradeResponse{}
-	mi := &file_driftless_proto_msgTypes[45]
+	mi := &file_driftless_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3144,7 +3800,7 @@ func (x *FinalizeUpgradeResponse) String() string {
 func (*FinalizeUpgradeResponse) ProtoMessage() {}
 
 func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[45]
+	mi := &file_driftless_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3157,12 +3813,19 @@ func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{45}
+	return file_driftless_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *FinalizeUpgradeResponse) GetRelease() uint32 {
 	if x != nil {
 		return x.Release
+	}
+	return 0
+}
+
+func (x *FinalizeUpgradeResponse) GetMachineVersion() uint32 {
+	if x != nil {
+		return x.MachineVersion
 	}
 	return 0
 }
@@ -3176,7 +3839,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_driftless_proto_msgTypes[46]
+	mi := &file_driftless_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3188,7 +3851,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[46]
+	mi := &file_driftless_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3201,7 +3864,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{46}
+	return file_driftless_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *BackupRequest) GetStale() bool {
@@ -3213,16 +3876,16 @@ func (x *BackupRequest) GetStale() bool {
 
 type BackupResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Piece         []byte                 `protobuf:"bytes,1,opt,name=piece,proto3" json:"piece,omitempty"`        // concatenated, the pieces are a snapshot of the store
-	Cluster       uint64                 `protobuf:"varint,2,opt,name=cluster,proto3" json:"cluster,omitempty"`   // that the store belongs to
-	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // of the store
+	Piece         []byte                 `protobuf:"bytes,1,opt,name=piece,proto3" json:"piece,omitempty"`        // concatenated, the pieces are the backup
+	Cluster       uint64                 `protobuf:"varint,2,opt,name=cluster,proto3" json:"cluster,omitempty"`   // that it belongs to
+	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // of the store, or the applied index of a program's own machine
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_driftless_proto_msgTypes[47]
+	mi := &file_driftless_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3234,7 +3897,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[47]
+	mi := &file_driftless_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3247,7 +3910,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{47}
+	return file_driftless_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *BackupResponse) GetPiece() []byte {
@@ -3283,7 +3946,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_driftless_proto_msgTypes[48]
+	mi := &file_driftless_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3295,7 +3958,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[48]
+	mi := &file_driftless_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3308,7 +3971,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{48}
+	return file_driftless_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RestoreRequest) GetPiece() []byte {
@@ -3335,7 +3998,7 @@ type RestoreResponse struct {
 
 func (x *RestoreResponse) Reset() {
 	*x = RestoreResponse{}
-	mi := &file_driftless_proto_msgTypes[49]
+	mi := &file_driftless_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3347,7 +4010,7 @@ func (x *RestoreResponse) String() string {
 func (*RestoreResponse) ProtoMessage() {}
 
 func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[49]
+	mi := &file_driftless_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3360,7 +4023,7 @@ func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreResponse.ProtoReflect.Descriptor instead.
 func (*RestoreResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{49}
+	return file_driftless_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RestoreResponse) GetRestored() uint64 {
@@ -3384,7 +4047,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\x0fdriftless.proto\x12\fdriftless.v1\"a\n" +
 	"\x0fPipelineRequest\x124\n" +
 	"\tquestions\x18\x01 \x03(\v2\x16.driftless.v1.QuestionR\tquestions\x12\x18\n" +
-	"\acluster\x18\x02 \x01(\x04R\acluster\"\xb5\x04\n" +
+	"\acluster\x18\x02 \x01(\x04R\acluster\"\xa6\x05\n" +
 	"\bQuestion\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12,\n" +
 	"\x03put\x18\x02 \x01(\v2\x18.driftless.v1.PutRequestH\x00R\x03put\x125\n" +
@@ -3395,14 +4058,16 @@ const file_driftless_proto_rawDesc = "" +
 	"\fopen_session\x18\a \x01(\v2 .driftless.v1.OpenSessionRequestH\x00R\vopenSession\x122\n" +
 	"\x05apply\x18\t \x01(\v2\x1a.driftless.v1.ApplyRequestH\x00R\x05apply\x122\n" +
 	"\x05query\x18\n" +
-	" \x01(\v2\x1a.driftless.v1.QueryRequestH\x00R\x05query\x12 \n" +
+	" \x01(\v2\x1a.driftless.v1.QueryRequestH\x00R\x05query\x12;\n" +
+	"\btransact\x18\f \x01(\v2\x1d.driftless.v1.TransactRequestH\x00R\btransact\x122\n" +
+	"\x05renew\x18\r \x01(\v2\x1a.driftless.v1.RenewRequestH\x00R\x05renew\x12 \n" +
 	"\vtraceparent\x18\b \x01(\tR\vtraceparent\x12\x1d\n" +
 	"\n" +
 	"timeout_ms\x18\v \x01(\rR\ttimeoutMsB\t\n" +
 	"\arequest\"\\\n" +
 	"\x10PipelineResponse\x12.\n" +
 	"\aanswers\x18\x01 \x03(\v2\x14.driftless.v1.AnswerR\aanswers\x12\x18\n" +
-	"\acluster\x18\x02 \x01(\x04R\acluster\"\x93\x04\n" +
+	"\acluster\x18\x02 \x01(\x04R\acluster\"\x86\x05\n" +
 	"\x06Answer\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12-\n" +
 	"\x03put\x18\x02 \x01(\v2\x19.driftless.v1.PutResponseH\x00R\x03put\x126\n" +
@@ -3414,7 +4079,9 @@ const file_driftless_proto_rawDesc = "" +
 	"\x05error\x18\b \x01(\fH\x00R\x05error\x123\n" +
 	"\x05apply\x18\t \x01(\v2\x1b.driftless.v1.ApplyResponseH\x00R\x05apply\x123\n" +
 	"\x05query\x18\n" +
-	" \x01(\v2\x1b.driftless.v1.QueryResponseH\x00R\x05queryB\n" +
+	" \x01(\v2\x1b.driftless.v1.QueryResponseH\x00R\x05query\x12<\n" +
+	"\btransact\x18\f \x01(\v2\x1e.driftless.v1.TransactResponseH\x00R\btransact\x123\n" +
+	"\x05renew\x18\r \x01(\v2\x1b.driftless.v1.RenewResponseH\x00R\x05renewB\n" +
 	"\n" +
 	"\bresponse\"5\n" +
 	"\aSession\x12\x0e\n" +
@@ -3422,11 +4089,12 @@ const file_driftless_proto_rawDesc = "" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\"\x14\n" +
 	"\x12OpenSessionRequest\"%\n" +
 	"\x13OpenSessionResponse\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x04R\x02id\"J\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\"a\n" +
 	"\x04Item\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1a\n" +
-	"\brevision\x18\x03 \x01(\x04R\brevision\"e\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x15\n" +
+	"\x06ttl_ms\x18\x04 \x01(\x04R\x05ttlMs\"e\n" +
 	"\n" +
 	"PutRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -3478,10 +4146,36 @@ const file_driftless_proto_rawDesc = "" +
 	"\rWatchResponse\x12+\n" +
 	"\x06events\x18\x01 \x03(\v2\x13.driftless.v1.EventR\x06events\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x18\n" +
-	"\acluster\x18\x03 \x01(\x04R\acluster\"I\n" +
+	"\acluster\x18\x03 \x01(\x04R\acluster\"]\n" +
 	"\x05Event\x12&\n" +
 	"\x04item\x18\x01 \x01(\v2\x12.driftless.v1.ItemR\x04item\x12\x18\n" +
-	"\adeleted\x18\x02 \x01(\bR\adeleted\"Y\n" +
+	"\adeleted\x18\x02 \x01(\bR\adeleted\x12\x12\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\"9\n" +
+	"\tCondition\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\"_\n" +
+	"\x06Change\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12\x16\n" +
+	"\x06delete\x18\x03 \x01(\bR\x06delete\x12\x15\n" +
+	"\x06ttl_ms\x18\x04 \x01(\x03R\x05ttlMs\"\xab\x01\n" +
+	"\x0fTransactRequest\x127\n" +
+	"\n" +
+	"conditions\x18\x01 \x03(\v2\x17.driftless.v1.ConditionR\n" +
+	"conditions\x12.\n" +
+	"\achanges\x18\x02 \x03(\v2\x14.driftless.v1.ChangeR\achanges\x12/\n" +
+	"\asession\x18\x03 \x01(\v2\x15.driftless.v1.SessionR\asession\"`\n" +
+	"\x10TransactResponse\x12\x18\n" +
+	"\aapplied\x18\x01 \x01(\bR\aapplied\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x16\n" +
+	"\x06failed\x18\x03 \x01(\rR\x06failed\"m\n" +
+	"\fRenewRequest\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12/\n" +
+	"\asession\x18\x03 \x01(\v2\x15.driftless.v1.SessionR\asession\"E\n" +
+	"\rRenewResponse\x12\x18\n" +
+	"\arenewed\x18\x01 \x01(\bR\arenewed\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\"Y\n" +
 	"\fApplyRequest\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\fR\acommand\x12/\n" +
 	"\asession\x18\x02 \x01(\v2\x15.driftless.v1.SessionR\asession\"+\n" +
@@ -3492,7 +4186,11 @@ const file_driftless_proto_rawDesc = "" +
 	"\tfreshness\x18\x02 \x01(\x0e2\x17.driftless.v1.FreshnessR\tfreshness\x12(\n" +
 	"\x10staleness_max_ms\x18\x03 \x01(\rR\x0estalenessMaxMs\"'\n" +
 	"\rQueryResponse\x12\x16\n" +
-	"\x06answer\x18\x01 \x01(\fR\x06answer\"\x91\x03\n" +
+	"\x06answer\x18\x01 \x01(\fR\x06answer\"$\n" +
+	"\fStageRequest\x12\x14\n" +
+	"\x05piece\x18\x01 \x01(\fR\x05piece\"\x1f\n" +
+	"\rStageResponse\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xc7\x03\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\rR\vincarnation\x12\x18\n" +
@@ -3505,7 +4203,8 @@ const file_driftless_proto_rawDesc = "" +
 	"\adiffers\x18\t \x01(\x04R\adiffers\x12\x19\n" +
 	"\x05heard\x18\n" +
 	" \x01(\bH\x00R\x05heard\x88\x01\x01\x12\x18\n" +
-	"\astalled\x18\v \x01(\bR\astalled\"5\n" +
+	"\astalled\x18\v \x01(\bR\astalled\x124\n" +
+	"\x16newest_machine_version\x18\f \x01(\rR\x14newestMachineVersion\"5\n" +
 	"\x04Part\x12\b\n" +
 	"\x04NONE\x10\x00\x12\t\n" +
 	"\x05VOTER\x10\x01\x12\v\n" +
@@ -3517,7 +4216,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04peer\x18\x02 \x01(\rR\x04peer\x12\x19\n" +
 	"\btakes_ms\x18\x03 \x01(\x04R\atakesMs\"\x0f\n" +
-	"\rStatusRequest\"\xe1\x06\n" +
+	"\rStatusRequest\"\x9b\t\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12 \n" +
@@ -3551,13 +4250,30 @@ const file_driftless_proto_rawDesc = "" +
 	"dialled_by\x18\x1b \x03(\tR\tdialledBy\x12!\n" +
 	"\fjust_started\x18\x1c \x01(\bR\vjustStarted\x12\x18\n" +
 	"\aprocess\x18\x1d \x01(\x04R\aprocess\x12:\n" +
-	"\vimpairments\x18\x1e \x03(\v2\x18.driftless.v1.ImpairmentR\vimpairments\"\xbd\x01\n" +
+	"\vimpairments\x18\x1e \x03(\v2\x18.driftless.v1.ImpairmentR\vimpairments\x12'\n" +
+	"\x0fmachine_version\x18\x1f \x01(\rR\x0emachineVersion\x12\x17\n" +
+	"\atime_us\x18  \x01(\x03R\x06timeUs\x12F\n" +
+	"\bsettings\x18! \x03(\v2*.driftless.v1.StatusResponse.SettingsEntryR\bsettings\x126\n" +
+	"\abackups\x18\" \x01(\v2\x1c.driftless.v1.BackupScheduleR\abackups\x12\x1d\n" +
+	"\n" +
+	"free_bytes\x18# \x01(\x04R\tfreeBytes\x12\x1a\n" +
+	"\bexpiring\x18$ \x01(\x04R\bexpiring\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"[\n" +
+	"\x0eBackupSchedule\x12\x12\n" +
+	"\x04last\x18\x01 \x01(\tR\x04last\x12\x1b\n" +
+	"\tlast_time\x18\x02 \x01(\x03R\blastTime\x12\x18\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\"\xf6\x01\n" +
 	"\x10BootstrapRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12.\n" +
 	"\amembers\x18\x03 \x03(\v2\x14.driftless.v1.MemberR\amembers\x125\n" +
 	"\arestore\x18\x04 \x01(\v2\x1b.driftless.v1.BackupSummaryR\arestore\x12\x18\n" +
-	"\aprocess\x18\x05 \x01(\x04R\aprocess\"=\n" +
+	"\aprocess\x18\x05 \x01(\x04R\aprocess\x12\x16\n" +
+	"\x06staged\x18\x06 \x01(\tR\x06staged\x12\x1f\n" +
+	"\vfirst_index\x18\a \x01(\x04R\n" +
+	"firstIndex\"=\n" +
 	"\rBackupSummary\x12\x14\n" +
 	"\x05items\x18\x01 \x01(\x04R\x05items\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\"\x13\n" +
@@ -3594,9 +4310,10 @@ const file_driftless_proto_rawDesc = "" +
 	"\x0fSnapshotRequest\"(\n" +
 	"\x10SnapshotResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"\x18\n" +
-	"\x16FinalizeUpgradeRequest\"3\n" +
+	"\x16FinalizeUpgradeRequest\"\\\n" +
 	"\x17FinalizeUpgradeResponse\x12\x18\n" +
-	"\arelease\x18\x01 \x01(\rR\arelease\"%\n" +
+	"\arelease\x18\x01 \x01(\rR\arelease\x12'\n" +
+	"\x0fmachine_version\x18\x02 \x01(\rR\x0emachineVersion\"%\n" +
 	"\rBackupRequest\x12\x14\n" +
 	"\x05stale\x18\x01 \x01(\bR\x05stale\"\\\n" +
 	"\x0eBackupResponse\x12\x14\n" +
@@ -3621,7 +4338,11 @@ const file_driftless_proto_rawDesc = "" +
 	"\x05Range\x12\x1a.driftless.v1.RangeRequest\x1a\x1b.driftless.v1.RangeResponse\x12B\n" +
 	"\x05Watch\x12\x1a.driftless.v1.WatchRequest\x1a\x1b.driftless.v1.WatchResponse0\x01\x12R\n" +
 	"\vOpenSession\x12 .driftless.v1.OpenSessionRequest\x1a!.driftless.v1.OpenSessionResponse\x12M\n" +
-	"\bPipeline\x12\x1d.driftless.v1.PipelineRequest\x1a\x1e.driftless.v1.PipelineResponse(\x010\x012\x8d\x01\n" +
+	"\bPipeline\x12\x1d.driftless.v1.PipelineRequest\x1a\x1e.driftless.v1.PipelineResponse(\x010\x012\xde\x01\n" +
+	"\fCoordination\x12I\n" +
+	"\bTransact\x12\x1d.driftless.v1.TransactRequest\x1a\x1e.driftless.v1.TransactResponse\x12@\n" +
+	"\x05Renew\x12\x1a.driftless.v1.RenewRequest\x1a\x1b.driftless.v1.RenewResponse\x12A\n" +
+	"\x04List\x12\x1a.driftless.v1.RangeRequest\x1a\x1b.driftless.v1.RangeResponse0\x012\x8d\x01\n" +
 	"\aMachine\x12@\n" +
 	"\x05Apply\x12\x1a.driftless.v1.ApplyRequest\x1a\x1b.driftless.v1.ApplyResponse\x12@\n" +
 	"\x05Query\x12\x1a.driftless.v1.QueryRequest\x1a\x1b.driftless.v1.QueryResponse2\xab\x06\n" +
@@ -3636,7 +4357,9 @@ const file_driftless_proto_rawDesc = "" +
 	"\bSnapshot\x12\x1d.driftless.v1.SnapshotRequest\x1a\x1e.driftless.v1.SnapshotResponse\x12^\n" +
 	"\x0fFinalizeUpgrade\x12$.driftless.v1.FinalizeUpgradeRequest\x1a%.driftless.v1.FinalizeUpgradeResponse\x12E\n" +
 	"\x06Backup\x12\x1b.driftless.v1.BackupRequest\x1a\x1c.driftless.v1.BackupResponse0\x01\x12H\n" +
-	"\aRestore\x12\x1c.driftless.v1.RestoreRequest\x1a\x1d.driftless.v1.RestoreResponse(\x01B)Z'github.com/driftless-raft/driftless/apib\x06proto3"
+	"\aRestore\x12\x1c.driftless.v1.RestoreRequest\x1a\x1d.driftless.v1.RestoreResponse(\x012P\n" +
+	"\bRecovery\x12D\n" +
+	"\x05Stage\x12\x1a.driftless.v1.StageRequest\x1a\x1b.driftless.v1.StageResponse(\x010\x01B)Z'github.com/driftless-raft/driftless/apib\x06proto3"
 
 var (
 	file_driftless_proto_rawDescOnce sync.Once
@@ -3651,7 +4374,7 @@ func file_driftless_proto_rawDescGZIP() []byte {
 }
 
 var file_driftless_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driftless_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_driftless_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
 var file_driftless_proto_goTypes = []any{
 	(Freshness)(0),                  // 0: driftless.v1.Freshness
 	(Member_Part)(0),                // 1: driftless.v1.Member.Part
@@ -3676,35 +4399,45 @@ var file_driftless_proto_goTypes = []any{
 	(*WatchRequest)(nil),            // 20: driftless.v1.WatchRequest
 	(*WatchResponse)(nil),           // 21: driftless.v1.WatchResponse
 	(*Event)(nil),                   // 22: driftless.v1.Event
-	(*ApplyRequest)(nil),            // 23: driftless.v1.ApplyRequest
-	(*ApplyResponse)(nil),           // 24: driftless.v1.ApplyResponse
-	(*QueryRequest)(nil),            // 25: driftless.v1.QueryRequest
-	(*QueryResponse)(nil),           // 26: driftless.v1.QueryResponse
-	(*Member)(nil),                  // 27: driftless.v1.Member
-	(*Impairment)(nil),              // 28: driftless.v1.Impairment
-	(*StatusRequest)(nil),           // 29: driftless.v1.StatusRequest
-	(*StatusResponse)(nil),          // 30: driftless.v1.StatusResponse
-	(*BootstrapRequest)(nil),        // 31: driftless.v1.BootstrapRequest
-	(*BackupSummary)(nil),           // 32: driftless.v1.BackupSummary
-	(*BootstrapResponse)(nil),       // 33: driftless.v1.BootstrapResponse
-	(*JoinRequest)(nil),             // 34: driftless.v1.JoinRequest
-	(*JoinResponse)(nil),            // 35: driftless.v1.JoinResponse
-	(*AddRequest)(nil),              // 36: driftless.v1.AddRequest
-	(*AddResponse)(nil),             // 37: driftless.v1.AddResponse
-	(*PromoteRequest)(nil),          // 38: driftless.v1.PromoteRequest
-	(*PromoteResponse)(nil),         // 39: driftless.v1.PromoteResponse
-	(*RemoveRequest)(nil),           // 40: driftless.v1.RemoveRequest
-	(*RemoveResponse)(nil),          // 41: driftless.v1.RemoveResponse
-	(*TransferRequest)(nil),         // 42: driftless.v1.TransferRequest
-	(*TransferResponse)(nil),        // 43: driftless.v1.TransferResponse
-	(*SnapshotRequest)(nil),         // 44: driftless.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),        // 45: driftless.v1.SnapshotResponse
-	(*FinalizeUpgradeRequest)(nil),  // 46: driftless.v1.FinalizeUpgradeRequest
-	(*FinalizeUpgradeResponse)(nil), // 47: driftless.v1.FinalizeUpgradeResponse
-	(*BackupRequest)(nil),           // 48: driftless.v1.BackupRequest
-	(*BackupResponse)(nil),          // 49: driftless.v1.BackupResponse
-	(*RestoreRequest)(nil),          // 50: driftless.v1.RestoreRequest
-	(*RestoreResponse)(nil),         // 51: driftless.v1.RestoreResponse
+	(*Condition)(nil),               // 23: driftless.v1.Condition
+	(*Change)(nil),                  // 24: driftless.v1.Change
+	(*TransactRequest)(nil),         // 25: driftless.v1.TransactRequest
+	(*TransactResponse)(nil),        // 26: driftless.v1.TransactResponse
+	(*RenewRequest)(nil),            // 27: driftless.v1.RenewRequest
+	(*RenewResponse)(nil),           // 28: driftless.v1.RenewResponse
+	(*ApplyRequest)(nil),            // 29: driftless.v1.ApplyRequest
+	(*ApplyResponse)(nil),           // 30: driftless.v1.ApplyResponse
+	(*QueryRequest)(nil),            // 31: driftless.v1.QueryRequest
+	(*QueryResponse)(nil),           // 32: driftless.v1.QueryResponse
+	(*StageRequest)(nil),            // 33: driftless.v1.StageRequest
+	(*StageResponse)(nil),           // 34: driftless.v1.StageResponse
+	(*Member)(nil),                  // 35: driftless.v1.Member
+	(*Impairment)(nil),              // 36: driftless.v1.Impairment
+	(*StatusRequest)(nil),           // 37: driftless.v1.StatusRequest
+	(*StatusResponse)(nil),          // 38: driftless.v1.StatusResponse
+	(*BackupSchedule)(nil),          // 39: driftless.v1.BackupSchedule
+	(*BootstrapRequest)(nil),        // 40: driftless.v1.BootstrapRequest
+	(*BackupSummary)(nil),           // 41: driftless.v1.BackupSummary
+	(*BootstrapResponse)(nil),       // 42: driftless.v1.BootstrapResponse
+	(*JoinRequest)(nil),             // 43: driftless.v1.JoinRequest
+	(*JoinResponse)(nil),            // 44: driftless.v1.JoinResponse
+	(*AddRequest)(nil),              // 45: driftless.v1.AddRequest
+	(*AddResponse)(nil),             // 46: driftless.v1.AddResponse
+	(*PromoteRequest)(nil),          // 47: driftless.v1.PromoteRequest
+	(*PromoteResponse)(nil),         // 48: driftless.v1.PromoteResponse
+	(*RemoveRequest)(nil),           // 49: driftless.v1.RemoveRequest
+	(*RemoveResponse)(nil),          // 50: driftless.v1.RemoveResponse
+	(*TransferRequest)(nil),         // 51: driftless.v1.TransferRequest
+	(*TransferResponse)(nil),        // 52: driftless.v1.TransferResponse
+	(*SnapshotRequest)(nil),         // 53: driftless.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),        // 54: driftless.v1.SnapshotResponse
+	(*FinalizeUpgradeRequest)(nil),  // 55: driftless.v1.FinalizeUpgradeRequest
+	(*FinalizeUpgradeResponse)(nil), // 56: driftless.v1.FinalizeUpgradeResponse
+	(*BackupRequest)(nil),           // 57: driftless.v1.BackupRequest
+	(*BackupResponse)(nil),          // 58: driftless.v1.BackupResponse
+	(*RestoreRequest)(nil),          // 59: driftless.v1.RestoreRequest
+	(*RestoreResponse)(nil),         // 60: driftless.v1.RestoreResponse
+	nil,                             // 61: driftless.v1.StatusResponse.SettingsEntry
 }
 var file_driftless_proto_depIdxs = []int32{
 	3,  // 0: driftless.v1.PipelineRequest.questions:type_name -> driftless.v1.Question
@@ -3714,82 +4447,100 @@ var file_driftless_proto_depIdxs = []int32{
 	16, // 4: driftless.v1.Question.get:type_name -> driftless.v1.GetRequest
 	18, // 5: driftless.v1.Question.range:type_name -> driftless.v1.RangeRequest
 	7,  // 6: driftless.v1.Question.open_session:type_name -> driftless.v1.OpenSessionRequest
-	23, // 7: driftless.v1.Question.apply:type_name -> driftless.v1.ApplyRequest
-	25, // 8: driftless.v1.Question.query:type_name -> driftless.v1.QueryRequest
-	5,  // 9: driftless.v1.PipelineResponse.answers:type_name -> driftless.v1.Answer
-	11, // 10: driftless.v1.Answer.put:type_name -> driftless.v1.PutResponse
-	13, // 11: driftless.v1.Answer.delete:type_name -> driftless.v1.DeleteResponse
-	15, // 12: driftless.v1.Answer.compare_and_swap:type_name -> driftless.v1.CompareAndSwapResponse
-	17, // 13: driftless.v1.Answer.get:type_name -> driftless.v1.GetResponse
-	19, // 14: driftless.v1.Answer.range:type_name -> driftless.v1.RangeResponse
-	8,  // 15: driftless.v1.Answer.open_session:type_name -> driftless.v1.OpenSessionResponse
-	24, // 16: driftless.v1.Answer.apply:type_name -> driftless.v1.ApplyResponse
-	26, // 17: driftless.v1.Answer.query:type_name -> driftless.v1.QueryResponse
-	6,  // 18: driftless.v1.PutRequest.session:type_name -> driftless.v1.Session
-	6,  // 19: driftless.v1.DeleteRequest.session:type_name -> driftless.v1.Session
-	6,  // 20: driftless.v1.CompareAndSwapRequest.session:type_name -> driftless.v1.Session
-	0,  // 21: driftless.v1.GetRequest.freshness:type_name -> driftless.v1.Freshness
-	9,  // 22: driftless.v1.GetResponse.item:type_name -> driftless.v1.Item
-	0,  // 23: driftless.v1.RangeRequest.freshness:type_name -> driftless.v1.Freshness
-	9,  // 24: driftless.v1.RangeResponse.items:type_name -> driftless.v1.Item
-	22, // 25: driftless.v1.WatchResponse.events:type_name -> driftless.v1.Event
-	9,  // 26: driftless.v1.Event.item:type_name -> driftless.v1.Item
-	6,  // 27: driftless.v1.ApplyRequest.session:type_name -> driftless.v1.Session
-	0,  // 28: driftless.v1.QueryRequest.freshness:type_name -> driftless.v1.Freshness
-	1,  // 29: driftless.v1.Member.part:type_name -> driftless.v1.Member.Part
-	27, // 30: driftless.v1.StatusResponse.members:type_name -> driftless.v1.Member
-	28, // 31: driftless.v1.StatusResponse.impairments:type_name -> driftless.v1.Impairment
-	27, // 32: driftless.v1.BootstrapRequest.members:type_name -> driftless.v1.Member
-	32, // 33: driftless.v1.BootstrapRequest.restore:type_name -> driftless.v1.BackupSummary
-	27, // 34: driftless.v1.AddResponse.members:type_name -> driftless.v1.Member
-	32, // 35: driftless.v1.RestoreRequest.restore:type_name -> driftless.v1.BackupSummary
-	10, // 36: driftless.v1.KeyValue.Put:input_type -> driftless.v1.PutRequest
-	12, // 37: driftless.v1.KeyValue.Delete:input_type -> driftless.v1.DeleteRequest
-	14, // 38: driftless.v1.KeyValue.CompareAndSwap:input_type -> driftless.v1.CompareAndSwapRequest
-	16, // 39: driftless.v1.KeyValue.Get:input_type -> driftless.v1.GetRequest
-	18, // 40: driftless.v1.KeyValue.Range:input_type -> driftless.v1.RangeRequest
-	20, // 41: driftless.v1.KeyValue.Watch:input_type -> driftless.v1.WatchRequest
-	7,  // 42: driftless.v1.KeyValue.OpenSession:input_type -> driftless.v1.OpenSessionRequest
-	2,  // 43: driftless.v1.KeyValue.Pipeline:input_type -> driftless.v1.PipelineRequest
-	23, // 44: driftless.v1.Machine.Apply:input_type -> driftless.v1.ApplyRequest
-	25, // 45: driftless.v1.Machine.Query:input_type -> driftless.v1.QueryRequest
-	29, // 46: driftless.v1.Cluster.Status:input_type -> driftless.v1.StatusRequest
-	31, // 47: driftless.v1.Cluster.Bootstrap:input_type -> driftless.v1.BootstrapRequest
-	34, // 48: driftless.v1.Cluster.Join:input_type -> driftless.v1.JoinRequest
-	36, // 49: driftless.v1.Cluster.Add:input_type -> driftless.v1.AddRequest
-	38, // 50: driftless.v1.Cluster.Promote:input_type -> driftless.v1.PromoteRequest
-	40, // 51: driftless.v1.Cluster.Remove:input_type -> driftless.v1.RemoveRequest
-	42, // 52: driftless.v1.Cluster.Transfer:input_type -> driftless.v1.TransferRequest
-	44, // 53: driftless.v1.Cluster.Snapshot:input_type -> driftless.v1.SnapshotRequest
-	46, // 54: driftless.v1.Cluster.FinalizeUpgrade:input_type -> driftless.v1.FinalizeUpgradeRequest
-	48, // 55: driftless.v1.Cluster.Backup:input_type -> driftless.v1.BackupRequest
-	50, // 56: driftless.v1.Cluster.Restore:input_type -> driftless.v1.RestoreRequest
-	11, // 57: driftless.v1.KeyValue.Put:output_type -> driftless.v1.PutResponse
-	13, // 58: driftless.v1.KeyValue.Delete:output_type -> driftless.v1.DeleteResponse
-	15, // 59: driftless.v1.KeyValue.CompareAndSwap:output_type -> driftless.v1.CompareAndSwapResponse
-	17, // 60: driftless.v1.KeyValue.Get:output_type -> driftless.v1.GetResponse
-	19, // 61: driftless.v1.KeyValue.Range:output_type -> driftless.v1.RangeResponse
-	21, // 62: driftless.v1.KeyValue.Watch:output_type -> driftless.v1.WatchResponse
-	8,  // 63: driftless.v1.KeyValue.OpenSession:output_type -> driftless.v1.OpenSessionResponse
-	4,  // 64: driftless.v1.KeyValue.Pipeline:output_type -> driftless.v1.PipelineResponse
-	24, // 65: driftless.v1.Machine.Apply:output_type -> driftless.v1.ApplyResponse
-	26, // 66: driftless.v1.Machine.Query:output_type -> driftless.v1.QueryResponse
-	30, // 67: driftless.v1.Cluster.Status:output_type -> driftless.v1.StatusResponse
-	33, // 68: driftless.v1.Cluster.Bootstrap:output_type -> driftless.v1.BootstrapResponse
-	35, // 69: driftless.v1.Cluster.Join:output_type -> driftless.v1.JoinResponse
-	37, // 70: driftless.v1.Cluster.Add:output_type -> driftless.v1.AddResponse
-	39, // 71: driftless.v1.Cluster.Promote:output_type -> driftless.v1.PromoteResponse
-	41, // 72: driftless.v1.Cluster.Remove:output_type -> driftless.v1.RemoveResponse
-	43, // 73: driftless.v1.Cluster.Transfer:output_type -> driftless.v1.TransferResponse
-	45, // 74: driftless.v1.Cluster.Snapshot:output_type -> driftless.v1.SnapshotResponse
-	47, // 75: driftless.v1.Cluster.FinalizeUpgrade:output_type -> driftless.v1.FinalizeUpgradeResponse
-	49, // 76: driftless.v1.Cluster.Backup:output_type -> driftless.v1.BackupResponse
-	51, // 77: driftless.v1.Cluster.Restore:output_type -> driftless.v1.RestoreResponse
-	57, // [57:78] is the sub-list for method output_type
-	36, // [36:57] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	29, // 7: driftless.v1.Question.apply:type_name -> driftless.v1.ApplyRequest
+	31, // 8: driftless.v1.Question.query:type_name -> driftless.v1.QueryRequest
+	25, // 9: driftless.v1.Question.transact:type_name -> driftless.v1.TransactRequest
+	27, // 10: driftless.v1.Question.renew:type_name -> driftless.v1.RenewRequest
+	5,  // 11: driftless.v1.PipelineResponse.answers:type_name -> driftless.v1.Answer
+	11, // 12: driftless.v1.Answer.put:type_name -> driftless.v1.PutResponse
+	13, // 13: driftless.v1.Answer.delete:type_name -> driftless.v1.DeleteResponse
+	15, // 14: driftless.v1.Answer.compare_and_swap:type_name -> driftless.v1.CompareAndSwapResponse
+	17, // 15: driftless.v1.Answer.get:type_name -> driftless.v1.GetResponse
+	19, // 16: driftless.v1.Answer.range:type_name -> driftless.v1.RangeResponse
+	8,  // 17: driftless.v1.Answer.open_session:type_name -> driftless.v1.OpenSessionResponse
+	30, // 18: driftless.v1.Answer.apply:type_name -> driftless.v1.ApplyResponse
+	32, // 19: driftless.v1.Answer.query:type_name -> driftless.v1.QueryResponse
+	26, // 20: driftless.v1.Answer.transact:type_name -> driftless.v1.TransactResponse
+	28, // 21: driftless.v1.Answer.renew:type_name -> driftless.v1.RenewResponse
+	6,  // 22: driftless.v1.PutRequest.session:type_name -> driftless.v1.Session
+	6,  // 23: driftless.v1.DeleteRequest.session:type_name -> driftless.v1.Session
+	6,  // 24: driftless.v1.CompareAndSwapRequest.session:type_name -> driftless.v1.Session
+	0,  // 25: driftless.v1.GetRequest.freshness:type_name -> driftless.v1.Freshness
+	9,  // 26: driftless.v1.GetResponse.item:type_name -> driftless.v1.Item
+	0,  // 27: driftless.v1.RangeRequest.freshness:type_name -> driftless.v1.Freshness
+	9,  // 28: driftless.v1.RangeResponse.items:type_name -> driftless.v1.Item
+	22, // 29: driftless.v1.WatchResponse.events:type_name -> driftless.v1.Event
+	9,  // 30: driftless.v1.Event.item:type_name -> driftless.v1.Item
+	23, // 31: driftless.v1.TransactRequest.conditions:type_name -> driftless.v1.Condition
+	24, // 32: driftless.v1.TransactRequest.changes:type_name -> driftless.v1.Change
+	6,  // 33: driftless.v1.TransactRequest.session:type_name -> driftless.v1.Session
+	6,  // 34: driftless.v1.RenewRequest.session:type_name -> driftless.v1.Session
+	6,  // 35: driftless.v1.ApplyRequest.session:type_name -> driftless.v1.Session
+	0,  // 36: driftless.v1.QueryRequest.freshness:type_name -> driftless.v1.Freshness
+	1,  // 37: driftless.v1.Member.part:type_name -> driftless.v1.Member.Part
+	35, // 38: driftless.v1.StatusResponse.members:type_name -> driftless.v1.Member
+	36, // 39: driftless.v1.StatusResponse.impairments:type_name -> driftless.v1.Impairment
+	61, // 40: driftless.v1.StatusResponse.settings:type_name -> driftless.v1.StatusResponse.SettingsEntry
+	39, // 41: driftless.v1.StatusResponse.backups:type_name -> driftless.v1.BackupSchedule
+	35, // 42: driftless.v1.BootstrapRequest.members:type_name -> driftless.v1.Member
+	41, // 43: driftless.v1.BootstrapRequest.restore:type_name -> driftless.v1.BackupSummary
+	35, // 44: driftless.v1.AddResponse.members:type_name -> driftless.v1.Member
+	41, // 45: driftless.v1.RestoreRequest.restore:type_name -> driftless.v1.BackupSummary
+	10, // 46: driftless.v1.KeyValue.Put:input_type -> driftless.v1.PutRequest
+	12, // 47: driftless.v1.KeyValue.Delete:input_type -> driftless.v1.DeleteRequest
+	14, // 48: driftless.v1.KeyValue.CompareAndSwap:input_type -> driftless.v1.CompareAndSwapRequest
+	16, // 49: driftless.v1.KeyValue.Get:input_type -> driftless.v1.GetRequest
+	18, // 50: driftless.v1.KeyValue.Range:input_type -> driftless.v1.RangeRequest
+	20, // 51: driftless.v1.KeyValue.Watch:input_type -> driftless.v1.WatchRequest
+	7,  // 52: driftless.v1.KeyValue.OpenSession:input_type -> driftless.v1.OpenSessionRequest
+	2,  // 53: driftless.v1.KeyValue.Pipeline:input_type -> driftless.v1.PipelineRequest
+	25, // 54: driftless.v1.Coordination.Transact:input_type -> driftless.v1.TransactRequest
+	27, // 55: driftless.v1.Coordination.Renew:input_type -> driftless.v1.RenewRequest
+	18, // 56: driftless.v1.Coordination.List:input_type -> driftless.v1.RangeRequest
+	29, // 57: driftless.v1.Machine.Apply:input_type -> driftless.v1.ApplyRequest
+	31, // 58: driftless.v1.Machine.Query:input_type -> driftless.v1.QueryRequest
+	37, // 59: driftless.v1.Cluster.Status:input_type -> driftless.v1.StatusRequest
+	40, // 60: driftless.v1.Cluster.Bootstrap:input_type -> driftless.v1.BootstrapRequest
+	43, // 61: driftless.v1.Cluster.Join:input_type -> driftless.v1.JoinRequest
+	45, // 62: driftless.v1.Cluster.Add:input_type -> driftless.v1.AddRequest
+	47, // 63: driftless.v1.Cluster.Promote:input_type -> driftless.v1.PromoteRequest
+	49, // 64: driftless.v1.Cluster.Remove:input_type -> driftless.v1.RemoveRequest
+	51, // 65: driftless.v1.Cluster.Transfer:input_type -> driftless.v1.TransferRequest
+	53, // 66: driftless.v1.Cluster.Snapshot:input_type -> driftless.v1.SnapshotRequest
+	55, // 67: driftless.v1.Cluster.FinalizeUpgrade:input_type -> driftless.v1.FinalizeUpgradeRequest
+	57, // 68: driftless.v1.Cluster.Backup:input_type -> driftless.v1.BackupRequest
+	59, // 69: driftless.v1.Cluster.Restore:input_type -> driftless.v1.RestoreRequest
+	33, // 70: driftless.v1.Recovery.Stage:input_type -> driftless.v1.StageRequest
+	11, // 71: driftless.v1.KeyValue.Put:output_type -> driftless.v1.PutResponse
+	13, // 72: driftless.v1.KeyValue.Delete:output_type -> driftless.v1.DeleteResponse
+	15, // 73: driftless.v1.KeyValue.CompareAndSwap:output_type -> driftless.v1.CompareAndSwapResponse
+	17, // 74: driftless.v1.KeyValue.Get:output_type -> driftless.v1.GetResponse
+	19, // 75: driftless.v1.KeyValue.Range:output_type -> driftless.v1.RangeResponse
+	21, // 76: driftless.v1.KeyValue.Watch:output_type -> driftless.v1.WatchResponse
+	8,  // 77: driftless.v1.KeyValue.OpenSession:output_type -> driftless.v1.OpenSessionResponse
+	4,  // 78: driftless.v1.KeyValue.Pipeline:output_type -> driftless.v1.PipelineResponse
+	26, // 79: driftless.v1.Coordination.Transact:output_type -> driftless.v1.TransactResponse
+	28, // 80: driftless.v1.Coordination.Renew:output_type -> driftless.v1.RenewResponse
+	19, // 81: driftless.v1.Coordination.List:output_type -> driftless.v1.RangeResponse
+	30, // 82: driftless.v1.Machine.Apply:output_type -> driftless.v1.ApplyResponse
+	32, // 83: driftless.v1.Machine.Query:output_type -> driftless.v1.QueryResponse
+	38, // 84: driftless.v1.Cluster.Status:output_type -> driftless.v1.StatusResponse
+	42, // 85: driftless.v1.Cluster.Bootstrap:output_type -> driftless.v1.BootstrapResponse
+	44, // 86: driftless.v1.Cluster.Join:output_type -> driftless.v1.JoinResponse
+	46, // 87: driftless.v1.Cluster.Add:output_type -> driftless.v1.AddResponse
+	48, // 88: driftless.v1.Cluster.Promote:output_type -> driftless.v1.PromoteResponse
+	50, // 89: driftless.v1.Cluster.Remove:output_type -> driftless.v1.RemoveResponse
+	52, // 90: driftless.v1.Cluster.Transfer:output_type -> driftless.v1.TransferResponse
+	54, // 91: driftless.v1.Cluster.Snapshot:output_type -> driftless.v1.SnapshotResponse
+	56, // 92: driftless.v1.Cluster.FinalizeUpgrade:output_type -> driftless.v1.FinalizeUpgradeResponse
+	58, // 93: driftless.v1.Cluster.Backup:output_type -> driftless.v1.BackupResponse
+	60, // 94: driftless.v1.Cluster.Restore:output_type -> driftless.v1.RestoreResponse
+	34, // 95: driftless.v1.Recovery.Stage:output_type -> driftless.v1.StageResponse
+	71, // [71:96] is the sub-list for method output_type
+	46, // [46:71] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_driftless_proto_init() }
@@ -3806,6 +4557,8 @@ func file_driftless_proto_init() {
 		(*Question_OpenSession)(nil),
 		(*Question_Apply)(nil),
 		(*Question_Query)(nil),
+		(*Question_Transact)(nil),
+		(*Question_Renew)(nil),
 	}
 	file_driftless_proto_msgTypes[3].OneofWrappers = []any{
 		(*Answer_Put)(nil),
@@ -3817,18 +4570,20 @@ func file_driftless_proto_init() {
 		(*Answer_Error)(nil),
 		(*Answer_Apply)(nil),
 		(*Answer_Query)(nil),
+		(*Answer_Transact)(nil),
+		(*Answer_Renew)(nil),
 	}
 	file_driftless_proto_msgTypes[18].OneofWrappers = []any{}
-	file_driftless_proto_msgTypes[25].OneofWrappers = []any{}
+	file_driftless_proto_msgTypes[33].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driftless_proto_rawDesc), len(file_driftless_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   50,
+			NumMessages:   60,
 			NumExtensions: 0,
-			NumServices:   3,
+			NumServices:   5,
 		},
 		GoTypes:           file_driftless_proto_goTypes,
 		DependencyIndexes: file_driftless_proto_depIdxs,

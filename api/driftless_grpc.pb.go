@@ -421,6 +421,200 @@ var KeyValue_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
+	Coordination_Transact_FullMethodName = "/driftless.v1.Coordination/Transact"
+	Coordination_Renew_FullMethodName    = "/driftless.v1.Coordination/Renew"
+	Coordination_List_FullMethodName     = "/driftless.v1.Coordination/List"
+)
+
+// CoordinationClient is the client API for Coordination service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Coordination has the calls of the store for locks, elections and registries: docs/coordination.md.
+// Transact and Renew need release 3 in force. Pipeline of KeyValue carries them, too.
+type CoordinationClient interface {
+	// Transact makes all changes if all conditions hold, and otherwise none.
+	Transact(ctx context.Context, in *TransactRequest, opts ...grpc.CallOption) (*TransactResponse, error)
+	// Renew gives a key its whole time to live again, without a new revision or an event.
+	Renew(ctx context.Context, in *RenewRequest, opts ...grpc.CallOption) (*RenewResponse, error)
+	// List streams the pages of a range, all of one revision. A watch after that misses no change.
+	List(ctx context.Context, in *RangeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RangeResponse], error)
+}
+
+type coordinationClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewCoordinationClient(cc grpc.ClientConnInterface) CoordinationClient {
+	return &coordinationClient{cc}
+}
+
+func (c *coordinationClient) Transact(ctx context.Context, in *TransactRequest, opts ...grpc.CallOption) (*TransactResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(TransactResponse)
+	err := c.cc.Invoke(ctx, Coordination_Transact_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *coordinationClient) Renew(ctx context.Context, in *RenewRequest, opts ...grpc.CallOption) (*RenewResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RenewResponse)
+	err := c.cc.Invoke(ctx, Coordination_Renew_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *coordinationClient) List(ctx context.Context, in *RangeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RangeResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Coordination_ServiceDesc.Streams[0], Coordination_List_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[RangeRequest, RangeResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Coordination_ListClient = grpc.ServerStreamingClient[RangeResponse]
+
+// CoordinationServer is the server API for Coordination service.
+// All implementations must embed UnimplementedCoordinationServer
+// for forward compatibility.
+//
+// Coordination has the calls of the store for locks, elections and registries: docs/coordination.md.
+// Transact and Renew need release 3 in force. Pipeline of KeyValue carries them, too.
+type CoordinationServer interface {
+	// Transact makes all changes if all conditions hold, and otherwise none.
+	Transact(context.Context, *TransactRequest) (*TransactResponse, error)
+	// Renew gives a key its whole time to live again, without a new revision or an event.
+	Renew(context.Context, *RenewRequest) (*RenewResponse, error)
+	// List streams the pages of a range, all of one revision. A watch after that misses no change.
+	List(*RangeRequest, grpc.ServerStreamingServer[RangeResponse]) error
+	mustEmbedUnimplementedCoordinationServer()
+}
+
+// UnimplementedCoordinationServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedCoordinationServer struct{}
+
+func (UnimplementedCoordinationServer) Transact(context.Context, *TransactRequest) (*TransactResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Transact not implemented")
+}
+func (UnimplementedCoordinationServer) Renew(context.Context, *RenewRequest) (*RenewResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Renew not implemented")
+}
+func (UnimplementedCoordinationServer) List(*RangeRequest, grpc.ServerStreamingServer[RangeResponse]) error {
+	return status.Error(codes.Unimplemented, "method List not implemented")
+}
+func (UnimplementedCoordinationServer) mustEmbedUnimplementedCoordinationServer() {}
+func (UnimplementedCoordinationServer) testEmbeddedByValue()                      {}
+
+// UnsafeCoordinationServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to CoordinationServer will
+// result in compilation errors.
+type UnsafeCoordinationServer interface {
+	mustEmbedUnimplementedCoordinationServer()
+}
+
+func RegisterCoordinationServer(s grpc.ServiceRegistrar, srv CoordinationServer) {
+	// If the following call panics, it indicates UnimplementedCoordinationServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Coordination_ServiceDesc, srv)
+}
+
+func _Coordination_Transact_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TransactRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CoordinationServer).Transact(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Coordination_Transact_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CoordinationServer).Transact(ctx, req.(*TransactRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Coordination_Renew_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RenewRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CoordinationServer).Renew(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Coordination_Renew_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CoordinationServer).Renew(ctx, req.(*RenewRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Coordination_List_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(RangeRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(CoordinationServer).List(m, &grpc.GenericServerStream[RangeRequest, RangeResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Coordination_ListServer = grpc.ServerStreamingServer[RangeResponse]
+
+// Coordination_ServiceDesc is the grpc.ServiceDesc for Coordination service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Coordination_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "driftless.v1.Coordination",
+	HandlerType: (*CoordinationServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Transact",
+			Handler:    _Coordination_Transact_Handler,
+		},
+		{
+			MethodName: "Renew",
+			Handler:    _Coordination_Renew_Handler,
+		},
+	},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "List",
+			Handler:       _Coordination_List_Handler,
+			ServerStreams: true,
+		},
+	},
+	Metadata: "driftless.proto",
+}
+
+const (
 	Machine_Apply_FullMethodName = "/driftless.v1.Machine/Apply"
 	Machine_Query_FullMethodName = "/driftless.v1.Machine/Query"
 )
@@ -610,11 +804,11 @@ type ClusterClient interface {
 	// FinalizeUpgrade puts the newest release that all members support in force. Servers with older
 	// programs can't rejoin the cluster afterwards. It may be repeated.
 	FinalizeUpgrade(ctx context.Context, in *FinalizeUpgradeRequest, opts ...grpc.CallOption) (*FinalizeUpgradeResponse, error)
-	// Backup streams the store at one revision. It includes every change acknowledged before the
+	// Backup streams the state at one moment. It includes every change acknowledged before the
 	// request or, if it may be stale, every change that this server has applied.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupResponse], error)
-	// Restore stores a backup's items. It skips existing keys, so it may be repeated. It is meant for
-	// a new cluster, and gives items new revisions.
+	// Restore stores a backup's items. It skips existing keys, so it may be repeated. It gives items
+	// new revisions. Commands before 0.8.0 fill a new cluster with it: see Recovery.
 	Restore(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[RestoreRequest, RestoreResponse], error)
 }
 
@@ -774,11 +968,11 @@ type ClusterServer interface {
 	// FinalizeUpgrade puts the newest release that all members support in force. Servers with older
 	// programs can't rejoin the cluster afterwards. It may be repeated.
 	FinalizeUpgrade(context.Context, *FinalizeUpgradeRequest) (*FinalizeUpgradeResponse, error)
-	// Backup streams the store at one revision. It includes every change acknowledged before the
+	// Backup streams the state at one moment. It includes every change acknowledged before the
 	// request or, if it may be stale, every change that this server has applied.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[BackupResponse]) error
-	// Restore stores a backup's items. It skips existing keys, so it may be repeated. It is meant for
-	// a new cluster, and gives items new revisions.
+	// Restore stores a backup's items. It skips existing keys, so it may be repeated. It gives items
+	// new revisions. Commands before 0.8.0 fill a new cluster with it: see Recovery.
 	Restore(grpc.ClientStreamingServer[RestoreRequest, RestoreResponse]) error
 	mustEmbedUnimplementedClusterServer()
 }
@@ -1077,6 +1271,110 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "Restore",
 			Handler:       _Cluster_Restore_Handler,
+			ClientStreams: true,
+		},
+	},
+	Metadata: "driftless.proto",
+}
+
+const (
+	Recovery_Stage_FullMethodName = "/driftless.v1.Recovery/Stage"
+)
+
+// RecoveryClient is the client API for Recovery service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Recovery is for operators who create a cluster from a backup. It needs a newest_release of 3.
+type RecoveryClient interface {
+	// Stage stores a backup at an empty server, until that is bootstrapped with it, is given another,
+	// or restarts. Responses without an ID only show that the server is at work.
+	Stage(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[StageRequest, StageResponse], error)
+}
+
+type recoveryClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewRecoveryClient(cc grpc.ClientConnInterface) RecoveryClient {
+	return &recoveryClient{cc}
+}
+
+func (c *recoveryClient) Stage(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[StageRequest, StageResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Recovery_ServiceDesc.Streams[0], Recovery_Stage_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[StageRequest, StageResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Recovery_StageClient = grpc.BidiStreamingClient[StageRequest, StageResponse]
+
+// RecoveryServer is the server API for Recovery service.
+// All implementations must embed UnimplementedRecoveryServer
+// for forward compatibility.
+//
+// Recovery is for operators who create a cluster from a backup. It needs a newest_release of 3.
+type RecoveryServer interface {
+	// Stage stores a backup at an empty server, until that is bootstrapped with it, is given another,
+	// or restarts. Responses without an ID only show that the server is at work.
+	Stage(grpc.BidiStreamingServer[StageRequest, StageResponse]) error
+	mustEmbedUnimplementedRecoveryServer()
+}
+
+// UnimplementedRecoveryServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedRecoveryServer struct{}
+
+func (UnimplementedRecoveryServer) Stage(grpc.BidiStreamingServer[StageRequest, StageResponse]) error {
+	return status.Error(codes.Unimplemented, "method Stage not implemented")
+}
+func (UnimplementedRecoveryServer) mustEmbedUnimplementedRecoveryServer() {}
+func (UnimplementedRecoveryServer) testEmbeddedByValue()                  {}
+
+// UnsafeRecoveryServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to RecoveryServer will
+// result in compilation errors.
+type UnsafeRecoveryServer interface {
+	mustEmbedUnimplementedRecoveryServer()
+}
+
+func RegisterRecoveryServer(s grpc.ServiceRegistrar, srv RecoveryServer) {
+	// If the following call panics, it indicates UnimplementedRecoveryServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Recovery_ServiceDesc, srv)
+}
+
+func _Recovery_Stage_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(RecoveryServer).Stage(&grpc.GenericServerStream[StageRequest, StageResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Recovery_StageServer = grpc.BidiStreamingServer[StageRequest, StageResponse]
+
+// Recovery_ServiceDesc is the grpc.ServiceDesc for Recovery service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Recovery_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "driftless.v1.Recovery",
+	HandlerType: (*RecoveryServer)(nil),
+	Methods:     []grpc.MethodDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "Stage",
+			Handler:       _Recovery_Stage_Handler,
+			ServerStreams: true,
 			ClientStreams: true,
 		},
 	},

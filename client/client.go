@@ -4,7 +4,9 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"net"
 	"sync"
+	"sync/atomic"
 
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/grpc"
@@ -33,6 +35,8 @@ type Config struct {
 	// Proxy is the URL of an HTTP proxy for all connections, or "none". Empty: the proxy of HTTPS_PROXY and
 	// NO_PROXY, and a direct connection if that fails.
 	Proxy string
+	// Dial connects to a server or the proxy, in place of TCP.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// Tracing creates a span for each request that belongs to a caller's trace. Untraced requests
 	// are sampled at up to TraceRate per second. Nil: no spans, but servers still receive the
 	// span context of the caller.
@@ -49,7 +53,8 @@ type environmentSlot = environment.Slot //nolint:unused // package environment r
 type Client struct {
 	servers  servers
 	sessions sessionPool
-	tracer   trace.Tracer // or nil
+	handedOn atomic.Pointer[handover] // the last lock that was released, if others had wanted it
+	tracer   trace.Tracer             // or nil
 	sampler  *sampling.Sampler
 	cancel   context.CancelFunc
 	tasks    sync.WaitGroup
@@ -65,7 +70,11 @@ func New(config *Config) (*Client, error) {
 	if len(config.Servers) == 0 {
 		return nil, errNoServers
 	}
-	dial, err := dialerFor(environment.Of(config).Dial, config.Proxy)
+	env := environment.Of(config)
+	if config.Dial != nil {
+		env.Dialer = config.Dial
+	}
+	dial, err := dialerFor(env.Dial, config.Proxy)
 	if err != nil {
 		return nil, err
 	}

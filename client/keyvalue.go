@@ -15,14 +15,17 @@ type Item struct {
 	Key      string
 	Value    []byte
 	Revision uint64
+	// TTL is the whole time to live of a key that expires, and otherwise 0. Events don't have it.
+	TTL time.Duration `json:",omitzero"`
 }
 
 func itemOf(from *api.Item) Item {
-	return Item{Key: from.GetKey(), Value: from.GetValue(), Revision: from.GetRevision()}
+	ttl := time.Duration(from.GetTtlMs()) * time.Millisecond
+	return Item{Key: from.GetKey(), Value: from.GetValue(), Revision: from.GetRevision(), TTL: ttl}
 }
 
 // Put stores a value, in place of any earlier one, and returns the change's revision. Keys have
-// 1 to 1,024 bytes of UTF-8, values up to 1 MiB.
+// 1 to 1,024 bytes of UTF-8, values up to 1 MiB. A key that expires keeps its deadline.
 func (c *Client) Put(ctx context.Context, key string, value []byte) (uint64, error) {
 	if err := checkItem(key, value); err != nil {
 		return 0, err
@@ -47,9 +50,6 @@ func (c *Client) Delete(ctx context.Context, key string) (found bool, revision u
 // CompareAndSwap stores a value if the key's item has the expected revision; 0 expects that there
 // is no item. It returns whether the value was stored, and the revision of the key's item after
 // that.
-//
-// A revision that was read before the client followed a restored cluster may match another value there: set
-// [Config.Cluster] to rule that out.
 func (c *Client) CompareAndSwap(ctx context.Context, key string, expected uint64, value []byte) (swapped bool, revision uint64, err error) {
 	if err := checkItem(key, value); err != nil {
 		return false, 0, err
@@ -148,23 +148,31 @@ type Page struct {
 	After   string // the [Range.After] with which it was read
 }
 
-// Range reads a page of items.
+// Range reads a page of items. [Client.List] reads all pages at one revision.
 func (c *Client) Range(ctx context.Context, r Range) (Page, error) {
 	if err := cmp.Or(checkItem(r.Prefix, nil), checkItem(r.After, nil)); err != nil {
 		return Page{}, err
 	}
 	answer, err := c.read(ctx, "range", r.Freshness, func() *api.Question {
-		return &api.Question{Request: &api.Question_Range{Range: &api.RangeRequest{
-			Prefix: r.Prefix, After: r.After, Limit: uint32(min(max(r.Limit, 0), math.MaxInt32)), KeysOnly: r.KeysOnly,
-			Freshness: r.Freshness.mode, StalenessMaxMs: r.Freshness.boundMs,
-		}}}
+		return &api.Question{Request: &api.Question_Range{Range: r.request()}}
 	})
 	if err != nil {
 		return Page{}, err
 	}
-	page := Page{Revision: answer.GetRange().GetRevision(), Cluster: answer.GetRange().GetCluster(), More: answer.GetRange().GetMore(), After: r.After}
-	for _, item := range answer.GetRange().GetItems() {
+	return pageOf(answer.GetRange(), r.After), nil
+}
+
+func (r *Range) request() *api.RangeRequest {
+	return &api.RangeRequest{
+		Prefix: r.Prefix, After: r.After, Limit: uint32(min(max(r.Limit, 0), math.MaxInt32)), KeysOnly: r.KeysOnly,
+		Freshness: r.Freshness.mode, StalenessMaxMs: r.Freshness.boundMs,
+	}
+}
+
+func pageOf(from *api.RangeResponse, after string) Page {
+	page := Page{Revision: from.GetRevision(), Cluster: from.GetCluster(), More: from.GetMore(), After: after}
+	for _, item := range from.GetItems() {
 		page.Items = append(page.Items, itemOf(item))
 	}
-	return page, nil
+	return page
 }

@@ -38,9 +38,9 @@ func TestEachMethodSendsItsArgumentsAndReturnsTheAnswer(t *testing.T) {
 				t.Errorf("sent %v and got %s, want %s and %s (%v)", sent, got, question, want, err)
 			}
 		}
-		const item = "{key [118 97 108 117 101] 3}"
-		const page = "{[" + item + " {next [] 0}] 8 7 true } <nil>"
-		const laterPage = "{[" + item + " {next [] 0}] 8 7 true a} <nil>"
+		const item = "{key [118 97 108 117 101] 3 0s}"
+		const page = "{[" + item + " {next [] 0 0s}] 8 7 true } <nil>"
+		const laterPage = "{[" + item + " {next [] 0 0s}] 8 7 true a} <nil>"
 		value := []byte("v")
 		expect(formatResults(c.Put(f.ctx, "k", value)), "4 <nil>", `put {key: "k" value: "v" session {id: 701}}`)
 		expect(formatResults(c.Delete(f.ctx, "k")), "true 5 <nil>", `delete {key: "k" session {id: 701}}`)

@@ -16,6 +16,8 @@ import (
 type Event struct {
 	Item
 	Deleted bool
+	// More says that the next event belongs to the same transaction.
+	More bool `json:",omitzero"`
 }
 
 // Now stands for the store's revision in [Client.Watch]. The iteration begins by reading it, which takes a leader. To
@@ -105,7 +107,7 @@ func (w *watch) run(ctx context.Context, s *server) error {
 		}
 		w.client.servers.confirmCluster(response.GetCluster())
 		for _, event := range response.GetEvents() {
-			if !w.yield(Event{itemOf(event.GetItem()), event.GetDeleted()}, nil) {
+			if !w.yield(Event{itemOf(event.GetItem()), event.GetDeleted(), event.GetMore()}, nil) {
 				return nil
 			}
 		}

@@ -70,7 +70,7 @@ func TestAWatchContinuesAtTheNextServerAfterItsLastRevision(t *testing.T) {
 		)
 		c := f.client("down", "a", "b")
 		got, err := collectEvents(c.Watch(f.ctx, "p", 2))
-		if expectFailure(t, err, protocol.TooSlow, "too_slow"); fmt.Sprint(got) != "[{{p1 [1] 3} false} {{p2 [] 4} true}]" {
+		if expectFailure(t, err, protocol.TooSlow, "too_slow"); fmt.Sprint(got) != "[{{p1 [1] 3 0s} false false} {{p2 [] 4 0s} true false}]" {
 			t.Errorf("got %v", got)
 		}
 		if got, want := watchStartsOf(f.expectRequests("10ms a watch, 20ms b watch, 20ms b status, 30ms a watch")), "p 2 0, p 5 7, p 6 7"; got != want {

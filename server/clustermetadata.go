@@ -3,12 +3,14 @@ package server
 import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/peers"
+	"github.com/driftless-raft/driftless/statemachine"
 )
 
 // clusterMetadata keeps the members' addresses and the cluster version in the replicated state.
 type clusterMetadata struct {
 	*replica
 	addresses *addressBook
+	versioned statemachine.Versioned // or nil
 
 	proposed             proposedMetadata
 	loggedClusterVersion loggedClusterVersion
@@ -16,10 +18,11 @@ type clusterMetadata struct {
 
 // proposedMetadata is what this server has proposed for the replicated state while it leads in a term.
 type proposedMetadata struct {
-	term                   raft.Term
-	addresses              map[raft.ID]peers.Addresses
-	isFirstLeader          bool // the log had no addresses: no leader was before this one
-	choosingClusterVersion bool // the first cluster version is not proposed yet
+	term                           raft.Term
+	addresses                      map[raft.ID]peers.Addresses
+	isFirstLeader                  bool   // the log had no addresses: no leader was before this one
+	choosingClusterVersion         bool   // the first cluster version is not proposed yet
+	clusterVersion, machineVersion uint32 // the first ones, once they are in the log
 }
 
 // propose has a leader replicate addresses of members that the replicated state lacks, and in a new cluster the

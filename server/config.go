@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -38,6 +39,9 @@ type Config struct {
 	// TLS secures the links between members, in both directions. It must require and verify
 	// certificates of both sides. Nil: links are neither encrypted nor authenticated.
 	TLS *tls.Config
+	// Dial connects to another member, in place of TCP. With Listener, it lets a program share a port or use a tunnel.
+	// A service also dials members' client addresses with it. TLS is added on top.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 
 	// ElectionTimeout is the shortest time without a leader after which a server campaigns, by default
 	// 500 ms. It is at least three times Heartbeat, which is a fifth of it by default. Both should be the
@@ -63,6 +67,9 @@ type Config struct {
 	// SnapshotRate is the highest rate at which a snapshot is sent to a peer, in bytes a second. By default
 	// 64 MiB.
 	SnapshotRate int
+	// SnapshotEvery is the number of entries after which a snapshot is taken and the log is cut. By default that
+	// happens only when the log is half full.
+	SnapshotEvery uint32
 	// Storage are options of the log, the same on all servers.
 	Storage wal.Options
 
@@ -129,6 +136,9 @@ func (c *Config) setDefaultsAndCheck() error {
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.Dial != nil {
+		c.host.dial = c.Dial
 	}
 	c.host.setDefaults(environment.Of(c), c.LeaseReads)
 	switch {

@@ -46,6 +46,9 @@ func storedOwner(directory *datadir.Directory) string {
 func (r *replicatedState) checkOwner(directory *datadir.Directory) error {
 	owner := storedOwner(directory)
 	switch found, known := ownerNames[owner]; {
+	case owner == customOwner && r.owner() != customOwner:
+		return fmt.Errorf("server: %s holds the data of %s, not of %s: open it with the program that wrote it, "+
+			"or save its data with 'driftless cluster recover' or package backup", directory, found, ownerNames[r.owner()])
 	case known && owner != r.owner():
 		return fmt.Errorf("server: %s holds the data of %s, not of %s: open it with the program that wrote it", directory, found, ownerNames[r.owner()])
 	case !known && r.owner() == customOwner:

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
@@ -48,17 +49,24 @@ var ErrNoStore = errors.New("the directory has no log of a cluster member")
 // servers is lost for good. The function, unless nil, is called when the machine has applied what is certainly committed, and nothing
 // else yet.
 //
-// It refuses a directory of package service, which wraps the commands of its machine: see service.ReadForRecovery.
+// It refuses a directory of package service, which wraps the commands of its machine: see [Recover].
 func ReadForRecovery(directory string, machine statemachine.Machine, committed func()) (*RecoveredData, error) {
 	return recovery{}.read(directory, machine, committed)
 }
 
 // A recovery reads directories in an environment.
-type recovery struct{ env environment.Environment }
+type recovery struct {
+	env      environment.Environment
+	before   raft.Index // the first entry to leave out, or 0
+	backup   io.Writer  // or nil
+	contents backupfile.Contents
+}
 
 func init() {
 	type function = func(string, statemachine.Machine, func()) (*RecoveredData, error)
-	environment.Register(ReadForRecovery, func(env environment.Environment) function { return recovery{env}.read })
+	environment.Register(ReadForRecovery, func(env environment.Environment) function { return recovery{env: env}.read })
+	type exporter = func(string, raft.Index, io.Writer) (*RecoveredData, error)
+	environment.Register(Recover, func(env environment.Environment) exporter { return recovery{env: env}.export })
 }
 
 func (r recovery) read(path string, machine statemachine.Machine, committed func()) (*RecoveredData, error) {
@@ -80,10 +88,16 @@ func (r recovery) read(path string, machine statemachine.Machine, committed func
 	log, err := s.open(files)
 	switch _, damaged := errors.AsType[*wal.DamageError](err); {
 	case damaged:
-		if loadNewest(files, to) == (wal.File{}) {
+		newest := loadNewest(files, to)
+		if newest == (wal.File{}) {
 			return nil, fmt.Errorf("server: nothing in %s can be saved: %w, and there is no undamaged snapshot", directory, s.Damage)
 		}
 		committed()
+		size, _ := files.Size(newest) // It has just been read.
+		snapshot := io.NewSectionReader(snapshotFile{files, newest}, 0, int64(size))
+		if err := r.writeBackup(s, to.machineVersion, snapshot, size, nil); err != nil {
+			return nil, err
+		}
 	case err != nil:
 		return nil, err
 	default:
@@ -92,8 +106,15 @@ func (r recovery) read(path string, machine statemachine.Machine, committed func
 		if _, err := to.checkUnmarkedLog(directory, log, &stored); err != nil {
 			return nil, err
 		}
-		if err := s.readLog(log, to, committed); err != nil {
+		if recorded.Identity == stored.Identity && s.Damage == nil && recorded.Committed <= stored.Last {
+			s.Committed = recorded.Committed
+		}
+		if err := s.readLog(log, to, r.before, committed); err != nil {
 			return nil, fmt.Errorf("server: %s: %w", directory, err)
+		}
+		snapshot := &snapshotReader{log: log, bytesLeft: stored.Snapshot.Size}
+		if err := r.writeBackup(s, to.machineVersion, snapshot, stored.Snapshot.Size, log); err != nil {
+			return nil, err
 		}
 		if s.Warning == nil && recorded.Identity.Cluster == s.Identity.Cluster {
 			s.Warning = recorded.CheckEnd(s.Last)
@@ -101,6 +122,9 @@ func (r recovery) read(path string, machine statemachine.Machine, committed func
 		if known := recorded.CommittedAtPeers(); s.Warning == nil && recorded.Identity.Cluster == s.Identity.Cluster && known > s.Last {
 			s.Warning = fmt.Errorf("it had fallen behind: other servers had committed entries up to %d, and its last is %d", known, s.Last)
 		}
+	}
+	if marked, _ := directory.Read(datadir.Removed); s.Warning == nil && string(marked) == fmt.Sprint(s.Identity) {
+		s.Warning = errors.New("its server was removed from the cluster, or replaced")
 	}
 	if to.clusterVersion > newestClusterVersion {
 		return nil, fmt.Errorf("server: release %d is in force in %s, and this program supports up to %d: use a newer one", to.clusterVersion, directory, newestClusterVersion)
@@ -189,8 +213,8 @@ func (f snapshotFile) ReadAt(into []byte, offset int64) (int, error) {
 	return f.files.ReadAt(f.file, into, uint64(offset))
 }
 
-// readLog applies the log up to its end, or to the first damaged entry.
-func (s *RecoveredData) readLog(log *wal.Log, to *replicatedState, committed func()) error {
+// readLog applies the log up to its end, or to the first damaged entry, or to the given one unless that is 0.
+func (s *RecoveredData) readLog(log *wal.Log, to *replicatedState, before raft.Index, committed func()) error {
 	var stored raft.Stored
 	log.Stored(&stored)
 	if stored.Identity == (raft.Identity{}) {
@@ -198,7 +222,11 @@ func (s *RecoveredData) readLog(log *wal.Log, to *replicatedState, committed fun
 	}
 	s.Identity, s.Term = stored.Identity, stored.HardState.Term
 	committedUpTo, newest := certainlyCommitted(log, &stored)
-	s.Snapshot, s.Last, s.Committed = stored.Snapshot.Index, stored.Last, committedUpTo
+	s.Snapshot, s.Last, s.Committed = stored.Snapshot.Index, stored.Last, max(s.Committed, committedUpTo)
+	last := min(s.Last, before-1) // 0 becomes the highest index.
+	if to.applied = s.Snapshot; last < s.Snapshot {
+		return fmt.Errorf("entry %d can't be left out, because the snapshot has all up to %d", before, s.Snapshot)
+	}
 	if s.Warning == nil && newest.Find(stored.Identity.Self)&(newest.Voters|newest.Learners) == 0 {
 		s.Warning = errors.New("its server was removed from the cluster, or had not caught up after joining")
 	}
@@ -216,10 +244,10 @@ func (s *RecoveredData) readLog(log *wal.Log, to *replicatedState, committed fun
 		}
 	}
 	var entries [raft.MaxBatch]raft.Entry
-	for s.Applied = stored.Snapshot.Index; s.Applied < s.Last; {
-		end := s.Last
+	for s.Applied = stored.Snapshot.Index; s.Applied < last; {
+		end := last
 		if s.Applied < s.Committed {
-			end = s.Committed
+			end = min(last, s.Committed)
 		} else if s.Applied == s.Committed {
 			committed()
 		}

@@ -172,7 +172,7 @@ func TestRecoveryOfADamagedLogKeepsWhatIsBeforeOrTheNewestSnapshot(t *testing.T)
 
 func TestRecoverySaysWhyNothingCanBeSaved(t *testing.T) {
 	three := func() *storeBuilder { return buildStore(t, membersOf("vvv")) }
-	const tooNew = "and this program supports up to 2: use a newer one"
+	const tooNew = "and this program supports up to 3: use a newer one"
 	for i, c := range []struct {
 		store *storeBuilder
 		want  string

@@ -3,9 +3,11 @@ package server
 import (
 	"fmt"
 
+	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
 	"github.com/driftless-raft/driftless/server/internal/peers"
+	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
@@ -13,7 +15,11 @@ import (
 func (s *snapshotTask) updateDiskSpace(done *osfile.Completion) {
 	log, disk := s.facts(), compaction.Disk{FreeBytes: done.Free, Full: done.Err != nil}
 	disk.Segments, disk.SegmentBytes = s.log.Segments()
-	s.space = log.SpaceOn(disk, s.state.programBytes)
+	stateBytes := s.state.programBytes
+	if _, streams := machines.As[statemachine.Streaming](s.state.host.Inner()); streams { // It can't tell its size.
+		stateBytes = func() int { return int(log.SnapshotBytes) }
+	}
+	s.space = log.SpaceOn(disk, stateBytes)
 	s.diskFull, s.diskTight = disk.Full, disk.IsTight(s.space)
 	s.log.KeepFree(s.space.NeededBytes)
 	if s.space.NoneForSnapshot {

@@ -10,7 +10,10 @@
 //	err = s.Close(ctx)
 //
 // A server with an empty directory belongs to no cluster. [Server.Bootstrap] makes it an initial member of
-// a new one. [Server.Join] makes it a new member, which takes part once the cluster has added it.
+// a new one. [Server.Join] makes it a new member, which takes part once the cluster has added it. Package service does all
+// that by itself, and adds clients: begin there unless your program has a protocol of its own.
+//
+// [Server.Lead] runs work that only the leader does, and [Server.Applied] waits for changes.
 //
 // One goroutine, in mainloop.go, owns the driver, the log and the state machine, so a machine needs no locks.
 // Messages of peers, results of the disk and requests of callers are passed to it as events. It waits for none

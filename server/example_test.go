@@ -30,15 +30,13 @@ func Example() {
 	}
 	defer s.Close(ctx)
 
-	self := raft.Member{ID: 1, Incarnation: 4711} // a random number, as is the cluster's
-	initial := raft.Configuration{Members: [raft.MaxMembers]raft.Member{self}, Voters: 1}
+	self := raft.Member{ID: 1, Incarnation: 4711}                                           // a random number, as is the cluster's
+	initial := raft.Configuration{Members: [raft.MaxMembers]raft.Member{self}, Voters: 0b1} // one bit for each member
 	if err := s.Bootstrap(ctx, &raft.Identity{Cluster: 1234, Self: self}, &initial); err != nil {
 		panic(err)
 	}
-	for status := (server.Status{}); status.Role != raft.Leader; time.Sleep(time.Millisecond) {
-		if status, err = s.Status(ctx); err != nil {
-			panic(err)
-		}
+	if _, err := s.Applied(ctx, 0); err != nil { // The first entry is that of the first leader.
+		panic(err)
 	}
 
 	response, err := s.Propose(ctx, []byte("add"))

@@ -46,7 +46,8 @@ func (m *miscountingMachine) WriteTo(to io.Writer) (int64, error) {
 
 func TestAStateOfAnotherLengthThanItSaidNeverFillsItsSnapshot(t *testing.T) {
 	for _, surplus := range []int{-1, 0, 1, 4, 5} {
-		length, write := newReplicatedState(&miscountingMachine{letterMachine{text: "abc"}, surplus}).freeze()
+		frozen := newReplicatedState(&miscountingMachine{letterMachine{text: "abc"}, surplus}).freeze()
+		length, write := frozen.Bytes, frozen.Write
 		var written bytes.Buffer
 		err := write(&written)
 		if exact := surplus == 0; (err == nil) != exact || (uint64(written.Len()) >= length) != exact {

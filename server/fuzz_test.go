@@ -37,7 +37,8 @@ func FuzzReplicatedState(f *testing.F) {
 // snapshotOf returns a state's snapshot.
 func snapshotOf(r *replicatedState) []byte {
 	var saved bytes.Buffer
-	length, write := r.freeze()
+	frozen := r.freeze()
+	length, write := frozen.Bytes, frozen.Write
 	if write(&saved) != nil || uint64(saved.Len()) != length {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/history"
@@ -31,6 +33,9 @@ type mainLoop struct {
 	events     []event
 	failed     error
 	applying   entryBatch
+	batcher    machines.Batcher // or nil
+	staged     *stagedBackup    // or nil
+	progress   progress
 	// machineWork is what events have asked of the state machine, other than commands and reads.
 	machineWork []func()
 
@@ -70,6 +75,10 @@ func newMainLoop(
 	r, founders := &m.replica, new(initialMembers)
 	founders.open(directory, c)
 	m.state.standIn, m.diskWatch = m.standIn, newDiskWatch(m.disk)
+	inner := m.state.host.Inner()
+	m.database.state, m.newestMachineVersion = m.state, machines.Version(inner)
+	m.database.machine, _ = machines.As[statemachine.Durable](inner)
+	m.batcher, _ = machines.As[machines.Batcher](inner)
 	m.acceptor = peers.Acceptor{
 		Config: c.forPeers(), History: m.history, Warnings: warnings,
 		CloneDetector: peers.CloneDetector{Process: rand.Uint64() | 1},
@@ -82,6 +91,7 @@ func newMainLoop(
 	}
 	m.leaders = leaders{replica: r, counters: &m.counters, lastContact: map[raft.ID]time.Time{}}
 	m.metadata = clusterMetadata{replica: r, addresses: &m.transport.addresses}
+	m.metadata.versioned, _ = machines.As[statemachine.Versioned](inner)
 	m.comparison = comparison{
 		replica: r, history: m.history, transport: &m.transport, leaders: &m.leaders, warnings: warnings,
 	}
@@ -142,7 +152,7 @@ func (m *mainLoop) start(isNew bool) error {
 	refusal := m.driver.Start(&settings, m.config.host.clock, m.log, m)
 	if refusal.Code == raft.EmptyStore {
 		m.comparison.start()
-		return nil
+		return m.database.resume(&raft.Stored{}, false)
 	}
 	if refusal.Code != raft.OK {
 		return fmt.Errorf("server: the core does not start: %w", &Error{Code: refusal.Code})
@@ -168,11 +178,20 @@ func (m *mainLoop) start(isNew bool) error {
 		m.recorder.start(m.driver.Node())
 		m.driver.Observe(m.recorder)
 	}
+	if err := m.database.resume(&m.stored, m.comparison.check.Unverified.Index != 0); err != nil {
+		return err
+	}
+	if m.state.applied > 0 {
+		m.driver.Applied(m.state.applied)
+		m.comparison.recordDigest()
+	}
 	// The log may not be cut yet. Replaying it could give another state than an earlier version of the program had.
-	if stored := m.stored.Snapshot; stored.Index > 0 && m.stored.Base == 0 {
+	if stored := m.stored.Snapshot; stored.Index > m.state.applied && m.stored.Base == 0 {
 		m.snapshot.unreadable = m.loadSnapshot(&stored)
 	}
-	m.processPending()
+	if isRestored := isNew && m.stored.Base > 0; !isRestored { // The caller of a restore does not wait for the load.
+		m.processPending()
+	}
 	if !isNew {
 		m.transport.warnOfUnknownAddresses()
 	}
@@ -316,11 +335,12 @@ func (m *mainLoop) enqueue(r *request) {
 		m.reads.arrived = append(m.reads.arrived, r)
 	case !m.running:
 		m.proposals.answer(r, nil, m.transport.refusal(raft.EmptyStore))
-	case r.requiredTerm != 0 && r.requiredTerm != m.driver.Node().Term():
-		m.proposals.answer(r, nil, m.transport.refusal(raft.NotLeader))
+	case m.metadata.checkVersions(r.command) != nil:
+		m.proposals.answer(r, nil, m.metadata.checkVersions(r.command))
 	case m.proposals.throttle.sheds(r, len(m.proposals.queue)):
 		m.proposals.answer(r, nil, errShed)
 	default:
+		r.requiredTerm = cmp.Or(r.requiredTerm, m.driver.Node().Term()) // Its versions were checked for this term.
 		m.proposals.queue = append(m.proposals.queue, r)
 	}
 }
@@ -397,6 +417,10 @@ func (m *mainLoop) finish() {
 	m.notifyCallers()
 	m.upkeep.markLogEnd()
 	m.log.Flush()
+	if !m.machineBusy {
+		m.database.commitIfDue()
+	}
+	m.publishProgress()
 }
 
 // sleepTime returns how long the loop may sleep if there are no events: until the earliest deadline of a part.
@@ -411,6 +435,9 @@ func (m *mainLoop) sleepTime() time.Duration {
 	next := earliest(
 		m.proposals.deadline(), m.reads.deadline(), m.comparison.deadline(), m.snapshot.deadline(), m.upkeep.deadline(),
 	)
+	if !m.machineBusy {
+		next = earliest(next, m.database.deadline())
+	}
 	if next.IsZero() {
 		return sleep
 	}
@@ -445,6 +472,10 @@ func (m *mainLoop) failure() error {
 		m.config.Logger.Error("this server can store nothing any more, and stops", "error", removed)
 		return removed
 	}
+	if m.state.machineVersion > m.newestMachineVersion {
+		return fmt.Errorf("server: the cluster requires version %d of the state machine, and this program has version %d: "+
+			"install a newer one", m.state.machineVersion, m.newestMachineVersion)
+	}
 	if m.needsNewerProgram() {
 		return fmt.Errorf("server: the cluster requires release %d, and this program supports releases up to %d: install a newer one",
 			m.state.clusterVersion, m.config.host.newestClusterVersion)
@@ -454,7 +485,7 @@ func (m *mainLoop) failure() error {
 		m.config.Logger.Error("this server refuses to go on", "error", err)
 		return err
 	}
-	return m.snapshot.unreadable
+	return cmp.Or(m.snapshot.unreadable, m.database.failure)
 }
 
 // completeOperation takes in the result of a disk operation.

@@ -17,7 +17,9 @@ import (
 // Never call it at every start. A server that has lost its disk is empty too, and bootstrapped again it can make the
 // cluster lose acknowledged commands. It must call [Server.Join].
 func (s *Server) Bootstrap(ctx context.Context, identity *raft.Identity, initial *raft.Configuration) error {
-	return s.setIdentity(ctx, identity, func(m *mainLoop) raft.Refusal { return m.driver.Bootstrap(m.log, identity, initial) })
+	return s.setIdentity(ctx, identity, func(m *mainLoop) *Error {
+		return errorOfRefusal(m.driver.Bootstrap(m.log, identity, initial))
+	})
 }
 
 // Locate tells this server alone the addresses of a member. It is for initial members, which have no other way to find
@@ -39,10 +41,17 @@ func (s *Server) Locate(ctx context.Context, id raft.ID, address, clientAddress 
 // Join makes an empty server a new member, which takes part once the cluster has added it, by [Server.Change] at the
 // leader. A server that has lost its disk joins again, with another incarnation.
 func (s *Server) Join(ctx context.Context, identity *raft.Identity) error {
-	return s.setIdentity(ctx, identity, func(m *mainLoop) raft.Refusal { return m.driver.Join(m.log, identity) })
+	return s.setIdentity(ctx, identity, func(m *mainLoop) *Error { return errorOfRefusal(m.driver.Join(m.log, identity)) })
 }
 
-func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin func(*mainLoop) raft.Refusal) error {
+func errorOfRefusal(r raft.Refusal) *Error {
+	if r.Code == raft.OK {
+		return nil
+	}
+	return &Error{Code: r.Code}
+}
+
+func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin func(*mainLoop) *Error) error {
 	var refusal error
 	err := s.inLoop(ctx, func(m *mainLoop) {
 		if m.running { // a driver that runs must not be asked
@@ -56,10 +65,11 @@ func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin
 		if refusal = m.directory.Write(datadir.Owner, []byte(m.state.owner())); refusal != nil {
 			return
 		}
-		if r := begin(m); r.Code != raft.OK {
-			refusal = &Error{Code: r.Code}
+		if refused := begin(m); refused != nil {
+			refusal = refused
 			return
 		}
+		m.dropStaged()
 		m.flushAll(nil) // the identity must be durable before the caller relies on it
 		if err := m.start(true); err != nil {
 			failure := &Error{Unknown: true, Err: err} // the next start may find the identity
@@ -126,7 +136,8 @@ func (s *Server) askCore(ctx context.Context, do func(*mainLoop) raft.Code) erro
 }
 
 // Compact takes a snapshot of everything that is applied and cuts the log there. It returns when the snapshot has begun:
-// only [Status.Snapshot] shows that it has succeeded. Acknowledged commands may not be applied here yet: see [New].
+// only [Status.Snapshot] shows that it has succeeded. Acknowledged commands may not be applied here before a
+// [raft.Linearizable] read.
 // It is refused with [raft.SnapshotPending] while an earlier one is being taken, with [raft.NoRoom] if there was no space
 // for a snapshot lately, and with the machine's reason if that has just failed to save one.
 func (s *Server) Compact(ctx context.Context) error {

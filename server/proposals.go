@@ -125,6 +125,13 @@ func (p *proposals) fillBatch(limit batchLimit) int {
 			}
 			continue
 		}
+		if r.requiredTerm != 0 && r.requiredTerm != p.driver.Node().Term() {
+			if len(p.batch) > 0 { // The batch may have to stay in the queue.
+				return i
+			}
+			p.answer(r, nil, p.transport.refusal(raft.NotLeader))
+			return i + 1
+		}
 		bytes += len(r.command)
 		p.batchEntries[len(p.batch)] = raft.Entry{Data: r.command}
 		p.batch = append(p.batch, r)

@@ -88,7 +88,7 @@ func (q *reads) isFresh(staleness time.Duration) bool {
 // answer serves the reads whose points are reached. Slow ones take turns with the commands.
 func (q *reads) answer() {
 	q.resolve()
-	if q.machineBusy || len(q.ready) == 0 {
+	if q.machineBusy || len(q.ready) == 0 || !q.database.commit() {
 		return
 	}
 	begun, served := time.Now(), 0

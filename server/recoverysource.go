@@ -4,6 +4,8 @@ import (
 	"io"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -19,18 +21,21 @@ func logHasMore(log *wal.Log, files *osfile.Reader, unused []wal.File) (more boo
 		return true
 	}
 	machine.applying = func() { more = more || newest.hasDigest && replayed.digest.Commands == newest.digest.Commands }
-	return new(RecoveredData).readLog(log, replayed, func() {}) == nil && more
+	return new(RecoveredData).readLog(log, replayed, 0, func() {}) == nil && more
 }
 
 // An ignoringMachine accepts any command and any snapshot. It is never queried or saved.
 type ignoringMachine struct {
 	statemachine.Machine
+	machines.Host
 	applying func() // is called before a command enters the digest
 }
 
 // Apply implements [statemachine.Machine].
 func (m *ignoringMachine) Apply(raft.Index, []byte) []byte {
-	m.applying()
+	if m.applying != nil {
+		m.applying()
+	}
 	return nil
 }
 
@@ -40,4 +45,21 @@ func (*ignoringMachine) LoadFrom(from io.Reader) statemachine.Damage {
 		return statemachine.Truncated
 	}
 	return statemachine.Intact
+}
+
+// Inner implements [machines.Host].
+func (m *ignoringMachine) Inner() statemachine.Machine { return m }
+
+// LoadInner implements [machines.Host].
+func (m *ignoringMachine) LoadInner(from io.Reader, _ raft.Index) (statemachine.Damage, error) {
+	return m.LoadFrom(from), nil
+}
+
+// LoadSessions implements [machines.Host].
+func (*ignoringMachine) LoadSessions([]byte) statemachine.Damage { return statemachine.Intact }
+
+// An ignoringCustomMachine may read the directory of a program's own machine in a service.
+type ignoringCustomMachine struct {
+	protocol.Custom
+	ignoringMachine
 }

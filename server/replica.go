@@ -18,8 +18,11 @@ type replica struct {
 	log       *wal.Log
 	driver    raft.Driver
 	state     *replicatedState
+	database  database
 	standIn   *standIn
 	diskWatch diskWatch
+
+	newestMachineVersion uint32 // that the program supports
 
 	machineBusy bool                      // the stand-in runs the loop, and must not call the state machine
 	running     bool                      // it belongs to a cluster and takes part
@@ -30,7 +33,7 @@ type replica struct {
 
 // hasHadItsTurn reports whether commands or reads have kept the state machine for so long that the others are next.
 func (r *replica) hasHadItsTurn(since time.Time) bool {
-	return r.standIn.hasWorked() && time.Since(since) >= r.config.Heartbeat
+	return r.standIn.hasWorked() && time.Since(since) >= max(r.config.Heartbeat, r.database.took)
 }
 
 // complete gives the log the result of an operation.
@@ -45,9 +48,10 @@ func (r *replica) isLogFull() bool {
 	return room.Entries == 0 || room.Bytes == 0
 }
 
-// needsNewerProgram reports whether the cluster version is newer than this program supports.
+// needsNewerProgram reports whether the cluster version or the machine's is newer than this program supports.
 func (r *replica) needsNewerProgram() bool {
-	return r.state.clusterVersion > r.config.host.newestClusterVersion
+	return r.state.clusterVersion > r.config.host.newestClusterVersion ||
+		r.state.machineVersion > r.newestMachineVersion
 }
 
 // flushAll returns when the whole log is durable, the disk has failed, or the timeout has expired. nil: no timeout.

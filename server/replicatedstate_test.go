@@ -59,7 +59,8 @@ func TestTheClusterVersionOnlyRisesAndDigestsBeginWhenItReachesTheirs(t *testing
 		{1, []uint32{0, 1}, 1, false},
 		{1, []uint32{2}, 2, true},
 		{1, []uint32{3, 2}, 3, true},
-		{2, []uint32{3}, 3, false},
+		{2, []uint32{2}, 2, false},
+		{2, []uint32{3}, 3, true},
 	} {
 		r := newReplicatedState(&letterMachine{text: "a"})
 		r.clusterVersion = c.from
@@ -113,7 +114,7 @@ func TestALoadedSnapshotIsTheStateThatWasSaved(t *testing.T) {
 }
 
 func TestASnapshotWithIncompleteMetadataOrARefusedStateIsDamaged(t *testing.T) {
-	body, _ := stateFormat.Open(snapshotOf(stateWithAddresses(digestClusterVersion)))
+	body, _ := stateFormat.Open(snapshotOf(stateWithAddresses(streamClusterVersion)))
 	load := func(body []byte) statemachine.Damage {
 		frame := make([]byte, statemachine.FrameBytes+len(body))
 		copy(stateFormat.Frame(frame, len(body)), body)
@@ -141,7 +142,7 @@ func (n *nthWriteFails) Write(p []byte) (int, error) {
 }
 
 func TestEachFailedWriteOfASnapshotIsReturned(t *testing.T) {
-	_, write := stateWithAddresses(digestClusterVersion).freeze()
+	write := stateWithAddresses(digestClusterVersion).freeze().Write
 	for failing := range nthWriteFails(4) {
 		to := failing
 		if err := write(&to); !errors.Is(err, io.ErrShortWrite) {

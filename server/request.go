@@ -140,10 +140,14 @@ func (s *Server) inLoop(ctx context.Context, do func(*mainLoop)) error {
 //
 // The server of a service refuses all commands but the service's own. It accepts an empty one as a barrier, which reaches no machine.
 func (s *Server) Propose(ctx context.Context, command []byte) ([]byte, error) {
+	return s.proposeIn(ctx, command, 0)
+}
+
+func (s *Server) proposeIn(ctx context.Context, command []byte, term raft.Term) ([]byte, error) {
 	if s.loop.state.framed && len(command) > 0 {
 		return nil, &Error{Err: errNotFramed}
 	}
-	return ownedServer{s}.Propose(ctx, command, 0)
+	return ownedServer{s}.Propose(ctx, command, term)
 }
 
 // An ownedServer is a server as its service sees it.

@@ -36,14 +36,12 @@ type Server struct {
 	cause   error          // why the server has ended; set before ended is closed
 }
 
-// New starts a server with the data in its directory. The machine must be in its first state,
-// and belongs to the server from then on. The log is applied to it again, so a machine that has served before, or keeps its
-// state in files of its own, would apply commands twice. A [statemachine.Digester] that is still as the directory's last
-// server in this process has left it is refused, unless a snapshot replaces its state.
+// New starts a server with the data in its directory. The machine belongs to the server from then on. Unless it is
+// [statemachine.Durable], it must be in its first state, because the log is applied to it again. A
+// [statemachine.Digester] that is still as the directory's last server in this process has left it is refused, unless a
+// snapshot replaces its state.
 //
-// Another version of the program may apply a command of the log that this one has rejected, or the reverse. So before a
-// change of version stop sending such commands. Then, at every server, do a [raft.Linearizable] read, note
-// [Status.Applied], and call [Server.Compact] until [Status.Snapshot] has reached it.
+// Every later version of the program must apply the log's commands in the same way: see [statemachine.Versioned].
 func New(config *Config, machine statemachine.Machine) (*Server, error) {
 	s := &Server{config: *config, listener: config.Listener, events: newEventQueue(), ended: make(chan struct{})}
 	if owner, is := machine.(protocol.Owner); is {
@@ -127,12 +125,16 @@ func (s *Server) Address() string { return s.listener.Addr().String() }
 func (s *Server) run(ctx context.Context) {
 	cause := s.loop.run(ctx, s.events)
 	s.events.close()
+	s.loop.progress.term.set(0)
 	if errors.Is(cause, ErrDiverged) {
 		time.Sleep(s.config.Heartbeat) // the links still have to send the peers this server's digest
 	}
 	s.cancel()
 	err := s.listener.Close()
 	s.tasks.Wait()
+	if cause == nil && !s.loop.database.commit() {
+		cause = s.loop.database.failure
+	}
 	s.loop.rememberLastState()
 	s.cause = errors.Join(cause, err, s.loop.close())
 	logqueue.Flush(s.config.Logger)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
+	"github.com/driftless-raft/driftless/statemachine"
 )
 
 // A snapshotTask takes a snapshot step by step, while the server continues: a goroutine encodes the state, the log takes
@@ -83,6 +84,7 @@ func (s *snapshotTask) facts() compaction.Log {
 		Snapshot: s.stored.Snapshot.Index, SnapshotBytes: s.stored.Snapshot.Size,
 		FreeEntries: uint64(s.log.Room().Entries), Bytes: bytes, MaxBytes: maxBytes,
 		CoreAsks: s.running && s.driver.WantsSnapshot(), Imported: s.imported, Space: s.space,
+		Every: raft.Index(s.config.SnapshotEvery), Replayed: s.state.replayed,
 	}
 }
 
@@ -115,11 +117,17 @@ func (s *snapshotTask) start(cutAt raft.Index) error {
 	if s.stored.Snapshot.Index >= s.state.applied {
 		return &Error{Err: ErrNothingToCompact}
 	}
-	length, write := s.state.freeze()
-	s.log.BeginSnapshot(s.state.applied, length)
+	if s.state.applied > s.driver.Node().Commit() { // A database has more than this server knows to be committed.
+		return &Error{Code: raft.SnapshotPending}
+	}
+	if !s.database.commit() {
+		return &Error{Err: s.database.failure}
+	}
+	state := s.state.freeze()
+	s.log.BeginSnapshot(s.state.applied, state.Bytes)
 	s.active, s.index, s.cutAt, s.since = true, s.state.applied, cutAt, time.Now()
 	s.requested = false
-	s.stream = s.background.streamState(length, write)
+	s.stream = s.background.streamState(state)
 	s.retryAt = s.since.Add(s.config.ElectionTimeout)
 	return nil
 }
@@ -127,7 +135,9 @@ func (s *snapshotTask) start(cutAt raft.Index) error {
 // storeState gives the log the chunks of the state that are ready.
 func (s *snapshotTask) storeState() {
 	log := s.facts()
-	pause := log.Pause(compaction.Running{Index: s.index, Written: s.stream.progress(), Requested: s.requested})
+	// A state of unknown length may hold a transaction open, for which the machine's writes can have to wait.
+	awaited := s.requested || s.stream.length == statemachine.UnknownLength
+	pause := log.Pause(compaction.Running{Index: s.index, Written: s.stream.progress(), Requested: awaited})
 	ended, complete := s.stream.writeTo(s.log, &s.result, pause)
 	if !ended {
 		return
@@ -168,6 +178,7 @@ func (s *snapshotTask) complete() {
 		s.active, s.noSpace = false, nil
 		if refusal.Code == raft.OK {
 			s.counters.SnapshotsTaken++
+			s.state.replayed = false
 			s.config.Logger.Info("took a snapshot",
 				"index", uint64(s.result.Index), "bytes", s.result.Size, "took", time.Since(s.since))
 		} else {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
@@ -166,7 +167,7 @@ func (s slowState) Save(into []byte) int {
 func TestCommandsAreRefusedAsTooManyWhileASnapshotIsAboutToFreeTheLog(t *testing.T) {
 	withCluster(t, 1, func(ctx context.Context, c *testCluster) error {
 		p := c.leader(ctx)
-		if err := p.server.inLoop(ctx, func(m *mainLoop) { m.state.program = slowMachine{m.state.program} }); err != nil {
+		if err := p.server.inLoop(ctx, func(m *mainLoop) { m.state.host = machines.HostOf(slowMachine{m.state.program}) }); err != nil {
 			return err
 		}
 		err := proposeMany(p, 3*4096) // thrice what fits into the log
@@ -202,7 +203,7 @@ func TestASnapshotPausesUnlessItIsUrgent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withCluster(t, 1, func(ctx context.Context, c *testCluster) error {
 				s := c.leader(ctx)
-				err := s.server.inLoop(ctx, func(m *mainLoop) { m.state.program = pacedMachine{m.state.program} })
+				err := s.server.inLoop(ctx, func(m *mainLoop) { m.state.host = machines.HostOf(pacedMachine{m.state.program}) })
 				if err := errors.Join(err, proposeMany(s, 4096/2)); err != nil {
 					return err
 				}
@@ -226,7 +227,7 @@ func TestASnapshotPausesUnlessItIsUrgent(t *testing.T) {
 func TestASnapshotUnderLoadRestoresTheStateAtItsIndex(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		leader, s := c.leader(ctx), c.follower(ctx)
-		err := s.server.inLoop(ctx, func(m *mainLoop) { m.state.program = slowMachine{m.state.program} })
+		err := s.server.inLoop(ctx, func(m *mainLoop) { m.state.host = machines.HostOf(slowMachine{m.state.program}) })
 		if err := errors.Join(err, c.proposeFor(ctx, time.Second), s.server.Compact(ctx), c.proposeFor(ctx, 11*time.Second)); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -22,23 +23,25 @@ type snapshotStream struct {
 	chunks    <-chan []byte         // closed after the last one
 	taken     chan<- time.Duration  // how long the goroutine pauses before the next chunk
 	stop      context.CancelFunc    // ends the goroutine
+	written   atomic.Bool           // the log has taken all that the machine has written without an error
 	failure   atomic.Pointer[error] // why the state could not be written, if that is known
 }
 
 // streamChunkBytes is the longest chunk. Requests wait while the log hashes it, for about a quarter of a millisecond.
 const streamChunkBytes = 256 << 10
 
-// streamState starts to encode a state of the given length.
-func (b *backgroundTasks) streamState(length uint64, write func(io.Writer) error) *snapshotStream {
+// streamState starts to encode a state, and releases it in the end.
+func (b *backgroundTasks) streamState(state machines.Frozen) *snapshotStream {
 	chunks, taken := make(chan []byte, 1), make(chan time.Duration, 1)
 	ctx, stop := context.WithCancel(b.context)
-	s := &snapshotStream{length: length, bytesLeft: length, chunks: chunks, taken: taken, stop: stop}
+	s := &snapshotStream{length: state.Bytes, bytesLeft: state.Bytes, chunks: chunks, taken: taken, stop: stop}
 	b.tasks.Go(func() {
 		defer b.events.signal()
 		defer close(chunks)
+		defer state.Release()
 		to := bufio.NewWriterSize(snapshotStreamWriter{ctx, b.events, chunks, taken}, streamChunkBytes)
-		if err := write(to); err == nil {
-			_ = to.Flush() // it fails only when the server ends
+		if err := state.Write(to); err == nil {
+			s.written.Store(to.Flush() == nil) // it fails only when the server ends
 		} else if ctx.Err() == nil {
 			s.failure.Store(&err)
 		}
@@ -56,6 +59,10 @@ func (s *snapshotStream) writeTo(log *wal.Log, result *raft.Snapshot, pause time
 		if s.chunk == nil {
 			select {
 			case s.chunk = <-s.chunks:
+				if s.chunk == nil && s.length == statemachine.UnknownLength && s.written.Load() {
+					log.EndSnapshot(result)
+					return true, true
+				}
 				if s.chunk == nil || uint64(len(s.chunk)) > s.bytesLeft {
 					return true, false
 				}

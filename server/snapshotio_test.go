@@ -11,6 +11,7 @@ import (
 	"testing/iotest"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	simdisk "github.com/driftless-raft/driftless/sim/disk"
@@ -21,7 +22,7 @@ import (
 func TestAStreamKeepsWhyItsStateWasNotWritten(t *testing.T) {
 	var tasks sync.WaitGroup
 	background := &backgroundTasks{context: t.Context(), tasks: &tasks, events: newEventQueue()}
-	s := background.streamState(1, func(io.Writer) error { return io.ErrShortWrite })
+	s := background.streamOf(1, func(io.Writer) error { return io.ErrShortWrite })
 	defer s.stop()
 	tasks.Wait()
 	ended, complete := s.writeTo(nil, nil, 0)
@@ -42,7 +43,7 @@ func TestAStateReachesTheLogInChunksAsFastAsPausesAndTheDiskAllow(t *testing.T) 
 			s.log.AddSnapshot(state[i:i+1], result)
 		}
 		last := uint64(len(state) - queued - streamChunkBytes)
-		stream := s.background.streamState(last+streamChunkBytes, func(to io.Writer) error {
+		stream := s.background.streamOf(last+streamChunkBytes, func(to io.Writer) error {
 			_, err := to.Write(state[queued:])
 			return err
 		})
@@ -155,4 +156,8 @@ func TestLoadingASnapshotEndsWithItsReaderAndReportsDamage(t *testing.T) {
 		})
 		l.Equal("a damaged one", []any{err, from.failed}, []any{io.ErrUnexpectedEOF, true})
 	})
+}
+
+func (b *backgroundTasks) streamOf(length uint64, write func(io.Writer) error) *snapshotStream {
+	return b.streamState(machines.Frozen{Bytes: length, Write: write, Release: func() {}})
 }

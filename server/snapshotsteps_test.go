@@ -100,7 +100,7 @@ func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
 			s.snapshot.retryAt = time.Time{}
 			s.Equal("compact", s.snapshot.compact(), nil)
 			s.snapshot.stream.stop()
-			s.snapshot.stream = s.background.streamState(s.snapshot.stream.length, write)
+			s.snapshot.stream = s.background.streamOf(s.snapshot.stream.length, write)
 			s.finishSnapshot()
 			s.Expect("save", want...)
 			s.Equal("the log, and a snapshot under way", []any{s.cuts(), s.snapshot.active}, "[[0 0] false]")
@@ -123,7 +123,7 @@ func TestCompactSaysWhyTheStateWasNotSavedAndTriesAgainLater(t *testing.T) {
 		s.replicate(10, commandsOf(10, 1)...)
 		s.Equal("compact", s.snapshot.compact(), nil)
 		s.snapshot.stream.stop()
-		s.snapshot.stream = s.background.streamState(s.snapshot.stream.length, func(io.Writer) error { return fixtures.ErrInjected })
+		s.snapshot.stream = s.background.streamOf(s.snapshot.stream.length, func(io.Writer) error { return fixtures.ErrInjected })
 		s.finishSnapshot()
 		s.Equal("after the failure", s.snapshot.compact(), "refused: the state machine has not saved its state: injected")
 		s.sleep(s.config.ElectionTimeout)

@@ -22,6 +22,8 @@ type Status struct {
 	// Release is the cluster version, which the manual calls the release in force: see [Server.FinalizeUpgrade].
 	// NewestRelease is the newest that this program supports.
 	Release, NewestRelease uint32
+	// MachineVersion is the one in force: see [statemachine.Versioned].
+	MachineVersion uint32
 	// FirstLeader: this server is the first leader of a new cluster. It is about to set the first
 	// cluster version.
 	FirstLeader bool
@@ -55,6 +57,8 @@ type MemberStatus struct {
 	// [Config.Version]; 0 and empty if they are not known. Programs up to 0.6.0 don't tell their version.
 	NewestRelease uint32
 	Version       string
+	// NewestMachineVersion is the newest that its state machine supports; 0 if that is not known.
+	NewestMachineVersion uint32
 	// Equal is the newest index at which its data is known to be the same as this server's. Differs is the
 	// index at which its data was found to be different, or 0. Data is compared since cluster version 2.
 	// For this server itself, it is a difference from any peer, also before a restart, until a majority confirms its data.
@@ -92,6 +96,7 @@ func (m *mainLoop) status() Status {
 	status.Commit, status.Applied, status.Snapshot = n.Commit(), m.state.applied, cut.Snapshot
 	status.FirstLeader = n.Role() == raft.Leader && m.metadata.proposed.isFirstLeader &&
 		m.metadata.proposed.term == n.Term()
+	status.MachineVersion = m.state.machineVersion
 	status.Settled = index <= n.Commit() && configuration.Outgoing == 0
 	for slot := range configuration.Members {
 		bit := raft.MemberSet(1) << slot
@@ -107,6 +112,7 @@ func (m *mainLoop) status() Status {
 		}
 		if h := m.transport.addresses.handshakeOf(member); h != nil {
 			one.NewestRelease, one.Version = h.NewestClusterVersion, h.Info.Version
+			one.NewestMachineVersion = max(1, h.Info.MachineVersion)
 		}
 		one.Stalled = one.Heard && m.health.isStalled(slot, member)
 		result := m.comparison.check.ResultOf(member)

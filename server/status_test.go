@@ -43,11 +43,13 @@ func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 		s.must(err)
 		member := func(id raft.ID, m MemberStatus) MemberStatus {
 			m.Member, m.Heard, m.NewestRelease = firstIncarnation(id), true, newestClusterVersion
+			m.NewestMachineVersion = 1
 			m.Address, m.ClientAddress, m.Version = fmt.Sprint("peer-", id), fmt.Sprint("client-", id), fmt.Sprint("version-", id)
 			return m
 		}
 		s.Equal("the status", status, Status{
-			Identity: identityOfServer1, Role: raft.Leader, Term: 1, Leader: firstIncarnation(1), FirstLeader: true, Settled: true,
+			MachineVersion: 1,
+			Identity:       identityOfServer1, Role: raft.Leader, Term: 1, Leader: firstIncarnation(1), FirstLeader: true, Settled: true,
 			First: 6, Last: 8, Durable: 7, Commit: 6, Applied: 6, Snapshot: 5, Release: newestClusterVersion, NewestRelease: newestClusterVersion,
 			Members: []MemberStatus{
 				member(1, MemberStatus{Voter: true, Match: 7, Differs: 5}), member(2, MemberStatus{Voter: true, Match: 6, Differs: 5}),

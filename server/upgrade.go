@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,10 +19,13 @@ import (
 //	1  the rules of 0.6.0
 //	2  clients' session numbers name their cluster (service/sessionnumbers.go), and servers compare what they
 //	   have applied (package divergence)
+//	3  snapshots may have an unknown length or be backups, and keep the digests of sessions' commands; machines have
+//	   versions; the store has transactions and keys that expire
 const (
 	digestClusterVersion = 2
+	streamClusterVersion = 3
 	// newestClusterVersion is the newest that this program supports.
-	newestClusterVersion = 2
+	newestClusterVersion = 3
 )
 
 // ErrNotUpgraded says that a member's program does not support the newest cluster version that another one supports, or that the
@@ -31,6 +35,8 @@ var ErrNotUpgraded = errors.New("the upgrade is not complete")
 // FinalizeUpgrade raises the cluster version, [Status.Release], to the newest that any member supports, and returns it. From
 // then on members with older programs end with an error, and can't be started again. It is refused with [ErrNotUpgraded] unless
 // all members support that version, and does nothing if it is in force already. Only the leader can do it.
+//
+// It does the same for the version of a [statemachine.Versioned] machine.
 func (s *Server) FinalizeUpgrade(ctx context.Context) (version uint32, err error) {
 	var status Status
 	err = s.askCore(ctx, func(m *mainLoop) raft.Code {
@@ -44,19 +50,77 @@ func (s *Server) FinalizeUpgrade(ctx context.Context) (version uint32, err error
 		return 0, err
 	}
 	version, err = status.finalClusterVersion()
-	if err != nil {
+	machineVersion, tooOld := status.finalMachineVersion()
+	if err = cmp.Or(err, tooOld); err != nil {
 		return 0, &Error{Err: err}
 	}
-	if version == status.Release {
-		return version, nil
+	var commands [][]byte
+	if version > status.Release {
+		commands = append(commands, encodeClusterVersionCommand(version))
 	}
-	r := newRequest()
-	r.command = encodeClusterVersionCommand(version)
-	if err := s.submit(ctx, r); err != nil {
-		return 0, err
+	if machineVersion > status.MachineVersion {
+		commands = append(commands, encodeMachineVersionCommand(machineVersion))
 	}
-	s.config.Logger.InfoContext(ctx, "the upgrade is final", "release", version)
+	for _, command := range commands {
+		r := newRequest()
+		r.command = command
+		if err := s.submit(ctx, r); err != nil {
+			return 0, err
+		}
+	}
+	if len(commands) > 0 {
+		s.config.Logger.InfoContext(ctx, "the upgrade is final", "release", version)
+	}
 	return version, nil
+}
+
+// finalMachineVersion returns the newest version of the machine that any member has, or an error if not all have it.
+func (s *Status) finalMachineVersion() (uint32, error) {
+	newest := s.MachineVersion
+	for i := range s.Members {
+		newest = max(newest, s.Members[i].NewestMachineVersion)
+	}
+	for i := range s.Members {
+		if m := &s.Members[i]; newest > s.MachineVersion && (!m.Heard || m.NewestMachineVersion < newest) {
+			return 0, fmt.Errorf("%w: server %d is not known to run version %d of the state machine: start, upgrade or remove it",
+				ErrNotUpgraded, m.ID, newest)
+		}
+	}
+	return newest, nil
+}
+
+// checkVersions refuses a command that a member might not be able to apply.
+func (c *clusterMetadata) checkVersions(command []byte) *Error {
+	if command[0] != programCommand {
+		return nil
+	}
+	inner, release := c.state.host.Unwrap(command[commandHeaderBytes:])
+	version, n, p := uint32(0), c.driver.Node(), &c.proposed
+	if c.versioned != nil && inner != nil {
+		version = c.versioned.Needs(inner)
+	}
+	switch {
+	case release <= c.state.clusterVersion && version <= c.state.machineVersion:
+		return nil
+	case n.Role() != raft.Leader:
+		leader := n.Leader().ID
+		return &Error{Code: raft.NotLeader, Leader: leader, LeaderAddress: c.addresses.of(leader).Client}
+	case version > c.newestMachineVersion:
+		return &Error{Err: fmt.Errorf("%w, or the command is invalid: version %d of the state machine does not know it",
+			ErrNotUpgraded, c.newestMachineVersion)}
+	case p.term != n.Term() || p.choosingClusterVersion:
+		return &Error{Err: fmt.Errorf("%w: the leader does not know the versions of all members yet", ErrBusy)}
+	case release > max(c.state.clusterVersion, p.clusterVersion):
+		return notInForce(fmt.Sprint("release ", release))
+	case version > max(c.state.machineVersion, p.machineVersion):
+		return notInForce(fmt.Sprintf("version %d of the state machine", version))
+	}
+	return nil
+}
+
+func notInForce(what string) *Error {
+	return &Error{Err: fmt.Errorf("%w: the command needs %s: upgrade all servers, and run 'driftless cluster finalize-upgrade'",
+		ErrNotUpgraded, what)}
 }
 
 // finalClusterVersion returns the newest cluster version that any member supports, or an error if not all do.
@@ -84,24 +148,28 @@ func (s *Status) finalClusterVersion() (uint32, error) {
 // chooseFirstClusterVersion has the first leader of a new cluster set the newest version that all initial members
 // support. None of them has run an older program there that it could go back to.
 func (c *clusterMetadata) chooseFirstClusterVersion() {
-	version, complete := c.config.host.newestClusterVersion, true
+	version, machineVersion, complete := c.config.host.newestClusterVersion, c.newestMachineVersion, true
 	configuration, _ := c.driver.Node().Configuration()
 	for slot, member := range configuration.Members {
 		if configuration.AllMembers()>>slot&1 == 0 {
 			continue
 		}
 		if h := c.addresses.handshakeOf(member); h != nil {
-			version = min(version, h.NewestClusterVersion)
+			version, machineVersion = min(version, h.NewestClusterVersion), min(machineVersion, h.Info.MachineVersion)
 		} else {
 			complete = false
 		}
 	}
-	switch {
-	case version <= c.state.clusterVersion: // an older program takes part: the operator decides
-		c.proposed.choosingClusterVersion = false
-	case complete:
-		c.proposed.choosingClusterVersion = !c.proposeInternal(encodeClusterVersionCommand(version))
+	p := &c.proposed
+	lacksVersion := func() bool { return version > max(c.state.clusterVersion, p.clusterVersion) }
+	lacksMachineVersion := func() bool { return machineVersion > max(c.state.machineVersion, p.machineVersion) }
+	if complete && lacksVersion() && c.proposeInternal(encodeClusterVersionCommand(version)) {
+		p.clusterVersion = version
 	}
+	if complete && !lacksVersion() && lacksMachineVersion() && c.proposeInternal(encodeMachineVersionCommand(machineVersion)) {
+		p.machineVersion = machineVersion
+	}
+	p.choosingClusterVersion = lacksVersion() || lacksMachineVersion() // If an older program takes part, the operator decides.
 }
 
 // A loggedClusterVersion is an entry that raises the cluster version, and was not known to be committed when this server started.
@@ -134,7 +202,12 @@ func (c *clusterMetadata) checkNewVoters(next *raft.Configuration) error {
 		if next.Voters>>slot&1 == 0 || now.Find(member)&now.Learners == 0 {
 			continue
 		}
-		if h := c.addresses.handshakeOf(member); h != nil && h.NewestClusterVersion < c.state.clusterVersion {
+		h := c.addresses.handshakeOf(member)
+		if h != nil && max(1, h.Info.MachineVersion) < c.state.machineVersion {
+			return &Error{Err: fmt.Errorf("%w: server %d stays a learner, since it lacks version %d of the state machine: upgrade it",
+				ErrNotUpgraded, member.ID, c.state.machineVersion)}
+		}
+		if h != nil && h.NewestClusterVersion < c.state.clusterVersion {
 			return &Error{Err: fmt.Errorf("%w: server %d stays a learner, since its program supports releases up to %d, and release %d is in force: upgrade it",
 				ErrNotUpgraded, member.ID, h.NewestClusterVersion, c.state.clusterVersion)}
 		}

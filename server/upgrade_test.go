@@ -336,8 +336,8 @@ func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
 			}
 			after, _ := s.server.Status(t.Context())
 			s.stop()
-			logged := strings.Count(s.Text(), `INFO msg="the upgrade is final" release=2`)
-			if written := int(after.Last - before.Last); written != logged || after.Release != 1+uint32(written) || (written == 1) != (c.want == "") {
+			logged := strings.Count(s.Text(), `INFO msg="the upgrade is final" release=3`)
+			if written := int(after.Last - before.Last); written != logged || after.Release != 1+2*uint32(written) || (written == 1) != (c.want == "") {
 				t.Errorf("%s: %d entries were written and %d logged; release %d is in force", name, written, logged, after.Release)
 			}
 		})
@@ -367,7 +367,7 @@ func TestTheFirstLeaderProposesTheNewestClusterVersionOfAllInitialMembers(t *tes
 				s.driver.Transfer(firstIncarnation(2))
 			}
 			next, entries := s.driver.Node().Last()+1, make([]raft.Entry, 1)
-			s.metadata.proposed.choosingClusterVersion = true
+			s.metadata.proposed = proposedMetadata{choosingClusterVersion: true}
 			s.metadata.chooseFirstClusterVersion()
 			s.log.Entries(next, next, chunkBytes, entries)
 			if proposed, _ := decodeClusterVersionCommand(entries[0].Data); proposed != c.proposed || s.metadata.proposed.choosingClusterVersion != c.choosing {

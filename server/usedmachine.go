@@ -22,7 +22,7 @@ func (m *mainLoop) rememberLastState() {
 
 // checkFirstState returns an error if the log would be applied to a machine that has applied it before.
 func (r *replica) checkFirstState() error {
-	replays := r.stored.Last > 0 && r.stored.Snapshot.Index == 0
+	replays := r.stored.Last > 0 && r.stored.Snapshot.Index == 0 && r.database.machine == nil
 	if last, known := lastDigests.Load(r.directory.Resolved()); replays && known && last == r.state.firstDigest {
 		return fmt.Errorf("server: the machine has served %s before, and would apply its commands twice: make a new one, in its first state", r.config.Directory)
 	}

@@ -41,6 +41,8 @@ const (
 // its members.
 const votersMin = 3
 
+var errNotRestored = errors.New("no cluster was created from Config.Restore")
+
 func newAutoJoin(c *clusterServer) *autoJoin {
 	a := &autoJoin{clusterServer: c, members: c.config.Members, ownAddress: c.config.Server.ClientAddress, done: make(chan struct{})}
 	_, missing := c.config.directory().Stat(datadir.VotersJoined)
@@ -63,7 +65,7 @@ func (a *autoJoin) run(ctx context.Context) {
 		case err == nil:
 			logger.Info("joined", "cluster", fmt.Sprintf("%016x", own.Identity.Cluster), "id", uint32(own.Identity.Self.ID))
 			return
-		case errors.Is(err, formation.ErrReplaced):
+		case errors.Is(err, formation.ErrReplaced), errors.Is(err, errNotRestored):
 			logger.Error("this server can't join", "error", err)
 			a.err = err
 			return
@@ -157,6 +159,11 @@ func (a *autoJoin) statusAt(ctx context.Context, address string) (*api.StatusRes
 
 // create creates a cluster of this server alone, and returns what is missing then.
 func (a *autoJoin) create(ctx context.Context, request *api.BootstrapRequest) error {
+	if a.config.Restore != "" {
+		if err := a.stageFile(ctx, request); err != nil {
+			return fmt.Errorf("%w: %w", errNotRestored, err)
+		}
+	}
 	if _, err := a.Bootstrap(ctx, request); err != nil {
 		return err
 	}

@@ -5,8 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"runtime/debug"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,6 +19,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/apistatus"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
@@ -32,9 +36,10 @@ type clusterServer struct {
 	config      *Config
 	process     uint64 // random, and not 0
 
-	additions     sync.Map // the IDs of servers that are being added
-	bootstrapping sync.Mutex
-	removed       atomic.Bool // see [Service.isRemoved]
+	additions       sync.Map                                  // the IDs of servers that are being added
+	describeBackups atomic.Pointer[func(*api.StatusResponse)] // or nil
+	bootstrapping   sync.Mutex
+	removed         atomic.Bool // see [Service.isRemoved]
 }
 
 // Status implements [api.ClusterServer].
@@ -52,15 +57,39 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 	if build, known := debug.ReadBuildInfo(); known && response.Version == "" {
 		response.Version = build.Main.Version
 	}
-	if status.Identity.Cluster != 0 {
+	env := environment.Of(&c.config.Server)
+	response.TimeUs, response.Settings = env.TimeOfDay().UnixMicro(), c.sharedSettings()
+	if describe := c.describeBackups.Load(); describe != nil {
+		(*describe)(response)
+	}
+	if status.Identity.Cluster == 0 {
+		response.FreeBytes, _ = env.Files().FreeBytes(c.config.Server.Directory)
+	} else {
 		if err := c.host.readMachine(ctx, api.Freshness_STALE, 0, nil); err != nil {
 			return nil, err
 		}
 		view := c.host.machine.view()
-		response.Revision, response.Items = view.Revision(), uint64(view.Items())
+		response.Revision, response.Items, response.Expiring = view.Revision(), uint64(view.Items()), uint64(view.Expiring())
 		response.StoredBytes, response.Restoring = view.SnapshotBytes(), c.host.checkRestored() != nil
 	}
 	return response, nil
+}
+
+// sharedSettings returns those by which the cluster would behave differently under another leader. Every client may
+// read them, so the operators are only summed up.
+func (c *clusterServer) sharedSettings() map[string]string {
+	settings := map[string]string{
+		"election-timeout": c.electionTimeout().String(),
+		"heartbeat":        cmp.Or(c.config.Server.Heartbeat, c.electionTimeout()/5).String(),
+		"lease-reads":      strconv.FormatBool(c.config.Server.LeaseReads),
+	}
+	if c.config.QuotaBytes != 0 {
+		settings["quota-bytes"] = strconv.FormatInt(c.config.QuotaBytes, 10)
+	}
+	if names := slices.Compact(slices.Sorted(slices.Values(c.config.Operators))); len(names) > 0 {
+		settings["operators"] = fmt.Sprintf("a list with the checksum %08x", crc32.ChecksumIEEE(fmt.Appendf(nil, "%q", names)))
+	}
+	return settings
 }
 
 // standingOf returns the part of a status that says where the server belongs.
@@ -68,6 +97,7 @@ func (c *clusterServer) standingOf(status *server.Status) *api.StatusResponse {
 	response := apistatus.Of(status)
 	response.Address, response.Program, response.Process = c.address(), c.host.machine.kind() == customKind, c.process
 	response.Removed = c.removed.Load() && status.Leader.ID == 0 // the monitor notices only later that it was added again
+	response.Restoring = status.Identity.Cluster == 0 && c.config.Restore != ""
 	response.JustStarted = status.JustStarted
 	for _, address := range status.DialledBy {
 		response.DialledBy = append(response.DialledBy, strings.ToValidUTF8(address, "?")) // or no status could be sent
@@ -100,7 +130,12 @@ func (c *clusterServer) Bootstrap(ctx context.Context, r *api.BootstrapRequest) 
 	if err := c.expectRestore(ctx, r); err != nil {
 		return nil, err
 	}
-	err := c.server.Bootstrap(ctx, &identity, &initial)
+	var err error
+	if first := raft.Index(r.GetFirstIndex()); r.GetStaged() != "" {
+		err = c.host.machine.shared().server.BootstrapStaged(ctx, r.GetStaged(), first, &identity, &initial)
+	} else {
+		err = c.server.Bootstrap(ctx, &identity, &initial)
+	}
 	if err == nil {
 		c.host.bootstrappedAt.Store(new(time.Now()))
 	}
@@ -311,5 +346,7 @@ func (c *clusterServer) FinalizeUpgrade(ctx context.Context, _ *api.FinalizeUpgr
 	if err != nil {
 		return nil, err
 	}
+	now, _ := c.server.Status(ctx) // The upgrade is final all the same.
+	response.MachineVersion = now.MachineVersion
 	return response, nil
 }

@@ -2,14 +2,19 @@ package service
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"sync/atomic"
 
+	"google.golang.org/grpc/status"
+
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/statemachine/session"
@@ -67,6 +72,11 @@ func (f frozenCustomMachine) Source() statemachine.Machine { return f.machine }
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *customMachine) LoadFrom(from io.Reader) statemachine.Damage { return m.LoadStream(from) }
 
+// LoadInner implements [machines.Host].
+func (m *customMachine) LoadInner(from io.Reader, _ raft.Index) (statemachine.Damage, error) {
+	return machines.Load(m.inner, from)
+}
+
 // StartsFromImport tells the server whether the inner machine starts with the data of an earlier cluster.
 func (m *customMachine) StartsFromImport() bool {
 	importer, is := m.inner.(interface{ StartsFromImport() bool })
@@ -120,6 +130,10 @@ func (h *host) Query(ctx context.Context, r *api.QueryRequest) (*api.QueryRespon
 	if err := h.awaitAdmission(ctx, demand{machine: customKind, invalid: checkLength("question", r.GetQuestion())}); err != nil {
 		return nil, err
 	}
+	if r.GetFreshness() == api.Freshness_STALE && !h.hasCaughtUp(ctx) {
+		return nil, refuse(protocol.NoLeader, "this server has had no leader since its start, and so has not applied all of its log: "+
+			"start the others, or see 'driftless cluster recover'")
+	}
 	var answer []byte
 	err := h.readMachine(ctx, r.GetFreshness(), r.GetStalenessMaxMs(), func() { answer = slices.Clone(h.machine.Query(r.GetQuestion())) })
 	switch {
@@ -129,4 +143,36 @@ func (h *host) Query(ctx context.Context, r *api.QueryRequest) (*api.QueryRespon
 		return nil, refuse(protocol.ResponseTooLong, fmt.Sprintf("the answer has %d bytes, and may have %d: ask for a part of it", len(answer), protocol.ValueBytesMax))
 	}
 	return &api.QueryResponse{Answer: answer}, nil
+}
+
+// hasCaughtUp reports whether the server has known a leader or applied its whole log since it was started. Until then
+// it may show far less than it did before, and unlike the store's answers, a machine's can't say so.
+func (h *host) hasCaughtUp(ctx context.Context) bool {
+	if h.caughtUp.Load() {
+		return true
+	}
+	now, err := h.server.Status(ctx)
+	if err == nil && (now.Leader.ID != 0 || now.Applied >= now.Last) {
+		h.caughtUp.Store(true)
+	}
+	return err != nil || h.caughtUp.Load() // The read reports the error.
+}
+
+// Lead is [server.Server.Lead] for [Config.Machine]. Its proposals need no session, since they are never repeated.
+func (s *Service) Lead(ctx context.Context, work func(context.Context, server.LeaderTerm)) error {
+	h := s.cluster.host
+	return s.server.Lead(ctx, func(ctx context.Context, l server.LeaderTerm) {
+		if s.Ready(ctx) != nil {
+			return
+		}
+		l.Propose = func(ctx context.Context, command []byte) ([]byte, error) {
+			d := demandOf(applyOperation{&api.ApplyRequest{Command: command}}, sessionCodec{})
+			if err := h.awaitAdmission(ctx, d); err != nil {
+				return nil, &server.Error{Err: errors.New(status.Convert(err).Message())}
+			}
+			defer h.removePending(d.command)
+			return h.machine.shared().server.Propose(ctx, d.command[1:], l.Term)
+		}
+		work(ctx, l)
+	})
 }

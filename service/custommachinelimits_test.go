@@ -84,12 +84,11 @@ func TestACustomMachinesRequestsAndResultsAreLimitedInLength(t *testing.T) {
 func TestAServerNamesItsKindOfMachineWhenItRefusesARequest(t *testing.T) {
 	store, program := unreplicatedStore(1), &host{machine: &customMachine{}}
 	program.clusterID.Store(7)
-	stream := &grpc.GenericServerStream[any, api.BackupResponse]{ServerStream: idleStream{}}
 	if _, err := store.Query(t.Context(), nil); reasonAndText(err) != "WRONG_MACHINE: this server runs the key-value store, not a program's own state machine" {
 		t.Errorf("a query: %v", err)
 	}
-	if err := (&clusterServer{host: program}).Backup(nil, stream); reasonAndText(err) != "WRONG_MACHINE: this server runs a program's own state machine, not the key-value store" {
-		t.Errorf("a backup: %v", err)
+	if _, err := program.Get(t.Context(), nil); reasonAndText(err) != "WRONG_MACHINE: this server runs a program's own state machine, not the key-value store" {
+		t.Errorf("a get: %v", err)
 	}
 }
 

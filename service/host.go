@@ -19,6 +19,7 @@ import (
 type host struct {
 	api.UnimplementedKeyValueServer
 	api.UnimplementedMachineServer
+	api.UnimplementedCoordinationServer
 	server         *server.Server
 	machine        hostedMachine
 	ended          <-chan struct{} // closed when the server has ended
@@ -33,6 +34,9 @@ type host struct {
 	progress       watchProgress
 	leaderSilences atomic.Uint64 // how often sleeping watchers were woken because no leader was heard
 	quota          int64         // of the store, in bytes; 0: none
+
+	lists    atomic.Int32 // that are being sent
+	caughtUp atomic.Bool  // see [host.hasCaughtUp]
 
 	awaitsVoters, closing atomic.Bool // see [conditions]
 }
@@ -154,6 +158,13 @@ func checkKey(key string) error {
 
 func itemOf(item *kv.Item) *api.Item {
 	return &api.Item{Key: item.Key, Value: item.Value, Revision: item.Revision}
+}
+
+// storedItem is itemOf with the time to live.
+func storedItem(view kv.View, item *kv.Item) *api.Item {
+	stored := itemOf(item)
+	stored.TtlMs = uint64(view.TTL(item.Key).Milliseconds())
+	return stored
 }
 
 // view returns the store's state, once it has the given freshness.

@@ -1,6 +1,10 @@
 package service
 
 import (
+	"slices"
+
+	"github.com/driftless-raft/driftless/internal/digest"
+	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -11,6 +15,7 @@ import (
 // A hostedMachine is a state machine with a table of sessions around it: the key-value store, or a program's own.
 type hostedMachine interface {
 	statemachine.Machine
+	machines.Host
 	kind() machineKind
 	shared() *sessionMachine
 
@@ -48,14 +53,41 @@ func (m *sessionMachine) apply(index raft.Index, command, given []byte) (respons
 	case len(command) > 0 && command[0] == sessionCommand:
 		response = m.Apply(index, given[1:])
 	}
-	m.reused.observe(command, response)
+	m.reused.observe(&m.Machine, command, response, digest.Of)
 	return response
 }
 
 // Digest implements [statemachine.Digester]. It is 0 if the inner machine keeps none.
-func (m *sessionMachine) Digest() uint64 {
-	if digester, is := m.inner.(statemachine.Digester); is {
-		return digester.Digest()
+func (m *sessionMachine) Digest() uint64 { return machines.Digest(m.inner) }
+
+// Inner implements [machines.Host].
+func (m *sessionMachine) Inner() statemachine.Machine { return m.inner }
+
+// Unwrap implements [machines.Host].
+func (*sessionMachine) Unwrap(command []byte) (inner []byte, release uint32) {
+	switch {
+	case len(command) > 0 && command[0] == directCommand:
+		inner = command[1:]
+	case len(command) > 0 && command[0] == sessionCommand:
+		_, _, inner, _ = session.ParseCommand(command[1:])
 	}
-	return 0
+	return inner, 0
+}
+
+// Fresh implements [machines.Host].
+func (m *sessionMachine) Fresh(commands [][]byte) int {
+	var used []uint64
+	for i, command := range commands {
+		if inner, _ := m.Unwrap(command); inner == nil {
+			return i
+		}
+		if command[0] == sessionCommand {
+			id, sequence, _, _ := session.ParseCommand(command[1:])
+			if last, open := m.Sequence(id); !open || sequence <= last || slices.Contains(used, id) {
+				return i
+			}
+			used = append(used, id)
+		}
+	}
+	return len(commands)
 }

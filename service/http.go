@@ -30,7 +30,7 @@ type httpGateway struct {
 const gatewayTimeout = 10 * time.Second
 
 const usage = `the paths are /v1/keys/KEY (GET, PUT, DELETE), /v1/keys?prefix=P (GET), /v1/watch?prefix=P (GET), ` +
-	`/v1/sessions, /v1/apply, /v1/query (POST) and /health (GET)`
+	`/v1/list?prefix=P (GET), /v1/transact, /v1/renew, /v1/sessions, /v1/apply, /v1/query (POST) and /health (GET)`
 
 // ServeHTTP implements [http.Handler]. It does not clean paths, because keys may contain any slashes.
 func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -72,6 +72,12 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		answer, err = g.delete(ctx, w, r, key)
 	case r.URL.Path == "/v1/keys" && r.Method == http.MethodGet:
 		answer, err = g.list(ctx, r)
+	case r.URL.Path == "/v1/list" && r.Method == http.MethodGet:
+		err = g.listAll(ctx, w, r)
+	case r.URL.Path == "/v1/transact" && r.Method == http.MethodPost:
+		answer, err = g.transact(ctx, w, r)
+	case r.URL.Path == "/v1/renew" && r.Method == http.MethodPost:
+		answer, err = g.renew(ctx, w, r)
 	case r.URL.Path == "/v1/sessions" && r.Method == http.MethodPost:
 		answer, err = g.openSession(ctx)
 	case r.URL.Path == "/v1/apply" && r.Method == http.MethodPost:
@@ -124,9 +130,9 @@ func allowedMethods(path string) string {
 		return "GET, HEAD, PUT, DELETE"
 	case path == "/v1/keys", path == "/health":
 		return "GET, HEAD"
-	case path == "/v1/watch":
+	case path == "/v1/watch", path == "/v1/list":
 		return "GET"
-	case path == "/v1/sessions", path == "/v1/apply", path == "/v1/query":
+	case path == "/v1/sessions", path == "/v1/apply", path == "/v1/query", path == "/v1/transact", path == "/v1/renew":
 		return "POST"
 	}
 	return ""

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/grpc/codes"
+
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
@@ -18,6 +20,7 @@ import (
 type memberClient struct {
 	api.KeyValueClient
 	api.MachineClient
+	api.CoordinationClient
 }
 
 // serveOrForward answers a request at this server or, if only the leader can, at the leader. It retries until the
@@ -56,8 +59,12 @@ func forward[Q, A any](ctx context.Context, g *httpGateway, leader string, reque
 	}
 	leading, end := g.host.whileLeading(ctx, leader)
 	defer end()
-	if answer, err = remote(memberClient{api.NewKeyValueClient(connection), api.NewMachineClient(connection)}, withTrace(leading), request); err == nil {
+	member := memberClient{api.NewKeyValueClient(connection), api.NewMachineClient(connection), api.NewCoordinationClient(connection)}
+	if answer, err = remote(member, withTrace(leading), request); err == nil {
 		return answer, nil
+	}
+	if reason, _ := errorinfo.Reason(err); reason == "" && status.Code(err) == codes.Unimplemented {
+		return answer, refuse(protocol.NotUpgraded, "the leader's program is too old for this request")
 	}
 	if reason, _ := errorinfo.Reason(err); reason == protocol.WrongCluster {
 		return answer, refuse(protocol.NoLeader, fmt.Sprintf("the leader's client address is %s, but a server of another cluster answers there: %s", leader, status.Convert(err).Message()))

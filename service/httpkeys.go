@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/kvjson"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -20,10 +21,12 @@ type item struct {
 	Base64   []byte  `json:"base64,omitempty"`
 	Revision uint64  `json:"revision"`
 	Deleted  bool    `json:"deleted,omitempty"`
+	TTL      string  `json:"ttl,omitempty"`
+	More     bool    `json:"more,omitempty"`
 }
 
 func itemJSON(from *api.Item, withValue bool) item {
-	converted := item{Key: from.GetKey(), Revision: from.GetRevision()}
+	converted := item{Key: from.GetKey(), Revision: from.GetRevision(), TTL: kvjson.FormatTTL(from.GetTtlMs())}
 	switch {
 	case !withValue:
 	case utf8.Valid(from.GetValue()):
@@ -119,7 +122,7 @@ func (g *httpGateway) delete(ctx context.Context, w http.ResponseWriter, r *http
 	case parameterInBody.Match(body):
 		return nil, refuse(protocol.BadRequest, "nothing was deleted: a session or cluster belongs in the URL, not in the body, and DELETE does not support conditions")
 	case conditional:
-		return nil, refuse(protocol.BadRequest, "DELETE does not support conditions, and nothing was deleted: remove the condition, or PUT an empty value with it")
+		return nil, refuse(protocol.BadRequest, "DELETE does not support conditions, and nothing was deleted: POST a transaction to /v1/transact")
 	}
 	session, err := sessionOf(r)
 	if err != nil {

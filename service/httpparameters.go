@@ -52,11 +52,11 @@ func checkParameters(r *http.Request) error {
 		return nil
 	}
 	if strings.HasPrefix(r.URL.Path, "/v1/keys/") && (query.Get("lease") != "" || query.Has("prefix")) { // as with etcd
-		return refuse(protocol.BadRequest, "nothing was changed: a change concerns one key, and keys don't expire")
+		return refuse(protocol.BadRequest, "nothing was changed: a change concerns one key, and only /v1/transact lets keys expire")
 	}
 	for name := range query {
 		if !slices.Contains(parameters, name) && resemblesSafeguard(name) {
-			return refuse(protocol.BadRequest, fmt.Sprintf("unknown parameter %q, and nothing was changed: a condition is ?revision=NUMBER", name))
+			return refuse(protocol.BadRequest, fmt.Sprintf("unknown parameter %q, and nothing was changed: a condition is ?revision=NUMBER, and /v1/transact lets keys expire", name))
 		}
 	}
 	return nil

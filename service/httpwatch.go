@@ -64,7 +64,7 @@ func (l *jsonLines) send(response *api.WatchResponse) error {
 	l.begun = true
 	for _, event := range response.GetEvents() {
 		line := itemJSON(event.GetItem(), !event.GetDeleted())
-		line.Deleted = event.GetDeleted()
+		line.Deleted, line.More = event.GetDeleted(), event.GetMore()
 		if err := l.encoder.Encode(line); err != nil {
 			return err
 		}

@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/statemachine"
 )
 
 const (
@@ -22,7 +24,8 @@ const (
 // log still has them.
 func (s *Service) saveCustomMachine(ctx context.Context) {
 	custom, is := s.cluster.host.machine.(*customMachine)
-	if is && (ctx.Err() != nil || !s.takeLastSnapshot(ctx, custom)) {
+	_, isDurable := machines.As[statemachine.Durable](s.cluster.host.machine.Inner())
+	if is && !isDurable && (ctx.Err() != nil || !s.takeLastSnapshot(ctx, custom)) {
 		s.logger.WarnContext(ctx, "the last snapshot may lack commands")
 	}
 }
@@ -32,13 +35,13 @@ func (s *Service) takeLastSnapshot(ctx context.Context, custom *customMachine) b
 	s.cluster.host.closing.Store(true)
 	timeout := lastSnapshotTimeout
 	if deadline, has := ctx.Deadline(); has {
-		timeout = min(timeout, time.Until(deadline)/2)
+		timeout = time.Until(deadline) / 2
 	}
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	s.finishCommands(limited, timeout/8)
+	s.finishCommands(limited, min(timeout, lastSnapshotTimeout)/8)
 
-	waiting, end := context.WithTimeout(limited, timeout/4)
+	waiting, end := context.WithTimeout(limited, min(timeout, lastSnapshotTimeout)/4)
 	defer end()
 	_, _ = s.cluster.Transfer(waiting, &api.TransferRequest{}) // a leader that refuses commands would stop all clients
 	for range lastSnapshotsMax {

@@ -8,6 +8,18 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
+// An operation is described once, as a type like those here. Unary calls and the pipeline take its checks, command,
+// answer and span name from there, and add sessions, limits and forwarding. A new one touches:
+//
+//  1. api/driftless.proto: its messages, its method, and its fields in Question and Answer.
+//  2. statemachine/kv, if it needs a new command. No member may propose that before all can apply it.
+//  3. service/operations.go: its type, its unary method, and a case in operationOf.
+//  4. client/keyvalue.go: its method. Retries, sessions and spans are shared.
+//
+// HTTP and the command line only convert arguments and results. To offer the operation there, add a handler that calls
+// the unary method to service/httpkeys.go, with its route in http.go, and a command that calls the client to
+// cmd/driftless/internal/keys/commands.go.
+
 // An operation is a request: a [write], a [read], a query of a custom machine, or the opening of a session. Each type
 // wraps a pointer to its request and nothing else, so that it fits into an interface without an allocation.
 type operation interface {
@@ -51,6 +63,10 @@ func operationOf(q *api.Question) operation {
 		return rangeOperation{r.Range}
 	case *api.Question_OpenSession:
 		return openSessionOperation{r.OpenSession}
+	case *api.Question_Transact:
+		return transactOperation{r.Transact}
+	case *api.Question_Renew:
+		return renewOperation{r.Renew}
 	case *api.Question_Apply:
 		return applyOperation{r.Apply}
 	case *api.Question_Query:
@@ -144,7 +160,7 @@ func (o getOperation) check() error { return checkKey(o.GetKey()) }
 func (o getOperation) answer(view kv.View, _ uint64) *api.Answer {
 	response := &api.GetResponse{}
 	if item, found := view.Get(o.GetKey()); found {
-		response.Found, response.Item = true, itemOf(&item)
+		response.Found, response.Item = true, storedItem(view, &item)
 	}
 	return &api.Answer{Response: &api.Answer_Get{Get: response}}
 }
@@ -188,7 +204,7 @@ func (o rangeOperation) answer(view kv.View, cluster uint64) *api.Answer {
 		if o.GetKeysOnly() {
 			item.Value = nil
 		}
-		page.Items = append(page.Items, itemOf(&item))
+		page.Items = append(page.Items, storedItem(view, &item))
 		bytes += len(item.Key) + len(item.Value) + 16
 	}
 	return &api.Answer{Response: &api.Answer_Range{Range: page}}

@@ -9,7 +9,6 @@ import (
 	"net"
 	"path"
 	"slices"
-	"strings"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -46,7 +45,9 @@ func (o operatorNames) stream(service any, stream grpc.ServerStream, call *grpc.
 
 // admit returns an error if a client may not call a method.
 func (o operatorNames) admit(ctx context.Context, method string) error {
-	if len(o) == 0 || method == api.Cluster_Status_FullMethodName || !strings.HasPrefix(method, "/"+api.Cluster_ServiceDesc.ServiceName+"/") {
+	service := path.Base(path.Dir(method))
+	forOperators := service == api.Cluster_ServiceDesc.ServiceName || service == api.Recovery_ServiceDesc.ServiceName
+	if len(o) == 0 || method == api.Cluster_Status_FullMethodName || !forOperators {
 		return nil
 	}
 	owner := "an unknown owner"

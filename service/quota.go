@@ -2,9 +2,11 @@ package service
 
 import (
 	"runtime/debug"
+	"slices"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -40,10 +42,16 @@ type storingOperation interface {
 
 // growsStore reports whether a write stores a new value or a longer one. Others are admitted beyond the quota.
 func growsStore(w write, view kv.View) bool {
-	storing, is := w.(storingOperation)
-	if !is {
-		return false
+	if t, is := w.(transactOperation); is {
+		return slices.ContainsFunc(t.GetChanges(), func(c *api.Change) bool {
+			return !c.GetDelete() && (isLonger(c, view) || c.GetTtlMs() > 0 && view.TTL(c.GetKey()) == 0)
+		})
 	}
+	storing, is := w.(storingOperation)
+	return is && isLonger(storing, view)
+}
+
+func isLonger(storing storingOperation, view kv.View) bool {
 	item, found := view.Get(storing.GetKey())
 	return !found || len(item.Value) < len(storing.GetValue())
 }

@@ -2,6 +2,7 @@ package service
 
 import (
 	"fmt"
+	"maps"
 	"sync"
 
 	"github.com/driftless-raft/driftless/api"
@@ -12,9 +13,9 @@ import (
 
 // reusedNumbers finds the commands that the table of sessions drops because another command had their sequence number.
 // The table answers them with that command's response, and must go on doing so: members compare their responses, also
-// with 0.6.0. So this is no part of the replicated state, and lacks the commands in a snapshot that the server has loaded.
+// with 0.6.0. Since release 3, snapshots keep the last command of each session: see storedsessions.go.
 type reusedNumbers struct {
-	last recent[numberedCommand] // by session; only for the goroutine that applies commands
+	last map[uint64]numberedCommand // by session; only for the goroutine that applies commands
 
 	mutex   sync.Mutex
 	dropped recent[struct{}] // by the command's digest, which covers session and sequence number
@@ -24,7 +25,7 @@ type reusedNumbers struct {
 type numberedCommand struct{ sequence, digest uint64 }
 
 // observe takes in a command that was applied, and its response.
-func (r *reusedNumbers) observe(command, response []byte) {
+func (r *reusedNumbers) observe(table *session.Machine, command, response []byte, digestOf func([]byte) uint64) {
 	if len(command) == 0 || command[0] != sessionCommand {
 		return
 	}
@@ -32,15 +33,27 @@ func (r *reusedNumbers) observe(command, response []byte) {
 	if status, _, _ := session.ParseResponse(response); !ok || status != session.Done && status != session.TooLong {
 		return
 	}
-	this := numberedCommand{sequence, digest.Of(command)}
-	if last, _ := r.last.get(id); last.sequence == sequence && last != this {
+	this := numberedCommand{sequence, digestOf(command)}
+	if last := r.last[id]; last.sequence == sequence && last != this {
 		r.mutex.Lock()
 		r.dropped.put(this.digest, struct{}{})
 		r.numbers.put(digest.Mix(id, sequence), struct{}{})
 		r.mutex.Unlock()
 		this = last
 	}
-	r.last.put(id, this)
+	if r.last == nil {
+		r.last = map[uint64]numberedCommand{}
+	}
+	if r.last[id] = this; len(r.last) > 2*table.Sessions() {
+		r.forgetEnded(table)
+	}
+}
+
+func (r *reusedNumbers) forgetEnded(table *session.Machine) {
+	maps.DeleteFunc(r.last, func(id uint64, _ numberedCommand) bool {
+		_, open := table.Sequence(id)
+		return !open
+	})
 }
 
 // isReused reports whether a command with this session and sequence number was dropped.

@@ -46,6 +46,9 @@ type Config struct {
 	// Unless Server says otherwise, the server listens for peers on the port that is 100 below its port for
 	// clients. Empty: an operator creates and changes the cluster.
 	Members []string
+	// Restore is the path of a backup with which Members create their cluster. It is not read if the cluster exists. The
+	// member whose address sorts first needs it, and the others get the state from that one.
+	Restore string
 
 	// Address is the host and port to listen on for clients. By default any free port of the
 	// loopback interface.
@@ -90,7 +93,7 @@ type Config struct {
 const (
 	defaultEvents = 10_000
 	streamsMax    = 4096 // of one connection
-	messageBytes  = commandBytes + 1024
+	messageBytes  = commandBytes + 8192
 	// windowBytes is how many bytes a client may send before they are read. The size is fixed: to adapt it, gRPC
 	// would send a ping with most messages.
 	windowBytes = 4 << 20
@@ -158,6 +161,9 @@ func (c *Config) prepare() error {
 	if len(c.Operators) > 0 && !verifiesClients(c.TLS) {
 		return errUnverified
 	}
+	if c.Restore != "" && len(c.Members) == 0 {
+		return errors.New("service: Config.Restore needs Config.Members: without them, use 'driftless cluster restore'")
+	}
 	return cmp.Or(hostcheck.ValidateOrigins(c.Origins), hostcheck.Validate(c.Hosts), c.completeMembers())
 }
 
@@ -180,6 +186,9 @@ func (h *host) startServer(c *Config) (err error) {
 	h.quota = quotaOf(c.QuotaBytes)
 	c.Server.StableResponses = true // they change only with a release
 	h.machine = newStoreMachine(c.Events, sessionsMax)
+	if clock := environment.Of(&c.Server).Clock; clock != nil {
+		h.store().expiry.clock = clock
+	}
 	h.server, err = server.New(&c.Server, h.machine)
 	return err
 }
@@ -198,7 +207,11 @@ func (s *Service) serve(c *Config, host *host) {
 	}
 	host.ended = ended
 	check := clusterIDCheck{host}
-	options := append(check.dialOptions(), clientconn.DialIn(environment.Of(&c.Server)))
+	env := environment.Of(&c.Server)
+	if c.Server.Dial != nil {
+		env.Dialer = c.Server.Dial
+	}
+	options := append(check.dialOptions(), clientconn.DialIn(env))
 	s.connections = newMemberConnections(c.ForwardTLS, options...)
 	// Forwarded requests carry this server's certificate, which is an operator's: so the client is authorized first.
 	authorized, forwarded := operatorNames(c.Operators), &grpcForwarder{host: host, connections: s.connections, ownAddress: c.Server.ClientAddress}
@@ -213,6 +226,8 @@ func (s *Service) serve(c *Config, host *host) {
 	)
 	api.RegisterKeyValueServer(s.grpc, host)
 	api.RegisterMachineServer(s.grpc, host)
+	api.RegisterCoordinationServer(s.grpc, host)
+	api.RegisterRecoveryServer(s.grpc, recoveryServer{host: host})
 	s.cluster = &clusterServer{server: s.server, host: host, connections: s.connections, limit: s.mux.limit, config: c, process: 1 + rand.Uint64N(1<<64-1)}
 	api.RegisterClusterServer(s.grpc, s.cluster)
 	grpc_health_v1.RegisterHealthServer(s.grpc, &healthServer{host: host})
@@ -233,6 +248,11 @@ func (s *Service) serve(c *Config, host *host) {
 	s.tasks.Go(func() { s.monitor(ctx) })
 	if host.store() != nil {
 		s.tasks.Go(func() { host.tendWatchers(ctx) })
+		s.tasks.Go(func() {
+			_ = s.server.Lead(ctx, func(ctx context.Context, l server.LeaderTerm) { // It ends with the server.
+				host.store().keepClock(ctx, l.Term, c.Server.MaxClockErrorPPM)
+			})
+		})
 	}
 }
 
@@ -276,9 +296,9 @@ const closeTimeout = time.Second
 // STOPPED or OUTCOME_UNKNOWN, and closes the connections. If the context of any call to Close ends first, the rest is stopped
 // at once.
 //
-// With [Config.Machine] it first refuses new commands, lets pending ones finish and takes a snapshot, for up to 5 seconds
-// or half of the context's time. It warns if that may lack commands of its log. The next version of the program applies only
-// commands after the snapshot. A server that is closed later accepts more, so stop the clients before a change of version.
+// With a [Config.Machine] that is not [statemachine.Durable], it first refuses new commands, lets pending ones finish and
+// takes a snapshot. That may take half of the context's time, or 5 seconds without a deadline. It warns if the snapshot
+// may lack commands, which the next start then applies again.
 func (s *Service) Close(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { _ = s.server.Close(ctx) })() // the first call returns the error
 	s.closing.Do(func() {

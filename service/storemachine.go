@@ -3,10 +3,13 @@ package service
 import (
 	"bufio"
 	"bytes"
+	"encoding/binary"
 	"io"
+	"math"
 	"sync"
 	"sync/atomic"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -36,10 +39,13 @@ type storeMachine struct {
 	mutex    sync.Mutex // locked while a command changes the store, and for these fields
 	loading  *kv.View   // the state before the snapshot that is being loaded, or nil
 	sleepers sleepers
+	changes  []kv.Event // memory for those of a command
+	expiry   expiryWatch
 }
 
 func newStoreMachine(events, sessions int) *storeMachine {
 	m := &storeMachine{store: kv.New(events), sleepers: sleepers{history: uint64(events)}}
+	m.expiry = expiryWatch{clock: environment.SystemClock(false), wake: make(chan struct{}, 1)}
 	m.Machine, m.inner = withSessions(m.store, sessions), m.store
 	return m
 }
@@ -70,11 +76,47 @@ func (m *storeMachine) Apply(index raft.Index, command []byte) []byte {
 	defer m.mutex.Unlock()
 	response := m.apply(index, command, command)
 	m.size.Store(int64(m.store.SnapshotBytes()))
-	var last [1]kv.Event
-	if changes, _ := m.store.Events(last[:0], m.sleepers.revision, 1); len(changes) > 0 { // the last one is always kept
-		m.sleepers.changed(changes[0].Key, changes[0].Revision)
-	}
+	m.wakeSleepers()
+	inner, _ := m.Unwrap(command)
+	m.expiry.applied(m.store, index, inner)
 	return response
+}
+
+// wakeSleepers tells the sleeping watchers of the last command's changes.
+func (m *storeMachine) wakeSleepers() {
+	var forgotten error
+	if m.changes, forgotten = m.store.Events(m.changes[:0], m.sleepers.revision, math.MaxInt); forgotten != nil {
+		m.sleepers.wakeAll()
+		m.sleepers.revision = m.store.View().Revision()
+	}
+	for i := range m.changes {
+		m.sleepers.changed(m.changes[i].Key, m.changes[i].Revision)
+	}
+	clear(m.changes)
+}
+
+// Unwrap implements [machines.Host].
+func (m *storeMachine) Unwrap(command []byte) (inner []byte, release uint32) {
+	if inner, _ = m.sessionMachine.Unwrap(command); len(inner) > 0 && inner[0] >= protocol.TransactCommand {
+		release = coordinationRelease
+	}
+	return inner, release
+}
+
+// LoadInner implements [machines.Host].
+func (m *storeMachine) LoadInner(from io.Reader, first raft.Index) (statemachine.Damage, error) {
+	defer m.beginLoad()()
+	return m.store.LoadBackup(from, uint64(first)), nil
+}
+
+// LoadSessions implements [machines.Host]. If the table has memory for more sessions, so has the machine then.
+func (m *storeMachine) LoadSessions(stored []byte) statemachine.Damage {
+	if _, table := splitSessions(stored); len(table) >= 4 {
+		if larger := m.enlargedFor(binary.LittleEndian.Uint32(table)); larger != nil {
+			m.Machine = *larger
+		}
+	}
+	return m.sessionMachine.LoadSessions(stored)
 }
 
 // Classify tells package server whether a command in a directory of 0.6.0 is the store's, or another program's. The one
@@ -97,7 +139,7 @@ func (*storeMachine) Classify(command []byte) (isOwn, isForeign bool) {
 func (m *storeMachine) Load(from []byte) statemachine.Damage {
 	defer m.beginLoad()()
 	damage := m.Machine.Load(from)
-	if larger := m.enlargedFor(from); damage == statemachine.WrongShape && larger != nil {
+	if larger := m.enlargedFor(session.CapacityOf(from)); damage == statemachine.WrongShape && larger != nil {
 		if damage = larger.Load(from); damage == statemachine.Intact {
 			m.Machine = *larger
 		}
@@ -110,7 +152,7 @@ func (m *storeMachine) LoadFrom(from io.Reader) statemachine.Damage {
 	defer m.beginLoad()()
 	in := bufio.NewReader(from)
 	head, _ := in.Peek(session.CapacityBytes) // if there is less, LoadStream reports the damage
-	if larger := m.enlargedFor(head); larger != nil {
+	if larger := m.enlargedFor(session.CapacityOf(head)); larger != nil {
 		m.Machine = *larger
 	}
 	return m.LoadStream(in)
@@ -118,8 +160,7 @@ func (m *storeMachine) LoadFrom(from io.Reader) statemachine.Damage {
 
 // enlargedFor returns a machine with the same store and memory for the sessions of a snapshot, or nil if that does not
 // have more sessions than usual.
-func (m *storeMachine) enlargedFor(snapshot []byte) *session.Machine {
-	sessions := session.CapacityOf(snapshot)
+func (m *storeMachine) enlargedFor(sessions uint32) *session.Machine {
 	if sessions <= sessionsMax || sessions > snapshotSessionsMax {
 		return nil
 	}
@@ -142,6 +183,7 @@ func (m *storeMachine) beginLoad() (end func()) {
 		m.mutex.Lock()
 		defer m.mutex.Unlock()
 		m.size.Store(int64(m.store.SnapshotBytes()))
+		m.expiry.observe(m.store, true)
 		m.sleepers.wakeAll()
 		m.loading, m.sleepers.revision = nil, m.store.View().Revision()
 	}

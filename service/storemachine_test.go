@@ -164,7 +164,7 @@ func TestTheTableOfSessionsGrowsForASnapshotUpToALimit(t *testing.T) {
 	}
 	for sessions, grows := range map[uint32]bool{sessionsMax: false, snapshotSessionsMax: true, snapshotSessionsMax + 1: false} {
 		head := binary.LittleEndian.AppendUint32(make([]byte, session.CapacityBytes-4), sessions)
-		if got := small.enlargedFor(head) != nil; got != grows {
+		if got := small.enlargedFor(session.CapacityOf(head)) != nil; got != grows {
 			t.Errorf("for %d sessions it grows: %v", sessions, got)
 		}
 	}

@@ -208,17 +208,27 @@ func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
 		return nil, err
 	}
 	response := &api.WatchResponse{Cluster: w.clusterID.Load()}
-	bytes := 0
-	for i := range events {
-		if bytes > pageBytes {
-			break
-		}
+	bytes, whole := 0, len(events)
+	for whole > 0 && events[whole-1].More { // A response ends with a transaction.
+		whole--
+	}
+	var open *api.Event // the last one with the prefix, while its transaction continues
+	for i := range events[:whole] {
 		e := &events[i]
-		w.after = e.Revision
-		if strings.HasPrefix(e.Key, w.prefix) {
-			response.Events = append(response.Events, &api.Event{Item: itemOf(&e.Item), Deleted: e.Deleted})
+		if w.after = e.Revision; strings.HasPrefix(e.Key, w.prefix) {
+			if open != nil {
+				open.More = true
+			}
+			open = &api.Event{Item: itemOf(&e.Item), Deleted: e.Deleted}
+			response.Events = append(response.Events, open)
 			bytes += len(e.Key) + len(e.Value)
 			w.matched = e.Revision
+		}
+		if e.More {
+			continue
+		}
+		if open = nil; bytes > pageBytes {
+			break
 		}
 	}
 	response.Revision = w.after

@@ -57,7 +57,7 @@ func decodeEvents(content []byte, seed uint32) *savedWatchHistory {
 		if item.GetRevision() == 0 || i > 0 && item.GetRevision() != saved.events[i-1].Revision+1 {
 			return nil
 		}
-		saved.events = append(saved.events, kv.Event{Item: kv.Item{Key: item.GetKey(), Value: item.GetValue(), Revision: item.GetRevision()}, Deleted: event.GetDeleted()})
+		saved.events = append(saved.events, kv.Event{Item: kv.Item{Key: item.GetKey(), Value: item.GetValue(), Revision: item.GetRevision()}, Deleted: event.GetDeleted(), More: event.GetMore()})
 	}
 	return saved
 }
@@ -113,7 +113,7 @@ func (h *host) saveEvents(directory *datadir.Directory, remembered int) error {
 // latestEvents returns the last events, back to the one with which their keys and values reach a number of bytes.
 func latestEvents(events []kv.Event, bytesMax int) (latest []*api.Event) {
 	for i, bytes := len(events)-1, 0; i >= 0 && bytes < bytesMax; i-- {
-		latest = append(latest, &api.Event{Item: itemOf(&events[i].Item), Deleted: events[i].Deleted})
+		latest = append(latest, &api.Event{Item: itemOf(&events[i].Item), Deleted: events[i].Deleted, More: events[i].More})
 		bytes += len(events[i].Key) + len(events[i].Value)
 	}
 	slices.Reverse(latest)

@@ -70,7 +70,7 @@ func TestAnInterruptedRestoreContinuesWithTheSameCommand(t *testing.T) {
 	}
 
 	u.mustRun("kv del key00000")
-	if code, _, said := u.run("cluster restore " + file + " " + places[0]); code != cli.ExitRefused || !strings.Contains(said, "no cluster was created") || !strings.Contains(said, "back it up") {
+	if code, _, said := u.run("cluster restore " + file + " " + places[0]); code != cli.ExitRefused || !strings.Contains(said, "clients have changed it since") {
 		t.Errorf("into a cluster in use: exit code %d, %s", code, said)
 	}
 }
@@ -115,7 +115,7 @@ func TestASecondBackupIsNotMergedWithTheOneThatCreatedTheCluster(t *testing.T) {
 	for range 2 {
 		u.mustRun("cluster restore " + u.backupOf("deleted", "kept") + " " + places[0])
 	}
-	u.expect("cluster restore "+u.backupOf("added", "kept")+" "+places[0], cli.ExitRefused, "created for another backup")
+	u.expect("cluster restore "+u.backupOf("added", "kept")+" "+places[0], cli.ExitRefused, "name empty servers")
 	if keys := u.mustRun("kv list --keys"); keys != "deleted\nkept" {
 		t.Errorf("the keys are %q", keys)
 	}
@@ -234,13 +234,14 @@ func TestARepeatedRestoreLeavesAKeyThatIsDeletedMeanwhile(t *testing.T) {
 	places, _ := u.servers(1, 1)
 	u.mustRun("context add new " + address(places[0]))
 	file := u.backupOf("a", "b")
+	u.mustRun("cluster bootstrap " + places[0]) // So the keys are put one by one.
 	u.mustRun("cluster restore " + file + " " + places[0])
 	c, err := client.New(&client.Config{Servers: []string{address(places[0])}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	backup, err := operator.ReadBackupFile(environment.SystemFiles{}, file)
+	backup, err := operator.OpenBackupFile(environment.SystemFiles{}, file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -270,7 +271,7 @@ func TestClientsAreRefusedUntilAnInterruptedRestoreIsContinued(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	backup, err := operator.ReadBackupFile(environment.SystemFiles{}, u.backupOf("a", "counter"))
+	backup, err := operator.OpenBackupFile(environment.SystemFiles{}, u.backupOf("a", "counter"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -278,7 +279,7 @@ func TestClientsAreRefusedUntilAnInterruptedRestoreIsContinued(t *testing.T) {
 	defer interrupt()
 	first := operator.Session{Client: c, Target: operator.Target{Servers: []string{address(places[0])}}}
 	first.Created = func(context.Context, uint64) { interrupt() }
-	_, err = first.Restore(ctx, backup, operator.RestoreRequest{Servers: []operator.Server{{ID: 1, Address: address(places[0])}}})
+	_, err = first.Restore(ctx, backup, operator.RestoreRequest{KeyByKey: true, Servers: []operator.Server{{ID: 1, Address: address(places[0])}}})
 	if !operator.MayHaveHappened(err) {
 		t.Fatalf("got %v, want a restore that is done in part", err)
 	}

@@ -34,6 +34,8 @@ var printed = map[string]string{
 	"cluster status": "Status", "cluster bootstrap": "MembershipResult", "cluster add": "MembershipResult", "cluster replace": "MembershipResult",
 	"cluster finalize-upgrade": "FinalizeResult", "cluster promote": "MembershipResult", "cluster remove": "MembershipResult", "cluster transfer": "MembershipResult", "cluster snapshot": "SnapshotResult",
 	"cluster backup": "BackupResult", "cluster restore": "RestoreResult", "cluster recover": "RecoverResult", "config check": "configCheckResult", "context list": "contextListResult", "context use": "contextResult", "context add": "contextResult",
+	"kv transact": "transactResult", "kv renew": "writeResult", "kv export": "item", "kv import": "countResult",
+	"kv diff": "difference", "kv revert": "difference", "cluster inspect": "InspectResult",
 	"check disk": "diskReport", "check clock": "clockReport", "check ports": "portsReport",
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/keys"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/local"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/locked"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/serve"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/simulate"
 )
@@ -28,6 +29,7 @@ type commands struct {
 	Up           local.UpCommand        `cmd:"" help:"Start a cluster on this machine and show its state."`
 	Stop         local.StopCommand      `cmd:"" aliases:"down" help:"Stop the cluster of 'driftless up'. Its data stays."`
 	KV           keys.Command           `cmd:"" name:"kv" help:"Read and write the cluster's keys."`
+	Lock         locked.Command         `cmd:"" help:"Run a command while holding a lock."`
 	Cluster      cluster.Command        `cmd:"" help:"Show a cluster's state, change its members, back up and restore."`
 	Context      connect.ContextCommand `cmd:"" help:"Choose the cluster that commands use."`
 	Serve        serve.Command          `cmd:"" help:"Run one server of a cluster."`

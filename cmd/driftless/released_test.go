@@ -88,9 +88,9 @@ func valuesIn(t *testing.T, backup []byte) map[string]string {
 func TestABackupOfALaterReleaseIsRefusedByItsVersion(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup")
 	backup := released.Read(t, "0.6.0/backup")
-	backup[4] = 2
+	backup[4] = 3
 	if err := os.WriteFile(file, backup, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	checkUsageError(t, "cluster restore "+file, "has backup format version 2")
+	checkUsageError(t, "cluster restore "+file, "has backup format version 3")
 }

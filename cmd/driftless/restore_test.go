@@ -83,7 +83,7 @@ func TestASlowRestoreSaysWhatItDoes(t *testing.T) {
 func TestNamedServersWithoutAContextAskForOne(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
-	code, _, said := u.run("cluster restore " + u.backupOf("a") + " 1=" + addressOf(u.port+101))
+	code, _, said := u.run("cluster bootstrap 1=" + addressOf(u.port+101))
 	if code != cli.ExitUsage || !strings.Contains(said, "context add NAME "+addressOf(u.port+101)) || strings.Contains(said, "driftless up") {
 		t.Errorf("exit code %d, %s", code, said)
 	}
@@ -144,4 +144,21 @@ func TestNoClusterIsCreatedOnAMemberThatHasLostItsDisk(t *testing.T) {
 		t.Errorf("the context reads %q", known)
 	}
 	u.awaitStatusText("2 of 3 servers answer", "The server at "+address(places[1])+" belongs to another cluster")
+}
+
+func TestARecoveryChoosesTheBestSurvivorAndLeavesAContext(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u := newUser(t)
+	places, ends := u.servers(1, 4)
+	u.mustRun("context add old " + address(places[1]) + " " + address(places[2]))
+	u.mustRun("cluster bootstrap " + strings.Join(places[:3], " "))
+	ends[0]()
+	u.mustRun("kv put a late")
+	ends[1]()
+	ends[2]()
+	said := u.mustRun("cluster recover " + u.disk(1) + " " + u.disk(2) + " " + places[3])
+	if got := u.mustRun("kv get a"); got != "late" || !strings.Contains(said, u.disk(2)+" is chosen over") {
+		t.Errorf("got %q after %q, want the second server's value", got, said)
+	}
 }

@@ -57,6 +57,8 @@ func newBucket(location string) (*bucket, error) {
 	return &bucket{client: client, name: name, prefix: prefix, copyBytesMax: singleCopyBytesMax}, nil
 }
 
+func (b *bucket) String() string { return "s3://" + b.name + "/" + b.prefix }
+
 func (b *bucket) list(ctx context.Context, prefix string) ([]string, error) {
 	var names []string
 	for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix}) {

@@ -3,6 +3,7 @@ package backups
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 
 // A Destination stores backups under names.
 type Destination interface {
+	fmt.Stringer
 	// list returns the names that begin with a prefix.
 	list(ctx context.Context, prefix string) ([]string, error)
 	// write stores durably what a reader holds. After an error, a part may be there.

@@ -24,6 +24,8 @@ func Folder(files environment.FileSystem, directory string) Destination {
 	return folder{files, directory}
 }
 
+func (f folder) String() string { return f.directory }
+
 func (f folder) path(name string) string { return filepath.Join(f.directory, name) }
 
 func (f folder) list(_ context.Context, prefix string) ([]string, error) {

@@ -1,36 +1,41 @@
 // Package backups takes a cluster's backups on a schedule, verifies them, and deletes old ones.
 //
 // Each server runs a [Schedule]. Time is divided into intervals, and the leader takes a backup if the destination has none
-// of the current interval. The servers store no other state, so restarts and elections change nothing.
+// of the current interval. The servers store no other state, so restarts and elections change nothing. If the
+// leader has no schedule, the member with the lowest ID that has one takes its place.
 package backups
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A Config describes a schedule. KeepFor and ElectionTimeout may be 0.
+// A Config describes a schedule. KeepFor and the fields after Logger are optional.
 type Config struct {
 	Source  api.ClusterServer // this server
 	To      Destination
 	Every   time.Duration // whole seconds
 	Keep    int           // this many of the newest backups are kept, at least 1
 	KeepFor time.Duration // and so are all that are younger than this
-	Scratch string        // the directory of scratch servers, which is deleted with all its contents
 	Logger  *slog.Logger
 
-	// ElectionTimeout is that of scratch servers. The source's own is long enough for the disk that they share.
-	ElectionTimeout time.Duration
-	// Environment tells the time of day, and is that of scratch servers.
+	// StatusAt asks the member at a client address.
+	StatusAt func(ctx context.Context, address string) (*api.StatusResponse, error)
+	// Verify gets the state of a program's own machine, as it was read back.
+	Verify func(state io.Reader) error
+	// Environment tells the time of day.
 	Environment environment.Environment
 }
 
@@ -50,9 +55,10 @@ const (
 
 // A Schedule takes backups while its server leads.
 type Schedule struct {
-	config      Config
-	lastSuccess atomic.Int64 // seconds since 1970; negative: not known yet
-	failures    atomic.Uint64
+	config            Config
+	lastSuccess       atomic.Int64 // seconds since 1970; negative: not known yet
+	failures          atomic.Uint64
+	lastName, problem atomic.Pointer[string]
 
 	listed time.Time // when known was read; zero: it must be read again
 	known  []file
@@ -63,21 +69,30 @@ type Schedule struct {
 func New(config *Config) *Schedule {
 	s := &Schedule{config: *config}
 	s.lastSuccess.Store(-1)
+	s.lastName.Store(new(""))
+	s.problem.Store(new(""))
 	return s
 }
 
 // Run follows the schedule until the context ends.
 func (s *Schedule) Run(ctx context.Context) {
-	_ = s.config.Environment.Files().RemoveAll(s.config.Scratch) // left by a server that was killed; if it stays, the first backup reports that
+	if source, is := s.config.Source.(interface {
+		ReportBackups(func(*api.StatusResponse))
+	}); is {
+		source.ReportBackups(s.describe)
+		defer source.ReportBackups(func(*api.StatusResponse) {})
+	}
 	for delay := statusInterval; ; {
 		wait := statusInterval
 		if err := s.step(ctx); err != nil && ctx.Err() == nil {
 			s.failures.Add(1)
+			s.problem.Store(new(strings.ToValidUTF8(err.Error(), "?")))
 			s.lastSuccess.CompareAndSwap(-1, 0)
 			wait, delay = delay, min(2*delay, s.config.Every, maxRetryDelay)
 			s.config.Logger.Error("a backup has failed", "error", err, "retry", wait)
 		} else {
 			delay = statusInterval
+			s.problem.Store(new(""))
 		}
 		select {
 		case <-ctx.Done():
@@ -85,6 +100,13 @@ func (s *Schedule) Run(ctx context.Context) {
 		case <-time.After(wait):
 		}
 	}
+}
+
+// describe adds the schedule to a status.
+func (s *Schedule) describe(status *api.StatusResponse) {
+	status.Backups = &api.BackupSchedule{Last: *s.lastName.Load(), LastTime: max(0, s.lastSuccess.Load()), Problem: *s.problem.Load()}
+	status.Settings["backup-to"] = fmt.Sprintf("%s, every %v, keeping %d and %v",
+		strings.ToValidUTF8(s.config.To.String(), "?"), s.config.Every, s.config.Keep, s.config.KeepFor)
 }
 
 // step lists the destination if that is necessary, and takes a backup if one is due and this server leads.
@@ -118,24 +140,51 @@ func (s *Schedule) hasRecentListing() bool {
 	return time.Since(s.listed) < min(listInterval, s.config.Every/4)
 }
 
-// role returns the server's cluster, 0 if it has none or has stopped, and whether the server is to take backups: it leads, and
+// role returns the server's cluster, 0 if it has none or has stopped, and whether the server is to take backups: it is in charge, and
 // no restore is under way. It also notes the server's revision.
 func (s *Schedule) role(ctx context.Context) (cluster uint64, leads bool) {
 	status, _ := s.config.Source.Status(ctx, &api.StatusRequest{})
-	s.seen.observe(s.now(), status.GetRevision(), s.config.Every)
-	return status.GetCluster(), status.GetRole() == raft.Leader.String() && !status.GetRestoring()
+	s.seen.observe(s.now(), revisionOf(status), s.config.Every)
+	return status.GetCluster(), s.config.isInCharge(ctx, status) && !status.GetRestoring()
+}
+
+// revisionOf returns what the names of backups count.
+func revisionOf(status *api.StatusResponse) uint64 {
+	if status.GetProgram() {
+		return status.GetApplied()
+	}
+	return status.GetRevision()
+}
+
+// isInCharge reports whether this server leads, or neither the leader nor a member with a lower ID has a schedule.
+func (c *Config) isInCharge(ctx context.Context, own *api.StatusResponse) bool {
+	if leads := own.GetRole() == raft.Leader.String(); leads || own.GetLeader() == 0 || c.StatusAt == nil {
+		return leads
+	}
+	return !slices.ContainsFunc(own.GetMembers(), func(m *api.Member) bool {
+		isLeader := m.GetId() == own.GetLeader()
+		if !isLeader && m.GetId() >= own.GetId() {
+			return false
+		}
+		ctx, cancel := context.WithTimeout(ctx, 2*statusInterval)
+		defer cancel()
+		other, _ := c.StatusAt(ctx, m.GetClientAddress())
+		mayHaveOne := isLeader && other.GetNewestRelease() < protocol.RestoringRelease // It is silent, or too old to tell.
+		return mayHaveOne || other.GetBackups() != nil && other.GetLeader() != 0
+	})
 }
 
 // remember notes what the destination holds.
 func (s *Schedule) remember(files []file) {
 	s.known, s.listed = files, time.Now()
-	newest := int64(0)
+	newest, name := int64(0), ""
 	for _, f := range files {
-		if f.suffix == goodSuffix && f.taken.Sub(s.now()) < maxClockSkew {
-			newest = max(newest, f.taken.Unix())
+		if f.suffix == goodSuffix && f.taken.Sub(s.now()) < maxClockSkew && f.taken.Unix() > newest {
+			newest, name = f.taken.Unix(), f.name()
 		}
 	}
 	s.lastSuccess.Store(newest)
+	s.lastName.Store(&name)
 }
 
 // take adds a backup, and deletes those that it replaces.
@@ -199,9 +248,9 @@ func (c *Config) files(ctx context.Context, cluster uint64, seen progress) ([]fi
 // the cluster, or from before a rollback. If they counted, the leader would take none, and report success.
 func (c *Config) withoutForeign(ctx context.Context, listed []file) []file {
 	status, _ := c.Source.Status(ctx, &api.StatusRequest{})
-	revision := status.GetRevision()
+	revision := revisionOf(status)
 	isAhead := func(f file) bool { return f.verified() && f.revision > revision }
-	if status.GetRole() != raft.Leader.String() || !slices.ContainsFunc(listed, isAhead) {
+	if !slices.ContainsFunc(listed, isAhead) || !c.isInCharge(ctx, status) {
 		return listed
 	}
 	// A new leader may not have applied all changes yet. The first piece of a backup has the current revision.

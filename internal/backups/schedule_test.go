@@ -69,12 +69,12 @@ func storeOf(pairs ...string) kv.View {
 	return store.View()
 }
 
-// leaderConfig returns the settings of a leader. An empty store needs no scratch server, and so runs in virtual time.
+// leaderConfig returns the settings of a leader.
 func leaderConfig(t *testing.T, to Destination, view kv.View) (*Config, *source) {
 	from := &source{view: view}
 	from.leads.Store(true)
 	return &Config{
-		Source: from, To: to, Every: time.Hour, Keep: 100, Scratch: filepath.Join(t.TempDir(), "scratch"),
+		Source: from, To: to, Every: time.Hour, Keep: 100,
 		Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	}, from
 }

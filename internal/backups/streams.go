@@ -2,7 +2,6 @@ package backups
 
 import (
 	"context"
-	"io"
 
 	"google.golang.org/grpc"
 
@@ -38,22 +37,3 @@ func (s backupStream) Send(piece *api.BackupResponse) error {
 func export(ctx context.Context, from api.ClusterServer, receive func(*api.BackupResponse) error) error {
 	return from.Backup(&api.BackupRequest{}, backupStream{localStream{ctx: ctx}, receive})
 }
-
-// A restoreStream gives a backup to the service in one piece.
-type restoreStream struct {
-	localStream
-	backup []byte
-}
-
-// Recv implements [grpc.ClientStreamingServer].
-func (s *restoreStream) Recv() (*api.RestoreRequest, error) {
-	if s.backup == nil {
-		return nil, io.EOF
-	}
-	request := &api.RestoreRequest{Piece: s.backup}
-	s.backup = nil
-	return request, nil
-}
-
-// SendAndClose implements [grpc.ClientStreamingServer].
-func (*restoreStream) SendAndClose(*api.RestoreResponse) error { return nil }

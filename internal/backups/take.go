@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -12,7 +13,8 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/apistatus"
-	"github.com/driftless-raft/driftless/statemachine/kv"
+	"github.com/driftless-raft/driftless/internal/backupfile"
+	"github.com/driftless-raft/driftless/statemachine"
 )
 
 // cleanupTimeout limits the removal of a backup that has failed.
@@ -46,7 +48,7 @@ func (a *attempt) run(ctx context.Context) (err error) {
 	if err := a.store(ctx); err != nil {
 		return fmt.Errorf("it can't be stored: %w", err)
 	}
-	if err := a.readBack(ctx, func(stored io.Reader) error { return a.restore(ctx, stored) }); err != nil {
+	if err := a.readBack(ctx, a.verify); err != nil {
 		return err
 	}
 	switch now, err := a.files(ctx, a.cluster, a.seen); {
@@ -115,14 +117,25 @@ func (a *attempt) readBack(ctx context.Context, use func(io.Reader) error) error
 	return err
 }
 
-// restore restores a backup into scratch servers, one after the other.
-func (a *attempt) restore(ctx context.Context, stored io.Reader) error {
-	return splitBackup(stored, scratchBytes, func(part kv.View) error {
-		if err := a.restoreInScratch(ctx, part); err != nil {
-			return fmt.Errorf("the scratch server in %s has failed: %w", a.Scratch, err)
+// verify decodes a backup as a restore would.
+func (c *Config) verify(stored io.Reader) error {
+	buffered := bufio.NewReader(stored)
+	if start, _ := buffered.Peek(backupfile.NameBytes); c.Verify == nil || !backupfile.IsOfProgram(start) {
+		if _, err := backupfile.Check(buffered, nil); err != nil {
+			return fmt.Errorf("the backup is damaged: it %w", err)
 		}
 		return nil
+	}
+	var refusal error
+	damage := backupfile.Read(buffered, func(_ backupfile.Header, state io.Reader) statemachine.Damage {
+		refusal = c.Verify(state)
+		_, _ = io.Copy(io.Discard, state) // Read reports what is left.
+		return statemachine.Intact
 	})
+	if damage != statemachine.Intact {
+		return fmt.Errorf("the backup is damaged: %v", damage)
+	}
+	return refusal
 }
 
 // A failureReader keeps the error of a read, which a parser would report as a truncated backup.

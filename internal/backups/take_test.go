@@ -8,16 +8,17 @@ import (
 	"io"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// largeStore needs several scratch servers, and two parts of an upload.
+// largeStore needs two parts of an upload.
 func largeStore() kv.View {
 	pairs := []string{"empty", "", "binary", "\xff\x00"}
 	for i := range uploadPartBytes/kv.ValueBytesMax + 1 {
@@ -44,9 +45,6 @@ func expectBackup(t *testing.T, to Destination, view kv.View) {
 	defer stored.Close()
 	if all, err := io.ReadAll(stored); err != nil || !bytes.Equal(all, bytesOf(view)) {
 		t.Errorf("the backup has other bytes than the store: %v", err)
-	}
-	if _, err := os.Stat(config.Scratch); err == nil {
-		t.Error("the scratch directory is left")
 	}
 }
 
@@ -130,50 +128,39 @@ func TestALeaderThatCannotReadItsCopyLeavesAnotherLeadersBackupOfThatName(t *tes
 	})
 }
 
-func TestABackupDoesNotCountWithoutAScratchServer(t *testing.T) {
-	config, _ := leaderConfig(t, folderAt(t.TempDir()), storeOf("key", "value"))
-	if err := os.WriteFile(config.Scratch, nil, 0o600); err != nil {
-		t.Fatal(err)
+func TestAProgramMayRefuseItsOwnBackup(t *testing.T) {
+	var stored bytes.Buffer
+	backupfile.Write(&stored, backupfile.Header{}, func(to io.Writer) error { _, err := to.Write([]byte("state")); return err })
+	config := Config{Verify: func(state io.Reader) error { all, _ := io.ReadAll(state); return errors.New(string(all)) }}
+	if got := fmt.Sprint(config.verify(&stored)); got != "state" {
+		t.Errorf("got %q, want the program's error", got)
 	}
-	expectFailure(t, config, "the scratch server")
-	expectTimes(t, config.To)
 }
 
-func TestEveryDifferenceOfKeysAndValuesIsFound(t *testing.T) {
-	source := storeOf("a", "1", "b", "")
-	if err := compare(source, storeOf("b", "", "a", "1")); err != nil {
-		t.Errorf("other revisions: %v", err)
+func TestTheNewestBackupIsTheHighestVerifiedRevisionOfOneCluster(t *testing.T) {
+	at := folderAt(t.TempDir())
+	for _, name := range []string{"7-9.backup", "7-20261225T214125Z-10.backup", "7-20261226T214125Z-11.unverified", "8-99.backup"} {
+		os.WriteFile(at.path("000000000000000"+name), nil, 0o600)
 	}
-	for _, other := range [][]string{{"a", "1"}, {"a", "2", "b", ""}, {"a", "1", "c", ""}, {"a", "1", "b", "", "c", ""}} {
-		if compare(source, storeOf(other...)) == nil {
-			t.Errorf("%q is taken for the source", other)
+	for cluster, want := range map[uint64]string{7: "[0000000000000007-20261225T214125Z-10.backup ", 0: "several clusters"} {
+		if got := fmt.Sprint(Newest(t.Context(), at, cluster)); !strings.Contains(got, want) {
+			t.Errorf("cluster %d: got %s, want %s", cluster, got, want)
 		}
 	}
 }
 
-func FuzzSplitBackupReadsWhatTheStoreLoads(f *testing.F) {
-	for _, view := range []kv.View{storeOf(), storeOf("a", "1", "b", "", "c", strings.Repeat("x", 200))} {
-		all := bytesOf(view)
-		f.Add(all[statemachine.FrameBytes-4 : len(all)-4])
-	}
-	f.Fuzz(func(t *testing.T, body []byte) {
-		var backup bytes.Buffer // with a right checksum
-		format.Write(&backup, uint64(len(body)), func(to io.Writer) error { _, err := to.Write(body); return err })
-		whole := kv.New(1)
-		damage := whole.Load(backup.Bytes())
-		var items []kv.Item
-		err := splitBackup(&backup, 100, func(part kv.View) error {
-			if part.Items() > 2 {
-				t.Errorf("a part has %d items", part.Items())
-			}
-			items = slices.AppendSeq(items, part.Range("", ""))
-			return nil
-		})
-		same := func(one, other kv.Item) bool { return one.Key == other.Key && bytes.Equal(one.Value, other.Value) }
-		if (err == nil) != (damage == statemachine.Intact) || err == nil && !slices.EqualFunc(items, slices.Collect(whole.View().Range("", "")), same) {
-			t.Errorf("the store says %v, and the parts hold %v: %v", damage, items, err)
+func TestAFollowerTakesBackupsOnlyIfItsLeaderIsKnownToTakeNone(t *testing.T) {
+	own := &api.StatusResponse{Id: 1, Leader: 2, Members: []*api.Member{{Id: 1}, {Id: 2}}}
+	for leader, want := range map[*api.StatusResponse]bool{
+		{NewestRelease: 3, Leader: 2}:                                 true,
+		{NewestRelease: 3, Leader: 2, Backups: &api.BackupSchedule{}}: false,
+		{NewestRelease: 2, Leader: 2}:                                 false,
+	} {
+		config := Config{StatusAt: func(context.Context, string) (*api.StatusResponse, error) { return leader, nil }}
+		if got := config.isInCharge(t.Context(), own); got != want {
+			t.Errorf("under %v: got %v, want %v", leader, got, want)
 		}
-	})
+	}
 }
 
 func FuzzOnlyOurOwnNamesAreParsed(f *testing.F) {

@@ -13,7 +13,7 @@ import (
 // checks find what needs attention. Findings of one level keep this order.
 var checks = []func(*Status) []Finding{
 	checkOwnMembership, checkWritable, checkLeader, checkData, checkRestore, checkImpairments, checkStates,
-	checkAddresses, checkSnapshots, checkLearners, checkQuota, checkReports,
+	checkAddresses, checkSnapshots, checkLearners, checkQuota, checkSettings, checkBackups, checkReports,
 }
 
 func findingsOf(c *Status) []Finding {
@@ -109,7 +109,7 @@ func checkData(c *Status) []Finding {
 }
 
 func checkRestore(c *Status) []Finding {
-	if !c.Restoring {
+	if !c.Restoring || c.Newest.GetCluster() == 0 {
 		return nil
 	}
 	return []Finding{{

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/apistatus"
@@ -57,6 +58,11 @@ type Status struct {
 	Removed     []string `json:"removed,omitempty"`      // the context's addresses at which former members answer
 	Warnings    []string `json:"warnings,omitempty"`     // what needs attention
 
+	Program        bool      `json:"program,omitempty"`         // it runs a program's own state machine
+	MachineVersion uint32    `json:"machine_version,omitempty"` // of that, the one in force
+	LastBackup     string    `json:"last_backup,omitempty"`     // the name of the newest verified backup of a schedule
+	LastBackupAt   time.Time `json:"last_backup_at,omitzero"`   // when that was taken
+
 	Newest   *api.StatusResponse `json:"-"` // the answer whose members count
 	Findings []Finding           `json:"-"` // the worst first; Warnings has them as lines
 
@@ -104,7 +110,12 @@ func (s Replies) StatusFrom(from Viewpoint) *Status {
 		c.Removed = append(c.Removed, r.Address)
 	}
 	c.noteDifferences()
+	if c.Program = best.GetProgram(); c.Program {
+		c.MachineVersion = best.GetMachineVersion()
+	}
+	c.noteBackups()
 	c.planUpgrade()
+	c.planMachineUpgrade()
 	c.Findings = findingsOf(c)
 	for _, f := range c.Findings {
 		c.Warnings = append(c.Warnings, f.Line())

@@ -6,6 +6,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/apistatus"
+	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // newestReleaseOf returns the newest release that the program of a server supports. Programs up to 0.6.0
@@ -52,5 +53,26 @@ func (c *Status) planUpgrade() {
 		c.NextStep = fmt.Sprintf("These servers must answer before release %d can be put in force: %s. Start them, or remove them. %s", newest, strings.Join(silent, ", "), wayBack)
 	default:
 		c.NextStep = fmt.Sprintf("All servers support release %d: 'driftless cluster finalize-upgrade' puts it in force. %s", newest, wayBack)
+	}
+}
+
+// planMachineUpgrade names the next step if a member has a newer state machine than is in force.
+func (c *Status) planMachineUpgrade() {
+	newest := c.MachineVersion
+	for _, m := range c.Newest.GetMembers() {
+		newest = max(newest, m.GetNewestMachineVersion())
+	}
+	if !c.Program || newest == c.MachineVersion {
+		return
+	}
+	var older []uint32
+	for _, m := range c.Newest.GetMembers() {
+		if m.GetNewestMachineVersion() < newest {
+			older = append(older, m.GetId())
+		}
+	}
+	c.NextStep = fmt.Sprintf("All servers have version %d of the state machine: 'driftless cluster finalize-upgrade' puts it in force.", newest)
+	if len(older) > 0 {
+		c.NextStep = fmt.Sprintf("Version %d of the state machine needs a newer program on %s.", newest, wording.Servers(older))
 	}
 }

@@ -26,8 +26,8 @@ import (
 	"github.com/driftless-raft/driftless/api"
 )
 
-// An Intent is what a caller wants. It is one of [Create], [CreateOnce], [FollowRecord], [FollowList], [Admit] and
-// [Rejoin]. It brings its own random numbers.
+// An Intent is what a caller wants. It is one of [Create], [CreateOnce], [Restore], [FollowRecord], [FollowList],
+// [Admit] and [Rejoin]. It brings its own random numbers.
 type Intent interface {
 	next(seen Observations) Step
 }

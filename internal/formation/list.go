@@ -47,7 +47,11 @@ func (l FollowList) next(seen Observations) Step {
 func (l FollowList) create(seen Observations) Step {
 	seen.Rounds = min(seen.Rounds, 1) // Unlike a command, a server has the time to wait until all have listened.
 	founder := seen.Servers[0]
+	restores := func(s Observed) bool { return s.Status.GetRestoring() }
 	switch obstacle := obstacleToCreating(seen).Reason; {
+	case !restores(founder) && seen.first(restores) != nil:
+		return wait("the member at %s has Config.Restore, but the one at %s creates the cluster, and needs it",
+			seen.first(restores).Address, founder.Address)
 	case errors.Is(obstacle, errDialled):
 		return wait("%w; or list that cluster's servers in Config.Members", obstacle)
 	case obstacle != nil:

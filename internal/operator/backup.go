@@ -3,6 +3,7 @@ package operator
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/apistatus"
 	"github.com/driftless-raft/driftless/internal/atomicfile"
+	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -33,17 +35,21 @@ type BackupResult struct {
 
 	Unapplied uint64 `json:"unapplied,omitempty"` // with --from: entries that the file lacks, because there is no leader
 
+	program  bool
 	disputed bool // see [protocol.DisputedTrailer]
 }
 
 // WriteText writes the result for people.
 func (b *BackupResult) WriteText(out io.Writer) {
-	what := "all keys"
+	what, position := "all keys", "revision"
+	if b.program {
+		what, position = "the state", "entry"
+	}
 	if b.From != "" {
 		what = "what " + b.From + " has applied"
 	}
 	if b.Cluster != "" {
-		what += fmt.Sprintf(" of cluster %s at revision %d", b.Cluster, b.Revision)
+		what += fmt.Sprintf(" of cluster %s at %s %d", b.Cluster, position, b.Revision)
 	}
 	fmt.Fprintf(out, "%s holds %s, in %d bytes\n", b.File, what, b.Bytes)
 }
@@ -162,7 +168,7 @@ func (b *backupRun) save(ctx context.Context) (*BackupResult, error) {
 	if err := b.callSource(ctx, begin); err != nil {
 		return nil, err
 	}
-	done := &BackupResult{File: b.File, From: b.From, Revision: first.GetRevision()}
+	done := &BackupResult{File: b.File, From: b.From, Revision: first.GetRevision(), program: backupfile.IsOfProgram(first.GetPiece())}
 	if first.GetCluster() != 0 {
 		done.Cluster = wording.ClusterName(first.GetCluster())
 	}
@@ -254,15 +260,25 @@ func (b *backupRun) download(name string, chooseName func(added string) string, 
 func freeBackupName(files environment.FileSystem, name, added string) string {
 	free, suffix := name, filepath.Ext(name)
 	for number := 2; ; number++ {
-		there, err := environment.ReadFile(files, free)
+		there, err := hashOfFile(files, free)
 		if errors.Is(err, fs.ErrNotExist) {
 			return free
 		}
-		if now, unread := environment.ReadFile(files, added); err == nil && unread == nil && bytes.Equal(there, now) {
+		if now, unread := hashOfFile(files, added); err == nil && unread == nil && bytes.Equal(there, now) {
 			return free
 		}
 		free = fmt.Sprintf("%s-%d%s", strings.TrimSuffix(name, suffix), number, suffix)
 	}
+}
+
+func hashOfFile(files environment.FileSystem, name string) ([]byte, error) {
+	file, err := environment.Open(files, name)
+	if err != nil {
+		return nil, err
+	}
+	hash := sha256.New()
+	_, err = io.Copy(hash, file)
+	return hash.Sum(nil), errors.Join(err, file.Close())
 }
 
 // copyPieces writes the pieces of a backup, and returns how many bytes they had.

@@ -6,71 +6,118 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/atomicfile"
+	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// ReadBackupFile is ReadBackup for a file.
-func ReadBackupFile(files environment.FileSystem, name string) (kv.View, error) {
-	if there, err := files.Stat(name); err == nil && there.IsDir() {
-		return kv.View{}, fmt.Errorf("%s is a directory: name one of its .backup files", name)
+// A Backup has been checked, and can be read again. It is never held in memory as a whole, except by View.
+type Backup struct {
+	*backupfile.Summary
+	Name string
+	open func() (io.ReadCloser, error)
+}
+
+// OpenBackup reads all of a backup, so that nothing is done with a damaged one.
+func OpenBackup(name string, open func() (io.ReadCloser, error)) (*Backup, error) {
+	b := &Backup{Name: name, open: open}
+	var err error
+	b.Summary, err = b.check(nil)
+	return b, err
+}
+
+// OpenBackupFile is OpenBackup for a file.
+func OpenBackupFile(files environment.FileSystem, name string) (*Backup, error) {
+	return OpenBackup(name, func() (io.ReadCloser, error) { return environment.Open(files, name) })
+}
+
+// BackupOf is OpenBackup for a function that always writes the same.
+func BackupOf(name string, write func(io.Writer) error) (*Backup, error) {
+	return OpenBackup(name, func() (io.ReadCloser, error) {
+		from, to := io.Pipe()
+		go func() { _ = to.CloseWithError(write(to)) }() // It ends when the reader is closed.
+		return from, nil
+	})
+}
+
+func (b *Backup) check(each func(kv.Item, time.Duration) error) (*backupfile.Summary, error) {
+	from, err := b.open()
+	if err != nil {
+		return nil, err
 	}
-	file, err := environment.Open(files, name)
+	defer from.Close() //nolint:errcheck // It was only read.
+	summary, err := backupfile.Check(from, each)
+	if errors.As(err, new(*backupfile.DamageError)) {
+		return nil, fmt.Errorf("%s %w", b.Name, err)
+	}
+	return summary, err
+}
+
+// Scan passes on the items of the store, as [kv.Scan] does.
+func (b *Backup) Scan(each func(kv.Item, time.Duration) error) error {
+	if !b.OfStore {
+		return fmt.Errorf("%s is a backup of a program's own state machine, which has no keys", b.Name)
+	}
+	_, err := b.check(each)
+	return err
+}
+
+// View loads the store.
+func (b *Backup) View() (kv.View, error) {
+	from, err := b.open()
 	if err != nil {
 		return kv.View{}, err
 	}
-	defer file.Close() //nolint:errcheck // it was only read
-	return ReadBackup(file, name)
-}
-
-// ReadBackup loads and checks a whole backup, so that nothing of a damaged one is restored. Errors have the name.
-func ReadBackup(input io.Reader, name string) (kv.View, error) {
-	from := &errorKeepingReader{Reader: input}
-	buffered, all := bufio.NewReader(from), kv.New(1)
-	head, _ := buffered.Peek(statemachine.FrameBytes) // Loading reports a shorter file.
-	version := statemachine.VersionOf(head)
-	damage := all.LoadStream(buffered)
-	if from.err != nil {
-		return kv.View{}, from.err
+	defer from.Close() //nolint:errcheck // It was only read.
+	store := kv.New(1)
+	if damage := store.LoadStream(from); damage != statemachine.Intact {
+		return kv.View{}, fmt.Errorf("%s can't be read as keys: %v", b.Name, damage)
 	}
-	switch damage {
-	case statemachine.Intact:
-		return all.View(), nil
-	case statemachine.UnknownVersion:
-		return kv.View{}, fmt.Errorf("%s has backup format version %d, which this program does not support: restore it with the program that wrote it, or a newer one",
-			name, version)
-	default:
-		return kv.View{}, fmt.Errorf("%s is not a backup: %v", name, damage)
+	return store.View(), nil
+}
+
+// An InspectResult is the output of `cluster inspect`.
+type InspectResult struct {
+	File     string `json:"file"`               // the backup
+	Bytes    uint64 `json:"bytes"`              // its length
+	Program  bool   `json:"program,omitempty"`  // it is of a program's own state machine
+	Cluster  string `json:"cluster,omitempty"`  // of such a machine, in hexadecimal
+	Revision uint64 `json:"revision"`           // of the store, or the last entry of such a machine
+	Keys     uint64 `json:"keys"`               // in the store
+	Expiring uint64 `json:"expiring,omitempty"` // keys with a time to live
+}
+
+// Describe says what the backup holds.
+func (b *Backup) Describe() *InspectResult {
+	r := &InspectResult{File: b.Name, Bytes: b.Bytes, Program: !b.OfStore, Revision: b.Index, Keys: b.Keys, Expiring: b.Expiring}
+	if b.Cluster != 0 {
+		r.Cluster = wording.ClusterName(b.Cluster)
 	}
+	return r
 }
 
-// An errorKeepingReader tells a file that can't be read from a damaged one, which loading a store does not.
-type errorKeepingReader struct {
-	io.Reader
-	err error
-}
-
-// Read implements [io.Reader].
-func (r *errorKeepingReader) Read(into []byte) (int, error) {
-	n, err := r.Reader.Read(into)
-	if err != nil && !errors.Is(err, io.EOF) {
-		r.err = err
+// WriteText writes the result for people.
+func (r *InspectResult) WriteText(out io.Writer) {
+	what := fmt.Sprintf("%s at revision %d", wording.Plural(r.Keys, "key"), r.Revision)
+	if r.Program {
+		what = fmt.Sprintf("a program's own state machine up to entry %d", r.Revision)
 	}
-	return n, err
+	fmt.Fprintf(out, "%s is intact, and holds %s, in %d bytes\n", r.File, what, r.Bytes)
 }
 
-// WriteBackupFile writes keys to a new file.
-func WriteBackupFile(files environment.FileSystem, name string, view kv.View) error {
+// WriteBackupFile writes a backup to a new file.
+func WriteBackupFile(files environment.FileSystem, name string, write func(io.Writer) error) error {
 	file, err := atomicfile.NewDraft(files, name)
 	if err != nil {
 		return err
 	}
 	out := bufio.NewWriter(file)
-	_, err = view.WriteTo(out)
-	if err = cmp.Or(err, out.Flush()); err != nil {
+	if err = cmp.Or(write(out), out.Flush()); err != nil {
 		return errors.Join(err, file.Discard())
 	}
 	return file.Publish(name)

@@ -1,51 +1,72 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"slices"
 	"strings"
+	"sync"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/wording"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 // A RecoverResult is the output of `cluster recover`.
 type RecoverResult struct {
-	Directory string `json:"directory"`            // the directory that was read
-	Cluster   string `json:"cluster"`              // the server's cluster, in hexadecimal
-	Server    uint32 `json:"server"`               // the server's ID
-	Term      uint64 `json:"term"`                 // the server's last term
-	Committed uint64 `json:"committed"`            // index of the last entry that is certainly committed
-	Last      uint64 `json:"last"`                 // index of the last entry of its log
-	LastTerm  uint64 `json:"last_term"`            // of that entry
-	Read      uint64 `json:"read"`                 // index of the last entry that could be read
-	Keys      uint64 `json:"keys"`                 // the number of keys once that entry is applied
-	Revision  uint64 `json:"revision"`             // the store's revision after that entry
-	Uncertain uint64 `json:"uncertain"`            // keys that were written or deleted by entries that may not be committed
-	TornBytes uint64 `json:"torn_bytes,omitempty"` // unreadable bytes after the last entry
-	Damage    string `json:"damage,omitempty"`     // why not all could be read, or the data may be outdated or wrong
-	Backup    string `json:"backup,omitempty"`     // the file that was written
-	Created   string `json:"created,omitempty"`    // the number of the new cluster, in hexadecimal
-	Restored  uint64 `json:"restored,omitempty"`   // keys that were put there
-	Present   uint64 `json:"present,omitempty"`    // keys that an interrupted attempt or a client had already stored
+	Directory string   `json:"directory"`            // the directory that was read
+	Cluster   string   `json:"cluster"`              // the server's cluster, in hexadecimal
+	Server    uint32   `json:"server"`               // the server's ID
+	Term      uint64   `json:"term"`                 // the server's last term
+	Committed uint64   `json:"committed"`            // index of the last entry that is certainly committed
+	Last      uint64   `json:"last"`                 // index of the last entry of its log
+	LastTerm  uint64   `json:"last_term"`            // of that entry
+	Read      uint64   `json:"read"`                 // index of the last entry that could be read
+	Keys      uint64   `json:"keys"`                 // the number of keys once that entry is applied
+	Revision  uint64   `json:"revision"`             // the store's revision after that entry
+	Uncertain uint64   `json:"uncertain"`            // keys that were written or deleted by entries that may not be committed
+	TornBytes uint64   `json:"torn_bytes,omitempty"` // unreadable bytes after the last entry
+	Damage    string   `json:"damage,omitempty"`     // why not all could be read, or the data may be outdated or wrong
+	Backup    string   `json:"backup,omitempty"`     // the file that was written
+	Created   string   `json:"created,omitempty"`    // the number of the new cluster, in hexadecimal
+	Restored  uint64   `json:"restored,omitempty"`   // keys that were put there
+	Present   uint64   `json:"present,omitempty"`    // keys that an interrupted attempt or a client had already stored
+	Program   bool     `json:"program,omitempty"`    // it is of a program's own state machine, which has no keys
+	Before    uint64   `json:"before,omitempty"`     // the first entry that was left out on request
+	Reasons   []string `json:"reasons,omitempty"`    // why each other directory was not chosen
 
 	committedRevision uint64
 }
 
 // WriteText writes the result for people.
 func (r *RecoverResult) WriteText(out io.Writer) {
+	for _, reason := range r.Reasons {
+		fmt.Fprintln(out, reason)
+	}
 	switch owner := fmt.Sprintf("%s belongs to server %d of cluster %s.", r.Directory, r.Server, r.Cluster); {
+	case r.Read < r.Last && r.Read+1 == r.Before:
+		fmt.Fprintf(out, "%s Its entries %d to %d are left out.\n", owner, r.Before, r.Last)
 	case r.Read < r.Last: // by its last entry it would be preferred to directories that hold more
 		fmt.Fprintf(out, "%s Only its entries up to %d can be read.\n", owner, r.Read)
 	case r.Cluster != wording.ClusterName(0):
 		fmt.Fprintf(out, "%s Its last entry is %d, of term %d.\n", owner, r.Last, r.LastTerm)
 	}
-	fmt.Fprintf(out, "It holds %s, at revision %d.\n", wording.Plural(r.Keys, "key"), r.Revision)
+	if r.Program {
+		fmt.Fprintln(out, "It holds the commands of a program's own state machine.")
+	} else {
+		fmt.Fprintf(out, "It holds %s, at revision %d.\n", wording.Plural(r.Keys, "key"), r.Revision)
+	}
 	switch {
+	case r.Read > r.Committed && r.Program:
+		fmt.Fprintf(out, "Certainly committed: entries up to %d. Later ones may be committed or not.\n", r.Committed)
 	case r.Read > r.Committed:
 		fmt.Fprintf(out, "Certainly committed: entries up to %d. Entries %d to %d may be committed or not; they have changed %s.\n",
 			r.Committed, r.Committed+1, r.Read, wording.Plural(r.Uncertain, "key"))
@@ -67,24 +88,110 @@ func (r *RecoverResult) WriteText(out io.Writer) {
 		fmt.Fprintf(out, "Cluster %s was created with them; %s existed there already. Don't start servers of the old cluster any more.\n", r.Created, wording.Plural(r.Present, "key"))
 	case r.Created != "":
 		fmt.Fprintf(out, "Cluster %s was created with all of them. Don't start servers of the old cluster any more.\n", r.Created)
-	case r.Keys > 0:
+	case (r.Keys > 0 || r.Program) && r.Before == 0:
 		fmt.Fprintf(out, "To create a new cluster from this: driftless cluster recover %s 1=HOST:PORT 2=HOST:PORT 3=HOST:PORT\n", r.Directory)
 	}
 }
 
 // A Survivor is what the directory of a stopped server holds.
 type Survivor struct {
-	Keys   kv.View // after the last entry that could be read, committed or not
+	// Write writes a backup with all entries that could be read, committed or not.
+	Write  func(io.Writer) error
 	Report *RecoverResult
+
+	diverged bool
 }
 
-// ReadSurvivor reads the directory of a stopped server, and does not change it.
-func ReadSurvivor(env environment.Environment, directory string) (*Survivor, error) {
-	left, err := environment.In(env, service.ReadForRecovery)(directory)
-	if err != nil {
-		return nil, err
+// ReadSurvivor reads the directory of a stopped server, and does not change it. Unless before is 0, it leaves out that
+// entry and all later ones.
+func ReadSurvivor(env environment.Environment, directory string, before raft.Index) (*Survivor, error) {
+	files, left, s := datadir.At(env, directory), &service.RecoveredData{}, &Survivor{}
+	owner, _ := files.Read(datadir.Owner) // Without it, the store checks whether the commands are its own.
+	isProgram := slices.Contains([]string{"server", "service-machine"}, strings.TrimSpace(string(owner)))
+	if export := environment.In(env, server.Recover); isProgram {
+		found, err := export(directory, before, nil)
+		if err != nil {
+			return nil, err
+		}
+		var reading sync.Mutex // A reader locks the directory.
+		left.RecoveredData, s.Write = *found, func(to io.Writer) error {
+			reading.Lock()
+			defer reading.Unlock()
+			_, err := export(directory, before, to)
+			return err
+		}
+	} else {
+		var err error
+		if left, err = environment.In(env, service.ReadForRecoveryBefore)(directory, before); err != nil {
+			return nil, err
+		}
+		s.Write = func(to io.Writer) error { _, err := left.LatestView.WriteTo(to); return err }
 	}
-	return &Survivor{Keys: left.LatestView, Report: reportOf(directory, left)}, nil
+	_, absent := files.Stat(datadir.Mismatch)
+	s.Report, s.diverged = reportOf(directory, left, before, isProgram), absent == nil
+	return s, nil
+}
+
+// BestSurvivor reads several directories, and returns the most complete. Its report says why.
+func BestSurvivor(directories []string, read func(directory string) (*Survivor, error)) (best *Survivor, _ error) {
+	var reasons []string
+	var unread []error
+	for _, directory := range directories {
+		other, err := read(directory)
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // It is mistyped, and may be the best.
+			return nil, err
+		case err != nil:
+			unread = append(unread, err)
+		case best == nil:
+			best = other
+		case best.hasLog() && other.hasLog() && best.Report.Cluster != other.Report.Cluster:
+			return nil, fmt.Errorf("%s belongs to cluster %s, and %s to %s: name the directories of one cluster",
+				best.Report.Directory, best.Report.Cluster, directory, other.Report.Cluster)
+		default:
+			order, why := compareSurvivors(best, other)
+			if order < 0 {
+				best, other = other, best
+			}
+			reasons = append(reasons, fmt.Sprintf("%s is chosen over %s: %s.", best.Report.Directory, other.Report.Directory, why))
+		}
+	}
+	if best == nil {
+		return nil, errors.Join(unread...)
+	}
+	if best.Report.Reasons = reasons; len(unread) > 0 {
+		doubt := fmt.Sprintf("; another directory may have had more: %v", errors.Join(unread...))
+		best.Report.Damage = strings.TrimPrefix(best.Report.Damage+doubt, "; ")
+	}
+	return best, nil
+}
+
+func (s *Survivor) hasLog() bool { return s.Report.Cluster != wording.ClusterName(0) }
+
+// compareSurvivors returns a positive number if the first is better, and what the better one has. Whole logs are compared
+// as in an election (§3.6.1).
+func compareSurvivors(one, other *Survivor) (order int, why string) {
+	a, b := one.Report, other.Report
+	by := func(x, y uint64, what string) (int, string) {
+		if x == y {
+			return 0, "both are equally complete"
+		}
+		return cmp.Compare(x, y), fmt.Sprintf("%s %d, and not %d", what, max(x, y), min(x, y))
+	}
+	isWhole := func(r *RecoverResult) bool { return r.Read == r.Last || r.Read+1 == r.Before }
+	switch {
+	case one.diverged && !other.diverged:
+		return -1, "its data has not differed from the majority's"
+	case other.diverged && !one.diverged:
+		return 1, "its data has not differed from the majority's"
+	case !a.Program && (!one.hasLog() || !other.hasLog()):
+		return by(a.Revision, b.Revision, "it has revision")
+	case !isWhole(a) || !isWhole(b):
+		return by(a.Read, b.Read, "it can be read up to entry")
+	case a.LastTerm != b.LastTerm:
+		return by(a.LastTerm, b.LastTerm, "its last entry is of term")
+	}
+	return by(a.Last, b.Last, "its last entry is")
 }
 
 // Doubt returns a [PartialError] if the keys may be incomplete, outdated or wrong.
@@ -98,8 +205,12 @@ func (s *Survivor) Doubt() error {
 // Recover is [Session.Restore] into a new cluster that must hold a survivor's keys and no others.
 func (s *Session) Recover(ctx context.Context, from *Survivor, request RestoreRequest) (*RecoverResult, error) {
 	found := *from.Report
-	into := keyRestore{Session: s, servers: request.Servers, progress: request.Progress, soleSource: found.Directory}
-	done, err := into.run(ctx, from.Keys)
+	s.Steps.suspend()
+	backup, err := BackupOf(found.Directory, from.Write)
+	if s.Steps.restart(); err != nil {
+		return nil, err
+	}
+	done, err := (&restoreRun{Session: s, RestoreRequest: request, backup: backup, soleSource: found.Directory}).run(ctx)
 	if done == nil {
 		return nil, err
 	}
@@ -108,25 +219,25 @@ func (s *Session) Recover(ctx context.Context, from *Survivor, request RestoreRe
 }
 
 // reportOf describes the recovered data.
-func reportOf(directory string, left *service.RecoveredData) *RecoverResult {
+func reportOf(directory string, left *service.RecoveredData, before raft.Index, isProgram bool) *RecoverResult {
 	found := &RecoverResult{
 		Directory: directory, Cluster: wording.ClusterName(left.Identity.Cluster), Server: uint32(left.Identity.Self.ID), Term: uint64(left.Term),
 		Committed: uint64(left.Committed), Last: uint64(left.Last), LastTerm: uint64(left.LastTerm), Read: uint64(left.Applied),
 		Keys: uint64(left.LatestView.Items()), Revision: left.LatestView.Revision(), Uncertain: differences(left.CommittedView, left.LatestView), TornBytes: left.TornBytes,
-		committedRevision: left.CommittedView.Revision(),
+		committedRevision: left.CommittedView.Revision(), Before: uint64(before), Program: isProgram,
 	}
 	switch {
 	case left.Damage != nil && left.Identity.Cluster == 0:
 		found.Damage = fmt.Sprintf("the log is damaged, so only the newest undamaged snapshot could be read: %v", left.Damage)
 	case left.Damage != nil:
 		found.Damage = fmt.Sprintf("the log is damaged, so all entries after %d are left out: %v", left.Last, left.Damage)
-	case left.Applied < left.Last:
+	case left.Applied < left.Last && left.Applied+1 != before:
 		found.Damage = fmt.Sprintf("entry %d is damaged, so it and all later ones are left out", left.Applied+1)
 	}
 	if left.Warning != nil {
 		found.Damage = strings.TrimPrefix(fmt.Sprintf("%s; the directory is in doubt: %v", found.Damage, left.Warning), "; ")
 	}
-	if found.Damage != "" {
+	if found.Damage != "" && !isProgram {
 		found.Damage += fmt.Sprintf("; compare its revision, %d, with those of this cluster's other directories and backups", found.Revision)
 	}
 	return found

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,7 +21,7 @@ func TestARecoverySaysThatALowerRevisionThanItsUncommittedOneCanBeNewer(t *testi
 	for _, want := range []bool{false, true} {
 		left.LatestView = store.View()
 		var out strings.Builder
-		reportOf("data", left).WriteText(&out)
+		reportOf("data", left, 0, false).WriteText(&out)
 		if strings.Contains(out.String(), "Only revision 1 is certain") != want {
 			t.Errorf("at revision %d: %s", left.LatestView.Revision(), &out)
 		}
@@ -31,7 +32,7 @@ func TestARecoverySaysThatALowerRevisionThanItsUncommittedOneCanBeNewer(t *testi
 func TestARecoveryDoesNotRankADirectoryByEntriesThatItCantRead(t *testing.T) {
 	left := &service.RecoveredData{CommittedView: kv.New(1).View(), LatestView: kv.New(1).View()}
 	left.Identity.Cluster, left.Last, left.Committed, left.Applied = 7, 999, 999, 12
-	found := reportOf("data", left)
+	found := reportOf("data", left, 0, false)
 	var out strings.Builder
 	found.WriteText(&out)
 	if text := out.String(); strings.Contains(text, "999") || !strings.Contains(text, "up to 12") || !strings.Contains(found.Damage, "compare its revision") {
@@ -44,7 +45,7 @@ func TestARecoveryKeepsTheBackupThatAnotherHasWrittenMeanwhile(t *testing.T) {
 	if err := atomicfile.Create(name, []byte("newer")); err != nil {
 		t.Fatal(err)
 	}
-	err := WriteBackupFile(environment.SystemFiles{}, name, kv.New(1).View())
+	err := WriteBackupFile(environment.SystemFiles{}, name, func(io.Writer) error { return nil })
 	if there, _ := os.ReadFile(name); err == nil || string(there) != "newer" {
 		t.Errorf("the file holds %q: %v", there, err)
 	}

@@ -1,96 +1,39 @@
 package operator
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/backupfile"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A keyRestore puts keys into a cluster: into a new one if it has servers.
-type keyRestore struct {
-	*Session
-	servers    []Server
-	progress   func(stored uint64) // or nil
-	cluster    uint64              // that has been checked or created
-	soleSource string              // names the source if the new cluster must hold nothing else; empty: existing keys may stay
-
-	awaited *api.BackupSummary // the cluster serves no clients until this backup is restored; nil: it does
-	present map[string]bool    // keys that are not sent: a client may delete them at any moment
-	equal   int                // how many of them have the backup's value
-
-	unanswered bool // an upload may not have been answered by the leader, and so may still be on its way
-}
-
-// A RestoreRequest says into which cluster keys are restored.
+// A RestoreRequest says into which cluster a backup is restored.
 type RestoreRequest struct {
 	// Servers are the members of a new cluster. Without any, the target gets the keys that it lacks.
 	Servers []Server
-	// Progress is told how many keys are known to be there, if it is set.
-	Progress func(stored uint64)
+	// Progress is told how far the restore is, if it is set.
+	Progress func(text string)
+	// KeyByKey does what commands before 0.8.0 do, so that the simulator covers the servers' side of that.
+	KeyByKey bool
 }
 
-// Restore stores the keys of a backup, and continues if an earlier call was interrupted. A cluster that it creates gets a
-// new number, so that its servers can't be mixed up with those of the original. If all keys were sent, but the cluster may
-// differ from the backup, it returns the result with a [PartialError].
-func (s *Session) Restore(ctx context.Context, backup kv.View, request RestoreRequest) (*RestoreResult, error) {
-	return (&keyRestore{Session: s, servers: request.Servers, progress: request.Progress}).run(ctx, backup)
-}
-
-func (r *keyRestore) run(ctx context.Context, backup kv.View) (*RestoreResult, error) {
-	if err := r.ensureCluster(ctx, backup, SummaryOf(backup)); err != nil {
-		return nil, err
+func (r *RestoreRequest) report(format string, values ...any) {
+	if r.Progress != nil {
+		r.Progress(fmt.Sprintf(format, values...))
 	}
-	// The first client would follow a cluster that replaces the checked one. Such a cluster refuses this client.
-	pinned := *r.Session
-	pinned.Target.Cluster = cmp.Or(r.cluster, r.Target.Cluster)
-	var err error
-	if pinned.Client, err = pinned.Target.NewClient(); err != nil {
-		return nil, Partial(err)
-	}
-	defer pinned.Close()
-	r.Session = &pinned
-	done, err := r.putAndCheck(ctx, backup)
-	// A cluster that was created for the backup ignores late uploads, and one without keys does no harm.
-	if r.unanswered && r.awaited == nil && len(r.present) < backup.Items() {
-		if err == nil {
-			return done, Partial(errUnanswered)
-		}
-		r.warnf("%v", errUnanswered)
-	}
-	return done, err
-}
-
-// putAndCheck stores the keys, and compares them with the backup if clients may have interfered.
-func (r *keyRestore) putAndCheck(ctx context.Context, backup kv.View) (*RestoreResult, error) {
-	isOpen := len(r.servers) > 0 && r.awaited == nil && r.equal < backup.Items()
-	if isOpen {
-		if err := r.warnOrRefuseOpenCluster(ctx); err != nil {
-			return nil, err
-		}
-	}
-	done := &RestoreResult{Cluster: wording.ClusterName(r.cluster), Present: uint64(len(r.present))}
-	switch err := r.put(ctx, backup, done); {
-	case err != nil:
-		return nil, r.explainFailure(ctx, err, done, wording.Plural(uint64(backup.Items()), "key"))
-	case isOpen:
-		return done, r.checkSkipped(ctx, backup)
-	case r.awaited != nil && done.Present > 0:
-		return done, r.checkComplete(ctx, backup)
-	}
-	return done, nil
 }
 
 // A RestoreResult is the output of `cluster restore`.
@@ -98,10 +41,16 @@ type RestoreResult struct {
 	Cluster  string `json:"cluster"`  // the cluster's number, in hexadecimal
 	Restored uint64 `json:"restored"` // keys that were put
 	Present  uint64 `json:"present"`  // keys that were there already, and were left as they are
+
+	program bool
 }
 
 // WriteText writes the result for people.
 func (r *RestoreResult) WriteText(out io.Writer) {
+	if r.program {
+		fmt.Fprintf(out, "cluster %s has begun with the backup\n", r.Cluster)
+		return
+	}
 	fmt.Fprintf(out, "put %s into cluster %s", wording.Plural(r.Restored, "key"), r.Cluster)
 	if r.Present > 0 {
 		fmt.Fprintf(out, "; %s existed already", wording.Plural(r.Present, "other"))
@@ -109,199 +58,233 @@ func (r *RestoreResult) WriteText(out io.Writer) {
 	fmt.Fprintln(out)
 }
 
-// explainFailure returns the error of a restore whose upload has failed.
-func (r *keyRestore) explainFailure(ctx context.Context, err error, done *RestoreResult, keys string) error {
-	refused, is := errors.AsType[*client.Error](err)
-	if errors.Is(err, errClusterReplaced) || is && refused.Reason == protocol.WrongCluster {
-		return Partial(errClusterReplaced)
-	}
-	if is && refused.Reason == protocol.BadBackup && done.Restored == 0 && !refused.Unknown {
-		return fmt.Errorf("nothing was restored: %s", refused.Message)
-	}
-	if there := done.Restored + done.Present; there > 0 || len(r.servers) > 0 || is && refused.Unknown {
-		return Partial(fmt.Errorf("%d of %s are there, and perhaps some more: %s; run the same command again to continue",
-			there, keys, r.Steps.explain(ctx, err)))
-	}
-	return fmt.Errorf("nothing was restored: %s", r.Steps.explain(ctx, err))
+// Restore creates a cluster that begins with a backup, and continues if an earlier call was interrupted. The cluster
+// gets a new number, so that its servers can't be mixed up with those of the original.
+func (s *Session) Restore(ctx context.Context, backup *Backup, request RestoreRequest) (*RestoreResult, error) {
+	return (&restoreRun{Session: s, RestoreRequest: request, backup: backup}).run(ctx)
 }
 
-var (
-	errClusterReplaced = errors.New("another cluster has replaced the one that was being restored, and has got no key: find out why, and begin again")
-	errUnanswered      = errors.New("an upload got no answer, and brings back deleted keys if a proxy still delivers it: " +
-		"before clients return, restart any proxy or tunnel in front of the servers or between them")
-)
+// A restoreRun is a restore in progress.
+type restoreRun struct {
+	*Session
+	RestoreRequest
+	backup     *Backup
+	soleSource string // as in keyRestore
+}
 
-const (
-	beginAgain  = "to be sure of all values, stop the clients, back up what they have written, empty the servers' directories, and begin again"
-	inUseAdvice = "clients may have written to that cluster, so back it up before you empty its directories"
-)
-
-// warnOrRefuseOpenCluster warns that the named servers serve clients while keys are missing. 0.6.0 has restored backups that way, and
-// scripts may rely on it; a recovery is refused, unless the servers are too old to refuse clients.
-func (r *keyRestore) warnOrRefuseOpenCluster(ctx context.Context) error {
-	canRefuse := true
-	for _, one := range r.servers {
-		now, err := AwaitStatus(ctx, r.Client, one.Address)
-		if err != nil {
-			return err
+func (r *restoreRun) run(ctx context.Context) (*RestoreResult, error) {
+	r.Servers = SortedByID(r.Servers)
+	seen := r.observe(ctx, r.Servers)
+	isOld := func(s formation.Observed) bool {
+		return s.Status != nil && s.Status.GetNewestRelease() < protocol.RestoringRelease
+	}
+	if len(r.Servers) == 0 || r.KeyByKey || slices.ContainsFunc(seen, isOld) {
+		return r.putKeys(ctx)
+	}
+	if err := checkRoom(r.backup.Summary, seen); err != nil {
+		return nil, fmt.Errorf("nothing was restored: %w", err)
+	}
+	step, err := r.prepare(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case step.Foreign:
+		return r.putKeys(ctx)
+	}
+	for _, request := range step.Requests {
+		if err := r.send(ctx, request); err != nil {
+			err = fmt.Errorf("the server at %s is not a member yet: %s; run the same command again to continue",
+				request.To.Address, r.Steps.explain(ctx, err))
+			return nil, Partial(err)
 		}
-		canRefuse = canRefuse && now.GetNewestRelease() > 0
 	}
-	if canRefuse && r.soleSource != "" {
-		return errors.New("nothing was restored: these servers are a cluster already, and serve clients; name empty servers, and do not bootstrap them")
+	if r.Created != nil {
+		r.Created(ctx, step.Cluster)
 	}
-	r.warnf("this cluster serves clients during the restore: keep them away until it has ended")
+	return r.finish(ctx, step)
+}
+
+// checkRoom returns an error if a backup is known not to fit an empty server.
+func checkRoom(backup *backupfile.Summary, servers []formation.Observed) error {
+	hasQuota, largest := true, uint64(0)
+	for _, one := range servers {
+		switch free := one.Status.GetFreeBytes(); {
+		case one.Status == nil:
+			return fmt.Errorf("server %d does not answer at %s: %s", one.ID, one.Address, one.Problem)
+		case one.Status.GetProgram() == backup.OfStore:
+			return fmt.Errorf("of the backup and server %d, one has the key-value store and the other a program's own state machine", one.ID)
+		case free != 0 && free < backup.Bytes:
+			return fmt.Errorf("the backup has %d bytes, and the disk of server %d has room for %d", backup.Bytes, one.ID, free)
+		}
+		hasQuota = hasQuota && one.Status.GetQuotaBytes() != 0 && one.Status.GetCluster() == 0
+		largest = max(largest, one.Status.GetQuotaBytes())
+	}
+	if hasQuota && largest < backup.Bytes {
+		return fmt.Errorf("the backup has %d bytes, and the servers' quota is %d: give them more memory, or raise quota-bytes",
+			backup.Bytes, largest)
+	}
 	return nil
 }
 
-// SummaryOf returns what a cluster recognizes its backup by.
-func SummaryOf(backup kv.View) *api.BackupSummary {
-	hash := sha256.New()
-	_, _ = backup.WriteTo(hash) // a hash never fails
-	return &api.BackupSummary{Items: uint64(backup.Items()), Digest: hash.Sum(nil)}
-}
-
-// ensureCluster creates a cluster of the servers, if any are named, unless an interrupted restore already has. Such a cluster
-// has seen only new keys, so continuing there brings no deleted key back. It notes the cluster's number.
-func (r *keyRestore) ensureCluster(ctx context.Context, backup kv.View, summary *api.BackupSummary) error {
-	if len(r.servers) == 0 || r.hasOnlyNewKeys(ctx) {
-		// A status may be stale: servers that have just started have applied nothing. After a read, one has applied everything.
-		restoring, err := r.isRestoring(ctx)
-		switch {
-		case err != nil && len(r.servers) == 0:
-			return fmt.Errorf("nothing was restored: %s\nIf the servers are empty, name them: driftless cluster restore FILE 1=HOST:PORT 2=HOST:PORT 3=HOST:PORT",
-				r.Steps.explain(ctx, err))
-		case err != nil: // a read has no unknown outcome
-			return fmt.Errorf("nothing was restored: %s", r.Steps.explain(ctx, err))
-		case restoring:
-			r.awaited = summary // the leader refuses it if the cluster waits for another
-			return nil
-		case len(r.servers) == 0:
-			return nil
-		case r.hasOnlyNewKeys(ctx):
-			// A key that this does not find must not be a deleted one.
-			if err := r.findPresent(ctx, backup); err != nil {
-				return err
-			}
-			if r.hasOnlyNewKeys(ctx) {
-				return r.checkSameBackup(ctx, summary)
+// prepare returns a step whose servers have staged the backup. That takes long, so it decides again afterwards.
+func (r *restoreRun) prepare(ctx context.Context) (formation.Step, error) {
+	staged := map[uint64]bool{} // by process
+	for {
+		intent := formation.Restore{Backup: r.backup.Summary, Fresh: formation.NewPlan().Cluster, Now: r.Target.Environment.TimeOfDay()}
+		step, err := r.Decide(ctx, intent, r.Servers)
+		var lacking []string
+		for _, request := range step.Requests {
+			if process := request.Bootstrap.GetProcess(); request.Bootstrap != nil && !staged[process] {
+				staged[process], lacking = true, append(lacking, request.To.Address)
 			}
 		}
+		if err != nil || len(lacking) == 0 {
+			return step, err
+		}
+		if err := r.stage(ctx, lacking); err != nil {
+			return step, fmt.Errorf("nothing was restored: %s", r.Steps.explain(ctx, err))
+		}
 	}
-	if err := r.checkQuotas(ctx, backup); err != nil {
-		return err
-	}
-	created, err := r.createCluster(ctx, r.servers, summary)
-	if err == nil {
-		r.cluster, r.awaited = created.GetCluster(), created.GetRestore()
-	} else if errors.Is(err, formation.ErrHasCluster) {
-		err = fmt.Errorf("%w: %s; %s", err, r.existingClusterAdvice(), inUseAdvice)
-	}
-	return err
 }
 
-// checkSameBackup returns an error if the cluster was created for another backup: the two together would have keys that
-// were deleted between them. It sends a part without keys, which the leader compares with its record.
-func (r *keyRestore) checkSameBackup(ctx context.Context, summary *api.BackupSummary) error {
-	err := r.Client.Cluster(ctx, func(leader api.ClusterClient) error {
-		_, err := Upload(ctx, leader, EncodeBackup(kv.New(1)), summary)
+// stage sends the backup to all servers at once.
+func (r *restoreRun) stage(ctx context.Context, addresses []string) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	var sent atomic.Uint64
+	var uploads sync.WaitGroup
+	for _, address := range addresses {
+		uploads.Go(func() {
+			err := r.stageAt(ctx, address, func(bytes int) {
+				each := sent.Add(uint64(bytes)) / uint64(len(addresses))
+				r.report("%d of %d MiB sent", each>>20, r.backup.Bytes>>20)
+			})
+			if err != nil {
+				fail(fmt.Errorf("the server at %s has not stored the backup: %s", address, MessageOf(err)))
+			}
+		})
+	}
+	uploads.Wait()
+	return context.Cause(ctx)
+}
+
+func (r *restoreRun) stageAt(ctx context.Context, address string, sent func(bytes int)) error {
+	connection, err := r.Client.At(address)
+	if err != nil {
+		return err
+	}
+	var sender sync.WaitGroup
+	defer sender.Wait()
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	stream, err := api.NewRecoveryClient(connection).Stage(ctx)
+	if err != nil {
+		return err
+	}
+	sender.Go(func() {
+		if err := r.sendPieces(stream, sent); err != nil {
+			fail(err)
+		}
+	})
+	for ; ; r.Steps.restart() {
+		switch answer, err := stream.Recv(); {
+		case err != nil:
+			return cmp.Or(context.Cause(ctx), err)
+		case answer.GetId() == r.backup.ID():
+			return nil
+		case answer.GetId() != "":
+			return fmt.Errorf("%s has changed since it was checked", r.backup.Name)
+		}
+	}
+}
+
+func (r *restoreRun) sendPieces(stream api.Recovery_StageClient, sent func(bytes int)) error {
+	from, err := r.backup.open()
+	if err != nil {
+		return err
+	}
+	defer from.Close() //nolint:errcheck // It was only read.
+	for piece := make([]byte, min(r.backup.Bytes, 256<<10)); ; {
+		n, err := from.Read(piece)
+		if sent(n); stream.Send(&api.StageRequest{Piece: piece[:n]}) != nil || errors.Is(err, io.EOF) {
+			return stream.CloseSend() // The answer tells of a failure.
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (r *restoreRun) send(ctx context.Context, request formation.Request) error {
+	r.Steps.restart()
+	r.report("server %d becomes a member", request.To.ID)
+	return r.Send(ctx, request)
+}
+
+// finish waits until a leader serves the backup. A server that is loading it counts as progress.
+func (r *restoreRun) finish(ctx context.Context, step formation.Step) (*RestoreResult, error) {
+	done := &RestoreResult{Cluster: wording.ClusterName(step.Cluster), Restored: r.backup.Keys, program: !r.backup.OfStore}
+	r.report("the servers load the backup, and elect a leader")
+	for r.Steps.restart(); ; {
+		for _, now := range StatusOfEach(ctx, r.Client, r.Target.Servers, nil) {
+			switch {
+			case now.GetCluster() != step.Cluster:
+			case now.GetApplied() < now.GetCommit():
+				r.Steps.restart()
+			case now.GetLeader() != now.GetId() || now.GetApplied() < now.GetFirst() && now.GetApplied() < now.GetLast():
+			case len(step.Requests) > 0:
+				return done, nil
+			default:
+				return r.checkRepetition(done, now)
+			}
+		}
+		if !environment.Sleep(ctx, formation.RoundPause) {
+			return nil, Partial(fmt.Errorf("cluster %s was created, but has no leader yet: see the servers' logs, "+
+				"which also say if a state machine refuses the backup", done.Cluster))
+		}
+	}
+}
+
+// checkRepetition ends a run that had nothing to do. It must not pass for having undone what clients did since.
+func (r *restoreRun) checkRepetition(done *RestoreResult, leader *api.StatusResponse) (*RestoreResult, error) {
+	if hasOnlyNewKeys := leader.GetRevision() < leader.GetFirst()+leader.GetItems(); !hasOnlyNewKeys {
+		return nil, fmt.Errorf("nothing was restored: the server at %s %w %s already, which was created from this backup, "+
+			"and clients have changed it since: name empty servers, or see 'driftless kv revert'",
+			r.Servers[0].Address, formation.ErrHasCluster, done.Cluster)
+	}
+	r.warnf("an earlier run has created cluster %s from this backup, and this one has changed nothing", done.Cluster)
+	done.Restored, done.Present = 0, done.Restored
+	return done, nil
+}
+
+// putKeys restores key by key, from memory.
+func (r *restoreRun) putKeys(ctx context.Context) (*RestoreResult, error) {
+	if !r.backup.OfStore {
+		return nil, errors.New("nothing was restored: for a program's own state machine, name empty servers of 0.8.0 or later")
+	}
+	r.Steps.suspend()
+	keys, err := r.lastingKeys()
+	if r.Steps.restart(); err != nil {
+		return nil, err
+	}
+	progress := func(stored uint64) { r.report("%d of %s stored", stored, wording.Plural(uint64(keys.Items()), "key")) }
+	progress(0)
+	return (&keyRestore{Session: r.Session, servers: r.Servers, progress: progress, soleSource: r.soleSource}).run(ctx, keys)
+}
+
+// lastingKeys loads the keys that don't expire. The others, such as locks, would be put for good.
+func (r *restoreRun) lastingKeys() (kv.View, error) {
+	if r.backup.Expiring == 0 {
+		return r.backup.View()
+	}
+	r.warnf("the backup has %s with a time to live, which only a new cluster gets", wording.Plural(r.backup.Expiring, "key"))
+	store := kv.New(1)
+	err := r.backup.Scan(func(item kv.Item, ttl time.Duration) error {
+		command, err := kv.Put(item.Key, item.Value)
+		if ttl == 0 {
+			store.Apply(0, command)
+		}
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("nothing was restored: %s; %s", r.Steps.explain(ctx, err), inUseAdvice)
-	}
-	return nil
-}
-
-// existingClusterAdvice says what to do if the named servers are a cluster already. It may not be the current context's.
-func (r *keyRestore) existingClusterAdvice() string {
-	if r.soleSource != "" {
-		return "name empty servers"
-	}
-	return fmt.Sprintf("name empty servers, or add all keys that this cluster lacks, even deleted ones, by 'driftless context add NAME %s' "+
-		"and 'driftless cluster restore FILE --context NAME'", r.servers[0].Address)
-}
-
-// isRestoring makes a linearizable read, and reports whether the cluster refuses it because its restore has not ended. It
-// reads by a backup: the client would repeat any other read until the restore has ended. It notes the cluster's number.
-func (r *keyRestore) isRestoring(ctx context.Context) (restoring bool, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	read := func(server api.ClusterClient) error {
-		status, err := server.Status(ctx, &api.StatusRequest{})
-		if err != nil {
-			return err
-		}
-		r.cluster = status.GetCluster()
-		stream, err := server.Backup(ctx, &api.BackupRequest{})
-		if err != nil {
-			return err
-		}
-		if _, err = stream.Recv(); err != nil && slices.Contains(stream.Trailer().Get(protocol.ReasonTrailer), protocol.Restoring) {
-			restoring, err = true, nil
-		}
-		return err
-	}
-	err = UntilBootstrapped(ctx, func() error { return r.Client.Cluster(ctx, read) })
-	return restoring, err
-}
-
-// hasOnlyNewKeys reports whether the servers are one cluster, and none has applied a deletion or overwritten a key.
-func (r *keyRestore) hasOnlyNewKeys(ctx context.Context) bool {
-	clusters := map[uint64]bool{}
-	for _, one := range r.servers {
-		now, err := AwaitStatus(ctx, r.Client, one.Address)
-		if err != nil || now.GetId() != one.ID || now.GetRevision() != now.GetItems() {
-			return false
-		}
-		clusters[now.GetCluster()] = true
-	}
-	return len(clusters) == 1 && !clusters[0]
-}
-
-// findPresent notes which keys of the backup the cluster has. It returns an error if the cluster has only others, and so was not
-// created for the backup. With soleSource, it must have no other keys or values either: adding the missing ones would produce a
-// state that never existed.
-func (r *keyRestore) findPresent(ctx context.Context, backup kv.View) error {
-	r.present = map[string]bool{}
-	isEmpty := true
-	for page, err := range r.readAllPages(ctx) {
-		if err != nil {
-			return err
-		}
-		isEmpty = isEmpty && len(page.Items) == 0
-		for _, there := range page.Items {
-			item, known := backup.Get(there.Key)
-			if known {
-				r.present[there.Key] = true
-			}
-			same := known && bytes.Equal(item.Value, there.Value)
-			if same {
-				r.equal++
-			}
-			if r.soleSource != "" && !same {
-				return fmt.Errorf("these servers are cluster %s already, and %q is not there as in %s: it was created from something else, or clients have changed it since; "+
-					"nothing was changed; %s", wording.ClusterName(page.Cluster), there.Key, r.soleSource, inUseAdvice)
-			}
-		}
-		if !page.More && !isEmpty && r.equal == 0 {
-			return fmt.Errorf("these servers are cluster %s already, which has nothing of the backup: %s", wording.ClusterName(page.Cluster), r.existingClusterAdvice())
-		}
-	}
-	return nil
-}
-
-// readAllPages reads all items of the cluster, and restarts the timeout after each page. It ends after an error.
-func (r *keyRestore) readAllPages(ctx context.Context) iter.Seq2[client.Page, error] {
-	return func(yield func(client.Page, error) bool) {
-		for next, more := (client.Range{}), true; more; r.Steps.restart() {
-			page, err := r.Client.Range(ctx, next)
-			if !yield(page, err) || err != nil {
-				return
-			}
-			if more = page.More; len(page.Items) > 0 {
-				next.After = page.Items[len(page.Items)-1].Key
-			}
-		}
-	}
+	return store.View(), err
 }

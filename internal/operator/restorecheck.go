@@ -11,22 +11,6 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// checkQuotas returns an error if the backup fits the quota of none of the servers. A cluster that was created for it
-// would get a part of the keys, and refuse its clients.
-func (r *keyRestore) checkQuotas(ctx context.Context, backup kv.View) error {
-	needed, largest := backup.SnapshotBytes(), uint64(0)
-	for _, one := range r.servers {
-		// A server that does not answer has no known quota. Creating the cluster then reports it.
-		now, _ := AwaitStatus(ctx, r.Client, one.Address)
-		if now.GetQuotaBytes() == 0 || now.GetQuotaBytes() >= needed {
-			return nil
-		}
-		largest = max(largest, now.GetQuotaBytes())
-	}
-	return fmt.Errorf("nothing was restored: the backup has %d bytes, and the servers' quota is %d: "+
-		"give them more memory, or raise quota-bytes", needed, largest)
-}
-
 // checkSkipped returns an error if a cluster that served clients during the restore has other values than the backup: a
 // key that one of them has created is not restored.
 func (r *keyRestore) checkSkipped(ctx context.Context, backup kv.View) error {

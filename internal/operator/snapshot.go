@@ -5,10 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"sync"
+	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/environment"
 )
 
 // A SnapshotResult is the output of `cluster snapshot` for one server.
@@ -33,7 +37,9 @@ func (s *Session) Snapshot(ctx context.Context, report func(*SnapshotResult) err
 	}
 	var failed []error
 	for i := range now.Servers {
+		stop := s.excuseWhileAnswering(ctx, now.Servers[i].ClientAddress)
 		taken, err := snapshotAt(ctx, s.Client, &now.Servers[i])
+		stop()
 		if err != nil {
 			failed = append(failed, fmt.Errorf("server %d has taken no snapshot: %s", now.Servers[i].ID, MessageOf(err)))
 			continue
@@ -59,4 +65,20 @@ func snapshotAt(ctx context.Context, c *client.Client, one *clusterview.Server) 
 	}
 	taken, err := api.NewClusterClient(connection).Snapshot(ctx, &api.SnapshotRequest{})
 	return &SnapshotResult{one.ClientAddress, taken.GetIndex()}, err
+}
+
+// excuseWhileAnswering restarts the timeout as long as a server has a leader and is not stalled, until the result is
+// called. A snapshot takes as long as the state is large.
+func (s *Session) excuseWhileAnswering(ctx context.Context, address string) (stop func()) {
+	ctx, end := context.WithCancel(ctx)
+	var asking sync.WaitGroup
+	asking.Go(func() {
+		for s.Steps.restart(); environment.Sleep(ctx, time.Second); {
+			now, _ := StatusAt(ctx, s.Client.Member, address)
+			if now.GetLeader() != 0 && !slices.ContainsFunc(now.GetMembers(), (*api.Member).GetStalled) {
+				s.Steps.restart()
+			}
+		}
+	})
+	return func() { end(); asking.Wait() }
 }

@@ -39,6 +39,13 @@ func (t *StepTimeout) suspend() {
 	}
 }
 
+// Without suspends the timeout during a function, and restarts it afterwards.
+func (t *StepTimeout) Without(do func() error) error {
+	t.suspend()
+	defer t.restart()
+	return do()
+}
+
 // explain returns the message of an error, and says so if the timeout has caused it.
 func (t *StepTimeout) explain(ctx context.Context, err error) string {
 	message := MessageOf(err)

@@ -17,12 +17,16 @@ import (
 
 // A FinalizeResult is the output of `cluster finalize-upgrade`.
 type FinalizeResult struct {
-	Release uint32 `json:"release"` // the release in force
+	Release        uint32 `json:"release"`                   // the release in force
+	MachineVersion uint32 `json:"machine_version,omitempty"` // that of a program's own state machine, if above 1
 }
 
 // WriteText writes the result for people.
 func (f *FinalizeResult) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "Release %d is in force: servers with programs that support only earlier releases can't rejoin the cluster.\n", f.Release)
+	if f.MachineVersion != 0 {
+		fmt.Fprintf(out, "So is version %d of the state machine.\n", f.MachineVersion)
+	}
 }
 
 // Finalize makes an upgrade final.
@@ -30,7 +34,9 @@ func (s *Session) Finalize(ctx context.Context) (*FinalizeResult, error) {
 	var done FinalizeResult
 	finalize := func(leader api.ClusterClient) error {
 		answer, err := leader.FinalizeUpgrade(ctx, &api.FinalizeUpgradeRequest{})
-		done.Release = answer.GetRelease()
+		if done.Release = answer.GetRelease(); answer.GetMachineVersion() > 1 {
+			done.MachineVersion = answer.GetMachineVersion()
+		}
 		return err
 	}
 	err := s.Client.Cluster(ctx, finalize)

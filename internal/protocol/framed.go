@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"context"
+	"io"
 
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -35,6 +36,12 @@ type OwnedServer interface {
 	Propose(ctx context.Context, command []byte, term raft.Term) ([]byte, error)
 	// Change is that of the server. It is refused if the members have changed after the entry that the caller has seen.
 	Change(ctx context.Context, c *raft.Configuration, seen raft.Index) error
+	// Backup is that of the server. Its writer is chosen once the index of the state is known.
+	Backup(ctx context.Context, mode raft.ReadMode, to func(raft.Index) io.Writer) error
+	// Stage stores a backup at an empty server, in place of an earlier one, and returns its ID.
+	Stage(ctx context.Context, backup io.Reader) (id string, err error)
+	// BootstrapStaged is Bootstrap for a cluster that begins with the staged backup.
+	BootstrapStaged(ctx context.Context, id string, first raft.Index, self *raft.Identity, c *raft.Configuration) error
 }
 
 // An Owner is a state machine that is given the server that runs it.

@@ -105,3 +105,24 @@ const (
 
 // Impairments are all kinds, the worst first.
 var Impairments = []string{HungDisk, FullDisk, SlowDisk, SlowLink, NarrowLink, SlowMachine, Overload}
+
+// The limits of transactions and of keys that expire.
+const (
+	TransactionPartsMax = 128 // conditions, and as many changes
+	// TransactionBytesMax limits the keys and values, with TransactionPartBytes for each part. The longest put fits.
+	TransactionBytesMax  = TransactionPartBytes + KeyBytesMax + ValueBytesMax
+	TransactionPartBytes = 14
+
+	TTLMin = time.Second
+	TTLMax = 366 * 24 * time.Hour
+)
+
+// RestoringRelease is the first whose servers begin a cluster with a backup, and report their settings.
+const RestoringRelease = 3
+
+// The first bytes of the store's commands that release 3 has added.
+const (
+	TransactCommand = 6
+	RenewCommand    = 7
+	TickCommand     = 8
+)

@@ -55,8 +55,10 @@ func TestEachRuleFindsABugInTheProduct(t *testing.T) {
 	}
 	diffs, _ := filepath.Glob("bugs/*.diff")
 	for _, diff := range diffs {
-		want := result.Rule(strings.TrimSuffix(filepath.Base(diff), ".diff"))
-		t.Run(string(want), func(t *testing.T) {
+		name := strings.TrimSuffix(filepath.Base(diff), ".diff")
+		rule, _, needsLocks := strings.Cut(name, ".") // The bugs of locks and expiry have a second name.
+		want := result.Rule(rule)
+		t.Run(name, func(t *testing.T) {
 			program, err := b.build(t.Context(), diff)
 			if err != nil {
 				t.Fatal(err)
@@ -65,8 +67,11 @@ func TestEachRuleFindsABugInTheProduct(t *testing.T) {
 			if want == result.Deterministic {
 				runSeed = runSeed.twice
 			}
-			const seedsMax = 300
+			const seedsMax = 1000
 			for seed := uint64(1); seed <= seedsMax; seed++ {
+				if needsLocks && !plan.Draw(seed).Load.Locks {
+					continue
+				}
 				r, err := runSeed(t.Context(), plan.Draw(seed))
 				if err != nil {
 					t.Fatal(err)

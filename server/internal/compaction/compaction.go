@@ -32,9 +32,11 @@ type Log struct {
 	Snapshot        raft.Index // the last entry in its snapshot
 	SnapshotBytes   uint64
 	FreeEntries     uint64
-	Bytes, MaxBytes uint64 // of the entries' data
-	CoreAsks        bool   // for a snapshot. It does so only when the log is full, and refuses commands meanwhile
-	Imported        bool   // the state began with data that is not in the log
+	Bytes, MaxBytes uint64     // of the entries' data
+	CoreAsks        bool       // for a snapshot. It does so only when the log is full, and refuses commands meanwhile
+	Imported        bool       // the state began with data that is not in the log
+	Replayed        bool       // the snapshot holds commands, which are applied at each start
+	Every           raft.Index // a snapshot is due after so many entries; 0: only when space is short
 	Space           Space
 }
 
@@ -47,7 +49,7 @@ func (l *Log) Due() (cutAt raft.Index, due bool) {
 		return l.Applied, true
 	case l.fillsDisk(), l.CoreAsks && l.FreeEntries == 0: // space matters more than peers that lag
 		return l.Applied, true
-	case l.CoreAsks, l.isHalfFull():
+	case l.CoreAsks, l.isHalfFull(), l.Replayed, l.Every > 0 && l.Applied >= l.Snapshot+l.Every:
 		return l.Applied - min(l.Applied, keepEntries, (l.Last-l.Base)/4), true
 	}
 	return 0, false

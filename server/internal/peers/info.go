@@ -16,11 +16,13 @@ import (
 //	5  length of the version (1 byte), the version
 //	…  the generation of the server's data directory: boot ID (8), count (8); zero: it has none
 //	…  the last committed entry that is durable there (8)
+//	…  the newest version of its state machine (4), since 0.8.0
 //	…  fields of newer programs
 //
 // It is sent again when its generation or index has changed.
 type Info struct {
-	Version string // of the program, as text
+	Version        string // of the program, as text
+	MachineVersion uint32
 	oldcopy.Report
 }
 
@@ -36,6 +38,9 @@ func (d *Info) Encode() []byte {
 	into = binary.LittleEndian.AppendUint64(into, d.Generation.BootID)
 	into = binary.LittleEndian.AppendUint64(into, d.Generation.Count)
 	into = binary.LittleEndian.AppendUint64(into, uint64(d.Index))
+	if d.MachineVersion != 0 {
+		into = binary.LittleEndian.AppendUint32(into, d.MachineVersion)
+	}
 	binary.LittleEndian.PutUint16(into[2:], uint16(len(into)))
 	return into
 }
@@ -57,6 +62,9 @@ func DecodeInfo(frame []byte) (d Info, err error) {
 	if rest := fields[1+length:]; len(rest) >= 24 {
 		d.Generation = oldcopy.Generation{BootID: binary.LittleEndian.Uint64(rest), Count: binary.LittleEndian.Uint64(rest[8:])}
 		d.Index = raft.Index(binary.LittleEndian.Uint64(rest[16:]))
+		if len(rest) >= 28 {
+			d.MachineVersion = binary.LittleEndian.Uint32(rest[24:])
+		}
 	}
 	return d, nil
 }

@@ -11,11 +11,12 @@ import (
 )
 
 type snapshotCommand struct {
-	connect.Flags `embed:""`
+	connect.Flags `embed:"" set:"timeout=Time to wait for a server that makes no progress"`
 }
 
 // Run takes snapshots.
 func (t *snapshotCommand) Run(s cli.Streams) error {
+	t.TimeoutPerStep = true
 	return t.WithSession(s, func(ctx context.Context, o *operator.Session) error {
 		return o.Snapshot(ctx, func(taken *operator.SnapshotResult) error { return s.Print(t.JSON, taken) })
 	})
@@ -52,4 +53,14 @@ func (b *backupCommand) Run(s cli.Streams) error {
 		}
 		return o.Backup(ctx, operator.BackupRequest{File: b.File, From: b.From})
 	})
+}
+
+type inspectCommand struct {
+	File string `arg:"" help:"A backup, a folder or s3://BUCKET/PREFIX for its newest one, or - for standard input."`
+	JSON bool   `help:"Print JSON."`
+}
+
+// Run checks a backup.
+func (i *inspectCommand) Run(s cli.Streams) error {
+	return new(connect.Flags).WithBackup(s, i.File, func(b *operator.Backup) error { return s.Print(i.JSON, b.Describe()) })
 }

@@ -24,9 +24,10 @@ type Command struct {
 	Snapshot  snapshotCommand           `cmd:"" help:"Take a snapshot on each server that answers, and compact its log. This is not a backup: see 'driftless cluster backup'."`
 	Finalize  finalizeCommand           `cmd:"" name:"finalize-upgrade" help:"Make an upgrade final: programs that don't support the new release can't rejoin afterwards."`
 	Rollout   kubernetes.RolloutCommand `cmd:"" help:"Replace outdated pods on Kubernetes, a running one only while no other voter is missing. The Helm chart runs it."`
-	Backup    backupCommand             `cmd:"" help:"Write a consistent backup of all keys to a file."`
+	Backup    backupCommand             `cmd:"" help:"Write a consistent backup to a file."`
+	Inspect   inspectCommand            `cmd:"" help:"Verify a backup and say what it holds, without a cluster."`
 	Restore   restoreCommand            `cmd:"" help:"Create a cluster from a backup, or add its missing keys to one."`
-	Recover   recoverCommand            `cmd:"" help:"Last resort when most disks are lost: read one stopped server's directory and, given empty servers, create a new cluster from it."`
+	Recover   recoverCommand            `cmd:"" help:"Last resort when most disks are lost: choose the best of stopped servers' directories and, given empty servers, create a new cluster from it."`
 }
 
 // runProcedure runs a procedure, and prints its result. One that is done only in part has both a result and an error.

@@ -2,65 +2,51 @@ package cluster
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
-	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/operator"
-	"github.com/driftless-raft/driftless/internal/wording"
-	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 type restoreCommand struct {
-	File          string            `arg:"" help:"Backup of 'driftless cluster backup', or - for standard input."`
-	Servers       []operator.Server `arg:"" optional:"" placeholder:"ID=HOST:PORT" help:"Create a new cluster of these empty servers first: see 'driftless cluster bootstrap'."`
+	File          string            `arg:"" help:"A backup, a folder or s3://BUCKET/PREFIX for its newest intact one, or - for standard input."`
+	Servers       []operator.Server `arg:"" optional:"" placeholder:"ID=HOST:PORT" help:"Empty servers to create the cluster of. Do not bootstrap them."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
 
 // Help returns the long description for `driftless cluster restore --help`.
 func (restoreCommand) Help() string {
-	return `Existing keys are not changed, so the same command continues an interrupted restore. Exit code 5
-says that only some of the keys may be there, or that an upload may still arrive. A cluster that the
-command creates refuses clients until it has all keys. If the cluster exists already, or has servers of
-0.6.0, keep clients away until every run has ended, also one that hangs: they would see keys missing,
-and keys that they delete may come back.
+	return `The new cluster begins with the whole backup, and its revisions are higher than all earlier ones.
+After an interruption, which has exit code 5, run the same command again.
 
-Keys get new revisions. Clients of the old cluster continue at the same addresses: their watches end
-with FORGOTTEN, and revisions that they have read before are no longer valid.`
+Without servers, the command adds the keys that the context's cluster lacks, one by one. That also
+brings back keys that clients delete meanwhile: 'driftless kv revert' is safer, and shows a preview.`
 }
 
 // Validate is called by kong.
 func (r *restoreCommand) Validate() error { return operator.CheckDistinctIDs(r.Servers) }
 
-func (r *restoreCommand) read(s cli.Streams) (kv.View, error) {
-	if r.File == "-" {
-		return operator.ReadBackup(s.In, r.File)
-	}
-	return operator.ReadBackupFile(environment.SystemFiles{}, r.File)
-}
-
 // Run restores a backup.
 func (r *restoreCommand) Run(s cli.Streams) error {
-	stop := s.PrintDelayNotices(func() string { return "reading the backup" })
-	backup, err := r.read(s)
-	stop()
-	if err != nil {
-		return s.Fail(cli.ExitUsage, err)
-	}
-	request := prepareRestore(&r.Flags, r.Servers, backup)
-	return runProcedure(s, &r.Flags, func(ctx context.Context, o *operator.Session) (*operator.RestoreResult, error) {
-		return o.Restore(ctx, backup, request)
+	return r.WithBackup(s, r.File, func(backup *operator.Backup) error {
+		if backup.Name != r.File && len(r.Servers) == 0 {
+			backup.Describe().WriteText(s.Err)
+			return s.Fail(cli.ExitUsage, errors.New("nothing was restored: to create a cluster from it, add 1=HOST:PORT 2=HOST:PORT 3=HOST:PORT"))
+		}
+		request := prepareRestore(&r.Flags, r.Servers)
+		return runProcedure(s, &r.Flags, func(ctx context.Context, o *operator.Session) (*operator.RestoreResult, error) {
+			return o.Restore(ctx, backup, request)
+		})
 	})
 }
 
 // prepareRestore aims a command at the servers of a restore, and has it report the progress of the returned request.
-func prepareRestore(t *connect.Flags, servers []operator.Server, backup kv.View) operator.RestoreRequest {
-	var stored atomic.Uint64
-	t.NamedServers, t.TimeoutPerStep = servers, true
-	t.Progress = func() string {
-		return fmt.Sprintf("%d of %s stored", stored.Load(), wording.Plural(uint64(backup.Items()), "key"))
-	}
-	return operator.RestoreRequest{Servers: servers, Progress: stored.Store}
+func prepareRestore(t *connect.Flags, servers []operator.Server) operator.RestoreRequest {
+	var progress atomic.Pointer[string]
+	progress.Store(new("checking that the servers are empty"))
+	t.NamedServers, t.TimeoutPerStep, t.LeavesContext = servers, true, true
+	t.Progress = func() string { return *progress.Load() }
+	return operator.RestoreRequest{Servers: servers, Progress: func(text string) { progress.Store(&text) }}
 }

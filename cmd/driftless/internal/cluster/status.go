@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -74,14 +75,21 @@ func (c statusResult) WriteText(out io.Writer) {
 	if c.Leader != 0 {
 		leads = fmt.Sprintf("server %d leads in term %d", c.Leader, c.Term)
 	}
-	fmt.Fprintf(out, "cluster %s: %s, %d of %s answer\n%s at revision %d",
-		c.Cluster, leads, c.Answering, wording.Plural(uint64(len(c.Servers)), "server"), wording.Plural(c.Items, "key"), c.Revision)
+	state := fmt.Sprintf("%s at revision %d", wording.Plural(c.Items, "key"), c.Revision)
+	if c.Program {
+		state = fmt.Sprintf("a program's own state machine, version %d", max(1, c.MachineVersion))
+	}
+	fmt.Fprintf(out, "cluster %s: %s, %d of %s answer\n%s",
+		c.Cluster, leads, c.Answering, wording.Plural(uint64(len(c.Servers)), "server"), state)
 	if c.QuotaBytes > 0 {
 		fmt.Fprintf(out, ", %.1f of %.1f MiB", float64(c.StoredBytes)/(1<<20), float64(c.QuotaBytes)/(1<<20))
 	}
 	fmt.Fprintf(out, "; cluster version: release %d is in force", c.Release)
 	if !c.Settled {
 		fmt.Fprint(out, "; a change of the members is under way")
+	}
+	if c.LastBackup != "" {
+		fmt.Fprintf(out, "\nlast good backup: %s, %v ago", c.LastBackup, time.Since(c.LastBackupAt).Round(time.Second))
 	}
 	if c.Unapplied > 0 {
 		fmt.Fprintf(out, "\n%s", clusterview.UnappliedWarning(c.Unapplied))

@@ -43,6 +43,7 @@ type Needs struct {
 	Paged          bool              // a pager may hold the command up, which is no delay to report
 	Progress       func() string     // says how far a slow command is; called concurrently
 	NamedServers   []operator.Server // if set, these replace the context's servers
+	LeavesContext  bool              // it creates a cluster of them, and a context for that if need be
 	OnlyCluster    uint64            // other clusters are refused; 0: any
 	NewVoter       uint32            // the ID of a server that has to catch up before the command ends; 0: none
 	// HasRevision is set if the command has a revision as an argument, which is valid only in the context's cluster.
@@ -62,6 +63,9 @@ func (t *Flags) withTimeout(ctx context.Context) (context.Context, context.Cance
 	return ctx, end
 }
 
+// Working restarts the timeout of a command that has one for each step, after a function that may take any time.
+func (t *Flags) Working(do func() error) error { return t.steps.Without(do) }
+
 // chosenContext returns the command's context. If servers are named, only its certificates apply.
 func (t *Flags) chosenContext() (*Context, error) {
 	var named []string
@@ -70,6 +74,8 @@ func (t *Flags) chosenContext() (*Context, error) {
 	}
 	known, err := LoadContext(t.Context)
 	switch {
+	case len(named) > 0 && errors.Is(err, contexts.ErrNoCluster) && t.LeavesContext:
+		known = &Context{contexts.Context{Servers: named}}
 	case len(named) > 0 && errors.Is(err, contexts.ErrNoCluster):
 		return nil, fmt.Errorf("there is no context: run 'driftless context add NAME %s' first, with --ca and --certificate if the servers use TLS", strings.Join(named, " "))
 	case err != nil:
@@ -159,8 +165,12 @@ func (t *Flags) WithSession(s cli.Streams, do func(context.Context, *operator.Se
 		}
 		return do(ctx, &operator.Session{
 			Target: target, Client: c, Previous: t.previous(), Steps: t.steps,
-			Warn:    func(text string) { fmt.Fprintln(s.Err, "driftless: "+text) },
-			Created: func(ctx context.Context, cluster uint64) { t.PinCreatedCluster(ctx, c, cluster) },
+			Warn: func(text string) { fmt.Fprintln(s.Err, "driftless: "+text) },
+			Created: func(ctx context.Context, cluster uint64) {
+				if t.PinCreatedCluster(ctx, c, cluster); t.LeavesContext {
+					t.leaveContext(ctx, s, c, known, cluster)
+				}
+			},
 		})
 	})
 }

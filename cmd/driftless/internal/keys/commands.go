@@ -3,19 +3,19 @@ package keys
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strconv"
+	"time"
 	"unicode/utf8"
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
-	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/kvjson"
 )
 
 // Command is `driftless kv`.
@@ -26,6 +26,13 @@ type Command struct {
 	Cas   casCommand    `cmd:"" help:"Store a value if the key has the expected revision."`
 	List  listCommand   `cmd:"" aliases:"ls" help:"Print keys and values, sorted by key."`
 	Watch watchCommand  `cmd:"" help:"Print each change as it happens, or all since a revision."`
+
+	Transact transactCommand `cmd:"" aliases:"txn" help:"Make several changes, all or none, if some conditions hold."`
+	Renew    renewCommand    `cmd:"" help:"Give a key its whole time to live again."`
+	Export   exportCommand   `cmd:"" help:"Print the keys of the cluster or of a backup as JSON Lines."`
+	Import   importCommand   `cmd:"" help:"Store the keys that were exported from Driftless, etcd or Consul."`
+	Diff     diffCommand     `cmd:"" help:"Show which keys have changed since a backup."`
+	Revert   revertCommand   `cmd:"" help:"Put a key or a prefix back as it is in a backup, after a preview."`
 }
 
 // An item is a key with its value and revision. A value that is not UTF-8 is in base64, as over HTTP.
@@ -35,10 +42,12 @@ type item struct {
 	Base64   []byte  `json:"base64,omitempty"`  // the value, if it is not
 	Revision uint64  `json:"revision"`          // of its last change
 	Deleted  bool    `json:"deleted,omitempty"` // only in a watch: it was removed
+	More     bool    `json:"more,omitempty"`    // only in a watch: its transaction has another change
+	TTL      string  `json:"ttl,omitempty"`     // the whole time to live of a key that expires
 }
 
 func itemOf(from *client.Item, withValue bool) *item {
-	i := &item{Key: from.Key, Revision: from.Revision}
+	i := &item{Key: from.Key, Revision: from.Revision, TTL: kvjson.FormatTTL(uint64(from.TTL.Milliseconds()))}
 	switch {
 	case !withValue:
 	case utf8.Valid(from.Value):
@@ -94,8 +103,9 @@ func printWrite(s cli.Streams, asJSON bool, c *writeResult) error {
 }
 
 type putCommand struct {
-	Key           string  `arg:"" help:"Key: 1 to 1,024 bytes of UTF-8."`
-	Value         *string `arg:"" optional:"" help:"Value of up to 1 MiB; read from standard input if omitted. Quote variables: an unset one is no value."`
+	Key           string     `arg:"" help:"Key: 1 to 1,024 bytes of UTF-8."`
+	Value         *string    `arg:"" optional:"" help:"Value of up to 1 MiB; read from standard input if omitted. Quote variables: an unset one is no value."`
+	TTL           timeToLive `placeholder:"TIME" help:"Let the key expire after this time, such as 10s, or no longer with 'forever'. Without it, a key keeps any deadline."`
 	connect.Flags `embed:""`
 }
 
@@ -115,9 +125,16 @@ func (p *putCommand) Run(s cli.Streams) error {
 	}
 	return p.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		var revision uint64
-		if unintended {
+		switch {
+		case unintended && p.TTL != 0:
+			return s.Fail(cli.ExitUsage, errors.New("standard input is empty, and nothing was stored: give '' for an empty value"))
+		case unintended:
 			revision, err = putEmptyWithoutLoss(ctx, s, c, p.Key)
-		} else {
+		case p.TTL != 0:
+			var done client.Outcome
+			done, err = c.Transact(ctx, nil, client.Change{Key: p.Key, Value: value, TTL: time.Duration(p.TTL)})
+			revision = done.Revision
+		default:
 			revision, err = c.Put(ctx, p.Key, value)
 		}
 		if err != nil {
@@ -162,12 +179,16 @@ func (g *getCommand) show(s cli.Streams, found *client.Item) error {
 }
 
 type deleteCommand struct {
-	Key           string `arg:"" help:"The key."`
+	Key           string  `arg:"" help:"The key."`
+	Revision      *uint64 `placeholder:"N" help:"Remove it only if it has this revision."`
 	connect.Flags `embed:""`
 }
 
 // Run removes a key.
 func (d *deleteCommand) Run(s cli.Streams) error {
+	if d.Revision != nil {
+		return d.deleteIf(s, *d.Revision)
+	}
 	return d.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		found, revision, err := c.Delete(ctx, d.Key)
 		if err != nil {
@@ -214,52 +235,5 @@ func (p *casCommand) Run(s cli.Streams) error {
 			message = fmt.Sprintf("not stored: %q has revision %d", p.Key, revision)
 		}
 		return printWrite(s, p.JSON, &writeResult{Key: p.Key, Done: swapped, Revision: revision, message: message})
-	})
-}
-
-type listCommand struct {
-	Prefix         string `arg:"" optional:"" help:"Prefix of the keys (all keys)."`
-	Keys           bool   `help:"Print keys without values."`
-	freshnessFlags `embed:""`
-	connect.Flags  `embed:""`
-}
-
-// Help returns the long description for `driftless kv list --help`.
-func (listCommand) Help() string {
-	return `Beyond 1,000 keys or about 1 MiB, the keys are read at different moments. So a watch after the highest
-revision in the list can miss changes. To miss none, note the revision of 'driftless cluster status'
-first, list without --stale, and watch after that revision.`
-}
-
-// Run prints items page by page. Concurrent changes may or may not appear.
-func (l *listCommand) Run(s cli.Streams) error {
-	l.Paged = true
-	return l.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
-		question := client.Range{Prefix: l.Prefix, KeysOnly: l.Keys, Freshness: l.mode()}
-		for cluster := uint64(0); ; {
-			page, err := c.Range(ctx, question)
-			if err != nil && question.After != "" {
-				return operator.Partial(errors.New("the list is incomplete: " + operator.MessageOf(err)))
-			}
-			if err != nil {
-				return err
-			}
-			if cluster = cmp.Or(cluster, page.Cluster); page.Cluster != cluster {
-				return operator.Partial(errors.New("the list is incomplete, because another cluster has replaced the one that it began with"))
-			}
-			out := bufio.NewWriter(s.Out)
-			for i := range page.Items {
-				cli.Show(out, l.JSON, itemOf(&page.Items[i], !l.Keys))
-				question.After = page.Items[i].Key
-			}
-			if err := cli.Flush(out); err != nil {
-				return err
-			}
-			if page.More {
-				continue
-			}
-			l.warnOfMissedEntries(ctx, s, c, known)
-			return nil
-		}
 	})
 }

@@ -57,7 +57,7 @@ func (w *watchCommand) Run(s cli.Streams) error {
 			pin()
 			out := bufio.NewWriter(s.Out)
 			shown := itemOf(&event.Item, !event.Deleted)
-			shown.Deleted = event.Deleted
+			shown.Deleted, shown.More = event.Deleted, event.More
 			switch {
 			case w.JSON:
 				cli.WriteJSON(out, shown)

@@ -6,15 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	_ "golang.org/x/crypto/x509roots/fallback" // for S3, where the system has no CA certificates, as in the container image
 
-	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/backups"
+	"github.com/driftless-raft/driftless/service"
 )
 
 // backupSettings are the [Settings] of scheduled backups.
@@ -59,15 +60,16 @@ func (b *backupSettings) checkBackups(directory string) error {
 }
 
 // startBackups starts the schedule of checked settings, if there is one. It returns its metrics, and a function that stops it.
-func (s *Settings) startBackups(source api.ClusterServer, directory string, logger *slog.Logger) ([]prometheus.Collector, func()) {
+func (s *Settings) startBackups(source *service.Service, directory string, logger *slog.Logger) ([]prometheus.Collector, func()) {
 	if s.BackupTo == "" {
 		return nil, func() {}
 	}
-	to, _ := backups.ParseDestination(s.BackupTo) // checkBackups has returned the error
+	to, _ := backups.ParseDestination(s.BackupTo)                // checkBackups has returned the error
+	_ = os.RemoveAll(filepath.Join(directory, "backup-scratch")) // Release 0.7.0 leaves it behind if it is killed.
 	every, keep := s.schedule()
 	schedule := backups.New(&backups.Config{
-		Source: source, To: to, Every: every, Keep: keep, KeepFor: s.BackupKeepFor,
-		Scratch: filepath.Join(directory, "backup-scratch"), ElectionTimeout: s.ElectionTimeout, Logger: logger,
+		Source: source.Cluster(), StatusAt: source.StatusAt, To: to, Every: every, Keep: keep, KeepFor: s.BackupKeepFor,
+		Logger: logger,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})

@@ -2,6 +2,7 @@ package faults
 
 import (
 	"context"
+	"io"
 	"slices"
 	"sync"
 	"time"
@@ -17,9 +18,11 @@ import (
 
 // A creation is a command that makes a cluster of empty servers.
 type creation struct {
-	name  string
-	items []history.Change // with which the cluster begins
-	do    func(context.Context, *operator.Session, []operator.Server) error
+	name      string
+	begins    history.Inheritance
+	keyByKey  bool
+	continues bool // wherever it was interrupted
+	do        func(context.Context, *operator.Session, []operator.Server) error
 }
 
 var (
@@ -73,7 +76,10 @@ func (f *fault) create(c creation) {
 		case serving:
 			return nil
 		case stuck:
-			f.loseCluster(func() []history.Change { return c.items })
+			if c.continues {
+				break
+			}
+			f.loseCluster(func() history.Inheritance { return c.begins })
 		}
 		return err
 	})
@@ -125,7 +131,7 @@ const lastAnswerTime = 500 * time.Millisecond
 
 // loseCluster destroys all servers, and starts empty ones at the first addresses. In between, a function may look at
 // the disks, and returns the items with which the next cluster will begin.
-func (f *fault) loseCluster(save func() []history.Change) {
+func (f *fault) loseCluster(save func() history.Inheritance) {
 	f.Result.Events["clusters replaced"]++
 	powerOn := doAll(f.Machines, (*world.Machine).PowerOff)
 	f.Cluster = 0
@@ -141,7 +147,7 @@ func (f *fault) loseCluster(save func() []history.Change) {
 
 // recreate replaces the cluster by an empty one.
 func (f *fault) recreate() {
-	f.loseCluster(func() []history.Change { return nil })
+	f.loseCluster(func() history.Inheritance { return history.Inheritance{} })
 	f.Result.Exemptions[result.LostWithDisks]++
 	f.bootstrap()
 }
@@ -159,7 +165,8 @@ func (f *fault) bootstrapAgain() {
 			f.freeze(m, f.upTo(12*time.Second))
 		}
 	}
-	_ = f.attempt(plan.OneOf(f.random, plainBootstrap, bootScript, restoreOf(kv.New(1).View())), named)
+	empty := f.load(func(to io.Writer) error { return errorOf(kv.New(1).View().WriteTo(to)) })
+	_ = f.attempt(plan.OneOf(f.random, plainBootstrap, bootScript, f.restoreOf(empty)), named)
 	f.expectNoOtherCluster(m)
 	if wiped {
 		f.rejoin(m)

@@ -50,6 +50,7 @@ var kinds = map[plan.Kind]struct {
 	plan.Diverge:     {(*fault).diverge, alone},
 	plan.Stranger:    {(*fault).lendAddress, withOperator},
 	plan.Clone:       {(*fault).clone, alone},
+	plan.Deadline:    {(*fault).disturbDeadline, alone},
 	plan.Degradation: {(*fault).degrade, alone},
 
 	plan.CutLinks:    {(*fault).cutLinks, withAll},
@@ -149,11 +150,12 @@ func (in *injector) start(f *fault) {
 type fault struct {
 	*injector
 	plan.Fault
-	random  *rand.Rand       // for its details
-	servers []*world.Machine // that it hits. For a client they are the leader, from which the client is parted
-	host    string           // of the first of them, or of the client
-	mishaps int              // of its commands so far
-	stall   *stall           // of its commands, or nil
+	random    *rand.Rand       // for its details
+	servers   []*world.Machine // that it hits. For a client they are the leader, from which the client is parted
+	host      string           // of the first of them, or of the client
+	mishaps   int              // of its commands so far
+	powerCuts int              // during them
+	stall     *stall           // of its commands, or nil
 }
 
 func (in *injector) newFault(planned plan.Fault) *fault {

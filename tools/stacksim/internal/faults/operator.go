@@ -74,6 +74,7 @@ func (f *fault) commandAt(target operator.Target, name string, do procedure) err
 		network.Kill()
 		end()
 	})
+	f.planPowerCut(running)
 	f.Logf("operator", "RUNS %s at %v", name, target.Servers)
 	f.Result.Events["commands"]++
 	process.Enter()
@@ -89,6 +90,25 @@ func (f *fault) commandAt(target operator.Target, name string, do procedure) err
 	seeded.Leave()
 	f.Logf("operator", "%s HAS ENDED: %v", name, err)
 	return err
+}
+
+// planPowerCut cuts the power of one server or all at some point of a backup, a restore or a recovery.
+func (f *fault) planPowerCut(running context.Context) {
+	if f.Kind != plan.Backup && f.Kind != plan.Restore && f.Kind != plan.Recover || f.powerCuts == mishapsMax || f.oneIn(3) {
+		return
+	}
+	f.powerCuts++
+	watched, writes := plan.OneOf(f.random, f.Members()...), plan.OneOf(f.random, 0, f.random.IntN(15), f.random.IntN(60))
+	hit, delay, lasts := plan.OneOf(f.random, []*world.Machine{watched}, f.Members()), f.upTo(30*time.Millisecond), f.upTo(time.Second)
+	f.running.Go(func() {
+		time.Sleep(delay)
+		if watched.AwaitDiskWrites(writes, 5*time.Second); running.Err() == nil {
+			f.Result.Events["power cuts during a backup, restore or recovery"]++
+			defer doAll(hit, (*world.Machine).PowerOff)()
+			f.Disturb(lasts)
+			time.Sleep(lasts)
+		}
+	})
 }
 
 // planMishap has some commands killed or stalled: after a while, or when they have had an effect on a disk.

@@ -80,12 +80,14 @@ func (f *fault) stalled(steps int, counts func() bool, do func(*fault)) (finish 
 // cluster. When the first continues, servers have restarted or one has lost its disk.
 func (f *fault) overtakeCreation() {
 	c, begun, stepsMax := bootScript, 0, 3
-	if f.Plan.Cluster.Machine == plan.Store && f.oneIn(2) {
+	if f.oneIn(2) {
 		backup := f.takeBackup("")
-		f.fitQuota(backup)
-		c, begun, stepsMax = restoreOf(backup), f.Plan.Cluster.Servers-1, 20 // only its upload can be continued
+		f.fitQuota(backup.keys)
+		if c = f.restoreOf(backup); c.keyByKey {
+			begun, stepsMax = f.Plan.Cluster.Servers-1, 20 // only its upload can be continued
+		}
 	}
-	f.loseCluster(func() []history.Change { return c.items })
+	f.loseCluster(func() history.Inheritance { return c.begins })
 	f.Result.Exemptions[result.LostWithDisks]++
 	hasLog := func() bool {
 		_, err := f.Machines[begun].Disk.Mount().Stat(filepath.Join(world.Directory, "identity"))

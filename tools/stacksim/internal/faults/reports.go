@@ -23,7 +23,7 @@ const reportTime = 2500 * time.Millisecond
 
 // survivor returns what `cluster recover` finds on a machine's disk.
 func (f *fault) survivor(m *world.Machine) *operator.Survivor {
-	found, err := operator.ReadSurvivor(environment.Environment{FileSystem: copyOf(m)}, world.Directory)
+	found, err := operator.ReadSurvivor(environment.Environment{FileSystem: copyOf(m)}, world.Directory, 0)
 	if err != nil {
 		f.Fail(result.Recovers, "the directory of %s can't be read: %v", m.Name, err)
 	}
@@ -33,7 +33,7 @@ func (f *fault) survivor(m *world.Machine) *operator.Survivor {
 
 // expectDoubt checks that a recovery warns of a directory, for one of the reasons that docs/backups.md lists.
 func (f *fault) expectDoubt(m *world.Machine, reason string) {
-	if f.Plan.Cluster.Machine == plan.Store && f.survivor(m).Doubt() == nil {
+	if f.survivor(m).Doubt() == nil {
 		f.Fail(result.ReportsTrue, "a recovery has no doubt of %s, whose server %s", m.Name, reason)
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
 const (
@@ -42,7 +41,7 @@ func (s *schedule) run(ctx context.Context, source *service.Service, config *ser
 	backups.New(&backups.Config{
 		Source: source.Cluster(), To: backups.Folder(s.disk.Mount(), backupFolder),
 		Every: backupInterval, Keep: 1, KeepFor: s.keepFor,
-		Scratch: filepath.Join(world.Directory, "backup-scratch"), Environment: environment.Of(&config.Server),
+		StatusAt: source.StatusAt, Environment: environment.Of(&config.Server),
 		Logger: slog.New(observedLog{config.Server.Logger.Handler(), s.observe}),
 	}).Run(ctx)
 }
@@ -86,11 +85,14 @@ func (f *fault) followSchedule(s *schedule, duration time.Duration, meanwhile fu
 	all.Wait()
 	s.disk.PowerCut()
 	if name := f.best(s); name != "" {
-		end(f.readBackup(s.disk, filepath.Join(backupFolder, name)))
+		end(f.readBackup(s.disk, filepath.Join(backupFolder, name)).keys)
 	}
 }
 
 func (f *fault) scheduleBackups() {
+	if len(f.servers) > 1 && f.oneIn(2) { // The leader lacks the setting.
+		f.servers = without(f.servers, f.Leader())
+	}
 	f.followSchedule(f.newSchedule(), f.Lasts+backupInterval, func() {})
 }
 

@@ -14,8 +14,8 @@ import (
 // A checker checks one generation.
 type checker struct {
 	*generation
-	clockSlewed        bool
-	events, exemptions result.Counts
+	clockSlewed, hasLocks bool
+	events, exemptions    result.Counts
 }
 
 // Check returns a rule that the history breaks, or nil. It adds to the counts.
@@ -23,8 +23,15 @@ func (h *History) Check(events, exemptions result.Counts) *result.Violation {
 	for _, o := range h.operations {
 		events["requests "+string(o.outcome)]++
 	}
+	reached := uint64(0)
 	for number := range h.inherited {
-		c := checker{h.generation(number), h.ClockSlewed, events, exemptions}
+		c := checker{h.generation(number), h.ClockSlewed, h.HasLocks, events, exemptions}
+		if !c.origin.Renumbered {
+			reached = 0
+		} else if violation := c.checkRestored(reached); violation != nil {
+			return violation
+		}
+		reached = max(reached, c.highest().Revision)
 		violation := cmp.Or(
 			c.checkOneCluster(),
 			first(c.sightings, c.checkSighting),
@@ -57,7 +64,24 @@ func first[T any](all []T, check func(T) *result.Violation) *result.Violation {
 func (c *checker) keys() []string {
 	keys := slices.AppendSeq(slices.Collect(maps.Keys(c.byKey)), maps.Keys(c.inherited))
 	slices.Sort(keys)
-	return slices.Compact(keys)
+	return slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return strings.HasPrefix(key, LockPrefix) })
+}
+
+// checkRestored checks that no client of a restored cluster sees a revision that an earlier one has reached, or a part
+// of the backup. Only a server that is joining has revision 0, which it shows to reads of any age.
+func (c *checker) checkRestored(reached uint64) *result.Violation {
+	return cmp.Or(first(c.sightings, func(s sighting) *result.Violation {
+		if s.Revision != 0 && s.Revision <= reached {
+			return result.Violated(result.RevisionsRise, s.at, "%s saw %v, after revision %d in the lost cluster",
+				s.by, s.Change, reached)
+		}
+		return nil
+	}), first(c.answered, func(o *Operation) *result.Violation {
+		if o.Page != nil && o.Page.Revision != 0 && o.Page.Revision < c.restored() {
+			return result.Violated(result.AllOrNothing, o.returned.at, "%v, and the backup ends at %d", o, c.restored())
+		}
+		return nil
+	}))
 }
 
 // checkOneCluster checks that all answers name one cluster, and that no condition on a revision of its predecessor
@@ -91,9 +115,9 @@ func (c *checker) checkSighting(s sighting) *result.Violation {
 		return violated(result.Linearizable, "%s saw %v at %v", sameRevision.by, sameRevision.Change, sameRevision.at)
 	case s.Revision <= c.restored():
 		if s.Deleted || c.inherited[s.Key] != s.Value {
-			return violated(result.Linearizable, "that is none of the %d restored items", c.restored())
+			return violated(result.Linearizable, "that is none of the %d restored items", len(c.inherited))
 		}
-	case s.Deleted:
+	case s.Deleted, strings.HasPrefix(s.Key, LockPrefix):
 	case s.Revision != sameValue.Revision:
 		return violated(result.AppliedOnce, "%s saw it as revision %d", sameValue.by, sameValue.Revision)
 	case write == nil || write.Key != s.Key:
@@ -223,7 +247,7 @@ func (c *checker) checkNumberOfChanges() *result.Violation {
 			unexplained++
 		}
 	}
-	if unseen > unexplained {
+	if unseen > unexplained && !c.hasLocks {
 		return result.Violated(result.AppliedOnce, c.highest().at,
 			"%d revisions belong to no known write, and only %d writes have an unknown outcome", unseen, unexplained)
 	}

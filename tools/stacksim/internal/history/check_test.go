@@ -67,7 +67,9 @@ func watch(reached uint64, events ...Change) step {
 	}
 }
 
-func restore(items ...Change) step { return func(h *History) { h.NextGeneration(items) } }
+func restore(items ...Change) step {
+	return func(h *History) { h.NextGeneration(Inheritance{Items: items, Revision: uint64(len(items))}) }
+}
 
 // Every history begins with these two changes.
 var (
@@ -146,7 +148,7 @@ var wrongHistories = map[result.Rule]map[string]steps{
 		"replaced meanwhile": {func(h *History) {
 			o := swap("a", "z", 1)
 			h.Invoke(&o)
-			h.NextGeneration([]Change{ax})
+			h.NextGeneration(Inheritance{Items: []Change{ax}, Revision: 1})
 			o.Output.Revision = 2
 			h.Return(&o, Answered, nil)
 		}},

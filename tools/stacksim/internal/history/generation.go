@@ -12,6 +12,7 @@ import (
 // A generation is the records of one cluster, arranged for the checks.
 type generation struct {
 	number    int
+	origin    Inheritance
 	inherited map[string]string
 	answered  []*Operation
 	unknown   []*Operation          // writes that it may have applied
@@ -26,7 +27,11 @@ type generation struct {
 }
 
 func (h *History) generation(number int) *generation {
-	g := &generation{number: number, inherited: h.inherited[number], writeOf: map[string]*Operation{}}
+	g := &generation{number: number, origin: h.inherited[number]}
+	g.inherited, g.writeOf = map[string]string{}, map[string]*Operation{}
+	for _, item := range g.origin.Items {
+		g.inherited[item.Key] = item.Value
+	}
 	for _, o := range h.operations {
 		if o.Input.Value != "" {
 			g.writeOf[o.Input.Value] = o
@@ -90,8 +95,8 @@ func (g *generation) index() {
 	}
 }
 
-// restored returns the revision at which the cluster first serves. A restore takes one for each item.
-func (g *generation) restored() uint64 { return uint64(len(g.inherited)) }
+// restored returns the revision at which the cluster first serves.
+func (g *generation) restored() uint64 { return g.origin.first + g.origin.Revision }
 
 func (g *generation) highest() sighting { return g.records[len(g.records)-1] }
 

@@ -11,6 +11,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"math"
@@ -125,30 +126,55 @@ type Watch struct {
 type History struct {
 	// ClockSlewed says that a server's clock has run slow, by at most a fifth.
 	ClockSlewed bool
+	// HasLocks says that clients change keys with LockPrefix, and check those themselves.
+	HasLocks bool
 
 	begun      time.Time
 	order      int64
-	inherited  []map[string]string // the keys and values with which each generation begins
+	inherited  []Inheritance // by generation
 	operations []*Operation
 	watches    []*Watch
 	applied    []sighting
 }
 
 // New returns a history whose first generation begins now, without keys.
-func New() *History { return &History{begun: time.Now(), inherited: []map[string]string{nil}} }
+func New() *History { return &History{begun: time.Now(), inherited: []Inheritance{{}}} }
 
 func (h *History) now() moment {
 	h.order++
 	return moment{h.order, time.Since(h.begun), len(h.inherited) - 1}
 }
 
-// NextGeneration records that the cluster is lost, and that the next one begins with some items, under new revisions.
-func (h *History) NextGeneration(items []Change) {
-	values := map[string]string{}
-	for _, item := range items {
-		values[item.Key] = item.Value
+// LockPrefix begins the keys whose writes are not recorded.
+const LockPrefix = "c/"
+
+// An Inheritance is what a generation begins with.
+type Inheritance struct {
+	Items    []Change
+	Revision uint64 // at which it first serves
+	// Renumbered says that Revision counts from the index of its first snapshot, which must be above all earlier ones.
+	Renumbered bool
+
+	first uint64
+}
+
+// NextGeneration records that the cluster is lost, and what the next one begins with.
+func (h *History) NextGeneration(next Inheritance) { h.inherited = append(h.inherited, next) }
+
+// Generation returns the number of the present one, and of the earliest whose revisions it must exceed.
+func (h *History) Generation() (present, ancestor int) {
+	present = len(h.inherited) - 1
+	for ancestor = present; h.inherited[ancestor].Renumbered; {
+		ancestor--
 	}
-	h.inherited = append(h.inherited, values)
+	return present, ancestor
+}
+
+// Loaded records that a server has loaded a snapshot.
+func (h *History) Loaded(index uint64) {
+	if present := &h.inherited[len(h.inherited)-1]; present.Renumbered {
+		present.first = min(cmp.Or(present.first, index), index)
+	}
 }
 
 // Invoke records that an operation begins.
@@ -181,5 +207,7 @@ func (w *Watch) Covers(write *Operation) bool {
 
 // Applied records a change of a custom machine, which has no watches.
 func (h *History) Applied(server string, c Change) {
-	h.applied = append(h.applied, sighting{c, h.now(), server})
+	if c.Revision > h.inherited[len(h.inherited)-1].Revision { // A recovered cluster repeats the commands of the lost one.
+		h.applied = append(h.applied, sighting{c, h.now(), server})
+	}
 }

@@ -12,7 +12,7 @@ func Draw(seed uint64) Plan {
 	p := Plan{Seed: seed}
 	p.Cluster = Cluster{
 		Servers:    OneOf(random, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5),
-		Machine:    OneOf(random, Store, Store, Store, Store, Store, Store, Custom, Streaming),
+		Machine:    OneOf(random, Store, Store, Store, Store, Store, Store, Custom, Streaming, Durable),
 		AutoJoin:   random.IntN(4) == 0,
 		TLS:        random.IntN(12) == 0,
 		Tracing:    random.IntN(8) == 0,
@@ -34,6 +34,7 @@ func Draw(seed uint64) Plan {
 		DelayMax:     time.Duration(OneOf(random, 1, 5, 20)) * time.Millisecond,
 		FaultsAtOnce: random.IntN(3) == 0,
 	}
+	p.Load.Locks = p.Cluster.Machine == Store && random.IntN(2) == 0
 	mix := drawMix(random, &p.Cluster)
 	for number := range 4 + random.IntN(9) {
 		c := OneOf(random, mix...)
@@ -43,6 +44,7 @@ func Draw(seed uint64) Plan {
 			Details: random.Uint64(),
 		})
 	}
+	p.Load.Locks = p.Load.Locks || p.Has(Deadline)
 	if random.IntN(6) == 0 {
 		p.addDegradation(random)
 	}

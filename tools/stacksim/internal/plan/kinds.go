@@ -22,6 +22,7 @@ const (
 	Diverge     Kind = "diverge"
 	Stranger    Kind = "stranger"
 	Clone       Kind = "clone"
+	Deadline    Kind = "deadline"
 	Degradation Kind = "degradation"
 )
 
@@ -100,6 +101,7 @@ var choices = []choice{
 	{Outage, 2, oneServer, []need{spareVoter}},
 	{Diverge, 4, oneServer, []need{spareVoter, digests}},
 	{Stranger, 3, oneServer, []need{spareVoter}},
+	{Deadline, 3, allServers, []need{spareVoter, store}},
 	{Clone, 2, oneServer, []need{operated, spareVoter}},
 
 	{CutLinks, 10, anyHost, nil},
@@ -122,13 +124,13 @@ var choices = []choice{
 	{Snapshot, 4, allServers, nil},
 	{Finalize, 1, allServers, nil},
 	{Backup, 3, oneServer, nil},
-	{Scheduled, 1, allServers, []need{store}},
+	{Scheduled, 1, allServers, nil},
 	{Rebootstrap, 2, oneServer, []need{operated}},
 	{Move, 3, oneServer, []need{operated, spareVoter}},
 	{AddRemove, 4, oneServer, []need{operated}},
 	{LeftBehind, 3, oneServer, []need{operated, spareVoter, store}},
-	{Restore, 6, allServers, []need{operated, store}},
-	{Recover, 4, oneServer, []need{operated, store}},
+	{Restore, 6, allServers, []need{operated}},
+	{Recover, 4, oneServer, []need{operated}},
 	{Recreate, 2, allServers, nil},
 	{LateCreate, 4, allServers, []need{operated, spareVoter}},
 	{LateJoin, 2, oneServer, []need{operated, spareVoter}},

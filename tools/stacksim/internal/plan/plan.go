@@ -33,6 +33,7 @@ const (
 	Store     Machine = "store"
 	Custom    Machine = "custom"    // with only the required methods
 	Streaming Machine = "streaming" // a custom one that also freezes, streams and digests its state
+	Durable   Machine = "durable"   // one with snapshots of unknown length, and a database
 )
 
 // A Cluster is how the servers are configured.
@@ -52,6 +53,7 @@ type Cluster struct {
 // A Load is what the clients do.
 type Load struct {
 	Keys       int
+	Locks      bool          // they also use locks, transactions and keys that expire
 	ValueBytes int           // the length of the occasional long value
 	Think      time.Duration // the longest pause of a caller while no fault begins or ends
 }

@@ -27,6 +27,12 @@ const (
 	SlowServes     Rule = "slow-serves"
 	SlowStable     Rule = "slow-stable"
 	SlowCatchesUp  Rule = "slow-catches-up"
+	RevisionsRise  Rule = "revisions-rise"
+	AllOrNothing   Rule = "all-or-nothing"
+	NeverEarly     Rule = "never-early"
+	Expires        Rule = "expires"
+	OneHolder      Rule = "one-holder"
+	Fenced         Rule = "fenced"
 	NoLeak         Rule = "no-leak"
 	NoPanic        Rule = "no-panic"
 	NoSpin         Rule = "no-spin"
@@ -37,6 +43,7 @@ const (
 const (
 	WatchForgotten = "a watch ended with FORGOTTEN or TOO_SLOW (service.md)"
 	BoundStretched = "a slewed clock stretched the bound of a stale read (reads.md)"
+	ExpiryHastened = "a clock that ran faster than allowed let a key expire early (coordination.md)"
 	StoppedByDisk  = "a failing or full disk stopped a server (durability.md)"
 	LostWithDisks  = "a new cluster began without the last writes of the lost one (backups.md)"
 )

@@ -75,6 +75,9 @@ func Start(w *world.World) *Workload {
 		}
 		l.startWatcher(ctx, other)
 	}
+	if w.Plan.Load.Locks {
+		l.startCoordination(ctx)
+	}
 	return l
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
@@ -50,6 +51,9 @@ func (p *Process) newConfig() *service.Config {
 	}
 	if cluster.Machine == plan.Streaming {
 		config.Machine = &streamingMachine{p.custom}
+	}
+	if cluster.Machine == plan.Durable {
+		config.Machine = statemachine.Adapt(&durableMachine{customMachine: p.custom, files: m.Disk.Mount()})
 	}
 	environment.Set(&config.Server, environment.Environment{
 		FileSystem: m.Disk.Mount(), Clock: p.Clock, Dialer: p.network.Dial,

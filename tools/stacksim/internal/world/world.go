@@ -31,6 +31,8 @@ import (
 
 // A World is all that one run has.
 type World struct {
+	databases []databaseImage
+
 	Plan    plan.Plan
 	Network *memnet.Network
 	History *history.History

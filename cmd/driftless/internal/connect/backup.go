@@ -1,0 +1,104 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/backupfile"
+	"github.com/driftless-raft/driftless/internal/backups"
+	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// WithBackup calls a function with a checked backup: a file, standard input, an object in a bucket, or the newest intact
+// one in a folder or bucket. Of several clusters' backups, it takes the context's.
+func (t *Flags) WithBackup(s cli.Streams, name string, do func(*operator.Backup) error) error {
+	stop := s.PrintDelayNotices(func() string { return "reading the backup" })
+	var backup *operator.Backup
+	var err error
+	if info, _ := os.Stat(name); info != nil && info.IsDir() || info == nil && backups.IsURL(name) {
+		backup, err = t.chooseBackup(s, name)
+	} else {
+		var input *cli.Input
+		input, err = s.OpenInput(name, func(first io.Reader) (err error) {
+			backup, err = operator.OpenBackup(name, func() (io.ReadCloser, error) {
+				if input == nil {
+					return io.NopCloser(first), nil
+				}
+				return io.NopCloser(input.Reader()), nil
+			})
+			return err
+		})
+		if err == nil {
+			defer input.Close()
+		}
+	}
+	if stop(); err != nil {
+		return s.Fail(cli.ExitUsage, err)
+	}
+	return do(backup)
+}
+
+func (t *Flags) chooseBackup(s cli.Streams, location string) (backup *operator.Backup, err error) {
+	var names []string
+	if folder, name := path.Split(location); backups.IsURL(location) && path.Ext(name) == ".backup" {
+		location, names = folder, []string{name}
+	}
+	at, err := backups.ParseDestination(location)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", location, err)
+	}
+	if names == nil {
+		known, _ := LoadContext(t.Context) // Without one, all backups must be of one cluster.
+		if names, err = backups.Newest(context.Background(), at, cmp.Or(known, &Context{}).Cluster); err != nil {
+			return nil, err
+		}
+	}
+	for i, name := range names {
+		open := func() (io.ReadCloser, error) { return backups.Open(context.Background(), at, name) }
+		backup, err = operator.OpenBackup(strings.TrimSuffix(location, "/")+"/"+name, open)
+		if !errors.As(err, new(*backupfile.DamageError)) || i == len(names)-1 {
+			break
+		}
+		fmt.Fprintf(s.Err, "driftless: %v; trying an older one\n", err)
+	}
+	if err == nil {
+		fmt.Fprintf(s.Err, "driftless: using %s\n", backup.Name)
+	}
+	return backup, err
+}
+
+// leaveContext makes sure that a context leads to a restored cluster. The old one stays as it is, because this may be a
+// drill. The new one is used from now on only if the old cluster does not answer.
+func (t *Flags) leaveContext(ctx context.Context, s cli.Streams, from *client.Client, created *Context, cluster uint64) {
+	old, err := LoadContext(t.Context)
+	isAlive := false
+	if err == nil {
+		if old.Cluster == cluster || old.Cluster == 0 && old.Successor(ctx, from) == cluster {
+			return
+		}
+		answers := operator.StatusOfEach(ctx, from, old.Servers, nil)
+		isAlive = slices.ContainsFunc(answers, func(a *api.StatusResponse) bool { return a.GetLeader() != 0 })
+	}
+	next := *created
+	next.Name = fmt.Sprintf("restored-%.6s", wording.ClusterName(cluster))
+	err = errors.Join(next.Save(), next.WritePin(cluster, next.Servers))
+	switch {
+	case err != nil:
+		fmt.Fprintf(s.Err, "driftless: no context was saved for the new cluster: %v\n", err)
+	case isAlive || t.Context != "" || UseContext(next.Name) != nil:
+		fmt.Fprintf(s.Err, "driftless: to use the new cluster: driftless context use %s\n", next.Name)
+	default:
+		fmt.Fprintf(s.Err, "driftless: commands now use the new cluster, as the context %s\n", next.Name)
+	}
+}

@@ -1,0 +1,102 @@
+package keys
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/kvjson"
+	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/wording"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
+
+type exportCommand struct {
+	Prefix        string `arg:"" optional:"" help:"Prefix of the keys (all keys)."`
+	Backup        string `placeholder:"FILE" help:"Read this backup instead of the cluster."`
+	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
+}
+
+// Run prints the items of one revision.
+func (e *exportCommand) Run(s cli.Streams) error {
+	if e.Backup != "" {
+		return e.WithBackup(s, e.Backup, func(backup *operator.Backup) error {
+			out := bufio.NewWriter(s.Out)
+			err := backup.Scan(func(one kv.Item, ttl time.Duration) error {
+				if strings.HasPrefix(one.Key, e.Prefix) {
+					cli.WriteJSON(out, itemOf(&client.Item{Key: one.Key, Value: one.Value, Revision: one.Revision, TTL: ttl}, true))
+				}
+				return nil
+			})
+			if err != nil {
+				return s.Fail(cli.ExitUsage, err)
+			}
+			return cli.Flush(out)
+		})
+	}
+	e.Paged, e.TimeoutPerStep = true, true
+	return e.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
+		for page, err := range pagesOf(ctx, s, c, client.Range{Prefix: e.Prefix}, false) {
+			if err := cmp.Or(err, e.Working(func() error { return printPage(s, true, page, true) })); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+type importCommand struct {
+	File          string `arg:"" optional:"" default:"-" help:"Output of 'driftless kv export', 'etcdctl get -w json' or 'consul kv export' (standard input)."`
+	SkipLeased    bool   `help:"Leave out etcd's keys that have a lease, instead of refusing the file."`
+	DropFlags     bool   `help:"Import Consul's keys without their flags, instead of refusing the file."`
+	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
+}
+
+// Help returns the long description for `driftless kv import --help`.
+func (importCommand) Help() string {
+	return `The whole file is checked before anything is written. Existing keys are overwritten, and clients see
+the new ones arrive in groups. After an interruption, run the same command again.`
+}
+
+// A countResult is the last output of `kv import` and `kv revert`.
+type countResult struct {
+	Written uint64 `json:"written"` // keys that were stored or removed
+}
+
+// WriteText writes the result for people.
+func (c *countResult) WriteText(out io.Writer) {
+	fmt.Fprintf(out, "wrote %s\n", wording.Plural(c.Written, "key"))
+}
+
+// Run stores the keys of a file.
+func (i *importCommand) Run(s cli.Streams) error {
+	export, count := kvjson.Export{SkipLeased: i.SkipLeased, DropFlags: i.DropFlags}, 0
+	stop := s.PrintDelayNotices(func() string { return "checking the input" })
+	input, err := s.OpenInput(i.File, func(from io.Reader) error {
+		return export.Read(from, func(*api.Change) error { count++; return nil })
+	})
+	if stop(); err != nil {
+		return s.Fail(cli.ExitUsage, fmt.Errorf("nothing was imported from %s: %w", i.File, err))
+	}
+	defer input.Close()
+	all := &batch{flags: &i.Flags}
+	i.TimeoutPerStep, i.Progress = true, func() string { return fmt.Sprintf("%d of %d keys stored", all.done.Load(), count) }
+	return i.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
+		all.context, all.client = ctx, c
+		if err := export.Read(input.Reader(), func(c *api.Change) error { return all.add(changeOf(c)) }); err != nil {
+			return err
+		}
+		if err := all.flush(); err != nil {
+			return err
+		}
+		return s.Print(i.JSON, &countResult{all.done.Load()})
+	})
+}

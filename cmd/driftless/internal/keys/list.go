@@ -1,0 +1,98 @@
+package keys
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+type listCommand struct {
+	Prefix         string `arg:"" optional:"" help:"Prefix of the keys (all keys)."`
+	Keys           bool   `help:"Print keys without values."`
+	Watch          bool   `help:"Then print each later change, as 'kv watch' does."`
+	freshnessFlags `embed:""`
+	connect.Flags  `embed:""`
+}
+
+// Run prints the items of one revision.
+func (l *listCommand) Run(s cli.Streams) error {
+	l.Paged = true
+	var last client.Page
+	err := l.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
+		question := client.Range{Prefix: l.Prefix, KeysOnly: l.Keys, Freshness: l.mode()}
+		for page, err := range pagesOf(ctx, s, c, question, !l.Watch) {
+			if last = page; err != nil {
+				return err
+			}
+			if err := printPage(s, l.JSON, page, !l.Keys); err != nil {
+				return err
+			}
+		}
+		l.warnOfMissedEntries(ctx, s, c, known)
+		return nil
+	})
+	if err != nil || !l.Watch {
+		return err
+	}
+	rest := watchCommand{
+		Prefix: l.Prefix, After: &last.Revision, Cluster: wording.ClusterName(last.Cluster),
+		Context: l.Context, Proxy: l.Proxy, JSON: l.JSON,
+	}
+	return rest.Run(s)
+}
+
+func printPage(s cli.Streams, asJSON bool, page client.Page, withValues bool) error {
+	out := bufio.NewWriter(s.Out)
+	for i := range page.Items {
+		cli.Show(out, asJSON, itemOf(&page.Items[i], withValues))
+	}
+	return cli.Flush(out)
+}
+
+// pagesOf yields the pages of one revision. If that fails, a lenient caller gets the rest page by page, with a warning:
+// `kv list` has always worked with older servers, and while a server fails.
+func pagesOf(ctx context.Context, s cli.Streams, c *client.Client, r client.Range, lenient bool) iter.Seq2[client.Page, error] {
+	return func(yield func(client.Page, error) bool) {
+		var page client.Page
+		var err error
+		cluster := uint64(0)
+		advance := func() bool {
+			if cluster = page.Cluster; page.More {
+				r.After = page.Items[len(page.Items)-1].Key
+			}
+			return yield(page, nil) && page.More
+		}
+		for page, err = range c.List(ctx, r) {
+			if err == nil && !advance() {
+				return
+			}
+		}
+		if lenient && ctx.Err() == nil && (r.After != "" || status.Code(err) == codes.Unimplemented) {
+			fmt.Fprintf(s.Err, "driftless: the keys are read at different moments: %s\n", operator.MessageOf(err))
+			for page, err = c.Range(ctx, r); err == nil; page, err = c.Range(ctx, r) {
+				if cluster != 0 && page.Cluster != cluster {
+					err = errors.New("another cluster has replaced the one that it began with")
+					break
+				}
+				if !advance() {
+					return
+				}
+			}
+		}
+		if r.After != "" {
+			err = operator.Partial(errors.New("the list is incomplete: " + operator.MessageOf(err)))
+		}
+		yield(client.Page{}, err)
+	}
+}

@@ -1,0 +1,192 @@
+package keys
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
+
+type diffCommand struct {
+	File          string  `arg:"" help:"A backup, a folder or s3://BUCKET/PREFIX for its newest one, or - for standard input."`
+	Key           string  `xor:"keys" help:"Only this key."`
+	Prefix        *string `xor:"keys" help:"Only the keys with this prefix."`
+	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
+}
+
+// Help returns the long description for `driftless kv diff --help`.
+func (diffCommand) Help() string {
+	return "Keys that expire, such as locks, are left out. Exit code 1 says that there are differences."
+}
+
+// A difference is a line of `kv diff` and `kv revert`.
+type difference struct {
+	Key    string `json:"key"`              // the key
+	Backup *item  `json:"backup,omitempty"` // missing if the key was added since
+	Now    *item  `json:"now,omitempty"`    // missing if it was deleted since
+
+	old, now *client.Item
+}
+
+// WriteText writes the result for people.
+func (d *difference) WriteText(out io.Writer) {
+	brief := func(i *client.Item) string {
+		if len(i.Value) > 60 {
+			return fmt.Sprintf("%.40q… (%d bytes)", i.Value, len(i.Value))
+		}
+		return strconv.Quote(string(i.Value))
+	}
+	switch key := quoteIfNeeded(d.Key); {
+	case d.old == nil:
+		fmt.Fprintf(out, "added    %s: is %s\n", key, brief(d.now))
+	case d.now == nil:
+		fmt.Fprintf(out, "deleted  %s: was %s\n", key, brief(d.old))
+	default:
+		fmt.Fprintf(out, "changed  %s: was %s, is %s\n", key, brief(d.old), brief(d.now))
+	}
+}
+
+// differenceOf compares a key's items, of which one may be nil. It returns nil if there is nothing to put back.
+func differenceOf(old, now *client.Item) *difference {
+	if old != nil && old.TTL != 0 || now != nil && now.TTL != 0 || old != nil && now != nil && bytes.Equal(old.Value, now.Value) {
+		return nil
+	}
+	d := &difference{Key: strings.Clone(cmp.Or(old, now).Key), now: now}
+	if old != nil {
+		d.old = &client.Item{Key: d.Key, Value: bytes.Clone(old.Value), Revision: old.Revision}
+		d.Backup = itemOf(d.old, true)
+	}
+	if now != nil {
+		d.Now = itemOf(now, true)
+	}
+	return d
+}
+
+// compare passes on the differences, by key. It holds only a page of either side.
+func (d *diffCommand) compare(
+	ctx context.Context, s cli.Streams, c *client.Client, backup *operator.Backup, found func(*difference),
+) error {
+	prefix := *cmp.Or(d.Prefix, &d.Key)
+	nextPage, stop := iter.Pull2(pagesOf(ctx, s, c, client.Range{Prefix: prefix}, false))
+	defer stop()
+	live, err, _ := nextPage()
+	// merge takes the live items up to the backup's next one, or all that are left.
+	merge := func(old *client.Item) error {
+		for err == nil {
+			if len(live.Items) == 0 && live.More {
+				live, err, _ = nextPage()
+				continue
+			}
+			before, now := old, (*client.Item)(nil)
+			if len(live.Items) > 0 && (old == nil || live.Items[0].Key <= old.Key) {
+				if now, live.Items = &live.Items[0], live.Items[1:]; old != nil && now.Key != old.Key {
+					before = nil
+				}
+			} else if old == nil {
+				break
+			}
+			if one := differenceOf(before, now); one != nil && (d.Key == "" || one.Key == d.Key) {
+				found(one)
+			}
+			if before != nil {
+				break
+			}
+		}
+		return err
+	}
+	return d.Working(func() error { // Later pages have a timeout of their own.
+		if err := backup.Scan(func(old kv.Item, ttl time.Duration) error {
+			if !strings.HasPrefix(old.Key, prefix) {
+				return nil
+			}
+			return merge(&client.Item{Key: old.Key, Value: old.Value, Revision: old.Revision, TTL: ttl})
+		}); err != nil {
+			return err
+		}
+		return merge(nil)
+	})
+}
+
+// show prints the differences that a function wants, and then calls another.
+func (d *diffCommand) show(s cli.Streams, wants func(*difference) bool, then func(context.Context, *client.Client) error) error {
+	d.Paged, d.TimeoutPerStep = true, true
+	return d.WithBackup(s, d.File, func(backup *operator.Backup) error {
+		return d.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
+			out := bufio.NewWriter(s.Out)
+			err := d.compare(ctx, s, c, backup, func(one *difference) {
+				if wants(one) {
+					cli.Show(out, d.JSON, one)
+				}
+			})
+			if err := cmp.Or(cli.Flush(out), err); err != nil {
+				return err
+			}
+			return then(ctx, c)
+		})
+	})
+}
+
+// Run prints the differences.
+func (d *diffCommand) Run(s cli.Streams) error {
+	var code error
+	wants := func(*difference) bool { code = cli.ExitError(cli.ExitFailed); return true }
+	return d.show(s, wants, func(context.Context, *client.Client) error { return code })
+}
+
+type revertCommand struct {
+	diffCommand `embed:""`
+	All         bool `xor:"keys" help:"All keys."`
+	Delete      bool `help:"Also remove the keys that were added since the backup."`
+	Yes         bool `help:"Make the changes. Without it they are only shown."`
+}
+
+// Help returns the long description for `driftless kv revert --help`.
+func (revertCommand) Help() string {
+	return `Clients may keep running: the command stops rather than overwrite what they write while it runs.
+Up to 128 keys and 1 MiB are put back in one transaction. Keys that expire, such as locks, are left alone.`
+}
+
+// Run shows the differences, and undoes them on request.
+func (r *revertCommand) Run(s cli.Streams) error {
+	if *cmp.Or(r.Prefix, &r.Key) == "" && !r.All {
+		return s.Fail(cli.ExitUsage, errors.New("say what to put back: --key, --prefix or --all"))
+	}
+	var chosen []*difference
+	wants := func(d *difference) bool {
+		wanted := d.old != nil || r.Delete
+		if wanted && r.Yes {
+			chosen = append(chosen, d)
+		}
+		return wanted
+	}
+	return r.show(s, wants, func(ctx context.Context, c *client.Client) error {
+		if !r.Yes {
+			fmt.Fprintln(s.Err, "driftless: nothing was changed: add --yes to undo what is shown")
+			return nil
+		}
+		all := &batch{context: ctx, client: c, flags: &r.Flags}
+		for _, d := range chosen {
+			change := client.Change{Key: d.Key, Value: cmp.Or(d.old, &client.Item{}).Value, Delete: d.old == nil}
+			if err := all.add(change, client.Condition{Key: d.Key, Revision: cmp.Or(d.now, &client.Item{}).Revision}); err != nil {
+				return err
+			}
+		}
+		if err := all.flush(); err != nil {
+			return err
+		}
+		return s.Print(r.JSON, &countResult{all.done.Load()})
+	})
+}

@@ -1,0 +1,232 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/kvjson"
+	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/userfile"
+)
+
+// A timeToLive is [client.Change.TTL] as a flag.
+type timeToLive time.Duration
+
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (t *timeToLive) UnmarshalText(text []byte) error {
+	ms, err := kvjson.ParseTTL(string(text))
+	*t = timeToLive(changeOf(&api.Change{TtlMs: ms}).TTL)
+	return err
+}
+
+func changeOf(c *api.Change) client.Change {
+	change := client.Change{Key: c.GetKey(), Value: c.GetValue(), Delete: c.GetDelete(), TTL: client.Forever}
+	if c.GetTtlMs() >= 0 {
+		change.TTL = time.Duration(c.GetTtlMs()) * time.Millisecond
+	}
+	return change
+}
+
+type transactCommand struct {
+	If            []string `sep:"none" placeholder:"KEY=REVISION" help:"A key must have this revision, or be missing with 0."`
+	Put           []string `sep:"none" placeholder:"KEY=VALUE" help:"Store a value."`
+	Del           []string `sep:"none" placeholder:"KEY" help:"Remove a key."`
+	File          string   `placeholder:"FILE" help:"Read more of both as JSON, from standard input with -."`
+	connect.Flags `embed:""`
+}
+
+// Help returns the long description for `driftless kv transact --help`.
+func (transactCommand) Help() string {
+	return `The first three flags may be repeated. Exit code 1 says that a condition does not hold. A file has:
+
+    {"if":   [{"key": "a", "revision": 7}],
+     "then": [{"key": "a", "delete": true}, {"key": "b", "value": "x", "ttl": "10s"}]}`
+}
+
+// A transactResult is the output of `kv transact`.
+type transactResult struct {
+	Done     bool   `json:"done"`               // false: a condition does not hold, and nothing was changed
+	Revision uint64 `json:"revision,omitempty"` // of the last change
+	Failed   string `json:"failed,omitempty"`   // the key of that condition
+}
+
+// WriteText writes the result for people.
+func (r *transactResult) WriteText(out io.Writer) {
+	if r.Done {
+		fmt.Fprintf(out, "done at revision %d\n", r.Revision)
+	} else {
+		fmt.Fprintf(out, "nothing was changed: %q has another revision\n", r.Failed)
+	}
+}
+
+// Run carries out a transaction.
+func (t *transactCommand) Run(s cli.Streams) error {
+	conditions, changes, err := t.parse(s)
+	if err != nil {
+		return s.Fail(cli.ExitUsage, err)
+	}
+	t.HasRevision = slices.ContainsFunc(conditions, func(c client.Condition) bool { return c.Revision != 0 })
+	return t.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
+		switch done, err := c.Transact(ctx, conditions, changes...); {
+		case err != nil:
+			return err
+		case done.Applied:
+			return s.Print(t.JSON, &transactResult{Done: true, Revision: done.Revision})
+		default:
+			return cmp.Or[error](s.Print(t.JSON, &transactResult{Failed: conditions[done.Failed].Key}), cli.ExitError(cli.ExitFailed))
+		}
+	})
+}
+
+func (t *transactCommand) parse(s cli.Streams) (conditions []client.Condition, changes []client.Change, err error) {
+	more, err := t.readFile(s)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", t.File, err)
+	}
+	for _, c := range more.GetConditions() {
+		conditions = append(conditions, client.Condition{Key: c.GetKey(), Revision: c.GetRevision()})
+	}
+	for _, c := range more.GetChanges() {
+		changes = append(changes, changeOf(c))
+	}
+	for _, text := range t.If {
+		at := strings.LastIndex(text, "=")
+		revision, err := strconv.ParseUint(text[at+1:], 10, 64)
+		if at < 0 || err != nil {
+			return nil, nil, fmt.Errorf("--if is %q, and must be KEY=REVISION", text)
+		}
+		conditions = append(conditions, client.Condition{Key: text[:at], Revision: revision})
+	}
+	for _, text := range t.Put {
+		key, value, has := strings.Cut(text, "=")
+		if !has {
+			return nil, nil, fmt.Errorf("--put is %q, and must be KEY=VALUE", text)
+		}
+		changes = append(changes, client.Change{Key: key, Value: []byte(value)})
+	}
+	for _, key := range t.Del {
+		changes = append(changes, client.Change{Key: key, Delete: true})
+	}
+	if len(conditions)+len(changes) == 0 {
+		return nil, nil, errors.New("the transaction is empty: give --if, --put, --del or --file")
+	}
+	return conditions, changes, nil
+}
+
+func (t *transactCommand) readFile(s cli.Streams) (*api.TransactRequest, error) {
+	var text []byte
+	var err error
+	switch t.File {
+	case "":
+		return &api.TransactRequest{}, nil
+	case "-":
+		text, err = io.ReadAll(io.LimitReader(s.In, 16<<20))
+	default:
+		text, err = userfile.ReadText(t.File)
+	}
+	var body kvjson.Transaction
+	if err := cmp.Or(err, kvjson.Decode(text, &body)); err != nil {
+		return nil, err
+	}
+	return body.Request()
+}
+
+func (d *deleteCommand) deleteIf(s cli.Streams, revision uint64) error {
+	if d.HasRevision = true; revision == 0 {
+		return s.Fail(cli.ExitUsage, errors.New("--revision is 0, which no key has"))
+	}
+	return d.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
+		done, err := c.Transact(ctx, []client.Condition{{Key: d.Key, Revision: revision}}, client.Change{Key: d.Key, Delete: true})
+		message := fmt.Sprintf("removed at revision %d", done.Revision)
+		if err == nil && !done.Applied {
+			var now client.Item
+			now, _, err = c.Get(ctx, d.Key, client.Linearizable)
+			done.Revision, message = now.Revision, fmt.Sprintf("not removed: there is no key %q of revision %d", d.Key, revision)
+		}
+		if err != nil {
+			return err
+		}
+		return printWrite(s, d.JSON, &writeResult{Key: d.Key, Done: done.Applied, Revision: done.Revision, message: message})
+	})
+}
+
+type renewCommand struct {
+	Key           string `arg:"" help:"The key."`
+	Revision      uint64 `placeholder:"N" help:"Renew it only if it has this revision."`
+	connect.Flags `embed:""`
+}
+
+// Run renews a key.
+func (r *renewCommand) Run(s cli.Streams) error {
+	r.HasRevision = r.Revision != 0
+	return r.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
+		renewed, err := c.Renew(ctx, r.Key, r.Revision)
+		if err != nil {
+			return err
+		}
+		message := "renewed"
+		if !renewed {
+			message = fmt.Sprintf("not renewed: %q is missing, has another revision, or does not expire", r.Key)
+		}
+		return printWrite(s, r.JSON, &writeResult{Key: r.Key, Done: renewed, Revision: r.Revision, message: message})
+	})
+}
+
+// A batch makes many changes in few transactions.
+type batch struct {
+	context context.Context
+	client  *client.Client
+	flags   *connect.Flags
+
+	conditions []client.Condition
+	changes    []client.Change
+	bytes      int
+	done       atomic.Uint64
+}
+
+func (b *batch) add(change client.Change, conditions ...client.Condition) error {
+	bytes := 2*(protocol.TransactionPartBytes+len(change.Key)) + len(change.Value)
+	repeats := slices.ContainsFunc(b.changes, func(earlier client.Change) bool { return earlier.Key == change.Key })
+	if repeats || len(b.changes) == protocol.TransactionPartsMax || b.bytes+bytes > protocol.TransactionBytesMax {
+		if err := b.flush(); err != nil {
+			return err
+		}
+	}
+	b.conditions, b.changes, b.bytes = append(b.conditions, conditions...), append(b.changes, change), b.bytes+bytes
+	return nil
+}
+
+func (b *batch) flush() error {
+	if len(b.changes) == 0 {
+		return nil
+	}
+	done, err := b.client.Transact(b.context, b.conditions, b.changes...)
+	if err == nil && !done.Applied {
+		err = fmt.Errorf("a client has just changed %q", b.conditions[done.Failed].Key)
+	}
+	switch {
+	case err != nil && b.done.Load() > 0:
+		return operator.Partial(fmt.Errorf("only the first %d keys are certainly written: %s; run the same command again",
+			b.done.Load(), operator.MessageOf(err)))
+	case err != nil:
+		return err
+	}
+	return b.flags.Working(func() error {
+		b.done.Add(uint64(len(b.changes)))
+		b.conditions, b.changes, b.bytes = nil, nil, 0
+		return nil
+	})
+}

@@ -1,0 +1,49 @@
+package formation
+
+import (
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/driftless-raft/driftless/internal/backupfile"
+)
+
+// Restore is [CreateOnce] for a cluster that begins with a backup, so the same backup continues an interrupted run. Each
+// server must have staged the backup before it is bootstrapped.
+type Restore struct {
+	Backup *backupfile.Summary
+	Fresh  uint64    // the cluster's number if all servers are empty
+	Now    time.Time // by the caller's clock
+}
+
+func (r Restore) next(seen Observations) Step {
+	seen.Servers = slices.Clone(seen.Servers)
+	for i := range seen.Servers {
+		if s := &seen.Servers[i]; s.Status.GetTerm() == 1 { // That is the term of the backup, and of no election.
+			s.Status = proto.CloneOf(s.Status)
+			s.Status.Term = 0
+		}
+	}
+	step := CreateOnce{Name: "restore " + r.Backup.ID(), Fresh: r.Fresh}.next(seen)
+	first := uint64(r.Backup.FirstIndex(r.medianTime(seen)))
+	if begun := seen.first(func(s Observed) bool { return s.Status.GetLast() != 0 }); begun != nil {
+		first = begun.Status.GetLast() // It has nothing but the backup, or the others would join.
+	}
+	for _, request := range step.Requests {
+		if request.Bootstrap != nil {
+			request.Bootstrap.Staged, request.Bootstrap.FirstIndex = r.Backup.ID(), first
+		}
+	}
+	return step
+}
+
+// medianTime keeps one wrong clock from deciding where revisions continue.
+func (r Restore) medianTime(seen Observations) time.Time {
+	times := []int64{r.Now.UnixMicro()}
+	for _, one := range seen.Servers {
+		times = append(times, one.Status.GetTimeUs())
+	}
+	slices.Sort(times)
+	return time.UnixMicro(times[len(times)/2])
+}

@@ -1,0 +1,154 @@
+package server
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// A database is a [statemachine.Durable] machine, or nothing. It stores the rest of the replicated state with the
+// machine's data, so that both are of the same entry after any crash.
+//
+// A table of sessions is too large to write with each commit. So record 0 has all of it, and each later record only
+// its changes. A record has a recordHead, the metadata as in a snapshot, and then the sessions or their changes.
+type database struct {
+	machine statemachine.Durable // or nil
+	state   *replicatedState
+	failure error
+
+	head      recordHead
+	next      int           // the key of the next record
+	spare     int           // bytes of changes after which the whole table is written again
+	changes   []byte        // of sessions, since the last commit
+	bytes     int           // of the commands since then
+	took      time.Duration // by the last commit. Commands get as long, or a slow database would leave them no time
+	changedAt time.Time     // zero: all is committed
+}
+
+type recordHead struct {
+	Version  uint32 // of the metadata
+	Identity raft.Identity
+	Chain    uint64 // random, and new with each record 0, so that leftovers under later keys are ignored
+	Applied  raft.Index
+}
+
+const (
+	recordsMax = 1024
+	// A transaction ends after commitDelay, or commitBytes of commands.
+	commitDelay = 10 * time.Millisecond
+	commitBytes = 4 << 20
+)
+
+// note takes in an entry that was applied.
+func (d *database) note(e *raft.Entry, response []byte) {
+	if d.machine == nil {
+		return
+	}
+	if d.bytes += len(e.Data); d.changedAt.IsZero() {
+		d.changedAt = time.Now()
+	}
+	if isForProgram(e) {
+		d.changes = d.state.host.AppendChange(d.changes, e.Index, e.Data[commandHeaderBytes:], response)
+	}
+}
+
+// noteLoaded takes in that a snapshot has replaced the state, and with it the records.
+func (d *database) noteLoaded() {
+	if d.machine != nil {
+		d.next, d.changedAt = 0, time.Now()
+	}
+}
+
+func (d *database) isCommitted() bool { return d.changedAt.IsZero() }
+
+func (d *database) deadline() time.Time {
+	if d.isCommitted() {
+		return time.Time{}
+	}
+	return d.changedAt.Add(max(commitDelay, d.took))
+}
+
+func (d *database) commitIfDue() {
+	if !d.isCommitted() && (d.bytes >= commitBytes || !time.Now().Before(d.deadline())) {
+		d.commit()
+	}
+}
+
+// commit reports whether all that is applied is stored. Otherwise the server must end.
+func (d *database) commit() bool {
+	if d.isCommitted() || d.failure != nil {
+		return d.failure == nil
+	}
+	sessions := d.changes
+	if d.spare -= len(d.changes); d.next%recordsMax == 0 || d.spare < 0 {
+		sessions = d.state.host.AppendSessions(nil)
+		d.next, d.spare, d.head.Chain = 0, len(sessions), rand.Uint64()
+	}
+	d.head.Version, d.head.Applied = d.state.format().Version, d.state.applied
+	record, _ := binary.Append(nil, binary.LittleEndian, &d.head) // Its size is fixed.
+	record = append(d.state.appendMetadata(record, d.head.Version), sessions...)
+	begun := time.Now()
+	d.state.standIn.release()
+	err := d.machine.Commit(strconv.Itoa(d.next), record)
+	d.state.standIn.acquire()
+	if d.took = time.Since(begun); err != nil {
+		d.failure = fmt.Errorf("server: the state machine can't commit entry %d: %w", d.head.Applied, err)
+		return false
+	}
+	d.next, d.changes, d.bytes, d.changedAt = d.next+1, d.changes[:0], 0, time.Time{}
+	return true
+}
+
+// resume continues from the records if they are this member's. Otherwise the snapshot must replace the database.
+func (d *database) resume(stored *raft.Stored, distrusted bool) error {
+	if d.head.Identity = stored.Identity; d.machine == nil {
+		return nil
+	}
+	first, rest, err := d.read(0)
+	switch isOwn := first.Identity == stored.Identity; {
+	case err != nil || rest == nil:
+		return err
+	case stored.Snapshot.Index > 0 && (!isOwn || distrusted):
+		return nil
+	case !isOwn:
+		return fmt.Errorf("server: the state machine's database belongs to server %d of cluster %016x, and the data "+
+			"directory does not: give it that server's directory, or empty both", first.Identity.Self.ID, first.Identity.Cluster)
+	}
+	load := d.state.host.LoadSessions
+	for key, head := 0, first; rest != nil && head.Chain == first.Chain; key++ {
+		var metadata replicatedState
+		if metadata.loadMetadata(rest, head.Version) != nil || load(rest.Bytes()) != statemachine.Intact {
+			return fmt.Errorf("server: record %d in the state machine's database is damaged: delete the database", key)
+		}
+		metadata.digest.State = d.state.stateDigest()
+		d.state.adopt(&metadata)
+		d.state.applied, load = head.Applied, d.state.host.ReplayChanges
+		if head, rest, err = d.read(key + 1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read returns a record, whose rest is nil if there is none.
+func (d *database) read(key int) (head recordHead, rest *bytes.Buffer, err error) {
+	record, err := d.machine.Record(strconv.Itoa(key))
+	if err == nil && len(record) > 0 {
+		rest = bytes.NewBuffer(record)
+		err = binary.Read(rest, binary.LittleEndian, &head)
+	}
+	if err == nil && head.Version > stateFormat.Version {
+		err = errors.New("a newer program has written it")
+	}
+	if err != nil {
+		return head, nil, fmt.Errorf("server: record %d in the state machine's database can't be read: %w", key, err)
+	}
+	return head, rest, nil
+}

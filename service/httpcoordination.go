@@ -1,0 +1,94 @@
+package service
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/kvjson"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// These requests have paths of their own, and are no parameters of PUT and DELETE. So an older server refuses them,
+// where it might ignore a parameter.
+
+// decodeBody reads the JSON of a request, and returns its session.
+func decodeBody(w http.ResponseWriter, r *http.Request, into any) (*api.Session, error) {
+	body, err := bodyOf(w, r)
+	if err != nil {
+		return nil, err
+	}
+	if _, conditional, err := conditionOf(r); conditional || err != nil {
+		return nil, refuse(protocol.BadRequest, "nothing was changed: a condition belongs in the body")
+	}
+	if err := kvjson.Decode(body, into); err != nil {
+		return nil, refuse(protocol.BadRequest, "nothing was changed: "+err.Error())
+	}
+	return sessionOf(r)
+}
+
+func (g *httpGateway) transact(ctx context.Context, w http.ResponseWriter, r *http.Request) (any, error) {
+	var body kvjson.Transaction
+	session, err := decodeBody(w, r, &body)
+	if err != nil {
+		return nil, err
+	}
+	request, err := body.Request()
+	if err != nil {
+		return nil, refuse(protocol.BadRequest, "nothing was changed: "+err.Error())
+	}
+	request.Session = session
+	done, err := serveOrForward(ctx, g, request, g.host.Transact, memberClient.Transact)
+	if err == nil && !done.GetApplied() {
+		err = refuse(protocol.Mismatch, fmt.Sprintf("nothing was changed: condition %d does not hold, counted from 0", done.GetFailed()),
+			"condition", fmt.Sprint(done.GetFailed()))
+	}
+	return map[string]uint64{"revision": done.GetRevision()}, err
+}
+
+func (g *httpGateway) renew(ctx context.Context, w http.ResponseWriter, r *http.Request) (any, error) {
+	var body struct {
+		Key      string `json:"key"`
+		Revision uint64 `json:"revision"`
+	}
+	session, err := decodeBody(w, r, &body)
+	if err != nil {
+		return nil, err
+	}
+	request := &api.RenewRequest{Key: body.Key, Revision: body.Revision, Session: session}
+	done, err := serveOrForward(ctx, g, request, g.host.Renew, memberClient.Renew)
+	if err == nil && !done.GetRenewed() {
+		err = refuse(protocol.Mismatch, fmt.Sprintf("%q is missing, has another revision, or does not expire", body.Key),
+			"revision", fmt.Sprint(done.GetRevision()))
+	}
+	return changeResult{Key: body.Key, Revision: done.GetRevision()}, err
+}
+
+// listAll answers with a line for each item, and then with a line of progress. With ?follow it continues as a watch.
+func (g *httpGateway) listAll(ctx context.Context, w http.ResponseWriter, r *http.Request) (err error) {
+	request := &api.RangeRequest{Prefix: r.URL.Query().Get("prefix")}
+	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
+		return err
+	}
+	w.Header().Set("X-Accel-Buffering", "no") // as for a watch
+	stream := jsonLines{encoder: json.NewEncoder(w), controller: http.NewResponseController(w), progress: true}
+	revision, err := g.host.list(ctx, request, func(page *api.RangeResponse) error {
+		lines := &api.WatchResponse{}
+		for _, item := range page.GetItems() {
+			lines.Events = append(lines.Events, &api.Event{Item: item})
+		}
+		if len(lines.GetEvents()) == 0 {
+			return nil
+		}
+		return stream.send(lines)
+	})
+	if err == nil {
+		err = stream.send(&api.WatchResponse{Revision: revision})
+	}
+	if err == nil && r.URL.Query().Has("follow") {
+		err = g.host.watch(r.Context(), &api.WatchRequest{Prefix: request.GetPrefix(), After: &revision}, true, stream.send)
+	}
+	return stream.end(err)
+}

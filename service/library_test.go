@@ -1,0 +1,188 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/typed"
+)
+
+// A versionedCounter adds numbers, and negative ones since version 2.
+type versionedCounter struct{ N int }
+
+func (v *versionedCounter) Apply(n int) (int, error) { v.N += n; return v.N, nil }
+func (v *versionedCounter) Query(int) (int, error)   { return v.N, nil }
+func (*versionedCounter) Version() uint32            { return 1 }
+
+func (*versionedCounter) Needs(n int) uint32 {
+	if n < 0 {
+		return 2
+	}
+	return 1
+}
+
+type upgraded struct{ *typed.Machine }
+
+func (upgraded) Version() uint32 { return 2 }
+
+func TestANewCommandIsRefusedUntilAllMembersHaveItsVersionInForce(t *testing.T) {
+	newest := raft.ID(0)
+	WithCluster(t, 3, func(id raft.ID, config *Config) {
+		machine := typed.New(&versionedCounter{})
+		if config.Machine = machine; id <= newest {
+			config.Machine = upgraded{machine}
+		}
+	}, func(c *VirtualCluster) {
+		through := goClientOf(c)
+		for newest = 1; newest <= 3; newest++ {
+			c.Restart(newest)
+			time.Sleep(2 * time.Second)
+			mustSucceed(c, errOf(clusterServerOf(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{To: 2})))
+			if _, err := typed.Apply[int](c.Ctx, through, -1); !strings.Contains(fmt.Sprint(err), server.ErrNotUpgraded.Error()) {
+				c.Fatalf("with %d upgraded: got %v, want a refusal", newest, err)
+			}
+			if _, err := clusterServerOf(c, 2).FinalizeUpgrade(c.Ctx, nil); (err == nil) != (newest == 3) {
+				c.Fatalf("with %d upgraded: finalizing gives %v, and must succeed only with 3", newest, err)
+			}
+		}
+		mustSucceed(c, errOf(typed.Apply[int](c.Ctx, through, -1)))
+		expectCount(c, -1)
+	})
+}
+
+func TestTheWorkOfALeaderEndsWithItsTermEvenIfItLeadsAgain(t *testing.T) {
+	WithCluster(t, 3, sleepy, func(c *VirtualCluster) {
+		first, terms := c.Leader(), make(chan server.LeaderTerm, 2)
+		go c.Services[first].Lead(c.Ctx, func(ctx context.Context, term server.LeaderTerm) { terms <- term; <-ctx.Done() })
+		old := <-terms
+		for _, to := range []raft.ID{c.Follower(), first} {
+			mustSucceed(c, errOf(clusterServerOf(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{To: uint32(to)})))
+		}
+		mustSucceed(c, errOf((<-terms).Propose(c.Ctx, []byte("0"))))
+		if _, err := old.Propose(c.Ctx, []byte("0")); err == nil {
+			c.Error("got a success in an old term, want a refusal")
+		}
+	})
+}
+
+func TestAppliedReturnsWithTheNextEntry(t *testing.T) {
+	WithCluster(t, 1, sleepy, func(c *VirtualCluster) {
+		before, s := c.Status(1).Applied, c.Services[1].Server()
+		time.AfterFunc(time.Second, func() { s.Propose(c.Ctx, nil) })
+		if got, err := s.Applied(c.Ctx, before); got != before+1 {
+			c.Errorf("got %d and %v, want %d", got, err, before+1)
+		}
+	})
+}
+
+// A storedCounter outlives its servers, like a database.
+type storedCounter struct {
+	committed, open, restores int
+	records                   map[string][]byte
+	failure                   error
+	snapshots                 atomic.Int32 // that are not released
+	batches                   []int
+}
+
+func (s *storedCounter) Apply(raft.Index, []byte) []byte {
+	s.open++
+	return fmt.Append(nil, s.committed+s.open)
+}
+
+func (s *storedCounter) Query([]byte) []byte               { return fmt.Append(nil, s.committed) }
+func (s *storedCounter) Record(key string) ([]byte, error) { return s.records[key], nil }
+
+func (s *storedCounter) ExpectBatch(_ []raft.Index, commands [][]byte) {
+	s.batches = append(s.batches, len(commands))
+}
+
+func (s *storedCounter) Commit(key string, record []byte) error {
+	s.records[key], s.committed, s.open = record, s.committed+s.open, 0
+	return nil
+}
+
+func (s *storedCounter) Snapshot() (func(io.Writer) error, func(), error) {
+	state, failure := s.Query(nil), s.failure
+	s.snapshots.Add(1)
+	return func(to io.Writer) error { return cmp.Or(errOf(to.Write(state)), failure) }, func() { s.snapshots.Add(-1) }, nil
+}
+
+func (s *storedCounter) Restore(from io.Reader) error {
+	s.restores++
+	return errOf(fmt.Fscan(from, &s.committed))
+}
+
+func withDatabase(t *testing.T, test func(c *VirtualCluster, database *storedCounter)) {
+	database := &storedCounter{records: map[string][]byte{}}
+	adapt := func(_ raft.ID, c *Config) { c.Machine, c.Server.SnapshotEvery = statemachine.Adapt(database), 10 }
+	WithCluster(t, 1, adapt, func(c *VirtualCluster) { test(c, database) })
+}
+
+func TestADatabaseContinuesAfterEachRestartWithItsSessions(t *testing.T) {
+	withDatabase(t, func(c *VirtualCluster, database *storedCounter) {
+		var id uint64
+		for range 20 { // With so many sessions, most commits store only changes.
+			opened, _ := c.Services[1].cluster.host.OpenSession(c.Ctx, nil)
+			id = opened.GetId()
+		}
+		for _, sequence := range []uint64{1, 2, 3, 0, 3, 4, 5, 0, 5} {
+			if time.Sleep(time.Second); sequence == 0 {
+				c.Restart(1)
+				continue
+			}
+			got, err := c.Services[c.Leader()].cluster.host.Apply(c.Ctx, &api.ApplyRequest{Session: &api.Session{Id: id, Sequence: sequence}})
+			if string(got.GetResponse()) != fmt.Sprint(sequence) || database.restores > 0 || c.Status(1).Snapshot == 0 {
+				c.Fatalf("got %v, %v and %d restores, want %d and an unused snapshot", got, err, database.restores, sequence)
+			}
+		}
+	})
+}
+
+func TestADatabaseIsRefusedWithoutItsDataDirectory(t *testing.T) {
+	withDatabase(t, func(c *VirtualCluster, _ *storedCounter) {
+		c.Kill(1)
+		mustSucceed(c, os.RemoveAll(c.Directory(1)))
+		if err := c.TryStart(1); !strings.Contains(fmt.Sprint(err), "empty both") {
+			c.Errorf("got %v, want a refusal", err)
+		}
+	})
+}
+
+func TestASnapshotThatFailsIsReleasedAndCutsNothing(t *testing.T) {
+	withDatabase(t, func(c *VirtualCluster, database *storedCounter) {
+		database.failure = errors.New("no luck")
+		_, err := clusterServerOf(c, 1).Snapshot(c.Ctx, nil)
+		if open := database.snapshots.Load(); !strings.Contains(fmt.Sprint(err), "no luck") || open != 0 || c.Status(1).Snapshot != 0 {
+			c.Errorf("got %v and %d open snapshots, want the machine's error and none", err, open)
+		}
+	})
+}
+
+func TestABatchHasNoCommandThatItsSessionRepeats(t *testing.T) {
+	withDatabase(t, func(c *VirtualCluster, database *storedCounter) {
+		opened, _ := c.Services[1].cluster.host.OpenSession(c.Ctx, nil)
+		request, repeated := &api.PipelineRequest{}, &api.Session{Id: opened.GetId(), Sequence: 1}
+		for _, s := range []*api.Session{nil, repeated, nil, repeated, nil, nil} {
+			request.Questions = append(request.Questions, &api.Question{Request: &api.Question_Apply{Apply: &api.ApplyRequest{Session: s}}})
+		}
+		stream, err := api.NewKeyValueClient(c.Dial(1)).Pipeline(c.Ctx)
+		mustSucceed(c, err)
+		mustSucceed(c, errors.Join(stream.Send(request), errOf(stream.Recv())))
+		if want := []int{3, 2}; !slices.Equal(database.batches, want) {
+			c.Errorf("got batches of %v, want %v", database.batches, want)
+		}
+	})
+}

@@ -1,0 +1,121 @@
+package world
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"path"
+	"strconv"
+
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+)
+
+const (
+	databaseFolder = "/var/lib"
+	databaseFile   = "database"
+)
+
+// A durableMachine keeps its store on the server's disk, where it meets all faults. To save processor time, the file holds
+// only the number of an image in the world's memory.
+type durableMachine struct {
+	*customMachine
+	files   environment.FileSystem
+	records map[string][]byte // nil until the file is read
+	dirty   bool
+}
+
+type databaseImage struct {
+	view    kv.View
+	records map[string][]byte
+}
+
+func (m *durableMachine) open() error {
+	m.records = map[string][]byte{}
+	number, err := environment.ReadFile(m.files, path.Join(databaseFolder, databaseFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var saved bytes.Buffer
+	image := m.host.world.databases[Must(strconv.Atoi(string(number)))]
+	Must(image.view.WriteTo(&saved))
+	m.store.Load(saved.Bytes())
+	maps.Copy(m.records, image.records)
+	return nil
+}
+
+func (m *durableMachine) write() error {
+	w := m.host.world
+	number := strconv.Itoa(len(w.databases))
+	w.databases = append(w.databases, databaseImage{m.store.View(), maps.Clone(m.records)})
+	folder, err := m.files.OpenDirectory(databaseFolder)
+	if err != nil {
+		return err
+	}
+	return errors.Join(environment.ReplaceFile(folder, databaseFile, []byte(number)), folder.Sync(), folder.Close())
+}
+
+func (m *durableMachine) expectCommitted(call string) {
+	if m.dirty {
+		m.host.world.Fail(result.NoPanic, "%s calls %s within a transaction", m.host.Name, call)
+	}
+}
+
+// Apply implements [statemachine.Streaming].
+func (m *durableMachine) Apply(index raft.Index, command []byte) []byte {
+	m.dirty = true
+	return m.customMachine.Apply(index, command)
+}
+
+// Query implements [statemachine.Streaming].
+func (m *durableMachine) Query(question []byte) []byte {
+	m.expectCommitted("Query")
+	return m.customMachine.Query(question)
+}
+
+// Snapshot implements [statemachine.Streaming].
+func (m *durableMachine) Snapshot() (write func(io.Writer) error, release func(), err error) {
+	m.expectCommitted("Snapshot")
+	folder, err := m.files.OpenDirectory(databaseFolder) // The world notices if it stays open.
+	view := m.store.View()
+	return func(to io.Writer) error { _, err := view.WriteTo(to); return err }, func() { _ = folder.Close() }, err
+}
+
+// Restore implements [statemachine.Streaming].
+func (m *durableMachine) Restore(from io.Reader) error {
+	m.expectCommitted("Restore")
+	m.work(100)
+	if damage := m.store.LoadStream(from); damage != statemachine.Intact {
+		return errors.New(damage.String())
+	}
+	if rand.N(2) == 0 { // Either is allowed.
+		clear(m.records)
+	}
+	return m.write()
+}
+
+// Commit implements [statemachine.Durable].
+func (m *durableMachine) Commit(key string, record []byte) error {
+	m.records[key], m.dirty = record, false
+	return m.write()
+}
+
+// Record implements [statemachine.Durable].
+func (m *durableMachine) Record(key string) (record []byte, err error) {
+	if m.records == nil {
+		err = m.open()
+	}
+	return m.records[key], err
+}
+
+// Digest is that of [statemachine.Digester].
+func (m *durableMachine) Digest() uint64 { return m.store.Digest() }
