@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -16,8 +17,8 @@ func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 		return func() {}
 	}
 	state, digest := v.saveOnce(where, m), v.digest(where, m)
-	var frozen statemachine.State
-	v.catchPanic(where+": Freeze", func() { frozen = statemachine.Freeze(m) })
+	var frozen machines.Frozen
+	v.catchPanic(where+": Freeze", func() { frozen = machines.Freeze(m) })
 	v.streamed = v.receiver(v.streamed)
 	twin := v.streamed
 	return func() {
@@ -37,19 +38,22 @@ func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 }
 
 // loadFrozen writes a frozen state to a stream, and loads a machine from that.
-func (v *subjectRun) loadFrozen(where string, m statemachine.Machine, frozen statemachine.State) {
+func (v *subjectRun) loadFrozen(where string, m statemachine.Machine, frozen machines.Frozen) {
 	if v.failed {
 		return
 	}
 	var stream bytes.Buffer
-	var size int
 	var err error
-	v.catchPanic(where+": the frozen state", func() { size, err = frozen.SnapshotBytes(), statemachine.WriteState(frozen, &stream) })
+	size := frozen.Bytes
+	v.catchPanic(where+": the frozen state", func() {
+		defer frozen.Release()
+		err = frozen.Write(&stream)
+	})
 	switch {
 	case v.failed:
 	case err != nil:
 		v.fail(snapshotRule, fmt.Sprintf("%s: the frozen state can't be written: %v", where, err))
-	case size != stream.Len():
+	case size != uint64(stream.Len()) && size != statemachine.UnknownLength:
 		v.fail(snapshotRule, fmt.Sprintf("%s: the frozen state says %d bytes, and wrote %d. Does Freeze share memory that Apply changes?", where, size, stream.Len()))
 	default:
 		damage := statemachine.Intact
@@ -61,8 +65,6 @@ func (v *subjectRun) loadFrozen(where string, m statemachine.Machine, frozen sta
 }
 
 func (v *subjectRun) digest(where string, m statemachine.Machine) (digest uint64) {
-	if digester, is := m.(statemachine.Digester); is {
-		v.catchPanic(where+": Digest", func() { digest = digester.Digest() })
-	}
+	v.catchPanic(where+": Digest", func() { digest = machines.Digest(m) })
 	return digest
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -25,6 +26,7 @@ func (v *subjectRun) compare(m statemachine.Machine, index raft.Index, command [
 		*first = *s
 		first.command = slices.Clone(command)
 		v.applyToShadow(index, command, s)
+		v.applyToOld(index, command, s)
 	case !bytes.Equal(first.response, s.response):
 		v.failNamingFields(replicaRule, fmt.Sprintf("the same log made server %d answer command %d with %s, and server %d with %s: %s",
 			first.server, index, quoteBytes(first.response), s.server, quoteBytes(s.response), advice))
@@ -106,7 +108,7 @@ func (v *subjectRun) feedGarbage(index raft.Index, command, state []byte) {
 		if v.failed {
 			return
 		}
-		if damage == statemachine.Intact {
+		if _, streams := machines.As[statemachine.Streaming](m); streams || damage == statemachine.Intact {
 			m = v.load("a saved state", state)
 		} else if after := v.save(where, m); !v.failed && !bytes.Equal(state, after) {
 			v.checkSaveIsStable(where, m, after)

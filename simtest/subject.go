@@ -14,6 +14,9 @@ import (
 type Subject struct {
 	// New returns the machine in its initial state. It is called whenever a server starts.
 	New func() statemachine.Machine
+	// Old returns the previous version of the machine, to test a rolling upgrade. It runs beside the new one until the
+	// first command that it does not support: see [statemachine.Versioned]. Optional.
+	Old func() statemachine.Machine
 	// Next chooses what a client does next: an [Operation] with a Command or a
 	// Question. All choice must be by [Client.Draw].
 	Next func(c *Client) Operation

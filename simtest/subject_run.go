@@ -20,6 +20,7 @@ const (
 	snapshotRule    = "machine-snapshot"
 	queryRule       = "machine-query"
 	sizeRule        = "machine-size"
+	upgradeRule     = "machine-upgrade"
 	workloadRule    = "workload"
 	checkRule       = "check"
 	judgeRule       = "judge"
@@ -45,6 +46,7 @@ type subjectRun struct {
 	lagging    statemachine.Machine // the shadow before that
 	streamed   statemachine.Machine // the last one that loaded a frozen state
 	asked      statemachine.Machine // the last one that was loaded to repeat a query
+	old        statemachine.Machine // the previous version, until the upgrade is final
 	failed     bool
 	recent     eventLog
 	stamps     int64
@@ -66,6 +68,9 @@ func (v *subjectRun) Begin(host *sim.WorkloadRun) {
 		v.clients[i] = Client{Number: i, host: host, current: -1}
 	}
 	v.catchPanic("New", func() { v.shadow = v.subject.New() })
+	if v.subject.Old != nil {
+		v.catchPanic("Old", func() { v.old = v.subject.Old() })
+	}
 }
 
 // Machine implements [sim.Workload].
@@ -89,7 +94,7 @@ func (v *subjectRun) Machine(server int) statemachine.Machine {
 func (v *subjectRun) Next(client int) (body []byte, question bool) {
 	c := &v.clients[client]
 	var o Operation
-	v.catchPanic("Next", func() { o = v.subject.Next(c) })
+	v.catchPanic("Next", func() { o = v.nextAllowed(c) })
 	if (o.Command == nil) == (o.Question == nil) {
 		v.fail(workloadRule, "Next must return an Operation with a Command or a Question, and one of them only")
 	}

@@ -50,6 +50,8 @@ type State[Command, Response, Question, Answer any] interface {
 type Machine struct {
 	state        any
 	apply, query func([]byte) []byte
+	version      uint32
+	needs        func(command []byte) uint32
 	accepted     uint64 // how many commands the state has carried out without an error
 }
 
@@ -74,6 +76,7 @@ func New[Command, Response, Question, Answer any](state State[Command, Response,
 		}
 	}
 	m, checkOwner := &Machine{state: state}, takeOver(state)
+	m.version, m.needs = versionsOf[Command](state)
 	m.query = handler(func(question Question) (_ Answer, err error) {
 		defer func() { // nothing has changed, and a client would repeat the question until all servers have stopped
 			if cause := recover(); cause != nil {

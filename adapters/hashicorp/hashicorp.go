@@ -11,6 +11,7 @@ import (
 	"bytes"
 	"cmp"
 	"log/slog"
+	"sync/atomic"
 
 	hraft "github.com/hashicorp/raft"
 
@@ -22,7 +23,7 @@ import (
 // A Config holds an FSM and what the server needs beside it. All but FSM are optional.
 type Config struct {
 	// FSM gets each command as a LogCommand with Term 1 and without AppendedAt. It may keep the
-	// data. A BatchingFSM gets batches of one. A panic ends the process, as in hashicorp/raft.
+	// data. A BatchingFSM gets the commands that are committed together. A panic ends the process, as in hashicorp/raft.
 	FSM hraft.FSM
 	// Encode turns what Apply returned into the client's response, the same on every server. By
 	// default nil is empty, bytes and strings stay as they are, an error is its text, and any other
@@ -31,12 +32,9 @@ type Config struct {
 	Encode func(response any) []byte
 	// Query answers a client's question from the FSM. By default every answer is empty.
 	Query func(question []byte) []byte
-	// IndexOffset is added to each Log.Index, so that indexes continue after those of an earlier
-	// cluster. It must be the same on all servers, and never change: with a lower one, an FSM that skips
-	// old indexes drops acknowledged commands. A snapshot with another one is refused, and a server
-	// that differs from a majority stops. If it is above 0, a new server takes a snapshot at once and cuts its
-	// log, so that its directory holds the imported state. Servers do not compare what they have imported:
-	// if the first leader lacks it, its snapshot may replace that of all others.
+	// IndexOffset is added to each Log.Index. Only a cluster that was moved with release 0.7.0 needs it, and must keep it
+	// on all servers: a snapshot with another one is refused. If it is above 0, a new server takes a snapshot at once.
+	// A cluster that begins with a backup has high indexes anyway: see package backup.
 	IndexOffset uint64
 	// Logger receives the errors of Snapshot, Persist and Restore. By default it is [slog.Default].
 	Logger *slog.Logger
@@ -45,8 +43,8 @@ type Config struct {
 // New returns the state machine for package server or service. Each start of a server needs a new FSM:
 // one that has served before gets its commands a second time, and nothing notices that.
 //
-// For each snapshot it calls Snapshot and Persist once, into memory, and the server waits for
-// both. If either fails, the server keeps its log and tries again later.
+// Persist runs beside Apply, and streams to the disk. If it fails, the server keeps its log and tries again later.
+// Until the upgrade to release 0.8.0 is final, Persist writes into memory while commands wait.
 //
 // An FSM can't tell the size of its state, so the machine's SnapshotBytes is that of the last
 // snapshot. Save it through [statemachine.Freeze], as servers do. A machine that wraps it must
@@ -64,12 +62,40 @@ type machine struct {
 	config Config
 	// lastBytes is the length of what the FSM last persisted or restored.
 	lastBytes int
+	// persisting is set from Snapshot to Release, because hashicorp/raft has only one snapshot open.
+	persisting atomic.Bool
+
+	expected  []*hraft.Log // the next calls of Apply, until the first of them
+	responses []any        // for the others
+}
+
+// Apply implements [statemachine.Machine].
+func (m *machine) logOf(index raft.Index, command []byte) *hraft.Log {
+	return &hraft.Log{Index: m.config.IndexOffset + uint64(index), Term: fsmcall.Term, Data: bytes.Clone(command)}
+}
+
+// ExpectBatch is called by a server with the commands of the next calls of Apply.
+func (m *machine) ExpectBatch(indexes []raft.Index, commands [][]byte) {
+	if _, batches := m.config.FSM.(hraft.BatchingFSM); batches {
+		for i, index := range indexes {
+			m.expected = append(m.expected, m.logOf(index, commands[i]))
+		}
+	}
 }
 
 // Apply implements [statemachine.Machine].
 func (m *machine) Apply(index raft.Index, command []byte) []byte {
-	log := &hraft.Log{Index: m.config.IndexOffset + uint64(index), Term: fsmcall.Term, Data: bytes.Clone(command)}
-	return m.config.Encode(fsmcall.Apply(m.config.FSM, []*hraft.Log{log})[0])
+	if len(m.responses) == 0 {
+		if m.expected == nil {
+			m.expected = []*hraft.Log{m.logOf(index, command)}
+		}
+		if m.responses = fsmcall.Apply(m.config.FSM, m.expected); len(m.responses) != len(m.expected) {
+			panic("ApplyBatch must return one response for each entry") // as in hashicorp/raft
+		}
+	}
+	response := m.responses[0]
+	m.expected, m.responses = nil, m.responses[1:]
+	return m.config.Encode(response)
 }
 
 // Digest implements [statemachine.Digester], so that servers compare their offsets. It does not cover the FSM.

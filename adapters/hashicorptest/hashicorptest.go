@@ -50,6 +50,12 @@ type Subject[M raft.FSM] struct {
 func Run[M raft.FSM](t testing.TB, s Subject[M]) {
 	t.Helper()
 	harness.Run(t, &harness.Subject{Library: s.library(), Start: s.start, Command: s.Command, New: s.New, Read: s.Read})
+	if t.Failed() || s.New == nil || s.Command == nil || s.Read == nil {
+		return
+	}
+	if err := s.checkRareCalls(); err != nil {
+		t.Error(err)
+	}
 }
 
 func (s *Subject[M]) library() harness.Library {

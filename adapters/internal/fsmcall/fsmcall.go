@@ -4,6 +4,7 @@ package fsmcall
 import (
 	"bytes"
 	"errors"
+	"io"
 
 	"github.com/hashicorp/raft"
 )
@@ -18,7 +19,11 @@ func Apply(fsm raft.FSM, logs []*raft.Log) []any {
 	}
 	responses := make([]any, len(logs))
 	for i, log := range logs {
-		responses[i] = fsm.Apply(log)
+		if store, is := fsm.(raft.ConfigurationStore); is && log.Type == raft.LogConfiguration {
+			store.StoreConfiguration(log.Index, raft.DecodeConfiguration(log.Data))
+		} else {
+			responses[i] = fsm.Apply(log)
+		}
 	}
 	return responses
 }
@@ -26,22 +31,31 @@ func Apply(fsm raft.FSM, logs []*raft.Log) []any {
 // Persist returns the bytes of a snapshot, and releases it.
 func Persist(snapshot raft.FSMSnapshot) ([]byte, error) {
 	defer snapshot.Release()
-	var s sink
-	if err := snapshot.Persist(&s); err != nil {
+	var data bytes.Buffer
+	if err := PersistTo(&data, snapshot); err != nil {
 		return nil, err
 	}
-	if s.cancelled {
-		return nil, errors.New("it cancelled the sink, and returned no error")
-	}
-	if s.writtenLate { // as by a deferred Flush, whose error is dropped
-		return nil, errors.New("it wrote after closing the sink, and returned no error: flush before Close")
-	}
-	return s.data.Bytes(), nil
+	return data.Bytes(), nil
 }
 
-// A sink keeps a snapshot in memory. As with a file, the first of Close and Cancel counts.
+// PersistTo writes a snapshot.
+func PersistTo(to io.Writer, snapshot raft.FSMSnapshot) error {
+	s := sink{data: to}
+	if err := snapshot.Persist(&s); err != nil {
+		return err
+	}
+	if s.cancelled {
+		return errors.New("it cancelled the sink, and returned no error")
+	}
+	if s.writtenLate { // as by a deferred Flush, whose error is dropped
+		return errors.New("it wrote after closing the sink, and returned no error: flush before Close")
+	}
+	return nil
+}
+
+// A sink passes a snapshot on. As with a file, the first of Close and Cancel counts.
 type sink struct {
-	data                           bytes.Buffer
+	data                           io.Writer
 	closed, cancelled, writtenLate bool
 }
 

@@ -73,15 +73,7 @@ func (p *scriptRunner) callApply(s *server, batch []Entry) (got []answer, f *fai
 		own[i].Data = slices.Clone(own[i].Data)
 	}
 	defer p.unblockLater(s)()
-	if p.mode == concurrent && p.ConcurrentReads {
-		m, read := s.Machine, make(chan *failure, 1)
-		go func() { read <- guard("Read", func() error { m.Read(); return nil }) }()
-		defer func() {
-			if f == nil { // after a panic, Read may wait for a lock for ever
-				f = <-read
-			}
-		}()
-	}
+	defer p.readMeanwhile(s, &f)()
 	f = guard(p.Apply, func() error {
 		responses, err := s.Apply(own)
 		if err == nil && len(responses) != len(own) {
@@ -93,6 +85,20 @@ func (p *scriptRunner) callApply(s *server, batch []Entry) (got []answer, f *fai
 		return err
 	})
 	return got, f
+}
+
+// readMeanwhile reads a machine during a call, if its library does. The result waits for that, and reports a failure.
+func (p *scriptRunner) readMeanwhile(s *server, f **failure) (wait func()) {
+	if p.mode != concurrent || !p.ConcurrentReads {
+		return func() {}
+	}
+	m, read := s.Machine, make(chan *failure, 1)
+	go func() { read <- guard("Read", func() error { m.Read(); return nil }) }()
+	return func() {
+		if *f == nil { // after a panic, Read may wait for a lock for ever
+			*f = <-read
+		}
+	}
 }
 
 // referenceName is the name of machines that only apply the log, one entry at a time.

@@ -113,7 +113,10 @@ func (p *scriptRunner) restore(s *server, taken *snapshot) *failure {
 	s.stateOrigin = stateOrigin{restored: taken, before: s.index, after: taken.index}
 	s.index, s.command, s.synced = taken.index, taken.command, taken.command
 	p.record(s, call{kind: "restore", Snapshot: taken.number, Index: taken.index})
-	if f := guard(p.Restore, func() error { return s.Restore(taken.index, slices.Clone(taken.data)) }); f != nil {
+	var f *failure
+	wait := p.readMeanwhile(s, &f)
+	f = guard(p.Restore, func() error { return s.Restore(taken.index, slices.Clone(taken.data)) })
+	if wait(); f != nil {
 		return f
 	}
 	p.counts.restores++

@@ -34,7 +34,7 @@ type Library struct {
 	AllEntries      bool // Apply also gets entries that are not commands
 	LatePersist     bool // Apply continues between Snapshot and Persist
 	Fuzzy           bool // a snapshot may contain later commands, if applying them again does no harm
-	ConcurrentReads bool // reads run during Apply
+	ConcurrentReads bool // reads run during Apply and Restore
 	OnDisk          bool // the state survives a restart
 
 	// Code defines the templates "apply", "snapshot", "persist" and "restore", and if OnDisk is set

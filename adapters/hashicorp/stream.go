@@ -1,0 +1,54 @@
+package hashicorp
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/driftless-raft/driftless/adapters/internal/fsmcall"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// With these methods the machine is a statemachine.Streaming. It names nothing of release 0.8.0, so that this module
+// also builds with the one before, whose servers don't call them.
+
+const unknownLength = 1<<64 - 1
+
+// Snapshot calls that of the FSM.
+func (m *machine) Snapshot() (write func(io.Writer) error, release func(), err error) {
+	if m.persisting.Swap(true) {
+		return nil, nil, errors.New("the FSM is writing another snapshot or backup: try again later")
+	}
+	taken, err := m.config.FSM.Snapshot()
+	if err != nil {
+		m.persisting.Store(false)
+		return nil, nil, m.logged("FSM.Snapshot", err)
+	}
+	write = func(to io.Writer) error {
+		_, err := format.Write(to, unknownLength, func(to io.Writer) error {
+			if err := binary.Write(to, binary.LittleEndian, m.config.IndexOffset); err != nil {
+				return err
+			}
+			return m.logged("FSMSnapshot.Persist", fsmcall.PersistTo(to, taken))
+		})
+		return err
+	}
+	return write, func() { taken.Release(); m.persisting.Store(false) }, nil
+}
+
+func (m *machine) logged(method string, err error) error {
+	if err != nil {
+		err = fmt.Errorf("%s: %w", method, err)
+		m.config.Logger.Error("the FSM took no snapshot", "error", err)
+	}
+	return err
+}
+
+// Restore is LoadFrom with an error.
+func (m *machine) Restore(from io.Reader) error {
+	if damage := m.LoadFrom(from); damage != statemachine.Intact {
+		return errors.New(damage.String())
+	}
+	return nil
+}

@@ -1,0 +1,91 @@
+package hashicorptest
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/driftless-raft/driftless/adapters/internal/fsmcall"
+	"github.com/driftless-raft/driftless/adapters/internal/harness"
+)
+
+// hangTimeout is after how long a call is taken to wait for ever.
+const hangTimeout = 10 * time.Second
+
+// checkRareCalls makes the calls that hashicorp/raft makes around a change of members, and the simulated clusters don't.
+func (s *Subject[M]) checkRareCalls() error {
+	var step atomic.Value
+	ended := make(chan error, 1)
+	go func() { // It stays behind only if the FSM hangs.
+		defer func() {
+			if cause := recover(); cause != nil {
+				ended <- fmt.Errorf("the FSM panics: %v", cause)
+			}
+		}()
+		ended <- s.makeRareCalls(func(name string) { step.Store(name) })
+	}()
+	var err error
+	select {
+	case err = <-ended:
+	case <-time.After(hangTimeout):
+		err = errors.New("the FSM hangs: does Persist unlock what Release should?")
+	}
+	if err != nil {
+		return fmt.Errorf("after %s, %w", step.Load(), err)
+	}
+	return nil
+}
+
+func (s *Subject[M]) makeRareCalls(begin func(step string)) error {
+	follower, leader, random, index := s.New(), s.New(), rand.New(rand.NewPCG(1, 1)), uint64(0)
+	if s.Close != nil {
+		defer s.Close(follower)
+		defer s.Close(leader)
+	}
+	apply := func(isCommand bool, to ...M) {
+		index++
+		data := s.Command(random)
+		for _, fsm := range to {
+			fsmcall.Apply(fsm, logsOf([]harness.Entry{{Index: index, Data: bytes.Clone(data), Command: isCommand}}))
+		}
+	}
+	begin("StoreConfiguration")
+	if _, stores := any(leader).(raft.ConfigurationStore); stores {
+		apply(false, follower, leader)
+	}
+	apply(true, follower, leader)
+	begin("a snapshot that was released without Persist")
+	if unused, err := follower.Snapshot(); err == nil {
+		unused.Release()
+	}
+	apply(true, follower, leader)
+	apply(true, leader)
+	open, err := follower.Snapshot()
+	if err != nil {
+		return nil //nolint:nilerr // The simulated runs judge a snapshot's errors.
+	}
+	begin("a Restore beside an open snapshot")
+	return restoreBeside(open, follower, leader)
+}
+
+func restoreBeside(open raft.FSMSnapshot, follower, leader raft.FSM) error {
+	persist := sync.OnceFunc(func() { _, _ = fsmcall.Persist(open) }) // It may fail, since it is outdated.
+	defer persist()
+	taken, err := leader.Snapshot()
+	if err != nil {
+		return err
+	}
+	state, err := fsmcall.Persist(taken)
+	if err != nil {
+		return err
+	}
+	defer time.AfterFunc(100*time.Millisecond, persist).Stop() // Restore may wait for Release.
+	return follower.Restore(io.NopCloser(bytes.NewReader(state)))
+}

@@ -1,0 +1,170 @@
+package simtest
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/fstest"
+
+	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// A DurableMachine keeps its state in files. Close must not commit.
+type DurableMachine interface {
+	statemachine.Streaming
+	statemachine.Durable
+	io.Closer
+}
+
+// A Database is a machine under test by [CutPower], with its workload.
+type Database[M DurableMachine] struct {
+	// Open opens or creates the machine, with all its files in a directory.
+	Open func(directory string) (M, error)
+	// Command returns a command. It must choose by r alone.
+	Command func(r *rand.Rand) []byte
+	// Read returns all data of the machine, without the records.
+	Read func(m M) string
+}
+
+// CutPower checks that a machine's data and its record are always of the same commit. It opens copies of the files as a
+// power cut would leave them: between commands, during a restore, and with only one file of a commit written. It does
+// not look into a file, so it can't tell two transactions of one Commit apart if both go to the same file.
+func CutPower[M DurableMachine](t testing.TB, d Database[M]) {
+	t.Helper()
+	run := databaseRun[M]{Database: d, root: t.TempDir(), states: map[string]string{}}
+	if err := run.play(); err != nil {
+		t.Errorf("the machine breaks the rule machine-durability: %v", err)
+	}
+}
+
+const (
+	databaseCommits = 30
+	recordKey       = "0"
+)
+
+type databaseRun[M DurableMachine] struct {
+	Database[M]
+	root    string
+	machine M
+	index   raft.Index
+	states  map[string]string // by the record that was committed with them
+}
+
+// diskFiles are the contents of a directory, by path.
+type diskFiles = fstest.MapFS
+
+func (r *databaseRun[M]) play() (err error) {
+	if err := os.Mkdir(filepath.Join(r.root, "live"), 0o700); err != nil {
+		return err
+	}
+	if r.machine, err = r.Open(filepath.Join(r.root, "live")); err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, r.machine.Close()) }()
+	r.states[""] = r.Read(r.machine)
+	random := rand.New(rand.NewPCG(1, 1))
+	var saved bytes.Buffer
+	var savedState string
+	for commit := range databaseCommits {
+		if err := r.commit(random); err != nil {
+			return err
+		}
+		if commit == databaseCommits/2 {
+			state := machines.Freeze(statemachine.Adapt(r.machine))
+			savedState, err = r.Read(r.machine), state.Write(&saved)
+			if state.Release(); err != nil {
+				return err
+			}
+		}
+	}
+	if len(slices.Compact(slices.Sorted(maps.Values(r.states)))) < 2 {
+		return errors.New("no command changes what Read returns, so nothing was tested")
+	}
+	return r.restore(saved.Bytes(), savedState)
+}
+
+func (r *databaseRun[M]) commit(random *rand.Rand) error {
+	for range 1 + random.IntN(4) {
+		r.index++
+		r.machine.Apply(r.index, r.Command(random))
+	}
+	before, err := r.cut(fmt.Sprintf("after command %d, before Commit", r.index))
+	record := fmt.Sprint("command ", r.index)
+	if err := cmp.Or(err, r.machine.Commit(recordKey, []byte(record))); err != nil {
+		return err
+	}
+	r.states[record] = r.Read(r.machine)
+	after, err := r.cut("after the Commit of " + record)
+	for _, name := range slices.Sorted(maps.Keys(after)) {
+		mixed := maps.Clone(before)
+		mixed[name] = after[name]
+		// A database that writes its files in a certain order may refuse another.
+		if wrong := r.check(mixed, "during Commit, when only "+name+" is written"); errors.Is(wrong, errApart) {
+			return wrong
+		}
+	}
+	return err
+}
+
+func (r *databaseRun[M]) restore(saved []byte, want string) error {
+	var wrong error
+	halfway := readerFunc(func() { _, wrong = r.cut("during Restore") })
+	half := len(saved) / 2
+	err := r.machine.Restore(io.MultiReader(bytes.NewReader(saved[:half]), halfway, bytes.NewReader(saved[half:])))
+	if err = cmp.Or(wrong, err); err == nil && r.Read(r.machine) != want {
+		return fmt.Errorf("a snapshot of %.200q is restored as %.200q", want, r.Read(r.machine))
+	}
+	return err
+}
+
+// A readerFunc is an empty reader that calls a function.
+type readerFunc func()
+
+// Read implements [io.Reader].
+func (f readerFunc) Read([]byte) (int, error) {
+	f()
+	return 0, io.EOF
+}
+
+// cut checks the files as they are now, and returns them.
+func (r *databaseRun[M]) cut(when string) (diskFiles, error) {
+	files, live := diskFiles{}, os.DirFS(filepath.Join(r.root, "live"))
+	err := fs.WalkDir(live, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			files[name] = &fstest.MapFile{}
+			files[name].Data, err = fs.ReadFile(live, name)
+		}
+		return err
+	})
+	return files, cmp.Or(err, r.check(files, when))
+}
+
+var errApart = errors.New("store the record and the data in one transaction")
+
+func (r *databaseRun[M]) check(files diskFiles, when string) error {
+	directory := filepath.Join(r.root, "copy")
+	if err := cmp.Or(os.RemoveAll(directory), os.CopyFS(directory, files)); err != nil {
+		return err
+	}
+	m, err := r.Open(directory)
+	if err != nil {
+		return fmt.Errorf("a power cut %s leaves files that can't be opened: %w", when, err)
+	}
+	record, err := m.Record(recordKey)
+	if got, want := r.Read(m), r.states[string(record)]; err == nil && got != want {
+		err = fmt.Errorf("a power cut %s leaves the record %q, which belongs to %.200q, with the data %.200q: %w",
+			when, record, want, got, errApart)
+	}
+	return cmp.Or(err, m.Close())
+}

@@ -1,0 +1,62 @@
+package simtest
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// mixedOperations is how many operations come before the upgrade is final.
+const mixedOperations = 60
+
+// isNew reports whether a machine says that the old version can't apply a command.
+func (v *subjectRun) isNew(judge statemachine.Machine, command []byte) bool {
+	versioned, is := machines.As[statemachine.Versioned](judge)
+	return is && command != nil && versioned.Needs(command) > machines.Version(v.old)
+}
+
+// nextAllowed returns a client's next operation. During the upgrade it skips those that a leader would refuse.
+func (v *subjectRun) nextAllowed(c *Client) Operation {
+	o := v.subject.Next(c)
+	for tries := 0; v.old != nil && len(v.history) < mixedOperations && tries < 100 && v.isNew(v.shadow, o.Command); tries++ {
+		o = v.subject.Next(c)
+	}
+	return o
+}
+
+// applyToOld checks that the old version can be a member: it answers alike, and each version loads the other's snapshots.
+func (v *subjectRun) applyToOld(index raft.Index, command []byte, s *step) {
+	if v.old == nil {
+		return
+	}
+	fail := func(format string, values ...any) {
+		v.fail(upgradeRule, fmt.Sprintf("command %d, %s: ", index, quoteBytes(command))+fmt.Sprintf(format, values...))
+	}
+	v.catchPanic("the old version", func() {
+		if v.isNew(v.shadow, command) {
+			if !v.isNew(v.old, command) {
+				fail("an old leader would accept it: its Needs must return more than its Version for what it does not know")
+			}
+			v.old = nil
+			return
+		}
+		response := slices.Clone(v.old.Apply(index, slices.Clone(command)))
+		upgraded := v.subject.New()
+		switch {
+		case !bytes.Equal(response, s.response):
+			fail("the old version answers %s, and the new one %s: does Needs know the command?", quoteBytes(response), quoteBytes(s.response))
+		case machines.Digest(v.old) != machines.Digest(v.shadow):
+			fail("the two versions have different digests")
+		case upgraded.Load(v.saveOnce("the old version", v.old)) != statemachine.Intact:
+			fail("the new version refuses the old one's snapshot")
+		case !bytes.Equal(v.saveOnce("the new version", upgraded), s.state):
+			fail("the two versions have different states")
+		case v.old.Load(slices.Clone(s.state)) != statemachine.Intact:
+			fail("the old version refuses the new one's snapshot")
+		}
+	})
+}
