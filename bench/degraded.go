@@ -12,18 +12,26 @@ import (
 
 const degradedUsage = "usage: bench degraded [--json] [--only pattern] [--rounds n] [--slice duration] [--dir folder]"
 
-// runDegraded compares clusters with slow disks, slow links, or too much load.
-func runDegraded(args []string, out io.Writer) (err error) {
-	o := servers.Options{}
-	flags, asJSON := serverFlags("degraded", &o.Folder)
-	only := flags.String("only", "", "run only degradations that match this regular `expression`")
+// parseTurns reads the flags of a command in which systems take turns.
+func parseTurns(args []string, usage string) (o servers.Options, asJSON *bool, err error) {
+	flags, asJSON := serverFlags("bench", &o.Folder)
+	only := flags.String("only", "", "run only what matches this regular `expression`")
 	flags.IntVar(&o.Rounds, "rounds", 3, "how often the systems take turns")
-	flags.DurationVar(&o.Slice, "slice", 3*time.Second, "how long a turn is, beside the time of five syncs")
+	flags.DurationVar(&o.Slice, "slice", 3*time.Second, "how long a turn is, beside the time of five slow syncs")
 	if flags.Parse(args) != nil || flags.NArg() > 0 || o.Rounds < 1 || o.Slice <= 0 {
-		return errors.New(degradedUsage)
+		return o, nil, errors.New(usage)
 	}
 	if o.Only, err = regexp.Compile(*only); err != nil {
-		return fmt.Errorf("--only is not a regular expression: %w", err)
+		return o, nil, fmt.Errorf("--only is not a regular expression: %w", err)
+	}
+	return o, asJSON, nil
+}
+
+// runDegraded compares clusters with slow disks, slow links, or too much load.
+func runDegraded(args []string, out io.Writer) error {
+	o, asJSON, err := parseTurns(args, degradedUsage)
+	if err != nil {
+		return err
 	}
 	if *asJSON {
 		return servers.RunDegraded(&o, jsonLines[servers.DegradedResult](out))

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/driftless-raft/driftless v0.0.0
-	github.com/hashicorp/raft v1.8.0
+	github.com/hashicorp/raft v1.7.3
 	github.com/hashicorp/raft-wal v0.4.0
 	github.com/lni/dragonboat/v4 v4.0.0-20221229082114-168790480b9e
 	go.etcd.io/raft/v3 v3.7.0
@@ -56,7 +56,7 @@ require (
 	github.com/grpc-ecosystem/go-grpc-middleware/v2 v2.3.3 // indirect
 	github.com/grpc-ecosystem/grpc-gateway/v2 v2.34.0 // indirect
 	github.com/hashicorp/errwrap v1.0.0 // indirect
-	github.com/hashicorp/go-metrics v0.7.0 // indirect
+	github.com/hashicorp/go-metrics v0.5.4 // indirect
 	github.com/hashicorp/go-msgpack v1.1.5 // indirect
 	github.com/hashicorp/go-multierror v1.0.0 // indirect
 	github.com/hashicorp/go-sockaddr v1.0.0 // indirect
@@ -113,6 +113,7 @@ require (
 )
 
 require (
+	github.com/driftless-raft/driftless/examples/database v0.0.0
 	github.com/fatih/color v1.13.0 // indirect
 	github.com/hashicorp/go-hclog v1.6.3
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
@@ -127,3 +128,5 @@ require (
 )
 
 replace github.com/driftless-raft/driftless => ../
+
+replace github.com/driftless-raft/driftless/examples/database => ../examples/database

@@ -49,6 +49,8 @@ func run(args []string, out io.Writer) error {
 			return runCluster(args[1:], out)
 		case "degraded":
 			return runDegraded(args[1:], out)
+		case "jobs":
+			return runJobs(args[1:], out)
 		case "memory":
 			return runMemory(args[1:], out)
 		case "tail":
@@ -57,7 +59,7 @@ func run(args []string, out io.Writer) error {
 			return servers.Node(args[1:])
 		}
 	}
-	return errors.New(strings.Join([]string{usage, clusterUsage, degradedUsage, memoryUsage, tailUsage}, "\n"))
+	return errors.New(strings.Join([]string{usage, clusterUsage, degradedUsage, jobsUsage, memoryUsage, tailUsage}, "\n"))
 }
 
 // runCore compares cores in this process.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/bench/servers"
@@ -171,6 +173,18 @@ func TestBadUsageIsRefused(t *testing.T) {
 	} {
 		if err := run(args, &bytes.Buffer{}); err == nil {
 			t.Errorf("%q was accepted", args)
+		}
+	}
+}
+
+func TestEverySystemMakesProgressInEachComparison(t *testing.T) {
+	for line, want := range map[string]int{"jobs --only transactions|2|bbolt": 6, "degraded --only away": 3} {
+		var out bytes.Buffer
+		if err := run(append(strings.Fields(line), "--json", "--rounds=1", "--slice=1s", "--dir", t.TempDir()), &out); err != nil {
+			t.Fatal(err)
+		}
+		if got := regexp.MustCompile(`erSecond":[1-9]`).FindAll(out.Bytes(), -1); len(got) != want {
+			t.Errorf("%s: got %s, want %d rates above 0", line, &out, want)
 		}
 	}
 }

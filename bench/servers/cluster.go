@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/pprof"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -44,7 +45,7 @@ func Node(args []string) error {
 		return err
 	}
 	defer stopProfile()
-	for _, known := range append(systems(), inProcess()...) {
+	for _, known := range slices.Concat(systems(), inProcess(), onBolt()) {
 		if known.name != args[0] {
 			continue
 		}

@@ -24,6 +24,16 @@ func hashicorp() system {
 const entriesMost = 1024 // that hashicorp/raft allows in one batch
 
 func serveHashicorp(s *nodeConfig) (func() error, error) {
+	machine := newReplica()
+	node, end, err := startHashicorp(s, hashicorpMachine{machine})
+	if err != nil {
+		return nil, err
+	}
+	stop, err := serveAdapter(s.client(), hashicorpNode{node}, machine)
+	return func() error { stop(); return end() }, err
+}
+
+func startHashicorp(s *nodeConfig, machine raft.FSM) (node *raft.Raft, end func() error, err error) {
 	logger := hclog.New(&hclog.LoggerOptions{Level: hclog.Error})
 	config := raft.DefaultConfig()
 	config.LocalID, config.Logger = raft.ServerID(s.peer()), logger
@@ -31,41 +41,33 @@ func serveHashicorp(s *nodeConfig) (func() error, error) {
 	config.MaxAppendEntries, config.BatchApplyCh = entriesMost, true
 	log, err := wal.Open(s.directory, wal.WithLogger(logger))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	snapshots, err := raft.NewFileSnapshotStoreWithLogger(s.directory, 1, logger)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	address, err := net.ResolveTCPAddr("tcp", s.peer())
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	transport, err := raft.NewTCPTransportWithLogger(s.listener(), address, len(s.peers), timeout, logger)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var founders raft.Configuration
 	for _, peer := range s.peers {
 		founders.Servers = append(founders.Servers, raft.Server{ID: raft.ServerID(peer), Address: raft.ServerAddress(peer)})
 	}
 	if err := raft.BootstrapCluster(config, log, log, snapshots, transport, founders); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	machine := newReplica()
-	node, err := raft.NewRaft(config, hashicorpMachine{machine}, log, log, snapshots, transport)
+	node, err = raft.NewRaft(config, machine, log, log, snapshots, transport)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	s.role = func() (bool, uint64) { return node.State() == raft.Leader, node.CurrentTerm() }
-	stop, err := serveAdapter(s.client(), hashicorpNode{node}, machine)
-	if err != nil {
-		return nil, err
-	}
-	return func() error {
-		stop()
-		return errors.Join(node.Shutdown().Error(), log.Close())
-	}, nil
+	return node, func() error { return errors.Join(node.Shutdown().Error(), log.Close()) }, nil
 }
 
 // A hashicorpNode implements [replicator].

@@ -78,24 +78,33 @@ func (l *load) runInProcess(c *cluster, length time.Duration) (*turnResult, erro
 }
 
 func serveInProcess(s *nodeConfig) (func() error, error) {
-	node, err := server.New(configOfDriftless(s), &counter{})
+	return serveMachine(s, &counter{}, func(value []byte) []byte { return value })
+}
+
+func serveMachine(s *nodeConfig, m statemachine.Machine, commandOf func(value []byte) []byte) (func() error, error) {
+	node, err := server.New(configOfDriftless(s), m)
 	if err != nil {
 		return nil, err
 	}
-	s.answer = func(question string) (string, error) { return callInProcess(node, question) }
+	s.answer = func(question string) (string, error) {
+		status, _ := node.Status(context.Background()) // A server that has ended does not lead.
+		return callInProcess(question, status.Role == raft.Leader, func(value []byte) error {
+			_, err := node.Propose(context.Background(), commandOf(value))
+			return err
+		})
+	}
 	return func() error { return node.Close(context.Background()) }, createDriftless(s, node)
 }
 
 // callInProcess is the other side of runInProcess.
-func callInProcess(node *server.Server, question string) (string, error) {
+func callInProcess(question string, leads bool, write func(value []byte) error) (string, error) {
 	const nothing = "0 0 0 0"
 	var callers, bytes, milliseconds int
 	if _, err := fmt.Sscan(question, &callers, &bytes, &milliseconds); err != nil {
 		return "", err
 	}
-	ctx := context.Background()
-	if status, err := node.Status(ctx); err != nil || status.Role != raft.Leader {
-		return nothing, err
+	if !leads {
+		return nothing, nil
 	}
 	end := time.Now().Add(time.Duration(milliseconds) * time.Millisecond)
 	results, failures := make([][]time.Duration, callers), make([]error, callers)
@@ -104,7 +113,7 @@ func callInProcess(node *server.Server, question string) (string, error) {
 		tasks.Go(func() {
 			command := valueOf(bytes)
 			for begun := time.Now(); begun.Before(end) && failures[caller] == nil; begun = time.Now() {
-				_, failures[caller] = node.Propose(ctx, command)
+				failures[caller] = write(command)
 				results[caller] = append(results[caller], time.Since(begun))
 			}
 		})
