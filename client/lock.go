@@ -41,6 +41,12 @@ const (
 	ttlShares     = 5
 )
 
+const lateAnswersMax = 3
+
+var errTooSlowForLock = &Error{
+	Reason: protocol.Busy, code: codes.Unavailable, Message: "the cluster answers too slowly for the lock's time to live",
+}
+
 // TryLock is [Client.Lock], but returns [ErrLocked] instead of waiting for another holder.
 func (c *Client) TryLock(ctx context.Context, name string, value []byte, ttl time.Duration) (*Lock, error) {
 	if ttl == 0 || ttl == Forever {
@@ -53,10 +59,12 @@ func (c *Client) TryLock(ctx context.Context, name string, value []byte, ttl tim
 			return nil, cmp.Or(err, ErrLocked)
 		}
 		held := true
-		for held && time.Since(sent) > 2*ttl/ttlShares { // The answer is late, and the key may have expired.
-			sent = time.Now()
-			if held, err = c.Renew(ctx, name, done.Revision); err != nil {
-				return nil, err
+		for late := 1; held && time.Since(sent) > 2*ttl/ttlShares; late++ { // The key may have expired.
+			if sent, err = time.Now(), errTooSlowForLock; late < lateAnswersMax {
+				held, err = c.Renew(ctx, name, done.Revision)
+			}
+			if err != nil {
+				return nil, err // The key expires.
 			}
 		}
 		if held {
@@ -132,7 +140,7 @@ func (c *Client) awaitRelease(ctx context.Context, name string, after Page, pati
 func (l *Lock) start(sent time.Time) error {
 	l.context, l.end = context.WithCancelCause(l.client.servers.context)
 	l.trust(sent)
-	if !l.client.servers.start(func() { l.keep(sent) }) {
+	if !l.client.servers.start(func() { l.keep(sent) }) || !l.client.servers.start(l.awaitEnd) {
 		return gaveUp(ErrClosed, nil, true)
 	}
 	return nil
@@ -140,10 +148,21 @@ func (l *Lock) start(sent time.Time) error {
 
 func (l *Lock) trust(sent time.Time) { l.until.Store(new(sent.Add(l.ttl / ttlShares * trustedShares))) }
 
+// timeLeft also asks the wall clock, because the other stands still while the system is suspended.
+func (l *Lock) timeLeft() time.Duration {
+	until := *l.until.Load()
+	return min(time.Until(until), time.Until(until.Round(0)))
+}
+
+// awaitEnd ends the context once the lock is no longer trusted, and within a second after the system resumes.
+func (l *Lock) awaitEnd() {
+	for l.Context().Err() == nil {
+		_ = pause(l.context, min(l.timeLeft(), time.Second))
+	}
+}
+
 // keep renews the lock until it is lost or released.
 func (l *Lock) keep(sent time.Time) {
-	expired := time.AfterFunc(time.Until(*l.until.Load()), func() { l.end(ErrLockLost) })
-	defer expired.Stop()
 	for pause(l.context, max(retryPause, time.Until(sent.Add(l.ttl/ttlShares)))) == nil {
 		now := time.Now()
 		switch held, err := l.client.Renew(l.context, l.name, l.token); {
@@ -153,12 +172,11 @@ func (l *Lock) keep(sent time.Time) {
 		default:
 			sent = now
 			l.trust(sent)
-			expired.Reset(time.Until(*l.until.Load()))
 		}
 	}
 }
 
-// Token is higher than that of every earlier holder, also after a restore. It is the key's revision.
+// Token is higher than that of every earlier holder, also after a restore onto empty servers. It is the key's revision.
 func (l *Lock) Token() uint64 { return l.token }
 
 // Held is the condition that this is still the holder. Don't overwrite the lock's key: that loses the lock.
@@ -175,7 +193,7 @@ type lockContext struct {
 
 // Err implements [context.Context].
 func (c lockContext) Err() error {
-	if !time.Now().Before(*c.lock.until.Load()) {
+	if c.lock.timeLeft() <= 0 {
 		c.lock.end(ErrLockLost)
 	}
 	return c.Context.Err()

@@ -80,7 +80,7 @@ func transactRequest(conditions []Condition, changes []Change) (request *api.Tra
 		change := &api.Change{Key: c.Key, Value: c.Value, Delete: c.Delete, TtlMs: (c.TTL + time.Millisecond - 1).Milliseconds()}
 		if c.TTL == Forever {
 			change.TtlMs = -1
-		} else if c.TTL != 0 && (c.TTL < protocol.TTLMin || c.TTL > protocol.TTLMax) {
+		} else if c.TTL != 0 && (c.TTL < protocol.MinTTL || c.TTL > protocol.MaxTTL) {
 			return nil, invalid(protocol.BadRequest, "a time to live is a second to a year, not %v", c.TTL)
 		}
 		request.Changes = append(request.Changes, change)

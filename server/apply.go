@@ -91,6 +91,7 @@ func (m *mainLoop) expectBatch(entries []raft.Entry) int {
 	for i := range count {
 		commands[i], _ = m.state.host.Unwrap(commands[i])
 	}
+	m.state.batchEnd = indexes[count-1]
 	m.batcher.ExpectBatch(indexes[:count], commands[:count])
 	return count
 }

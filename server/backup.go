@@ -2,10 +2,13 @@ package server
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
+	"sync"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/datadir"
@@ -16,7 +19,7 @@ import (
 )
 
 // Backup writes the machine's state, with all commands that were acknowledged before the call. Any member can, and
-// continues meanwhile. [Server.Restore] creates a cluster from it.
+// continues meanwhile. [Server.Restore] creates a cluster from it. It fails if one write takes five minutes.
 func (s *Server) Backup(ctx context.Context, to io.Writer) error {
 	return ownedServer{s}.Backup(ctx, raft.Linearizable, func(raft.Index) io.Writer { return to })
 }
@@ -33,29 +36,48 @@ func (s ownedServer) Backup(ctx context.Context, mode raft.ReadMode, to func(raf
 	if err != nil {
 		return err
 	}
-	defer frozen.Release()
-	out := bufio.NewWriterSize(cancellableWriter{ctx, to(raft.Index(header.Index))}, chunkBytes)
-	if header.Cluster = s.loop.acceptor.Identity.Load().Cluster; state.owner() == storeOwner {
-		err = frozen.Write(out)
-	} else {
-		err = backupfile.Write(out, header, frozen.WriteChecked)
+	if header.Cluster = s.loop.acceptor.Identity.Load().Cluster; state.owner() != storeOwner {
+		write := frozen.WriteChecked
+		frozen.Write = func(to io.Writer) error { return backupfile.Write(to, header, write) }
 	}
-	if err != nil {
-		return err
-	}
-	return out.Flush()
+	return s.copyFrozen(ctx, frozen, to(raft.Index(header.Index)))
 }
 
-type cancellableWriter struct {
-	context context.Context
-	to      io.Writer
+const backupStallMax = 5 * time.Minute
+
+// copyFrozen writes a state. It releases that even if the writer hangs, since the machine may wait for the release.
+func (s *Server) copyFrozen(ctx context.Context, frozen machines.Frozen, to io.Writer) error {
+	from, pipe := io.Pipe()
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	tasks.Go(func() {
+		defer frozen.Release()
+		out := bufio.NewWriterSize(pipe, streamChunkBytes)
+		_ = pipe.CloseWithError(cmp.Or(frozen.Write(out), out.Flush()))
+	})
+	tasks.Go(func() {
+		select {
+		case <-ctx.Done():
+			_ = pipe.CloseWithError(context.Cause(ctx))
+		case <-s.ended:
+			_ = pipe.CloseWithError(&Error{Err: ErrClosed})
+		}
+	})
+	_, err := io.CopyBuffer(watchedWriter{to, end}, from, make([]byte, streamChunkBytes))
+	return err
+}
+
+type watchedWriter struct {
+	to   io.Writer
+	fail func(error)
 }
 
 // Write implements [io.Writer].
-func (w cancellableWriter) Write(b []byte) (int, error) {
-	if err := w.context.Err(); err != nil {
-		return 0, err
-	}
+func (w watchedWriter) Write(b []byte) (int, error) {
+	stalled := func() { w.fail(fmt.Errorf("server: nothing of the backup was taken for %v", backupStallMax)) }
+	defer time.AfterFunc(backupStallMax, stalled).Stop()
 	return w.to.Write(b)
 }
 

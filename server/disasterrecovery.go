@@ -31,7 +31,8 @@ type RecoveredData struct {
 	// acknowledged or not: only a majority of the servers could tell.
 	Committed raft.Index
 	// Applied is the last entry that the machine has applied: Last, unless the next one is damaged.
-	Applied raft.Index
+	Applied     raft.Index
+	AppliedTerm raft.Term // of that entry
 	// Damage is why a part of the log can't be read, or nil. The machine then has what was written before the
 	// damage. If the newest snapshot may have more, the machine has that, and all of the above is zero.
 	Damage error
@@ -91,6 +92,9 @@ func (r recovery) read(path string, machine statemachine.Machine, committed func
 		newest := loadNewest(files, to)
 		if newest == (wal.File{}) {
 			return nil, fmt.Errorf("server: nothing in %s can be saved: %w, and there is no undamaged snapshot", directory, s.Damage)
+		}
+		if r.before != 0 {
+			return nil, fmt.Errorf("server: entry %d can't be left out, because only a snapshot can be read: %w", r.before, s.Damage)
 		}
 		committed()
 		size, _ := files.Size(newest) // It has just been read.
@@ -244,7 +248,7 @@ func (s *RecoveredData) readLog(log *wal.Log, to *replicatedState, before raft.I
 		}
 	}
 	var entries [raft.MaxBatch]raft.Entry
-	for s.Applied = stored.Snapshot.Index; s.Applied < last; {
+	for s.Applied, s.AppliedTerm = stored.Snapshot.Index, stored.Snapshot.Term; s.Applied < last; {
 		end := last
 		if s.Applied < s.Committed {
 			end = min(last, s.Committed)
@@ -258,7 +262,7 @@ func (s *RecoveredData) readLog(log *wal.Log, to *replicatedState, before raft.I
 		for i := range entries[:count] {
 			to.apply(&entries[i])
 		}
-		s.Applied += raft.Index(count)
+		s.Applied, s.AppliedTerm = entries[count-1].Index, entries[count-1].Term
 	}
 	if s.Applied <= s.Committed {
 		committed()

@@ -76,7 +76,7 @@ func newMainLoop(
 	founders.open(directory, c)
 	m.state.standIn, m.diskWatch = m.standIn, newDiskWatch(m.disk)
 	inner := m.state.host.Inner()
-	m.database.state, m.newestMachineVersion = m.state, machines.Version(inner)
+	m.database.state, m.state.versionMax = m.state, machines.Version(inner)
 	m.database.machine, _ = machines.As[statemachine.Durable](inner)
 	m.batcher, _ = machines.As[machines.Batcher](inner)
 	m.acceptor = peers.Acceptor{
@@ -253,7 +253,9 @@ func (m *mainLoop) runWithoutMachine(ctx context.Context, queue *eventQueue) {
 		m.takeEvents(queue)
 		m.health.machine.Begin(m.now)
 		m.processPending()
-		failed = m.hasFailed()
+		if failed = m.hasFailed(); failed && m.snapshot.stream != nil {
+			m.snapshot.stream.stop() // The machine may be waiting for the release of that snapshot.
+		}
 		timer.Reset(m.sleepTime())
 		m.machineBusy = false
 		m.standIn.token <- struct{}{}
@@ -472,9 +474,8 @@ func (m *mainLoop) failure() error {
 		m.config.Logger.Error("this server can store nothing any more, and stops", "error", removed)
 		return removed
 	}
-	if m.state.machineVersion > m.newestMachineVersion {
-		return fmt.Errorf("server: the cluster requires version %d of the state machine, and this program has version %d: "+
-			"install a newer one", m.state.machineVersion, m.newestMachineVersion)
+	if err := m.state.checkVersion(m.state.machineVersion); err != nil {
+		return fmt.Errorf("server: %w", err)
 	}
 	if m.needsNewerProgram() {
 		return fmt.Errorf("server: the cluster requires release %d, and this program supports releases up to %d: install a newer one",

@@ -122,7 +122,7 @@ func (q *reads) resolve() {
 		}
 		switch outcome {
 		case raft.ReadReady:
-			if r.read == nil {
+			if r.read == nil && (r.mode == raft.Stale || q.database.isCommitted()) {
 				q.serve(r, now)
 			} else {
 				q.ready = append(q.ready, r)

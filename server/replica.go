@@ -22,8 +22,6 @@ type replica struct {
 	standIn   *standIn
 	diskWatch diskWatch
 
-	newestMachineVersion uint32 // that the program supports
-
 	machineBusy bool                      // the stand-in runs the loop, and must not call the state machine
 	running     bool                      // it belongs to a cluster and takes part
 	now         time.Time                 // when the loop last woke up
@@ -51,7 +49,7 @@ func (r *replica) isLogFull() bool {
 // needsNewerProgram reports whether the cluster version or the machine's is newer than this program supports.
 func (r *replica) needsNewerProgram() bool {
 	return r.state.clusterVersion > r.config.host.newestClusterVersion ||
-		r.state.machineVersion > r.newestMachineVersion
+		r.state.machineVersion > r.state.versionMax
 }
 
 // flushAll returns when the whole log is durable, the disk has failed, or the timeout has expired. nil: no timeout.

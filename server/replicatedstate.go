@@ -29,9 +29,11 @@ type replicatedState struct {
 	program        statemachine.Machine
 	host           machines.Host // program, or a host without sessions around it
 	machineVersion uint32
-	refusal        error // the machine's own reason for not loading a snapshot
-	replayed       bool  // the last snapshot was a backup with commands, which a later program may apply otherwise
-	framed         bool  // program is package service's: see [protocol.Framed]
+	versionMax     uint32     // the newest version that the program's machine supports; 0 in a recovery
+	batchEnd       raft.Index // the last entry that the machine was told to expect
+	refusal        error      // the machine's own reason for not loading a snapshot
+	replayed       bool       // the last snapshot was a backup with commands, which a later program may apply otherwise
+	framed         bool       // program is package service's: see [protocol.Framed]
 	applied        raft.Index
 	addresses      map[raft.ID]peers.Addresses
 	clusterVersion uint32
@@ -122,13 +124,18 @@ func (r *replicatedState) execute(index raft.Index, command []byte) []byte {
 	if !r.framed { // package service copies them itself, except for the store
 		command = slices.Clone(command) // the machine may keep or change them
 	}
-	defer explainPanic(index)
+	defer r.explainPanic(index)
 	return r.program.Apply(index, command[1:])
 }
 
 // explainPanic adds the way out to a machine's panic, which every server meets again at each start.
-func explainPanic(index raft.Index) {
-	if cause := recover(); cause != nil {
+func (r *replicatedState) explainPanic(index raft.Index) {
+	switch cause := recover(); {
+	case cause == nil:
+	case r.batchEnd > index:
+		panic(fmt.Sprintf("the state machine has panicked in the batch of entries %d to %d: %v\nMend the program, or "+
+			"run it without batches to learn the entry", index, r.batchEnd, cause))
+	default:
 		panic(fmt.Sprintf("the state machine has panicked at entry %d: %v\nMend the program, or create a cluster without "+
 			"that entry and all later ones: driftless cluster recover DIRECTORY --before %[1]d", index, cause))
 	}

@@ -107,7 +107,7 @@ func TestALoadedSnapshotIsTheStateThatWasSaved(t *testing.T) {
 		if !saved.hasDigest {
 			loaded.digest.State = 0 // it is not used
 		}
-		if damage != statemachine.Intact || !reflect.DeepEqual(loaded, saved) {
+		if damage != statemachine.Intact || !reflect.DeepEqual(loaded, saved) { //nolint:govet // Neither has an error.
 			t.Errorf("%+v is loaded as %+v: %v", saved, loaded, damage)
 		}
 	}

@@ -144,9 +144,9 @@ func (r *replica) checkBackup(s *backupfile.Summary) error {
 	switch {
 	case own != wanted:
 		return fmt.Errorf("the backup is of %s, and this server runs %s", ownerNames[wanted], ownerNames[own])
-	case s.MachineVersion > r.newestMachineVersion:
+	case s.MachineVersion > r.state.versionMax:
 		return fmt.Errorf("the backup needs version %d of the state machine, and this program has version %d",
-			s.MachineVersion, r.newestMachineVersion)
+			s.MachineVersion, r.state.versionMax)
 	}
 	return nil
 }
@@ -178,8 +178,11 @@ func (s ownedServer) BootstrapStaged(
 // A discardingStorage lets the core check the members of a new cluster.
 type discardingStorage struct{ raft.Storage }
 
+// Stored implements [raft.Storage].
 func (discardingStorage) Stored(*raft.Stored) {}
-func (discardingStorage) Write(*raft.Write)   {}
+
+// Write implements [raft.Storage].
+func (discardingStorage) Write(*raft.Write) {}
 
 // readBackup is [replicatedState.read] for the first snapshot of a restored cluster.
 func (r *replicatedState) readBackup(from io.Reader, ofStore bool, metadata *replicatedState) (damage statemachine.Damage) {
@@ -192,6 +195,9 @@ func (r *replicatedState) readBackup(from io.Reader, ofStore bool, metadata *rep
 	}
 	return backupfile.Read(from, func(h backupfile.Header, contents io.Reader) statemachine.Damage {
 		metadata.machineVersion = max(1, h.MachineVersion)
+		if metadata.refusal = r.checkVersion(metadata.machineVersion); metadata.refusal != nil {
+			return statemachine.UnknownVersion
+		}
 		if metadata.replayed = h.Contents != backupfile.State; metadata.replayed {
 			return r.replayBackup(bufio.NewReader(contents))
 		}

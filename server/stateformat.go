@@ -3,6 +3,7 @@ package server
 import (
 	"bufio"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -113,6 +114,9 @@ func (r *replicatedState) readBody(version uint32, body io.Reader, metadata *rep
 	if version < stateFormat.Version {
 		return statemachine.LoadState(r.program, body)
 	}
+	if metadata.refusal = r.checkVersion(metadata.machineVersion); metadata.refusal != nil {
+		return statemachine.UnknownVersion
+	}
 	sessions, err := readCounted(body)
 	if err != nil {
 		return statemachine.Truncated
@@ -122,6 +126,15 @@ func (r *replicatedState) readBody(version uint32, body io.Reader, metadata *rep
 		damage, metadata.refusal = r.host.LoadInner(body, 0)
 	}
 	return damage
+}
+
+// checkVersion refuses the state of a newer machine. An older one might drop what it does not know, and store the rest.
+func (r *replicatedState) checkVersion(version uint32) error {
+	if r.versionMax == 0 || version <= r.versionMax {
+		return nil
+	}
+	return fmt.Errorf("the cluster requires version %d of the state machine, and this program has version %d: "+
+		"install a newer one", version, r.versionMax)
 }
 
 // readCounted reads a length of 4 bytes, and as many bytes. A damaged length takes no memory.

@@ -105,9 +105,9 @@ func (c *clusterMetadata) checkVersions(command []byte) *Error {
 	case n.Role() != raft.Leader:
 		leader := n.Leader().ID
 		return &Error{Code: raft.NotLeader, Leader: leader, LeaderAddress: c.addresses.of(leader).Client}
-	case version > c.newestMachineVersion:
+	case version > c.state.versionMax:
 		return &Error{Err: fmt.Errorf("%w, or the command is invalid: version %d of the state machine does not know it",
-			ErrNotUpgraded, c.newestMachineVersion)}
+			ErrNotUpgraded, c.state.versionMax)}
 	case p.term != n.Term() || p.choosingClusterVersion:
 		return &Error{Err: fmt.Errorf("%w: the leader does not know the versions of all members yet", ErrBusy)}
 	case release > max(c.state.clusterVersion, p.clusterVersion):
@@ -148,7 +148,7 @@ func (s *Status) finalClusterVersion() (uint32, error) {
 // chooseFirstClusterVersion has the first leader of a new cluster set the newest version that all initial members
 // support. None of them has run an older program there that it could go back to.
 func (c *clusterMetadata) chooseFirstClusterVersion() {
-	version, machineVersion, complete := c.config.host.newestClusterVersion, c.newestMachineVersion, true
+	version, machineVersion, complete := c.config.host.newestClusterVersion, c.state.versionMax, true
 	configuration, _ := c.driver.Node().Configuration()
 	for slot, member := range configuration.Members {
 		if configuration.AllMembers()>>slot&1 == 0 {

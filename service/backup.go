@@ -45,6 +45,9 @@ func (c *clusterServer) Backup(r *api.BackupRequest, stream grpc.ServerStreaming
 // writeBackup writes the machine's state. Its writer is chosen once the revision is known, or else the applied index.
 func (h *host) writeBackup(ctx context.Context, freshness api.Freshness, to func(revision uint64) io.Writer) error {
 	if mode, _ := modeOf(freshness, 0); h.store() == nil {
+		if err := h.checkCaughtUp(ctx, freshness); err != nil {
+			return err
+		}
 		err := h.machine.shared().server.Backup(ctx, mode, func(index raft.Index) io.Writer { return to(uint64(index)) })
 		return clientError(err)
 	}

@@ -130,9 +130,8 @@ func (h *host) Query(ctx context.Context, r *api.QueryRequest) (*api.QueryRespon
 	if err := h.awaitAdmission(ctx, demand{machine: customKind, invalid: checkLength("question", r.GetQuestion())}); err != nil {
 		return nil, err
 	}
-	if r.GetFreshness() == api.Freshness_STALE && !h.hasCaughtUp(ctx) {
-		return nil, refuse(protocol.NoLeader, "this server has had no leader since its start, and so has not applied all of its log: "+
-			"start the others, or see 'driftless cluster recover'")
+	if err := h.checkCaughtUp(ctx, r.GetFreshness()); err != nil {
+		return nil, err
 	}
 	var answer []byte
 	err := h.readMachine(ctx, r.GetFreshness(), r.GetStalenessMaxMs(), func() { answer = slices.Clone(h.machine.Query(r.GetQuestion())) })
@@ -145,17 +144,22 @@ func (h *host) Query(ctx context.Context, r *api.QueryRequest) (*api.QueryRespon
 	return &api.QueryResponse{Answer: answer}, nil
 }
 
-// hasCaughtUp reports whether the server has known a leader or applied its whole log since it was started. Until then
-// it may show far less than it did before, and unlike the store's answers, a machine's can't say so.
-func (h *host) hasCaughtUp(ctx context.Context) bool {
-	if h.caughtUp.Load() {
-		return true
+// checkCaughtUp refuses a stale read until the server has known a leader or applied its whole log. Until then it may
+// show far less than it did before its start, and unlike the store's answers, a machine's can't say so.
+func (h *host) checkCaughtUp(ctx context.Context, freshness api.Freshness) error {
+	if freshness != api.Freshness_STALE || h.caughtUp.Load() {
+		return nil
 	}
-	now, err := h.server.Status(ctx)
-	if err == nil && (now.Leader.ID != 0 || now.Applied >= now.Last) {
-		h.caughtUp.Store(true)
+	now, err := h.server.Metrics(ctx)
+	if err != nil {
+		return clientError(err)
 	}
-	return err != nil || h.caughtUp.Load() // The read reports the error.
+	if len(now.Leaderships) == 0 && now.Applied < now.Last {
+		return refuse(protocol.NoLeader, "this server has had no leader since its start, and so has not applied all of "+
+			"its log: start the others, or see 'driftless cluster recover'")
+	}
+	h.caughtUp.Store(true)
+	return nil
 }
 
 // Lead is [server.Server.Lead] for [Config.Machine]. Its proposals need no session, since they are never repeated.

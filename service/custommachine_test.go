@@ -190,13 +190,6 @@ func TestRequestsForTheOtherKindOfMachineAreRefused(t *testing.T) {
 	_, errs["range"] = ofCustom.Range(ctx, client.Range{})
 	_, errs["apply"] = ofStore.Apply(ctx, []byte("0"))
 	_, errs["query"] = ofStore.Query(ctx, []byte("0"), client.Linearizable)
-	errs["backup"] = ofCustom.Cluster(ctx, func(c api.ClusterClient) error {
-		stream, err := c.Backup(ctx, &api.BackupRequest{})
-		if err == nil {
-			_, err = stream.Recv()
-		}
-		return err
-	})
 	empty := servicetest.Open(t, map[raft.ID]string{4: t.TempDir()}, nil, nil)
 	_, ofEmpty := clientOf(t, empty.Services[4].Address())
 	errs["join"] = ofEmpty.Cluster(ctx, func(c api.ClusterClient) error {

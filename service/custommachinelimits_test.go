@@ -1,12 +1,9 @@
 package service
 
 import (
-	"context"
 	"strconv"
 	"strings"
 	"testing"
-
-	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -100,8 +97,3 @@ func TestTheDigestOfACustomMachineIsItsOwnOrZero(t *testing.T) {
 		t.Errorf("got %x and %x, and the program has %x", with.Digest(), without.Digest(), program.Digest())
 	}
 }
-
-// An idleStream has only a context.
-type idleStream struct{ grpc.ServerStream }
-
-func (idleStream) Context() context.Context { return context.Background() }

@@ -63,6 +63,9 @@ func readForRecovery(env environment.Environment, path string, before raft.Index
 	if s.Applied = min(s.Applied, m.last); m.last < s.Snapshot {
 		return nil, fmt.Errorf("service: entry %d can't be left out, because the snapshot has all up to %d", before, s.Snapshot)
 	}
+	if before != 0 && s.Identity.Cluster == 0 {
+		return nil, fmt.Errorf("service: entry %d can't be left out, because only a snapshot can be read: %w", before, s.Damage)
+	}
 	var gate restoreGate
 	if err := gate.load(directory); err != nil {
 		return nil, err

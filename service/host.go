@@ -36,7 +36,7 @@ type host struct {
 	quota          int64         // of the store, in bytes; 0: none
 
 	lists    atomic.Int32 // that are being sent
-	caughtUp atomic.Bool  // see [host.hasCaughtUp]
+	caughtUp atomic.Bool  // see [host.checkCaughtUp]
 
 	awaitsVoters, closing atomic.Bool // see [conditions]
 }

@@ -31,7 +31,7 @@ func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) 
 			"PUT /v1/keys/a?prev_index=1":                "unknown parameter",
 			"PUT /v1/keys/a??revision=1":                 "unknown parameter",
 			"PUT /v1/keys/a?revision%3D1":                "unknown parameter",
-			"PUT /v1/keys/a?revision=0&lease=30":         "keys don't expire",
+			"PUT /v1/keys/a?revision=0&lease=30":         "lets keys expire",
 			"DELETE /v1/keys/a?prefix":                   "concerns one key",
 			"PUT /v1/keys/a\nContent-Range: bytes 1-1/2": "send the whole value",
 			"PUT /v1/keys/a?session=1":                   "both must be numbers",

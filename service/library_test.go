@@ -95,6 +95,7 @@ type storedCounter struct {
 	failure                   error
 	snapshots                 atomic.Int32 // that are not released
 	batches                   []int
+	padding                   int // of a snapshot
 }
 
 func (s *storedCounter) Apply(raft.Index, []byte) []byte {
@@ -115,7 +116,7 @@ func (s *storedCounter) Commit(key string, record []byte) error {
 }
 
 func (s *storedCounter) Snapshot() (func(io.Writer) error, func(), error) {
-	state, failure := s.Query(nil), s.failure
+	state, failure := append(s.Query(nil), strings.Repeat(" ", s.padding)...), s.failure
 	s.snapshots.Add(1)
 	return func(to io.Writer) error { return cmp.Or(errOf(to.Write(state)), failure) }, func() { s.snapshots.Add(-1) }, nil
 }
@@ -183,6 +184,27 @@ func TestABatchHasNoCommandThatItsSessionRepeats(t *testing.T) {
 		mustSucceed(c, errors.Join(stream.Send(request), errOf(stream.Recv())))
 		if want := []int{3, 2}; !slices.Equal(database.batches, want) {
 			c.Errorf("got batches of %v, want %v", database.batches, want)
+		}
+	})
+}
+
+func TestALinearizableBarrierCommitsTheDatabase(t *testing.T) {
+	withDatabase(t, func(c *VirtualCluster, database *storedCounter) {
+		count(c, 1)
+		if err := c.Services[1].Server().Read(c.Ctx, raft.Linearizable, nil); database.committed != 1 {
+			c.Errorf("got %d and %v, want 1", database.committed, err)
+		}
+	})
+}
+
+func TestABackupThatIsNotReadReleasesItsSnapshot(t *testing.T) {
+	withDatabase(t, func(c *VirtualCluster, database *storedCounter) {
+		from, to := io.Pipe()
+		defer from.Close()
+		database.padding = 1 << 20
+		go c.Services[1].Server().Backup(context.Background(), to)
+		if time.Sleep(6 * time.Minute); database.snapshots.Load() != 0 {
+			c.Errorf("got %d open snapshots, want none", database.snapshots.Load())
 		}
 	})
 }

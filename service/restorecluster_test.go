@@ -127,3 +127,16 @@ func TestAReusedSequenceNumberIsRefusedAfterASnapshotAndARestart(t *testing.T) {
 		}
 	})
 }
+
+func TestAServerThatHasLostItsMajorityAnswersStaleQueries(t *testing.T) {
+	WithCluster(t, 2, sleepy, func(c *VirtualCluster) {
+		count(c, 5)
+		leader := c.Services[c.Leader()].Server()
+		c.Kill(c.Follower())
+		leader.Propose(withTimeout(c, 5*time.Second), nil)
+		time.Sleep(5 * time.Second)
+		if got, err := typed.Query[int](c.Ctx, goClientOf(c), 0, client.Stale(0)); got != 5 {
+			c.Errorf("got %d and %v, want 5", got, err)
+		}
+	})
+}

@@ -69,7 +69,6 @@ type machine struct {
 	responses []any        // for the others
 }
 
-// Apply implements [statemachine.Machine].
 func (m *machine) logOf(index raft.Index, command []byte) *hraft.Log {
 	return &hraft.Log{Index: m.config.IndexOffset + uint64(index), Term: fsmcall.Term, Data: bytes.Clone(command)}
 }

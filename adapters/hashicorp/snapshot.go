@@ -31,7 +31,9 @@ func (s *snapshot) Source() statemachine.Machine { return s.machine }
 // snapshot's length before its bytes.
 func (m *machine) Freeze() statemachine.State {
 	s := snapshot{machine: m}
-	if taken, err := m.config.FSM.Snapshot(); err != nil {
+	if m.persisting.Load() {
+		s.err = errPersisting
+	} else if taken, err := m.config.FSM.Snapshot(); err != nil {
 		s.err = fmt.Errorf("FSM.Snapshot: %w", err)
 	} else if s.body, err = fsmcall.Persist(taken); err != nil {
 		s.err = fmt.Errorf("FSMSnapshot.Persist: %w", err)
@@ -81,11 +83,14 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 
 // Load implements [statemachine.Machine].
 func (m *machine) Load(from []byte) statemachine.Damage {
-	body, damage := format.Open(from)
-	if damage != statemachine.Intact {
+	// The first pass keeps damaged bytes from the FSM.
+	if damage := format.Read(bytes.NewReader(from), func(_ uint32, body io.Reader) statemachine.Damage {
+		_, _ = io.Copy(io.Discard, body) // Read notices what is missing.
+		return statemachine.Intact
+	}); damage != statemachine.Intact {
 		return damage
 	}
-	return m.restore(bytes.NewReader(body))
+	return m.LoadFrom(bytes.NewReader(from))
 }
 
 // LoadFrom implements [statemachine.StreamLoader].

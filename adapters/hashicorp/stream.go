@@ -15,10 +15,12 @@ import (
 
 const unknownLength = 1<<64 - 1
 
+var errPersisting = errors.New("the FSM is writing another snapshot or backup: try again later")
+
 // Snapshot calls that of the FSM.
 func (m *machine) Snapshot() (write func(io.Writer) error, release func(), err error) {
 	if m.persisting.Swap(true) {
-		return nil, nil, errors.New("the FSM is writing another snapshot or backup: try again later")
+		return nil, nil, errPersisting
 	}
 	taken, err := m.config.FSM.Snapshot()
 	if err != nil {

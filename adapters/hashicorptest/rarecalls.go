@@ -69,7 +69,7 @@ func (s *Subject[M]) makeRareCalls(begin func(step string)) error {
 	apply(true, leader)
 	open, err := follower.Snapshot()
 	if err != nil {
-		return nil //nolint:nilerr // The simulated runs judge a snapshot's errors.
+		return nil // The simulated runs judge a snapshot's errors.
 	}
 	begin("a Restore beside an open snapshot")
 	return restoreBeside(open, follower, leader)

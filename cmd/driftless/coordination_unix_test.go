@@ -20,12 +20,15 @@ import (
 func (u *user) shell(script string) string {
 	u.Helper()
 	program, _ := filepath.Abs(os.Args[0])
-	_ = os.Symlink(program, filepath.Join(u.home, "driftless")) // It may be there already.
+	folder := u.TempDir()
+	if err := os.Symlink(program, filepath.Join(folder, "driftless")); err != nil {
+		u.Fatal(err)
+	}
 	ctx, cancel := context.WithTimeout(u.Context(), testTimeout)
 	defer cancel()
 	c := exec.CommandContext(ctx, "sh", "-ec", script)
 	c.Dir, c.Stderr, c.WaitDelay = u.home, u.Output(), time.Second
-	c.Env = append(u.command().Env, "PATH="+u.home+":"+os.Getenv("PATH"))
+	c.Env = append(u.command().Env, "PATH="+folder+":"+os.Getenv("PATH"))
 	out, err := c.Output()
 	if err != nil {
 		u.Errorf("%s: %v", script, err)
@@ -55,11 +58,18 @@ func TestScriptsCoordinateAndUndoWrites(t *testing.T) {
 		"configuration": {
 			"{ driftless put db/host old\n" + recipe("Changing") + "} >&2; driftless list", "db/host\tdb2\ndb/port\t5433",
 		},
-		"exit code":  {`driftless lock a -- sh -c 'echo $DRIFTLESS_LOCK_TOKEN; exit 7' || echo $?`, "1\n7"},
-		"no wait":    {`driftless lock a -- driftless lock a --no-wait -- true || echo $?`, "1"},
-		"signal":     {`driftless lock a -- sh -c 'kill $PPID; exec sleep 999' || echo $?`, "143"},
-		"lost lock":  {`driftless lock a --ttl 5s -- sh -c 'trap "" TERM; driftless del a >&2; sleep 999' || echo $?`, "5"},
-		"killed":     {`driftless lock a -- sh -c 'driftless get a >&2; kill -9 $PPID; sleep 999' | cat; echo ended`, "ended"},
+		"exit code": {`driftless lock a -- sh -c 'echo $DRIFTLESS_LOCK_TOKEN; exit 7' || echo $?`, "1\n7"},
+		"no wait":   {`driftless lock a -- driftless lock a --no-wait -- true || echo $?`, "1"},
+		"signal":    {`driftless lock a -- sh -c 'kill $PPID; exec sleep 999' || echo $?`, "143"},
+		"lost lock": {`driftless lock a --ttl 5s -- sh -c 'trap "" TERM; driftless del a >&2; sleep 999' || echo $?`, "5"},
+		"killed":    {`driftless lock a -- sh -c 'driftless get a >&2; kill -9 $PPID; sleep 999' | cat; echo ended`, "ended"},
+		"stop key":  {`driftless lock a -- sh -c 'kill -TSTP $PPID $$; kill -TTIN $PPID; echo runs'`, "runs"},
+		"revert of an expiry": {
+			saved + "{ driftless put q 3 --ttl 1h; driftless revert saved --key q --yes; } >&2; driftless renew q >&2 || echo $?", "1",
+		},
+		"import under a lock": {
+			`driftless lock a -- sh -c 'driftless export | driftless import; driftless renew a --revision 1'`, "wrote 0 keys\nrenewed",
+		},
 		"expiry":     {`driftless put a 1 --ttl 1s; while driftless get a >&2; do sleep 0.2; done`, "stored at revision 1"},
 		"delete if":  {`driftless put a 1 >&2; driftless del a --revision 2 >&2 || driftless del a --revision 1`, "removed at revision 2"},
 		"diff":       {saved + "driftless diff saved --prefix p/ | cut -d: -f1", "changed  p/a\ndeleted  p/b\nadded    p/c"},

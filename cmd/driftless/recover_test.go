@@ -72,7 +72,7 @@ func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {
 			t.Errorf("created %+v", created)
 		}
 	}
-	if code, _, said := u.run("cluster recover " + u.disk(2) + " " + fresh[0]); code != cli.ExitRefused || !strings.Contains(said, `"a" is not there as in`) {
+	if code, _, said := u.run("cluster recover " + u.disk(2) + " " + fresh[0]); code != cli.ExitRefused || !strings.Contains(said, "name empty servers") {
 		t.Errorf("another directory, whose keys would be mixed with those that are there: exit code %d, %s", code, said)
 	}
 	if keys := u.mustRun("kv list --keys"); keys != "a\nb\nc" {

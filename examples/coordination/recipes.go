@@ -19,14 +19,15 @@ func RunOnce(ctx context.Context, c *client.Client, period string, job func(cont
 	if err != nil {
 		return err
 	}
-	defer lock.Unlock(ctx) //nolint:errcheck // It expires otherwise.
+	defer unlock(lock) //nolint:errcheck // It expires otherwise.
 	if last, _, err := c.Get(ctx, "cron/done", client.Linearizable); err != nil || string(last.Value) == period {
 		return err
 	}
 	if err := job(lock.Context()); err != nil {
 		return err
 	}
-	done, err := c.Transact(ctx, []client.Condition{lock.Held()}, client.Change{Key: "cron/done", Value: []byte(period)})
+	done, err := c.Transact(lock.Context(), []client.Condition{lock.Held()},
+		client.Change{Key: "cron/done", Value: []byte(period)})
 	if err == nil && !done.Applied {
 		return client.ErrLockLost
 	}
@@ -44,7 +45,12 @@ func ServeAsPrimary(ctx context.Context, c *client.Client, address string, serve
 	defer stop()
 	defer context.AfterFunc(ctx, stop)()
 	serve(serving, lock.Token())
-	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), ttl)
+	return unlock(lock)
+}
+
+// unlock frees a lock even if the caller's context has ended.
+func unlock(lock *client.Lock) error {
+	leaving, cancel := context.WithTimeout(context.Background(), ttl)
 	defer cancel()
 	return lock.Unlock(leaving)
 }

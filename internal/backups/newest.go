@@ -21,8 +21,8 @@ func Open(ctx context.Context, at Destination, name string) (io.ReadCloser, erro
 // goodName matches the verified backups of a schedule, and those of `cluster backup FOLDER`.
 var goodName = regexp.MustCompile(`^([0-9a-f]{16})-(?:\d{8}T\d{6}Z-)?(\d+)(?:-\d+)?\.backup$`)
 
-// Newest returns the names of a cluster's backups, the highest revision first. If there are none of that cluster, all at
-// the destination must be of one other.
+// Newest returns the names of a cluster's backups, the highest revision first. For cluster 0, all must be of one. It
+// does not guess: another cluster with higher revisions may be this one's successor, or a drill.
 func Newest(ctx context.Context, at Destination, cluster uint64) ([]string, error) {
 	names, err := at.list(ctx, "")
 	if err != nil {
@@ -40,14 +40,17 @@ func Newest(ctx context.Context, at Destination, cluster uint64) ([]string, erro
 		slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(revisions[b], revisions[a]), cmp.Compare(b, a)) })
 		newest = append(newest, names[0])
 	}
-	switch own := byCluster[wording.ClusterName(cluster)]; {
-	case own != nil:
+	slices.Sort(newest)
+	own := byCluster[wording.ClusterName(cluster)]
+	switch {
+	case own != nil && !slices.ContainsFunc(newest, func(name string) bool { return revisions[name] > revisions[own[0]] }):
 		return own, nil
-	case len(newest) == 1:
-		return names, nil
 	case len(newest) == 0:
 		return nil, fmt.Errorf("%s has no backup that is named after its cluster and revision: name one of its .backup files", at)
+	case len(newest) > 1:
+		return nil, fmt.Errorf("%s has backups of several clusters: name the newest of one: %s", at, strings.Join(newest, ", "))
+	case cluster != 0:
+		return nil, fmt.Errorf("the backups in %s are not of the context's cluster: to use the newest, name %s", at, newest[0])
 	}
-	slices.Sort(newest)
-	return nil, fmt.Errorf("%s has backups of several clusters: name the newest of one: %s", at, strings.Join(newest, ", "))
+	return names, nil
 }

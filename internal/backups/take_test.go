@@ -139,10 +139,10 @@ func TestAProgramMayRefuseItsOwnBackup(t *testing.T) {
 
 func TestTheNewestBackupIsTheHighestVerifiedRevisionOfOneCluster(t *testing.T) {
 	at := folderAt(t.TempDir())
-	for _, name := range []string{"7-9.backup", "7-20261225T214125Z-10.backup", "7-20261226T214125Z-11.unverified", "8-99.backup"} {
+	for _, name := range []string{"7-9.backup", "7-20261225T214125Z-10.backup", "7-20261226T214125Z-11.unverified", "8-5.backup"} {
 		os.WriteFile(at.path("000000000000000"+name), nil, 0o600)
 	}
-	for cluster, want := range map[uint64]string{7: "[0000000000000007-20261225T214125Z-10.backup ", 0: "several clusters"} {
+	for cluster, want := range map[uint64]string{7: "[0000000000000007-20261225T214125Z-10.backup ", 0: "several", 8: "several"} {
 		if got := fmt.Sprint(Newest(t.Context(), at, cluster)); !strings.Contains(got, want) {
 			t.Errorf("cluster %d: got %s, want %s", cluster, got, want)
 		}

@@ -61,7 +61,7 @@ func NewKeeper(f Facts, now raft.Instant, clockErrorPPM uint32) *Keeper {
 func (k *Keeper) elapsed(now raft.Instant) time.Duration {
 	const million = 1_000_000
 	measured := time.Duration(now - k.at)
-	return max(0, measured-(measured/million+1)*k.errorPPM)
+	return max(0, measured-(measured/million+1)*k.errorPPM) //nolint:durationcheck // The second is a factor.
 }
 
 // Next returns a tick to propose now, or else how long to wait for a change of the facts.

@@ -75,7 +75,7 @@ func ParseTTL(text string) (int64, error) {
 		return -1, nil
 	}
 	ttl, err := time.ParseDuration(text)
-	if err != nil || ttl < protocol.TTLMin || ttl > protocol.TTLMax {
+	if err != nil || ttl < protocol.MinTTL || ttl > protocol.MaxTTL {
 		return 0, fmt.Errorf("the time to live is %q, and must be a second to a year, such as 10s or 24h, or forever", text)
 	}
 	return (ttl + time.Millisecond - 1).Milliseconds(), nil

@@ -38,18 +38,30 @@ func HostOf(m statemachine.Machine) Host {
 
 type bare struct{ machine statemachine.Machine }
 
+// Inner implements [Host].
 func (b bare) Inner() statemachine.Machine { return b.machine }
 
+// LoadInner implements [Host].
 func (b bare) LoadInner(from io.Reader, _ raft.Index) (statemachine.Damage, error) {
 	return Load(b.machine, from)
 }
 
-func (bare) Unwrap(command []byte) ([]byte, uint32)                   { return command, 0 }
-func (bare) Fresh(commands [][]byte) int                              { return len(commands) }
-func (bare) AppendSessions(to []byte) []byte                          { return to }
-func (bare) AppendChange(to []byte, _ raft.Index, _, _ []byte) []byte { return to }
-func (b bare) ReplayChanges(changes []byte) statemachine.Damage       { return b.LoadSessions(changes) }
+// Unwrap implements [Host].
+func (bare) Unwrap(command []byte) ([]byte, uint32) { return command, 0 }
 
+// Fresh implements [Host].
+func (bare) Fresh(commands [][]byte) int { return len(commands) }
+
+// AppendSessions implements [Host].
+func (bare) AppendSessions(to []byte) []byte { return to }
+
+// AppendChange implements [Host].
+func (bare) AppendChange(to []byte, _ raft.Index, _, _ []byte) []byte { return to }
+
+// ReplayChanges implements [Host].
+func (b bare) ReplayChanges(changes []byte) statemachine.Damage { return b.LoadSessions(changes) }
+
+// LoadSessions implements [Host].
 func (bare) LoadSessions(table []byte) statemachine.Damage {
 	if len(table) > 0 {
 		return statemachine.WrongFormat

@@ -44,6 +44,8 @@ type RecoverResult struct {
 	Reasons   []string `json:"reasons,omitempty"`    // why each other directory was not chosen
 
 	committedRevision uint64
+	readTerm          uint64 // of the entry at Read
+	isCut             bool   // the log had later entries than Last
 }
 
 // WriteText writes the result for people.
@@ -136,6 +138,7 @@ func ReadSurvivor(env environment.Environment, directory string, before raft.Ind
 func BestSurvivor(directories []string, read func(directory string) (*Survivor, error)) (best *Survivor, _ error) {
 	var reasons []string
 	var unread []error
+	var others []*RecoverResult
 	for _, directory := range directories {
 		other, err := read(directory)
 		switch {
@@ -153,11 +156,17 @@ func BestSurvivor(directories []string, read func(directory string) (*Survivor, 
 			if order < 0 {
 				best, other = other, best
 			}
+			others = append(others, other.Report)
 			reasons = append(reasons, fmt.Sprintf("%s is chosen over %s: %s.", best.Report.Directory, other.Report.Directory, why))
 		}
 	}
 	if best == nil {
 		return nil, errors.Join(unread...)
+	}
+	for _, other := range others {
+		if other.mayHaveHadMore(best.Report) {
+			unread = append(unread, fmt.Errorf("%s is damaged", other.Directory))
+		}
 	}
 	if best.Report.Reasons = reasons; len(unread) > 0 {
 		doubt := fmt.Sprintf("; another directory may have had more: %v", errors.Join(unread...))
@@ -167,6 +176,13 @@ func BestSurvivor(directories []string, read func(directory string) (*Survivor, 
 }
 
 func (s *Survivor) hasLog() bool { return s.Report.Cluster != wording.ClusterName(0) }
+
+func (r *RecoverResult) isWhole() bool { return r.Read == r.Last || r.Read+1 == r.Before }
+
+// mayHaveHadMore reports whether damage may hide entries that another directory lacks.
+func (r *RecoverResult) mayHaveHadMore(than *RecoverResult) bool {
+	return r.isCut || !r.isWhole() && cmp.Or(cmp.Compare(r.LastTerm, than.readTerm), cmp.Compare(r.Last, than.Read)) > 0
+}
 
 // compareSurvivors returns a positive number if the first is better, and what the better one has. Whole logs are compared
 // as in an election (§3.6.1).
@@ -178,7 +194,7 @@ func compareSurvivors(one, other *Survivor) (order int, why string) {
 		}
 		return cmp.Compare(x, y), fmt.Sprintf("%s %d, and not %d", what, max(x, y), min(x, y))
 	}
-	isWhole := func(r *RecoverResult) bool { return r.Read == r.Last || r.Read+1 == r.Before }
+	areWhole := a.isWhole() && b.isWhole()
 	switch {
 	case one.diverged && !other.diverged:
 		return -1, "its data has not differed from the majority's"
@@ -186,7 +202,9 @@ func compareSurvivors(one, other *Survivor) (order int, why string) {
 		return 1, "its data has not differed from the majority's"
 	case !a.Program && (!one.hasLog() || !other.hasLog()):
 		return by(a.Revision, b.Revision, "it has revision")
-	case !isWhole(a) || !isWhole(b):
+	case !areWhole && a.readTerm != b.readTerm:
+		return by(a.readTerm, b.readTerm, "it can be read up to an entry of term")
+	case !areWhole:
 		return by(a.Read, b.Read, "it can be read up to entry")
 	case a.LastTerm != b.LastTerm:
 		return by(a.LastTerm, b.LastTerm, "its last entry is of term")
@@ -225,6 +243,7 @@ func reportOf(directory string, left *service.RecoveredData, before raft.Index, 
 		Committed: uint64(left.Committed), Last: uint64(left.Last), LastTerm: uint64(left.LastTerm), Read: uint64(left.Applied),
 		Keys: uint64(left.LatestView.Items()), Revision: left.LatestView.Revision(), Uncertain: differences(left.CommittedView, left.LatestView), TornBytes: left.TornBytes,
 		committedRevision: left.CommittedView.Revision(), Before: uint64(before), Program: isProgram,
+		readTerm: uint64(left.AppliedTerm), isCut: left.Damage != nil,
 	}
 	switch {
 	case left.Damage != nil && left.Identity.Cluster == 0:

@@ -50,3 +50,24 @@ func TestARecoveryKeepsTheBackupThatAnotherHasWrittenMeanwhile(t *testing.T) {
 		t.Errorf("the file holds %q: %v", there, err)
 	}
 }
+
+func TestTheBestSurvivorIsChosenAsInAnElection(t *testing.T) {
+	type report = RecoverResult
+	whole := func(term, last uint64) report { return report{LastTerm: term, readTerm: term, Last: last, Read: last} }
+	for name, c := range map[string]struct {
+		better, worse report
+		inDoubt       bool
+	}{
+		"a later term":               {better: whole(3, 5), worse: whole(2, 9)},
+		"a longer log":               {better: whole(3, 6), worse: whole(3, 5)},
+		"a later term before damage": {better: report{LastTerm: 3, readTerm: 3, Last: 7, Read: 5}, worse: whole(2, 9)},
+		"a later term behind damage": {better: whole(2, 9), worse: report{LastTerm: 3, readTerm: 2, Last: 7, Read: 5}, inDoubt: true},
+		"damage that hides nothing":  {better: whole(3, 9), worse: report{LastTerm: 3, readTerm: 3, Last: 7, Read: 5}},
+	} {
+		all := map[string]*Survivor{"better": {Report: &c.better}, "worse": {Report: &c.worse}}
+		got, _ := BestSurvivor([]string{"worse", "better"}, func(name string) (*Survivor, error) { return all[name], nil })
+		if got != all["better"] || (got.Doubt() != nil) != c.inDoubt {
+			t.Errorf("%s: got %+v, want %+v, in doubt: %t", name, got.Report, c.better, c.inDoubt)
+		}
+	}
+}

@@ -1,17 +1,20 @@
 package operator
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/formation"
@@ -114,7 +117,8 @@ func checkRoom(backup *backupfile.Summary, servers []formation.Observed) error {
 		case one.Status.GetProgram() == backup.OfStore:
 			return fmt.Errorf("of the backup and server %d, one has the key-value store and the other a program's own state machine", one.ID)
 		case free != 0 && free < backup.Bytes:
-			return fmt.Errorf("the backup has %d bytes, and the disk of server %d has room for %d", backup.Bytes, one.ID, free)
+			return fmt.Errorf("the backup has %d bytes, and the disk of server %d has room for %d; "+
+				"a restart frees what an interrupted restore has left there", backup.Bytes, one.ID, free)
 		}
 		hasQuota = hasQuota && one.Status.GetQuotaBytes() != 0 && one.Status.GetCluster() == 0
 		largest = max(largest, one.Status.GetQuotaBytes())
@@ -203,7 +207,9 @@ func (r *restoreRun) sendPieces(stream api.Recovery_StageClient, sent func(bytes
 	if err != nil {
 		return err
 	}
-	defer from.Close() //nolint:errcheck // It was only read.
+	end := sync.OnceFunc(func() { _ = from.Close() }) // It was only read.
+	defer end()
+	defer context.AfterFunc(stream.Context(), end)() // A download may hang.
 	for piece := make([]byte, min(r.backup.Bytes, 256<<10)); ; {
 		n, err := from.Read(piece)
 		if sent(n); stream.Send(&api.StageRequest{Piece: piece[:n]}) != nil || errors.Is(err, io.EOF) {
@@ -232,10 +238,10 @@ func (r *restoreRun) finish(ctx context.Context, step formation.Step) (*RestoreR
 			case now.GetApplied() < now.GetCommit():
 				r.Steps.restart()
 			case now.GetLeader() != now.GetId() || now.GetApplied() < now.GetFirst() && now.GetApplied() < now.GetLast():
-			case len(step.Requests) > 0:
+			case slices.ContainsFunc(step.Requests, func(r formation.Request) bool { return r.Bootstrap != nil }):
 				return done, nil
 			default:
-				return r.checkRepetition(done, now)
+				return r.checkRepetition(ctx, done, len(step.Requests) > 0)
 			}
 		}
 		if !environment.Sleep(ctx, formation.RoundPause) {
@@ -245,16 +251,47 @@ func (r *restoreRun) finish(ctx context.Context, step formation.Step) (*RestoreR
 	}
 }
 
-// checkRepetition ends a run that had nothing to do. It must not pass for having undone what clients did since.
-func (r *restoreRun) checkRepetition(done *RestoreResult, leader *api.StatusResponse) (*RestoreResult, error) {
-	if hasOnlyNewKeys := leader.GetRevision() < leader.GetFirst()+leader.GetItems(); !hasOnlyNewKeys {
+// checkRepetition ends a run that found its cluster. It must not pass for having undone what clients did since.
+func (r *restoreRun) checkRepetition(ctx context.Context, done *RestoreResult, hasAdded bool) (*RestoreResult, error) {
+	same, other, err := r.compareKeys(ctx)
+	switch {
+	case err != nil:
+		return nil, Partial(fmt.Errorf("cluster %s exists, but its keys could not be compared with the backup: %s",
+			done.Cluster, r.Steps.explain(ctx, err)))
+	case other > 0 && !hasAdded:
 		return nil, fmt.Errorf("nothing was restored: the server at %s %w %s already, which was created from this backup, "+
 			"and clients have changed it since: name empty servers, or see 'driftless kv revert'",
 			r.Servers[0].Address, formation.ErrHasCluster, done.Cluster)
 	}
-	r.warnf("an earlier run has created cluster %s from this backup, and this one has changed nothing", done.Cluster)
-	done.Restored, done.Present = 0, done.Restored
+	r.warnf("an earlier run has created cluster %s from this backup; what clients have changed since stays", done.Cluster)
+	done.Restored, done.Present = 0, same
 	return done, nil
+}
+
+// compareKeys counts the lasting keys of the backup that have the same value in the cluster, and the others.
+func (r *restoreRun) compareKeys(ctx context.Context) (same, other uint64, err error) {
+	if !r.backup.OfStore {
+		return 0, 0, nil
+	}
+	nextPage, stop := iter.Pull2(r.readAllPages(ctx))
+	defer stop()
+	live := client.Page{More: true}
+	err = r.backup.Scan(func(item kv.Item, ttl time.Duration) (err error) {
+		for err == nil && (len(live.Items) == 0 && live.More || len(live.Items) > 0 && live.Items[0].Key < item.Key) {
+			if len(live.Items) == 0 {
+				live, err, _ = nextPage()
+			} else {
+				live.Items = live.Items[1:]
+			}
+		}
+		if len(live.Items) > 0 && live.Items[0].Key == item.Key && bytes.Equal(live.Items[0].Value, item.Value) {
+			same++
+		} else if ttl == 0 {
+			other++
+		}
+		return err
+	})
+	return same, other, err
 }
 
 // putKeys restores key by key, from memory.
@@ -269,6 +306,8 @@ func (r *restoreRun) putKeys(ctx context.Context) (*RestoreResult, error) {
 	}
 	progress := func(stored uint64) { r.report("%d of %s stored", stored, wording.Plural(uint64(keys.Items()), "key")) }
 	progress(0)
+	r.warnf("the keys are put one by one, so their revisions may be lower than before; " +
+		"empty servers of 0.8.0 or later get higher ones")
 	return (&keyRestore{Session: r.Session, servers: r.Servers, progress: progress, soleSource: r.soleSource}).run(ctx, keys)
 }
 

@@ -262,10 +262,10 @@ func (r *keyRestore) findPresent(ctx context.Context, backup kv.View) error {
 }
 
 // readAllPages reads all items of the cluster, and restarts the timeout after each page. It ends after an error.
-func (r *keyRestore) readAllPages(ctx context.Context) iter.Seq2[client.Page, error] {
+func (s *Session) readAllPages(ctx context.Context) iter.Seq2[client.Page, error] {
 	return func(yield func(client.Page, error) bool) {
-		for next, more := (client.Range{}), true; more; r.Steps.restart() {
-			page, err := r.Client.Range(ctx, next)
+		for next, more := (client.Range{}), true; more; s.Steps.restart() {
+			page, err := s.Client.Range(ctx, next)
 			if !yield(page, err) || err != nil {
 				return
 			}

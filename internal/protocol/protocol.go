@@ -113,8 +113,8 @@ const (
 	TransactionBytesMax  = TransactionPartBytes + KeyBytesMax + ValueBytesMax
 	TransactionPartBytes = 14
 
-	TTLMin = time.Second
-	TTLMax = 366 * 24 * time.Hour
+	MinTTL = time.Second
+	MaxTTL = 366 * 24 * time.Hour
 )
 
 // RestoringRelease is the first whose servers begin a cluster with a backup, and report their settings.

@@ -23,7 +23,7 @@ type clusterGeneration struct {
 	number  int
 	clients []*client.Client // chosen at random: one that knows earlier clusters, and one that does not
 	group   *callers.Group   // the callers
-	began   uint64           // the store's first revision, which is the number of restored keys
+	began   uint64           // the store's first revision
 	unsure  uint64           // changes by others than the group that may have been made
 
 	mutex    sync.Mutex

@@ -36,25 +36,24 @@ func newOperator(ctx context.Context, folder, program string, addresses []string
 	return o, err
 }
 
-// runCreation runs a command that creates a cluster, and returns its number and how many keys it starts with.
-func (e *experiment) runCreation(ctx context.Context, words ...string) (cluster string, keys uint64, err error) {
+// runCreation runs a command that creates a cluster, and returns its number.
+func (e *experiment) runCreation(ctx context.Context, words ...string) (cluster string, err error) {
 	out, err := e.operator.Run(ctx, append(words, "--json")...)
 	if proccluster.IsRefusal(err) {
 		err = verdict.FindingError(err.Error())
 	}
 	if err != nil {
-		return "", 0, err
+		return "", err
 	}
 	var created struct {
-		Cluster  string
-		Created  string // by `cluster recover`, whose cluster is the old one
-		Restored uint64
+		Cluster string
+		Created string // by `cluster recover`, whose cluster is the old one
 	}
 	if err := json.Unmarshal(out, &created); err != nil {
-		return "", 0, fmt.Errorf("%v printed %q: %w", words, out, err)
+		return "", fmt.Errorf("%v printed %q: %w", words, out, err)
 	}
 	if created.Created != "" {
 		created.Cluster = created.Created
 	}
-	return created.Cluster, created.Restored, nil
+	return created.Cluster, nil
 }

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,10 @@ const (
 // and watchers have to find that out.
 func replaceCluster(with string) func(context.Context, *experiment, *process, time.Duration) error {
 	return func(ctx context.Context, e *experiment, leader *process, duration time.Duration) (err error) {
+		e.generation.unsure++
+		if _, err := e.generation.Put(ctx, "untouched", nil); err != nil { // firstRevision needs one such key.
+			return err
+		}
 		inherited := kv.New(1).View()
 		backup := filepath.Join(e.processes.Folder, fmt.Sprintf("%d.backup", e.generation.number))
 		switch with {
@@ -67,6 +72,9 @@ func replaceCluster(with string) func(context.Context, *experiment, *process, ti
 		if err := e.create(ctx, command); err != nil {
 			return err
 		}
+		if e.generation.began, err = e.firstRevision(ctx, inherited); err != nil {
+			return err
+		}
 		old.group.End()
 		old.left = &left
 		e.generation.unsure += old.countInFlight()
@@ -75,6 +83,24 @@ func replaceCluster(with string) func(context.Context, *experiment, *process, ti
 		}
 		return e.checkInherited(ctx, inherited, old)
 	}
+}
+
+// firstRevision returns the revision with which the present cluster has begun. A restore numbers the keys in their
+// order, and a change that was in flight can only have raised a revision.
+func (e *experiment) firstRevision(ctx context.Context, inherited kv.View) (first uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, proccluster.Timeout)
+	defer cancel()
+	later := uint64(inherited.Items())
+	for item := range inherited.Range("", "") {
+		now, there, err := e.fresh.Get(ctx, item.Key, client.Linearizable)
+		if later--; err != nil {
+			return 0, verdict.FindingError(fmt.Sprintf("silent: a new cluster can't be read: %v", err))
+		}
+		if there && bytes.Equal(now.Value, item.Value) && (first == 0 || now.Revision+later < first) {
+			first = now.Revision + later
+		}
+	}
+	return first, nil
 }
 
 // backUp writes a backup while clients work, and returns its content.
@@ -126,7 +152,7 @@ func (e *experiment) create(ctx context.Context, command []string) error {
 	if err := e.startGeneration(e.generation.number + 1); err != nil {
 		return err
 	}
-	cluster, keys, err := e.runCreation(ctx, command...)
+	cluster, err := e.runCreation(ctx, command...)
 	if err != nil {
 		return err
 	}
@@ -134,7 +160,6 @@ func (e *experiment) create(ctx context.Context, command []string) error {
 	if err != nil {
 		return err
 	}
-	e.generation.began = keys
 	e.watchers.generations.add(number, e.generation.number)
 	return nil
 }

@@ -90,7 +90,7 @@ func (r *snapshotReader) readExpiry() statemachine.Damage {
 	}
 	return r.readRecords(head[1], func(encoded []byte) bool {
 		one := asRecord(encoded)
-		if len(one.item().Value) != 8 || ttlOf(one) < protocol.TTLMin || ttlOf(one) > protocol.TTLMax {
+		if len(one.item().Value) != 8 || ttlOf(one) < protocol.MinTTL || ttlOf(one) > protocol.MaxTTL {
 			return false
 		}
 		deadline := one.revision()

@@ -2,11 +2,9 @@ package kv_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"testing"
 
-	"google.golang.org/protobuf/encoding/protojson"
-
-	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/checks/released"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -21,17 +19,27 @@ func TestABackupOfAnEarlierReleaseHoldsEveryItemWithItsRevision(t *testing.T) {
 		}
 		var cluster released.Cluster
 		released.Expect(t, release+"/cluster", &cluster)
-		var last api.Answer // to the question for all keys
-		if err := protojson.Unmarshal(cluster.Said[len(cluster.Said)-1].Answer, &last); err != nil {
+		// This answers the question for all keys. Package api would make go mod tidy fetch gRPC for every user of a server.
+		var last struct {
+			Range struct {
+				Revision uint64 `json:",string"`
+				Items    []struct {
+					Key      string
+					Value    []byte
+					Revision uint64 `json:",string"`
+				}
+			}
+		}
+		if err := json.Unmarshal(cluster.Said[len(cluster.Said)-1].Answer, &last); err != nil {
 			t.Fatal(err)
 		}
-		want := last.GetRange()
-		if view := store.View(); view.Revision() != want.GetRevision() || view.Items() != len(want.GetItems()) {
-			t.Errorf("%d items at revision %d, and there were %d at %d", view.Items(), view.Revision(), len(want.GetItems()), want.GetRevision())
+		want := last.Range
+		if view := store.View(); view.Revision() != want.Revision || view.Items() != len(want.Items) {
+			t.Errorf("%d items at revision %d, and there were %d at %d", view.Items(), view.Revision(), len(want.Items), want.Revision)
 		}
-		for _, item := range want.GetItems() {
-			if got, found := store.View().Get(item.GetKey()); !found || got.Revision != item.GetRevision() || !bytes.Equal(got.Value, item.GetValue()) {
-				t.Errorf("%q is %+v, and was %v", item.GetKey(), got, item)
+		for _, item := range want.Items {
+			if got, found := store.View().Get(item.Key); !found || got.Revision != item.Revision || !bytes.Equal(got.Value, item.Value) {
+				t.Errorf("%q is %+v, and was %v", item.Key, got, item)
 			}
 		}
 	})

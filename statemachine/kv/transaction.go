@@ -81,7 +81,7 @@ func checkTransaction(conditions []Condition, changes []Change) error {
 			return err
 		case c.Delete && (c.TTL != 0 || len(c.Value) > 0):
 			return fmt.Errorf("kv: the deletion of %q has a value or a time to live", c.Key)
-		case c.TTL != 0 && c.TTL != Forever && (c.TTL < protocol.TTLMin || c.TTL > protocol.TTLMax):
+		case c.TTL != 0 && c.TTL != Forever && (c.TTL < protocol.MinTTL || c.TTL > protocol.MaxTTL):
 			return fmt.Errorf("kv: a time to live is a second to a year, not %v", c.TTL)
 		case slices.ContainsFunc(changes[:i], func(earlier Change) bool { return earlier.Key == c.Key }):
 			return fmt.Errorf("kv: the transaction changes %q twice", c.Key)

@@ -28,7 +28,7 @@ type outcome struct {
 var variable = map[string]bool{
 	"cluster": true, "leader": true, "term": true, "role": true, "applied": true, "last": true, "durable": true, "commit": true, "match": true, "first": true,
 	"incarnation": true, "index": true, "bytes": true, "version": true, "core": true, "release": true, "message": true, "problem": true, "go": true,
-	"Cluster": true, "process": true,
+	"Cluster": true, "process": true, "newest_release": true, "supported_release": true,
 }
 
 // counted lists fields that map event names to counts. Their keys vary between

@@ -30,7 +30,7 @@ func (t *comparison) storedData(ctx context.Context) (err error) {
 		outcomes[i], err = u.runAll(ctx, []command{
 			{line: fmt.Sprintf("context add own {%d}", m.Number)},
 			{line: fmt.Sprintf("cluster restore %s 1={%d} --json", session+"/home/a.backup", m.Number), members: []int{m.Number}},
-			{line: "kv list", text: true}, // without revisions, which a restore gives in any order
+			{line: "kv list", text: true}, // without revisions, which a restore gives anew
 			{line: fmt.Sprintf("replay %[1]s/server-1 %[1]s/server-2 %[1]s/server-6 --json", session)},
 		})
 		if err != nil {

@@ -8,10 +8,8 @@ import (
 	"io"
 	"os"
 	"path"
-	"slices"
 	"strings"
 
-	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/backupfile"
@@ -79,16 +77,12 @@ func (t *Flags) chooseBackup(s cli.Streams, location string) (backup *operator.B
 }
 
 // leaveContext makes sure that a context leads to a restored cluster. The old one stays as it is, because this may be a
-// drill. The new one is used from now on only if the old cluster does not answer.
+// drill. The new one is used from now on only if there was none.
 func (t *Flags) leaveContext(ctx context.Context, s cli.Streams, from *client.Client, created *Context, cluster uint64) {
 	old, err := LoadContext(t.Context)
-	isAlive := false
-	if err == nil {
-		if old.Cluster == cluster || old.Cluster == 0 && old.Successor(ctx, from) == cluster {
-			return
-		}
-		answers := operator.StatusOfEach(ctx, from, old.Servers, nil)
-		isAlive = slices.ContainsFunc(answers, func(a *api.StatusResponse) bool { return a.GetLeader() != 0 })
+	hadContext := err == nil
+	if hadContext && (old.Cluster == cluster || old.Cluster == 0 && old.Successor(ctx, from) == cluster) {
+		return
 	}
 	next := *created
 	next.Name = fmt.Sprintf("restored-%.6s", wording.ClusterName(cluster))
@@ -96,7 +90,7 @@ func (t *Flags) leaveContext(ctx context.Context, s cli.Streams, from *client.Cl
 	switch {
 	case err != nil:
 		fmt.Fprintf(s.Err, "driftless: no context was saved for the new cluster: %v\n", err)
-	case isAlive || t.Context != "" || UseContext(next.Name) != nil:
+	case hadContext || t.Context != "" || UseContext(next.Name) != nil:
 		fmt.Fprintf(s.Err, "driftless: to use the new cluster: driftless context use %s\n", next.Name)
 	default:
 		fmt.Fprintf(s.Err, "driftless: commands now use the new cluster, as the context %s\n", next.Name)

@@ -63,7 +63,8 @@ type importCommand struct {
 // Help returns the long description for `driftless kv import --help`.
 func (importCommand) Help() string {
 	return `The whole file is checked before anything is written. Existing keys are overwritten, and clients see
-the new ones arrive in groups. After an interruption, run the same command again.`
+the new ones arrive in groups. After an interruption, run the same command again.
+A key that expires may be a lock, and is stored only if it is missing.`
 }
 
 // A countResult is the last output of `kv import` and `kv revert`.
@@ -91,7 +92,7 @@ func (i *importCommand) Run(s cli.Streams) error {
 	i.TimeoutPerStep, i.Progress = true, func() string { return fmt.Sprintf("%d of %d keys stored", all.done.Load(), count) }
 	return i.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		all.context, all.client = ctx, c
-		if err := export.Read(input.Reader(), func(c *api.Change) error { return all.add(changeOf(c)) }); err != nil {
+		if err := export.Read(input.Reader(), func(c *api.Change) error { return importOne(all, c) }); err != nil {
 			return err
 		}
 		if err := all.flush(); err != nil {
@@ -99,4 +100,14 @@ func (i *importCommand) Run(s cli.Streams) error {
 		}
 		return s.Print(i.JSON, &countResult{all.done.Load()})
 	})
+}
+
+func importOne(all *batch, c *api.Change) error {
+	if c.GetTtlMs() <= 0 {
+		return all.add(changeOf(c))
+	}
+	if err := all.flush(); err != nil {
+		return err
+	}
+	return cmp.Or(all.add(changeOf(c), client.Condition{Key: c.GetKey()}), all.send(true))
 }

@@ -54,6 +54,8 @@ func (d *difference) WriteText(out io.Writer) {
 		fmt.Fprintf(out, "added    %s: is %s\n", key, brief(d.now))
 	case d.now == nil:
 		fmt.Fprintf(out, "deleted  %s: was %s\n", key, brief(d.old))
+	case d.now.TTL != 0:
+		fmt.Fprintf(out, "changed  %s: was %s, is %s and expires\n", key, brief(d.old), brief(d.now))
 	default:
 		fmt.Fprintf(out, "changed  %s: was %s, is %s\n", key, brief(d.old), brief(d.now))
 	}
@@ -61,7 +63,7 @@ func (d *difference) WriteText(out io.Writer) {
 
 // differenceOf compares a key's items, of which one may be nil. It returns nil if there is nothing to put back.
 func differenceOf(old, now *client.Item) *difference {
-	if old != nil && old.TTL != 0 || now != nil && now.TTL != 0 || old != nil && now != nil && bytes.Equal(old.Value, now.Value) {
+	if cmp.Or(old, now).TTL != 0 || old != nil && now != nil && now.TTL == 0 && bytes.Equal(old.Value, now.Value) {
 		return nil
 	}
 	d := &difference{Key: strings.Clone(cmp.Or(old, now).Key), now: now}
@@ -179,7 +181,10 @@ func (r *revertCommand) Run(s cli.Streams) error {
 		}
 		all := &batch{context: ctx, client: c, flags: &r.Flags}
 		for _, d := range chosen {
-			change := client.Change{Key: d.Key, Value: cmp.Or(d.old, &client.Item{}).Value, Delete: d.old == nil}
+			change := client.Change{Key: d.Key, Delete: d.old == nil}
+			if d.old != nil {
+				change.Value, change.TTL = d.old.Value, client.Forever
+			}
 			if err := all.add(change, client.Condition{Key: d.Key, Revision: cmp.Or(d.now, &client.Item{}).Revision}); err != nil {
 				return err
 			}

@@ -209,12 +209,15 @@ func (b *batch) add(change client.Change, conditions ...client.Condition) error 
 	return nil
 }
 
-func (b *batch) flush() error {
+func (b *batch) flush() error { return b.send(false) }
+
+// send makes the changes. If a condition does not hold, that is an error unless they are optional.
+func (b *batch) send(optional bool) error {
 	if len(b.changes) == 0 {
 		return nil
 	}
 	done, err := b.client.Transact(b.context, b.conditions, b.changes...)
-	if err == nil && !done.Applied {
+	if err == nil && !done.Applied && !optional {
 		err = fmt.Errorf("a client has just changed %q", b.conditions[done.Failed].Key)
 	}
 	switch {
@@ -225,7 +228,9 @@ func (b *batch) flush() error {
 		return err
 	}
 	return b.flags.Working(func() error {
-		b.done.Add(uint64(len(b.changes)))
+		if done.Applied {
+			b.done.Add(uint64(len(b.changes)))
+		}
 		b.conditions, b.changes, b.bytes = nil, nil, 0
 		return nil
 	})

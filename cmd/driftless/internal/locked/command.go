@@ -35,8 +35,10 @@ type Command struct {
 func (Command) Help() string {
 	return `The command gets the fencing token in DRIFTLESS_LOCK_TOKEN. Signals are passed on to it, and its exit
 code is returned. If the lock is lost, it gets SIGTERM, and SIGKILL after a fifth of the time to live.
-The exit code is then 5. A command that is paused can't be stopped in time, so let its writes depend on
-the token: driftless kv transact --if NAME=$DRIFTLESS_LOCK_TOKEN --put KEY=VALUE`
+The exit code is then 5. Ctrl-Z is ignored.
+
+A command that is paused can't be stopped in time, so let its writes depend on the
+token: driftless kv transact --if NAME=$DRIFTLESS_LOCK_TOKEN --put KEY=VALUE`
 }
 
 // Validate is called by kong.
@@ -109,8 +111,11 @@ func (l *Command) runWith(lock *client.Lock, s cli.Streams) error {
 		return s.Fail(cli.ExitUsage, err)
 	}
 	defer cleanUp()
-	ended := make(chan error, 1)
-	go func() { ended <- command.Wait() }()
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_ = command.Wait() // Its state has the exit code.
+	}()
 	for {
 		select {
 		case received := <-signals:
