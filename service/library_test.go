@@ -190,7 +190,7 @@ func TestABatchHasNoCommandThatItsSessionRepeats(t *testing.T) {
 
 func TestALinearizableBarrierCommitsTheDatabase(t *testing.T) {
 	withDatabase(t, func(c *VirtualCluster, database *storedCounter) {
-		count(c, 1)
+		mustSucceed(c, errOf(c.Services[1].cluster.host.Apply(c.Ctx, &api.ApplyRequest{})))
 		if err := c.Services[1].Server().Read(c.Ctx, raft.Linearizable, nil); database.committed != 1 {
 			c.Errorf("got %d and %v, want 1", database.committed, err)
 		}

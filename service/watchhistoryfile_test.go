@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -139,16 +140,16 @@ func TestAWatcherCatchesUpWithoutWaitingForFurtherChanges(t *testing.T) {
 	writers.Wait()
 	putKeys(t, s, "mine")
 	w, responses := watcher{host: s.cluster.host, prefix: "mine"}, make(chan *api.WatchResponse, 2)
-	w.host = &host{server: w.server, machine: w.machine, ended: closedChannel()} // so that the watcher ends once it waits
-	if _ = w.run(t.Context(), responses, nil); w.matched == 0 {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	writers.Go(func() { _ = w.run(ctx, responses, nil); close(responses) })
+	for response := range responses {
+		if len(response.GetEvents()) > 0 {
+			cancel()
+		}
+	}
+	if cancel(); w.matched == 0 {
 		t.Errorf("the watcher waits at revision %d", w.after)
 	}
-}
-
-func closedChannel() <-chan struct{} {
-	closed := make(chan struct{})
-	close(closed)
-	return closed
 }
 
 func TestAWatcherOfAQuietPrefixResumesAfterItsLastChange(t *testing.T) {

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -73,6 +74,7 @@ func TestASlowRestoreSaysWhatItDoes(t *testing.T) {
 	backup, _ := os.ReadFile(u.backupOf("a", "b"))
 	_, _ = input.Write(backup) // the exit code tells
 	input.Close()
+	_, _ = lines.ReadString('\n') // It warns of lower revisions.
 	storing, _ := lines.ReadString('\n')
 	release()
 	if err := restore.Wait(); err != nil || !strings.Contains(reading, "reading the backup") || !strings.Contains(storing, "0 of 2 keys stored") {
@@ -158,6 +160,7 @@ func TestARecoveryChoosesTheBestSurvivorAndLeavesAContext(t *testing.T) {
 	ends[1]()
 	ends[2]()
 	said := u.mustRun("cluster recover " + u.disk(1) + " " + u.disk(2) + " " + places[3])
+	u.mustRun("context use " + regexp.MustCompile(`restored-\w+`).FindString(u.mustRun("context list")))
 	if got := u.mustRun("kv get a"); got != "late" || !strings.Contains(said, u.disk(2)+" is chosen over") {
 		t.Errorf("got %q after %q, want the second server's value", got, said)
 	}
