@@ -48,6 +48,8 @@ type Config struct {
 	// StatusAt asks the server at a client address for its status, or this server if the address is empty: pass
 	// the method StatusAt of its service. Nil: the console shows only what Server knows, and no quota is reported.
 	StatusAt func(ctx context.Context, address string) (*api.StatusResponse, error)
+	// RecorderAt is the method of that name. Nil: the console explains incidents from Directory alone.
+	RecorderAt func(address string) (api.FlightRecorderClient, error)
 	// Collectors are further metrics to serve.
 	Collectors []prometheus.Collector
 	// Logger receives the log; by default nothing is logged.
@@ -63,6 +65,7 @@ type Admin struct {
 	cancel   context.CancelFunc // ends the observer
 	tasks    sync.WaitGroup
 
+	recent    recentIncidents
 	replaying sync.Mutex // held while the flight recorder is replayed
 }
 

@@ -27,6 +27,7 @@ func (a *Admin) console(mux *http.ServeMux) {
 	mux.HandleFunc("GET /console/", page)
 	mux.HandleFunc("GET /page/", page)
 	mux.HandleFunc("GET /console/cluster.json", a.cluster)
+	mux.HandleFunc("GET /console/incidents.json", a.incidents)
 	mux.HandleFunc("GET /console/recording", a.recording)
 }
 

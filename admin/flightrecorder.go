@@ -9,12 +9,15 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// flightRecorder responds with a tar archive of all journals.
+// flightRecorder responds with a tar archive of all its files.
 func (a *Admin) flightRecorder(w http.ResponseWriter, _ *http.Request) {
 	files := server.Journals(a.config.Directory)
 	if a.config.Directory == "" || len(files) == 0 {
@@ -23,6 +26,13 @@ func (a *Admin) flightRecorder(w http.ResponseWriter, _ *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/x-tar")
 	w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="flight-recorder-%s.tar"`, time.Now().UTC().Format("20060102-150405")))
+	directory := datadir.At(environment.Environment{}, a.config.Directory)
+	for _, prefix := range []string{datadir.IncidentPrefix, datadir.SummaryPrefix} {
+		series := recording.Series{Directory: directory, Prefix: prefix}
+		for _, number := range series.Numbers() {
+			files = append(files, directory.Path(series.Name(number)))
+		}
+	}
 	archive := tar.NewWriter(w)
 	for _, path := range files {
 		if err := addToArchive(archive, path); err != nil {

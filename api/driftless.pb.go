@@ -130,7 +130,7 @@ func (x Member_Part) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Member_Part.Descriptor instead.
 func (Member_Part) EnumDescriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{33, 0}
+	return file_driftless_proto_rawDescGZIP(), []int{35, 0}
 }
 
 type PipelineRequest struct {
@@ -2268,6 +2268,110 @@ func (x *QueryResponse) GetAnswer() []byte {
 	return nil
 }
 
+type RecordingRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Seconds       uint32                 `protobuf:"varint,1,opt,name=seconds,proto3" json:"seconds,omitempty"`          // how far the summaries are to reach back; 0: none are wanted
+	Journals      []uint64               `protobuf:"varint,2,rep,packed,name=journals,proto3" json:"journals,omitempty"` // by the numbers in summaries
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordingRequest) Reset() {
+	*x = RecordingRequest{}
+	mi := &file_driftless_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordingRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordingRequest) ProtoMessage() {}
+
+func (x *RecordingRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordingRequest.ProtoReflect.Descriptor instead.
+func (*RecordingRequest) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *RecordingRequest) GetSeconds() uint32 {
+	if x != nil {
+		return x.Seconds
+	}
+	return 0
+}
+
+func (x *RecordingRequest) GetJournals() []uint64 {
+	if x != nil {
+		return x.Journals
+	}
+	return nil
+}
+
+type RecordingResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // of a file, whose pieces follow each other
+	Piece         []byte                 `protobuf:"bytes,2,opt,name=piece,proto3" json:"piece,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordingResponse) Reset() {
+	*x = RecordingResponse{}
+	mi := &file_driftless_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordingResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordingResponse) ProtoMessage() {}
+
+func (x *RecordingResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordingResponse.ProtoReflect.Descriptor instead.
+func (*RecordingResponse) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *RecordingResponse) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RecordingResponse) GetPiece() []byte {
+	if x != nil {
+		return x.Piece
+	}
+	return nil
+}
+
 type StageRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Piece         []byte                 `protobuf:"bytes,1,opt,name=piece,proto3" json:"piece,omitempty"`
@@ -2277,7 +2381,7 @@ type StageRequest struct {
 
 func (x *StageRequest) Reset() {
 	*x = StageRequest{}
-	mi := &file_driftless_proto_msgTypes[31]
+	mi := &file_driftless_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2289,7 +2393,7 @@ func (x *StageRequest) String() string {
 func (*StageRequest) ProtoMessage() {}
 
 func (x *StageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[31]
+	mi := &file_driftless_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2302,7 +2406,7 @@ func (x *StageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageRequest.ProtoReflect.Descriptor instead.
 func (*StageRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{31}
+	return file_driftless_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StageRequest) GetPiece() []byte {
@@ -2321,7 +2425,7 @@ type StageResponse struct {
 
 func (x *StageResponse) Reset() {
 	*x = StageResponse{}
-	mi := &file_driftless_proto_msgTypes[32]
+	mi := &file_driftless_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2333,7 +2437,7 @@ func (x *StageResponse) String() string {
 func (*StageResponse) ProtoMessage() {}
 
 func (x *StageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[32]
+	mi := &file_driftless_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2346,7 +2450,7 @@ func (x *StageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageResponse.ProtoReflect.Descriptor instead.
 func (*StageResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{32}
+	return file_driftless_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *StageResponse) GetId() string {
@@ -2377,7 +2481,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_driftless_proto_msgTypes[33]
+	mi := &file_driftless_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2389,7 +2493,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[33]
+	mi := &file_driftless_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2402,7 +2506,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{33}
+	return file_driftless_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Member) GetId() uint32 {
@@ -2501,7 +2605,7 @@ type Impairment struct {
 
 func (x *Impairment) Reset() {
 	*x = Impairment{}
-	mi := &file_driftless_proto_msgTypes[34]
+	mi := &file_driftless_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2513,7 +2617,7 @@ func (x *Impairment) String() string {
 func (*Impairment) ProtoMessage() {}
 
 func (x *Impairment) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[34]
+	mi := &file_driftless_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2526,7 +2630,7 @@ func (x *Impairment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Impairment.ProtoReflect.Descriptor instead.
 func (*Impairment) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{34}
+	return file_driftless_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Impairment) GetKind() string {
@@ -2558,7 +2662,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_driftless_proto_msgTypes[35]
+	mi := &file_driftless_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2570,7 +2674,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[35]
+	mi := &file_driftless_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2583,7 +2687,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{35}
+	return file_driftless_proto_rawDescGZIP(), []int{37}
 }
 
 type StatusResponse struct {
@@ -2632,7 +2736,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_driftless_proto_msgTypes[36]
+	mi := &file_driftless_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2644,7 +2748,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[36]
+	mi := &file_driftless_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2657,7 +2761,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{36}
+	return file_driftless_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *StatusResponse) GetCluster() uint64 {
@@ -2923,7 +3027,7 @@ type BackupSchedule struct {
 
 func (x *BackupSchedule) Reset() {
 	*x = BackupSchedule{}
-	mi := &file_driftless_proto_msgTypes[37]
+	mi := &file_driftless_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2935,7 +3039,7 @@ func (x *BackupSchedule) String() string {
 func (*BackupSchedule) ProtoMessage() {}
 
 func (x *BackupSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[37]
+	mi := &file_driftless_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2948,7 +3052,7 @@ func (x *BackupSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupSchedule.ProtoReflect.Descriptor instead.
 func (*BackupSchedule) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{37}
+	return file_driftless_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *BackupSchedule) GetLast() string {
@@ -2993,7 +3097,7 @@ type BootstrapRequest struct {
 
 func (x *BootstrapRequest) Reset() {
 	*x = BootstrapRequest{}
-	mi := &file_driftless_proto_msgTypes[38]
+	mi := &file_driftless_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3005,7 +3109,7 @@ func (x *BootstrapRequest) String() string {
 func (*BootstrapRequest) ProtoMessage() {}
 
 func (x *BootstrapRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[38]
+	mi := &file_driftless_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3018,7 +3122,7 @@ func (x *BootstrapRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootstrapRequest.ProtoReflect.Descriptor instead.
 func (*BootstrapRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{38}
+	return file_driftless_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *BootstrapRequest) GetCluster() uint64 {
@@ -3080,7 +3184,7 @@ type BackupSummary struct {
 
 func (x *BackupSummary) Reset() {
 	*x = BackupSummary{}
-	mi := &file_driftless_proto_msgTypes[39]
+	mi := &file_driftless_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3092,7 +3196,7 @@ func (x *BackupSummary) String() string {
 func (*BackupSummary) ProtoMessage() {}
 
 func (x *BackupSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[39]
+	mi := &file_driftless_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3105,7 +3209,7 @@ func (x *BackupSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupSummary.ProtoReflect.Descriptor instead.
 func (*BackupSummary) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{39}
+	return file_driftless_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *BackupSummary) GetItems() uint64 {
@@ -3130,7 +3234,7 @@ type BootstrapResponse struct {
 
 func (x *BootstrapResponse) Reset() {
 	*x = BootstrapResponse{}
-	mi := &file_driftless_proto_msgTypes[40]
+	mi := &file_driftless_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3142,7 +3246,7 @@ func (x *BootstrapResponse) String() string {
 func (*BootstrapResponse) ProtoMessage() {}
 
 func (x *BootstrapResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[40]
+	mi := &file_driftless_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3155,7 +3259,7 @@ func (x *BootstrapResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootstrapResponse.ProtoReflect.Descriptor instead.
 func (*BootstrapResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{40}
+	return file_driftless_proto_rawDescGZIP(), []int{42}
 }
 
 type JoinRequest struct {
@@ -3170,7 +3274,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_driftless_proto_msgTypes[41]
+	mi := &file_driftless_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3182,7 +3286,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[41]
+	mi := &file_driftless_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3195,7 +3299,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{41}
+	return file_driftless_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *JoinRequest) GetThrough() string {
@@ -3236,7 +3340,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_driftless_proto_msgTypes[42]
+	mi := &file_driftless_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3248,7 +3352,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[42]
+	mi := &file_driftless_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3261,7 +3365,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{42}
+	return file_driftless_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *JoinResponse) GetCluster() uint64 {
@@ -3291,7 +3395,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_driftless_proto_msgTypes[43]
+	mi := &file_driftless_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3303,7 +3407,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[43]
+	mi := &file_driftless_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3316,7 +3420,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{43}
+	return file_driftless_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *AddRequest) GetId() uint32 {
@@ -3364,7 +3468,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_driftless_proto_msgTypes[44]
+	mi := &file_driftless_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3376,7 +3480,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[44]
+	mi := &file_driftless_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3389,7 +3493,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{44}
+	return file_driftless_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *AddResponse) GetCluster() uint64 {
@@ -3415,7 +3519,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_driftless_proto_msgTypes[45]
+	mi := &file_driftless_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3427,7 +3531,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[45]
+	mi := &file_driftless_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3440,7 +3544,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{45}
+	return file_driftless_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *PromoteRequest) GetId() uint32 {
@@ -3458,7 +3562,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_driftless_proto_msgTypes[46]
+	mi := &file_driftless_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3470,7 +3574,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[46]
+	mi := &file_driftless_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3483,7 +3587,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{46}
+	return file_driftless_proto_rawDescGZIP(), []int{48}
 }
 
 type RemoveRequest struct {
@@ -3496,7 +3600,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_driftless_proto_msgTypes[47]
+	mi := &file_driftless_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3508,7 +3612,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[47]
+	mi := &file_driftless_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3521,7 +3625,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{47}
+	return file_driftless_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RemoveRequest) GetId() uint32 {
@@ -3546,7 +3650,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_driftless_proto_msgTypes[48]
+	mi := &file_driftless_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3558,7 +3662,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[48]
+	mi := &file_driftless_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3571,7 +3675,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{48}
+	return file_driftless_proto_rawDescGZIP(), []int{50}
 }
 
 type TransferRequest struct {
@@ -3583,7 +3687,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_driftless_proto_msgTypes[49]
+	mi := &file_driftless_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3595,7 +3699,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[49]
+	mi := &file_driftless_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3608,7 +3712,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{49}
+	return file_driftless_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *TransferRequest) GetTo() uint32 {
@@ -3627,7 +3731,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_driftless_proto_msgTypes[50]
+	mi := &file_driftless_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3639,7 +3743,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[50]
+	mi := &file_driftless_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3652,7 +3756,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{50}
+	return file_driftless_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *TransferResponse) GetLeader() uint32 {
@@ -3670,7 +3774,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driftless_proto_msgTypes[51]
+	mi := &file_driftless_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3682,7 +3786,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[51]
+	mi := &file_driftless_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3695,7 +3799,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{51}
+	return file_driftless_proto_rawDescGZIP(), []int{53}
 }
 
 type SnapshotResponse struct {
@@ -3707,7 +3811,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driftless_proto_msgTypes[52]
+	mi := &file_driftless_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3719,7 +3823,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[52]
+	mi := &file_driftless_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3732,7 +3836,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{52}
+	return file_driftless_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SnapshotResponse) GetIndex() uint64 {
@@ -3750,7 +3854,7 @@ type FinalizeUpgradeRequest struct {
 
 func (x *FinalizeUpgradeRequest) Reset() {
 	*x = FinalizeUpgradeRequest{}
-	mi := &file_driftless_proto_msgTypes[53]
+	mi := &file_driftless_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3762,7 +3866,7 @@ func (x *FinalizeUpgradeRequest) String() string {
 func (*FinalizeUpgradeRequest) ProtoMessage() {}
 
 func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[53]
+	mi := &file_driftless_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3775,7 +3879,7 @@ func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{53}
+	return file_driftless_proto_rawDescGZIP(), []int{55}
 }
 
 type FinalizeUpgradeResponse struct {
@@ -3788,7 +3892,7 @@ type FinalizeUpgradeResponse struct {
 
 func (x *FinalizeUpgradeResponse) Reset() {
 	*x = FinalizeUpgradeResponse{}
-	mi := &file_driftless_proto_msgTypes[54]
+	mi := &file_driftless_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3800,7 +3904,7 @@ func (x *FinalizeUpgradeResponse) String() string {
 func (*FinalizeUpgradeResponse) ProtoMessage() {}
 
 func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[54]
+	mi := &file_driftless_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3813,7 +3917,7 @@ func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{54}
+	return file_driftless_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *FinalizeUpgradeResponse) GetRelease() uint32 {
@@ -3839,7 +3943,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_driftless_proto_msgTypes[55]
+	mi := &file_driftless_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3851,7 +3955,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[55]
+	mi := &file_driftless_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3864,7 +3968,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{55}
+	return file_driftless_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *BackupRequest) GetStale() bool {
@@ -3885,7 +3989,7 @@ type BackupResponse struct {
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_driftless_proto_msgTypes[56]
+	mi := &file_driftless_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3897,7 +4001,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[56]
+	mi := &file_driftless_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3910,7 +4014,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{56}
+	return file_driftless_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *BackupResponse) GetPiece() []byte {
@@ -3946,7 +4050,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_driftless_proto_msgTypes[57]
+	mi := &file_driftless_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3958,7 +4062,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[57]
+	mi := &file_driftless_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3971,7 +4075,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{57}
+	return file_driftless_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RestoreRequest) GetPiece() []byte {
@@ -3998,7 +4102,7 @@ type RestoreResponse struct {
 
 func (x *RestoreResponse) Reset() {
 	*x = RestoreResponse{}
-	mi := &file_driftless_proto_msgTypes[58]
+	mi := &file_driftless_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4010,7 +4114,7 @@ func (x *RestoreResponse) String() string {
 func (*RestoreResponse) ProtoMessage() {}
 
 func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[58]
+	mi := &file_driftless_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4023,7 +4127,7 @@ func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreResponse.ProtoReflect.Descriptor instead.
 func (*RestoreResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{58}
+	return file_driftless_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RestoreResponse) GetRestored() uint64 {
@@ -4186,7 +4290,13 @@ const file_driftless_proto_rawDesc = "" +
 	"\tfreshness\x18\x02 \x01(\x0e2\x17.driftless.v1.FreshnessR\tfreshness\x12(\n" +
 	"\x10staleness_max_ms\x18\x03 \x01(\rR\x0estalenessMaxMs\"'\n" +
 	"\rQueryResponse\x12\x16\n" +
-	"\x06answer\x18\x01 \x01(\fR\x06answer\"$\n" +
+	"\x06answer\x18\x01 \x01(\fR\x06answer\"H\n" +
+	"\x10RecordingRequest\x12\x18\n" +
+	"\aseconds\x18\x01 \x01(\rR\aseconds\x12\x1a\n" +
+	"\bjournals\x18\x02 \x03(\x04R\bjournals\"=\n" +
+	"\x11RecordingResponse\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05piece\x18\x02 \x01(\fR\x05piece\"$\n" +
 	"\fStageRequest\x12\x14\n" +
 	"\x05piece\x18\x01 \x01(\fR\x05piece\"\x1f\n" +
 	"\rStageResponse\x12\x0e\n" +
@@ -4357,7 +4467,10 @@ const file_driftless_proto_rawDesc = "" +
 	"\bSnapshot\x12\x1d.driftless.v1.SnapshotRequest\x1a\x1e.driftless.v1.SnapshotResponse\x12^\n" +
 	"\x0fFinalizeUpgrade\x12$.driftless.v1.FinalizeUpgradeRequest\x1a%.driftless.v1.FinalizeUpgradeResponse\x12E\n" +
 	"\x06Backup\x12\x1b.driftless.v1.BackupRequest\x1a\x1c.driftless.v1.BackupResponse0\x01\x12H\n" +
-	"\aRestore\x12\x1c.driftless.v1.RestoreRequest\x1a\x1d.driftless.v1.RestoreResponse(\x012P\n" +
+	"\aRestore\x12\x1c.driftless.v1.RestoreRequest\x1a\x1d.driftless.v1.RestoreResponse(\x012\xa8\x01\n" +
+	"\x0eFlightRecorder\x12I\n" +
+	"\x04Read\x12\x1e.driftless.v1.RecordingRequest\x1a\x1f.driftless.v1.RecordingResponse0\x01\x12K\n" +
+	"\x06Recent\x12\x1e.driftless.v1.RecordingRequest\x1a\x1f.driftless.v1.RecordingResponse0\x012P\n" +
 	"\bRecovery\x12D\n" +
 	"\x05Stage\x12\x1a.driftless.v1.StageRequest\x1a\x1b.driftless.v1.StageResponse(\x010\x01B)Z'github.com/driftless-raft/driftless/apib\x06proto3"
 
@@ -4374,7 +4487,7 @@ func file_driftless_proto_rawDescGZIP() []byte {
 }
 
 var file_driftless_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driftless_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
+var file_driftless_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_driftless_proto_goTypes = []any{
 	(Freshness)(0),                  // 0: driftless.v1.Freshness
 	(Member_Part)(0),                // 1: driftless.v1.Member.Part
@@ -4409,35 +4522,37 @@ var file_driftless_proto_goTypes = []any{
 	(*ApplyResponse)(nil),           // 30: driftless.v1.ApplyResponse
 	(*QueryRequest)(nil),            // 31: driftless.v1.QueryRequest
 	(*QueryResponse)(nil),           // 32: driftless.v1.QueryResponse
-	(*StageRequest)(nil),            // 33: driftless.v1.StageRequest
-	(*StageResponse)(nil),           // 34: driftless.v1.StageResponse
-	(*Member)(nil),                  // 35: driftless.v1.Member
-	(*Impairment)(nil),              // 36: driftless.v1.Impairment
-	(*StatusRequest)(nil),           // 37: driftless.v1.StatusRequest
-	(*StatusResponse)(nil),          // 38: driftless.v1.StatusResponse
-	(*BackupSchedule)(nil),          // 39: driftless.v1.BackupSchedule
-	(*BootstrapRequest)(nil),        // 40: driftless.v1.BootstrapRequest
-	(*BackupSummary)(nil),           // 41: driftless.v1.BackupSummary
-	(*BootstrapResponse)(nil),       // 42: driftless.v1.BootstrapResponse
-	(*JoinRequest)(nil),             // 43: driftless.v1.JoinRequest
-	(*JoinResponse)(nil),            // 44: driftless.v1.JoinResponse
-	(*AddRequest)(nil),              // 45: driftless.v1.AddRequest
-	(*AddResponse)(nil),             // 46: driftless.v1.AddResponse
-	(*PromoteRequest)(nil),          // 47: driftless.v1.PromoteRequest
-	(*PromoteResponse)(nil),         // 48: driftless.v1.PromoteResponse
-	(*RemoveRequest)(nil),           // 49: driftless.v1.RemoveRequest
-	(*RemoveResponse)(nil),          // 50: driftless.v1.RemoveResponse
-	(*TransferRequest)(nil),         // 51: driftless.v1.TransferRequest
-	(*TransferResponse)(nil),        // 52: driftless.v1.TransferResponse
-	(*SnapshotRequest)(nil),         // 53: driftless.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),        // 54: driftless.v1.SnapshotResponse
-	(*FinalizeUpgradeRequest)(nil),  // 55: driftless.v1.FinalizeUpgradeRequest
-	(*FinalizeUpgradeResponse)(nil), // 56: driftless.v1.FinalizeUpgradeResponse
-	(*BackupRequest)(nil),           // 57: driftless.v1.BackupRequest
-	(*BackupResponse)(nil),          // 58: driftless.v1.BackupResponse
-	(*RestoreRequest)(nil),          // 59: driftless.v1.RestoreRequest
-	(*RestoreResponse)(nil),         // 60: driftless.v1.RestoreResponse
-	nil,                             // 61: driftless.v1.StatusResponse.SettingsEntry
+	(*RecordingRequest)(nil),        // 33: driftless.v1.RecordingRequest
+	(*RecordingResponse)(nil),       // 34: driftless.v1.RecordingResponse
+	(*StageRequest)(nil),            // 35: driftless.v1.StageRequest
+	(*StageResponse)(nil),           // 36: driftless.v1.StageResponse
+	(*Member)(nil),                  // 37: driftless.v1.Member
+	(*Impairment)(nil),              // 38: driftless.v1.Impairment
+	(*StatusRequest)(nil),           // 39: driftless.v1.StatusRequest
+	(*StatusResponse)(nil),          // 40: driftless.v1.StatusResponse
+	(*BackupSchedule)(nil),          // 41: driftless.v1.BackupSchedule
+	(*BootstrapRequest)(nil),        // 42: driftless.v1.BootstrapRequest
+	(*BackupSummary)(nil),           // 43: driftless.v1.BackupSummary
+	(*BootstrapResponse)(nil),       // 44: driftless.v1.BootstrapResponse
+	(*JoinRequest)(nil),             // 45: driftless.v1.JoinRequest
+	(*JoinResponse)(nil),            // 46: driftless.v1.JoinResponse
+	(*AddRequest)(nil),              // 47: driftless.v1.AddRequest
+	(*AddResponse)(nil),             // 48: driftless.v1.AddResponse
+	(*PromoteRequest)(nil),          // 49: driftless.v1.PromoteRequest
+	(*PromoteResponse)(nil),         // 50: driftless.v1.PromoteResponse
+	(*RemoveRequest)(nil),           // 51: driftless.v1.RemoveRequest
+	(*RemoveResponse)(nil),          // 52: driftless.v1.RemoveResponse
+	(*TransferRequest)(nil),         // 53: driftless.v1.TransferRequest
+	(*TransferResponse)(nil),        // 54: driftless.v1.TransferResponse
+	(*SnapshotRequest)(nil),         // 55: driftless.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),        // 56: driftless.v1.SnapshotResponse
+	(*FinalizeUpgradeRequest)(nil),  // 57: driftless.v1.FinalizeUpgradeRequest
+	(*FinalizeUpgradeResponse)(nil), // 58: driftless.v1.FinalizeUpgradeResponse
+	(*BackupRequest)(nil),           // 59: driftless.v1.BackupRequest
+	(*BackupResponse)(nil),          // 60: driftless.v1.BackupResponse
+	(*RestoreRequest)(nil),          // 61: driftless.v1.RestoreRequest
+	(*RestoreResponse)(nil),         // 62: driftless.v1.RestoreResponse
+	nil,                             // 63: driftless.v1.StatusResponse.SettingsEntry
 }
 var file_driftless_proto_depIdxs = []int32{
 	3,  // 0: driftless.v1.PipelineRequest.questions:type_name -> driftless.v1.Question
@@ -4478,14 +4593,14 @@ var file_driftless_proto_depIdxs = []int32{
 	6,  // 35: driftless.v1.ApplyRequest.session:type_name -> driftless.v1.Session
 	0,  // 36: driftless.v1.QueryRequest.freshness:type_name -> driftless.v1.Freshness
 	1,  // 37: driftless.v1.Member.part:type_name -> driftless.v1.Member.Part
-	35, // 38: driftless.v1.StatusResponse.members:type_name -> driftless.v1.Member
-	36, // 39: driftless.v1.StatusResponse.impairments:type_name -> driftless.v1.Impairment
-	61, // 40: driftless.v1.StatusResponse.settings:type_name -> driftless.v1.StatusResponse.SettingsEntry
-	39, // 41: driftless.v1.StatusResponse.backups:type_name -> driftless.v1.BackupSchedule
-	35, // 42: driftless.v1.BootstrapRequest.members:type_name -> driftless.v1.Member
-	41, // 43: driftless.v1.BootstrapRequest.restore:type_name -> driftless.v1.BackupSummary
-	35, // 44: driftless.v1.AddResponse.members:type_name -> driftless.v1.Member
-	41, // 45: driftless.v1.RestoreRequest.restore:type_name -> driftless.v1.BackupSummary
+	37, // 38: driftless.v1.StatusResponse.members:type_name -> driftless.v1.Member
+	38, // 39: driftless.v1.StatusResponse.impairments:type_name -> driftless.v1.Impairment
+	63, // 40: driftless.v1.StatusResponse.settings:type_name -> driftless.v1.StatusResponse.SettingsEntry
+	41, // 41: driftless.v1.StatusResponse.backups:type_name -> driftless.v1.BackupSchedule
+	37, // 42: driftless.v1.BootstrapRequest.members:type_name -> driftless.v1.Member
+	43, // 43: driftless.v1.BootstrapRequest.restore:type_name -> driftless.v1.BackupSummary
+	37, // 44: driftless.v1.AddResponse.members:type_name -> driftless.v1.Member
+	43, // 45: driftless.v1.RestoreRequest.restore:type_name -> driftless.v1.BackupSummary
 	10, // 46: driftless.v1.KeyValue.Put:input_type -> driftless.v1.PutRequest
 	12, // 47: driftless.v1.KeyValue.Delete:input_type -> driftless.v1.DeleteRequest
 	14, // 48: driftless.v1.KeyValue.CompareAndSwap:input_type -> driftless.v1.CompareAndSwapRequest
@@ -4499,45 +4614,49 @@ var file_driftless_proto_depIdxs = []int32{
 	18, // 56: driftless.v1.Coordination.List:input_type -> driftless.v1.RangeRequest
 	29, // 57: driftless.v1.Machine.Apply:input_type -> driftless.v1.ApplyRequest
 	31, // 58: driftless.v1.Machine.Query:input_type -> driftless.v1.QueryRequest
-	37, // 59: driftless.v1.Cluster.Status:input_type -> driftless.v1.StatusRequest
-	40, // 60: driftless.v1.Cluster.Bootstrap:input_type -> driftless.v1.BootstrapRequest
-	43, // 61: driftless.v1.Cluster.Join:input_type -> driftless.v1.JoinRequest
-	45, // 62: driftless.v1.Cluster.Add:input_type -> driftless.v1.AddRequest
-	47, // 63: driftless.v1.Cluster.Promote:input_type -> driftless.v1.PromoteRequest
-	49, // 64: driftless.v1.Cluster.Remove:input_type -> driftless.v1.RemoveRequest
-	51, // 65: driftless.v1.Cluster.Transfer:input_type -> driftless.v1.TransferRequest
-	53, // 66: driftless.v1.Cluster.Snapshot:input_type -> driftless.v1.SnapshotRequest
-	55, // 67: driftless.v1.Cluster.FinalizeUpgrade:input_type -> driftless.v1.FinalizeUpgradeRequest
-	57, // 68: driftless.v1.Cluster.Backup:input_type -> driftless.v1.BackupRequest
-	59, // 69: driftless.v1.Cluster.Restore:input_type -> driftless.v1.RestoreRequest
-	33, // 70: driftless.v1.Recovery.Stage:input_type -> driftless.v1.StageRequest
-	11, // 71: driftless.v1.KeyValue.Put:output_type -> driftless.v1.PutResponse
-	13, // 72: driftless.v1.KeyValue.Delete:output_type -> driftless.v1.DeleteResponse
-	15, // 73: driftless.v1.KeyValue.CompareAndSwap:output_type -> driftless.v1.CompareAndSwapResponse
-	17, // 74: driftless.v1.KeyValue.Get:output_type -> driftless.v1.GetResponse
-	19, // 75: driftless.v1.KeyValue.Range:output_type -> driftless.v1.RangeResponse
-	21, // 76: driftless.v1.KeyValue.Watch:output_type -> driftless.v1.WatchResponse
-	8,  // 77: driftless.v1.KeyValue.OpenSession:output_type -> driftless.v1.OpenSessionResponse
-	4,  // 78: driftless.v1.KeyValue.Pipeline:output_type -> driftless.v1.PipelineResponse
-	26, // 79: driftless.v1.Coordination.Transact:output_type -> driftless.v1.TransactResponse
-	28, // 80: driftless.v1.Coordination.Renew:output_type -> driftless.v1.RenewResponse
-	19, // 81: driftless.v1.Coordination.List:output_type -> driftless.v1.RangeResponse
-	30, // 82: driftless.v1.Machine.Apply:output_type -> driftless.v1.ApplyResponse
-	32, // 83: driftless.v1.Machine.Query:output_type -> driftless.v1.QueryResponse
-	38, // 84: driftless.v1.Cluster.Status:output_type -> driftless.v1.StatusResponse
-	42, // 85: driftless.v1.Cluster.Bootstrap:output_type -> driftless.v1.BootstrapResponse
-	44, // 86: driftless.v1.Cluster.Join:output_type -> driftless.v1.JoinResponse
-	46, // 87: driftless.v1.Cluster.Add:output_type -> driftless.v1.AddResponse
-	48, // 88: driftless.v1.Cluster.Promote:output_type -> driftless.v1.PromoteResponse
-	50, // 89: driftless.v1.Cluster.Remove:output_type -> driftless.v1.RemoveResponse
-	52, // 90: driftless.v1.Cluster.Transfer:output_type -> driftless.v1.TransferResponse
-	54, // 91: driftless.v1.Cluster.Snapshot:output_type -> driftless.v1.SnapshotResponse
-	56, // 92: driftless.v1.Cluster.FinalizeUpgrade:output_type -> driftless.v1.FinalizeUpgradeResponse
-	58, // 93: driftless.v1.Cluster.Backup:output_type -> driftless.v1.BackupResponse
-	60, // 94: driftless.v1.Cluster.Restore:output_type -> driftless.v1.RestoreResponse
-	34, // 95: driftless.v1.Recovery.Stage:output_type -> driftless.v1.StageResponse
-	71, // [71:96] is the sub-list for method output_type
-	46, // [46:71] is the sub-list for method input_type
+	39, // 59: driftless.v1.Cluster.Status:input_type -> driftless.v1.StatusRequest
+	42, // 60: driftless.v1.Cluster.Bootstrap:input_type -> driftless.v1.BootstrapRequest
+	45, // 61: driftless.v1.Cluster.Join:input_type -> driftless.v1.JoinRequest
+	47, // 62: driftless.v1.Cluster.Add:input_type -> driftless.v1.AddRequest
+	49, // 63: driftless.v1.Cluster.Promote:input_type -> driftless.v1.PromoteRequest
+	51, // 64: driftless.v1.Cluster.Remove:input_type -> driftless.v1.RemoveRequest
+	53, // 65: driftless.v1.Cluster.Transfer:input_type -> driftless.v1.TransferRequest
+	55, // 66: driftless.v1.Cluster.Snapshot:input_type -> driftless.v1.SnapshotRequest
+	57, // 67: driftless.v1.Cluster.FinalizeUpgrade:input_type -> driftless.v1.FinalizeUpgradeRequest
+	59, // 68: driftless.v1.Cluster.Backup:input_type -> driftless.v1.BackupRequest
+	61, // 69: driftless.v1.Cluster.Restore:input_type -> driftless.v1.RestoreRequest
+	33, // 70: driftless.v1.FlightRecorder.Read:input_type -> driftless.v1.RecordingRequest
+	33, // 71: driftless.v1.FlightRecorder.Recent:input_type -> driftless.v1.RecordingRequest
+	35, // 72: driftless.v1.Recovery.Stage:input_type -> driftless.v1.StageRequest
+	11, // 73: driftless.v1.KeyValue.Put:output_type -> driftless.v1.PutResponse
+	13, // 74: driftless.v1.KeyValue.Delete:output_type -> driftless.v1.DeleteResponse
+	15, // 75: driftless.v1.KeyValue.CompareAndSwap:output_type -> driftless.v1.CompareAndSwapResponse
+	17, // 76: driftless.v1.KeyValue.Get:output_type -> driftless.v1.GetResponse
+	19, // 77: driftless.v1.KeyValue.Range:output_type -> driftless.v1.RangeResponse
+	21, // 78: driftless.v1.KeyValue.Watch:output_type -> driftless.v1.WatchResponse
+	8,  // 79: driftless.v1.KeyValue.OpenSession:output_type -> driftless.v1.OpenSessionResponse
+	4,  // 80: driftless.v1.KeyValue.Pipeline:output_type -> driftless.v1.PipelineResponse
+	26, // 81: driftless.v1.Coordination.Transact:output_type -> driftless.v1.TransactResponse
+	28, // 82: driftless.v1.Coordination.Renew:output_type -> driftless.v1.RenewResponse
+	19, // 83: driftless.v1.Coordination.List:output_type -> driftless.v1.RangeResponse
+	30, // 84: driftless.v1.Machine.Apply:output_type -> driftless.v1.ApplyResponse
+	32, // 85: driftless.v1.Machine.Query:output_type -> driftless.v1.QueryResponse
+	40, // 86: driftless.v1.Cluster.Status:output_type -> driftless.v1.StatusResponse
+	44, // 87: driftless.v1.Cluster.Bootstrap:output_type -> driftless.v1.BootstrapResponse
+	46, // 88: driftless.v1.Cluster.Join:output_type -> driftless.v1.JoinResponse
+	48, // 89: driftless.v1.Cluster.Add:output_type -> driftless.v1.AddResponse
+	50, // 90: driftless.v1.Cluster.Promote:output_type -> driftless.v1.PromoteResponse
+	52, // 91: driftless.v1.Cluster.Remove:output_type -> driftless.v1.RemoveResponse
+	54, // 92: driftless.v1.Cluster.Transfer:output_type -> driftless.v1.TransferResponse
+	56, // 93: driftless.v1.Cluster.Snapshot:output_type -> driftless.v1.SnapshotResponse
+	58, // 94: driftless.v1.Cluster.FinalizeUpgrade:output_type -> driftless.v1.FinalizeUpgradeResponse
+	60, // 95: driftless.v1.Cluster.Backup:output_type -> driftless.v1.BackupResponse
+	62, // 96: driftless.v1.Cluster.Restore:output_type -> driftless.v1.RestoreResponse
+	34, // 97: driftless.v1.FlightRecorder.Read:output_type -> driftless.v1.RecordingResponse
+	34, // 98: driftless.v1.FlightRecorder.Recent:output_type -> driftless.v1.RecordingResponse
+	36, // 99: driftless.v1.Recovery.Stage:output_type -> driftless.v1.StageResponse
+	73, // [73:100] is the sub-list for method output_type
+	46, // [46:73] is the sub-list for method input_type
 	46, // [46:46] is the sub-list for extension type_name
 	46, // [46:46] is the sub-list for extension extendee
 	0,  // [0:46] is the sub-list for field type_name
@@ -4574,16 +4693,16 @@ func file_driftless_proto_init() {
 		(*Answer_Renew)(nil),
 	}
 	file_driftless_proto_msgTypes[18].OneofWrappers = []any{}
-	file_driftless_proto_msgTypes[33].OneofWrappers = []any{}
+	file_driftless_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driftless_proto_rawDesc), len(file_driftless_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   60,
+			NumMessages:   62,
 			NumExtensions: 0,
-			NumServices:   5,
+			NumServices:   6,
 		},
 		GoTypes:           file_driftless_proto_goTypes,
 		DependencyIndexes: file_driftless_proto_depIdxs,

@@ -1278,6 +1278,160 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
+	FlightRecorder_Read_FullMethodName   = "/driftless.v1.FlightRecorder/Read"
+	FlightRecorder_Recent_FullMethodName = "/driftless.v1.FlightRecorder/Recent"
+)
+
+// FlightRecorderClient is the client API for FlightRecorder service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// FlightRecorder hands out what a server has recorded about itself, since release 0.8.0. It needs no leader.
+type FlightRecorderClient interface {
+	// Read is for operators.
+	Read(ctx context.Context, in *RecordingRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RecordingResponse], error)
+	// Recent is Read for any client, such as the console of another server. It sends no journals, and a day at most.
+	Recent(ctx context.Context, in *RecordingRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RecordingResponse], error)
+}
+
+type flightRecorderClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewFlightRecorderClient(cc grpc.ClientConnInterface) FlightRecorderClient {
+	return &flightRecorderClient{cc}
+}
+
+func (c *flightRecorderClient) Read(ctx context.Context, in *RecordingRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RecordingResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &FlightRecorder_ServiceDesc.Streams[0], FlightRecorder_Read_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[RecordingRequest, RecordingResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type FlightRecorder_ReadClient = grpc.ServerStreamingClient[RecordingResponse]
+
+func (c *flightRecorderClient) Recent(ctx context.Context, in *RecordingRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RecordingResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &FlightRecorder_ServiceDesc.Streams[1], FlightRecorder_Recent_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[RecordingRequest, RecordingResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type FlightRecorder_RecentClient = grpc.ServerStreamingClient[RecordingResponse]
+
+// FlightRecorderServer is the server API for FlightRecorder service.
+// All implementations must embed UnimplementedFlightRecorderServer
+// for forward compatibility.
+//
+// FlightRecorder hands out what a server has recorded about itself, since release 0.8.0. It needs no leader.
+type FlightRecorderServer interface {
+	// Read is for operators.
+	Read(*RecordingRequest, grpc.ServerStreamingServer[RecordingResponse]) error
+	// Recent is Read for any client, such as the console of another server. It sends no journals, and a day at most.
+	Recent(*RecordingRequest, grpc.ServerStreamingServer[RecordingResponse]) error
+	mustEmbedUnimplementedFlightRecorderServer()
+}
+
+// UnimplementedFlightRecorderServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedFlightRecorderServer struct{}
+
+func (UnimplementedFlightRecorderServer) Read(*RecordingRequest, grpc.ServerStreamingServer[RecordingResponse]) error {
+	return status.Error(codes.Unimplemented, "method Read not implemented")
+}
+func (UnimplementedFlightRecorderServer) Recent(*RecordingRequest, grpc.ServerStreamingServer[RecordingResponse]) error {
+	return status.Error(codes.Unimplemented, "method Recent not implemented")
+}
+func (UnimplementedFlightRecorderServer) mustEmbedUnimplementedFlightRecorderServer() {}
+func (UnimplementedFlightRecorderServer) testEmbeddedByValue()                        {}
+
+// UnsafeFlightRecorderServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to FlightRecorderServer will
+// result in compilation errors.
+type UnsafeFlightRecorderServer interface {
+	mustEmbedUnimplementedFlightRecorderServer()
+}
+
+func RegisterFlightRecorderServer(s grpc.ServiceRegistrar, srv FlightRecorderServer) {
+	// If the following call panics, it indicates UnimplementedFlightRecorderServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&FlightRecorder_ServiceDesc, srv)
+}
+
+func _FlightRecorder_Read_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(RecordingRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(FlightRecorderServer).Read(m, &grpc.GenericServerStream[RecordingRequest, RecordingResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type FlightRecorder_ReadServer = grpc.ServerStreamingServer[RecordingResponse]
+
+func _FlightRecorder_Recent_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(RecordingRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(FlightRecorderServer).Recent(m, &grpc.GenericServerStream[RecordingRequest, RecordingResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type FlightRecorder_RecentServer = grpc.ServerStreamingServer[RecordingResponse]
+
+// FlightRecorder_ServiceDesc is the grpc.ServiceDesc for FlightRecorder service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var FlightRecorder_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "driftless.v1.FlightRecorder",
+	HandlerType: (*FlightRecorderServer)(nil),
+	Methods:     []grpc.MethodDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "Read",
+			Handler:       _FlightRecorder_Read_Handler,
+			ServerStreams: true,
+		},
+		{
+			StreamName:    "Recent",
+			Handler:       _FlightRecorder_Recent_Handler,
+			ServerStreams: true,
+		},
+	},
+	Metadata: "driftless.proto",
+}
+
+const (
 	Recovery_Stage_FullMethodName = "/driftless.v1.Recovery/Stage"
 )
 

@@ -74,7 +74,7 @@ type Config struct {
 	Storage wal.Options
 
 	// JournalBytes is how much the flight recorder keeps in Directory, by default 64 MiB. It records all
-	// inputs of the core, for `driftless replay`. Negative: it is off.
+	// inputs of the core, and summaries, for `driftless explain`. Negative: it is off.
 	JournalBytes int64
 	// Version is the program's version. Peers are told it, and journals name it.
 	Version string

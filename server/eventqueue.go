@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
@@ -114,6 +115,9 @@ func (q *eventQueue) isClosed() bool {
 // pushArrival queues what a peer has sent. If a message is dropped, Raft sends it again.
 func (q *eventQueue) pushArrival(a peers.Arrival) {
 	e := event{handshake: a.Handshake, message: a.Message, digest: a.Digest}
+	if peer := a.DiskFailed; peer != 0 {
+		e.action = &loopCall{waitingCaller: newCaller(), run: func(m *mainLoop) { m.summaries.note(recording.DiskFailed, peer, lookInterval) }}
+	}
 	if t := a.Traced; t != nil {
 		e.traced = &tracedCommand{trace: Trace{t.Trace, t.Parent}, index: t.Index, term: t.Term, since: time.Now()}
 	}

@@ -2,18 +2,16 @@ package server
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
-	"slices"
-	"strconv"
-	"strings"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/trace"
 )
@@ -34,17 +32,47 @@ type flightRecorder struct {
 	failing  atomic.Bool    // the last failure is logged, and nothing was written since
 	lowSpace atomic.Bool    // the log needs the space of earlier files
 	number   uint64
+	kept     uint64    // the newest file that is marked for an incident
 	retryAt  time.Time // no other file before, after a failure
 	flushed  time.Time
 }
 
 const (
-	journalShare    = 8    // a file has at most an eighth of maxBytes
-	journalFiles    = 1000 // at most: a server that restarts often leaves many small ones
+	// These are shares of maxBytes. The newest journals get all that the others don't use.
+	summaryShare  = 16
+	incidentShare = 4
+	lowSpaceShare = 64 // stays on a full disk, to show how that came about
+
 	journalRetry    = time.Second
 	journalFlush    = time.Second // the longest time until a record is in its file
 	maxQueuedBlocks = 64
 )
+
+// fileBytes is small, so that the files around many incidents can be kept.
+func (r *flightRecorder) fileBytes() int64 { return max(r.maxBytes/256, min(r.maxBytes/8, 256<<10)) }
+
+func (r *flightRecorder) series(prefix string) recording.Series {
+	return recording.Series{Directory: r.directory, Prefix: prefix}
+}
+
+// keepForIncident has the present file and the one before outlive the others.
+func (r *flightRecorder) keepForIncident() {
+	for number := max(r.kept+1, r.number-1); number <= r.number; number++ {
+		r.writers.Go(func() {
+			if name := r.series(datadir.IncidentPrefix).Name(number); !r.exists(name) {
+				if mark, err := r.directory.Create(name); err == nil {
+					_ = mark.Close()
+				}
+			}
+		})
+	}
+	r.kept = r.number
+}
+
+func (r *flightRecorder) exists(name string) bool {
+	_, err := r.directory.Stat(name)
+	return err == nil
+}
 
 // start starts the first file, when the node starts.
 func (r *flightRecorder) start(n *raft.Node) {
@@ -88,7 +116,7 @@ func (r *flightRecorder) rotate(begin func(*trace.Journal, *raft.Node)) {
 		return
 	}
 	r.number++
-	r.output = &journalWriter{blocks: make(chan []byte, maxQueuedBlocks), maxBytes: r.maxBytes / journalShare}
+	r.output = &journalWriter{blocks: make(chan []byte, maxQueuedBlocks), maxBytes: r.fileBytes()}
 	s, number := r.output, r.number
 	r.writers.Go(func() { r.write(s, number) })
 	r.journal = trace.NewJournal(r.output, r.version)
@@ -132,7 +160,7 @@ func (r *flightRecorder) create(number uint64) (io.WriteCloser, error) {
 	return r.directory.Create(r.name(number))
 }
 
-// setLowSpace removes all earlier files for the log, and keeps only the present one, until there is space again.
+// setLowSpace removes all but the latest files for the log, until there is space again.
 func (r *flightRecorder) setLowSpace(low bool) {
 	if r.lowSpace.Swap(low) != low && low {
 		present := r.number
@@ -142,31 +170,27 @@ func (r *flightRecorder) setLowSpace(low bool) {
 
 // trim removes files before the given one that are too old or too many.
 func (r *flightRecorder) trim(number uint64) {
-	others := slices.DeleteFunc(r.files(), func(other uint64) bool { return other >= number })
-	room := r.maxBytes - r.maxBytes/journalShare
-	if r.lowSpace.Load() {
-		room = 0
+	incidents, room, incidentRoom := r.series(datadir.IncidentPrefix), r.maxBytes-r.fileBytes(), r.maxBytes/incidentShare
+	_, ofSummaries := r.series(datadir.SummaryPrefix).Fit(math.MaxUint64, r.maxBytes)
+	_, ofIncidents := incidents.Fit(number, incidentRoom)
+	if room -= ofSummaries + ofIncidents; r.lowSpace.Load() {
+		room, incidentRoom = r.maxBytes/lowSpaceShare, r.maxBytes/lowSpaceShare
 	}
-	for kept := 1; len(others) > 0 && kept < journalFiles; kept++ {
-		if room -= r.size(others[len(others)-1]); room < 0 {
-			break
+	excess, _ := r.series(datadir.JournalPrefix).Fit(number, room)
+	for _, old := range excess {
+		if kept := incidents.Name(old); r.exists(kept) && r.directory.Rename(r.name(old), kept) == nil {
+			continue
 		}
-		others = others[:len(others)-1]
-	}
-	for _, old := range others {
 		if err := r.directory.Remove(r.name(old)); err != nil {
 			r.logger.Warn("an old journal remains", "error", err)
 		}
 	}
+	incidents.Trim(number, incidentRoom)
 }
 
 // size returns a file's size, or 0 if there is none.
 func (r *flightRecorder) size(number uint64) int64 {
-	info, err := r.directory.Stat(r.name(number))
-	if err != nil {
-		return 0
-	}
-	return info.Size()
+	return r.series(datadir.JournalPrefix).Size(number)
 }
 
 // end ends the present file. Its last blocks may be written later.
@@ -179,22 +203,11 @@ func (r *flightRecorder) end() {
 }
 
 func (r *flightRecorder) name(number uint64) string {
-	return fmt.Sprintf("%s%016x", datadir.JournalPrefix, number)
+	return r.series(datadir.JournalPrefix).Name(number)
 }
 
 // files returns the numbers of the existing files, the oldest first.
-func (r *flightRecorder) files() []uint64 {
-	entries, _ := r.directory.List() // if it can't be read, no file can be made there either
-	var numbers []uint64
-	for _, e := range entries {
-		digits, is := strings.CutPrefix(e.Name(), datadir.JournalPrefix)
-		if number, err := strconv.ParseUint(digits, 16, 64); is && err == nil {
-			numbers = append(numbers, number)
-		}
-	}
-	slices.Sort(numbers)
-	return numbers
-}
+func (r *flightRecorder) files() []uint64 { return r.series(datadir.JournalPrefix).Numbers() }
 
 // Journals returns the files of the flight recorder in a server's directory, the oldest first. The newest lacks about
 // the last second. Empty files, which a crash can leave, are omitted.

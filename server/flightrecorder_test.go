@@ -15,6 +15,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/trace"
@@ -274,13 +275,13 @@ func TestANewJournalRemovesTheOldestThatExceedTheSize(t *testing.T) {
 
 func TestTheNumberOfJournalsIsLimited(t *testing.T) {
 	r, _ := recorderWithFiles(t, 0)
-	for number := uint64(2); number <= journalFiles; number++ {
+	for number := uint64(2); number <= recording.FilesMax; number++ {
 		if err := os.Link(r.directory.Path(r.name(1)), r.directory.Path(r.name(number))); err != nil { // faster than a new file
 			t.Skipf("it takes hard links: %v", err)
 		}
 	}
-	r.trim(journalFiles + 1)
-	if got := r.files(); len(got) != journalFiles-1 || got[0] != 2 {
+	r.trim(recording.FilesMax + 1)
+	if got := r.files(); len(got) != recording.FilesMax-1 || got[0] != 2 {
 		t.Errorf("%d earlier journals are left", len(got))
 	}
 }
@@ -299,7 +300,7 @@ func TestEarlierJournalsAreRemovedWhenSpaceBecomesLow(t *testing.T) {
 		low  bool
 		size int // of the earlier file
 		kept bool
-	}{{true, 1, false}, {true, 1, true}, {false, 999, true}, {true, 1, false}} {
+	}{{true, 99, false}, {true, 99, true}, {false, 999, true}, {true, 9, true}} {
 		mustSucceed(t, os.WriteFile(r.directory.Path(r.name(1)), make([]byte, step.size), 0o600))
 		r.setLowSpace(step.low)
 		r.writers.Wait()
@@ -322,5 +323,20 @@ func TestAJournalIsFullOnceItHasTakenItsBytes(t *testing.T) {
 		if step.err != nil {
 			<-w.blocks // the disk has caught up
 		}
+	}
+}
+
+func TestTheJournalsAroundAnIncidentOutliveLaterOnes(t *testing.T) {
+	r, _ := recorderWithFiles(t, 50, 50, 50, 50, 700)
+	r.number = 3
+	r.keepForIncident()
+	r.writers.Wait()
+	r.trim(6)
+	var got []int
+	for number := range uint64(5) {
+		got = append(got, len(recording.Journal(r.directory, number+1).Content))
+	}
+	if want := []int{0, 50, 50, 0, 700}; !slices.Equal(got, want) {
+		t.Errorf("got journals of %v bytes, want %v", got, want)
 	}
 }

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"context"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -78,9 +80,10 @@ type role struct {
 
 // An election is the present one, if this server is a candidate.
 type election struct {
-	lost     time.Time // when the last leader was lost
-	prevoted time.Time // when the pre-vote began
-	voted    time.Time // when the vote began
+	lost     time.Time     // when the last leader was lost
+	unheard  time.Duration // for how long it had been silent by then
+	prevoted time.Time     // when the pre-vote began
+	voted    time.Time     // when the vote began
 }
 
 // updateRole logs and counts a change of the leader or of this server's role.
@@ -94,13 +97,24 @@ func (l *leaders) updateRole() {
 		l.counters.Leaderless += l.now.Sub(l.lastRoleAt)
 	}
 	before := l.lastRole
+	if before.leader != 0 && now.leader != before.leader {
+		l.election.unheard = 0
+		if before.role != raft.Leader && l.transferTerm != now.term {
+			l.election.unheard = l.silence(before.leader)
+		}
+		l.counters.Leaderless += l.election.unheard
+	}
 	l.lastRole, l.lastRoleAt = now, l.now
 	l.trackElection(before, now)
 	if now.leader != 0 {
 		l.config.Logger.Info("there is a leader", "leader", now.leader, "term", uint64(now.term), "role", now.role.String())
-	} else {
-		l.config.Logger.Debug("there is no leader", "term", uint64(now.term), "role", now.role.String())
+		return
 	}
+	level := slog.LevelDebug
+	if before.leader != 0 {
+		level = slog.LevelInfo
+	}
+	l.config.Logger.Log(context.Background(), level, "there is no leader", "term", uint64(now.term), "role", now.role.String())
 }
 
 // trackElection notes the phases of an election in which this server is a candidate.
@@ -121,7 +135,7 @@ func (l *leaders) trackElection(before, now role) {
 		}
 	}
 	if now.leader != 0 {
-		l.addLeadership(now, l.now.Sub(e.lost))
+		l.addLeadership(now, l.now.Sub(e.lost)+e.unheard)
 		*e = election{}
 	}
 }
@@ -131,7 +145,7 @@ type Leadership struct {
 	Leader raft.ID
 	Term   raft.Term
 	Since  time.Time
-	// Leaderless is for how long this server knew of no leader before.
+	// Leaderless is for how long this server had heard no leader before.
 	Leaderless time.Duration
 	// Asked: the previous leader has transferred leadership. Otherwise it had lost contact with a
 	// majority.

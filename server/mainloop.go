@@ -57,7 +57,8 @@ type mainLoop struct {
 	reads         reads
 	answeredCalls []*Calls
 
-	health health
+	health    health
+	summaries summaries
 }
 
 // newMainLoop connects the parts.
@@ -111,6 +112,10 @@ func newMainLoop(
 	}
 	m.proposals.throttle = throttle{replica: r, transport: &m.transport, leaders: &m.leaders}
 	m.health = newHealth(r, &m.transport, &m.snapshot, &m.fullLog, &m.proposals.throttle)
+	m.summaries = summaries{
+		replica: r, transport: &m.transport, leaders: &m.leaders, proposals: &m.proposals, health: &m.health,
+		background: &m.background,
+	}
 	return m
 }
 
@@ -177,6 +182,7 @@ func (m *mainLoop) start(isNew bool) error {
 		m.recorder = &flightRecorder{directory: m.directory, maxBytes: m.config.JournalBytes, version: m.config.Version, logger: m.config.Logger}
 		m.recorder.start(m.driver.Node())
 		m.driver.Observe(m.recorder)
+		m.summaries.start(m.recorder)
 	}
 	if err := m.database.resume(&m.stored, m.comparison.check.Unverified.Index != 0); err != nil {
 		return err
@@ -228,7 +234,8 @@ func (m *mainLoop) run(ctx context.Context, queue *eventQueue) error {
 		if m.hasFailed() {
 			return m.failed
 		}
-		timer.Reset(m.sleepTime())
+		m.summaries.sleep = m.sleepTime()
+		timer.Reset(m.summaries.sleep)
 	}
 }
 
@@ -256,7 +263,8 @@ func (m *mainLoop) runWithoutMachine(ctx context.Context, queue *eventQueue) {
 		if failed = m.hasFailed(); failed && m.snapshot.stream != nil {
 			m.snapshot.stream.stop() // The machine may be waiting for the release of that snapshot.
 		}
-		timer.Reset(m.sleepTime())
+		m.summaries.sleep = m.sleepTime()
+		timer.Reset(m.summaries.sleep)
 		m.machineBusy = false
 		m.standIn.token <- struct{}{}
 	}
@@ -276,6 +284,7 @@ func (m *mainLoop) takeEvents(queue *eventQueue) {
 	if m.now = time.Now(); !m.running {
 		m.acceptor.Refused.SkipStall(m.config.ElectionTimeout / 2)
 	}
+	m.summaries.update()
 	m.events = queue.drain(m.events, m.proposals.count()+m.reads.count())
 	for i := range m.events {
 		m.handle(&m.events[i])
@@ -405,6 +414,7 @@ func (m *mainLoop) maintain() {
 	m.comparison.transferIfUnverified()
 	m.transport.connectMembers()
 	m.metadata.propose()
+	m.summaries.update()
 	m.leaders.updateRole()
 	m.fullLog.allowReserve()
 	m.updateHistory()
@@ -523,6 +533,7 @@ func (m *mainLoop) close() error {
 		m.history.Save() // the last acknowledgements of peers
 	}
 	if m.recorder != nil {
+		m.summaries.end(m.failed)
 		m.recorder.end()
 		m.recorder.writers.Wait()
 	}

@@ -41,6 +41,7 @@ func (m *mainLoop) receive(in *peers.Inbound) {
 // observe shows the parts a message, before the core gets it.
 func (m *mainLoop) observe(in *peers.Inbound) {
 	message := &in.Frame.Message
+	m.summaries.observe(message)
 	m.leaders.observe(message)
 	m.transport.refreshAddresses(in.Sender)
 	m.fullLog.peers.update(message, m.now)

@@ -16,6 +16,7 @@ type proposals struct {
 	traced    *tracedCommands
 	counters  *Tally
 	throttle  throttle
+	recent    recentAnswers
 
 	queue        []*request // not yet in the log
 	batch        []*request // the part of the queue that is proposed next
@@ -25,6 +26,22 @@ type proposals struct {
 	waiting    []*request // in the log, by rising index, all of one term
 	staleTerm  []*request // in the log since earlier terms: only a later leader can commit them
 	staleSince time.Time  // when staleTerm became non-empty
+}
+
+// recentAnswers are those since the summaries have last looked.
+type recentAnswers struct {
+	slowest      time.Duration
+	shed, noRoom bool
+}
+
+// longestWait returns for how long the oldest command of this term has waited.
+func (p *proposals) longestWait(now time.Time) time.Duration {
+	for _, list := range [...][]*request{p.waiting, p.queue} {
+		if len(list) > 0 {
+			return now.Sub(list[0].since)
+		}
+	}
+	return 0
 }
 
 // deadline returns when the commands of earlier terms expire. The core of a server without a vote has no deadline.
@@ -209,6 +226,7 @@ func (p *proposals) resolve(r *request, e *raft.Entry, response []byte, committe
 	case r.index == e.Index && r.term == e.Term:
 		took := committed.Sub(r.since)
 		p.counters.CommitTimes.add(took)
+		p.recent.slowest = max(p.recent.slowest, took)
 		if r.trace != (Trace{}) {
 			p.counters.Followed = Exemplar{r.trace, took, committed}
 		}
@@ -243,6 +261,7 @@ func (p *proposals) answer(r *request, response []byte, err *Error) {
 		p.counters.Superseded++
 	default:
 		p.counters.Refused++
+		p.recent.shed, p.recent.noRoom = p.recent.shed || errors.Is(err, ErrBusy), p.recent.noRoom || err.Code == raft.NoRoom
 	}
 	if r.trace != (Trace{}) {
 		r.answeredAt = time.Now()

@@ -71,6 +71,7 @@ func (s *Server) open(machine statemachine.Machine) error {
 	s.loop.acceptor.Tasks, s.loop.acceptor.Deliver, s.loop.acceptor.Dialled = &s.tasks, s.events.pushArrival, s.doubtLink
 	s.loop.transport.comparePeerRecord, s.loop.transport.checkPeerRecord = s.comparePeerRecord, s.checkPeerRecord
 	if err := s.start(); err != nil {
+		s.loop.failed = err
 		return errors.Join(err, s.loop.close())
 	}
 	return nil
@@ -126,6 +127,10 @@ func (s *Server) run(ctx context.Context) {
 	cause := s.loop.run(ctx, s.events)
 	s.events.close()
 	s.loop.progress.term.set(0)
+	if s.loop.running && s.loop.log.Cause() != nil { // Its own recorder may be unable to write down why it ends.
+		s.loop.transport.sendPeerInfo()
+		time.Sleep(min(s.config.Heartbeat, 100*time.Millisecond))
+	}
 	if errors.Is(cause, ErrDiverged) {
 		time.Sleep(s.config.Heartbeat) // the links still have to send the peers this server's digest
 	}

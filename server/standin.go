@@ -21,7 +21,8 @@ type standIn struct {
 	token     chan struct{} // full while no goroutine works on the parts
 	dismissed chan struct{}
 
-	allowed bool // the main goroutine is in a part of its turn that may be interrupted
+	allowed bool   // the main goroutine is in a part of its turn that may be interrupted
+	calls   uint64 // of release, while allowed
 	phase   atomic.Int32
 	armed   atomic.Bool // the timer runs. It is not reset for each call, which could wake a thread
 }
@@ -44,7 +45,7 @@ func (s *standIn) release() {
 	if s == nil || !s.allowed {
 		return
 	}
-	if s.phase.Load() == machineUnused {
+	if s.calls++; s.phase.Load() == machineUnused {
 		s.phase.Store(machineUsed)
 		if !s.armed.Swap(true) {
 			s.timer.Reset(s.delay)

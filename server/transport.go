@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"errors"
+	"syscall"
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
@@ -95,6 +97,7 @@ func (t *transport) warnOfUnknownAddresses() {
 func (t *transport) ownPeerInfo() peers.Info {
 	d := t.handshake.Info
 	d.Report = t.history.Report(t.driver.Node())
+	d.DiskFailed = t.log.Cause() != nil && !errors.Is(t.log.Cause(), syscall.ENOSPC)
 	return d
 }
 

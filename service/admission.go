@@ -133,6 +133,9 @@ func (h *host) admit(d *demand) error {
 	err := refusalOf(d, &c)
 	if err != nil {
 		h.removePending(d.command)
+		if pending+own > pendingBytesMax {
+			h.machine.shared().server.TurnedAway()
+		}
 	}
 	return err
 }

@@ -46,7 +46,8 @@ func (o operatorNames) stream(service any, stream grpc.ServerStream, call *grpc.
 // admit returns an error if a client may not call a method.
 func (o operatorNames) admit(ctx context.Context, method string) error {
 	service := path.Base(path.Dir(method))
-	forOperators := service == api.Cluster_ServiceDesc.ServiceName || service == api.Recovery_ServiceDesc.ServiceName
+	forOperators := service == api.Cluster_ServiceDesc.ServiceName || service == api.Recovery_ServiceDesc.ServiceName ||
+		method == api.FlightRecorder_Read_FullMethodName
 	if len(o) == 0 || method == api.Cluster_Status_FullMethodName || !forOperators {
 		return nil
 	}

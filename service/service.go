@@ -227,6 +227,7 @@ func (s *Service) serve(c *Config, host *host) {
 	api.RegisterKeyValueServer(s.grpc, host)
 	api.RegisterMachineServer(s.grpc, host)
 	api.RegisterCoordinationServer(s.grpc, host)
+	api.RegisterFlightRecorderServer(s.grpc, recorderServer{host: host})
 	api.RegisterRecoveryServer(s.grpc, recoveryServer{host: host})
 	s.cluster = &clusterServer{server: s.server, host: host, connections: s.connections, limit: s.mux.limit, config: c, process: 1 + rand.Uint64N(1<<64-1)}
 	api.RegisterClusterServer(s.grpc, s.cluster)

@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/fnv"
 	"iter"
-	"os"
+	"maps"
 	"slices"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -22,16 +21,7 @@ import (
 // each direction bounds the offset between two clocks, and Merge takes the midpoint. Within those
 // bounds the order of events on different servers is a guess, except that a send always precedes
 // its delivery.
-func Merge(files []string, emit func(*Event)) (uint64, error) {
-	m := &merger{sent: map[uint64]runInstant{}}
-	for _, name := range files {
-		if err := m.indexMessages(name); err != nil {
-			return m.inputs, err
-		}
-	}
-	m.align()
-	return m.inputs, m.emitAll(emit)
-}
+func Merge(files []string, emit func(*Event)) (uint64, error) { return Excerpt{}.Merge(files, emit) }
 
 // A processRun is a server's process from start to exit, or a board from power-on to power-off.
 type processRun struct {
@@ -58,6 +48,7 @@ type runInstant struct {
 }
 
 type merger struct {
+	Excerpt
 	runs     []processRun
 	sent     map[uint64]runInstant // by message
 	arrived  []arrival
@@ -88,7 +79,7 @@ func messageID(m *raft.Message) uint64 {
 // indexMessages replays a file to learn when its messages were sent and received.
 func (m *merger) indexMessages(name string) error {
 	current, start := -1, uint64(0)
-	return replayFile(name, func(p *Replayed, in *raft.Input, out *raft.Effects) bool {
+	return m.replayFile(name, func(p *Replayed, in *raft.Input, out *raft.Effects) bool {
 		if current < 0 || p.Starts != start {
 			start = p.Starts
 			current = m.runOf(p, runPart{name, start})
@@ -179,11 +170,14 @@ func (m *merger) markEnds() {
 	}
 }
 
-// alignGroup places an unaligned run right after all earlier runs, and then aligns the runs
+// alignGroup places an unaligned run by its time of day, or else right after all earlier runs. Then it aligns the runs
 // connected to it by messages.
 func (m *merger) alignGroup(first int) {
 	for i := range m.runs[:first] {
 		m.runs[first].offset = max(m.runs[first].offset, int64(m.runs[i].last)+m.runs[i].offset-int64(m.runs[first].first))
+	}
+	if own, base := m.Zero[m.runs[first].parts[0].file], m.Zero[m.runs[0].parts[0].file]; !own.IsZero() && !base.IsZero() {
+		m.runs[first].offset = int64(own.Sub(base))
 	}
 	m.runs[first].aligned = true
 	for next := []int{first}; len(next) > 0; next = next[1:] {
@@ -216,7 +210,7 @@ func (m *merger) emitAll(emit func(*Event)) error {
 	var streams []*eventStream
 	failed := make([]error, len(m.runs))
 	for i := range m.runs {
-		next, stop := iter.Pull(m.runs[i].events(&failed[i]))
+		next, stop := iter.Pull(m.runs[i].events(&m.Excerpt, &failed[i]))
 		defer stop()
 		v := &eventStream{run: i, next: next}
 		if v.head, _ = next(); v.head != nil {
@@ -224,7 +218,7 @@ func (m *merger) emitAll(emit func(*Event)) error {
 		}
 	}
 	step, at := uint64(0), uint64(0)
-	for len(streams) > 0 {
+	for len(streams) > 0 && (m.Steps == 0 || step < m.Steps) {
 		first := slices.MinFunc(streams, func(a, b *eventStream) int {
 			return cmp.Or(cmp.Compare(m.blocked(a, streams), m.blocked(b, streams)), cmp.Compare(a.head.At, b.head.At))
 		})
@@ -240,6 +234,8 @@ func (m *merger) emitAll(emit func(*Event)) error {
 		emit(first.head)
 		if first.head, _ = first.next(); first.head == nil {
 			streams = slices.DeleteFunc(streams, func(v *eventStream) bool { return v == first })
+			// Messages that waited for a write when the recording ended are never emitted.
+			maps.DeleteFunc(m.sent, func(_ uint64, from runInstant) bool { return from.run == first.run })
 		}
 	}
 	return errors.Join(failed...)
@@ -271,11 +267,11 @@ func (m *merger) blocked(v *eventStream, streams []*eventStream) int {
 }
 
 // events yields the events of a run.
-func (l *processRun) events(failed *error) iter.Seq[*Event] {
+func (l *processRun) events(of *Excerpt, failed *error) iter.Seq[*Event] {
 	return func(yield func(*Event) bool) {
 		s := stepDecoder{run: l, yield: yield}
 		for _, written := range l.parts {
-			err := replayFile(written.file, func(p *Replayed, in *raft.Input, out *raft.Effects) bool {
+			err := of.replayFile(written.file, func(p *Replayed, in *raft.Input, out *raft.Effects) bool {
 				return p.Starts < written.start || p.Starts == written.start && s.step(p, in, out)
 			})
 			if err != nil || s.stopped {
@@ -375,17 +371,4 @@ func (s *stepDecoder) writes(n *raft.Node, in *raft.Input, out *raft.Effects) {
 	if out.CompactIndex != 0 {
 		write(raft.WriteCompact, StoredWrite{Last: uint64(out.CompactIndex), Term: uint64(out.CompactTerm)})
 	}
-}
-
-// replayFile calls ReplayJournal on a file and adds its name to errors.
-func replayFile(name string, watch func(*Replayed, *raft.Input, *raft.Effects) bool) error {
-	file, err := os.Open(name)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = file.Close() }() // it was only read
-	if _, err := ReplayJournal(file, watch); err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	return nil
 }

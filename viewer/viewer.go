@@ -9,6 +9,7 @@ import (
 	"compress/gzip"
 	"embed"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"html"
@@ -24,7 +25,7 @@ var files embed.FS
 
 // Console is the page of a live cluster, in the folder console, beside the modules that it
 // shares with reports, in the folder page. The program that serves them also answers these requests:
-// console/cluster.json, and console/recording with a trace.
+// console/cluster.json, console/incidents.json, and console/recording with a trace.
 func Console() fs.FS { return files }
 
 // Files are the page and its modules.
@@ -40,8 +41,12 @@ func Files() fs.FS {
 // at beside it. Its zero value is ready.
 type Report struct {
 	Title      string // of the page
+	incidents  any
 	recordings []*Recording
 }
+
+// SetIncidents has the report begin with a timeline and incidents, in the form that page/incidents.js describes.
+func (r *Report) SetIncidents(page any) { r.incidents = page }
 
 // A Recording is a trace that is being written into a report.
 type Recording struct {
@@ -87,6 +92,13 @@ func (r *Report) Write(out io.Writer) error {
 	// The recordings come last, so that a truncated page can still report the
 	// damage.
 	before, after, _ := strings.Cut(page, "</body>")
+	if r.incidents != nil {
+		text, err := json.Marshal(r.incidents) // It escapes what could end the element.
+		if err != nil {
+			return err
+		}
+		before += `<script type="application/json" id="history">` + string(text) + "</script>\n"
+	}
 	if _, err := io.WriteString(out, before); err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func TestAReplayStopsAnywhere(t *testing.T) {
 
 func TestNoFolderIsKeptWhereNothingWasUnpacked(t *testing.T) {
 	unpacked := t.TempDir()
-	if _, _, err := simulate.JournalsGiven([]string{aTape(t, raft.Fingerprint)}, unpacked); err != nil {
+	if _, err := simulate.RecordingsGiven([]string{aTape(t, raft.Fingerprint)}, unpacked); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(unpacked); err == nil {

@@ -82,7 +82,8 @@ func run(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	metrics, err := admin.New(&admin.Config{
-		Server: s.Server(), StatusAt: s.StatusAt, Address: o.metrics, Collectors: []prometheus.Collector{schedule},
+		Server: s.Server(), StatusAt: s.StatusAt, RecorderAt: s.RecorderAt,
+		Address: o.metrics, Collectors: []prometheus.Collector{schedule},
 	})
 	if err != nil {
 		return err

@@ -44,6 +44,11 @@ var impairmentFindings = map[string]Finding{
 	},
 }
 
+// AdviceFor returns what to do about a kind of impairment, also after it has passed.
+func AdviceFor(kind string) string {
+	return strings.TrimSpace(impairmentFindings[kind].Advice + " " + impairmentFindings[kind].Command)
+}
+
 func checkImpairments(c *Status) (found []Finding) {
 	for _, kind := range protocol.Impairments {
 		for i := range c.Servers {

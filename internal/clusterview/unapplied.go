@@ -36,5 +36,5 @@ func UnappliedByAny(answers []*api.StatusResponse) uint64 {
 
 // UnappliedWarning returns the warning about unapplied entries.
 func UnappliedWarning(entries uint64) string {
-	return fmt.Sprintf("acknowledged changes may be missing: there is no leader, and the last %d entries of the log are not applied by every server", entries)
+	return fmt.Sprintf("acknowledged changes are kept, but may not be shown: there is no leader, and the last %d entries of the log are not applied by every server", entries)
 }

@@ -4,12 +4,14 @@
 // Invariants:
 //
 //   - A file is written only if the table lists it, and only in the way that the table says.
-//   - When Write, Overwrite or Remove succeeds, the change is durable, unless the file is listed as unsynced.
+//   - When Write, Overwrite or Remove succeeds, the change is durable, unless the file is listed as unsynced, or
+//     a growing one is removed.
 //   - Overwrite and Remove need no free space.
 //   - Names and formats are released, and never change.
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -90,7 +92,7 @@ func (d *Directory) Reader(name string) (environment.File, error) {
 
 // Write replaces a file as a whole or not at all.
 func (d *Directory) Write(name string, content []byte) error {
-	if err := checkWritten(name, replaced, inPlace); err != nil {
+	if err := checkWritten(name, replaced, inPlace, growing); err != nil {
 		return err
 	}
 	if d.log != nil {
@@ -117,12 +119,35 @@ func (d *Directory) Create(name string) (io.WriteCloser, error) {
 	return d.files.OpenFile(d.Path(name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
 }
 
+// Begin creates a growing file, which its caller syncs.
+func (d *Directory) Begin(name string) (file environment.File, err error) {
+	if err := checkWritten(name, growing); err != nil {
+		return nil, err
+	}
+	err = d.changeDurably(func(root environment.Directory) (err error) {
+		file, err = root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
+		return err
+	})
+	if err != nil && file != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, err
+}
+
+// Rename gives an unsynced file the name of another.
+func (d *Directory) Rename(from, to string) error {
+	if err := cmp.Or(checkWritten(from, unsynced), checkWritten(to, unsynced)); err != nil {
+		return err
+	}
+	return d.files.Rename(d.Path(from), d.Path(to))
+}
+
 // Remove removes a file, if it is there.
 func (d *Directory) Remove(name string) error {
 	err := checkWritten(name, replaced)
 	if err == nil {
 		err = d.changeDurably(func(root environment.Directory) error { return root.Remove(name) })
-	} else if checkWritten(name, unsynced) == nil {
+	} else if checkWritten(name, unsynced, growing) == nil {
 		err = d.files.Remove(d.Path(name))
 	}
 	if errors.Is(err, fs.ErrNotExist) {

@@ -33,6 +33,10 @@ const (
 	Events = "events"
 	// JournalPrefix begins the names of the flight recorder's files.
 	JournalPrefix = "journal-"
+	// IncidentPrefix is that of journals that are kept for longer. An empty one marks the journal of its number for that.
+	IncidentPrefix = "incident-"
+	// SummaryPrefix is that of the recorder's summaries: see package recording.
+	SummaryPrefix = "summary-"
 )
 
 // A durability says how a file is written.
@@ -43,6 +47,7 @@ const (
 	replaced durability = "replaced"
 	inPlace  durability = "in place"
 	unsynced durability = "unsynced"
+	growing  durability = "growing"
 )
 
 // A row describes a kind of file. A test keeps docs/wal.md equal to these texts.
@@ -127,6 +132,16 @@ var table = []row{
 		pattern: JournalPrefix + "*", format: "the flight recorder's inputs of the core", durability: unsynced,
 		belongsTo: "the member it names",
 		ifAbsent:  "less can be replayed", ifDamaged: "less can be replayed",
+	},
+	{
+		pattern: IncidentPrefix + "*", format: "a journal from around an incident, or empty", durability: unsynced,
+		belongsTo: "the member it names",
+		ifAbsent:  "a report lacks the incident's messages", ifDamaged: "as if absent",
+	},
+	{
+		pattern: SummaryPrefix + "*", format: "what the server has seen: JSON Lines, later with gzip", durability: growing,
+		belongsTo: "the member it names",
+		ifAbsent:  "less can be explained", ifDamaged: "damaged lines are skipped",
 	},
 }
 

@@ -3,6 +3,7 @@ package protocol
 import (
 	"context"
 	"io"
+	"time"
 
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -38,6 +39,10 @@ type OwnedServer interface {
 	Change(ctx context.Context, c *raft.Configuration, seen raft.Index) error
 	// Backup is that of the server. Its writer is chosen once the index of the state is known.
 	Backup(ctx context.Context, mode raft.ReadMode, to func(raft.Index) io.Writer) error
+	// Recording passes on some journals of the flight recorder, and its summaries up to an age.
+	Recording(age time.Duration, journals []uint64, send func(name string, content []byte) error) error
+	// TurnedAway records that a request was refused because there are too many.
+	TurnedAway()
 	// Stage stores a backup at an empty server, in place of an earlier one, and returns its ID.
 	Stage(ctx context.Context, backup io.Reader) (id string, err error)
 	// BootstrapStaged is Bootstrap for a cluster that begins with the staged backup.

@@ -42,6 +42,7 @@ const (
 type options struct {
 	Seeds    seeds         `default:"1-100" placeholder:"A-B" help:"Seed, or range of seeds (${default})."`
 	With     []plan.Kind   `placeholder:"KIND" help:"Run only the seeds that have one of these kinds of fault."`
+	Diagnose bool          `help:"Inject at most two faults, and score what 'driftless explain' makes of them."`
 	Twice    uint64        `placeholder:"N" help:"Run every Nth seed twice, and compare the hashes."`
 	Stop     bool          `help:"Start no further seed after a failure."`
 	Budget   time.Duration `help:"Start no further seed after this much processor time."`
@@ -78,7 +79,7 @@ func main() {
 	case err != nil:
 		fmt.Fprintln(os.Stderr, "stacksim:", err)
 		os.Exit(exitBroken)
-	case found.Failed > 0:
+	case found.Failed > 0 || !isGoodDiagnosis(found.Diagnoses):
 		os.Exit(exitFailed)
 	}
 }
@@ -120,9 +121,16 @@ func (o *options) run(ctx context.Context, out io.Writer) (*summary, error) {
 	return &r.summary, nil
 }
 
+func (o *options) draw(seed uint64) plan.Plan {
+	if o.Diagnose {
+		return plan.DrawDiagnosis(seed)
+	}
+	return plan.Draw(seed)
+}
+
 // plan returns that of a seed, as the options change it.
 func (o *options) plan(seed uint64) plan.Plan {
-	p := plan.Draw(seed)
+	p := o.draw(seed)
 	if p.Schedule = o.Schedule; o.Faults != nil {
 		return p.Only(o.Faults)
 	}
@@ -132,9 +140,12 @@ func (o *options) plan(seed uint64) plan.Plan {
 // replay returns the command that runs a plan again.
 func (o *options) replay(p plan.Plan, rule result.Rule) string {
 	command := fmt.Sprint("go run ./tools/stacksim --no-shrink --logs --seeds ", p.Seed)
-	if len(p.Faults) < len(plan.Draw(p.Seed).Faults) {
+	if len(p.Faults) < len(o.draw(p.Seed).Faults) {
 		numbers := strings.ReplaceAll(strings.Trim(fmt.Sprint(p.Numbers()), "[]"), " ", ",")
 		command += " --faults " + cmp.Or(numbers, "0")
+	}
+	if p.Diagnose {
+		command += " --diagnose"
 	}
 	if p.Schedule != 0 {
 		command += fmt.Sprint(" --schedule ", p.Schedule)

@@ -27,6 +27,7 @@ type summary struct {
 	Faults           result.Counts      `json:"faults"`
 	Events           result.Counts      `json:"events"`
 	Exemptions       result.Counts      `json:"exemptions"`
+	Diagnoses        result.Counts      `json:"diagnoses,omitempty"`
 	Coverage         map[string]float64 `json:"coverage,omitempty"` // in percent
 	*failure                            // the first, shrunk
 }
@@ -51,7 +52,7 @@ type report struct {
 }
 
 func newReport(o *options, out io.Writer) *report {
-	empty := summary{Faults: result.Counts{}, Events: result.Counts{}, Exemptions: result.Counts{}}
+	empty := summary{Faults: result.Counts{}, Events: result.Counts{}, Exemptions: result.Counts{}, Diagnoses: result.Counts{}}
 	return &report{summary: empty, options: o, out: out, hash: fnv.New64a()}
 }
 
@@ -64,6 +65,12 @@ func (r *report) add(one *run) {
 	fmt.Fprintln(r.hash, one.Hash)
 	for _, injected := range one.Injections {
 		r.Faults[injected.Kind]++
+	}
+	if d := one.Diagnosis; d != nil {
+		r.Diagnoses[d.Case+": "+d.Grade]++
+		if d.Grade == result.Wrong || d.Grade == result.Incomplete && d.Case == result.NoticedFault {
+			fmt.Fprintf(os.Stderr, "Seed %d is %s: %v gave %q\n", one.plan.Seed, d.Grade, one.Injections, d.Said)
+		}
 	}
 	if one.repeated {
 		r.Reruns++
@@ -116,6 +123,7 @@ func (r *report) finish() {
 	}
 	printTable(r.out, "Events", r.Events)
 	printTable(r.out, "Exemptions", r.Exemptions)
+	printTable(r.out, "Diagnoses", r.Diagnoses)
 	printTable(r.out, "Statements covered, in percent", r.Coverage)
 	if r.first != nil {
 		r.explain()
@@ -130,7 +138,7 @@ func (r *report) explain() {
 		fmt.Fprintf(r.out, "\nThe log before the failure:\n%s", excerpt(r.first.log, r.first.Violation.At))
 	}
 	fmt.Fprintf(r.out, "\n%s\nSettings: %s\n", r.sentence(), settingsOf(r.first.plan))
-	fmt.Fprintf(r.out, "With %d of its %d faults:\n", len(r.Plan), len(plan.Draw(r.Seed).Faults))
+	fmt.Fprintf(r.out, "With %d of its %d faults:\n", len(r.Plan), len(r.options.draw(r.Seed).Faults))
 	for _, line := range r.Plan {
 		fmt.Fprintln(r.out, " ", line)
 	}
@@ -148,4 +156,11 @@ func printTable[Number any](out io.Writer, title string, rows map[string]Number)
 	for _, name := range slices.Sorted(maps.Keys(rows)) {
 		fmt.Fprintf(out, "%9v  %s\n", rows[name], name)
 	}
+}
+
+// isGoodDiagnosis reports whether 95% of the noticed faults were named rightly and at most 2% wrongly, and none invented.
+func isGoodDiagnosis(c result.Counts) bool {
+	noticed := func(grade string) int { return c[result.NoticedFault+": "+grade] }
+	all := noticed(result.Right) + noticed(result.Incomplete) + noticed(result.Wrong)
+	return 100*noticed(result.Right) >= 95*all && 100*noticed(result.Wrong) <= 2*all && c[result.NoFault+": "+result.Wrong] == 0
 }

@@ -1,6 +1,7 @@
 // The live console: the server's picture of the whole cluster, and its history. It is read-only, and keeps nothing.
 
 import { button, byID, make } from "../page/element.js";
+import { Incidents } from "../page/incidents.js";
 import { readRecording } from "../page/viewer.js";
 import { charts } from "./chart.js";
 import { findings } from "./findings.js";
@@ -75,6 +76,20 @@ async function follow() {
 	setTimeout(follow, pauseMs);
 }
 
+const incidents = new Incidents(() => []);
+
+/** Polls for incidents, but not while one is being read. */
+async function followIncidents() {
+	if (!document.hidden && !incidents.chosen) {
+		const found = await fetch("incidents.json").then((answer) => answer.json()).catch(() => undefined); // The verdict tells.
+		if (found && !incidents.chosen) {
+			byID("recent").textContent = `${found.headline} 'driftless explain --cluster' looks further back, and shows messages.`;
+			incidents.show(found);
+		}
+	}
+	setTimeout(followIncidents, 6 * pauseMs);
+}
+
 /** Shows the newest steps that the flight recorder has, as they are now. */
 async function showLatest() {
 	latest.disabled = true; // the server replays them, which takes a while
@@ -106,6 +121,7 @@ const latest = button("Show its latest steps", { id: "latest" }, showLatest);
 byID("cluster").append(
 	place("findings"),
 	make("div", { class: "overall" }, place("topology"), part("Servers", place("members"), place("quota"), place("standing"))),
+	part("Incidents", make("p", { id: "recent", class: "aside" }), incidents.element),
 	part("The last hour", place("history"), place("charts")),
 	part("Elections", place("elections")),
 	part(
@@ -117,3 +133,4 @@ byID("cluster").append(
 );
 byID("more").append(...["metrics", "readyz", "log/level", "debug/pprof/"].map((path) => make("a", { href: "../" + path }, path)));
 follow();
+followIncidents();

@@ -82,6 +82,27 @@ export function coneOf(model, row) {
 }
 
 /**
+ * What has set a row off: the sending of its message, or the write that has become durable. A timeout, a fault and a
+ * client's request come from outside, and end the chain.
+ *
+ * @param {Model} model
+ * @param {number} row
+ * @returns {{row: number, message?: import("./trace.js").Message} | undefined}
+ */
+function triggerOf(model, row) {
+	/** @param {number} of */
+	const eventsOf = (of) => model.events.slice(model.steps[of].first, model.steps[of].end);
+	const sent = causesOf(model, row).find(({ message }) => message);
+	const durable = eventsOf(row).find(({ kind }) => kind === "durable");
+	for (let i = row - 1; !sent && durable && i >= Math.max(0, row - rowsMax); i--) {
+		if (eventsOf(i).some((e) => e.kind === "write" && e.server === durable.server && e.write?.number === durable.write?.number)) {
+			return { row: i };
+		}
+	}
+	return sent;
+}
+
+/**
  * The chain of immediate causes, going back from a row.
  *
  * @param {Model} model
@@ -91,7 +112,7 @@ export function coneOf(model, row) {
  */
 export function chainOf(model, row, length) {
 	const chain = [];
-	for (let [cause] = causesOf(model, row); cause && chain.length < length; [cause] = causesOf(model, cause.row)) {
+	for (let cause = triggerOf(model, row); cause && chain.length < length; cause = triggerOf(model, cause.row)) {
 		chain.push(cause);
 	}
 	return chain;

@@ -33,7 +33,7 @@ export class Grid {
 		const end = Math.max(room, ...servers.map(({ now }) => Math.max(lastOf(now.log), lastOf(now.disk))));
 		const first = Math.max(1, Math.min(end - room + 1, ...servers.filter(changed).map(({ now, before }) => Math.min(now.state.commit, before.state.commit + 1) || Infinity)));
 		const indexes = Array.from({ length: room }, (_, i) => first + i);
-		const every = first + room > 1000 ? 3 : 1; // longer numbers need the room of three
+		const every = first + room > 1000 ? Math.max(3, Math.ceil(String(first).length / 3)) : 1; // long numbers need several cells
 		this.element.style.setProperty("--cells", String(room));
 		this.element.replaceChildren(
 			make("div", { class: "indexes", "aria-hidden": "true" }, make("span", {}, first > 1 ? "entry …" : "entry"), ...indexes.map((index) => make("i", {}, index % every === 0 ? String(index) : ""))),

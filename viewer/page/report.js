@@ -3,6 +3,7 @@
 import { compare } from "./comparison.js";
 import { counterfactualsOf } from "./counterfactuals.js";
 import { button, byID, copyable, make, onRowClick } from "./element.js";
+import { Incidents } from "./incidents.js";
 import { rulesTable } from "./rules.js";
 import { unpack } from "./trace.js";
 import { verdictOf } from "./verdict.js";
@@ -37,6 +38,11 @@ function options(model) {
 /** Shows everything about the first recording, and the others on request. */
 async function report() {
 	const scripts = /** @type {HTMLScriptElement[]} */ ([...document.querySelectorAll("script[data-recording]")]);
+	const history = document.getElementById("history")?.textContent;
+	if (history) {
+		reportIncidents(JSON.parse(history), scripts);
+		return;
+	}
 	if (scripts.length === 0) {
 		throw new Error("it holds no recording");
 	}
@@ -56,6 +62,38 @@ async function report() {
 		viewer.select(row);
 		byID("stage").scrollIntoView({ block: "nearest" });
 	});
+	performance.mark("ready");
+}
+
+/**
+ * Shows the incidents of real servers. Steps are read only on request, so that the page opens at once.
+ *
+ * @param {import("./incidents.js").History} history
+ * @param {HTMLScriptElement[]} scripts
+ */
+function reportIncidents(history, scripts) {
+	const [recordings, stage] = [new Recordings([]), byID("stage")];
+	const list = new Incidents((incident) => {
+		const script = scripts.find(({ dataset }) => dataset.recording === (incident ? incident.recording : ""));
+		stage.replaceChildren();
+		if (!script) {
+			const why = "Its messages are not in this report. If the servers still have them, --since and --until bring them in.";
+			return [make("p", { class: "aside" }, incident ? why : ""), stage];
+		}
+		const show = async () => {
+			await recordings.show(script);
+			const viewer = await recordings.open(script);
+			viewer.select(Math.max(0, viewer.model.steps.findIndex(({ story }) => /pre-vote|campaign|candidate|crash/.test(story))));
+		};
+		if (incident) {
+			show();
+		}
+		return [incident ? make("h3", {}, "Its first messages") : button(`${script.title}, message by message`, {}, show), stage];
+	});
+	const hint = history.incidents.length > 0 ? "Click one for its evidence, what to do, and its messages." : "";
+	byID("verdict").replaceChildren(make("h1", {}, history.headline), make("p", { class: "why" }, hint));
+	byID("parts").replaceChildren(list.element);
+	list.show(history);
 	performance.mark("ready");
 }
 

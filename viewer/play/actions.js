@@ -54,26 +54,26 @@ export function onServer(game, row, time, server, act) {
 		alone
 			? { label: "Heal links", key: "i", title: "Restore all links", act: () => act("heal") }
 			: { label: "Cut off", key: "i", title: "Cut all links to and from this server", act: () => act("isolate", self) },
+		{ label: "Write", key: "w", title: "A client asks this server to carry out a command", act: () => act("write", self) },
 	]);
 	groups.set("Client", [
-		{ label: "writes", key: "w", title: "A client asks this server to carry out a command", act: () => act("write", self) },
 		{ label: "reads", key: "r", title: "A client asks this server for a value that is certain to be the newest", act: () => act("read", self, 0) },
-		{ label: "reads stale", title: "A client asks this server for whatever value it has", act: () => act("read", self, 2) },
+		{ label: "reads, perhaps an old value", title: "A client asks this server for whatever value it has", act: () => act("read", self, 2) },
 	]);
 	groups.set("Hears", others.map((other) => ({
-		label: String(other), pressed: hears(other, server), title: `The link from server ${other}, one way`,
+		label: `server ${other}`, pressed: hears(other, server), title: `The link from server ${other}, one way`,
 		act: () => act(hears(other, server) ? "cut" : "join", other - 1, self),
 	})));
 	groups.set("Disk", [
-		{ label: "tear", title: "The power fails in the middle of its next write; it comes back by itself", act: () => act("tear", self) },
-		{ label: "hang", title: "Nothing it writes becomes durable", act: () => act("hold", self) },
-		{ label: "free", title: "The disk works again", act: () => act("release", self) },
-		{ label: "wipe", title: "It loses its disk, and its identity with it", act: () => act("wipe", self) },
+		{ label: "loses power in a write", title: "The power fails in the middle of its next write; it comes back by itself", act: () => act("tear", self) },
+		{ label: "stops answering", title: "Nothing it writes becomes durable", act: () => act("hold", self) },
+		{ label: "works again", title: "The disk works again", act: () => act("release", self) },
+		{ label: "loses all data", title: "It loses its disk, and its identity with it", act: () => act("wipe", self) },
 	]);
-	groups.set("Clock", Object.entries(rates).map(([label, rate]) => ({ label, title: `Its clock runs ${label}`, act: () => act("skew", self, rate) })));
+	groups.set("Clock", Object.entries(rates).map(([label, rate]) => ({ label: `runs ${label}`, title: `Its clock runs ${label}`, act: () => act("skew", self, rate) })));
 	const parts = rolesIn(model.server(leaderOf(game, row) || server, row).state.configuration);
 	const part = parts.get(server) ?? 0;
-	groups.set("Member", ["none", "voter", "learner"].map((label, i) => ({
+	groups.set("Member", ["is removed", "votes", "only learns"].map((label, i) => ({
 		label, pressed: part === i, title: i === 1 ? "The leader is asked to make it a voter: a learner that has caught up can become one" : `The leader is asked to make it ${i ? "a learner" : "no member"}`,
 		act: () => act("members", ...model.servers.map((each) => (each === server ? i : parts.get(each) ?? 0))),
 	})));
@@ -138,11 +138,13 @@ function rolesIn(configuration) {
 export function menuOf(title, groups, close) {
 	const shut = button("✕", { class: "shut", "aria-label": "Close", title: "Close (Esc)" }, close);
 	const menu = make("div", { class: "menu", role: "dialog", "aria-label": title }, make("h3", {}, title, shut));
+	const more = make("details", {}, make("summary", {}, "More: reads, links, disk, clock, members"));
 	for (const [name, actions] of groups) {
 		const buttons = actions.map(({ label, title, key, pressed, act }) =>
 			button(label, { title: key ? `${title} (${key})` : title, ...(pressed === undefined ? {} : { "aria-pressed": String(pressed) }) }, act));
-		menu.append(make("div", { class: name ? "actions named" : "actions" }, ...(name ? [make("span", {}, name)] : []), make("div", {}, ...buttons)));
+		(name ? more : menu).append(make("div", { class: name ? "actions named" : "actions" }, ...(name ? [make("span", {}, name)] : []), make("div", {}, ...buttons)));
 	}
+	menu.append(...(groups.size > 1 ? [more] : []));
 	menu.addEventListener("keydown", (event) => {
 		const action = [...groups.values()].flat().find(({ key }) => key === event.key);
 		if (event.key === "Escape" || action) {

@@ -144,6 +144,22 @@ export class Game {
 	}
 
 	/**
+	 * Runs from one time to another, but only up to the next caption.
+	 *
+	 * @param {number} from
+	 * @param {number} to
+	 * @returns {number} The time that was reached.
+	 */
+	playUntil(from, to) {
+		const next = () => this.captions.find(({ at }) => at > from)?.at ?? Infinity;
+		while (this.story === "is running" && !this.over && this.due < to && next() > to) {
+			this.reach(this.due);
+		}
+		this.reach(Math.min(to, next()));
+		return Math.min(to, next());
+	}
+
+	/**
 	 * Makes a move at the current time.
 	 *
 	 * @param {string} name

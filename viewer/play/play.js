@@ -3,6 +3,7 @@
 
 import { menuOf, onMessage, onServer } from "./actions.js";
 import { addressOf, read, defaultSetup } from "./address.js";
+import { coach } from "./coach.js";
 import { Diagram } from "./diagram.js";
 import { button, byID, copied, make } from "./element.js";
 import { Game } from "./game.js";
@@ -41,7 +42,9 @@ const speeds = [
 const detailsIntervalMs = 120;
 
 /** How long the reader has for each letter of a caption, in milliseconds. */
-const msPerLetter = 38;
+const msPerLetter = 30;
+
+const branched = "You have changed the past, so another future begins. Press Run to see it. ";
 
 class Playground {
 	/** @param {Simulator[]} simulators */
@@ -58,6 +61,8 @@ class Playground {
 		this.time = 0;
 		this.playing = true;
 		this.speed = speeds[1].rate;
+		/** For how many milliseconds a story has played since its last caption. */
+		this.unsaid = 0;
 		/** Page times: the last frame, the last redraw of the details, and the end of the pause for a caption. */
 		this.then = 0;
 		this.looked = 0;
@@ -109,7 +114,13 @@ class Playground {
 	 */
 	async open(address) {
 		const { setup, bug } = read(address);
+		const before = this.game;
 		await this.begin(setup, bug);
+		if (setup.event > 0 && this.game && this.game !== before) {
+			const what = this.stories.find(({ name }) => name === setup.story)?.title ?? `${setup.servers} servers`;
+			const moves = setup.moves.slice(-5).map(({ name }) => name).join(", ") || "none";
+			this.showNotice(`A saved session: ${what}, paused at ${timeOf(this.time)}. Last moves: ${moves}. Press Run to go on.`, false);
+		}
 	}
 
 	/**
@@ -147,7 +158,7 @@ class Playground {
 		this.game = game;
 		this.bug = bug;
 		this.time = game.edge;
-		this.reading = 0;
+		this.reading = this.unsaid = 0;
 		this.caption = "";
 		this.notice.text = "";
 		/** @param {number} row */
@@ -175,10 +186,10 @@ class Playground {
 	frame(now) {
 		const { game } = this;
 		if (game && this.playing && now >= this.reading) {
-			this.time += Math.min(now - this.then, 100) * 1e6 * this.speed;
-			if (this.time >= game.edge) {
-				game.reach(this.time);
-			}
+			// A story hurries more and more through what it has nothing to say about, unless the reader has set a speed.
+			const passed = Math.min(now - this.then, 100);
+			this.unsaid = game.story === "is running" && this.speed === speeds[1].rate ? this.unsaid + passed : 0;
+			this.time = game.playUntil(this.time, this.time + passed * 1e6 * this.speed * Math.min(100, 2 ** (this.unsaid / 600)));
 			if (game.over && this.time >= game.edge) {
 				this.run(false);
 			}
@@ -197,6 +208,7 @@ class Playground {
 		const caption = game.captionAt(this.time);
 		if (caption !== this.caption) {
 			this.caption = caption;
+			this.unsaid = 0;
 			this.reading = caption && this.playing ? now + 600 + caption.length * msPerLetter : 0;
 			this.looked = 0;
 		}
@@ -232,7 +244,8 @@ class Playground {
 			...(game.story === "is over" && !past ? this.again(game) : []),
 			...(game.story.startsWith("waits") ? [make("p", { class: "rule broken" }, `The story ${game.story}.`)] : []),
 			...(hint ? [make("p", { class: "aside" }, hint)] : []),
-			...(!this.caption && !broken && !hint && !this.notice.text ? [make("p", { class: "aside" }, story?.about ?? "Click a server, or a message on its way. Draw from one server to another to cut that link.")] : []),
+			...(story && game.story && !this.caption ? [make("p", { class: "says" }, `${story.title}. ${story.about}.`)] : []),
+			...(!game.story && !broken && !hint ? coach(game, row) : []),
 		);
 		this.footer(game);
 	}
@@ -287,6 +300,7 @@ class Playground {
 	run(playing) {
 		const stops = this.playing && !playing;
 		this.playing = playing;
+		this.notice.text = playing ? "" : this.notice.text;
 		this.reading = 0;
 		this.buttons.run.textContent = playing ? "Pause" : "Run";
 		this.buttons.run.classList.toggle("running", playing);
@@ -341,7 +355,8 @@ class Playground {
 		this.close();
 		this.notice.text = "";
 		try {
-			if (this.time < game.edge - 1e6) {
+			const branches = this.time < game.edge - 1e6;
+			if (branches) {
 				this.updateURL();
 				game = new Game(game.simulator, game.upTo(this.time));
 				game.reach(this.time);
@@ -352,6 +367,9 @@ class Playground {
 			this.time = game.edge;
 			this.looked = 0;
 			this.updateURL();
+			if (branches) {
+				this.showNotice(branched, false);
+			}
 		} catch (error) {
 			this.showError(error);
 		}
@@ -408,10 +426,10 @@ class Playground {
 		this.close();
 		const home = byID("cluster");
 		home.append(menu);
-		const { clientWidth, clientHeight } = home;
-		const right = place.x + 50 + menu.offsetWidth < clientWidth;
-		menu.style.left = Math.max(6, right ? place.x + 50 : place.x - 50 - menu.offsetWidth) + "px";
-		menu.style.top = Math.max(6, Math.min(place.y - 40, clientHeight - menu.offsetHeight - 6)) + "px";
+		// It opens towards the middle, which is empty. On a small screen the stylesheet puts it below the cluster.
+		const [x, y] = [place.x / this.stage.scale, place.y / this.stage.scale];
+		menu.style.left = Math.max(6, x < home.clientWidth / 2 + 1 ? x + 50 : x - 50 - menu.offsetWidth) + "px";
+		menu.style.top = Math.max(6, Math.min(y - 40, home.clientHeight - menu.offsetHeight - 6)) + "px";
 		this.stage.chosen = server;
 		this.stage.row = -1;
 		const before = /** @type {HTMLElement | null} */ (document.activeElement);
@@ -450,9 +468,8 @@ class Playground {
 		return { run, time, timeline };
 	}
 
-	/** Builds the selectors for story, cluster size and bug. */
+	/** Builds the selectors for cluster size and bug. */
 	makeChoices() {
-		const story = make("select", { id: "story", "aria-label": "Story" });
 		const servers = make("select", { id: "servers", "aria-label": "Servers" }, ...["3", "4", "5", "7", "3+2", "5+2"].map((each) => make("option", { value: each }, each.includes("+") ? `${each[0]} servers, ${each[2]} spare` : `${each} servers`)));
 		const bug = make("select", { id: "bug", "aria-label": "Bug" }, ...this.simulators.map(({ name, about }) => make("option", { value: name, title: about ?? "" }, name ? `bug: ${name.replaceAll("-", " ")}` : "no bug")));
 		/** @param {HTMLElement} select */
@@ -461,14 +478,6 @@ class Playground {
 			const [count, spares] = value(servers).split("+").map(Number);
 			this.start({ ...defaultSetup, seed: 1 + Math.floor(Math.random() * 1e6), servers: count, spares: spares || 0 }, value(bug));
 		};
-		story.addEventListener("change", () => {
-			const chosen = this.stories.find(({ name }) => name === value(story));
-			if (chosen) {
-				this.start({ ...defaultSetup, story: chosen.name }, "");
-			} else {
-				fresh();
-			}
-		});
 		servers.addEventListener("change", fresh);
 		const anew = button("New cluster", { title: "Start a cluster with a new seed" }, fresh);
 		bug.addEventListener("change", () => this.start({ ...(this.game?.setup ?? defaultSetup), moves: [], event: 0 }, value(bug)));
@@ -477,15 +486,15 @@ class Playground {
 			share.textContent = (await copied(location.href)) ? "Copied" : "Copy it from the address bar";
 			setTimeout(() => (share.textContent = "Share"), 3000);
 		});
-		byID("choices").replaceChildren(story, servers, anew, ...(this.simulators.length > 1 ? [bug] : []), share);
+		byID("choices").replaceChildren(servers, anew, ...(this.simulators.length > 1 ? [bug] : []), share);
 	}
 
 	/** Sets the selectors to match the session. */
 	updateChoices() {
 		const { setup } = /** @type {Game} */ (this.game);
-		const story = /** @type {HTMLSelectElement} */ (byID("story"));
-		story.replaceChildren(make("option", { value: "" }, "Free play"), ...this.stories.map(({ name, title, about }) => make("option", { value: name, title: about }, title)));
-		story.value = setup.story;
+		const all = [{ name: "", title: "Free play", about: "Cause faults yourself" }, ...this.stories];
+		byID("stories").replaceChildren(...all.map(({ name, title, about }) =>
+			button(title, { title: about, "aria-pressed": String(name === setup.story) }, () => this.start({ ...defaultSetup, story: name }, ""))));
 		/** @type {HTMLSelectElement} */ (byID("servers")).value = setup.spares ? `${setup.servers}+${setup.spares}` : String(setup.servers);
 		const bug = /** @type {HTMLSelectElement | null} */ (document.getElementById("bug"));
 		if (bug) {
@@ -527,13 +536,15 @@ class Playground {
 
 	noticeElements() {
 		const { text, wrong } = this.notice;
-		return text ? [make("p", { class: wrong ? "rule broken" : "says" }, text)] : [];
+		const back = text === branched ? button("Back to the first future", { class: "undo" }, () => history.back()) : "";
+		return text ? [make("p", { class: wrong ? "rule broken" : "says" }, text, back)] : [];
 	}
 
 	/** @param {KeyboardEvent} event */
 	press(event) {
 		const target = /** @type {HTMLElement} */ (event.target);
-		if (event.ctrlKey || event.metaKey || event.altKey || target.closest("select, input, .menu")) {
+		const isTaken = target.closest(".menu") || target.closest("select, input") && event.key.length > 1; // such as arrows
+		if (event.ctrlKey || event.metaKey || event.altKey || isTaken) {
 			return;
 		}
 		/** @type {Record<string, () => void>} */
@@ -551,7 +562,7 @@ class Playground {
 
 const playground = new Playground(await (await fetch("simulators.json")).json());
 await playground.open(location.hash);
-playground.run(!location.hash.includes("event="));
+playground.run(!playground.notice.text);
 requestAnimationFrame((now) => playground.frame(now));
 performance.mark("ready");
 Object.assign(window, { playground }); // for the console

@@ -42,6 +42,8 @@ export class Stage {
 		/** @type {Map<number, {group: SVGElement, arc: SVGElement}>} */
 		this.drawn = new Map();
 		this.size = { width: 0, height: 0 };
+		/** Units of the picture for each pixel. */
+		this.scale = 1;
 		this.addListeners();
 	}
 
@@ -56,7 +58,11 @@ export class Stage {
 
 	/** Fits the picture to its container. */
 	resize() {
-		const { width, height } = this.element.getBoundingClientRect();
+		const box = this.element.getBoundingClientRect();
+		// With less room than this, a log would lie under the next server. So the picture shrinks as a whole.
+		const needed = (this.game?.model.servers.length ?? 0) > 5 ? 540 : 400;
+		this.scale = Math.max(1, needed / (box.height || needed), (needed - 40) / (box.width || needed));
+		const [width, height] = [box.width * this.scale, box.height * this.scale];
 		this.size = { width, height };
 		this.element.setAttribute("viewBox", `0 0 ${width} ${height}`);
 		this.row = -1;
@@ -237,7 +243,7 @@ export class Stage {
 		/** @param {PointerEvent} event */
 		const spot = (event) => {
 			const box = this.element.getBoundingClientRect();
-			return { x: event.clientX - box.left, y: event.clientY - box.top };
+			return { x: (event.clientX - box.left) * this.scale, y: (event.clientY - box.top) * this.scale };
 		};
 		this.element.addEventListener("pointerdown", (event) => {
 			const server = serverOf(event.target);

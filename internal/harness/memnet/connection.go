@@ -99,7 +99,9 @@ func (c *connection) Write(from []byte) (written int, err error) {
 		if err := c.check(c.writeBy); err != nil {
 			return written, err
 		}
-		if c.other.closed && c.other.failure == nil && c.answered() {
+		// A reset can't overtake data. gRPC repeats a failed write without a pause until its reader has seen the end.
+		underWay := func(p packet) bool { return !passed(p.arrivesAt) }
+		if c.other.closed && c.other.failure == nil && c.answered() && !slices.ContainsFunc(c.packets, underWay) {
 			return written, syscall.EPIPE
 		}
 		fits := min(len(from)-written, cmp.Or(c.network.BufferBytes, bufferBytes)-c.other.unread.Len())

@@ -35,21 +35,24 @@ func (r *Rate) ItemsIn(available time.Duration, limit int) int {
 	return int(available.Seconds() * r.items / r.seconds)
 }
 
+// SlowFrom is from when a sync, a round trip or a turn of a state machine is slow.
+const SlowFrom = 80 * time.Millisecond
+
 const (
-	slowFrom  = 80 * time.Millisecond // for operations that have ended
-	stuckFrom = time.Second           // for one that has not
-	evidence  = 3                     // operations that it takes to change a verdict
+	stuckFrom = time.Second // for an operation that has not ended
+	evidence  = 3           // operations that it takes to change a verdict
 )
 
 // A Meter tells whether something that does one operation at a time is slow.
 type Meter struct {
 	Memory time.Duration // for how long a verdict lasts without further operations
 
-	begun  time.Time // zero: it is idle
-	score  int       // from 0 to evidence
-	slow   bool
-	took   time.Duration // the last slow operation
-	tookAt time.Time
+	begun   time.Time // zero: it is idle
+	score   int       // from 0 to evidence
+	slow    bool
+	took    time.Duration // the last slow operation
+	tookAt  time.Time
+	takenAt time.Time // of the last one that TakeSlow has returned
 }
 
 // Begin notes that an operation is under way, unless one is already.
@@ -73,7 +76,7 @@ func (m *Meter) Add(now time.Time, took time.Duration) {
 	if now.Sub(m.tookAt) > m.Memory {
 		m.score, m.slow = 0, false
 	}
-	if took < slowFrom {
+	if took < SlowFrom {
 		m.score = max(m.score-1, 0)
 	} else {
 		m.score, m.took, m.tookAt = min(m.score+1, evidence), took, now
@@ -98,4 +101,16 @@ func (m *Meter) Slowness(now time.Time) (takes time.Duration) {
 		takes = max(takes, waited)
 	}
 	return takes
+}
+
+// TakeSlow returns when the last slow operation began and ended, if it is new or still under way. Otherwise both are zero.
+func (m *Meter) TakeSlow(now time.Time) (from, to time.Time) {
+	switch {
+	case m.tookAt.After(m.takenAt):
+		m.takenAt = m.tookAt
+		return m.tookAt.Add(-m.took), m.tookAt
+	case m.Waited(now) >= SlowFrom:
+		return m.begun, now
+	}
+	return from, to
 }

@@ -34,10 +34,11 @@ func (in *Inbound) Release() { inboundMessages.Put(in) }
 
 // An Arrival is something that a peer has sent: exactly one of its fields is set.
 type Arrival struct {
-	Handshake *Handshake
-	Message   *Inbound // the receiver releases it
-	Traced    *TracedEntry
-	Digest    *divergence.PeerDigest
+	Handshake  *Handshake
+	Message    *Inbound // the receiver releases it
+	Traced     *TracedEntry
+	Digest     *divergence.PeerDigest
+	DiskFailed raft.ID // a peer that is stopping for that reason
 }
 
 // An Acceptor receives from peers, with a goroutine for each connection. The caller sets the first fields.
@@ -196,6 +197,9 @@ func (a *Acceptor) updatePeerInfo(from *Handshake, frame []byte) error {
 	now, err := DecodeInfo(frame)
 	if err != nil {
 		return err
+	}
+	if now.DiskFailed {
+		a.Deliver(Arrival{DiskFailed: from.Identity.Self.ID})
 	}
 	do, accepted := a.History.PeerReported(from.Identity.Self, now.Report)
 	if !accepted {

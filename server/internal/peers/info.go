@@ -17,12 +17,14 @@ import (
 //	…  the generation of the server's data directory: boot ID (8), count (8); zero: it has none
 //	…  the last committed entry that is durable there (8)
 //	…  the newest version of its state machine (4), since 0.8.0
+//	…  1 if it is stopping because its disk has failed (1), and otherwise 0 or nothing
 //	…  fields of newer programs
 //
 // It is sent again when its generation or index has changed.
 type Info struct {
 	Version        string // of the program, as text
 	MachineVersion uint32
+	DiskFailed     bool
 	oldcopy.Report
 }
 
@@ -38,8 +40,11 @@ func (d *Info) Encode() []byte {
 	into = binary.LittleEndian.AppendUint64(into, d.Generation.BootID)
 	into = binary.LittleEndian.AppendUint64(into, d.Generation.Count)
 	into = binary.LittleEndian.AppendUint64(into, uint64(d.Index))
-	if d.MachineVersion != 0 {
+	if d.MachineVersion != 0 || d.DiskFailed {
 		into = binary.LittleEndian.AppendUint32(into, d.MachineVersion)
+	}
+	if d.DiskFailed {
+		into = append(into, 1)
 	}
 	binary.LittleEndian.PutUint16(into[2:], uint16(len(into)))
 	return into
@@ -65,6 +70,7 @@ func DecodeInfo(frame []byte) (d Info, err error) {
 		if len(rest) >= 28 {
 			d.MachineVersion = binary.LittleEndian.Uint32(rest[24:])
 		}
+		d.DiskFailed = len(rest) > 28 && rest[28] == 1
 	}
 	return d, nil
 }

@@ -44,6 +44,8 @@ type Link struct {
 	frames          [][]byte
 	bulk            bulkQueue
 	window          window
+	failure         error // of the last connection, until there is another
+	failingSince    time.Time
 	doubted         bool        // a receipt is to be requested
 	silence         *time.Timer // ends the connection if a receipt is overdue
 	digest          queuedDigest
@@ -126,6 +128,7 @@ func (l *Link) Run(ctx context.Context) {
 			}
 		}
 		if err == nil {
+			l.setFailure(nil)
 			l.logState(slog.LevelInfo, "linked", nil)
 			begun := time.Now()
 			if err = l.sendFrames(attempt, connection); time.Since(begun) >= l.config.ElectionTimeout {
@@ -136,6 +139,7 @@ func (l *Link) Run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		l.setFailure(err)
 		l.dropQueue()
 		backoff = min(max(2*backoff, 10*time.Millisecond), l.config.ElectionTimeout, maxDialPause)
 		if l.lastLogged == "linked" || backoff >= min(l.config.ElectionTimeout/4, maxDialPause) { // before that the peer may be about to start
@@ -148,6 +152,27 @@ func (l *Link) Run(ctx context.Context) {
 		case <-time.After(backoff):
 		}
 	}
+}
+
+func (l *Link) setFailure(err error) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if l.failure == nil {
+		l.failingSince = time.Now()
+	}
+	l.failure = err
+}
+
+// Trouble returns since when the link has waited for a connection or a receipt, or zero; and the last error, if any.
+func (l *Link) Trouble() (since time.Time, _ error) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if l.failure != nil {
+		since = l.failingSince
+	} else if len(l.window.requests) > 0 {
+		since = l.window.requests[0].at
+	}
+	return since, l.failure
 }
 
 // logState logs a change of the link's state once.

@@ -39,8 +39,8 @@ const (
 	maxWindowBytes   = 16 << 20
 	// maxPieceBytes is less than any server's longest frame.
 	maxPieceBytes = 1 << 20
-	// pathMemory is for how long a measurement is trusted.
-	pathMemory = 2 * time.Second
+	// PathMemory is for how long a measurement is trusted.
+	PathMemory = 2 * time.Second
 )
 
 func newWindow(c *Config) window {
@@ -88,7 +88,7 @@ func (w *window) receive(now time.Time) {
 	switch {
 	case took > allowed:
 		w.size = max(min(w.size, fitting), w.size/2, minWindowBytes)
-	case now.Sub(w.usedAt) > pathMemory: // the path may have become narrower
+	case now.Sub(w.usedAt) > PathMemory: // the path may have become narrower
 		w.size = min(w.size, firstWindowBytes)
 	case queued:
 		w.size = max(w.size, fitting)
@@ -99,7 +99,7 @@ func (w *window) receive(now time.Time) {
 }
 
 func (w *window) noteTrouble(now time.Time, full bool) {
-	if full && now.Sub(w.fullAt) > pathMemory {
+	if full && now.Sub(w.fullAt) > PathMemory {
 		w.fullSince = now
 	}
 	if full {
@@ -123,10 +123,10 @@ type Path struct {
 }
 
 func (w *window) path(now time.Time) Path {
-	full := now.Sub(w.fullAt) <= pathMemory
+	full := now.Sub(w.fullAt) <= PathMemory
 	return Path{
 		RoundTrip: w.roundTrip, Full: full, PieceBytes: w.pieceBytes(),
-		Narrow: full && w.fullAt.Sub(w.fullSince) >= pathMemory,
-		Slow:   !w.slowSince.IsZero() && w.askedAt.Sub(w.slowSince) >= pathMemory && now.Sub(w.askedAt) <= 5*pathMemory,
+		Narrow: full && w.fullAt.Sub(w.fullSince) >= PathMemory,
+		Slow:   !w.slowSince.IsZero() && w.askedAt.Sub(w.slowSince) >= PathMemory && now.Sub(w.askedAt) <= 5*PathMemory,
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/browser"
+	"github.com/driftless-raft/driftless/internal/incidents"
 	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/sim/explain"
 )
@@ -21,6 +22,13 @@ import (
 type ExplainCommand struct {
 	Files      []string      `arg:"" optional:"" name:"file" placeholder:"FILE" help:"Recording of a simulated run (tape or trace), or of servers: journals, data directories, or archives from the admin port."`
 	Seed       *seedRange    `placeholder:"N" help:"Run this seed instead, or the first failing seed of a range A-B."`
+	Cluster    bool          `help:"Ask the servers of the context for their recordings instead."`
+	Since      moment        `placeholder:"WHEN" help:"Leave out the incidents before a time, such as 12h or 3d ago, 03:10, or '2026-12-28 03:10'."`
+	Until      moment        `placeholder:"WHEN" help:"Leave out those after a time."`
+	Save       string        `placeholder:"FILE" help:"Also save the recordings as one archive, without keys or values. With -, write only that, to standard output."`
+	Context    string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context of the cluster to use: see 'driftless context list' (the current one)."`
+	Proxy      string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or none (that of HTTPS_PROXY, then directly)."`
+	Timeout    time.Duration `default:"10s" placeholder:"TIME" help:"Time to wait for each server (${default})."`
 	Output     string        `short:"o" placeholder:"FILE" help:"File for the report (named after the recording or seed)."`
 	Open       bool          `help:"Open the page in a browser."`
 	ShrinkTime time.Duration `default:"3s" placeholder:"TIME" help:"Maximum time for shrinking a failure to the steps it needs (${default})."`
@@ -30,18 +38,22 @@ type ExplainCommand struct {
 
 // Help returns the long description for `driftless explain --help`.
 func (ExplainCommand) Help() string {
-	return `The report is a web page that works without a server or network. It shows what broke and why,
-all messages, the state and log of every server at any moment, and the steps that were needed.
+	return `For servers, it lists the incidents: when, how long, what clients noticed, why, and what to do.
+For a simulated run, it says which rule broke. The report is a web page that works without a
+server or network, and shows the messages and each server's state at any moment.
 
 Exit codes: 0 no rule was broken, 1 a rule was broken or the result differs from the
 recording, 2 bad usage or an unreadable file, 3 the report could not be written,
-130 interrupted.`
+4 no server gave its recording, 130 interrupted. Incidents don't change the exit code.`
 }
 
 // Validate is called by kong.
 func (c *ExplainCommand) Validate() error {
-	if (c.Seed != nil) == (len(c.Files) > 0) {
-		return errors.New("name either a recording or --seed N")
+	switch {
+	case (c.Seed != nil || c.Cluster) == (len(c.Files) > 0) || c.Seed != nil && c.Cluster:
+		return errors.New("name either a recording, --cluster or --seed N")
+	case !c.Until.IsZero() && !c.Until.After(c.Since.Time):
+		return errors.New("--until must be later than --since")
 	}
 	return nil
 }
@@ -56,13 +68,21 @@ type ExplainResult struct {
 	Missing []string `json:"missing,omitempty"` // what the report lacks, and why
 	// For journals: the number of replayed inputs.
 	Replayed uint64 `json:"replayed,omitempty"`
+	// For servers' summaries: all incidents, the oldest first.
+	Incidents []*incidents.Incident `json:"incidents,omitzero"`
+
+	page *incidents.Page
 }
 
 // Run writes the report.
 func (c *ExplainCommand) Run(s cli.Streams) error {
 	e := explanation{command: c, report: explain.Report{Tool: cli.Version(), Shrink: c.ShrinkTime}}
 	r := &e.report
-	if len(c.Files) == 0 {
+	if c.Cluster {
+		if err := e.explainCluster(s); err != nil {
+			return err
+		}
+	} else if len(c.Files) == 0 {
 		if interrupted := e.explainSeeds(s.Err); interrupted && r.Rule == "" {
 			fmt.Fprintln(s.Err, "driftless explain: interrupted before a failure was found: no report was written")
 			return cli.ExitError(cli.ExitInterrupted)
@@ -79,7 +99,16 @@ func (c *ExplainCommand) Run(s cli.Streams) error {
 	if c.Seed != nil {
 		summary.Seed = &r.Seed
 	}
-	if err := cli.WriteFile(summary.Report, r.Write); err != nil {
+	summary.Incidents, summary.page = e.incidents, e.page
+	if e.page == nil && (c.Save != "" || !c.Since.IsZero() || !c.Until.IsZero()) {
+		return s.Fail(cli.ExitUsage, errors.New("--since, --until and --save need the recordings of servers of 0.8.0 or later"))
+	}
+	if c.Save == "-" {
+		summary.writeIncidents(s.Err)
+		return e.recorders.save(s.Out)
+	}
+	if err := e.writeFiles(summary.Report); err != nil {
+		summary.writeIncidents(s.Err) // They matter more than the page, such as in a container that can't write.
 		return err
 	}
 	if err := s.Print(c.JSON, summary); err != nil {
@@ -96,14 +125,35 @@ func (c *ExplainCommand) Run(s cli.Streams) error {
 	return nil
 }
 
+func (e *explanation) writeFiles(report string) error {
+	if e.command.Save != "" {
+		if err := cli.WriteFile(e.command.Save, e.recorders.save); err != nil {
+			return err
+		}
+	}
+	return cli.WriteFile(report, e.report.Write)
+}
+
+func (e *ExplainResult) writeIncidents(out io.Writer) {
+	if e.page == nil {
+		return
+	}
+	fmt.Fprintf(out, "%s\n\n", e.page.Headline)
+	for _, one := range e.page.Incidents {
+		one.WriteText(out)
+		fmt.Fprintln(out)
+	}
+}
+
 // WriteText writes the result for people.
 func (e *ExplainResult) WriteText(out io.Writer) {
+	e.writeIncidents(out)
 	switch {
 	case e.Rule != "":
 		fmt.Fprintf(out, "It breaks %s:\n  %s\n\n", e.Rule, e.What)
 	case e.Replayed > 0:
 		fmt.Fprintf(out, "All %d inputs were replayed, with the same results.\n\n", e.Replayed)
-	default:
+	case e.page == nil:
 		fmt.Fprintf(out, "No rule is broken.\n\n")
 	}
 	for _, missing := range e.Missing {
@@ -119,6 +169,11 @@ type explanation struct {
 	name    string // of the seed or recording
 
 	replayed uint64 // inputs of journals
+
+	// These are nil without summaries.
+	recorders *recorders
+	incidents []*incidents.Incident
+	page      *incidents.Page
 }
 
 // explainSeeds runs seeds until one fails, and reports whether the user has interrupted it.

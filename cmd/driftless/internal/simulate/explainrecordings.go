@@ -28,12 +28,12 @@ func (e *explanation) explainFiles() error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(unpacked) }() // a leftover is harmless
-	journals, several, err := JournalsGiven(e.command.Files, unpacked)
+	given, err := RecordingsGiven(e.command.Files, unpacked)
 	switch {
 	case err != nil:
 		return err
-	case several:
-		return e.explainJournals(journals)
+	case given.several:
+		return e.explainDirectories(given)
 	}
 	file, err := os.Open(first)
 	if err != nil {
@@ -45,7 +45,7 @@ func (e *explanation) explainFiles() error {
 	case err != nil:
 		return err
 	case format == trace.JournalFormat:
-		return e.explainJournals(journals)
+		return e.explainJournals(given.journals)
 	case format == trace.TapeFormat:
 		return e.explainTape(in)
 	}
@@ -87,7 +87,7 @@ func (e *explanation) explainTrace(in io.ReadSeeker) error {
 	return err
 }
 
-// explainJournals explains the merged journals of servers.
+// explainJournals shows all steps of servers that have left no summaries.
 func (e *explanation) explainJournals(files []string) error {
 	recording := e.report.Record("", trace.Heading{
 		Core: raft.Fingerprint, Tool: cli.Version(), Title: "What was recorded",
@@ -95,6 +95,7 @@ func (e *explanation) explainJournals(files []string) error {
 	})
 	inputs, err := trace.Merge(files, recording.Add)
 	e.replayed = inputs
+	e.report.Missing = append(e.report.Missing, "incidents, which need the files summary-* of release 0.8.0 or later")
 	replayed := trace.Check{Rule: "replay", Count: inputs, Why: "The core, given again what it was given then, must do the same."}
 	if _, differs := errors.AsType[*trace.DifferenceError](err); differs {
 		e.report.Rule, e.report.What = replayed.Rule, err.Error()

@@ -8,77 +8,108 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// JournalsGiven lists the journals in the given files and directories, and reports whether they must be merged. It
-// unpacks archives from the admin port into a directory.
-func JournalsGiven(files []string, into string) (journals []string, several bool, err error) {
+// Recordings are what the arguments of a command hold.
+type Recordings struct {
+	journals    []string
+	directories []*datadir.Directory
+	several     bool // the journals must be merged
+}
+
+// RecordingsGiven looks at files and directories. It unpacks archives into a directory.
+func RecordingsGiven(files []string, into string) (*Recordings, error) {
 	defer os.Remove(into) //nolint:errcheck // if it is empty: the reader of our output may end this process at any time
-	several = len(files) > 1
+	r := &Recordings{several: len(files) > 1}
 	for i, name := range files {
 		info, err := os.Stat(name)
 		if err != nil {
-			return nil, several, err
+			return nil, err
 		}
+		folders := []string{name}
 		if !info.IsDir() {
-			unpacked := filepath.Join(into, strconv.Itoa(i))
-			if saved, err := unpack(name, unpacked); err != nil {
-				return nil, several, err
-			} else if !saved {
-				journals = append(journals, name)
-				continue
+			if folders, err = unpack(name, filepath.Join(into, strconv.Itoa(i))); err != nil {
+				return nil, err
 			}
-			name = unpacked
 		}
-		several = true
-		found := server.Journals(name)
-		if len(found) == 0 {
-			return nil, several, fmt.Errorf("there is no journal in %s", files[i])
+		if folders == nil {
+			r.journals = append(r.journals, name)
+		} else if !r.addFolders(folders) {
+			return nil, fmt.Errorf("there is no journal in %s", name)
 		}
-		journals = append(journals, found...)
 	}
-	return journals, several, nil
+	return r, nil
 }
 
-// unpack extracts a flight recorder's archive into a directory. It returns false if the file is not an archive.
-func unpack(name, into string) (bool, error) {
+func (r *Recordings) addFolders(folders []string) (hasAny bool) {
+	for _, folder := range folders {
+		directory, found := datadir.At(environment.Environment{}, folder), server.Journals(folder)
+		r.several, r.journals, r.directories = true, append(r.journals, found...), append(r.directories, directory)
+		hasAny = hasAny || len(found)+len(recording.Series{Directory: directory, Prefix: datadir.SummaryPrefix}.Numbers()) > 0
+	}
+	return hasAny
+}
+
+// excerpt returns one of all journals, with their times of day as far as summaries tell them.
+func (r *Recordings) excerpt() trace.Excerpt {
+	all, zeros := recordersOf(r.sources(time.Time{})), map[string]time.Time{}
+	from, to, _ := all.history.Period()
+	for _, j := range all.history.Journals(from, to) {
+		zeros[all.pathOf(j)] = j.Zero
+	}
+	return trace.Excerpt{Zero: zeros}
+}
+
+// unpack extracts an archive of flight recorders, and returns a folder for each. There is none if the file is no archive.
+func unpack(name, into string) (folders []string, _ error) {
 	file, err := os.Open(name)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	defer func() { _ = file.Close() }() // it was only read
-	archive := tar.NewReader(file)
-	for first := true; ; first = false {
+	var inArchive []string
+	for archive := tar.NewReader(file); ; {
 		header, err := archive.Next()
 		switch {
-		case first && err != nil:
-			return false, nil // not an archive
-		case errors.Is(err, io.EOF):
-			return true, nil
+		case folders == nil && err != nil, errors.Is(err, io.EOF):
+			return folders, nil
 		case err != nil:
-			return true, fmt.Errorf("the archive is damaged: %w", err)
+			return nil, fmt.Errorf("the archive is damaged: %w", err)
+		case header.Typeflag != tar.TypeReg:
+			continue
 		}
-		if err := os.MkdirAll(into, 0o700); err != nil {
-			return true, err
+		if !slices.Contains(inArchive, path.Dir(header.Name)) {
+			inArchive = append(inArchive, path.Dir(header.Name))
+			folders = append(folders, filepath.Join(into, strconv.Itoa(len(folders))))
+		}
+		folder := folders[slices.Index(inArchive, path.Dir(header.Name))]
+		if err := os.MkdirAll(folder, 0o700); err != nil {
+			return nil, err
 		}
 		content := func(to io.Writer) error { _, err := io.CopyN(to, archive, header.Size); return err }
-		if err := cli.WriteFile(filepath.Join(into, filepath.Base(header.Name)), content); err != nil {
-			return true, err
+		if err := cli.WriteFile(filepath.Join(folder, filepath.Base(header.Name)), content); err != nil {
+			return nil, err
 		}
 	}
 }
 
 // merge replays the journals of several servers together.
-func (c *ReplayCommand) merge(s cli.Streams, journals []string) error {
+func (c *ReplayCommand) merge(s cli.Streams, given *Recordings) error {
+	journals := given.journals
 	out := bufio.NewWriter(s.Out)
 	r := &ReplayResult{Format: string(trace.JournalFormat), Core: coreFingerprints(journals), Equal: true}
 	servers := map[uint32]int{} // in r.Servers
@@ -86,7 +117,7 @@ func (c *ReplayCommand) merge(s cli.Streams, journals []string) error {
 	var outputs outputFiles
 	defer outputs.abandon()
 	emit := c.eventWriter(trace.Heading{Core: raft.Fingerprint, Tool: cli.Version()}, out, &outputs)
-	inputs, err := trace.Merge(journals, func(e *trace.Event) {
+	inputs, err := given.excerpt().Merge(journals, func(e *trace.Event) {
 		if c.time > 0 && e.At > c.time || c.event > 0 && e.Step > c.event {
 			r.Halted = true
 			return

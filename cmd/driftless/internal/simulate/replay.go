@@ -102,14 +102,14 @@ func (c *ReplayCommand) Run(s cli.Streams) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(unpacked) }() // a leftover is harmless
-	journals, several, err := JournalsGiven(c.Files, unpacked)
+	given, err := RecordingsGiven(c.Files, unpacked)
 	switch {
 	case err != nil:
 		return c.refuse(s, err)
-	case several && c.Journal != "":
+	case given.several && c.Journal != "":
 		return c.refuse(s, errOnlyTapes)
-	case several:
-		return c.merge(s, journals)
+	case given.several:
+		return c.merge(s, given)
 	}
 	file, err := os.Open(c.Files[0])
 	if err != nil {
@@ -127,7 +127,7 @@ func (c *ReplayCommand) Run(s cli.Streams) error {
 	case format == trace.TraceFormat && c.Trace != "":
 		return c.refuse(s, errors.New("it is a trace already, and --trace would write the same"))
 	case format == trace.JournalFormat && (c.Trace != "" || c.time > 0):
-		return c.merge(s, journals) // only a merge has the times of events
+		return c.merge(s, given) // only a merge has the times of events
 	}
 	out := bufio.NewWriter(s.Out)
 	r := &ReplayResult{Format: string(format)}

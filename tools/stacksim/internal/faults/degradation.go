@@ -18,19 +18,24 @@ import (
 )
 
 // A slowness lies within the bounds of docs/limits.md.
-type slowness struct{ Sync, RoundTrip, ByteTime, Machine time.Duration }
+type slowness struct{ Sync, RoundTrip, ByteTime, Machine, Commit time.Duration }
 
 func (f *fault) drawSlowness() slowness {
 	upTo := func(most time.Duration) time.Duration { return plan.OneOf(f.random, 0, f.upTo(most), most) }
-	return slowness{
+	s := slowness{
 		Sync: upTo(2 * time.Second), RoundTrip: upTo(300 * time.Millisecond), ByteTime: upTo(4 * time.Microsecond),
 		Machine: upTo(2 * time.Second),
 	}
+	if f.Plan.Cluster.Machine == plan.Durable { // Its commit is a call of the machine, and syncs twice.
+		s.Sync /= 2
+		s.Commit = 2 * s.Sync
+	}
+	return s
 }
 
 // writeTime is how long a write may take. It may need a session, and wait for other writes and for a long value.
 func (s slowness) writeTime() time.Duration {
-	return 2*time.Second + 8*(s.Sync+s.RoundTrip) + 4*s.Machine + 1_000_000*s.ByteTime
+	return 2*time.Second + 8*(s.Sync+s.RoundTrip) + 4*(s.Machine+s.Commit) + 1_000_000*s.ByteTime
 }
 
 // degrade makes servers slow, and perhaps kills one. Unlike other faults, it demands progress while it lasts.

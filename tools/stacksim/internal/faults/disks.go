@@ -35,7 +35,7 @@ func (f *fault) hangDisks() {
 
 // fillDisks leaves little or no free space. A log has reserved up to two segments, so some of these faults use them up.
 func (f *fault) fillDisks() {
-	if f.oneIn(2) {
+	if f.oneIn(2) || f.Plan.Diagnose {
 		f.running.Go(func() { f.clients.Fill(2*world.SegmentBytes, f.Lasts) })
 	}
 	free := plan.OneOf[uint64](f.random, 0, 0, 8<<10, 1<<20)

@@ -52,6 +52,8 @@ var kinds = map[plan.Kind]struct {
 	plan.Clone:       {(*fault).clone, alone},
 	plan.Deadline:    {(*fault).disturbDeadline, alone},
 	plan.Degradation: {(*fault).degrade, alone},
+	plan.SlowMachine: {(*fault).slowMachines, withAll},
+	plan.Overload:    {(*fault).overload, withAll},
 
 	plan.CutLinks:    {(*fault).cutLinks, withAll},
 	plan.OneWayLinks: {(*fault).cutOneWay, withAll},
@@ -113,6 +115,9 @@ func Run(w *world.World, clients *workload.Workload) {
 	if !w.Plan.Timing.FaultsAtOnce {
 		in.running.Wait()
 	}
+	if w.Plan.Diagnose {
+		defer in.beginDiagnosis()()
+	}
 	for _, planned := range w.Plan.Faults {
 		time.Sleep(planned.After)
 		in.start(in.newFault(planned))
@@ -153,6 +158,7 @@ type fault struct {
 	random    *rand.Rand       // for its details
 	servers   []*world.Machine // that it hits. For a client they are the leader, from which the client is parted
 	host      string           // of the first of them, or of the client
+	alsoHit   []string         // hosts that are as much affected as that
 	mishaps   int              // of its commands so far
 	powerCuts int              // during them
 	stall     *stall           // of its commands, or nil
@@ -172,7 +178,7 @@ func (f *fault) run(inject func(*fault)) {
 	f.Result.Injections = append(f.Result.Injections,
 		result.Injection{Number: f.Number, Kind: string(f.Kind), Hosts: hosts, Began: f.Now()})
 	inject(f)
-	f.Result.Injections[at].Ended = f.Now()
+	f.Result.Injections[at].Ended, f.Result.Injections[at].Hosts = f.Now(), append(hosts, f.alsoHit...)
 	f.Logf("fault", "ENDS %v", f.Fault)
 	f.clients.Burst()
 }

@@ -24,11 +24,11 @@ func (f *fault) directions() (outward []direction) {
 	case f.Target == plan.Client:
 		far = hostsOf(f.Machines)
 	case shape == 0:
-		far = peers[:1]
+		far, f.alsoHit = peers[:1], peers[:1]
 	case shape == 1 || f.Plan.Cluster.Servers == 1:
 		far = everyone
 	case shape == 2 && f.Plan.Cluster.Servers > 3:
-		near, far = append(near, peers[0]), peers[1:]
+		near, far, f.alsoHit = append(near, peers[0]), peers[1:], peers[:1]
 	}
 	for _, from := range near {
 		for _, to := range far {

@@ -7,8 +7,10 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
@@ -37,7 +39,7 @@ func (f *fault) restart() {
 			f.last()
 		})
 	}
-	if f.oneIn(4) {
+	if f.oneIn(4) && !f.Plan.Diagnose { // That would be two faults.
 		f.servers[0].AwaitDiskWrites(1+f.random.IntN(10), 100*time.Millisecond)
 		f.servers[0].PowerOff()()
 	}
@@ -126,4 +128,40 @@ func (f *fault) withStranger(meanwhile func()) {
 	if now.GetRevision() > 0 {
 		f.Fail(result.OneCluster, "another cluster at %s has taken %d writes", m.Address(), now.GetRevision())
 	}
+}
+
+func (f *fault) slowMachines() {
+	delay := 50*time.Millisecond + f.upTo(time.Second)
+	f.during(func(m *world.Machine) func() {
+		m.ApplyDelay += delay
+		return func() { m.ApplyDelay -= delay }
+	})
+}
+
+// overload has more callers in the leader's program than machines of a usual speed can serve. Their commands change nothing.
+func (f *fault) overload() {
+	const usual = 3 * time.Millisecond
+	callers := 200 + f.random.IntN(300)
+	var all sync.WaitGroup
+	for _, m := range f.Members() {
+		crowd := func(ctx context.Context, term server.LeaderTerm) {
+			f.alsoHit = append(f.alsoHit, m.Host)
+			var each sync.WaitGroup
+			for range callers {
+				each.Go(func() {
+					for seeded.Sleep(ctx, 50*time.Millisecond) {
+						_, _ = term.Propose(ctx, []byte{0})
+					}
+				})
+			}
+			each.Wait()
+		}
+		all.Go(func() {
+			m.ApplyDelay += usual
+			m.RunInProcess(f.Lasts, func(ctx context.Context, s *service.Service, _ *service.Config) { _ = s.Lead(ctx, crowd) })
+			m.ApplyDelay -= usual
+		})
+	}
+	f.Disturb(f.Lasts)
+	all.Wait()
 }

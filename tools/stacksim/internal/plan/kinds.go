@@ -24,6 +24,8 @@ const (
 	Clone       Kind = "clone"
 	Deadline    Kind = "deadline"
 	Degradation Kind = "degradation"
+	SlowMachine Kind = "slow-machine"
+	Overload    Kind = "overload"
 )
 
 // The faults of links.
@@ -138,7 +140,7 @@ var choices = []choice{
 
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (k *Kind) UnmarshalText(text []byte) error {
-	all := []Kind{Degradation}
+	all := []Kind{Degradation, SlowMachine, Overload}
 	for _, c := range choices {
 		all = append(all, c.kind)
 	}

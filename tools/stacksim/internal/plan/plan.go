@@ -23,6 +23,8 @@ type Plan struct {
 	Load     Load
 	Timing   Timing
 	Faults   []Fault
+	// Diagnose has the servers' recordings explained in the end, and that compared with the faults.
+	Diagnose bool
 }
 
 // A Machine is a kind of state machine.
@@ -48,6 +50,9 @@ type Cluster struct {
 	LogEntries uint32
 	Events     int
 	QuotaBytes int64
+
+	ElectionTimeout time.Duration // 0: the default
+	WrongClocks     time.Duration // the most by which a machine's time of day is wrong
 }
 
 // A Load is what the clients do.

@@ -87,4 +87,21 @@ type Result struct {
 	Injections []Injection
 	Events     Counts
 	Exemptions Counts
+	Diagnosis  *Diagnosis // nil unless the plan asks for one
 }
+
+// A Diagnosis says how well the recordings of a run were explained.
+type Diagnosis struct {
+	Case, Grade string
+	Said        []string
+}
+
+// The cases that must reach a score, and the grades.
+const (
+	NoFault      = "no fault"
+	NoticedFault = "one fault, noticed"
+
+	Right      = "right"
+	Incomplete = "incomplete"
+	Wrong      = "wrong"
+)

@@ -32,12 +32,15 @@ func (p *Process) newConfig() *service.Config {
 		Tracing: w.Tracing(), TraceRate: 5, Origins: []string{"https://example.com"},
 		Server: server.Config{
 			Directory: Directory, Address: m.Host + peerPort, Logger: p.logger(), JournalBytes: -1,
-			LeaseReads: cluster.Leases, TrustVMClock: true,
+			LeaseReads: cluster.Leases, TrustVMClock: true, ElectionTimeout: cluster.ElectionTimeout,
 			Storage: wal.Options{SegmentBytes: SegmentBytes, Entries: cluster.LogEntries},
 		},
 	}
 	if cluster.Journal {
 		config.Server.JournalBytes = 128 << 10
+	}
+	if w.Plan.Diagnose {
+		config.Server.JournalBytes = 0
 	}
 	if cluster.AutoJoin && !m.stranger {
 		config.Members, config.Server.Address = w.Addresses(), ""

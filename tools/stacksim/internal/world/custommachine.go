@@ -52,6 +52,7 @@ func (p *Process) Query(question []byte) []byte { return bytes.Clone(p.custom.Qu
 // Apply implements [statemachine.Machine].
 func (m *customMachine) Apply(index raft.Index, command []byte) []byte {
 	m.work(1)
+	time.Sleep(m.host.ApplyDelay)
 	response := m.store.Apply(index, command)
 	if outcome, revision := kv.ParseResponse(response); outcome == kv.Done {
 		e := Must(m.store.Events(nil, revision-1, 1))[0]

@@ -35,12 +35,15 @@ type Machine struct {
 	// MachineDelay is how long a custom machine takes to save or load its state, and for some queries. Other calls take
 	// a hundredth of that.
 	MachineDelay time.Duration
+	// ApplyDelay is added to each command of a custom machine.
+	ApplyDelay time.Duration
 	// BadData says that the server's data is wrong, so that it may end. Refusals are the errors with which it has.
 	BadData  bool
 	Refusals []error
 
 	world      *World
 	stranger   bool
+	clockError time.Duration
 	tls        *tls.Config
 	holds      int
 	powerCuts  int
@@ -51,6 +54,9 @@ type Machine struct {
 func (w *World) newMachine(name, host string) *Machine {
 	m := &Machine{Name: name, Host: host, Disk: memfs.New(rand.Uint64()), world: w, tls: w.TLS(OperatorName, host)}
 	m.Disk.SetDelay(m.delayOf)
+	if most := w.Plan.Cluster.WrongClocks; most > 0 {
+		m.clockError = rand.N(2*most) - most
+	}
 	return m
 }
 

@@ -47,6 +47,7 @@ func (m *Machine) start() {
 	aborted, abort := context.WithCancel(context.Background())
 	stopped, stop := context.WithCancel(aborted)
 	p.stopped, p.stop, p.abort, m.Process = stopped, stop, abort, p
+	p.Clock.StepTimeOfDay(m.clockError)
 	p.config = p.newConfig()
 	m.world.Logf(m.Name, "STARTED")
 	m.world.Result.Events["starts of servers"]++

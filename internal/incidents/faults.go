@@ -1,0 +1,154 @@
+package incidents
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/recording"
+)
+
+// A Cause is a kind of fault.
+type Cause string
+
+// The causes.
+const (
+	DiskError   Cause = "disk-error"
+	Crash       Cause = "crash"
+	Restart     Cause = "restart"
+	Pause       Cause = "pause"
+	FullDisk    Cause = protocol.FullDisk
+	SlowDisk    Cause = protocol.SlowDisk
+	SlowMachine Cause = protocol.SlowMachine
+	SlowLink    Cause = protocol.SlowLink
+	Partition   Cause = "partition"
+	Overload    Cause = protocol.Overload
+	Unknown     Cause = "unknown"
+)
+
+// A fault is something that was wrong with one server, or with its links.
+type fault struct {
+	cause  Cause
+	server *server
+	span
+	isDown   bool
+	evidence string
+	peers    []uint32 // the other ends of its links
+}
+
+func (h *History) findFaults() {
+	for _, s := range h.servers {
+		h.findAbsences(s)
+		h.findImpairments(s)
+	}
+	h.findLinkFaults()
+	slices.SortStableFunc(h.faults, func(a, b *fault) int { return cmp.Compare(a.from, b.from) })
+}
+
+// seenOf returns when any server has had a sign of a peer.
+func (h *History) seenOf(peer *server, kind recording.Kind) (all spans) {
+	for _, s := range h.servers {
+		all = join(0, all, s.signs[signKey{kind, peer.id}])
+	}
+	return all
+}
+
+var endings = map[recording.Ending]struct {
+	cause Cause
+	words string
+}{
+	"":                  {Crash, "ended without recording a reason"},
+	recording.Stopped:   {Restart, "was told to stop"},
+	recording.DiskError: {DiskError, "stopped after an error of its disk"},
+	recording.NoSpace:   {FullDisk, "stopped because its disk had no space"},
+	recording.Failed:    {Crash, "stopped with an error that is in its log"},
+}
+
+// findAbsences finds when a server was down.
+func (h *History) findAbsences(s *server) {
+	silent, heard := h.seenOf(s, recording.Silent), s.leads
+	for _, leader := range h.servers {
+		heard = join(0, heard, leader.working.minus(silent).atLeast(second))
+	}
+	failed := h.seenOf(s, recording.DiskFailed)
+	var last *fault
+	for i, p := range s.periods {
+		down, isOver := span{p.span().to, h.whole.to}, i+1 < len(s.periods)
+		if isOver {
+			down.to = s.periods[i+1].span().from
+		}
+		if isOver && s.periods[i+1].Run == p.Run || !isOver && (p.Ended == "" || len(join(0, silent, h.outages).within(down)) == 0) {
+			continue
+		}
+		if later := heard.touching(down.grown(-blur)); p.Ended == "" && len(later) > 0 { // A power cut takes the last seconds.
+			down.from = min(later.hull().to, down.to)
+		}
+		down.to = max(down.to, down.from+1)
+		s.absent = append(s.absent, down)
+		ending := endings[p.Ended]
+		if len(failed.touching(span{p.span().to - second, down.from + second})) > 0 {
+			ending = endings[recording.DiskError]
+		}
+		if last != nil && down.from-last.to < second && ending.cause != Restart && last.cause != Restart { // It fails to start.
+			last.to = down.to
+			continue
+		}
+		last = &fault{cause: cmp.Or(ending.cause, Unknown), server: s, span: down, isDown: true}
+		last.evidence = fmt.Sprintf("Server %d %s at %s", s.id, cmp.Or(ending.words, "ended"), timeOfDay(down.from))
+		if isOver {
+			last.evidence += fmt.Sprintf(", and started again %s later", lengthOf(down.length()))
+		}
+		h.faults = append(h.faults, last)
+	}
+	s.absent = join(0, s.absent, s.paused)
+	h.findUnrecordedAbsences(s, silent)
+}
+
+// findUnrecordedAbsences takes the word of its peers for a server whose own summaries have ended or are missing.
+func (h *History) findUnrecordedAbsences(s *server, silent spans) {
+	closed, end := h.seenOf(s, recording.PortClosed), s.recorded.hull().to
+	for _, gone := range join(lull, silent, closed, h.seenOf(s, recording.NoAnswer)).minus(spans{{0, end}}, s.absent) {
+		if len(silent.touching(gone)) == 0 || gone.length() < 2*blur {
+			continue
+		}
+		f := &fault{cause: Unknown, server: s, span: gone, isDown: true}
+		f.evidence = fmt.Sprintf("Server %d was not heard for %s from %s, and there is no recording of it for that time",
+			s.id, lengthOf(gone.length()), timeOfDay(gone.from))
+		if len(h.seenOf(s, recording.DiskFailed).touching(gone.grown(second))) > 0 {
+			f.cause, f.evidence = DiskError, f.evidence+". It had told the others that its disk had failed"
+		} else if len(closed.touching(gone)) > 0 {
+			f.evidence += ". Its port refused connections"
+			// A server that is stopped records that, and a leader first hands over.
+			if h.outages.fill(span{gone.from, gone.from + 2*blur}) && s.leads.fill(span{gone.from - blur, gone.from}) ||
+				distance(gone.from, end) < second {
+				f.cause = Crash
+			}
+		}
+		h.faults, s.absent = append(h.faults, f), join(0, s.absent, spans{gone})
+	}
+}
+
+// findImpairments finds what a server has noticed of itself. Whatever was under way during a pause looks slow.
+func (h *History) findImpairments(s *server) {
+	add := func(cause Cause, set spans, evidence func(worst int64, during span) string) {
+		for _, one := range join(lull, set) {
+			worst := s.worst(signKey{recording.Kind(cause), 0}, one)
+			h.faults = append(h.faults, &fault{cause: cause, server: s, span: one, evidence: evidence(worst, one)})
+		}
+	}
+	add(Pause, s.paused, func(_ int64, during span) string {
+		return fmt.Sprintf("Server %d did not run for %s from %s", s.id, lengthOf(s.paused.within(during).length()), timeOfDay(during.from))
+	})
+	add(FullDisk, s.own(recording.FullDisk), func(room int64, during span) string {
+		return fmt.Sprintf("Server %d could reserve no space for %s, and its log had at most %d bytes left", s.id, lengthOf(during.length()), room)
+	})
+	absent := s.absent.extended(second, blur)
+	slowDisk := s.own(recording.SlowDisk).minus(absent).atLeast(blur / 2)
+	add(SlowDisk, slowDisk, func(worst int64, during span) string {
+		return fmt.Sprintf("For %s, operations on the disk of server %d took up to %s", lengthOf(during.length()), s.id, lengthOf(worst))
+	})
+	add(SlowMachine, s.own(recording.SlowMachine).minus(absent, slowDisk).atLeast(blur/2), func(worst int64, during span) string {
+		return fmt.Sprintf("For %s, calls of the state machine of server %d took up to %s", lengthOf(during.length()), s.id, lengthOf(worst))
+	})
+}

@@ -1,0 +1,232 @@
+// Package incidents finds out from the summaries of a cluster's servers when clients were not served, and why.
+//
+//	history := incidents.Read(files)
+//	found := history.Incidents(since, until)
+//
+// It takes four steps, each in its file: it aligns the servers' clocks, works out when there was a working leader, turns
+// signs into faults, and gives each time of trouble the faults that can account for it.
+//
+// Invariants:
+//
+//   - It reads no clock and no disk.
+//   - A sign that another fault accounts for is no fault itself. A crashed server is silent, but not cut off.
+//   - Faults explain trouble only if they hit the leader, or leave no healthy majority. Otherwise its cause is unknown.
+//   - That nothing was recorded proves nothing.
+package incidents
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/recording"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// Times are in milliseconds.
+const (
+	second = 1000
+	minute = 60 * second
+	// blur is how far the times of two servers may disagree, and how long a handover may take.
+	blur = 150
+	// lull is the longest break within one fault or incident.
+	lull = 2 * second
+)
+
+// A period is a summary on the cluster's common clock.
+type period struct {
+	*recording.Summary
+	zero int64
+}
+
+func (p period) span() span { return span{p.zero + p.From, p.zero + p.To} }
+
+type signKey struct {
+	kind recording.Kind
+	peer uint32
+}
+
+// A server is what is known of one ID. It has no periods if only others have told of it.
+type server struct {
+	id      uint32
+	periods []period
+	signs   map[signKey]spans
+	follows map[uint32]spans // by leader, which may be this one
+
+	recorded spans
+	lost     spans // it ran, but its summaries are missing
+	paused   spans
+	working  spans // it led, ran, and heard a majority
+	leads    spans // that, or its followers say so
+	absent   spans // it is known to have been down or paused
+}
+
+func (s *server) own(kind recording.Kind) spans { return s.signs[signKey{kind, 0}] }
+
+// A History is what the servers of one cluster have recorded.
+type History struct {
+	// Notes say what is missing or left out.
+	Notes []string
+
+	servers                []*server
+	whole                  span
+	outages, slow, refused spans
+	faults                 []*fault
+}
+
+// Read takes files of summaries. Those of each server must be in their order.
+func Read(files []recording.File) *History {
+	h := &History{}
+	h.collect(files)
+	align(h.servers)
+	var recorded spans
+	for _, s := range h.servers {
+		s.index()
+		if recorded = join(0, recorded, s.recorded); len(s.periods) == 0 {
+			h.Notes = append(h.Notes, fmt.Sprintf("the summaries of server %d", s.id))
+		}
+	}
+	h.whole = recorded.hull()
+	h.leaveOutShutdown()
+	h.findTrouble()
+	h.findFaults()
+	return h
+}
+
+// Period returns the time that is recorded, and false if there is none.
+func (h *History) Period() (from, to time.Time, isRecorded bool) {
+	return time.UnixMilli(h.whole.from), time.UnixMilli(h.whole.to), h.whole.length() > 0
+}
+
+// collect gives the servers their summaries, each once, and only those of the cluster that has run last.
+func (h *History) collect(files []recording.File) {
+	var all []*recording.Summary
+	for _, file := range files {
+		all = slices.AppendSeq(all, recording.Decode(file.Content))
+	}
+	if len(all) == 0 {
+		return
+	}
+	cluster := slices.MaxFunc(all, func(a, b *recording.Summary) int { return cmp.Compare(a.Zero+a.To, b.Zero+b.To) }).Cluster
+	runs := map[uint32]int{} // their order
+	for i, one := range all {
+		if runs[one.Run] = cmp.Or(runs[one.Run], i+1); one.Cluster != cluster {
+			h.Notes = []string{"the recordings of other clusters than " + wording.ClusterName(cluster)}
+			continue
+		}
+		for _, id := range one.Voters {
+			h.server(id)
+		}
+		s := h.server(one.Server)
+		s.periods = append(s.periods, period{Summary: one})
+	}
+	for _, s := range h.servers {
+		slices.SortStableFunc(s.periods, func(a, b period) int {
+			return cmp.Or(cmp.Compare(runs[a.Run], runs[b.Run]), cmp.Compare(a.Number, b.Number), cmp.Compare(b.To, a.To))
+		})
+		s.periods = slices.CompactFunc(s.periods, func(a, b period) bool { return a.Run == b.Run && a.Number == b.Number })
+	}
+}
+
+func (h *History) server(id uint32) *server {
+	at, known := slices.BinarySearchFunc(h.servers, id, func(s *server, id uint32) int { return cmp.Compare(s.id, id) })
+	if !known {
+		h.servers = slices.Insert(h.servers, at, &server{id: id, signs: map[signKey]spans{}, follows: map[uint32]spans{}})
+	}
+	return h.servers[at]
+}
+
+// index turns the periods into sets of times.
+func (s *server) index() {
+	for i, p := range s.periods {
+		own := p.span()
+		if i > 0 && s.periods[i-1].Run == p.Run {
+			switch gap := (span{s.periods[i-1].span().to, own.from}); {
+			case s.periods[i-1].Number+1 != p.Number:
+				s.lost = append(s.lost, gap)
+			case gap.length() > blur && p.Zero-s.periods[i-1].Zero > blur: // Only the time of day counts a suspension.
+				s.paused, s.recorded = append(s.paused, gap), append(s.recorded, gap)
+			default:
+				own.from = min(own.from, gap.from)
+			}
+		}
+		s.recorded, s.follows[p.Leader] = append(s.recorded, own), append(s.follows[p.Leader], own)
+		for _, sign := range p.Signs {
+			key := signKey{sign.Kind, sign.Peer}
+			s.signs[key] = append(s.signs[key], span{p.zero + sign.From, p.zero + sign.To})
+		}
+	}
+	for key, set := range s.signs {
+		s.signs[key] = join(0, set)
+	}
+	s.recorded, s.paused = join(0, s.recorded), join(0, s.paused, s.own(recording.Paused))
+	for leader, set := range s.follows {
+		s.follows[leader] = join(0, set).minus(s.paused, s.signs[signKey{recording.Silent, leader}])
+	}
+	s.working = s.follows[s.id].minus(s.own(recording.NoMajority))
+}
+
+// during returns the periods around a window.
+func (s *server) during(window span) []period {
+	rest := s.periods[sort.Search(len(s.periods), func(i int) bool { return s.periods[i].span().to >= window.from }):]
+	return rest[:sort.Search(len(rest), func(i int) bool { return rest[i].span().from > window.to })]
+}
+
+// worst returns the highest value of a sign around a window.
+func (s *server) worst(key signKey, window span) (worst int64) {
+	for _, p := range s.during(window) {
+		for _, sign := range p.Signs {
+			if key == (signKey{sign.Kind, sign.Peer}) && window.overlaps(span{p.zero + sign.From, p.zero + sign.To}) {
+				worst = max(worst, sign.Worst)
+			}
+		}
+	}
+	return worst
+}
+
+// leaveOutShutdown ends the history where an operator began to stop all servers that were left.
+func (h *History) leaveOutShutdown() {
+	end := h.whole.to
+	for _, s := range h.servers {
+		if last := len(s.periods) - 1; last >= 0 && s.periods[last].span().to > h.whole.to-5*second {
+			if s.periods[last].Ended == recording.Stopped {
+				end = min(end, s.periods[last].span().to)
+			} else if s.periods[last].span().to > h.whole.to-second {
+				return
+			}
+		}
+	}
+	h.whole.to = max(end, h.whole.from)
+}
+
+// leads returns when a server was a working leader. Its followers tell that where its own summaries don't.
+func (h *History) leads(leader *server) spans {
+	var heard spans
+	for _, s := range h.servers {
+		heard = join(0, heard, s.follows[leader.id])
+	}
+	return join(0, leader.working, heard.minus(leader.recorded))
+}
+
+// findTrouble finds what clients have noticed.
+func (h *History) findTrouble() {
+	var served, lost, recorded spans
+	startsAtBeginning := false
+	for _, s := range h.servers {
+		s.leads = h.leads(s)
+		served = join(0, served, s.leads.minus(s.own(recording.Stalled)))
+		h.slow = join(0, h.slow, s.own(recording.SlowWrites).within(s.working...).atLeast(blur))
+		h.refused = join(0, h.refused, s.own(recording.Refused).within(s.working...))
+		lost, recorded = join(0, lost, s.lost), join(0, recorded, s.recorded)
+		if len(s.periods) > 0 && s.periods[0].span().from <= h.whole.from {
+			startsAtBeginning = s.periods[0].Number == 0
+		}
+	}
+	expected := h.whole
+	if startsAtBeginning && len(served) > 0 { // The first election is no incident.
+		expected.from = served[0].from
+	}
+	h.outages = spans{expected}.minus(served, lost.minus(recorded)).atLeast(blur)
+}

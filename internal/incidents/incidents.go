@@ -1,0 +1,176 @@
+package incidents
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/recording"
+)
+
+// An Effect is what clients have noticed.
+type Effect string
+
+// The effects.
+const (
+	NoWrites      Effect = "no-writes"
+	RefusedWrites Effect = "refused-writes"
+	SlowWrites    Effect = "slow-writes"
+	NoEffect      Effect = "none"
+)
+
+// An Incident is a time in which clients were not served well, or a fault that the cluster has hidden from them.
+type Incident struct {
+	Start    time.Time `json:"start"`             // by the clocks of most servers
+	Seconds  float64   `json:"seconds"`           // how long it lasted
+	Ongoing  bool      `json:"ongoing,omitempty"` // it lasted until the recordings end
+	Effect   Effect    `json:"effect"`            // no-writes, refused-writes, slow-writes or none
+	Cause    Cause     `json:"cause"`             // of the fault that set it off: see docs/explaining.md
+	Servers  []uint32  `json:"servers"`           // that had any of its faults
+	Faults   []Fault   `json:"faults"`            // all that it took
+	Text     string    `json:"text"`              // the effect and the faults, for people
+	Evidence []string  `json:"evidence"`          // what the servers have recorded
+	Advice   []string  `json:"advice"`            // what to do
+
+	window span
+	faults []*fault
+}
+
+// A Fault is one of an incident's.
+type Fault struct {
+	Cause   Cause    `json:"cause"`   // as that of an incident
+	Servers []uint32 `json:"servers"` // that had it
+}
+
+func (h *History) windowOf(since, until time.Time) span {
+	window := span{max(h.whole.from, since.UnixMilli()), h.whole.to}
+	if !until.IsZero() {
+		window.to = min(window.to, until.UnixMilli())
+	}
+	return window
+}
+
+// Incidents returns those between two times, the oldest first. A zero time sets no limit.
+func (h *History) Incidents(since, until time.Time) []*Incident {
+	all := []*Incident{}
+	outages := join(lull, h.outages)
+	milder := join(lull, h.slow, h.refused).minus(outages.extended(second, second)).atLeast(2 * blur)
+	for _, window := range join(0, outages, milder) {
+		all = appendOrExtend(all, h.explain(window))
+	}
+	all = append(all, h.hiddenFaults(all)...)
+	wanted := h.windowOf(since, until)
+	all = slices.DeleteFunc(all, func(i *Incident) bool { return !i.window.overlaps(wanted) })
+	slices.SortStableFunc(all, func(a, b *Incident) int { return cmp.Compare(a.window.from, b.window.from) })
+	for _, i := range all {
+		h.describe(i)
+	}
+	return all
+}
+
+// appendOrExtend keeps one slow disk from making an incident of each write.
+func appendOrExtend(all []*Incident, next *Incident) []*Incident {
+	if len(all) == 0 {
+		return append(all, next)
+	}
+	last := all[len(all)-1]
+	alike := func(a, b *fault) bool { return a.cause == b.cause && a.server == b.server && !a.isDown }
+	if next.Effect == NoWrites || last.Effect != next.Effect || next.window.from-last.window.to > 10*second ||
+		!slices.EqualFunc(last.faults, next.faults, alike) {
+		return append(all, next)
+	}
+	last.window.to = next.window.to
+	return all
+}
+
+// explain finds the faults behind a time of trouble.
+func (h *History) explain(window span) *Incident {
+	i := &Incident{window: window, Effect: SlowWrites}
+	if len(h.outages.touching(window)) > 0 {
+		i.Effect = NoWrites
+	} else if h.refused.fill(window) {
+		i.Effect = RefusedWrites
+	}
+	onset := span{window.from - 2*blur, window.from + 2*blur}
+	var all, ofLeader []*fault
+	for _, f := range h.faults {
+		if !(spans{f.span}).fill(window) && (i.Effect != NoWrites || !f.overlaps(onset) || !f.isDown && f.length() < 2*blur) {
+			continue
+		}
+		if all = append(all, f); len(f.server.leads.touching(span{window.from - 2*blur, window.to - blur})) > 0 {
+			ofLeader = append(ofLeader, f)
+		}
+	}
+	voters := h.votersAt(window)
+	hit := slices.DeleteFunc(serversOf(all), func(id uint32) bool { return !slices.Contains(voters, id) })
+	if i.faults = ofLeader; 2*len(hit) >= len(voters) {
+		i.faults = all
+	}
+	if len(i.faults) == 0 && i.Effect != NoWrites {
+		i.faults = h.overloadDuring(window)
+	}
+	return i
+}
+
+func (h *History) votersAt(window span) (voters []uint32) {
+	for _, s := range h.servers {
+		if during := s.during(window.grown(lull)); len(during) > 0 && len(during[0].Voters) > len(voters) {
+			voters = during[0].Voters
+		}
+	}
+	return voters
+}
+
+// overloadDuring is the last resort, because writes also pile up behind every other fault.
+func (h *History) overloadDuring(window span) (found []*fault) {
+	for _, s := range h.servers {
+		if s.own(recording.Overload).fill(window) {
+			evidence := fmt.Sprintf("Up to %d writes waited at server %d, while no disk, link or state machine held them up",
+				s.worst(signKey{recording.Overload, 0}, window), s.id)
+			found = append(found, &fault{cause: Overload, server: s, span: window, evidence: evidence})
+		}
+	}
+	return found
+}
+
+// hiddenFaults returns the faults that have explained no trouble, unless they were brief.
+func (h *History) hiddenFaults(trouble []*Incident) (hidden []*Incident) {
+	type place struct {
+		cause  Cause
+		server *server
+	}
+	told := map[place]spans{}
+	for _, i := range trouble {
+		for _, f := range i.faults {
+			told[place{f.cause, f.server}] = append(told[place{f.cause, f.server}], i.window.grown(2*blur))
+		}
+	}
+	for _, f := range h.faults {
+		if f.length() >= second || f.isDown && f.cause != Unknown {
+			if len(told[place{f.cause, f.server}].touching(f.span)) == 0 {
+				hidden = append(hidden, &Incident{window: f.span, Effect: NoEffect, faults: []*fault{f}})
+			}
+		}
+	}
+	return hidden
+}
+
+func serversOf(faults []*fault) []uint32 {
+	ids := []uint32{}
+	for _, f := range faults {
+		ids = append(ids, f.server.id)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// trigger returns the cause of the fault that began nearest to the incident.
+func (i *Incident) trigger() Cause {
+	if len(i.faults) == 0 {
+		return Unknown
+	}
+	return slices.MinFunc(i.faults, func(a, b *fault) int {
+		return cmp.Or(cmp.Compare(distance(a.from, i.window.from)/second, distance(b.from, i.window.from)/second), cmp.Compare(b.length(), a.length()))
+	}).cause
+}

@@ -1,0 +1,138 @@
+package incidents
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/driftless-raft/driftless/internal/recording"
+)
+
+// A link is the way from an observer to a peer and back, with what neither end accounts for.
+type link struct {
+	observer, peer *server
+	slow, silent   spans
+	onset          spans // of slowness
+	unanswered     spans // This can outlast its cause, so it only helps to tell whose links they are.
+}
+
+func linkOf(observer, peer *server) *link {
+	absent := join(0, observer.absent, peer.absent)
+	slowDisks := join(0, observer.own(recording.SlowDisk), peer.own(recording.SlowDisk)).atLeast(blur)
+	joining := spans{{0, peer.recorded.hull().from}}
+	for _, p := range peer.periods {
+		if p.Voters == nil && p.Leader == 0 {
+			joining = append(joining, p.span())
+		}
+	}
+	excuses := join(0, absent.extended(blur, lull), slowDisks.extended(blur, blur), joining.extended(0, lull))
+	unexcused := func(kinds ...recording.Kind) (left spans) {
+		for _, kind := range kinds {
+			for _, one := range observer.signs[signKey{kind, peer.id}] {
+				if rest := (spans{one}).minus(excuses.touching(one)); 2*rest.length() > one.length() {
+					left = append(left, rest...)
+				} else {
+					left = append(left, rest.atLeast(lull)...)
+				}
+			}
+		}
+		return join(0, left)
+	}
+	return &link{
+		observer: observer, peer: peer, slow: unexcused(recording.SlowLink, recording.NarrowLink),
+		silent:     unexcused(recording.Silent, recording.BadCertificate).within(peer.recorded...),
+		unanswered: unexcused(recording.NoAnswer, recording.PortClosed),
+	}
+}
+
+func (l *link) has(s *server) bool { return l.observer == s || l.peer == s }
+
+// findLinkFaults blames as few servers as possible for the links that were bad at about one time.
+func (h *History) findLinkFaults() {
+	var links []*link
+	var slow, silent spans
+	for _, observer := range h.servers {
+		for _, peer := range h.servers {
+			links = append(links, linkOf(observer, peer))
+		}
+	}
+	for _, l := range links {
+		l.silent = slices.DeleteFunc(l.silent, func(silence span) bool {
+			// When a link becomes slow, nothing arrives at first.
+			begins := slices.ContainsFunc(links, func(other *link) bool {
+				return (other.has(l.observer) || other.has(l.peer)) && other.becomesSlowAfter(silence)
+			})
+			if begins {
+				l.onset = append(l.onset, silence)
+			}
+			return begins
+		})
+		slow, silent = join(lull, slow, l.slow, l.onset), join(lull, silent, l.silent)
+	}
+	for _, window := range slow {
+		h.blame(SlowLink, window, links)
+	}
+	for _, window := range silent {
+		for _, outage := range h.outages.touching(window) { // Without a leader, no silence is recorded.
+			window.to = max(window.to, outage.to)
+		}
+		h.blame(Partition, window, links)
+	}
+}
+
+func (l *link) becomesSlowAfter(silence span) bool {
+	return silence.length() < lull &&
+		slices.ContainsFunc(l.slow.touching(silence.grown(lull)), func(slow span) bool { return slow.from > silence.from-2*lull })
+}
+
+func (l *link) shows(cause Cause, window span) bool {
+	if cause == Partition {
+		return len(l.silent.touching(window)) > 0
+	}
+	return len(l.slow.touching(window))+len(l.onset.touching(window)) > 0
+}
+
+func (h *History) blame(cause Cause, window span, links []*link) {
+	links = slices.DeleteFunc(slices.Clone(links), func(l *link) bool {
+		return !l.shows(cause, window) && len(l.unanswered.touching(window)) == 0
+	})
+	peersOf := func(s *server) (ids []uint32) {
+		for _, other := range h.servers {
+			if other != s && slices.ContainsFunc(links, func(l *link) bool { return l.has(s) && l.has(other) }) {
+				ids = append(ids, other.id)
+			}
+		}
+		return ids
+	}
+	for range h.servers {
+		// Of two ends, the one that has gone on leading is less likely at fault.
+		worst := slices.MaxFunc(h.servers, func(a, b *server) int {
+			return cmp.Or(len(peersOf(a))-len(peersOf(b)), cmp.Compare(b.leads.within(window).length(), a.leads.within(window).length()))
+		})
+		f, evidence := &fault{cause: cause, server: worst, span: window, peers: peersOf(worst)}, []string{}
+		links = slices.DeleteFunc(links, func(l *link) bool {
+			if l.has(worst) && l.shows(cause, window) {
+				evidence = append(evidence, l.describe(cause, window))
+			}
+			return l.has(worst)
+		})
+		if f.evidence = strings.Join(evidence, ". "); len(evidence) > 0 {
+			h.faults = append(h.faults, f)
+		}
+	}
+}
+
+func (l *link) describe(cause Cause, window span) string {
+	worst := func(kind recording.Kind) int64 { return l.observer.worst(signKey{kind, l.peer.id}, window) }
+	switch from, to := l.observer.id, l.peer.id; {
+	case worst(recording.BadCertificate) > 0:
+		return fmt.Sprintf("A certificate was refused when server %d dialled server %d", from, to)
+	case cause == SlowLink && worst(recording.NarrowLink) > 0:
+		return fmt.Sprintf("The link from server %d to server %d carried all that it could", from, to)
+	case cause == SlowLink && worst(recording.SlowLink) > 0:
+		return fmt.Sprintf("A round trip from server %d to server %d took up to %s", from, to, lengthOf(worst(recording.SlowLink)))
+	default:
+		return fmt.Sprintf("Server %d did not hear server %d for %s, although both ran", from, to, lengthOf(worst(recording.Silent)))
+	}
+}

@@ -1,0 +1,160 @@
+package incidents
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/recording"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// phrases tell of a cause at one server and at several. A cause without advice here has that of the live finding.
+var phrases = map[Cause]struct{ one, several, advice string }{
+	Crash: {
+		"%s had crashed", "%s had crashed",
+		"Look at the end of the server's log, and in the kernel's log for a lack of memory or a power failure.",
+	},
+	Restart: {
+		"%s was stopped", "%s were stopped",
+		"If that was meant, nothing needs mending. Stop one server at a time, and let it catch up before the next.",
+	},
+	Pause: {
+		"%s was paused", "%s were paused",
+		"Look for a suspended or migrated machine, swapping, a debugger, or a limit on its processor time.",
+	},
+	Partition: {
+		"%s was cut off", "%s were cut off",
+		"Check the network, the firewalls and the certificates between the peer ports. The logs say 'no link', and why.",
+	},
+	DiskError: {
+		"the disk of %s had failed", "the disks of %s had failed",
+		"The server's log has the error. Check the volume, and use 'driftless cluster replace' if it is damaged.",
+	},
+	Unknown: {
+		"%s was silent for an unknown reason", "%s were silent for an unknown reason",
+		"Read the servers' logs from that time. If a server's recording is missing, add its data directory.",
+	},
+	FullDisk:    {one: "the disk of %s was full", several: "the disks of %s were full"},
+	SlowDisk:    {one: "the disk of %s was slow", several: "the disks of %s were slow"},
+	SlowLink:    {one: "the network was slow at %s", several: "the network was slow at %s"},
+	SlowMachine: {one: "the state machine of %s was slow", several: "the state machines of %s were slow"},
+	Overload:    {one: "%s was overloaded", several: "%s were overloaded"},
+}
+
+// describe fills in the exported fields.
+func (h *History) describe(i *Incident) {
+	i.Start, i.Seconds = time.UnixMilli(i.window.from), float64(i.window.length())/second
+	i.Ongoing, i.Cause, i.Servers = i.window.to > h.whole.to-2*blur, i.trigger(), serversOf(i.faults)
+	i.Faults, i.Evidence = []Fault{}, []string{}
+	var causes []string
+	for _, f := range i.faults {
+		i.Evidence = append(i.Evidence, f.evidence+".")
+		if slices.ContainsFunc(i.Faults, func(told Fault) bool { return told.Cause == f.cause }) {
+			continue
+		}
+		ids := serversOf(slices.DeleteFunc(slices.Clone(i.faults), func(other *fault) bool { return other.cause != f.cause }))
+		words := phrases[f.cause]
+		if len(ids) > 1 {
+			words.one = words.several
+		} else if f.cause == Partition {
+			words.one += " from " + namesOf(f.peers)
+		}
+		i.Faults, causes = append(i.Faults, Fault{f.cause, ids}), append(causes, fmt.Sprintf(words.one, namesOf(ids)))
+		i.Advice = append(i.Advice, cmp.Or(words.advice, clusterview.AdviceFor(string(f.cause))))
+	}
+	if causes == nil {
+		causes, i.Advice = []string{"the cause is unknown"}, []string{phrases[Unknown].advice}
+	}
+	why := strings.Join(causes, ", and ")
+	i.Text = fmt.Sprintf("%s. %s%s.", h.effectOf(i), strings.ToUpper(why[:1]), why[1:])
+	i.Evidence = append(i.Evidence, h.electionsDuring(i.window)...)
+}
+
+func (h *History) effectOf(i *Incident) string {
+	lasted, slowest, witnesses := lengthOf(i.window.length()), int64(0), 0
+	if i.Ongoing {
+		lasted = "the last " + lasted
+	}
+	for _, s := range h.servers {
+		if slowest = max(slowest, s.worst(signKey{recording.SlowWrites, 0}, i.window)); s.recorded.hull().overlaps(i.window.grown(minute)) {
+			witnesses++
+		}
+	}
+	switch {
+	case i.Effect == NoWrites && 2*witnesses < len(h.votersAt(i.window)):
+		return "no leader for " + lasted + ", as far as a minority can tell"
+	case i.Effect == NoWrites && 5*h.outages.within(i.window).length() < 4*i.window.length():
+		return "writes stopped again and again for " + lasted
+	case i.Effect == NoWrites:
+		return "no writes for " + lasted
+	case i.Effect == RefusedWrites:
+		return "writes were refused for " + lasted
+	case i.Effect == SlowWrites:
+		return fmt.Sprintf("writes took up to %s for %s", lengthOf(slowest), lasted)
+	}
+	return "a fault for " + lasted + " that did not stop writes"
+}
+
+func (h *History) electionsDuring(window span) []string {
+	var last period
+	terms := map[uint64]bool{}
+	for _, s := range h.servers {
+		periods := s.during(window.grown(blur))
+		for _, p := range periods {
+			if p.Leader == 0 || p.Term == periods[0].Term {
+				continue
+			}
+			if terms[p.Term] = true; last.Summary == nil || p.Term > last.Term || p.Term == last.Term && p.span().from < last.span().from {
+				last = p
+			}
+		}
+	}
+	if len(terms) == 0 {
+		return nil
+	}
+	how := "after " + wording.Plural(uint64(len(terms)), "election")
+	if len(terms) == 1 && last.Asked {
+		how = "because the leader had handed over"
+	}
+	return []string{fmt.Sprintf("Server %d led from %s, %s.", last.Leader, timeOfDay(last.span().from), how)}
+}
+
+func namesOf(ids []uint32) string {
+	names := wording.Servers(ids)
+	if last := strings.LastIndex(names, ", "); last >= 0 {
+		return names[:last] + " and " + names[last+2:]
+	}
+	return names
+}
+
+func timeOfDay(at int64) string { return time.UnixMilli(at).Format("15:04:05.0") }
+
+func lengthOf(ms int64) string {
+	switch {
+	case ms < second:
+		return fmt.Sprint(ms, " ms")
+	case ms < 10*second:
+		return fmt.Sprintf("%.1f s", float64(ms)/second)
+	case ms < 3*minute:
+		return fmt.Sprintf("%.0f s", float64(ms)/second)
+	case ms < 180*minute:
+		return fmt.Sprintf("%.0f minutes", float64(ms)/minute)
+	}
+	return fmt.Sprintf("%.1f hours", float64(ms)/(60*minute))
+}
+
+// WriteText writes an incident for people.
+func (i *Incident) WriteText(out io.Writer) {
+	fmt.Fprintf(out, "%s, %s\n", i.Start.Format("Mon 15:04:05"), i.Text)
+	for _, line := range i.Evidence {
+		fmt.Fprintf(out, "    %s\n", line)
+	}
+	for _, line := range i.Advice {
+		fmt.Fprintf(out, "    To do: %s\n", line)
+	}
+}

@@ -1,0 +1,45 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/recording"
+)
+
+// A RecorderMethod is one of [api.FlightRecorderClient].
+type RecorderMethod = func(context.Context, *api.RecordingRequest, ...grpc.CallOption) (api.FlightRecorder_ReadClient, error)
+
+// Download asks a flight recorder for files. It gives up when nothing arrives for a time.
+func Download(
+	ctx context.Context, ask RecorderMethod, request *api.RecordingRequest, patience time.Duration,
+) (files []recording.File, _ error) {
+	ctx, steps, end := WithStepTimeout(ctx, patience)
+	defer end()
+	stream, err := ask(ctx, request)
+	for ; err == nil; steps.restart() {
+		var next *api.RecordingResponse
+		if next, err = stream.Recv(); err != nil {
+			break
+		}
+		if len(files) == 0 || files[len(files)-1].Name != next.GetName() {
+			files = append(files, recording.File{Name: next.GetName()})
+		}
+		last := &files[len(files)-1]
+		last.Content = append(last.Content, next.GetPiece()...)
+	}
+	switch {
+	case errors.Is(err, io.EOF):
+		return files, nil
+	case status.Code(err) == codes.Unimplemented:
+		return nil, errors.New("its release is older than 0.8.0")
+	}
+	return nil, errors.New(steps.explain(ctx, err))
+}

@@ -1,0 +1,141 @@
+// Package recording has the files of a server's flight recorder, and the format of its summaries.
+//
+// Journals hold every input of the core, and reach back for minutes or hours. Summaries say what a server has seen in
+// each ten seconds, and reach back for weeks. Package incidents draws the conclusions.
+//
+// Invariants:
+//
+//   - A summary holds numbers and fixed words. It has no key, value, address or text of a program.
+//   - Recording never waits for the disk.
+//   - A reader skips lines that are damaged, and fields that it does not know.
+package recording
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"io"
+	"iter"
+	"slices"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// A Summary is what one server has seen during a period. Its role, term and leader were the same throughout. Times
+// are milliseconds on the clock of the server's core, which has its own zero in each run.
+type Summary struct {
+	Cluster uint64 `json:"cluster"`
+	Server  uint32 `json:"server"`
+	Run     uint32 `json:"run"`    // random, from a start of the process to its end
+	Number  int    `json:"number"` // within the run, from 0
+	From    int64  `json:"from"`
+	To      int64  `json:"to"`
+	Zero    int64  `json:"zero"` // when that clock was 0, in Unix time by the server's own time of day
+
+	Voters []uint32 `json:"voters"`
+	Term   uint64   `json:"term"`
+	Leader uint32   `json:"leader,omitempty"`
+	Asked  bool     `json:"asked,omitempty"` // the previous leader has handed over
+	// Ahead is the least by which this clock was ahead of the time in a heartbeat. It is nil if there was none.
+	Ahead *int64 `json:"ahead,omitempty"`
+
+	Writes  uint64 `json:"writes,omitempty"`  // that this server has acknowledged
+	Slowest int64  `json:"slowest,omitempty"` // of them
+	Signs   []Sign `json:"signs,omitempty"`
+	Ended   Ending `json:"ended,omitempty"`
+
+	Journals [2]uint64 `json:"journals"` // the numbers of the first and the last that have the period's steps
+}
+
+// A Sign is something unusual. It may have begun in an earlier period.
+type Sign struct {
+	Kind  Kind   `json:"kind"`
+	Peer  uint32 `json:"peer,omitempty"`
+	From  int64  `json:"from"`
+	To    int64  `json:"to"`
+	Worst int64  `json:"worst,omitempty"` // a time, unless its kind says otherwise
+}
+
+// A Kind is that of a sign.
+type Kind string
+
+// What a leader sees of its clients.
+const (
+	SlowWrites Kind = "slow-writes"
+	Stalled    Kind = "stalled" // writes wait, and none has been acknowledged for seconds
+	Refused    Kind = "refused" // for lack of space or of time
+	NoMajority Kind = "no-majority"
+	Overload   Kind = protocol.Overload // Worst is the number of waiting writes.
+)
+
+// What a server sees of itself.
+const (
+	Paused      Kind = "paused" // its main loop has woken up late
+	SlowDisk    Kind = protocol.SlowDisk
+	FullDisk    Kind = protocol.FullDisk // Worst is the room in the log, in bytes.
+	SlowMachine Kind = protocol.SlowMachine
+)
+
+// What a server sees of a peer.
+const (
+	Silent         Kind = "silent" // one of the two leads, so it should have been heard
+	SlowLink       Kind = protocol.SlowLink
+	NarrowLink     Kind = protocol.NarrowLink
+	NoAnswer       Kind = "no-answer" // on the link to it
+	PortClosed     Kind = "port-closed"
+	BadCertificate Kind = "bad-certificate"
+	DiskFailed     Kind = "disk-failed" // it has said so, and stops
+)
+
+// An Ending is why a run has ended. A crash leaves none.
+type Ending string
+
+// The endings.
+const (
+	Stopped   Ending = "stopped"
+	DiskError Ending = "disk-error"
+	NoSpace   Ending = "no-space"
+	Failed    Ending = "failed" // with another error, which is in the server's log
+)
+
+// Add takes in a sign. It extends the last of its kind, unless more than a gap lies between them.
+func (s *Summary) Add(sign Sign, gap int64) {
+	for i := range slices.Backward(s.Signs) {
+		if last := &s.Signs[i]; last.Kind == sign.Kind && last.Peer == sign.Peer && sign.From-last.To <= gap {
+			last.From, last.To, last.Worst = min(last.From, sign.From), max(last.To, sign.To), max(last.Worst, sign.Worst)
+			return
+		}
+	}
+	s.Signs = append(s.Signs, sign)
+}
+
+// textBytesMax is far more than a file has. It keeps a damaged or foreign one from taking all memory.
+const textBytesMax = 16 << 20
+
+func isCompressed(file []byte) bool { return bytes.HasPrefix(file, []byte{0x1f, 0x8b}) }
+
+// Decode yields the summaries in a file: JSON Lines, which may be compressed with gzip.
+func Decode(file []byte) iter.Seq[*Summary] {
+	return func(yield func(*Summary) bool) {
+		var text io.Reader = bytes.NewReader(file)
+		if unpacked, err := gzip.NewReader(bytes.NewReader(file)); err == nil {
+			text = io.LimitReader(unpacked, textBytesMax)
+		}
+		lines := bufio.NewScanner(text)
+		for lines.Buffer(nil, textBytesMax); lines.Scan(); {
+			var s Summary
+			if json.Unmarshal(lines.Bytes(), &s) == nil && s.isSound() && !yield(&s) {
+				return
+			}
+		}
+	}
+}
+
+// isSound reports whether sums of a summary's times can't overflow.
+func (s *Summary) isSound() bool {
+	const limit = 1 << 45 // a thousand years
+	fits := func(from, to int64) bool { return -limit < from && from <= to && to < limit }
+	return s.Server != 0 && fits(s.From, s.To) && fits(s.Zero, s.Zero) && (s.Ahead == nil || fits(*s.Ahead, *s.Ahead)) &&
+		!slices.ContainsFunc(s.Signs, func(sign Sign) bool { return !fits(sign.From, sign.To) })
+}
