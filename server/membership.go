@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
@@ -83,6 +86,36 @@ func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin
 		return err
 	}
 	return refusal
+}
+
+// AddVoter asks the leader to add a server that has called [Server.Join], and listens for peers at an address. That is
+// a learner until it has caught up. After an error, call it again at the leader to continue.
+func (s *Server) AddVoter(ctx context.Context, member raft.Member, address string) error {
+	passing := []raft.Code{raft.ChangePending, raft.NotCaughtUp, raft.TermNotCommitted, raft.TooMuchUncommitted}
+	for {
+		now, err := s.Status(ctx)
+		switch at := slices.IndexFunc(now.Members, func(m MemberStatus) bool { return m.ID == member.ID }); {
+		case err != nil || !now.Settled && now.Role == raft.Leader:
+		case at < 0 && len(now.Members) < raft.MaxMembers:
+			now.Members = append(now.Members, MemberStatus{Member: member})
+			if err = s.Introduce(ctx, member.ID, address, ""); err == nil {
+				err = ownedServer{s}.Change(ctx, now.Configuration(), now.Last)
+			}
+		case at < 0 || now.Members[at].Member != member:
+			err = &Error{Code: raft.BadConfiguration, Err: errors.New("the cluster is full, or another member has that ID")}
+		case now.Members[at].Voter && now.Settled:
+			return nil
+		default:
+			now.Members[at].Voter = true
+			err = ownedServer{s}.Change(ctx, now.Configuration(), now.Last)
+		}
+		if refused, is := errors.AsType[*Error](err); err != nil && (!is || !slices.Contains(passing, refused.Code)) {
+			return err
+		}
+		if !environment.Sleep(ctx, s.config.Heartbeat) {
+			return &Error{Unknown: true, Err: outcome.Cause(ctx)}
+		}
+	}
 }
 
 // Change asks the leader to change the members: see [raft.Driver.Change]. It returns when the change has begun;

@@ -125,6 +125,19 @@ func (m *mainLoop) status() Status {
 	return status
 }
 
+// Configuration returns the members as [Server.Change] takes them. Those that are leaving become learners.
+func (s *Status) Configuration() *raft.Configuration {
+	var c raft.Configuration
+	for i, m := range s.Members {
+		if c.Members[i] = m.Member; m.Voter {
+			c.Voters |= 1 << i
+		} else {
+			c.Learners |= 1 << i
+		}
+	}
+	return &c
+}
+
 // TransferTarget returns the best target of a leadership transfer, as a leader sees it: of the other voters that it
 // hears from, the one with the longest log. It is zero if there is none. After an election nothing is known of their
 // logs yet; then any voter that was heard from will do.

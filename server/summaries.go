@@ -47,6 +47,7 @@ type summaries struct {
 type slowReplies struct{ firstSent, firstArrived time.Time }
 
 const (
+	starting     = -1 // in place of a planned sleep
 	lookInterval = 20 * time.Millisecond
 	putInterval  = 200 // milliseconds, as are the next
 	periodLength = 10_000
@@ -63,10 +64,11 @@ func (s *summaries) start(recorder *flightRecorder) {
 	writer := recording.NewWriter(s.directory, s.config.JournalBytes/summaryShare)
 	s.writer.Store(writer)
 	recorder.writers.Go(writer.Run)
-	s.recorder, s.slowReplies, s.lookedAt, s.sleep = recorder, map[raft.ID]slowReplies{}, s.now, time.Hour
+	s.recorder, s.slowReplies, s.lookedAt, s.sleep = recorder, map[raft.ID]slowReplies{}, s.now, starting
 	now, zero := s.readClocks()
 	s.period = recording.Summary{Run: rand.Uint32(), Number: -1, To: now}
 	s.beginPeriod(zero)
+	s.period.StartedWith = uint64(s.stored.Last)
 	recorder.keepForIncident()
 }
 
@@ -111,6 +113,7 @@ func (s *summaries) end(cause error) {
 	default:
 		s.period.Ended = recording.Stopped
 	}
+	s.period.EndedWith = uint64(s.driver.Node().Last())
 	s.put(true)
 	s.writer.Load().Close()
 	s.recorder = nil
@@ -132,7 +135,9 @@ func (s *summaries) update() {
 	if step := zero - p.Zero; max(step, -step) >= clockStepMin { // The machine may have been suspended.
 		s.endPeriod(zero)
 	}
-	if late >= min(noticeable, s.silentFrom()) {
+	if s.sleep == starting {
+		s.note(recording.Starting, 0, late)
+	} else if late >= min(noticeable, s.silentFrom()) {
 		s.note(recording.Paused, 0, late)
 	}
 	troubleAt := s.troubleAt

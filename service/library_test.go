@@ -208,3 +208,15 @@ func TestABackupThatIsNotReadReleasesItsSnapshot(t *testing.T) {
 		}
 	})
 }
+
+func TestAddVoterReturnsWhenTheServerVotes(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		c.Start(2)
+		member, added := raft.Member{ID: 2, Incarnation: 7}, c.Services[2].Server()
+		mustSucceed(c, added.Join(c.Ctx, &raft.Identity{Cluster: c.Status(1).Identity.Cluster, Self: member}))
+		err := c.Services[1].Server().AddVoter(c.Ctx, member, added.Address())
+		if got := c.Status(1); err != nil || !got.Settled || got.Configuration().Voters != 0b11 {
+			c.Errorf("got %v and %+v, want two voters", err, got.Members)
+		}
+	})
+}

@@ -207,16 +207,7 @@ func noQuorumMessage(members []server.MemberStatus) string {
 }
 
 func configurationOf(members []server.MemberStatus) *raft.Configuration {
-	var c raft.Configuration
-	for i, m := range members {
-		c.Members[i] = m.Member
-		if m.Voter {
-			c.Voters |= 1 << i
-		} else {
-			c.Learners |= 1 << i
-		}
-	}
-	return &c
+	return (&server.Status{Members: members}).Configuration()
 }
 
 // learnerProgress is how much of the log the learners have, and since when.

@@ -6,11 +6,13 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/simulate"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -101,5 +103,29 @@ func TestWhatCannotBeExplainedExitsWithTwoAndSaysWhy(t *testing.T) {
 func TestAReportThatCannotBeWrittenExitsWithThree(t *testing.T) {
 	if code, _, err := command(t, "explain --seed 7 -o /nowhere/at/all.html"); code != cli.ExitOutput {
 		t.Errorf("exit code %d, %q", code, err)
+	}
+}
+
+func TestAClustersArchiveShowsItsIncidentAndNoData(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u := newUser(t)
+	places, ends := u.servers(1, 3)
+	u.mustRun("context add prod " + address(places[0]))
+	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
+	u.mustRun("kv put confidential-key confidential-value")
+	ends[1]()
+	u.servers(2, 2)
+	ends[2]()
+	u.mustRun("kv put confidential-key confidential-value")
+	archive, report := filepath.Join(u.home, "saved.tar"), " -o "+filepath.Join(u.home, "report.html")
+	if got := u.mustRun("explain --cluster --since 1h --save " + archive + report); !strings.Contains(got, "recording of server 3") {
+		t.Errorf("got %q, want it to name the dead server", got)
+	}
+	if _, got, _ := command(t, "explain "+archive+report); !regexp.MustCompile(`Server 2 .* and started again`).MatchString(got) {
+		t.Errorf("got %q, want the restart of server 2", got)
+	}
+	if got, _ := os.ReadFile(archive); regexp.MustCompile(`confidential|127\.0\.0`).Match(got) || !bytes.Contains(got, []byte("journal-")) {
+		t.Errorf("got an archive of %d bytes, want journals without keys, values or addresses", len(got))
 	}
 }

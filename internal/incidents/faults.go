@@ -43,7 +43,29 @@ func (h *History) findFaults() {
 		h.findImpairments(s)
 	}
 	h.findLinkFaults()
+	h.forgetRemoved()
 	slices.SortStableFunc(h.faults, func(a, b *fault) int { return cmp.Compare(a.from, b.from) })
+}
+
+// forgetRemoved ends the faults of a server with the last period that has begun and ended with it as a voter.
+func (h *History) forgetRemoved() {
+	var latest int64
+	voted := map[uint32]int64{}
+	for _, s := range h.servers {
+		for _, p := range s.periods {
+			for _, id := range p.Voters {
+				if p.Leader == s.id {
+					latest, voted[id] = max(latest, p.span().from), max(voted[id], p.span().from)
+				}
+			}
+		}
+	}
+	h.faults = slices.DeleteFunc(h.faults, func(f *fault) bool {
+		if until, has := voted[f.server.id]; has && until < latest {
+			f.to = min(f.to, until)
+		}
+		return f.length() <= 0
+	})
 }
 
 // seenOf returns when any server has had a sign of a peer.
@@ -76,9 +98,12 @@ func (h *History) findAbsences(s *server) {
 	for i, p := range s.periods {
 		down, isOver := span{p.span().to, h.whole.to}, i+1 < len(s.periods)
 		if isOver {
-			down.to = s.periods[i+1].span().from
-		}
-		if isOver && s.periods[i+1].Run == p.Run || !isOver && (p.Ended == "" || len(join(0, silent, h.outages).within(down)) == 0) {
+			next := s.periods[i+1]
+			if next.Run == p.Run || ranUnrecorded(p, next) {
+				continue
+			}
+			down.to = max(next.span().from, s.own(recording.Starting).touching(span{next.span().from, next.span().from + blur}).hull().to)
+		} else if p.Ended == "" || p.Ended == recording.Stopped && len(join(0, silent, h.outages).within(down)) == 0 {
 			continue
 		}
 		if later := heard.touching(down.grown(-blur)); p.Ended == "" && len(later) > 0 { // A power cut takes the last seconds.
@@ -101,27 +126,28 @@ func (h *History) findAbsences(s *server) {
 		}
 		h.faults = append(h.faults, last)
 	}
-	s.absent = join(0, s.absent, s.paused)
+	s.absent = join(0, s.absent, s.paused, s.own(recording.Starting))
 	h.findUnrecordedAbsences(s, silent)
 }
 
 // findUnrecordedAbsences takes the word of its peers for a server whose own summaries have ended or are missing.
 func (h *History) findUnrecordedAbsences(s *server, silent spans) {
-	closed, end := h.seenOf(s, recording.PortClosed), s.recorded.hull().to
-	for _, gone := range join(lull, silent, closed, h.seenOf(s, recording.NoAnswer)).minus(spans{{0, end}}, s.absent) {
-		if len(silent.touching(gone)) == 0 || gone.length() < 2*blur {
+	closed, failed, recorded := h.seenOf(s, recording.PortClosed), h.seenOf(s, recording.DiskFailed), s.recorded.hull()
+	for _, gone := range join(lull, silent, closed, h.seenOf(s, recording.NoAnswer)).minus(spans{recorded}, s.absent) {
+		hasLed, hasFailed := s.leads.fill(span{gone.from - blur, gone.from}), len(failed.touching(gone.grown(second))) > 0
+		isJoining := gone.to <= recorded.from && gone.length() < minute && !hasLed && !hasFailed
+		if isJoining || gone.length() < 2*blur || len(silent.touching(gone)) == 0 && h.outages.within(gone).length() < lull {
 			continue
 		}
 		f := &fault{cause: Unknown, server: s, span: gone, isDown: true}
 		f.evidence = fmt.Sprintf("Server %d was not heard for %s from %s, and there is no recording of it for that time",
 			s.id, lengthOf(gone.length()), timeOfDay(gone.from))
-		if len(h.seenOf(s, recording.DiskFailed).touching(gone.grown(second))) > 0 {
+		if hasFailed {
 			f.cause, f.evidence = DiskError, f.evidence+". It had told the others that its disk had failed"
 		} else if len(closed.touching(gone)) > 0 {
 			f.evidence += ". Its port refused connections"
 			// A server that is stopped records that, and a leader first hands over.
-			if h.outages.fill(span{gone.from, gone.from + 2*blur}) && s.leads.fill(span{gone.from - blur, gone.from}) ||
-				distance(gone.from, end) < second {
+			if h.outages.fill(span{gone.from, gone.from + 2*blur}) && hasLed || distance(gone.from, recorded.to) < second {
 				f.cause = Crash
 			}
 		}

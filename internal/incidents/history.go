@@ -43,6 +43,9 @@ type period struct {
 
 func (p period) span() span { return span{p.zero + p.From, p.zero + p.To} }
 
+// longLink is a slow link on which writes are still not slow. If that lasts, the servers are just far apart.
+const longLink recording.Kind = "long-link"
+
 type signKey struct {
 	kind recording.Kind
 	peer uint32
@@ -151,21 +154,33 @@ func (s *server) index() {
 			default:
 				own.from = min(own.from, gap.from)
 			}
+		} else if i > 0 && ranUnrecorded(s.periods[i-1], p) {
+			s.lost = append(s.lost, span{s.periods[i-1].span().to, own.from}.grown(lull))
 		}
 		s.recorded, s.follows[p.Leader] = append(s.recorded, own), append(s.follows[p.Leader], own)
 		for _, sign := range p.Signs {
 			key := signKey{sign.Kind, sign.Peer}
+			if sign.Kind == recording.SlowLink && sign.Worst < 2*blur {
+				key.kind = longLink
+			}
 			s.signs[key] = append(s.signs[key], span{p.zero + sign.From, p.zero + sign.To})
 		}
 	}
 	for key, set := range s.signs {
-		s.signs[key] = join(0, set)
+		if s.signs[key] = join(0, set); key.kind == longLink {
+			s.signs[key] = s.signs[key].minus(join(minute, set).atLeast(5 * minute))
+		}
 	}
 	s.recorded, s.paused = join(0, s.recorded), join(0, s.paused, s.own(recording.Paused))
 	for leader, set := range s.follows {
 		s.follows[leader] = join(0, set).minus(s.paused, s.signs[signKey{recording.Silent, leader}])
 	}
 	s.working = s.follows[s.id].minus(s.own(recording.NoMajority))
+}
+
+// ranUnrecorded reports whether a server has stored entries between two runs, as with an older release.
+func ranUnrecorded(before, after period) bool {
+	return before.Ended != "" && after.StartedWith > before.EndedWith
 }
 
 // during returns the periods around a window.
@@ -194,6 +209,7 @@ func (h *History) leaveOutShutdown() {
 			if s.periods[last].Ended == recording.Stopped {
 				end = min(end, s.periods[last].span().to)
 			} else if s.periods[last].span().to > h.whole.to-second {
+				h.whole.to++ // An error that has ended the last server needs a moment to be an incident.
 				return
 			}
 		}

@@ -56,8 +56,14 @@ func (h *History) Incidents(since, until time.Time) []*Incident {
 	all := []*Incident{}
 	outages := join(lull, h.outages)
 	milder := join(lull, h.slow, h.refused).minus(outages.extended(second, second)).atLeast(2 * blur)
+	var near []*fault
+	later := h.faults
 	for _, window := range join(0, outages, milder) {
-		all = appendOrExtend(all, h.explain(window))
+		for ; len(later) > 0 && later[0].from < window.to+second; later = later[1:] {
+			near = append(near, later[0])
+		}
+		near = slices.DeleteFunc(near, func(f *fault) bool { return f.to < window.from-second })
+		all = appendOrExtend(all, h.explain(window, near))
 	}
 	all = append(all, h.hiddenFaults(all)...)
 	wanted := h.windowOf(since, until)
@@ -85,7 +91,7 @@ func appendOrExtend(all []*Incident, next *Incident) []*Incident {
 }
 
 // explain finds the faults behind a time of trouble.
-func (h *History) explain(window span) *Incident {
+func (h *History) explain(window span, near []*fault) *Incident {
 	i := &Incident{window: window, Effect: SlowWrites}
 	if len(h.outages.touching(window)) > 0 {
 		i.Effect = NoWrites
@@ -94,7 +100,7 @@ func (h *History) explain(window span) *Incident {
 	}
 	onset := span{window.from - 2*blur, window.from + 2*blur}
 	var all, ofLeader []*fault
-	for _, f := range h.faults {
+	for _, f := range near {
 		if !(spans{f.span}).fill(window) && (i.Effect != NoWrites || !f.overlaps(onset) || !f.isDown && f.length() < 2*blur) {
 			continue
 		}

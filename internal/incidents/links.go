@@ -40,7 +40,7 @@ func linkOf(observer, peer *server) *link {
 		return join(0, left)
 	}
 	return &link{
-		observer: observer, peer: peer, slow: unexcused(recording.SlowLink, recording.NarrowLink),
+		observer: observer, peer: peer, slow: unexcused(recording.SlowLink, longLink, recording.NarrowLink),
 		silent:     unexcused(recording.Silent, recording.BadCertificate).within(peer.recorded...),
 		unanswered: unexcused(recording.NoAnswer, recording.PortClosed),
 	}

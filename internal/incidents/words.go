@@ -86,6 +86,8 @@ func (h *History) effectOf(i *Incident) string {
 		}
 	}
 	switch {
+	case i.Ongoing && i.window.length() < blur:
+		return "the recording ends"
 	case i.Effect == NoWrites && 2*witnesses < len(h.votersAt(i.window)):
 		return "no leader for " + lasted + ", as far as a minority can tell"
 	case i.Effect == NoWrites && 5*h.outages.within(i.window).length() < 4*i.window.length():

@@ -45,6 +45,10 @@ type Summary struct {
 	Signs   []Sign `json:"signs,omitempty"`
 	Ended   Ending `json:"ended,omitempty"`
 
+	// These are the last entry of the log, in the first and the last period of a run.
+	StartedWith uint64 `json:"started_with,omitempty"`
+	EndedWith   uint64 `json:"ended_with,omitempty"`
+
 	Journals [2]uint64 `json:"journals"` // the numbers of the first and the last that have the period's steps
 }
 
@@ -71,7 +75,8 @@ const (
 
 // What a server sees of itself.
 const (
-	Paused      Kind = "paused" // its main loop has woken up late
+	Starting    Kind = "starting" // it loads its data
+	Paused      Kind = "paused"   // its main loop has woken up late
 	SlowDisk    Kind = protocol.SlowDisk
 	FullDisk    Kind = protocol.FullDisk // Worst is the room in the log, in bytes.
 	SlowMachine Kind = protocol.SlowMachine

@@ -120,6 +120,10 @@ func (w *Writer) create() bool {
 		_, _ = to.Write(text)
 		_, _ = to.Close(), d.Write(previous, packed.Bytes()) // It stays as it is otherwise.
 	}
+	// A server that crashes again and again must not push out the history before its first crash.
+	if brief := w.number - FilesMax/10; len(w.files.Numbers()) > FilesMax/2 && w.files.Size(brief) < 4<<10 {
+		_ = d.Remove(w.files.Name(brief))
+	}
 	w.file = file
 	w.files.Trim(w.number, w.maxBytes-w.fileBytes())
 	return true

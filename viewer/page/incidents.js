@@ -24,6 +24,9 @@ import { partsOf, timelineOf } from "./timeline.js";
  * @property {Incident[]} incidents
  */
 
+/** @param {Incident | History} of */
+const lengthOf = ({ timeline }) => timeline.to - timeline.from;
+
 export class Incidents {
 	/** @param {(incident: Incident | undefined) => Node[]} more What to add to the chosen incident. */
 	constructor(more) {
@@ -53,7 +56,7 @@ export class Incidents {
 			...(incident === this.chosen ? [
 				...incident.evidence.map((text) => make("p", { class: "why" }, text)),
 				...incident.advice.map((text) => make("p", { class: "todo" }, make("b", {}, "To do: "), text)),
-				timelineOf(incident.timeline, marks, offset),
+				...(3 * lengthOf(incident) < lengthOf(history) ? [timelineOf(incident.timeline, marks, offset)] : []),
 				...this.more(incident),
 			] : []),
 		));

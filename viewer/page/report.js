@@ -92,7 +92,7 @@ function reportIncidents(history, scripts) {
 	});
 	const hint = history.incidents.length > 0 ? "Click one for its evidence, what to do, and its messages." : "";
 	byID("verdict").replaceChildren(make("h1", {}, history.headline), make("p", { class: "why" }, hint));
-	byID("parts").replaceChildren(list.element);
+	byID("parts").replaceWith(list.element);
 	list.show(history);
 	performance.mark("ready");
 }

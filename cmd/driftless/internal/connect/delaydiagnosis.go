@@ -104,7 +104,9 @@ func (t *Flags) diagnoseWhileWaiting(s cli.Streams, known *Context) (stop func()
 // delayNotice returns what a slow command prints, given the cause that was found.
 func (t *Flags) delayNotice(cause string) string {
 	if cause == causeNoCluster && len(t.NamedServers) > 0 { // the command creates one, so that is no fault
-		cause = "checking that no running cluster uses these servers"
+		if cause = "checking that no running cluster uses these servers"; t.Progress != nil {
+			cause = ""
+		}
 	}
 	switch {
 	case t.Progress != nil:

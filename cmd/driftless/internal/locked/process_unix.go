@@ -19,8 +19,7 @@ var forwarded = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, sys
 func start(command *exec.Cmd) (send func(os.Signal), cleanUp func(), err error) {
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	// A terminal must not stop one of the two processes: the command would run without the lock, or block it for ever.
-	signal.Ignore(syscall.SIGTSTP) // The command inherits this.
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGTTIN, syscall.SIGTTOU)
+	signal.Ignore(syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU) // The command inherits this.
 	takeTerminalBack := lendTerminal(command)
 	if err := command.Start(); err != nil {
 		takeTerminalBack()
@@ -46,14 +45,13 @@ func start(command *exec.Cmd) (send func(os.Signal), cleanUp func(), err error) 
 // lendTerminal lets a command read the terminal, if this process could. In a pipeline, a pager may need it.
 func lendTerminal(command *exec.Cmd) (takeBack func()) {
 	own, _ := unix.Getpgid(0) // It can't fail for this process.
-	for file := range 2 {
-		if group, err := unix.IoctlGetInt(file, unix.TIOCGPGRP); err != nil || group != own || command.Stdin != os.Stdin {
-			return func() {}
-		}
+	group, err := unix.IoctlGetInt(0, unix.TIOCGPGRP)
+	output, _ := os.Stdout.Stat()
+	if err != nil || group != own || command.Stdin != os.Stdin || output != nil && output.Mode()&os.ModeNamedPipe != 0 {
+		return func() {}
 	}
 	command.SysProcAttr.Foreground = true
 	return func() {
-		signal.Ignore(syscall.SIGTTOU)
 		_ = unix.IoctlSetPointerInt(0, unix.TIOCSPGRP, own)
 	}
 }

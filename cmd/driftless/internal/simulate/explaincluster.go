@@ -23,7 +23,7 @@ import (
 func (e *explanation) explainCluster(s cli.Streams) error {
 	c := e.command
 	which := connect.Flags{Context: c.Context, Proxy: c.Proxy, Timeout: c.Timeout, Needs: connect.Needs{
-		TimeoutPerStep: true, Progress: func() string { return "reading the servers' recordings" },
+		TimeoutPerStep: true, Endless: true, // The command reports delays itself.
 	}}
 	return which.WithSession(s, func(ctx context.Context, session *operator.Session) error {
 		replies := operator.Poll(ctx, session.Client, session.Target.Servers, false)

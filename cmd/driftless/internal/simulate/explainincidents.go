@@ -77,10 +77,17 @@ func (e *explanation) explainDirectories(given *Recordings) error {
 			e.noteUnreplayed(fmt.Errorf("%s: %w", name, err))
 		}
 	}
-	e.recorders = all
+	if e.recorders = all; e.isShownWhole() { // That includes servers of older releases.
+		whole := e.report.Record("", trace.Heading{Core: raft.Fingerprint, Tool: cli.Version(), Title: "What was recorded"})
+		if _, err := given.excerpt().Merge(given.journals, whole.Add); err != nil {
+			e.noteUnreplayed(err)
+		}
+	}
 	e.explainIncidents()
 	return nil
 }
+
+func (e *explanation) isShownWhole() bool { return e.replayed > 0 && e.replayed <= wholeSteps }
 
 func (e *explanation) noteUnreplayed(err error) {
 	if _, differs := errors.AsType[*trace.DifferenceError](err); differs {
@@ -96,10 +103,7 @@ func (e *explanation) explainIncidents() {
 	history, since, until := e.recorders.history, e.command.Since.Time, e.command.Until.Time
 	e.incidents = history.Incidents(since, until)
 	e.page = history.Page(e.incidents, since, until)
-	from, to := time.UnixMilli(e.page.Timeline.From), time.UnixMilli(e.page.Timeline.To)
-	if e.replayed > 0 && e.replayed <= wholeSteps {
-		e.addExcerpt("", "What was recorded", from, to.Add(time.Second), 0)
-	} else {
+	if to := time.UnixMilli(e.page.Timeline.To); !e.isShownWhole() {
 		e.addExcerpt("", "The last seconds", to.Add(-3*time.Second), to, excerptSteps)
 	}
 	gravest := incidents.Gravest(e.incidents, excerptsMax)

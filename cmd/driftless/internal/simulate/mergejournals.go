@@ -57,11 +57,23 @@ func RecordingsGiven(files []string, into string) (*Recordings, error) {
 
 func (r *Recordings) addFolders(folders []string) (hasAny bool) {
 	for _, folder := range folders {
-		directory, found := datadir.At(environment.Environment{}, folder), server.Journals(folder)
+		directory, found := datadir.At(environment.Environment{}, folder), withoutDoomed(server.Journals(folder))
 		r.several, r.journals, r.directories = true, append(r.journals, found...), append(r.directories, directory)
 		hasAny = hasAny || len(found)+len(recording.Series{Directory: directory, Prefix: datadir.SummaryPrefix}.Numbers()) > 0
 	}
 	return hasAny
+}
+
+// withoutDoomed leaves out the oldest journals of a full recorder that is being written, since they are removed next.
+func withoutDoomed(journals []string) []string {
+	const doomed = 16
+	if len(journals) > 8*doomed && filepath.Base(journals[0]) != journalName(1) {
+		_, isCopy := os.Stat(filepath.Join(filepath.Dir(journals[0]), "lock"))
+		if newest, err := os.Stat(journals[len(journals)-1]); err == nil && isCopy == nil && time.Since(newest.ModTime()) < 3*time.Second {
+			return journals[doomed:]
+		}
+	}
+	return journals
 }
 
 // excerpt returns one of all journals, with their times of day as far as summaries tell them.

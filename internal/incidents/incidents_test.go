@@ -1,0 +1,168 @@
+package incidents
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/recording"
+)
+
+// A scene is the summaries of three servers, whose clocks all began at the same moment. Times are in seconds.
+type scene struct {
+	summaries []*recording.Summary
+	runs      [4]uint32
+	numbers   [4]int
+}
+
+const sceneStart = 1_800_000_000_000
+
+// saw adds a period. A leader's ID is also its term.
+func (s *scene) saw(server, leader uint32, from, to int64, signs ...recording.Sign) *recording.Summary {
+	one := &recording.Summary{
+		Server: server, Run: 10*s.runs[server] + server, Number: s.numbers[server], From: from * second, To: to * second,
+		Zero: sceneStart, Voters: []uint32{1, 2, 3}, Term: uint64(leader), Leader: leader, Ahead: new(int64), Signs: signs,
+	}
+	s.summaries = append(s.summaries, one)
+	s.numbers[server]++
+	return one
+}
+
+func (s *scene) starts(server uint32) { s.runs[server], s.numbers[server] = s.runs[server]+1, 0 }
+
+func sign(kind recording.Kind, peer uint32, from, to int64) recording.Sign {
+	return recording.Sign{Kind: kind, Peer: peer, From: from * second, To: to * second, Worst: second}
+}
+
+// failover has servers 2 and 3 lose leader 1 at second 10, and hear it again at second 20.
+func (s *scene) failover(more ...recording.Sign) {
+	s.saw(2, 1, 0, 11, sign(recording.Silent, 1, 10, 11))
+	s.saw(3, 1, 0, 11, sign(recording.Silent, 1, 10, 11))
+	s.saw(2, 2, 11, 30, append(more, sign(recording.Silent, 1, 11, 20))...)
+	s.saw(3, 2, 11, 30)
+}
+
+// steady has server 1 lead throughout.
+func (s *scene) steady(ofLeader []recording.Sign, ofFollower ...recording.Sign) {
+	s.saw(1, 1, 0, 30, ofLeader...)
+	s.saw(2, 1, 0, 30, ofFollower...)
+	s.saw(3, 1, 0, 30)
+}
+
+func (s *scene) text() []byte {
+	var text bytes.Buffer
+	for _, one := range s.summaries {
+		json.NewEncoder(&text).Encode(one)
+	}
+	return text.Bytes()
+}
+
+var scenes = map[string]struct {
+	play func(*scene)
+	want string
+}{
+	"nothing": {play: func(s *scene) { s.steady(nil) }},
+	"a power cut that takes the last summaries": {
+		play: func(s *scene) { s.failover(); s.saw(1, 1, 0, 4); s.starts(1); s.saw(1, 2, 20, 30) },
+		want: "10: no writes for 1.0 s. Server 1 had crashed.",
+	},
+	"a pause of a server whose clock is wrong": {
+		play: func(s *scene) {
+			s.failover()
+			s.saw(1, 1, 0, 20, sign(recording.Paused, 0, 10, 20), sign(recording.SlowDisk, 0, 10, 20)).Zero -= 90 * minute
+			s.saw(1, 2, 20, 30).Zero -= 90 * minute
+		},
+		want: "10: no writes for 1.0 s. Server 1 was paused.",
+	},
+	"a cut": {
+		play: func(s *scene) {
+			s.failover()
+			s.saw(1, 1, 0, 20, sign(recording.NoMajority, 0, 10, 20))
+			s.saw(1, 2, 20, 30)
+		},
+		want: "10: no writes for 1.0 s. Server 1 was cut off from servers 2 and 3.",
+	},
+	"a silent server without a recording": {
+		play: func(s *scene) { s.failover() },
+		want: "10: no writes for 1.0 s. Server 1 was silent for an unknown reason.",
+	},
+	"a leader whose port closes": {
+		play: func(s *scene) { s.failover(sign(recording.PortClosed, 1, 10, 20)) },
+		want: "10: no writes for 1.0 s. Server 1 had crashed.",
+	},
+	"one slow follower, which can't slow writes down": {
+		play: func(s *scene) {
+			s.steady([]recording.Sign{sign(recording.SlowWrites, 0, 10, 15)}, sign(recording.SlowDisk, 0, 9, 15))
+		},
+		want: "9: a fault for 6.0 s that did not stop writes. The disk of server 2 was slow." +
+			"10: writes took up to 1.0 s for 5.0 s. The cause is unknown.",
+	},
+	"two faults that take the majority": {
+		play: func(s *scene) {
+			s.saw(1, 1, 0, 30, sign(recording.Silent, 2, 5, 25), sign(recording.Stalled, 0, 10, 21))
+			s.saw(3, 1, 0, 30, sign(recording.FullDisk, 0, 10, 21))
+			s.saw(2, 1, 0, 5)
+			s.starts(2)
+			s.saw(2, 1, 25, 30)
+		},
+		want: "10: no writes for 11 s. Server 2 had crashed, and the disk of server 3 was full.",
+	},
+	"the last server's disk fails": {
+		play: func(s *scene) { s.saw(1, 1, 0, 10).Ended = recording.DiskError },
+		want: "10: the recording ends. The disk of server 1 had failed.",
+	},
+	"an older release in between": {play: func(s *scene) {
+		s.saw(1, 1, 0, 10).Ended = recording.Stopped
+		s.starts(1)
+		s.saw(1, 1, 900, 910).StartedWith = 7
+	}},
+	"servers that are far apart": {play: func(s *scene) {
+		s.saw(1, 1, 0, 900, recording.Sign{Kind: recording.SlowLink, Peer: 2, To: 900 * second, Worst: 100})
+		s.saw(2, 1, 0, 900)
+	}},
+	"a removed server that runs on": {play: func(s *scene) {
+		s.saw(1, 1, 0, 10)
+		s.saw(1, 1, 10, 30).Voters = []uint32{1, 2}
+		s.saw(3, 1, 0, 30, sign(recording.Silent, 1, 5, 30))
+	}},
+	"a recording that was copied earlier": {play: func(s *scene) { s.saw(1, 1, 0, 9); s.saw(2, 1, 0, 30); s.saw(3, 1, 0, 30) }},
+	"a cluster that is shut down": {play: func(s *scene) {
+		s.saw(1, 1, 0, 30, sign(recording.Silent, 2, 27, 30), sign(recording.NoMajority, 0, 28, 30)).Ended = recording.Stopped
+		s.saw(2, 1, 0, 27).Ended, s.saw(3, 1, 0, 28).Ended = recording.Stopped, recording.Stopped
+	}},
+}
+
+func TestAnIncidentHasTheCausesThatAccountForIt(t *testing.T) {
+	for name, c := range scenes {
+		var s scene
+		var got strings.Builder
+		c.play(&s)
+		for _, i := range Read([]recording.File{{Content: s.text()}}).Incidents(time.Time{}, time.Time{}) {
+			fmt.Fprint(&got, (i.Start.UnixMilli()-sceneStart)/second, ": ", i.Text)
+		}
+		if got.String() != c.want {
+			t.Errorf("%s: got %q, want %q", name, &got, c.want)
+		}
+	}
+}
+
+func FuzzAnySummariesGiveAPage(f *testing.F) {
+	for _, name := range slices.Sorted(maps.Keys(scenes)) {
+		var s scene
+		scenes[name].play(&s)
+		f.Add(s.text())
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		h, always := Read([]recording.File{{Content: text}}), time.Time{}
+		for _, entry := range h.Page(h.Incidents(always, always), always, always).Incidents {
+			if entry.Seconds <= 0 || len(entry.Advice) == 0 {
+				t.Errorf("got %+v, want a length and advice", entry.Incident)
+			}
+		}
+	})
+}
