@@ -17,8 +17,8 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// flightRecorder responds with a tar archive of all its files.
-func (a *Admin) flightRecorder(w http.ResponseWriter, _ *http.Request) {
+// flightRecorder responds with a tar archive of all journals, and on request of its other files.
+func (a *Admin) flightRecorder(w http.ResponseWriter, r *http.Request) {
 	files := server.Journals(a.config.Directory)
 	if a.config.Directory == "" || len(files) == 0 {
 		respond(w, http.StatusNotFound, "this server's flight recorder is off\n")
@@ -30,7 +30,9 @@ func (a *Admin) flightRecorder(w http.ResponseWriter, _ *http.Request) {
 	for _, prefix := range []string{datadir.IncidentPrefix, datadir.SummaryPrefix} {
 		series := recording.Series{Directory: directory, Prefix: prefix}
 		for _, number := range series.Numbers() {
-			files = append(files, directory.Path(series.Name(number)))
+			if r.URL.Query().Has("summaries") {
+				files = append(files, directory.Path(series.Name(number)))
+			}
 		}
 	}
 	archive := tar.NewWriter(w)

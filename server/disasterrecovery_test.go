@@ -76,14 +76,14 @@ func TestRecoveryAppliesAllEntriesAndSaysWhichAreCommitted(t *testing.T) {
 		state string
 		want  RecoveredData
 	}{
-		{three().letters("abc").hardState(2, 0).letters("d").hardState(3, 2), "ab|cd", RecoveredData{Term: 3, Last: 4, LastTerm: 2, Committed: 2, Applied: 4}},
-		{three().letters("ab").hardState(1, 2), "ab|", RecoveredData{Term: 1, Last: 2, LastTerm: 1, Committed: 2, Applied: 2}},
-		{three().letters("abc").snapshot(2), "ab|c", RecoveredData{Term: 1, Snapshot: 2, Last: 3, LastTerm: 1, Committed: 2, Applied: 3}},
-		{three().letters("ab").snapshot(2), "ab|", RecoveredData{Term: 1, Snapshot: 2, Last: 2, LastTerm: 1, Committed: 2, Applied: 2}},
-		{three().letters("abc").hardState(1, 1).damageEntry(2), "a|", RecoveredData{Term: 1, Last: 3, LastTerm: 1, Committed: 1, Applied: 1}},
-		{three().letters("abc").hardState(1, 3).damageEntry(2), "a|", RecoveredData{Term: 1, Last: 3, LastTerm: 1, Committed: 3, Applied: 1}},
-		{three().letters("a").file(firstSnapshotName, letterSnapshot("left over")), "|a", RecoveredData{Term: 1, Last: 1, LastTerm: 1, Applied: 1}},
-		{three().letters("a").overwrite(damagedBatchAt+2*4096, []byte("torn")), "|a", RecoveredData{Term: 1, Last: 1, LastTerm: 1, Applied: 1, TornBytes: 4}},
+		{three().letters("abc").hardState(2, 0).letters("d").hardState(3, 2), "ab|cd", RecoveredData{Term: 3, Last: 4, LastTerm: 2, AppliedTerm: 2, Committed: 2, Applied: 4}},
+		{three().letters("ab").hardState(1, 2), "ab|", RecoveredData{Term: 1, Last: 2, LastTerm: 1, AppliedTerm: 1, Committed: 2, Applied: 2}},
+		{three().letters("abc").snapshot(2), "ab|c", RecoveredData{Term: 1, Snapshot: 2, Last: 3, LastTerm: 1, AppliedTerm: 1, Committed: 2, Applied: 3}},
+		{three().letters("ab").snapshot(2), "ab|", RecoveredData{Term: 1, Snapshot: 2, Last: 2, LastTerm: 1, AppliedTerm: 1, Committed: 2, Applied: 2}},
+		{three().letters("abc").hardState(1, 1).damageEntry(2), "a|", RecoveredData{Term: 1, Last: 3, LastTerm: 1, AppliedTerm: 1, Committed: 1, Applied: 1}},
+		{three().letters("abc").hardState(1, 3).damageEntry(2), "a|", RecoveredData{Term: 1, Last: 3, LastTerm: 1, AppliedTerm: 1, Committed: 3, Applied: 1}},
+		{three().letters("a").file(firstSnapshotName, letterSnapshot("left over")), "|a", RecoveredData{Term: 1, Last: 1, LastTerm: 1, AppliedTerm: 1, Applied: 1}},
+		{three().letters("a").overwrite(damagedBatchAt+2*4096, []byte("torn")), "|a", RecoveredData{Term: 1, Last: 1, LastTerm: 1, AppliedTerm: 1, Applied: 1, TornBytes: 4}},
 	} {
 		c.want.Identity = identityOfServer1
 		if found, state, err := c.store.readForRecovery(); err != nil || *found != c.want || state != c.state {

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"context"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -110,11 +108,10 @@ func (l *leaders) updateRole() {
 		l.config.Logger.Info("there is a leader", "leader", now.leader, "term", uint64(now.term), "role", now.role.String())
 		return
 	}
-	level := slog.LevelDebug
 	if before.leader != 0 {
-		level = slog.LevelInfo
+		l.config.Logger.Info("lost the leader", "leader", before.leader, "silent", l.election.unheard.Round(time.Millisecond))
 	}
-	l.config.Logger.Log(context.Background(), level, "there is no leader", "term", uint64(now.term), "role", now.role.String())
+	l.config.Logger.Debug("there is no leader", "term", uint64(now.term), "role", now.role.String())
 }
 
 // trackElection notes the phases of an election in which this server is a candidate.

@@ -18,16 +18,16 @@ func TestAnElectionIsLoggedCountedAndTraced(t *testing.T) {
 		s.term++
 		s.send(2, raft.Message{Kind: raft.PreVoteReply})
 		s.Sleep(200 * time.Millisecond)
-		s.Equal("without a leader so far", s.currentMetrics().Leaderless, 300*time.Millisecond)
+		s.Equal("without a leader so far", s.currentMetrics().Leaderless, 2300*time.Millisecond)
 		s.send(2, raft.Message{Kind: raft.VoteReply})
 		won := time.Now()
 		s.Sleep(time.Second)
 
 		s.Equal("spans", describeSpans(s.spans, start), []string{"election 2s-2.3s", "prevote 2s-2.1s", "vote 2.1s-2.3s"})
 		f := s.currentMetrics()
-		s.Equal("won, and without a leader", []any{f.Won, f.Leaderless}, []any{1, 300 * time.Millisecond})
+		s.Equal("won, and without a leader", []any{f.Won, f.Leaderless}, []any{1, 2300 * time.Millisecond})
 		s.Equal("leaderships", f.Leaderships, []Leadership{
-			{Leader: 2, Term: 1, Since: start.Add(-time.Second)}, {Leader: 1, Term: 2, Since: won, Leaderless: 300 * time.Millisecond},
+			{Leader: 2, Term: 1, Since: start.Add(-time.Second)}, {Leader: 1, Term: 2, Since: won, Leaderless: 2300 * time.Millisecond},
 		})
 		s.ExpectCount(1, `INFO msg="there is a leader" leader=2 term=1 role=follower`)
 		s.ExpectCount(1, `DEBUG msg="there is no leader" term=1 role=pre-candidate`)

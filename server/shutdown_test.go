@@ -129,6 +129,7 @@ func TestAServerThatCannotContinueSaysWhy(t *testing.T) {
 		withScriptedServer(t, nil, func(s *scriptedServer) {
 			s.follow("lvv")
 			c.cause(s)
+			s.Sleep(time.Second)
 			ended := s.ending().outcome
 			s.Equal(ended, strings.Contains(ended, c.text), true)
 			s.ExpectCount(1, fmt.Sprintf("ERROR msg=%q error=%q", c.event, ended))

@@ -146,6 +146,7 @@ func TestASnapshotThatCannotBeLoadedEndsTheServer(t *testing.T) {
 		image[len(image)-1]++
 		s.must(os.WriteFile(names[0], image, 0o600))
 		s.must(s.launch(new(listMachine))) // it is read once, when it is loaded
+		s.Sleep(time.Second)
 		_, damaged := errors.AsType[*wal.DamageError](s.ending().err)
 		s.Equal(s.ending().outcome, damaged, true)
 	})

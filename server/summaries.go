@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -27,7 +28,8 @@ type summaries struct {
 	background *backgroundTasks
 	recorder   *flightRecorder // nil: nothing is recorded
 
-	writer atomic.Pointer[recording.Writer]
+	writer  atomic.Pointer[recording.Writer]
+	writing sync.WaitGroup
 	// turnedAway counts the requests that were refused as too many, before they have reached the loop.
 	turnedAway atomic.Uint64
 
@@ -63,7 +65,7 @@ const (
 func (s *summaries) start(recorder *flightRecorder) {
 	writer := recording.NewWriter(s.directory, s.config.JournalBytes/summaryShare)
 	s.writer.Store(writer)
-	recorder.writers.Go(writer.Run)
+	s.writing.Go(writer.Run)
 	s.recorder, s.slowReplies, s.lookedAt, s.sleep = recorder, map[raft.ID]slowReplies{}, s.now, starting
 	now, zero := s.readClocks()
 	s.period = recording.Summary{Run: rand.Uint32(), Number: -1, To: now}
@@ -116,6 +118,7 @@ func (s *summaries) end(cause error) {
 	s.period.EndedWith = uint64(s.driver.Node().Last())
 	s.put(true)
 	s.writer.Load().Close()
+	s.writing.Wait()
 	s.recorder = nil
 }
 

@@ -133,7 +133,7 @@ func (h *host) admit(d *demand) error {
 	err := refusalOf(d, &c)
 	if err != nil {
 		h.removePending(d.command)
-		if pending+own > pendingBytesMax {
+		if pending+own > pendingBytesMax && h.server != nil {
 			h.machine.shared().server.TurnedAway()
 		}
 	}

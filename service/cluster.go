@@ -65,7 +65,10 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 	if status.Identity.Cluster == 0 {
 		response.FreeBytes, _ = env.Files().FreeBytes(c.config.Server.Directory)
 	} else {
-		if err := c.host.readMachine(ctx, api.Freshness_STALE, 0, nil); err != nil {
+		// This waits for what is committed, but not for a machine that is slow or loads a snapshot.
+		brief, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+		defer cancel()
+		if err := c.host.readMachine(brief, api.Freshness_STALE, 0, nil); err != nil && brief.Err() == nil {
 			return nil, err
 		}
 		view := c.host.machine.view()

@@ -96,6 +96,7 @@ type storedCounter struct {
 	snapshots                 atomic.Int32 // that are not released
 	batches                   []int
 	padding                   int // of a snapshot
+	restoreTime               time.Duration
 }
 
 func (s *storedCounter) Apply(raft.Index, []byte) []byte {
@@ -123,6 +124,7 @@ func (s *storedCounter) Snapshot() (func(io.Writer) error, func(), error) {
 
 func (s *storedCounter) Restore(from io.Reader) error {
 	s.restores++
+	time.Sleep(s.restoreTime)
 	return errOf(fmt.Fscan(from, &s.committed))
 }
 
@@ -217,6 +219,20 @@ func TestAddVoterReturnsWhenTheServerVotes(t *testing.T) {
 		err := c.Services[1].Server().AddVoter(c.Ctx, member, added.Address())
 		if got := c.Status(1); err != nil || !got.Settled || got.Configuration().Voters != 0b11 {
 			c.Errorf("got %v and %+v, want two voters", err, got.Members)
+		}
+	})
+}
+
+func TestAServerTellsItsStatusWhileItLoadsABackup(t *testing.T) {
+	WithCluster(t, 3, func(_ raft.ID, c *Config) {
+		c.Machine = statemachine.Adapt(&storedCounter{records: map[string][]byte{}, restoreTime: 8 * time.Second})
+	}, func(c *VirtualCluster) {
+		restoreAll(c, backupFrom(c, 1))
+		for range 5 {
+			time.Sleep(time.Second)
+			if got, err := api.NewClusterClient(c.Dial(1)).Status(withTimeout(c, time.Second), &api.StatusRequest{}); got.GetApplied() >= got.GetCommit() {
+				c.Fatalf("got %v and %v, want a status with entries to apply", got, err)
+			}
 		}
 	})
 }

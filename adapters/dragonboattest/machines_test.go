@@ -98,6 +98,8 @@ func (a *adder) save(prepared any, to io.Writer) error {
 }
 
 func (a *adder) load(from io.Reader) error {
+	a.lock.Lock()
+	defer a.lock.Unlock()
 	a.state, a.kept = state{}, nil
 	err := json.NewDecoder(from).Decode(&a.state)
 	a.state.Saved = time.Time{}

@@ -127,7 +127,7 @@ byID("cluster").append(
 	part(
 		"Flight recorder",
 		make("p", { class: "aside" }, "The recent inputs of this server's core. 'driftless explain' merges the recordings of several servers."),
-		make("p", { class: "controls" }, make("a", { id: "save", class: "button", href: "../debug/flight-recorder", download: "" }, "Save the flight recorder"), latest),
+		make("p", { class: "controls" }, make("a", { id: "save", class: "button", href: "../debug/flight-recorder?summaries", download: "" }, "Save the flight recorder"), latest),
 		place("stage"),
 	),
 );

@@ -15,6 +15,7 @@ import (
 
 // withoutExample are the packages that are not used on their own, each with the reason.
 var withoutExample = map[string]string{
+	"examples/coordination":          "it consists of examples",
 	"api":                            "messages, which package client sends",
 	"cmd/driftless/certificate":      "a part of the command",
 	"embedded/application":           "the program of a board, as examples/board builds it",

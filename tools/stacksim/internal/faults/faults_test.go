@@ -11,7 +11,7 @@ import (
 func TestTheKindsThatSeedsDrawAreThoseThatCanBeInjected(t *testing.T) {
 	drawn := map[plan.Kind]bool{}
 	for seed := range uint64(1000) {
-		for _, f := range plan.Draw(seed).Faults {
+		for _, f := range append(plan.Draw(seed).Faults, plan.DrawDiagnosis(seed).Faults...) {
 			drawn[f.Kind] = true
 		}
 	}
