@@ -21,6 +21,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/localstate"
 	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/contexts"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/operator"
 )
 
@@ -99,6 +100,10 @@ func (t *Flags) WithClient(s cli.Streams, do func(context.Context, *client.Clien
 	if !t.WaitForServers && !t.usesProxy(known) {
 		stop := s.PrintDelayNotices(func() string { return "connecting to " + strings.Join(known.Servers, ", ") })
 		err := known.checkReachable(ctx)
+		// A script may have started the servers of a new cluster a moment ago.
+		for tries := 15; err != nil && len(t.NamedServers) > 0 && tries > 0 && environment.Sleep(ctx, 100*time.Millisecond); tries-- {
+			err = known.checkReachable(ctx)
+		}
 		stop()
 		if interrupted.Err() != nil {
 			return cli.ExitError(cli.ExitInterrupted)
