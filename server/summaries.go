@@ -132,9 +132,10 @@ func (s *summaries) update() {
 	if !hasChanged && s.now.Sub(s.lookedAt) < lookInterval {
 		return
 	}
+	s.lookedAt = time.Now()
 	now, zero := s.readClocks()
 	late := time.Duration(now-p.To)*time.Millisecond - s.sleep
-	s.lookedAt, p.To, p.Journals[1] = time.Now(), now, s.recorder.number
+	p.To, p.Journals[1] = now, s.recorder.number
 	if step := zero - p.Zero; max(step, -step) >= clockStepMin { // The machine may have been suspended.
 		s.endPeriod(zero)
 	}
@@ -242,7 +243,7 @@ func (s *summaries) lookAtPeers() {
 		if members.AllMembers()>>slot&1 == 0 || link == nil {
 			continue
 		}
-		silence := s.leaders.silence(member.ID)
+		silence := s.leaders.silence(member.ID) - time.Since(s.lookedAt) // The process may have been paused meanwhile.
 		if silence >= s.silentFrom() && (leads || uint32(member.ID) == s.period.Leader) {
 			s.note(recording.Silent, member.ID, silence)
 			heard, shortest = heard&^(1<<slot), min(shortest, silence)

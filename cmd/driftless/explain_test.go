@@ -115,7 +115,7 @@ func TestAClustersArchiveShowsItsIncidentAndNoData(t *testing.T) {
 	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
 	u.mustRun("kv put confidential-key confidential-value")
 	ends[1]()
-	u.servers(2, 2)
+	u.servers(2, 1)
 	ends[2]()
 	u.mustRun("kv put confidential-key confidential-value")
 	archive, report := filepath.Join(u.home, "saved.tar"), " -o "+filepath.Join(u.home, "report.html")

@@ -86,7 +86,7 @@ func (h *History) effectOf(i *Incident) string {
 		}
 	}
 	switch {
-	case i.Ongoing && i.window.length() < blur:
+	case i.window.from >= h.whole.to-1:
 		return "the recording ends"
 	case i.Effect == NoWrites && 2*witnesses < len(h.votersAt(i.window)):
 		return "no leader for " + lasted + ", as far as a minority can tell"
