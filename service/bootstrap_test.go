@@ -170,16 +170,16 @@ func TestAJoinFollowsTheLeaderAndKeepsItsIdentityWhenRepeated(t *testing.T) {
 	})
 }
 
-func TestABootstrapThatCantStoreAnAddressHasBegun(t *testing.T) {
+func TestABootstrapThatCantStoreAnAddressLeavesTheServerEmpty(t *testing.T) {
 	t.Parallel()
 	s, r := startEmptyService(t), bootstrapRequest(7, 2, nil)
 	r.Members[1].Address = "no port" // nothing can be dialled
 	if err := os.MkdirAll(filepath.Join(s.cluster.config.Server.Directory, "founders.json", "obstacle"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	_, err := s.cluster.Bootstrap(t.Context(), r)
-	if _, details := errorinfo.Reason(err); details[protocol.Begun] == "" {
-		t.Errorf("it ends with %v", err)
+	_, refusal := s.cluster.Bootstrap(t.Context(), r)
+	if own, err := s.Server().Status(t.Context()); refusal == nil || err != nil || own.Identity.Cluster != 0 {
+		t.Errorf("got %v, and cluster %d (%v), want an error and no cluster", refusal, own.Identity.Cluster, err)
 	}
 }
 

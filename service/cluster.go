@@ -133,7 +133,20 @@ func (c *clusterServer) Bootstrap(ctx context.Context, r *api.BootstrapRequest) 
 	if err := c.expectRestore(ctx, r); err != nil {
 		return nil, err
 	}
-	var err error
+	own, err := c.server.Status(ctx)
+	if err != nil {
+		return nil, clientError(err)
+	}
+	// The addresses are stored before the identity, so that no power failure leaves a member that can't find the others.
+	repeated := own.Identity == identity
+	if own.Identity.Cluster == 0 || repeated && own.Leader.ID == 0 {
+		if err := c.locateFounders(ctx, r); err != nil {
+			return nil, clientError(err)
+		}
+	}
+	if repeated {
+		return &api.BootstrapResponse{}, nil
+	}
 	if first := raft.Index(r.GetFirstIndex()); r.GetStaged() != "" {
 		err = c.host.machine.shared().server.BootstrapStaged(ctx, r.GetStaged(), first, &identity, &initial)
 	} else {
@@ -142,18 +155,20 @@ func (c *clusterServer) Bootstrap(ctx context.Context, r *api.BootstrapRequest) 
 	if err == nil {
 		c.host.bootstrappedAt.Store(new(time.Now()))
 	}
-	own, unknown := c.server.Status(ctx)
-	if err != nil && unknown == nil && own.Identity == identity {
-		err = nil // the request was repeated
-	}
+	return &api.BootstrapResponse{}, clientError(err)
+}
+
+// locateFounders stores the addresses of the other initial members.
+func (c *clusterServer) locateFounders(ctx context.Context, r *api.BootstrapRequest) error {
 	for _, m := range r.GetMembers() {
-		if err == nil && own.Leader.ID == 0 && m.GetAddress() != "" && m.GetId() != r.GetId() { // without a leader, the server may lack the addresses of the others
-			if err := c.server.Locate(ctx, raft.ID(m.GetId()), m.GetAddress(), m.GetClientAddress()); err != nil {
-				return nil, markBegun(clientError(err)) // the server is a member all the same
-			}
+		if m.GetAddress() == "" || m.GetId() == r.GetId() {
+			continue
+		}
+		if err := c.server.Locate(ctx, raft.ID(m.GetId()), m.GetAddress(), m.GetClientAddress()); err != nil {
+			return err
 		}
 	}
-	return &api.BootstrapResponse{}, clientError(err)
+	return nil
 }
 
 // expectRestore has an empty server refuse clients until the restore has ended, if the cluster is created for a backup.
