@@ -130,7 +130,7 @@ func (a *Admin) Close(ctx context.Context) error {
 }
 
 const index = `/console/                the server and its cluster as a page, for browsers
-/metrics                 for Prometheus: docs/metrics.md explains them
+/metrics                 for Prometheus: docs/reference/metrics.md explains them
 /livez                   200 as long as the server runs
 /readyz                  200 if it has a leader and has applied all that was committed 2 s ago
 /startupz                200 once it has read its log

@@ -29,7 +29,7 @@ func TestWhatAServerExposesIsWhatThePageOfMetricsSays(t *testing.T) {
 	if _, _, err := c.Get(t.Context(), "key", client.Linearizable); err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile("../docs/metrics.md")
+	page, err := os.ReadFile("../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

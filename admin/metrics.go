@@ -27,7 +27,7 @@ type scrape struct {
 // emitFunc reports a value of a metric, and the value of its label if it has one.
 type emitFunc func(value float64, label ...string)
 
-// A metric describes one exported metric, and its row in docs/metrics.md.
+// A metric describes one exported metric, and its row in docs/reference/metrics.md.
 type metric struct {
 	name, unit, label, help string
 	counter                 bool // otherwise it is a gauge or a histogram

@@ -12,10 +12,10 @@ import (
 	"github.com/driftless-raft/driftless/internal/backups"
 )
 
-var update = flag.Bool("update", false, "write the table of docs/metrics.md")
+var update = flag.Bool("update", false, "write the table of docs/reference/metrics.md")
 
 const (
-	metricsPage = "../docs/metrics.md"
+	metricsPage = "../docs/reference/metrics.md"
 	tableBegins = "<!-- the table is written by `go test ./admin -run Metrics -update` -->\n"
 )
 

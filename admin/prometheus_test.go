@@ -71,7 +71,7 @@ func dashboardQueries(t *testing.T) map[string][]string {
 }
 
 func TestEveryAlertHasItsRunbookAndItsCase(t *testing.T) {
-	runbooks, err := os.ReadFile("../docs/runbooks.md")
+	runbooks, err := os.ReadFile("../docs/recover/runbooks.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,8 +80,8 @@ func TestEveryAlertHasItsRunbookAndItsCase(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, a := range alerts(t) {
-		if !strings.HasSuffix(a.Annotations["runbook_url"], "/docs/runbooks.md#"+strings.ToLower(a.Alert)) || !bytes.Contains(runbooks, []byte("\n## "+a.Alert+"\n")) {
-			t.Errorf("%s has no section in docs/runbooks.md, or does not lead there", a.Alert)
+		if !strings.HasSuffix(a.Annotations["runbook_url"], "/docs/recover/runbooks.md#"+strings.ToLower(a.Alert)) || !bytes.Contains(runbooks, []byte("\n## "+a.Alert+"\n")) {
+			t.Errorf("%s has no section in docs/recover/runbooks.md, or does not lead there", a.Alert)
 		}
 		if !bytes.Contains(cases, []byte("alertname: "+a.Alert+"\n")) {
 			t.Errorf("%s has no case in alerts_test.yaml", a.Alert)
@@ -90,7 +90,7 @@ func TestEveryAlertHasItsRunbookAndItsCase(t *testing.T) {
 }
 
 func TestDashboardsAndAlertsAskForMetricsThatExist(t *testing.T) {
-	page, err := os.ReadFile("../docs/metrics.md")
+	page, err := os.ReadFile("../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,7 +39,7 @@ type event struct {
 	attributes     []string
 }
 
-// String returns the event's level, and its line in docs/logs.md without the explanation.
+// String returns the event's level, and its line in docs/reference/logs.md without the explanation.
 func (e *event) String() string {
 	if len(e.attributes) == 0 {
 		return fmt.Sprintf("%s: - **%s**", e.level, e.message)
@@ -118,7 +118,7 @@ func events(t *testing.T) []*event {
 }
 
 func TestThePageOfLogsHoldsEveryEvent(t *testing.T) {
-	page, err := os.ReadFile("../docs/logs.md")
+	page, err := os.ReadFile("../docs/reference/logs.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +133,7 @@ func TestThePageOfLogsHoldsEveryEvent(t *testing.T) {
 	}
 	for _, e := range events(t) {
 		if inCode = append(inCode, e.String()); !slices.Contains(listed, e.String()) {
-			t.Errorf("docs/logs.md lacks, under %s", e)
+			t.Errorf("docs/reference/logs.md lacks, under %s", e)
 		}
 	}
 	for _, line := range listed {

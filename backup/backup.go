@@ -5,7 +5,7 @@
 //	go schedule.Run(ctx)
 //
 // [server.Server.Backup] writes a single backup. [service.Config.Restore] and `driftless cluster restore` create a
-// cluster from one. docs/backups.md describes the whole.
+// cluster from one. docs/embed/ship.md describes the whole.
 //
 // Stable: programs that use this package keep working in every later release.
 package backup

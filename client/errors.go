@@ -17,7 +17,7 @@ import (
 
 // An Error says why a request failed.
 type Error struct {
-	// Reason is a reason from docs/errors.md, or empty if no server has answered.
+	// Reason is a reason from docs/reference/errors.md, or empty if no server has answered.
 	Reason string
 	// Message explains the error to people.
 	Message string

@@ -63,7 +63,7 @@ func (c *Client) CompareAndSwap(ctx context.Context, key string, expected uint64
 }
 
 // A Freshness says how recent the result of a read must be. Its zero value is Linearizable.
-// docs/reads.md compares the kinds.
+// docs/program/reads.md compares the kinds.
 type Freshness struct {
 	mode    api.Freshness
 	boundMs uint32

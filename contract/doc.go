@@ -16,7 +16,7 @@
 //		contract.Run(t, myRunner{})
 //	}
 //
-// docs/contract.md has a guide, and the results of each implementation.
+// docs/internals/contract.md has a guide, and the results of each implementation.
 //
 // Stable: programs that use this package keep working in every later release.
 package contract

@@ -12,7 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/contract"
 )
 
-var update = flag.Bool("update", false, "write the summary of the results into docs/contract.md")
+var update = flag.Bool("update", false, "write the summary of the results into docs/internals/contract.md")
 
 // columns are the implementations in the order of the summary.
 var columns = []string{"sim-blocks", "sim-queue", "sim-log", "sim-flash", "embedded-blocks", "embedded-flash", "boards", "server", "server-processes", "kubernetes", "etcd-raft"}
@@ -48,7 +48,7 @@ func TestTheResultsInTheDocumentationAreCurrent(t *testing.T) {
 	if strings.Contains(matrix, "FAILS") || strings.Contains(matrix, "not run") {
 		t.Errorf("an implementation fails a scenario, or has not run it:\n%s", matrix)
 	}
-	path := filepath.Join("..", "docs", "contract.md")
+	path := filepath.Join("..", "docs", "internals", "contract.md")
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

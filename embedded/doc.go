@@ -14,7 +14,7 @@
 //
 // All of it is plain structs in memory that the program declares, and runs on the host
 // as well. Nothing here allocates, and the package links without a heap.
-// Package application has the ready-made program, and docs/boards.md explains how to add a board.
+// Package application has the ready-made program, and docs/embed/porting.md explains how to add a board.
 //
 // Experimental: programs written for 0.6.0 keep working; what was added since may still change.
 package embedded

@@ -14,9 +14,9 @@
 // (Cluster.Bootstrap) or joins one (Cluster.Join). With [Config.Members] it does either by itself.
 //
 // With [Config.Machine] the service runs a custom machine, a program's own state machine, instead of the store, with
-// the same sessions, reads and operators' commands. docs/first-program.md builds such a program.
+// the same sessions, reads and operators' commands. docs/embed/first-program.md builds such a program.
 //
-// docs/reads.md explains the kinds of reads, docs/errors.md the errors. Package statemachine/session detects
+// docs/program/reads.md explains the kinds of reads, docs/reference/errors.md the errors. Package statemachine/session detects
 // repeated commands.
 //
 // # Design

@@ -20,7 +20,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// An errorReason describes a reason for which requests fail: a row of docs/errors.md.
+// An errorReason describes a reason for which requests fail: a row of docs/reference/errors.md.
 type errorReason struct {
 	reason      string        // of package protocol
 	code        codes.Code    // of gRPC
@@ -34,7 +34,7 @@ const (
 	longRetryDelay  = time.Second
 )
 
-// errorReasons are all reasons, in the order of docs/errors.md.
+// errorReasons are all reasons, in the order of docs/reference/errors.md.
 var errorReasons = []errorReason{
 	{protocol.NotLeader, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "Another server leads: the metadata `leader` and, if known, `address` name it."},
 	{protocol.NoLeader, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "An election is in progress, a majority or the requested member is unreachable, or this server is not ready."},

@@ -22,10 +22,10 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-var update = flag.Bool("update", false, "write the table of docs/errors.md")
+var update = flag.Bool("update", false, "write the table of docs/reference/errors.md")
 
 const (
-	errorsPage  = "../docs/errors.md"
+	errorsPage  = "../docs/reference/errors.md"
 	tableBegins = "<!-- the table is written by `go test ./service -run Errors -update` -->\n"
 )
 

@@ -16,7 +16,7 @@
 // A run has two phases. In the safety phase anything may fail. Then either all faults
 // end, or only those within a surviving quorum while all other servers stay broken. The
 // cluster must elect a leader, keep it, answer all pending requests and come to one log.
-// docs/faults.md lists the faults and the other checks.
+// docs/internals/simulator.md lists the faults and the other checks.
 //
 // This package is only the simulator's API. The main loop is in sim/internal/simulation, fault
 // injection in sim/internal/faults, and the safety checks in sim/internal/invariants.

@@ -29,7 +29,7 @@
 // answer, and History for a whole run, which [Linearizable] builds from a sequential model.
 //
 // A seed names a run exactly. The environment variable DRIFTLESS_SEEDS says which to
-// run: one ("17") or a range ("1-10000"). docs/testing-your-machine.md walks through
+// run: one ("17") or a range ("1-10000"). docs/embed/testing-your-machine.md walks through
 // an example, from nothing to a bug that was found.
 //
 // The module github.com/driftless-raft/driftless/adapters tests machines that were written for

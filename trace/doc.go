@@ -1,4 +1,4 @@
-// Package trace reads and writes the formats of recorded runs: see docs/trace.md.
+// Package trace reads and writes the formats of recorded runs: see docs/internals/trace.md.
 //
 // A [Tape] is the choices of a whole simulation, and can be shrunk. A [Journal] is
 // one node's inputs, in segments that each begin with a copy of the node's state. A

@@ -11,7 +11,7 @@
 //
 // A server stands still while the state is encoded and copied for a snapshot, so this suits states of up to a few
 // megabytes. It takes about three times as long if a type in the state encodes itself and holds a pointer, slice or map,
-// as big.Int does. For more, or for another encoding, implement [statemachine.Machine]. docs/first-program.md builds a
+// as big.Int does. For more, or for another encoding, implement [statemachine.Machine]. docs/embed/first-program.md builds a
 // whole program.
 //
 // Stable: programs that use this package keep working in every later release.

@@ -12,7 +12,7 @@
 // Every server must answer like a machine that only applied the log. The bytes of snapshots are
 // never compared. What Update must not keep is overwritten after the call: Entry.Cmd of a regular
 // machine, and the slice of entries of the others. Snapshots with external files are not
-// supported. See docs/other-libraries.md.
+// supported. See docs/embed/other-libraries.md.
 //
 // Stable: programs that use this package keep working in every later release.
 package dragonboattest

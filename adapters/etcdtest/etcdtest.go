@@ -5,7 +5,7 @@
 // [Machine]. This package does not import etcd-raft, and works with every version of it.
 //
 // Every server must answer like a machine that only applied the log. The bytes of snapshots are
-// never compared. See docs/other-libraries.md.
+// never compared. See docs/embed/other-libraries.md.
 //
 // Stable: programs that use this package keep working in every later release.
 package etcdtest

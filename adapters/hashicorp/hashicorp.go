@@ -2,7 +2,7 @@
 //
 //	s, err := server.New(&server.Config{Directory: "data"}, hashicorp.New(hashicorp.Config{FSM: fsm}))
 //
-// docs/hashicorp.md describes what differs, and how to bring existing state along.
+// docs/embed/hashicorp.md describes what differs, and how to bring existing state along.
 //
 // Stable: programs that use this package keep working in every later release.
 package hashicorp

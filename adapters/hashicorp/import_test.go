@@ -13,7 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// importSnapshot does what docs/hashicorp.md says.
+// importSnapshot does what docs/embed/hashicorp.md says.
 func importSnapshot(folder, id string) (statemachine.Machine, error) {
 	store, err := hraft.NewFileSnapshotStore(folder, 1, io.Discard)
 	if err != nil {

@@ -11,7 +11,7 @@
 //
 // Every server must answer like an FSM that only applied the log. The bytes of snapshots are
 // never compared. Persist runs after later calls of Apply, and with -race during them. A
-// BatchingFSM gets batches, with configuration entries among them. See docs/other-libraries.md.
+// BatchingFSM gets batches, with configuration entries among them. See docs/embed/other-libraries.md.
 //
 // Stable: programs that use this package keep working in every later release.
 package hashicorptest

@@ -39,12 +39,12 @@ func (u *user) shell(script string) string {
 func TestScriptsCoordinateAndUndoWrites(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/coordination.md")
+	page, err := os.ReadFile("../../docs/program/recipes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	recipe := func(heading string) string {
-		return string(regexp.MustCompile("(?s)### " + heading + ".*?```sh\n(.*?)```").FindSubmatch(page)[1])
+		return string(regexp.MustCompile("(?s)## " + heading + ".*?```sh\n(.*?)```").FindSubmatch(page)[1])
 	}
 	program := func(name, body string) string {
 		return fmt.Sprintf("printf '#!/bin/sh\\n%s' >%s; chmod +x %[2]s; ADDRESS=one:80\n", body, name)

@@ -23,7 +23,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/serve"
 )
 
-var update = flag.Bool("update", false, "write docs/cli.md anew")
+var update = flag.Bool("update", false, "write docs/reference/commands.md anew")
 
 // printed is what each command prints with --json. Its fields are explained where the type
 // is declared.
@@ -108,7 +108,7 @@ func (s *source) fields(t *testing.T, name, prefix string) (all []jsonField) {
 		}
 		says := strings.Join(strings.Fields(field.Doc.Text()+" "+field.Comment.Text()), " ")
 		if says == "" {
-			t.Errorf("%s.%s: what is it? A comment behind it will be in docs/cli.md", name, field.Names[0])
+			t.Errorf("%s.%s: what is it? A comment behind it will be in docs/reference/commands.md", name, field.Names[0])
 		}
 		all = append(all, jsonField{prefix + key, kind, says, option == "omitempty"})
 		if inner != "" {
@@ -172,11 +172,41 @@ A field without a description means the same as the last one of its name.
 The ´kv´, ´cluster´ and ´bench´ commands accept these, unless noted otherwise. Contexts of ´up´ use no proxy.
 
 %s
-Each flag of ´serve´ but ´--config´ is also a field of the settings file and a variable: ´--log-level´, ´log-level´, ´DRIFTLESS_LOG_LEVEL´.
-Flags override variables, which override the file. ´config check´ accepts them, too. Contexts are stored under ´XDG_STATE_HOME´, if absolute.
+Contexts are stored in the user's state directory, or under ´XDG_STATE_HOME´ if that is an absolute path.
+´serve´ and ´config check´ accept the [settings](settings.md) as flags.
 `
 
-// A referencePage is docs/cli.md. It describes common flags, and the fields of each type, once.
+const settingsHead = `# Settings
+
+These are the settings of ´driftless serve´. Defaults are in parentheses.
+´go test ./cmd/driftless -run Reference -update´ generates this page.
+
+You can give each as a flag (´--log-level´), as a variable (´DRIFTLESS_LOG_LEVEL´) or in the settings file
+(´log-level´). A flag overrides a variable, which overrides the file. A change takes effect when the server restarts.
+
+- ´driftless config example´ prints a file with all settings, and ´driftless config check FILE´ checks yours.
+- A relative path in the file starts at the file's folder. If it exists only in the working directory, the server takes
+  that and warns. ´~/´ is the home directory.
+- ´null´ leaves a setting unset. For ´operators´ and ´peer-name´ that would admit more, so there it counts as a name.
+`
+
+// settingsPage returns docs/reference/settings.md.
+func settingsPage(k *kong.Kong) []byte {
+	page, group := bytes.NewBufferString(strings.ReplaceAll(settingsHead, "´", "`")), ""
+	for _, flag := range cli.CommandNode(k, "serve").Flags {
+		if !serve.IsSetting(flag) || flag.Hidden {
+			continue
+		}
+		if flag.Group.Title != group {
+			group = flag.Group.Title
+			fmt.Fprintf(page, "\n## %s\n\n| Setting | Meaning |\n|---|---|\n", group)
+		}
+		fmt.Fprintf(page, "| `%s` | %s |\n", flag.Name, flag.Help)
+	}
+	return page.Bytes()
+}
+
+// A referencePage is docs/reference/commands.md. It describes common flags, and the fields of each type, once.
 type referencePage struct {
 	bytes.Buffer
 	source    *source
@@ -185,15 +215,11 @@ type referencePage struct {
 	meanings  map[string]string // of each field name, as last described
 }
 
-// reference returns docs/cli.md.
-func reference(t *testing.T) []byte {
+// reference returns docs/reference/commands.md.
+func reference(t *testing.T, k *kong.Kong) []byte {
 	t.Helper()
-	k, err := commandLine(cli.Streams{Out: io.Discard, Err: os.Stderr})
-	if err != nil {
-		t.Fatal(err)
-	}
 	page := &referencePage{source: readSource(t), described: map[string]string{}, meanings: map[string]string{}}
-	page.common = slices.DeleteFunc(slices.Clone(cli.CommandNode(k, "kv del").Flags), func(f *kong.Flag) bool { return f.Name == "json" })
+	page.common = slices.DeleteFunc(slices.Clone(cli.CommandNode(k, "kv cas").Flags), func(f *kong.Flag) bool { return f.Name == "json" })
 	common := ""
 	for _, flag := range page.common {
 		common += fmt.Sprintf("- `%s` %s", flag.Summary(), flag.Help)
@@ -232,12 +258,12 @@ func (p *referencePage) writeCommand(leaf *kong.Node) {
 	}
 	rows := ""
 	for _, argument := range leaf.Positional {
-		rows += fmt.Sprintf("- `%s` %s\n", strings.ReplaceAll(argument.Summary(), " ...", "..."), firstSentence(argument.Help))
+		rows += fmt.Sprintf("- `%s` %s\n", strings.ReplaceAll(argument.Summary(), " ...", "..."), argument.Help)
 	}
 	for _, flag := range leaf.Flags {
 		common := slices.ContainsFunc(p.common, func(c *kong.Flag) bool { return c.Name == flag.Name && c.Help == flag.Help })
-		if !common && !flag.Hidden && flag.Name != "any-core" && flag.Name != "json" && (!serve.IsSetting(flag) || path == "serve") {
-			rows += fmt.Sprintf("- `%s` %s\n", strings.ReplaceAll(flag.Summary(), ",...", ""), firstSentence(flag.Help))
+		if !common && !flag.Hidden && flag.Name != "any-core" && flag.Name != "json" && !serve.IsSetting(flag) {
+			rows += fmt.Sprintf("- `%s` %s\n", strings.ReplaceAll(flag.Summary(), ",...", ""), flag.Help)
 		}
 	}
 	if p.WriteString("\n"); rows != "" {
@@ -245,15 +271,7 @@ func (p *referencePage) writeCommand(leaf *kong.Node) {
 	}
 }
 
-// asides are examples and pointers to other commands, which the help has.
-var asides = regexp.MustCompile(`: see '[^']*'|, such as [^ ]*[^ ,.]`)
-
-func firstSentence(text string) string {
-	first, _, _ := strings.Cut(asides.ReplaceAllString(text, ""), ". ")
-	return strings.TrimSuffix(first, ".") + "."
-}
-
-// cli.WriteJSON writes the fields that a command prints, or names the command that has the same.
+// writeJSON writes the fields that a command prints, or names the command that has the same.
 func (p *referencePage) writeJSON(t *testing.T, path string) {
 	t.Helper()
 	if first := p.described[printed[path]]; first != "" {
@@ -275,14 +293,19 @@ func (p *referencePage) writeJSON(t *testing.T, path string) {
 }
 
 func TestTheReferenceSaysWhatTheProgramDoes(t *testing.T) {
-	const path = "../../docs/cli.md"
-	want := reference(t)
-	if *update {
-		if err := os.WriteFile(path, want, 0o644); err != nil {
-			t.Fatal(err)
-		}
+	k, err := commandLine(cli.Streams{Out: io.Discard, Err: os.Stderr})
+	if err != nil {
+		t.Fatal(err)
 	}
-	if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
-		t.Errorf("docs/cli.md is not what the program does (%v): go test ./cmd/driftless -run Reference -update", err)
+	for name, want := range map[string][]byte{"commands.md": reference(t, k), "settings.md": settingsPage(k)} {
+		path := "../../docs/reference/" + name
+		if *update {
+			if err := os.WriteFile(path, want, 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s is not what the program does (%v): go test ./cmd/driftless -run Reference -update", name, err)
+		}
 	}
 }

@@ -41,7 +41,7 @@ type commands struct {
 
 	Sim        simulate.SimCommand        `cmd:"" help:"Run clusters of the real core in an adversarial simulator."`
 	Replay     simulate.ReplayCommand     `cmd:"" help:"Replay a recording, up to any event."`
-	Explain    simulate.ExplainCommand    `cmd:"" help:"Write a report of a recording, or of a simulated run: what happened and why."`
+	Explain    simulate.ExplainCommand    `cmd:"" help:"Say what happened and why: the incidents of a cluster, or a simulated run."`
 	Playground simulate.PlaygroundCommand `cmd:"" help:"Experiment with a simulated cluster in a browser."`
 	Explore    simulate.ExploreCommand    `cmd:"" help:"Visit all states that a small cluster of the real core can reach within budgets."`
 	Version    versionCommand             `cmd:"" help:"Print the version and the core's fingerprint."`

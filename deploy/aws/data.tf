@@ -10,7 +10,7 @@ resource "aws_kms_alias" "data" {
 }
 
 # Kubernetes makes the volumes, with the tag of manifests/storage-class.yaml. A snapshot is the last
-# resort, and never a server's next volume: docs/aws.md says why, and how it is used.
+# resort, and never a server's next volume: docs/operate/aws.md says why, and how it is used.
 resource "aws_dlm_lifecycle_policy" "snapshots" {
   description        = "${var.name} volumes every day for a week"
   execution_role_arn = aws_iam_role.of["snapshots"].arn

@@ -1,5 +1,5 @@
 # A Kubernetes cluster on AWS for Driftless: three zones, encrypted volumes, their snapshots, and
-# a bucket for backups. docs/aws.md is the guide, with what it costs.
+# a bucket for backups. docs/operate/aws.md is the guide, with what it costs.
 terraform {
   required_version = ">= 1.9"
   required_providers {

@@ -14,7 +14,7 @@ tests:
           - exp_labels: {job: "production/driftless", severity: "critical"}
             exp_annotations:
               summary: "There is no leader: nothing can be written."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessnoleader
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessnoleader
   - name: another release has alerts of its own
     interval: 1m
     input_series:

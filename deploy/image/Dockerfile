@@ -2,7 +2,7 @@
 #
 #   docker build --file deploy/image/Dockerfile --tag registry.example.org/driftless:VERSION .
 #
-# It needs BuildKit, and compiles on this machine for whatever --platform says: docs/kubernetes.md has one tag
+# It needs BuildKit, and compiles on this machine for whatever --platform says: docs/operate/kubernetes.md has one tag
 # for two processors. tools/release does the work, here as for releases: the files in the image are the same
 # to the byte.
 FROM --platform=$BUILDPLATFORM golang:1.26 AS build

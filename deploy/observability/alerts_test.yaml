@@ -17,7 +17,7 @@ tests:
           - exp_labels: {job: "c", severity: "critical"}
             exp_annotations:
               summary: "There is no leader: nothing can be written."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessnoleader
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessnoleader
   - name: DriftlessNoLeader, beside a cluster that has one
     interval: 1m
     input_series:
@@ -32,7 +32,7 @@ tests:
           - exp_labels: {job: "production/driftless", severity: "critical"}
             exp_annotations:
               summary: "There is no leader: nothing can be written."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessnoleader
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessnoleader
   - name: DriftlessServerEnded
     interval: 1m
     input_series:
@@ -48,7 +48,7 @@ tests:
           - exp_labels: {job: "c", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "A server has stopped, and its process continues without it."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessserverended
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessserverended
   - name: DriftlessDataDiffers
     interval: 1m
     input_series:
@@ -68,7 +68,7 @@ tests:
           - exp_labels: {job: "c", peer: "2", severity: "critical"}
             exp_annotations:
               summary: "Server 2 holds other data than another server."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessdatadiffers
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessdatadiffers
   - name: DriftlessLeaderFlapping
     interval: 1m
     input_series:
@@ -84,7 +84,7 @@ tests:
           - exp_labels: {job: "c", severity: "warning"}
             exp_annotations:
               summary: "The leader has changed 6 times in 15 minutes."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessleaderflapping
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessleaderflapping
   - name: DriftlessQuorumAtRisk
     interval: 1m
     input_series:
@@ -102,7 +102,7 @@ tests:
           - exp_labels: {job: "c", instance: "a", severity: "critical"}
             exp_annotations:
               summary: "If one more server fails, nothing can be written."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessquorumatrisk
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessquorumatrisk
   - name: DriftlessFollowerLagging
     interval: 1m
     input_series:
@@ -118,7 +118,7 @@ tests:
           - exp_labels: {job: "c", instance: "a", peer: "3", severity: "warning"}
             exp_annotations:
               summary: "Server 3 lacks 20k entries."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessfollowerlagging
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessfollowerlagging
   - name: DriftlessFsyncSlow
     interval: 1m
     input_series:
@@ -138,7 +138,7 @@ tests:
           - exp_labels: {job: "c", instance: "a", severity: "warning"}
             exp_annotations:
               summary: "The disk takes 248.1ms to make a write durable."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessfsyncslow
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessfsyncslow
   - name: DriftlessDiskFilling
     interval: 1m
     input_series:
@@ -156,7 +156,7 @@ tests:
           - exp_labels: {job: "c", instance: "a", severity: "warning"}
             exp_annotations:
               summary: "The disk is nearly full, or will be within a day."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessdiskfilling
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessdiskfilling
   - name: DriftlessQuotaFilling
     interval: 1m
     input_series:
@@ -178,7 +178,7 @@ tests:
           - exp_labels: {job: "c", severity: "warning"}
             exp_annotations:
               summary: "The stored data takes 90% of the quota."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessquotafilling
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessquotafilling
   - name: DriftlessBackupTooOld
     interval: 1m
     input_series:
@@ -208,11 +208,11 @@ tests:
           - exp_labels: {job: "stopped", severity: "warning"}
             exp_annotations:
               summary: "Backups are scheduled, and none has succeeded for two intervals."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessbackuptooold
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessbackuptooold
           - exp_labels: {job: "unlisted", severity: "warning"}
             exp_annotations:
               summary: "Backups are scheduled, and none has succeeded for two intervals."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessbackuptooold
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessbackuptooold
   - name: DriftlessClockDrift
     interval: 1m
     input_series:
@@ -230,7 +230,7 @@ tests:
           - exp_labels: {job: "c", instance: "a", severity: "warning"}
             exp_annotations:
               summary: "The clock runs 0.2% faster or slower than the leader's, more than clock-error allows."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessclockdrift
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessclockdrift
   - name: DriftlessCertificateExpiring
     interval: 1m
     input_series:
@@ -246,7 +246,7 @@ tests:
           - exp_labels: {job: "c", instance: "a", use: "peers", severity: "warning"}
             exp_annotations:
               summary: "The certificate for peers expires in 6d 23h 58m 0s."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlesscertificateexpiring
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlesscertificateexpiring
   - name: DriftlessLeftoverMember
     interval: 1m
     input_series:
@@ -262,7 +262,7 @@ tests:
           - exp_labels: {job: "c", instance: "a", peer: "4", severity: "warning"}
             exp_annotations:
               summary: "Server 4 is a member, and has been silent for 16m 0s."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessleftovermember
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessleftovermember
   - name: DriftlessImpaired
     interval: 1m
     input_series:
@@ -278,4 +278,4 @@ tests:
           - exp_labels: {job: "c", instance: "a", kind: "hung-disk", severity: "warning"}
             exp_annotations:
               summary: "A server reports hung-disk."
-              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessimpaired
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessimpaired

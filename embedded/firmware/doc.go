@@ -1,7 +1,7 @@
 //go:build tinygo
 
 // Firmware is a Driftless server for boards. Each file only connects package
-// application to one board's drivers. docs/boards.md explains how to add a board.
+// application to one board's drivers. docs/embed/porting.md explains how to add a board.
 // The boards below are test benches, which run only in QEMU.
 //
 //	embedded/tinygo/build -o firmware.elf -board emcraft-sf2 ./embedded/firmware

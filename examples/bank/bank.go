@@ -1,6 +1,6 @@
 // Package bank is an example state machine: accounts, and transfers between
 // them. Its test runs it under all of the simulator's faults;
-// docs/testing-your-machine.md explains how to write such a test.
+// docs/embed/testing-your-machine.md explains how to write such a test.
 //
 // Commands, questions and answers are text:
 //

@@ -12,7 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// broken banks are those of docs/testing-your-machine.md, each with the rule that it
+// broken banks are those of docs/embed/testing-your-machine.md, each with the rule that it
 // breaks, or how the rules that it does begin, and a part of what the test says about it.
 var broken = []struct {
 	name, rule, says string

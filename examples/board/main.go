@@ -1,7 +1,7 @@
 //go:build tinygo && cortexm
 
 // Board runs a single-node cluster on a Cortex-M. Start here to support your
-// own board; docs/boards.md has the next steps. The clock is SysTick, which
+// own board; docs/embed/porting.md has the next steps. The clock is SysTick, which
 // every Cortex-M has. The serial line is UART 0 of an LM3S6965: replace it
 // with TinyGo's machine.Serial.
 //

@@ -1,4 +1,4 @@
-// Package coordination has four recipes to copy. docs/coordination.md has the same for the shell.
+// Package coordination has four recipes to copy. docs/program/recipes.md has the same for the shell.
 //
 // The project's own: programs written for 0.6.0 keep working; build nothing new on it.
 package coordination

@@ -14,7 +14,7 @@
 // three. Pass it only once, to create the cluster. A restart does not need it,
 // and a process that lost its directory must not get it, because its vote is
 // lost too, and counts could be lost with it. This program can't take such a
-// process back: the one in docs/first-program.md can.
+// process back: the one in docs/embed/first-program.md can.
 package main
 
 import (

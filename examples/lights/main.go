@@ -1,6 +1,6 @@
 // Lights keeps the LEDs of three boards alike. The button of any board switches them all.
 //
-// Build it with the cluster's number in $cluster (docs/boards.md):
+// Build it with the cluster's number in $cluster (docs/embed/boards.md):
 //
 //	embedded/tinygo/build -o lights.uf2 -board pico \
 //		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=$cluster ./examples/lights

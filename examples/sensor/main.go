@@ -1,7 +1,7 @@
 // Sensor runs a fan on relay 0 while two of three boards are hot, so that one faulty sensor
 // can neither start nor stop it. A board that is off keeps its last vote.
 //
-// Build it with the cluster's number in $cluster (docs/boards.md):
+// Build it with the cluster's number in $cluster (docs/embed/boards.md):
 //
 //	embedded/tinygo/build -o sensor.uf2 -board pico \
 //		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=$cluster ./examples/sensor

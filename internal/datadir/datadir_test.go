@@ -84,8 +84,8 @@ func TestTheManualHasTheTable(t *testing.T) {
 		fmt.Fprintf(&want, "| `%s` | %s | %s | %s | %s | %s |\n",
 			r.pattern, r.format, r.durability, r.belongsTo, r.ifAbsent, r.ifDamaged)
 	}
-	manual, err := os.ReadFile("../../docs/wal.md")
+	manual, err := os.ReadFile("../../docs/internals/wal.md")
 	if !strings.Contains(string(manual), "---|\n"+want.String()+"\n") {
-		t.Errorf("docs/wal.md (%v) should have the rows\n%s", err, &want)
+		t.Errorf("docs/internals/wal.md (%v) should have the rows\n%s", err, &want)
 	}
 }

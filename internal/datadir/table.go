@@ -50,7 +50,7 @@ const (
 	growing  durability = "growing"
 )
 
-// A row describes a kind of file. A test keeps docs/wal.md equal to these texts.
+// A row describes a kind of file. A test keeps docs/internals/wal.md equal to these texts.
 type row struct {
 	pattern    string // for [path.Match]
 	format     string
@@ -101,7 +101,7 @@ var table = []row{
 	{
 		pattern: Owner, format: "the kind of state machine: one word", durability: replaced,
 		belongsTo: "the log; rewritten for a new one",
-		ifAbsent:  "taken for a log of 0.6.0, which `Config.Machine` refuses", ifDamaged: "as if absent",
+		ifAbsent:  "taken for a log from before this file existed, which `Config.Machine` refuses", ifDamaged: "as if absent",
 	},
 	{
 		pattern: Mismatch, format: "an index and the majority's digest: binary", durability: replaced,

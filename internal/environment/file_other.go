@@ -5,7 +5,7 @@ package environment
 import "os"
 
 // Elsewhere than on 64-bit Linux space is not reserved, unless the file system does so by itself,
-// and what a sync that failed has left in a cache is not dropped: docs/wal.md says what that means.
+// and what a sync that failed has left in a cache is not dropped: docs/internals/wal.md says what that means.
 
 func allocate(file *os.File, size int64) error { return file.Truncate(size) }
 

@@ -35,7 +35,7 @@ const (
 // DisputedTrailer ends a whole backup whose data may be wrong. A separate request could reach another server, or none.
 const DisputedTrailer = "driftless-disputed"
 
-// The reasons of errors. docs/errors.md explains them.
+// The reasons of errors. docs/reference/errors.md explains them.
 const (
 	NotLeader        = "NOT_LEADER"
 	NoLeader         = "NO_LEADER"
@@ -92,7 +92,7 @@ const QuotaWarningPercent = 80
 // member again within a quarter of it, or a reconnect delay later if it has nothing to send.
 const DialledByWindow = 8 * time.Second
 
-// The kinds of impairments that a server reports. docs/runbooks.md explains them.
+// The kinds of impairments that a server reports. docs/recover/runbooks.md explains them.
 const (
 	HungDisk    = "hung-disk"
 	FullDisk    = "full-disk"

@@ -1,4 +1,4 @@
-// Package refinement explains what cores do by actions of the specification (docs/spec.md): every
+// Package refinement explains what cores do by actions of the specification (docs/internals/spec.md): every
 // step, write, message and start must be explained by actions that are enabled, and leave the server
 // as the core has it. What the core does beyond the specification is a step of no action.
 package refinement

@@ -40,7 +40,7 @@ type options struct {
 func (options) Help() string {
 	return `The results of the clients are checked for linearizability, changes are counted, watches are compared
 with the store, and the recordings of the servers are replayed. The evidence is their logs, journals
-and stores. docs/real-faults.md explains the faults, and report.go the fields of --json.
+and stores. docs/internals/real-faults.md explains the faults, and report.go the fields of --json.
 
 The types of faults are ` + strings.Join(faultNames(), ", ") + `.
 

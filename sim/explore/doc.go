@@ -5,7 +5,7 @@
 // Raft is not modelled: every transition is a call of [raft.Driver], with in-memory ports
 // that are copied with the rest of a server's state. Two things that safety must not
 // depend on are abstracted: time, of which only the order remains, and the absolute
-// values of counters. docs/explorer.md says how to use it.
+// values of counters. docs/internals/explorer.md says how to use it.
 //
 // A server's step depends only on its own state and its input. So server states, messages
 // and link contents are interned, a cluster's state is a handful of their IDs, and steps

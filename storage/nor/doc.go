@@ -1,6 +1,6 @@
 // Package nor keeps a Raft store in NOR flash, for microcontrollers: without a heap, in
 // memory that the program declares, over any flash of the shape of TinyGo's block devices.
-// docs/nor.md in the repository says what is assumed of a flash, and what power failures,
+// docs/internals/nor.md in the repository says what is assumed of a flash, and what power failures,
 // corruption and wear lead to.
 //
 //	var (

@@ -1,5 +1,5 @@
 // Package wal keeps a Raft store in files: a log in segments, snapshots, and a
-// file with the identity of its member. docs/wal.md in the repository describes the
+// file with the identity of its member. docs/internals/wal.md in the repository describes the
 // assumptions about disks, and the results of crashes, corruption and a full disk.
 //
 // A [Log] is a state machine. It has no goroutines, no clock and no randomness, and

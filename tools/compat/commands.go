@@ -29,7 +29,7 @@ type command struct {
 	environment []string
 }
 
-// clusterCommands are those of docs/cli.md about clusters, in an order in which each finds what it
+// clusterCommands are those of docs/reference/commands.md about clusters, in an order in which each finds what it
 // needs. Servers 1 to 3 become a cluster; 4 to 7 are empty.
 var clusterCommands = []command{
 	{line: "kv get name --json"},

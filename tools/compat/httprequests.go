@@ -20,7 +20,7 @@ type request struct {
 	plain        bool   // the answer is for people: only the status and the kind are compared
 }
 
-// storeRequests are those of docs/service.md.
+// storeRequests are those of docs/reference/api.md.
 var storeRequests = []request{
 	{method: "PUT", path: "/v1/keys/http/name", body: "Ada"},
 	{method: "GET", path: "/v1/keys/http/name"},
@@ -49,7 +49,7 @@ var storeRequests = []request{
 	{method: "POST", path: "/v1/nowhere"}, // not a wrong method: 0.6.0 answered that with 404 too, against RFC 9110
 }
 
-// adminRequests are those of docs/observability.md.
+// adminRequests are those of docs/operate/monitoring.md.
 var adminRequests = []request{
 	{method: "GET", path: "/", plain: true},
 	{method: "GET", path: "/livez", plain: true},

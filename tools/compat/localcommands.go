@@ -14,7 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
-// machineCommands are those of docs/cli.md that need no cluster. What they measure and simulate is
+// machineCommands are those of docs/reference/commands.md that need no cluster. What they measure and simulate is
 // not the same each time.
 var machineCommands = []command{
 	{line: "version --json", loose: true},

@@ -16,7 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
-// settings are a server's settings, by their names in docs/cli.md.
+// settings are a server's settings, by their names in docs/reference/commands.md.
 type settings map[string]string
 
 // settingsOf are those of four servers, which together have every setting that there is: the first is

@@ -63,7 +63,7 @@ func TestEveryLabFailsAsItIsHandedOutAndPassesWithTheTrueCode(t *testing.T) {
 }
 
 func TestEveryLabsRuleIsAStopOfTheTourThatDoesNotNameItsBug(t *testing.T) {
-	tour, err := os.ReadFile("../../docs/tour.md")
+	tour, err := os.ReadFile("../../docs/internals/tour.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,7 @@ package main
 type lab struct {
 	bug     string // its name in tools/bugs/corpus
 	title   string // the symptom
-	section string // the dissertation's section with the broken rule, as in docs/tour.md
+	section string // the dissertation's section with the broken rule, as in docs/internals/tour.md
 	hints   []string
 }
 

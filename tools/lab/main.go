@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
 	"github.com/driftless-raft/driftless/tools/internal/seeded"
 )
 
@@ -23,7 +24,7 @@ const (
 type options struct {
 	Number int    `arg:"" optional:"" name:"N" help:"The lab; without one they are listed."`
 	Hint   int    `placeholder:"K" xor:"what" help:"Show the lab's Kth hint."`
-	Rule   string `placeholder:"SECTION" xor:"what" help:"Name the broken rule by its section of the dissertation, such as 6.2; docs/tour.md has them all."`
+	Rule   string `placeholder:"SECTION" xor:"what" help:"Name the broken rule by its section of the dissertation, such as 6.2; docs/internals/tour.md has them all."`
 }
 
 func main() {
@@ -73,9 +74,9 @@ func (l *lab) checkAnswer(section string) int {
 		fmt.Printf("Yes, the rule of §%s is broken. Now fix it.\n", l.section)
 		return 0
 	case !slices.Contains(known, strings.Trim(section, "§. ")):
-		fmt.Printf("No rule of docs/tour.md has the section %s. They go by the dissertation, not by the paper: %s.\n", section, strings.Join(known, ", "))
+		fmt.Printf("No rule of docs/internals/tour.md has the section %s. They go by the dissertation, not by the paper: %s.\n", section, strings.Join(known, ", "))
 	default:
-		fmt.Println("No, it is another one. docs/tour.md has the sections of all rules.")
+		fmt.Println("No, it is another one. docs/internals/tour.md has the sections of all rules.")
 	}
 	return exitBroken
 }
@@ -113,7 +114,7 @@ func run(number int, l *lab) int {
 	fmt.Printf(`
 Lab %[1]d: %[2]s. Open the report in a browser, and find out why.
 
-  go run ./tools/lab %[1]d --rule 6.2   is it this rule? docs/tour.md has them all
+  go run ./tools/lab %[1]d --rule 6.2   is it this rule? docs/internals/tour.md has them all
   go run ./tools/lab %[1]d --hint 1     there are %[3]d hints
   go run ./tools/lab %[1]d              judges what you have changed in _lab/%[1]d/raft
 `, number, l.title, len(l.hints))

@@ -114,7 +114,7 @@ func (w *workspace) answer(l *lab) string {
 
 // sections are those of the rules that a lab may be about, by the headings of the tour.
 func (w *workspace) sections() ([]string, error) {
-	tour, err := os.ReadFile(filepath.Join(w.Root, "docs", "tour.md"))
+	tour, err := os.ReadFile(filepath.Join(w.Root, "docs", "internals", "tour.md"))
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,7 @@
 //go:build linux
 
 // Command mutate changes the code in many small ways, one at a time, and reports the
-// changes that no test notices. docs/mutations.md explains its use.
+// changes that no test notices. docs/internals/mutations.md explains its use.
 package main
 
 import (

@@ -1,5 +1,5 @@
 // Prove shows that the specification in package spec is safe for any number of servers, terms and
-// entries (docs/spec.md). It translates that package's Go source into obligations in SMT-LIB, and has
+// entries (docs/internals/spec.md). It translates that package's Go source into obligations in SMT-LIB, and has
 // z3 and cvc5 refute the negation of each.
 //
 //	go run ./tools/prove                                  # everything

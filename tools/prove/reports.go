@@ -14,7 +14,7 @@ import (
 
 // writeLemmas lists the formulas by their sentences.
 func (s *source) writeLemmas(out io.Writer) {
-	fmt.Fprint(out, "# The proof in sentences\n\n`go run ./tools/prove -lemmas` writes this file. [The manual](../docs/spec.md) explains the argument.\n")
+	fmt.Fprint(out, "# The proof in sentences\n\n`go run ./tools/prove -lemmas` writes this file. [The manual](../docs/internals/spec.md) explains the argument.\n")
 	for _, list := range lemmaLists {
 		lemmas := s.lemmas[list[0]]
 		fmt.Fprintf(out, "\n## [%s](%s)\n\n", list[1], s.fileOf(lemmas[0].text.Pos()))

@@ -1,5 +1,5 @@
 // Command stacksim runs the real server, service, client and operators' procedures from a seed, under faults, and
-// checks what the clients see. docs/stacksim.md describes its use.
+// checks what the clients see. docs/internals/stacksim.md describes its use.
 //
 // This package builds a worker, hands it plans, and reports. The packages in internal are:
 //

@@ -5,7 +5,7 @@
 //	GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared -o playground.wasm ./viewer/playground
 //
 // The page writes a [request] into memory as JSON. The answer is a trace in
-// JSON lines (docs/trace.md), with an [annotation] for each playground-only
+// JSON lines (docs/internals/trace.md), with an [annotation] for each playground-only
 // event.
 package main
 

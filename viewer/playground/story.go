@@ -19,7 +19,7 @@ import (
 //	until TEXT           time passes until that happens, in the words of trace.Describer
 //	wait 300             so many milliseconds pass
 //	others {name}        calls all servers but one {a}, {b}, and so on
-//	MOVE [WHAT]...       one of the moves in docs/playground.md
+//	MOVE [WHAT]...       one of the moves in docs/start/playground.md
 //
 // A {name} is a variable, bound to a number by its first match.
 //

@@ -1,5 +1,5 @@
 # What can be chosen. values.schema.json refuses what makes no sense, and the page
-# docs/kubernetes.md explains the rest.
+# docs/operate/kubernetes.md explains the rest.
 
 # How many servers vote. Three go on without one, five without two; an even number costs one
 # more and survives no more.
@@ -32,7 +32,7 @@ rollout:
   # Of the StatefulSet: RollingUpdate, or OnDelete, which an image of 0.7 needs. "" chooses by the image.
   strategy: ""
 
-# Settings of 'driftless serve', by the names in docs/cli.md. Addresses, directories,
+# Settings of 'driftless serve', by the names in docs/reference/settings.md. Addresses, directories,
 # certificates and membership are the chart's own.
 settings:
   election-timeout: 500ms

@@ -308,7 +308,7 @@ func (i *installation) shown(address string) (owner string) {
 	return owner
 }
 
-// report prints how long each event has kept clients from writing, for docs/kubernetes.md.
+// report prints how long each event has kept clients from writing.
 func (i *installation) report() {
 	var table strings.Builder
 	fmt.Fprintf(&table, "%d operations, %d changes of unknown fate\n\n| what happened | times | no write was acknowledged for |\n|---|---|---|\n", i.clients.Progress(), i.clients.Unknown())

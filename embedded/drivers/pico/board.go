@@ -28,7 +28,7 @@ var cluster string
 //
 // GP26 and GP27 are the bits of a member ID, and ground means 1. With an ID the board
 // founds a cluster with the members 1/1, 2/1 and 3/1, and with the number that the build
-// gave it (docs/boards.md). Without an ID or a number it waits for the shell's bootstrap or join.
+// gave it (docs/embed/boards.md). Without an ID or a number it waits for the shell's bootstrap or join.
 func Board() *application.Board {
 	startChip()
 	return assemble(application.FlashLog(flash{}))

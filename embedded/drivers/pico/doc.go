@@ -1,5 +1,5 @@
 // Package pico runs a member of a cluster on a Raspberry Pi Pico: an RP2040 with a
-// W25Q16JV flash. docs/boards.md has the wiring.
+// W25Q16JV flash. docs/embed/boards.md has the wiring.
 //
 //	func main() { application.RunBank(pico.Board()) }
 //

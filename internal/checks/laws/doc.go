@@ -1,13 +1,13 @@
 // Package laws holds no code, only tests: they keep the rules of this
 // repository that a compiler doesn't know.
 //
-//   - Imports point down only, through the tiers of docs/layers.txt.
+//   - Imports point down only, through the tiers of docs/internals/layers.txt.
 //   - The core stays small enough to hold in the head, and does without the
 //     constructs that would make it allocate, wait or differ between machines.
 //   - What the core does is frozen, and changes only with a row in raft/CHANGES.md.
-//   - Every dependency has its line, with a reason, in docs/dependencies.md.
+//   - Every dependency has its line, with a reason, in docs/internals/dependencies.md.
 //   - The two commands at the top of the README are the ones that CI runs.
-//   - The tour of the core in docs/tour.md leaves out none of its files, and names
+//   - The tour of the core in docs/internals/tour.md leaves out none of its files, and names
 //     nothing that is not there.
 //   - Every link to a file or a heading leads to one.
 //   - Every package that others may import has an example of its first use, and says

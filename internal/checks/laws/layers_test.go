@@ -17,7 +17,7 @@ import (
 	"testing"
 )
 
-// A tier is one section of docs/layers.txt.
+// A tier is one section of docs/internals/layers.txt.
 type tier struct {
 	name  string
 	depth int // 1 at the top
@@ -26,7 +26,7 @@ type tier struct {
 // tiers holds the tier of each listed folder.
 type tiers map[string]tier
 
-// parseTiers reads docs/layers.txt: each tier's name with a colon, and then its folders.
+// parseTiers reads docs/internals/layers.txt: each tier's name with a colon, and then its folders.
 func parseTiers(text string) (tiers, error) {
 	listed := tiers{}
 	var current tier
@@ -95,18 +95,18 @@ func layerViolations(listed tiers, imports graph) []string {
 		delete(unused, folder)
 		own, known := listed[folder]
 		if !known {
-			found = append(found, fmt.Sprintf("%s has no tier: add it to docs/layers.txt", from))
+			found = append(found, fmt.Sprintf("%s has no tier: add it to docs/internals/layers.txt", from))
 			continue
 		}
 		for _, to := range slices.Sorted(maps.Keys(imports[from])) {
 			if other, known := listed[listed.folderOf(to)]; known && other.depth < own.depth {
-				found = append(found, fmt.Sprintf("%s imports %s: in docs/layers.txt, %s is below %s",
+				found = append(found, fmt.Sprintf("%s imports %s: in docs/internals/layers.txt, %s is below %s",
 					from, to, own.name, other.name))
 			}
 		}
 	}
 	for _, folder := range slices.Sorted(maps.Keys(unused)) {
-		found = append(found, fmt.Sprintf("%s holds no package: remove it from docs/layers.txt", folder))
+		found = append(found, fmt.Sprintf("%s holds no package: remove it from docs/internals/layers.txt", folder))
 	}
 	return append(found, separationViolations(imports)...)
 }
@@ -197,9 +197,9 @@ func importsByGoCommand(t *testing.T, tags string) graph {
 }
 
 func TestImportsPointDownOnly(t *testing.T) {
-	layers, err := parseTiers(readFile(t, "docs/layers.txt"))
+	layers, err := parseTiers(readFile(t, "docs/internals/layers.txt"))
 	if err != nil {
-		t.Fatalf("docs/layers.txt: %v", err)
+		t.Fatalf("docs/internals/layers.txt: %v", err)
 	}
 	imports := importsInSource(t)
 	for _, tags := range []string{"", boardTag} {

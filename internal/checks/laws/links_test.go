@@ -19,7 +19,8 @@ var (
 	headingLine  = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	notInAnchors = regexp.MustCompile(`[^\pL\pN_ -]`)
 	// pageMention is a page's name from the root, as comments, messages, scripts and alerts give it.
-	pageMention = regexp.MustCompile(`\bdocs/[a-z-]+\.md(#[a-z0-9-]+)?`)
+	pageMention = regexp.MustCompile(`\bdocs/[a-z/-]+\.md(#[a-z0-9-]+)?`)
+	ofARelease  = regexp.MustCompile(`/released/|/testdata/.*\d\.\d\.\d|^tools/compat/manual_test.go$`)
 )
 
 // anchorsOf returns the anchors that GitHub gives to a page's headings.
@@ -69,7 +70,7 @@ func TestAllLinksLeadSomewhere(t *testing.T) {
 	files := map[string]string{}
 	walkFiles(t, func(name string, _ bool) {
 		// This package's tests make up pages, and what was released can't be corrected.
-		if path.Dir(name) != "internal/checks/laws" && !strings.Contains(name, "/released/") && !strings.Contains(name, "node_modules/") {
+		if path.Dir(name) != "internal/checks/laws" && !ofARelease.MatchString(name) && !strings.Contains(name, "node_modules/") {
 			files[name] = readFile(t, name)
 		}
 	})
@@ -81,6 +82,15 @@ func TestAllLinksLeadSomewhere(t *testing.T) {
 	for _, violation := range linkViolations(files, exists) {
 		t.Error(violation)
 	}
+}
+
+func TestTheIndexLeadsToEveryPage(t *testing.T) {
+	listed := targetsOf("docs/README.md", readFile(t, "docs/README.md"))
+	walkFiles(t, func(name string, _ bool) {
+		if isPage, _ := path.Match("docs/*/*.md", name); isPage && !slices.Contains(listed, name) {
+			t.Errorf("docs/README.md has no link to %s", name)
+		}
+	})
 }
 
 func TestALinkThatLeadsNowhereIsFound(t *testing.T) {

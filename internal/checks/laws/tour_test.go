@@ -32,7 +32,7 @@ func tourViolations(root, page string) []string {
 			if strings.Contains(name, "://") {
 				continue
 			}
-			file := filepath.Join(root, "docs", name)
+			file := filepath.Join(root, "docs", "internals", name)
 			seen = append(seen, file)
 			if _, err := os.Stat(file); err != nil {
 				found = append(found, fmt.Sprintf("line %d: there is no %s", i+1, name))
@@ -91,15 +91,15 @@ func declarations(name string) map[string]bool {
 }
 
 func TestTheTourLeadsPastEveryFileOfTheCoreAndToNothingThatIsNotThere(t *testing.T) {
-	for _, violation := range tourViolations(moduleRoot(t), readFile(t, "docs/tour.md")) {
-		t.Errorf("docs/tour.md: %s", violation)
+	for _, violation := range tourViolations(moduleRoot(t), readFile(t, "docs/internals/tour.md")) {
+		t.Errorf("docs/internals/tour.md: %s", violation)
 	}
 }
 
 func TestATourThatLeadsNowhereIsFound(t *testing.T) {
 	root := t.TempDir()
 	for name, text := range map[string]string{
-		"docs/tour.md": "", "raft/commit.go": "package raft\n\nfunc advance() {}\n", "raft/commit_test.go": "package raft\n\nfunc TestIt() {}\n",
+		"docs/internals/tour.md": "", "raft/commit.go": "package raft\n\nfunc advance() {}\n", "raft/commit_test.go": "package raft\n\nfunc TestIt() {}\n",
 	} {
 		if err := os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755); err != nil {
 			t.Fatal(err)
@@ -108,14 +108,14 @@ func TestATourThatLeadsNowhereIsFound(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const code, tests = "- Code: [commit.go](../raft/commit.go): `advance`", "; [commit_test.go](../raft/commit_test.go): `TestIt`"
+	const code, tests = "- Code: [commit.go](../../raft/commit.go): `advance`", "; [commit_test.go](../../raft/commit_test.go): `TestIt`"
 	for page, want := range map[string][]string{
-		code + tests:                          nil,
-		code + ", `Retreat`" + tests:          {"commit.go does not declare Retreat"},
-		code + ", `retreat`" + tests:          nil,
-		code + tests + ", `TestThat`":         {"commit_test.go does not declare TestThat"},
-		code + "; [gone.go](../raft/gone.go)": {"there is no ../raft/gone.go"},
-		"Nothing but words.":                  {"passes by raft/commit.go"},
+		code + tests:                             nil,
+		code + ", `Retreat`" + tests:             {"commit.go does not declare Retreat"},
+		code + ", `retreat`" + tests:             nil,
+		code + tests + ", `TestThat`":            {"commit_test.go does not declare TestThat"},
+		code + "; [gone.go](../../raft/gone.go)": {"there is no ../../raft/gone.go"},
+		"Nothing but words.":                     {"passes by raft/commit.go"},
 	} {
 		expectViolations(t, tourViolations(root, page), want...)
 	}
@@ -126,7 +126,7 @@ func TestTheToursStoriesAreThePlaygrounds(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatal("the playground has no stories", err)
 	}
-	tour := readFile(t, "docs/tour.md")
+	tour := readFile(t, "docs/internals/tour.md")
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -134,7 +134,7 @@ func TestTheToursStoriesAreThePlaygrounds(t *testing.T) {
 		}
 		first, _, _ := strings.Cut(string(text), "\n")
 		if title := strings.TrimPrefix(first, "title "); !strings.Contains(tour, "*"+title+"*") {
-			t.Errorf("docs/tour.md has no place for the story %q", title)
+			t.Errorf("docs/internals/tour.md has no place for the story %q", title)
 		}
 	}
 }

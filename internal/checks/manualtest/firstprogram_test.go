@@ -18,7 +18,7 @@ import (
 const module = "github.com/driftless-raft/driftless"
 
 func TestTheFirstProgramHasAtMost150Lines(t *testing.T) {
-	files, _ := readPage(t, "first-program.md")
+	files, _ := readPage(t, "embed/first-program.md")
 	lines := strings.Count(files["queue.go"], "\n") + strings.Count(files["main.go"], "\n")
 	t.Logf("machine, server and client have %d lines", lines)
 	if lines == 0 || lines > 150 {
@@ -48,7 +48,7 @@ func TestTheFirstProgramWorksAsThePageSays(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a program: go test without -short")
 	}
-	files, commands := readPage(t, "first-program.md")
+	files, commands := readPage(t, "embed/first-program.md")
 	checkout, err := filepath.Abs("../../..")
 	if err != nil || len(commands) != 3 {
 		t.Fatalf("%d blocks of commands, want 3; %v", len(commands), err)

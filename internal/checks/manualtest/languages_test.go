@@ -28,7 +28,7 @@ func TestClientsInOtherLanguagesWriteExactlyOnce(t *testing.T) {
 	if !*languages {
 		t.Skip("needs Node, Python and Java: internal/checks/manualtest/install, and then -languages")
 	}
-	files, _ := readPage(t, "languages.md")
+	files, _ := readPage(t, "program/languages.md")
 	for name, script := range map[string]string{
 		"put.mjs": "npm install --silent --prefix . @grpc/grpc-js@1.14 @grpc/proto-loader@0.8 >&2; node put.mjs",
 		"put.py":  "protoc --python_out=. --grpc_out=. --plugin=protoc-gen-grpc=/usr/bin/grpc_python_plugin driftless.proto; /usr/bin/python3 put.py",

@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/internal/membership"
 )
 
-// The damage limits (see docs/faults.md) say which disk damage the cluster must
+// The damage limits (see docs/internals/simulator.md) say which disk damage the cluster must
 // survive. Such damage is repaired by the store or from peers, or the store is refused at the
 // next restart and the server is admitted again with an empty disk. Beyond the limits, nodes must
 // still refuse to run rather than return wrong data.
@@ -22,7 +22,7 @@ import (
 //     its disk. It is allowed if the cluster can continue without that server.
 //  4. A write in progress may lose a body on one server, while nothing else is damaged.
 //  5. The last batch known to be durable is spared, because no log can distinguish
-//     damage to it from a torn write (docs/wal.md).
+//     damage to it from a torn write (docs/internals/wal.md).
 
 // DiskLossPending reports whether a server has lost its disk, or is going to, and is not yet
 // replaced.

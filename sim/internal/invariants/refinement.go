@@ -9,7 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/spec"
 )
 
-// A Refinement follows a run with the specification (docs/spec.md).
+// A Refinement follows a run with the specification (docs/internals/spec.md).
 //
 // All entries have the hash of the chain of entries that they end as their value.
 // A follower's are the ones that its leader made; that they say the same is

@@ -129,7 +129,7 @@ type Options struct {
 	PermanentFailures uint32 // servers that end for good, while members change
 	HealQuorumOnly    uint32 `released:"FrozenCore"` // chance that only a surviving quorum is healed, and all other servers stay broken
 
-	// Faults of a LogStore's disk (docs/faults.md), by weight as above where they are numbers.
+	// Faults of a LogStore's disk (docs/internals/simulator.md), by weight as above where they are numbers.
 	FailedSyncs         uint32
 	FailedWrites        uint32 // or other operations
 	FullDisks           uint32

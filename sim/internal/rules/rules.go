@@ -47,7 +47,7 @@ var all = []Rule{
 	{"durable-commit", Invariant, []Trigger{AtPersist}, "A commit index on disk beyond the log on the same disk has a restarted server apply what it does not have (§3.8)."},
 	{"state-machine-safety", Invariant, []Trigger{AtApply, AtSnapshot}, "All state machines apply the same entries in the same order, and come to the same state (§3.6.3)."},
 	{"configuration-safety", Invariant, []Trigger{AtChange}, "Two configurations may both be in use at a time. Unless voters change through a joint one, one change at a time, and after the leader has committed something of its own term, they can decide without each other (§4.1, §4.3)."},
-	{"refinement", Invariant, []Trigger{AtRefinement}, "The core did what no action of the specification allows (docs/spec.md)."},
+	{"refinement", Invariant, []Trigger{AtRefinement}, "The core did what no action of the specification allows (docs/internals/spec.md)."},
 
 	// The same, by reading all stores now and then.
 	{"scan-committed-quorum", Invariant, []Trigger{AtScan}, readingStores},
@@ -55,7 +55,7 @@ var all = []Rule{
 	{"scan-leader-completeness", Invariant, []Trigger{AtScan}, readingStores},
 	{"scan-log-matching", Invariant, []Trigger{AtScan}, readingStores},
 	{"scan-node", Invariant, []Trigger{AtScan}, readingStores},
-	{"scan-room", Invariant, []Trigger{AtScan}, "A store must have the space that it says it has, or a server acknowledges what it can't keep (docs/storage-port.md)."},
+	{"scan-room", Invariant, []Trigger{AtScan}, "A store must have the space that it says it has, or a server acknowledges what it can't keep (docs/embed/storage-port.md)."},
 	{"scan-snapshot", Invariant, []Trigger{AtScan, AtReplay}, readingStores},
 	{"scan-state-machine", Invariant, []Trigger{AtReplay}, readingStores},
 	{"scan-terms", Invariant, []Trigger{AtScan}, readingStores},

@@ -61,7 +61,7 @@ func (w *Simulation) degrade() {
 	d.expectRole(follower, true)
 }
 
-// drawDegradation draws from the bounds of docs/limits.md. At an election timeout of 500 ms they are syncs of 2 s, round
+// drawDegradation draws from the bounds of docs/reference/limits.md. At an election timeout of 500 ms they are syncs of 2 s, round
 // trips of 300 ms, and 2 Mbit/s.
 func (w *Simulation) drawDegradation() degradation {
 	timeout := w.Options.ElectionTimeout

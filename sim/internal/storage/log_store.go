@@ -15,7 +15,7 @@ import (
 )
 
 // A LogStore is the log engine that servers run on, on a simulated device, driven as
-// docs/wal.md says. The run decides what the device does, and when.
+// docs/internals/wal.md says. The run decides what the device does, and when.
 type LogStore struct {
 	run     *runstate.RunState
 	owner   *runstate.Process

@@ -21,7 +21,7 @@ func WriteJSON(out io.Writer, result any) {
 	fmt.Fprintf(out, "%s\n", line)
 }
 
-// A Result is a command's output. With --json it is encoded, and the comments of its fields appear in docs/cli.md.
+// A Result is a command's output. With --json it is encoded, and the comments of its fields appear in docs/reference/commands.md.
 type Result interface{ WriteText(out io.Writer) }
 
 // Show writes a result as JSON or text.

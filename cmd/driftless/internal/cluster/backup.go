@@ -24,15 +24,14 @@ func (t *snapshotCommand) Run(s cli.Streams) error {
 
 type backupCommand struct {
 	File          string `arg:"" help:"New file, a directory, or - for standard output. In a directory, the file is named after the cluster and its revision."`
-	From          string `placeholder:"HOST:PORT" help:"Back up what this server alone has applied, however old; a follower's difference from any peer gives exit code 5. Last resort when there is no leader any more."`
+	From          string `placeholder:"HOST:PORT" help:"Back up what this server alone has applied, however old that is. Use it when there is no leader any more."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
 
 // Help returns the long description for `driftless cluster backup --help`.
 func (backupCommand) Help() string {
-	return `Exit code 5 says that the file is written, but may lack changes, or that the server's data differs from
-another's. With --from a follower, that holds even if a majority agrees with it.
-In a directory, a file that may hold wrong data ends in .disputed.`
+	return `Clients may keep running. Exit code 5 says that the file is written, but may be outdated or wrong. The message
+says why. If you name a directory, a file that may be wrong ends in .disputed.`
 }
 
 // Run writes a backup.

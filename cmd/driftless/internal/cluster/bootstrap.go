@@ -12,7 +12,7 @@ import (
 
 type bootstrapCommand struct {
 	Servers       []operator.Server `arg:"" placeholder:"ID=HOST:PORT" help:"All first members, with chosen IDs and client addresses."`
-	Once          string            `placeholder:"NAME" help:"For scripts: a unique name for this cluster. The command can then be repeated until it succeeds, and keeps a cluster that exists. If all named servers have lost their disks, it may create an empty one; also if most have, and the others have the lowest IDs and have never seen an election."`
+	Once          string            `placeholder:"NAME" help:"For scripts: a unique name for this cluster. The command can then be repeated until it succeeds, and keeps a cluster that exists. If all named servers have lost their disks, it creates an empty one."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
 

@@ -23,11 +23,11 @@ type Command struct {
 	Transfer  transferCommand           `cmd:"" help:"Transfer leadership to another server."`
 	Snapshot  snapshotCommand           `cmd:"" help:"Take a snapshot on each server that answers, and compact its log. This is not a backup: see 'driftless cluster backup'."`
 	Finalize  finalizeCommand           `cmd:"" name:"finalize-upgrade" help:"Make an upgrade final: programs that don't support the new release can't rejoin afterwards."`
-	Rollout   kubernetes.RolloutCommand `cmd:"" help:"Replace outdated pods on Kubernetes, a running one only while no other voter is missing. The Helm chart runs it."`
+	Rollout   kubernetes.RolloutCommand `cmd:"" help:"Replace outdated pods on Kubernetes, as the cluster can spare them. The Helm chart runs it."`
 	Backup    backupCommand             `cmd:"" help:"Write a consistent backup to a file."`
 	Inspect   inspectCommand            `cmd:"" help:"Verify a backup and say what it holds, without a cluster."`
 	Restore   restoreCommand            `cmd:"" help:"Create a cluster from a backup, or add its missing keys to one."`
-	Recover   recoverCommand            `cmd:"" help:"Last resort when most disks are lost: choose the best of stopped servers' directories and, given empty servers, create a new cluster from it."`
+	Recover   recoverCommand            `cmd:"" help:"Create a new cluster from the surviving directories, after most disks are lost."`
 }
 
 // runProcedure runs a procedure, and prints its result. One that is done only in part has both a result and an error.

@@ -107,7 +107,7 @@ func (c *contextUseCommand) Run(s cli.Streams) error {
 
 type contextAddCommand struct {
 	Name        string   `arg:"" help:"Name of the context: up to 64 ASCII letters, digits, dots, dashes and underscores, beginning with a letter or digit."`
-	Servers     []string `arg:"" placeholder:"HOST:PORT" help:"Client addresses of the cluster's servers. One is enough; more help when it is down. The first command that succeeds binds the context to the cluster of most that answer, even of a single one."`
+	Servers     []string `arg:"" placeholder:"HOST:PORT" help:"Client addresses of the cluster's servers. One is enough; more help when it is down. The context remembers the first cluster that it reaches there."`
 	CA          string   `name:"ca" placeholder:"FILE" help:"CA certificate (PEM) that the servers' certificates are checked against."`
 	Certificate string   `placeholder:"FILE" help:"Certificate to present to the servers."`
 	Key         string   `placeholder:"FILE" help:"Its private key, if in a separate file."`

@@ -27,7 +27,7 @@ type BenchCommand struct {
 // Help returns the long description for `driftless bench --help`.
 func (BenchCommand) Help() string {
 	return `It writes keys that begin with driftless-bench/ and removes them at the end. For
-comparisons with other systems see docs/performance.md.`
+comparisons with other systems see docs/internals/performance.md.`
 }
 
 // Validate is called by kong.

@@ -111,10 +111,8 @@ type putCommand struct {
 
 // Help returns the long description for `driftless kv put --help`.
 func (putCommand) Help() string {
-	return `Empty standard input replaces a value only if it is an empty file: '' stores an empty value.
-In a 'while read' loop, an omitted value would be read from the loop's input.
-A value that looks like a flag goes after --.
-If a program that writes to standard input fails half way, its part is stored: write to a file first.`
+	return `Without a value, the command stores what it reads from standard input. An empty pipe never replaces a value.
+To store an empty one, write "". A value that looks like a flag goes after --.`
 }
 
 // Run stores a value.

@@ -61,7 +61,7 @@ type Settings struct {
 
 	QuotaBytes     int64   `group:"Limits" placeholder:"BYTES" help:"Size of the store, as in a backup, beyond which writes that add data are refused (about 40% of the memory). A negative number sets no limit."`
 	SnapshotRate   int     `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum rate at which a snapshot is sent to another server, in bytes per second (${default})."`
-	JournalBytes   int64   `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Approximate maximum size of the recording in the data directory, for 'driftless replay' (${default}). A negative number turns recording off."`
+	JournalBytes   int64   `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Approximate maximum size of the recording in the data directory, for 'driftless explain' (${default}). A negative number turns recording off."`
 	Events         int     `group:"Limits" default:"10000" placeholder:"N" help:"Number of recent changes kept for watches that resume, within 64 MiB (${default})."`
 	AdminAddress   string  `group:"Observability" placeholder:"HOST:PORT" help:"Address for the console, metrics, health checks and diagnostics. It has no authentication. Off unless set."`
 	TraceCollector string  `group:"Observability" placeholder:"URL" help:"Collector that traces are sent to, by OTLP over gRPC, such as http://127.0.0.1:4317. Off unless set."`

@@ -92,7 +92,7 @@ type ReplayResult struct {
 type replayedServer struct {
 	Server raft.ID      `json:"server"`          // its id
 	Up     bool         `json:"up"`              // it was running
-	State  *trace.State `json:"state,omitempty"` // of its core: see docs/trace.md
+	State  *trace.State `json:"state,omitempty"` // of its core: see docs/internals/trace.md
 }
 
 // Run replays a file.

@@ -1,6 +1,6 @@
 # Alerts for clusters of driftless. A job of Prometheus is taken for a cluster; the Helm chart
 # puts that of its own cluster in the place of any.
-# Each is explained in docs/runbooks.md, and has a case in alerts_test.yaml.
+# Each is explained in docs/recover/runbooks.md, and has a case in alerts_test.yaml.
 groups:
   - name: driftless
     rules:
@@ -11,7 +11,7 @@ groups:
           severity: critical
         annotations:
           summary: "There is no leader: nothing can be written."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessnoleader
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessnoleader
       - alert: DriftlessServerEnded
         expr: 'driftless_running{job=~".+"} == 0'
         for: 1m
@@ -19,7 +19,7 @@ groups:
           severity: critical
         annotations:
           summary: "A server has stopped, and its process continues without it."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessserverended
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessserverended
       - alert: DriftlessDataDiffers
         expr: 'max by (job, peer) (driftless_peer_data_differs{job=~".+"}) == 1'
         for: 0m
@@ -27,7 +27,7 @@ groups:
           severity: critical
         annotations:
           summary: "Server {{ $labels.peer }} holds other data than another server."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessdatadiffers
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessdatadiffers
       - alert: DriftlessLeaderFlapping
         expr: 'sum by (job) (increase(driftless_elections_won_total{job=~".+"}[15m])) > 3'
         for: 0m
@@ -35,7 +35,7 @@ groups:
           severity: warning
         annotations:
           summary: "The leader has changed {{ $value | humanize }} times in 15 minutes."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessleaderflapping
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessleaderflapping
       - alert: DriftlessQuorumAtRisk
         expr: 'driftless_spare_voters{job=~".+"} < 1 and ignoring (kind) driftless_members{job=~".+",kind="voter"} > 2'
         for: 2m
@@ -43,7 +43,7 @@ groups:
           severity: critical
         annotations:
           summary: "If one more server fails, nothing can be written."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessquorumatrisk
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessquorumatrisk
       - alert: DriftlessImpaired
         expr: 'driftless_impaired{job=~".+"} == 1'
         for: 5m
@@ -51,7 +51,7 @@ groups:
           severity: warning
         annotations:
           summary: "A server reports {{ $labels.kind }}."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessimpaired
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessimpaired
       - alert: DriftlessFollowerLagging
         expr: 'driftless_peer_lag_entries{job=~".+"} > 10000'
         for: 5m
@@ -59,7 +59,7 @@ groups:
           severity: warning
         annotations:
           summary: "Server {{ $labels.peer }} lacks {{ $value | humanize }} entries."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessfollowerlagging
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessfollowerlagging
       - alert: DriftlessFsyncSlow
         # Prometheus keeps a histogram in native form, in classic form, or in both.
         expr: '(histogram_quantile(0.99, sum by (job, instance) (rate(driftless_fsync_duration_seconds{job=~".+"}[5m]))) or histogram_quantile(0.99, sum by (job, instance, le) (rate(driftless_fsync_duration_seconds_bucket{job=~".+"}[5m])))) > 0.1'
@@ -68,7 +68,7 @@ groups:
           severity: warning
         annotations:
           summary: "The disk takes {{ $value | humanizeDuration }} to make a write durable."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessfsyncslow
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessfsyncslow
       - alert: DriftlessDiskFilling
         expr: 'driftless_disk_free_bytes{job=~".+"} / driftless_disk_size_bytes{job=~".+"} < 0.15 or predict_linear(driftless_disk_free_bytes{job=~".+"}[6h], 24 * 3600) < 0'
         for: 15m
@@ -76,7 +76,7 @@ groups:
           severity: warning
         annotations:
           summary: "The disk is nearly full, or will be within a day."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessdiskfilling
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessdiskfilling
       - alert: DriftlessQuotaFilling
         expr: 'max by (job) (driftless_stored_bytes{job=~".+"} / (driftless_quota_bytes{job=~".+"} > 0)) > 0.8'
         for: 5m
@@ -84,7 +84,7 @@ groups:
           severity: warning
         annotations:
           summary: "The stored data takes {{ $value | humanizePercentage }} of the quota."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessquotafilling
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessquotafilling
       - alert: DriftlessBackupTooOld
         # Any server may have taken the last one. A server that can't list the backups reports only the interval.
         expr: 'time() - max by (job) (driftless_backup_last_success_timestamp_seconds{job=~".+"} or 0 * driftless_backup_interval_seconds{job=~".+"}) > 2 * max by (job) (driftless_backup_interval_seconds{job=~".+"})'
@@ -93,7 +93,7 @@ groups:
           severity: warning
         annotations:
           summary: "Backups are scheduled, and none has succeeded for two intervals."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessbackuptooold
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessbackuptooold
       - alert: DriftlessClockDrift
         expr: 'abs(driftless_clock_drift_ratio{job=~".+"}) > driftless_clock_drift_limit_ratio{job=~".+"}'
         for: 10m
@@ -101,7 +101,7 @@ groups:
           severity: warning
         annotations:
           summary: "The clock runs {{ $value | humanizePercentage }} faster or slower than the leader's, more than clock-error allows."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessclockdrift
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessclockdrift
       - alert: DriftlessCertificateExpiring
         expr: 'driftless_certificate_expiry_timestamp_seconds{job=~".+"} - time() < 7 * 24 * 3600'
         for: 0m
@@ -109,7 +109,7 @@ groups:
           severity: warning
         annotations:
           summary: "The certificate for {{ $labels.use }} expires in {{ $value | humanizeDuration }}."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlesscertificateexpiring
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlesscertificateexpiring
       - alert: DriftlessLeftoverMember
         expr: 'driftless_peer_silence_seconds{job=~".+"} > 15 * 60'
         for: 0m
@@ -117,4 +117,4 @@ groups:
           severity: warning
         annotations:
           summary: "Server {{ $labels.peer }} is a member, and has been silent for {{ $value | humanizeDuration }}."
-          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/runbooks.md#driftlessleftovermember
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessleftovermember

@@ -1,7 +1,7 @@
 {{- $unfounded := include "driftless.unfounded" . }}
 {{- if and .Values.bootstrap (or .Release.IsInstall $unfounded) }}
 # Founds the cluster: the one act by which it comes to be. Its pod may be started again, and
-# the job created again: docs/kubernetes.md says why there is never a second cluster.
+# the job created again: it keeps a cluster that exists.
 # What a job does can't be changed. So an upgrade puts another one in the place of one that has not
 # succeeded, to go on with the same founding. After one that has there is no other.
 apiVersion: batch/v1

@@ -19,7 +19,7 @@ const folder = mkdtempSync(join(tmpdir(), 'pico-'));
 after(() => rmSync(folder, { recursive: true }));
 
 const tinygo = execFileSync('embedded/tinygo/find', { cwd: root, encoding: 'utf8' }).trim();
-const manual = readFileSync(join(root, 'docs/boards.md'), 'utf8').replace(/NUMBER/g, '1');
+const manual = readFileSync(join(root, 'docs/embed/boards.md'), 'utf8').replace(/NUMBER/g, '1');
 
 /** Builds a program with the manual's command. @param {string} program @param {string} number the cluster's */
 function build(program, number = '1') {

@@ -13,7 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// clone starts a copy of a running server on the spare machine. By docs/durability.md, it takes no part while peers are
+// clone starts a copy of a running server on the spare machine. By docs/reference/limits.md, it takes no part while peers are
 // connected to the original, and stops once it lacks what they remember.
 func (f *fault) clone() {
 	original, copied := f.servers[0], f.Spare()

@@ -17,7 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// A slowness lies within the bounds of docs/limits.md.
+// A slowness lies within the bounds of docs/reference/limits.md.
 type slowness struct{ Sync, RoundTrip, ByteTime, Machine, Commit time.Duration }
 
 func (f *fault) drawSlowness() slowness {

@@ -31,7 +31,7 @@ func (f *fault) survivor(m *world.Machine) *operator.Survivor {
 	return found
 }
 
-// expectDoubt checks that a recovery warns of a directory, for one of the reasons that docs/backups.md lists.
+// expectDoubt checks that a recovery warns of a directory that is damaged or outdated.
 func (f *fault) expectDoubt(m *world.Machine, reason string) {
 	if f.survivor(m).Doubt() == nil {
 		f.Fail(result.ReportsTrue, "a recovery has no doubt of %s, whose server %s", m.Name, reason)

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A Rule is a promise of the product. docs/stacksim.md explains each.
+// A Rule is a promise of the product. docs/internals/stacksim.md explains each.
 type Rule string
 
 // The rules.
@@ -41,11 +41,11 @@ const (
 
 // The exemptions, each with the page that documents it.
 const (
-	WatchForgotten = "a watch ended with FORGOTTEN or TOO_SLOW (service.md)"
-	BoundStretched = "a slewed clock stretched the bound of a stale read (reads.md)"
-	ExpiryHastened = "a clock that ran faster than allowed let a key expire early (coordination.md)"
-	StoppedByDisk  = "a failing or full disk stopped a server (durability.md)"
-	LostWithDisks  = "a new cluster began without the last writes of the lost one (backups.md)"
+	WatchForgotten = "a watch ended with FORGOTTEN or TOO_SLOW (docs/program/watches.md)"
+	BoundStretched = "a slewed clock stretched the bound of a stale read (docs/reference/limits.md)"
+	ExpiryHastened = "a clock that ran faster than allowed let a key expire early (docs/reference/limits.md)"
+	StoppedByDisk  = "a failing or full disk stopped a server (docs/reference/limits.md)"
+	LostWithDisks  = "a new cluster began without the last writes of the lost one (docs/recover/restore.md)"
 )
 
 // A Violation is a broken rule.

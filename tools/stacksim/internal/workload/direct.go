@@ -78,7 +78,7 @@ func (d *direct) sendInSession(ctx context.Context, to destination, r *request) 
 	return outcome, cmp.Or(err, ctx.Err())
 }
 
-// outcomeOf says what the error of one attempt tells its caller, by docs/errors.md.
+// outcomeOf says what the error of one attempt tells its caller, by docs/reference/errors.md.
 func outcomeOf(err error) history.Outcome {
 	switch reason := reasonOf(err); {
 	case err == nil:

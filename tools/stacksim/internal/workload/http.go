@@ -18,7 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// An httpTransport uses the routes of docs/service.md.
+// An httpTransport uses the routes of docs/reference/api.md.
 type httpTransport struct{ *host }
 
 // An httpError is a server's refusal.

@@ -3,7 +3,7 @@
 //
 // Invariants:
 //
-//   - Every request is recorded in the world's history, with no more certainty than docs/errors.md gives its caller.
+//   - Every request is recorded in the world's history, with no more certainty than docs/reference/errors.md gives its caller.
 //   - No two writes have the same value.
 package workload
 

@@ -1,0 +1,84 @@
+# shellcheck shell=bash
+# The machines of the manual are folders in $WORK, named after their addresses. The first functions stand in for what
+# needs root, systemd or a network. The others bring about the situations that pages describe.
+
+sudo() {
+	if [[ $1 == -u ]]; then shift 2; fi
+	"$@"
+}
+useradd() { :; }
+chown() { :; }
+
+scp() {
+	local argument paths=()
+	for argument; do
+		if [[ $argument == *:* ]]; then argument=$WORK/${argument/://}; fi
+		paths+=("$argument")
+	done
+	cp "${paths[@]}"
+}
+
+# It controls the server of the machine that is the working directory, by the command line in that machine's unit.
+systemctl() {
+	case $1 in
+		start | enable)
+			local line
+			read -ra line < <(sed -n 's|^ExecStart=/usr/local/bin/||p' etc/systemd/system/driftless.service)
+			"${line[@]}" >>log 2>&1 &
+			echo $! >pid
+			await curl "http://${PWD##*/}:7500/livez"
+			;;
+		stop | disable) end_server TERM ;;
+		restart) end_server TERM && systemctl start ;;
+		*) return 2 ;;
+	esac
+}
+
+end_server() { kill -s "$1" "$(<pid)" && await has_ended "$(<pid)" && rm pid; }
+has_ended() { ! grep -qs '^State:.[^Z]' /proc/"$1"/task/*/status; }
+
+await() {
+	local deadline=$((SECONDS + 90))
+	until "$@" >/dev/null 2>&1; do
+		if ((SECONDS > deadline)); then echo "waited in vain for: $*" && return 1; fi
+		sleep 0.1
+	done
+}
+status_has() { driftless cluster status | grep "$1"; }
+await_status() { await status_has "$1"; }
+
+start() { for host; do (cd "$WORK/$host" && systemctl start) || return; done; }
+crash() { for host; do (cd "$WORK/$host" && end_server KILL) || return; done; }
+lose() { crash "$@" && for host; do rm -r "$WORK/$host/var/lib/driftless"; done; }
+restart_all() { for host in 10.0.0.{1,2,3}; do (cd "$WORK/$host" && systemctl restart) || return; done; }
+
+# It starts empty servers with the settings of the first.
+set_up() {
+	for host; do
+		driftless certificates --server "$host"
+		cp -r "certificates/servers/$host" "$WORK/$host/etc/driftless"
+		for file in etc/driftless/driftless.yaml etc/systemd/system/driftless.service; do
+			sed "s/10.0.0.1/$host/g" "$WORK/10.0.0.1/$file" >"$WORK/$host/$file"
+		done
+	done
+	start "$@"
+}
+
+# The library and its dependencies come from this machine instead of the network.
+new_module() {
+	local module=github.com/driftless-raft/driftless
+	export GOPROXY=off GOSUMDB=off GOWORK=off
+	go mod init example
+	go mod edit -require "$module@v0.0.0" -replace "$module=$CHECKOUT"
+	go mod tidy -e
+}
+
+mkdir -p "$WORK"/{10.0.0.{1,2,3,4},10.0.1.{1,2,3}}/{etc/systemd/system,var/lib} /mnt/backups
+
+stop_everything() {
+	shopt -s nullglob
+	for file in "$WORK"/*/pid; do crash "$(basename "${file%/pid}")" || true; done
+	jobs -p | xargs kill || true
+	wait
+}
+trap stop_everything EXIT
