@@ -109,14 +109,17 @@ func (f *fault) expectSteadyService(s slowness) {
 		f.Await(result.SlowServes, "a write", func() error { return write(0) })
 		time.Sleep(time.Second + s.Sync)
 	}
-	before := f.highestTerm()
+	before, wasSlow := f.highestTerm(), slices.Contains(f.servers, f.Leader())
 	for _, bytes := range []int{0, long, 0, 0} {
 		if err := write(bytes); err != nil {
 			f.Fail(result.SlowServes, "a write has failed, with slowness %+v: %v", s, err)
 		}
 		time.Sleep(f.Lasts / 4)
 	}
-	if now := f.highestTerm(); now != before {
+	now, leader := f.highestTerm(), f.Leader()
+	// Over a long link, a slow leader may learn only late that another voter has a much faster disk.
+	hasYielded := now == before+1 && s.Sync > 0 && wasSlow && leader != nil && !slices.Contains(f.servers, leader)
+	if now != before && !hasYielded {
 		f.Fail(result.SlowStable, "the term has risen from %d to %d, with slowness %+v", before, now, s)
 	}
 	f.expectSlowDisksNamed(s)

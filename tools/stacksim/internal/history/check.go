@@ -89,7 +89,7 @@ func (c *checker) checkRestored(reached uint64) *result.Violation {
 func (c *checker) checkOneCluster() *result.Violation {
 	var cluster uint64
 	return first(c.answered, func(o *Operation) *result.Violation {
-		if o.Input.Expected != 0 && o.invoked.generation < c.number {
+		if o.Input.Expected != 0 && !o.Opaque && o.invoked.generation < c.number {
 			return result.Violated(result.OneCluster, o.returned.at, "%v, but the cluster was replaced meanwhile", o)
 		}
 		if o.Page == nil || o.Page.Cluster == 0 {

@@ -85,6 +85,8 @@ type Operation struct {
 	Key       string
 	Input     linearizability.KeyInput
 	Staleness time.Duration // that a read accepts
+	// Opaque says that the Go client has sent it as a command of a custom machine, and so could not see its condition.
+	Opaque bool
 
 	Output linearizability.KeyOutput
 	Page   *Page

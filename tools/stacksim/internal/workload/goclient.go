@@ -54,6 +54,7 @@ func (r *request) freshness() client.Freshness {
 func sendToMachine(ctx context.Context, c *client.Client, r *request) (err error) {
 	var answer []byte
 	if r.writes() {
+		r.Opaque = true
 		answer, err = c.Apply(ctx, r.encode())
 	} else {
 		answer, err = c.Query(ctx, r.encode(), r.freshness())
