@@ -3,7 +3,7 @@ module github.com/driftless-raft/driftless/adapters
 go 1.26.0
 
 require (
-	// Users don't get the replacement below, so between releases this names a commit: it needs no tag.
+	// Users don't get the replacement below, so this names a commit: it needs no tag.
 	github.com/driftless-raft/driftless v0.0.0-20261228092719-6977eb34cad5
 	// The oldest version with all types that the adapters use. A newer one here would raise that of every user.
 	github.com/hashicorp/raft v1.3.0

@@ -30,7 +30,7 @@ type BackupResult struct {
 	File     string `json:"file"`               // the backup file
 	Bytes    int64  `json:"bytes"`              // its length
 	From     string `json:"from,omitempty"`     // the server given with --from
-	Cluster  string `json:"cluster,omitempty"`  // the cluster's number, in hexadecimal; servers of 0.6.0 don't report it
+	Cluster  string `json:"cluster,omitempty"`  // the cluster's number, in hexadecimal, if the server reports it
 	Revision uint64 `json:"revision,omitempty"` // of the store
 
 	Unapplied uint64 `json:"unapplied,omitempty"` // with --from: entries that the file lacks, because there is no leader

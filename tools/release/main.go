@@ -12,16 +12,18 @@
 //
 // # How to make a release
 //
-//  1. Write the number into internal/version/VERSION, such as 0.7.0, and the section of that name into
-//     CHANGELOG.md. Have the other places follow: go test ./tools/release -run Version -update
-//     Have adapters/go.mod require that version.
-//  2. Commit that. Run .ci/run --all, and go run ./tools/release --out with an empty directory.
-//  3. Tag the commit, git tag --annotate v0.7.0, and again as adapters/v0.7.0 for that module. Push the tags,
-//     and publish that directory's files.
-//  4. Write the next number with -dev, such as 0.8.0-dev, into VERSION, have the other places follow, and
-//     commit. Until then each build of main calls itself the release. In the same commit, add the release
-//     to tools/compat/released.txt, and have adapters/go.mod require its commit, as v0.0.0-TIME-HASH: the
-//     commit's time in UTC, such as 20261228092719, and twelve digits of its hash.
+//  1. Write the number into internal/version/VERSION, such as 0.8.0, and the section of that name into
+//     CHANGELOG.md. Have the other places follow with "go test ./tools/release -run Version -update" and
+//     "deploy/check/run --update". Move the files of internal/checks/surface/next to released/0.8.0, and commit.
+//  2. If a format has changed, have that commit write samples with internal/checks/released/make, and name it in
+//     docs/compatibility.md.
+//  3. Run .ci/run --all, and mend what fails.
+//  4. Have adapters/go.mod require the last commit, which works without tags. Write it as v0.0.0-TIME-HASH: the
+//     commit's time in UTC, such as 20261228092719, and twelve digits of its hash. Commit that.
+//  5. Run go run ./tools/release --out with an empty directory. Tag the commit as v0.8.0, and again as
+//     adapters/v0.8.0 for that module. Push the tags, and publish that directory's files.
+//  6. Write the next number with -dev into VERSION, have the other places follow, add the release to
+//     tools/compat/released.txt, and commit. Until then each build of main calls itself the release.
 package main
 
 import (

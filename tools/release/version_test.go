@@ -58,16 +58,11 @@ func TestTheChangelogHasASectionForAVersionOnceItIsReleased(t *testing.T) {
 	}
 }
 
-// A version with -dev is never tagged, so nobody could install a module that requires it.
-func TestTheAdaptersRequireAVersionThatExists(t *testing.T) {
-	want := "v" + strings.TrimSpace(string(read(t, "../../internal/version/VERSION")))
-	if strings.HasSuffix(want, "-dev") {
-		released := strings.Fields(string(read(t, "../compat/released.txt")))
-		want = "-" + released[len(released)-1][:12]
-	}
+// The stage install checks that the commit exists, and has all that the adapters use.
+func TestTheAdaptersRequireAVersionThatNeedsNoTag(t *testing.T) {
 	got := regexp.MustCompile(`/driftless v\S+`).FindString(string(read(t, "../../adapters/go.mod")))
-	if !strings.HasSuffix(got, want) {
-		t.Errorf("adapters/go.mod requires %q, want a version that ends with %q: see go doc ./tools/release", got, want)
+	if !regexp.MustCompile(` v0\.0\.0-\d{14}-[0-9a-f]{12}$`).MatchString(got) {
+		t.Errorf("adapters/go.mod requires %q, want v0.0.0-TIME-HASH: see go doc ./tools/release", got)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 // The commands that README.md promises to be all one needs.
 const (
 	firstCommand = "go run ./cmd/driftless up"
-	mainCommand  = "go run ./cmd/driftless sim"
 	testCommand  = "go test ./..."
 )
 
@@ -23,15 +22,12 @@ const repeatsFailures = ".ci/tests "
 func readmeViolations(readme, stages string) []string {
 	var found []string
 	shown := firstCodeBlock(readme)
-	if want := []string{firstCommand, mainCommand, testCommand}; !slices.Equal(shown, want) {
+	if want := []string{firstCommand, testCommand}; !slices.Equal(shown, want) {
 		found = append(found, fmt.Sprintf("README.md: the first code block should hold exactly the commands %q, it holds %q", want, shown))
 	}
 	commands := stageCommands(stages)
 	if strings.TrimPrefix(commands["test"], repeatsFailures) != testCommand {
 		found = append(found, fmt.Sprintf(".ci/stages: the stage test should run what the README says, %q; it runs %q", testCommand, commands["test"]))
-	}
-	if !strings.HasPrefix(commands["seeds"], mainCommand+" ") {
-		found = append(found, fmt.Sprintf(".ci/stages: the stage seeds should run what the README says, %q with its seeds; it runs %q", mainCommand, commands["seeds"]))
 	}
 	return found
 }
@@ -76,8 +72,8 @@ func TestTheReadmesCommandsAreTheOnesThatCIRuns(t *testing.T) {
 
 func TestAReadmeThatPromisesOtherCommandsIsFound(t *testing.T) {
 	const (
-		readme = "# Name\n\n```sh\ngo run ./cmd/driftless up\ngo run ./cmd/driftless sim   # the main job\ngo test ./...\n```\n\n```sh\nmake more\n```\n"
-		stages = "# name | group | command | seconds\ntest | always | go test ./... | 1\nseeds | always | go run ./cmd/driftless sim --seeds 1-2 | 1\n"
+		readme = "# Name\n\n```sh\ngo run ./cmd/driftless up   # a cluster\ngo test ./...\n```\n\n```sh\nmake more\n```\n"
+		stages = "# name | group | command | seconds\ntest | always | go test ./... | 1\n"
 	)
 	cases := []struct {
 		name, readme, stages string
@@ -86,12 +82,11 @@ func TestAReadmeThatPromisesOtherCommandsIsFound(t *testing.T) {
 		{"both right", readme, stages, nil},
 		{"no code block", "# Name\n", stages, []string{"README.md"}},
 		{"another first command", strings.Replace(readme, "driftless up", "driftless serve", 1), stages, []string{"README.md"}},
-		{"a fourth command", strings.Replace(readme, "go test", "make tools\ngo test", 1), stages, []string{"README.md"}},
+		{"a third command", strings.Replace(readme, "go test", "make tools\ngo test", 1), stages, []string{"README.md"}},
 		{"a command missing", strings.Replace(readme, "go test ./...\n", "", 1), stages, []string{"README.md"}},
 		{"another test command", strings.Replace(readme, "./...", "-short ./...", 1), stages, []string{"README.md"}},
 		{"CI tests otherwise", readme, strings.Replace(stages, "./...", "-short ./...", 1), []string{"the stage test"}},
-		{"CI doesn't run the main job", readme, strings.Replace(stages, " sim ", " version ", 1), []string{"the stage seeds"}},
-		{"CI doesn't test", readme, "# test | always | go test ./... | 1\n", []string{"the stage test", "the stage seeds"}},
+		{"CI doesn't test", readme, "# test | always | go test ./... | 1\n", []string{"the stage test"}},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
