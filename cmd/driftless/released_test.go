@@ -6,9 +6,11 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/internal/checks/released"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -70,6 +72,34 @@ func TestABackupOfAnEarlierReleaseIsRestoredWhole(t *testing.T) {
 			t.Errorf("the store holds\n%q, and the backup\n%q", got, want)
 		}
 	})
+}
+
+func TestReleasedKeysKeepTheirTimeToLive(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	saved, recovered := filepath.Join(u.home, "saved"), filepath.Join(u.home, "recovered")
+	clitest.WriteText(t, saved, string(released.Read(t, "0.8.0/expiring.backup")))
+	u.mustRun("cluster recover " + released.Unpack(t, "0.8.0/expiring") + " --backup " + recovered)
+	const want = `{"key":"a","value":"1","revision":1,"ttl":"24h0m0s"}
+{"key":"b","value":"2","revision":2,"ttl":"1h0m0s"}
+{"key":"c","value":"3","revision":3}
+{"key":"d","value":"4","revision":4}`
+	for _, file := range []string{saved, recovered} {
+		if got := strings.TrimSpace(u.mustRun("kv export --backup " + file)); got != want {
+			t.Errorf("%s: got\n%s\nwant\n%s", file, got, want)
+		}
+	}
+}
+
+func TestReleasedSummariesStillExplainTheirIncident(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	file := filepath.Join(u.home, "incident.tar")
+	clitest.WriteText(t, file, string(released.Read(t, "0.8.0/incident.tar")))
+	const want = "Server 1 had crashed."
+	if got := u.mustRun("explain " + file + " --output " + file + ".html"); !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q in it", got, want)
+	}
 }
 
 // valuesIn are the keys of a backup with their values.

@@ -31,6 +31,9 @@ func (w *writer) restored() {
 	process := w.serve(1, "restored")
 	w.run("context add restored " + clientsAt(1))
 	w.run("cluster restore " + w.path("backup") + " 1=" + clientsAt(1))
+	if os.Getenv("RELEASE") != "0.7.0" { // Later restores make no events.
+		w.run("kv put later 1")
+	}
 	_, err := api.NewClusterClient(dial(1)).Snapshot(context.Background(), &api.SnapshotRequest{})
 	check(err)
 	end(process, syscall.SIGTERM)
