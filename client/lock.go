@@ -200,8 +200,14 @@ func (c lockContext) Err() error {
 }
 
 // Unlock ends the lock's context, and frees the lock unless another has it by now. After an error, it expires.
+// If ctx has ended already, as it often has by the time of a deferred call, Unlock still tries for a second.
 func (l *Lock) Unlock(ctx context.Context) error {
 	l.end(nil)
+	if ctx.Err() != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+	}
 	done, err := l.client.Transact(ctx, []Condition{l.Held()}, Change{Key: l.name, Delete: true})
 	if done.Applied && l.contended {
 		l.client.handedOn.Store(&handover{name: l.name, revision: done.Revision, at: time.Now()})

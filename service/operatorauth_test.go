@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"log/slog"
 	"net"
 	"strings"
 	"testing"
@@ -27,6 +28,21 @@ func TestEachWayToVerifyClientsAllowsAListOfOperators(t *testing.T) {
 	} {
 		if got := verifiesClients(settings); got != want {
 			t.Errorf("%+v: got %v", settings, got)
+		}
+	}
+}
+
+func TestTLSThatAdmitsEveryClientIsWarnedOf(t *testing.T) {
+	for check, want := range map[tls.ClientAuthType]bool{tls.NoClientCert: true, tls.RequireAndVerifyClientCert: false} {
+		var logged strings.Builder
+		config := &Config{TLS: &tls.Config{ClientAuth: check}}
+		config.Server.Directory, config.Server.Logger = t.TempDir(), slog.New(slog.NewTextHandler(&logged, nil))
+		s, err := New(config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := s.Close(t.Context()); strings.Contains(logged.String(), "admits every client") != want {
+			t.Errorf("%v: got the log %q and %v, want a warning: %v", check, &logged, err, want)
 		}
 	}
 }

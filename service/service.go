@@ -46,7 +46,7 @@ type Config struct {
 	// Unless Server says otherwise, the server listens for peers on the port that is 100 below its port for
 	// clients. Empty: an operator creates and changes the cluster.
 	Members []string
-	// Restore is the path of a backup with which Members create their cluster. It is not read if the cluster exists. The
+	// Restore is the file of a backup with which Members create their cluster. It is not read if the cluster exists. The
 	// member whose address sorts first needs it, and the others get the state from that one.
 	Restore string
 
@@ -142,6 +142,10 @@ func New(config *Config) (*Service, error) {
 		c.Server.Logger = slog.New(slog.DiscardHandler)
 	}
 	c.Server.Logger = logqueue.Wrap(c.Server.Logger)
+	if c.TLS != nil && !verifiesClients(c.TLS) {
+		c.Server.Logger.Warn("a setting needs attention", "problem",
+			"Config.TLS admits every client: set its ClientCAs, and ClientAuth to tls.RequireAndVerifyClientCert")
+	}
 	c.Events = max(1, cmp.Or(c.Events, defaultEvents))
 	c.Server.CommandBytes = commandBytes
 	host := &host{inProgress: make(chan struct{}, requestsMax), traces: newTracing(c.Tracing, c.TraceRate)}

@@ -62,6 +62,16 @@ func TestAClusterRunsOnIssuedCertificatesAndOnRenewedOnes(t *testing.T) {
 	u.awaitVoters(3)
 }
 
+func TestNewAuthoritiesAreAnnounced(t *testing.T) {
+	t.Parallel()
+	line := "certificates --client other --dir " + t.TempDir()
+	for _, want := range []bool{true, false} {
+		if _, _, said := command(t, line); strings.Contains(said, "created new authorities") != want {
+			t.Errorf("got %q, want an announcement: %v", said, want)
+		}
+	}
+}
+
 func TestAnAuthorityIsNeverReplaced(t *testing.T) {
 	t.Parallel()
 	for _, lost := range [][]string{{"ca.key"}, {"peer-ca.pem"}, {"ca.key", "ca.pem"}} {

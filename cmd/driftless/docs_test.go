@@ -187,7 +187,7 @@ You can give each as a flag (´--log-level´), as a variable (´DRIFTLESS_LOG_LE
 - ´driftless config example´ prints a file with all settings, and ´driftless config check FILE´ checks yours.
 - A relative path in the file starts at the file's folder. If it exists only in the working directory, the server takes
   that and warns. ´~/´ is the home directory.
-- ´null´ leaves a setting unset. For ´operators´ and ´peer-name´ that would admit more, so there it counts as a name.
+- ´null´ leaves a setting unset. In ´operators´ and ´peer-name´ it counts as a name, so that a mistake lets nobody in.
 `
 
 // settingsPage returns docs/reference/settings.md.

@@ -48,7 +48,9 @@ func Newest(ctx context.Context, at Destination, cluster uint64) ([]string, erro
 	case len(newest) == 0:
 		return nil, fmt.Errorf("%s has no backup that is named after its cluster and revision: name one of its .backup files", at)
 	case len(newest) > 1:
-		return nil, fmt.Errorf("%s has backups of several clusters: name the newest of one: %s", at, strings.Join(newest, ", "))
+		line := "\n  " + strings.TrimSuffix(fmt.Sprint(at), "/") + "/"
+		return nil, fmt.Errorf("%s has backups of several clusters: name the newest of yours:%s%s",
+			at, line, strings.Join(newest, line))
 	case cluster != 0:
 		return nil, fmt.Errorf("the backups in %s are not of the context's cluster: to use the newest, name %s", at, newest[0])
 	}

@@ -99,11 +99,15 @@ func (c *Command) Run(s cli.Streams) error {
 	if err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
-	authorities := map[string]*certificate.Authority{}
+	authorities, isFirst := map[string]*certificate.Authority{}, !cli.Exists(filepath.Join(c.Dir, "ca.key"))
 	for _, name := range []string{"ca", "peer-ca"} {
 		if authorities[name], err = c.authority(name); err != nil {
 			return s.Fail(cli.ExitRefused, err)
 		}
+	}
+	if isFirst {
+		fmt.Fprintf(s.Err, "driftless: created new authorities in %s; for an existing cluster, name its folder with --dir\n",
+			c.Dir)
 	}
 	result := &certificatesResult{}
 	for i := range orders {
