@@ -63,16 +63,17 @@ func TestEachRuleFindsABugInTheProduct(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			runSeed := runner((&worker{program: program, directory: b.directory, timeout: 2 * time.Minute}).run)
+			runSeed := runner((&worker{program: program, directory: b.directory, timeout: 30 * time.Second}).run)
 			if want == result.Deterministic {
 				runSeed = runSeed.twice
 			}
 			const seedsMax = 1000
 			for seed := uint64(1); seed <= seedsMax; seed++ {
-				if needsLocks && !plan.Draw(seed).Load.Locks {
+				p := plan.Draw(seed)
+				if needsLocks && !p.Load.Locks || strings.HasPrefix(rule, "slow-") && !p.Has(plan.Degradation) {
 					continue
 				}
-				r, err := runSeed(t.Context(), plan.Draw(seed))
+				r, err := runSeed(t.Context(), p)
 				if err != nil {
 					t.Fatal(err)
 				}
