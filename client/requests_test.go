@@ -143,10 +143,11 @@ func TestOfRequestsWithoutAnAnswerOnlyChangesHaveAnUnknownOutcome(t *testing.T) 
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		f.start("a").script = inSequence(errNoAnswer, errNoAnswer, nil, errNoAnswer)
 		c := f.client("a")
+		const wait = 300 * time.Millisecond // All three end before the client looks for another server.
 		const text = "a has not answered yet (context deadline exceeded)"
-		expectFailure(t, errOfPair(c.Get(f.withTimeout(time.Second), "key", Linearizable)), "", text)
-		expectFailure(t, errOf(c.Put(f.withTimeout(time.Second), "key", nil)), "", text) // it has no session yet
-		expectFailure(t, errOf(c.Put(f.withTimeout(time.Second), "key", nil)), "", "it may or may not have happened: "+text)
-		f.expectRequests("0s a get, 1s a open_session, 2s a open_session, 2s a put")
+		expectFailure(t, errOfPair(c.Get(f.withTimeout(wait), "key", Linearizable)), "", text)
+		expectFailure(t, errOf(c.Put(f.withTimeout(wait), "key", nil)), "", text) // it has no session yet
+		expectFailure(t, errOf(c.Put(f.withTimeout(wait), "key", nil)), "", "it may or may not have happened: "+text)
+		f.expectRequests("0s a get, 300ms a open_session, 600ms a open_session, 600ms a put")
 	})
 }
