@@ -33,7 +33,9 @@ func TestEachWayToVerifyClientsAllowsAListOfOperators(t *testing.T) {
 }
 
 func TestTLSThatAdmitsEveryClientIsWarnedOf(t *testing.T) {
-	for check, want := range map[tls.ClientAuthType]bool{tls.NoClientCert: true, tls.RequireAndVerifyClientCert: false} {
+	for check, want := range map[tls.ClientAuthType]bool{
+		tls.NoClientCert: true, tls.VerifyClientCertIfGiven: true, tls.RequireAndVerifyClientCert: false,
+	} {
 		var logged strings.Builder
 		config := &Config{TLS: &tls.Config{ClientAuth: check}}
 		config.Server.Directory, config.Server.Logger = t.TempDir(), slog.New(slog.NewTextHandler(&logged, nil))

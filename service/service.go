@@ -142,7 +142,7 @@ func New(config *Config) (*Service, error) {
 		c.Server.Logger = slog.New(slog.DiscardHandler)
 	}
 	c.Server.Logger = logqueue.Wrap(c.Server.Logger)
-	if c.TLS != nil && !verifiesClients(c.TLS) {
+	if c.TLS != nil && (!verifiesClients(c.TLS) || c.TLS.ClientAuth == tls.VerifyClientCertIfGiven) {
 		c.Server.Logger.Warn("a setting needs attention", "problem",
 			"Config.TLS admits every client: set its ClientCAs, and ClientAuth to tls.RequireAndVerifyClientCert")
 	}

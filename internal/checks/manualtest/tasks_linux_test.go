@@ -3,10 +3,10 @@ package manualtest
 import (
 	"fmt"
 	"io/fs"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/slow"
@@ -53,6 +53,9 @@ func TestTheTasksWorkAsTheirPagesSay(t *testing.T) {
 	}
 }
 
+// networks gives each page loopback addresses of its own.
+var networks atomic.Uint32
+
 // follow runs steps in one shell, and compares what each prints.
 func follow(t *testing.T, programs string, steps []step) {
 	t.Helper()
@@ -61,7 +64,7 @@ func follow(t *testing.T, programs string, steps []step) {
 		t.Fatal(err)
 	}
 	work := t.TempDir()
-	network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), 1+rand.IntN(24)) // The page's third number is appended.
+	network := fmt.Sprintf("127.%d.%d", networks.Add(1)%250+1, os.Getpid()%24+1) // The page's third number follows.
 	local := strings.NewReplacer("10.0.", network, "/mnt/", work+"/mnt/")
 	var script strings.Builder
 	script.WriteString(readFile(t, "internal/checks/manualtest/testdata/machines.sh"))

@@ -2,6 +2,8 @@
 # The machines of the manual are folders in $WORK, named after their addresses. The first functions stand in for what
 # needs root, systemd or a network. The others bring about the situations that pages describe.
 
+unset "${!DRIFTLESS_@}"
+
 sudo() {
 	if [[ $1 == -u ]]; then shift 2; fi
 	"$@"
