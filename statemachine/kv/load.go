@@ -26,7 +26,8 @@ func (s *Store) LoadBackup(from io.Reader, revision uint64) statemachine.Damage 
 	r := snapshotReader{epoch: records.epoch, after: revision, allocate: records.allocate}
 	damage := r.read(from, func(one record) bool {
 		r.view.digest += one.digest()
-		return records.add(one)
+		records.add(one)
+		return true
 	})
 	if damage == statemachine.Intact {
 		s.view, s.view.root = r.view, records.tree()

@@ -6,7 +6,6 @@ type builder struct {
 	path    []*node  // the last node of each height, the leaf first
 	pending []record // for the next leaf
 	small   []byte   // the memory of the small ones among them, used again for each leaf
-	last    record
 }
 
 // allocate returns memory for the next record.
@@ -20,22 +19,18 @@ func (b *builder) allocate(bytes int) []byte {
 	return b.small[len(b.pending)*smallBytesMax:][:bytes]
 }
 
-// add takes a record in memory from allocate. It returns false unless its key is greater than all before.
-func (b *builder) add(r record) bool {
-	if r.key() == "" || b.last != "" && r.key() <= b.last.key() {
-		return false
-	}
-	b.pending, b.last = append(b.pending, r), r
+// add takes a record in memory from allocate. Its key must be greater than all before.
+func (b *builder) add(r record) {
+	b.pending = append(b.pending, r)
 	if len(b.pending) == fanOut {
 		b.addLeaf()
 	}
-	return true
 }
 
 // addLeaf moves the pending records into the tree.
 func (b *builder) addLeaf() {
 	next := &node{epoch: b.epoch, leaf: pack(b.pending, 0)}
-	b.pending, b.last = b.pending[:0], next.at(next.count-1)
+	b.pending = b.pending[:0]
 	if len(b.path) == 0 {
 		b.path = []*node{next}
 		return
