@@ -203,6 +203,7 @@ func (s etcdStore) swapPair(ctx context.Context, key string, revision uint64) (u
 	return uint64(done.Header.Revision), nil
 }
 
+//nolint:unparam // The same method of etcdStore can fail.
 func (s driftlessStore) locker(ctx context.Context, name string) (func(func()) error, error) {
 	return func(do func()) error {
 		lock, err := s.Lock(ctx, name, nil, time.Minute)
