@@ -93,10 +93,14 @@ func (w *window) receive(now time.Time) {
 	case queued:
 		w.size = max(w.size, fitting)
 	default:
-		w.size = max(w.size, 2*r.underWay, w.delivered)
+		w.size = max(w.size, int(w.growth()*float64(r.underWay)), w.delivered)
 	}
 	w.size = min(w.size, maxWindowBytes)
 }
+
+// growth is the factor by which the window grows while it meets no queue. If the path is in fact full, doubling queues a
+// whole round trip's worth of data before the next heartbeat. That would cause an election on a long path.
+func (w *window) growth() float64 { return 1 + min(1, float64(3*w.allowance)/float64(w.roundTrip)) }
 
 func (w *window) noteTrouble(now time.Time, full bool) {
 	if full && now.Sub(w.fullAt) > PathMemory {

@@ -1,0 +1,19 @@
+package peers
+
+import (
+	"testing"
+	"time"
+)
+
+func TestAWindowGrowsMoreCarefullyOnALongPath(t *testing.T) {
+	for roundTrip, want := range map[time.Duration]int{
+		time.Millisecond: 64 << 10, 150 * time.Millisecond: 64 << 10, 300 * time.Millisecond: 48 << 10,
+	} {
+		w, now := newWindow(&Config{ElectionTimeout: 500 * time.Millisecond, Heartbeat: 100 * time.Millisecond}), time.Now()
+		w.add(32 << 10)
+		w.ask(now)
+		if w.receive(now.Add(roundTrip)); w.size != want {
+			t.Errorf("after a round trip of %v: got %d bytes, want %d", roundTrip, w.size, want)
+		}
+	}
+}
