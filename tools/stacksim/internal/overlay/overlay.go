@@ -49,7 +49,9 @@ var edits = []edit{
 	{"runtime/rand.go", `globalRand\.state\.Init\(\*seed\)`, "clear(seed[:]); $0"},
 	prepend("runtime/rand.go", "rand", "if getg().bubble != nil { return seededNext() }"),
 	{"runtime/select.go", `cheaprandn\(`, "randn("},
-	{"runtime/time.go", `= cheaprand\(\)`, "= rand32()"},
+	// A timer draws when it is set. Go draws when it is queued, which a select does in the order of addresses.
+	{"runtime/time.go", `t\.rand = cheaprand\(\)`, ""},
+	{"runtime/time.go", `^\tt\.when = when$`, "$0; if t.isFake { t.rand = rand32() }"},
 	importRuntime("crypto/internal/sysrand/rand.go"),
 	prepend("crypto/internal/sysrand/rand.go", "Read", "runtime.SeededRead(b); return"),
 
