@@ -123,8 +123,9 @@ func newFakeBoard(t *testing.T) *fakeBoard {
 // pass lets time pass.
 func (d *fakeBoard) pass(length raft.Instant) {
 	for end := d.now + length; ; d.now = min(d.until, end) {
+		turnsMax := 1000 + len(d.typed) // Each typed line takes a turn.
 		for turn, before := 0, d.sleeps; d.sleeps == before; turn++ {
-			if turn == 1000 {
+			if turn == turnsMax {
 				d.t.Fatal("the board does not come to rest")
 			}
 			began := d.now
@@ -296,6 +297,7 @@ func TestTheLongestStateFitsIntoASnapshot(t *testing.T) {
 func FuzzTyping(f *testing.F) {
 	f.Add("bootstrap 7 1/b 1/b\n", "#2 set limit 72\n#3 get limit\n#4 switch 3 on\n#5 relays\nlog\nstats\nhelp\n")
 	f.Add("join 7 1/b\n", "remove limit\nswitch 16 on\nlog x\n#1 propose 10016161\n#2 read stale 14\n")
+	f.Add("", strings.Repeat("\n", 2000))
 	f.Fuzz(func(t *testing.T, first, then string) {
 		d := newFakeBoard(t)
 		d.enter(first)
