@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/history"
@@ -58,6 +59,22 @@ func (t *transport) linkTo(id raft.ID) *peers.Link {
 		t.background.tasks.Go(func() { peer.Run(t.background.context) })
 	}
 	return peer
+}
+
+// PathTo implements [protocol.OwnedServer].
+func (s ownedServer) PathTo(ctx context.Context, address string) protocol.Path {
+	var path protocol.Path
+	err := s.inLoop(ctx, func(m *mainLoop) {
+		for id, link := range m.transport.byPeer {
+			if link.IsMember() && m.transport.addresses.of(id).Client == address {
+				path = link
+			}
+		}
+	})
+	if err != nil {
+		return nil
+	}
+	return path
 }
 
 // connectMembers opens links to all members, even if there is nothing to send. Once the leader is lost, names may be

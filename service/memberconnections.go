@@ -27,6 +27,7 @@ import (
 type memberConnections struct {
 	security  credentials.TransportCredentials
 	options   []grpc.DialOption
+	paths     pathFinder // nil: nothing is paced
 	mutex     sync.Mutex
 	byAddress map[string]*grpc.ClientConn // nil: closed
 }
@@ -72,7 +73,11 @@ func (c *memberConnections) at(address string) (*grpc.ClientConn, error) {
 	if len(c.byAddress) == connectionsMax {
 		c.closeAll()
 	}
-	connection, err := grpc.NewClient(addressScheme+address, append(slices.Clip(c.options), grpc.WithTransportCredentials(linkCredentials{c.security}),
+	security := c.security
+	if c.paths != nil {
+		security = pacedCredentials{security, c.paths, address}
+	}
+	connection, err := grpc.NewClient(addressScheme+address, append(slices.Clip(c.options), grpc.WithTransportCredentials(linkCredentials{security}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}), // a machine without power does not close its connections
 		grpc.WithConnectParams(grpc.ConnectParams{ // by default gRPC pauses for up to two minutes between attempts
 			Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.5, Jitter: 0.2, MaxDelay: time.Second},

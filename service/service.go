@@ -215,16 +215,19 @@ func (s *Service) serve(c *Config, host *host) {
 	if c.Server.Dial != nil {
 		env.Dialer = c.Server.Dial
 	}
-	options := append(check.dialOptions(), clientconn.DialIn(env))
+	options := append(check.dialOptions(), clientconn.DialIn(env),
+		grpc.WithPerRPCCredentials(senderAddress(c.Server.ClientAddress)))
 	s.connections = newMemberConnections(c.ForwardTLS, options...)
+	s.connections.paths = host.machine.shared().server.PathTo
 	// Forwarded requests carry this server's certificate, which is an operator's: so the client is authorized first.
 	authorized, forwarded := operatorNames(c.Operators), &grpcForwarder{host: host, connections: s.connections, ownAddress: c.Server.ClientAddress}
 	s.grpc = grpc.NewServer(
 		grpc.MaxConcurrentStreams(streamsMax), grpc.MaxRecvMsgSize(messageBytes), grpc.ConnectionTimeout(detectTimeout),
 		grpc.StaticStreamWindowSize(windowBytes), grpc.StaticConnWindowSize(windowBytes),
-		grpc.Creds(muxCredentials{insecure.NewCredentials()}),
-		grpc.ChainUnaryInterceptor(host.traces.unary, unaryTrailers, authorized.unary, check.unary, forwarded.unary),
-		grpc.ChainStreamInterceptor(streamTrailers, authorized.stream, check.stream, forwarded.stream),
+		grpc.Creds(pacedCredentials{muxCredentials{insecure.NewCredentials()}, s.connections.paths, ""}),
+		grpc.ChainUnaryInterceptor(
+			unaryPacing, host.traces.unary, unaryTrailers, authorized.unary, check.unary, forwarded.unary),
+		grpc.ChainStreamInterceptor(streamPacing, streamTrailers, authorized.stream, check.stream, forwarded.stream),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, Timeout: 20 * time.Second}),
 	)

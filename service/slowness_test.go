@@ -127,6 +127,36 @@ func TestTheLongestValueOnNarrowLinksKeepsTheLeader(t *testing.T) {
 	})
 }
 
+func TestLongForwardedRequestsAndAnswersKeepTheLeader(t *testing.T) {
+	WithCluster(t, 2, nil, func(c *VirtualCluster) {
+		defer expectSameTerm(c)()
+		connection, err := c.Services[c.Follower()].connections.connect(c.Ctx, memcluster.Address(c.Leader()))
+		if err != nil {
+			c.Fatal(err)
+		}
+		leader, value := api.NewKeyValueClient(connection), make([]byte, protocol.ValueBytesMax)
+		putAndGet := func() {
+			if _, err := leader.Put(c.Ctx, &api.PutRequest{Key: "key", Value: value}); err != nil {
+				c.Errorf("a put: %v", err)
+			}
+			if _, err := leader.Get(c.Ctx, &api.GetRequest{Key: "key"}); err != nil {
+				c.Errorf("a get: %v", err)
+			}
+		}
+		impairBothWays(c, 1, 2, memnet.Impairment{Delay: time.Millisecond})
+		putAndGet() // On a wide link gRPC's own window grows, and it never shrinks.
+		time.Sleep(5 * time.Second)
+		impairBothWays(c, 1, 2, memnet.Impairment{ByteTime: 4 * time.Microsecond})
+		var other sync.WaitGroup
+		other.Go(func() {
+			time.Sleep(4 * time.Second) // Both directions are then full at once.
+			putAndGet()
+		})
+		putAndGet()
+		other.Wait()
+	})
+}
+
 func TestASnapshotFillsALongLink(t *testing.T) {
 	WithServices(t, 3, nil, func(c *VirtualCluster) {
 		const mebibytes, byteTime = 100, 80 * time.Nanosecond // 100 Mbit/s

@@ -47,6 +47,14 @@ type OwnedServer interface {
 	Stage(ctx context.Context, backup io.Reader) (id string, err error)
 	// BootstrapStaged is Bootstrap for a cluster that begins with the staged backup.
 	BootstrapStaged(ctx context.Context, id string, first raft.Index, self *raft.Identity, c *raft.Configuration) error
+	// PathTo returns the path to the member with a client address, or nil if there is no link to it.
+	PathTo(ctx context.Context, address string) Path
+}
+
+// A Path is the way through the network to a member, which all connections to it share.
+type Path interface {
+	// WriteBeside writes to such a connection, so slowly that heartbeats are not delayed.
+	WriteBeside(ctx context.Context, connection io.Writer, data []byte) (int, error)
 }
 
 // An Owner is a state machine that is given the server that runs it.

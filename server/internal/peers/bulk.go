@@ -149,6 +149,7 @@ func (l *Link) takeReceipts(receipts []byte) error {
 		}
 		l.window.receive(time.Now())
 	}
+	l.wakeBeside()
 	if l.silence.Stop(); len(l.window.requests) > 0 {
 		l.silence.Reset(l.config.maxSilence())
 	}

@@ -44,7 +44,8 @@ type Link struct {
 	frames          [][]byte
 	bulk            bulkQueue
 	window          window
-	failure         error // of the last connection, until there is another
+	windowChanged   chan struct{} // is closed when it has; nil: nobody waits for that
+	failure         error         // of the last connection, until there is another
 	failingSince    time.Time
 	doubted         bool        // a receipt is to be requested
 	silence         *time.Timer // ends the connection if a receipt is overdue
@@ -308,6 +309,7 @@ func (l *Link) sendFrames(ctx context.Context, connection net.Conn) error {
 		if len(frames) > 0 {
 			err := l.write(connection, frames)
 			l.recycle(frames)
+			l.noteWritten()
 			clear(frames)
 			if err != nil {
 				_ = connection.Close()

@@ -149,6 +149,7 @@ func (l *Link) dropQueue() {
 	l.dropped += uint64(len(frames) + len(l.bulk.frames))
 	l.dropBulk()
 	l.frames, l.protocol, l.window = nil, 0, newWindow(l.config)
+	l.wakeBeside()
 	l.mutex.Unlock()
 	l.recycle(frames)
 	l.ReportProcess(l.peer, 0)

@@ -1,6 +1,9 @@
 package peers
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // A window limits the bulk data that is under way on a connection. A heartbeat can overtake only what the link still
 // holds, and not what waits in the buffers of systems, routers and proxies. So the link asks for receipts, and hands
@@ -15,8 +18,13 @@ type window struct {
 
 	underWay int       // bytes without a receipt
 	unasked  int       // those of them that follow the last request
+	beside   int       // those of them up to the last that another connection has sent
 	requests []request // for receipts, oldest first
 	askedAt  time.Time
+	asking   bool // the last request is not written yet
+
+	shortest recentMinimum // of the times that receipts took
+	crowded  bool          // the last one took much longer
 
 	periodStart time.Time
 	delivered   int       // since then
@@ -60,20 +68,36 @@ func (w *window) add(bytes int) {
 	w.unasked += bytes
 }
 
+// isOpenBeside reports whether another connection may send. It may always have one piece under way, or it would wait
+// for the end of a snapshot. It must not overtake a request for a receipt, or the path would seem longer than it is.
+//
+// On a crowded path it yields. Receipts wait behind the data of the opposite direction, so each end would take the
+// other's queue for distance, and answer it with a longer queue.
+func (w *window) isOpenBeside() bool {
+	fits := w.isOpen() && (!w.crowded || w.underWay < minWindowBytes)
+	return (fits || w.beside == 0) && w.unasked < w.pieceBytes() && !w.asking
+}
+
+func (w *window) addBeside(bytes int) {
+	w.add(bytes)
+	w.beside = w.underWay
+}
+
 // ask notes that a receipt is requested for all that was added.
 func (w *window) ask(now time.Time) {
 	w.requests = append(w.requests, request{now, w.unasked, w.underWay})
-	w.unasked, w.askedAt = 0, now
+	w.unasked, w.askedAt, w.asking = 0, now, true
 }
 
 // receive takes in the receipt for the oldest request.
 func (w *window) receive(now time.Time) {
 	r := w.requests[0]
-	w.requests, w.underWay = w.requests[1:], w.underWay-r.bytes
+	w.requests, w.underWay, w.beside = w.requests[1:], w.underWay-r.bytes, max(w.beside-r.bytes, 0)
 	took := max(now.Sub(r.at), 1)
 	if w.roundTrip == 0 || took < w.roundTrip || r.underWay <= minWindowBytes+minWindowBytes/2 {
 		w.roundTrip = took
 	}
+	w.crowded = took > w.shortest.add(took, now)+w.allowance
 	allowed := w.roundTrip + w.allowance
 	if now.Sub(w.periodStart) > allowed {
 		w.periodStart, w.delivered = now, 0
@@ -114,6 +138,20 @@ func (w *window) noteTrouble(now time.Time, full bool) {
 	} else if w.slowSince.IsZero() {
 		w.slowSince = now
 	}
+}
+
+// A recentMinimum is the least value of this half minute and the one before.
+type recentMinimum struct {
+	current, previous time.Duration // 0: none
+	since             time.Time
+}
+
+func (m *recentMinimum) add(value time.Duration, now time.Time) time.Duration {
+	if now.Sub(m.since) > 30*time.Second {
+		m.previous, m.current, m.since = cmp.Or(m.current, value), value, now
+	}
+	m.current = min(m.current, value)
+	return min(m.current, m.previous)
 }
 
 // A Path is what a link knows about the way to its peer. It is zero if the peer sends no receipts.

@@ -17,3 +17,13 @@ func TestAWindowGrowsMoreCarefullyOnALongPath(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherConnectionGetsOnePieceOfAFullWindow(t *testing.T) {
+	w := newWindow(&Config{})
+	w.underWay = w.size
+	first := w.isOpenBeside()
+	w.addBeside(100)
+	if second := w.isOpenBeside(); !first || second {
+		t.Errorf("got room for a first piece: %t, and for a second: %t; want it only for the first", first, second)
+	}
+}

@@ -1,0 +1,125 @@
+package service
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// A pathFinder returns the path to the member with a client address, or nil.
+type pathFinder func(ctx context.Context, address string) protocol.Path
+
+// A pacedConnection carries gRPC. If a member is at the other end, it sends no more at a time than the path to that
+// member takes. Otherwise heartbeats would wait behind a long forwarded request or its answer, and cause an election.
+type pacedConnection struct {
+	net.Conn
+	open   context.Context //nolint:containedctx // Write takes none, and Close must end its wait.
+	cancel context.CancelCauseFunc
+	member atomic.Pointer[string] // the client address of the other end; nil: it is no member
+
+	// gRPC writes in one goroutine at a time.
+	find pathFinder
+	path protocol.Path
+}
+
+func newPacedConnection(plain net.Conn, find pathFinder) *pacedConnection {
+	c := &pacedConnection{Conn: plain, find: find}
+	c.open, c.cancel = context.WithCancelCause(context.Background())
+	return c
+}
+
+func (c *pacedConnection) Write(data []byte) (int, error) {
+	if member := c.member.Load(); member != nil && c.path == nil {
+		c.path = c.find(c.open, *member)
+	}
+	if c.path == nil {
+		return c.Conn.Write(data)
+	}
+	return c.path.WriteBeside(c.open, c.Conn, data)
+}
+
+func (c *pacedConnection) Close() error {
+	c.cancel(net.ErrClosed)
+	return c.Conn.Close()
+}
+
+// A pacedAddress leads from a request to its connection, of which gRPC shows handlers only the addresses.
+type pacedAddress struct {
+	net.Addr
+	connection *pacedConnection
+}
+
+func (c *pacedConnection) LocalAddr() net.Addr { return pacedAddress{c.Conn.LocalAddr(), c} }
+
+// pacedCredentials turn each connection into a [pacedConnection].
+type pacedCredentials struct {
+	credentials.TransportCredentials
+	find    pathFinder
+	dialled string // the member's client address; empty at the accepting end
+}
+
+// ClientHandshake implements [credentials.TransportCredentials].
+func (p pacedCredentials) ClientHandshake(
+	ctx context.Context, authority string, plain net.Conn,
+) (net.Conn, credentials.AuthInfo, error) {
+	secured, info, err := p.TransportCredentials.ClientHandshake(ctx, authority, plain)
+	if err != nil {
+		return nil, nil, err
+	}
+	paced := newPacedConnection(secured, p.find)
+	paced.member.Store(&p.dialled)
+	return paced, info, nil
+}
+
+// ServerHandshake implements [credentials.TransportCredentials].
+func (p pacedCredentials) ServerHandshake(plain net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	secured, info, err := p.TransportCredentials.ServerHandshake(plain)
+	if err != nil {
+		return nil, nil, err
+	}
+	return newPacedConnection(secured, p.find), info, nil
+}
+
+// Clone implements [credentials.TransportCredentials].
+func (p pacedCredentials) Clone() credentials.TransportCredentials { return p }
+
+// fromMetadata holds the client address of the member that sends a request. It grants nothing: it only paces answers.
+const fromMetadata = "driftless-from-bin"
+
+// A senderAddress is added to each request of a member.
+type senderAddress string
+
+// GetRequestMetadata implements [credentials.PerRPCCredentials].
+func (s senderAddress) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	return map[string]string{fromMetadata: string(s)}, nil
+}
+
+// RequireTransportSecurity implements [credentials.PerRPCCredentials].
+func (senderAddress) RequireTransportSecurity() bool { return false }
+
+// paceAnswers has the connection of a request paced from now on, if a member has sent the request.
+func paceAnswers(ctx context.Context) {
+	from := metadata.ValueFromIncomingContext(ctx, fromMetadata)
+	if sender, known := peer.FromContext(ctx); known && len(from) > 0 {
+		if local, is := sender.LocalAddr.(pacedAddress); is {
+			local.connection.member.Store(&from[0])
+		}
+	}
+}
+
+func unaryPacing(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+	paceAnswers(ctx)
+	return handle(ctx, request)
+}
+
+func streamPacing(service any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+	paceAnswers(stream.Context())
+	return handle(service, stream)
+}
