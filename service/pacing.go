@@ -45,6 +45,7 @@ func (c *pacedConnection) Write(data []byte) (int, error) {
 	return c.path.WriteBeside(c.open, c.Conn, data)
 }
 
+// Close also ends a Write that waits for the path.
 func (c *pacedConnection) Close() error {
 	c.cancel(net.ErrClosed)
 	return c.Conn.Close()
@@ -56,6 +57,7 @@ type pacedAddress struct {
 	connection *pacedConnection
 }
 
+// LocalAddr returns a [pacedAddress].
 func (c *pacedConnection) LocalAddr() net.Addr { return pacedAddress{c.Conn.LocalAddr(), c} }
 
 // pacedCredentials turn each connection into a [pacedConnection].
