@@ -111,6 +111,7 @@ func (l *Link) reconnectTimer(backoff time.Duration) <-chan time.Time {
 
 // Run connects the link whenever there is something to send, and to a member at once, until the context ends.
 func (l *Link) Run(ctx context.Context) {
+	defer l.endProtocol()
 	for backoff := time.Duration(0); ; {
 		select {
 		case <-ctx.Done():
@@ -258,6 +259,14 @@ func (l *Link) StartProtocol(protocol uint16) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.protocol, l.digest.queued = protocol, l.digest.Index > 0
+}
+
+// endProtocol forgets what was under way on the connection, so that no other one waits for its receipts.
+func (l *Link) endProtocol() {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.protocol, l.window = 0, newWindow(l.config)
+	l.wakeBeside()
 }
 
 func (l *Link) performHandshake(ctx context.Context, connection net.Conn) error {

@@ -144,12 +144,12 @@ func (l *Link) release(frame []byte) {
 
 // dropQueue drops everything that is queued.
 func (l *Link) dropQueue() {
+	l.endProtocol()
 	l.mutex.Lock()
 	frames := l.frames
 	l.dropped += uint64(len(frames) + len(l.bulk.frames))
 	l.dropBulk()
-	l.frames, l.protocol, l.window = nil, 0, newWindow(l.config)
-	l.wakeBeside()
+	l.frames = nil
 	l.mutex.Unlock()
 	l.recycle(frames)
 	l.ReportProcess(l.peer, 0)

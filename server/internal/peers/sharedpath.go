@@ -3,6 +3,7 @@ package peers
 import (
 	"context"
 	"io"
+	"time"
 )
 
 // WriteBeside writes to another connection that leads to the link's peer, within the link's window. Both connections
@@ -13,6 +14,8 @@ func (l *Link) WriteBeside(ctx context.Context, other io.Writer, data []byte) (w
 		if room == 0 {
 			select {
 			case <-changed:
+				continue
+			case <-time.After(l.config.ElectionTimeout):
 				continue
 			case <-ctx.Done():
 				return written, context.Cause(ctx)
@@ -30,13 +33,16 @@ func (l *Link) WriteBeside(ctx context.Context, other io.Writer, data []byte) (w
 func (l *Link) roomBeside() (int, <-chan struct{}) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if l.window.isOpenBeside() {
+	// Behind an overdue receipt there are no heartbeats left to protect, and the other connection may still work.
+	w := &l.window
+	if w.isOpenBeside() || len(w.requests) > 0 && time.Since(w.requests[0].at) >= 2*l.config.ElectionTimeout {
 		return l.pieceBytes(), nil
 	}
 	if l.windowChanged == nil {
 		l.windowChanged = make(chan struct{})
 	}
-	l.Signal() // If the window has shrunk, a request for a receipt may have become due.
+	l.doubted = l.doubted || len(w.requests) == 0 // Only a receipt opens the window again.
+	l.Signal()
 	return 0, l.windowChanged
 }
 

@@ -1,9 +1,6 @@
 package peers
 
-import (
-	"cmp"
-	"time"
-)
+import "time"
 
 // A window limits the bulk data that is under way on a connection. A heartbeat can overtake only what the link still
 // holds, and not what waits in the buffers of systems, routers and proxies. So the link asks for receipts, and hands
@@ -142,13 +139,16 @@ func (w *window) noteTrouble(now time.Time, full bool) {
 
 // A recentMinimum is the least value of this half minute and the one before.
 type recentMinimum struct {
-	current, previous time.Duration // 0: none
+	current, previous time.Duration
 	since             time.Time
 }
 
 func (m *recentMinimum) add(value time.Duration, now time.Time) time.Duration {
-	if now.Sub(m.since) > 30*time.Second {
-		m.previous, m.current, m.since = cmp.Or(m.current, value), value, now
+	const period = 30 * time.Second
+	if age := now.Sub(m.since); age > 2*period {
+		*m = recentMinimum{value, value, now}
+	} else if age > period {
+		*m = recentMinimum{value, m.current, now}
 	}
 	m.current = min(m.current, value)
 	return min(m.current, m.previous)
