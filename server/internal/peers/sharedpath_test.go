@@ -4,14 +4,15 @@ import (
 	"context"
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 // waitBeside has a long write wait for a link that gets no receipts. It returns how long the write has taken.
 func waitBeside(t *testing.T, meanwhile func(*Link)) (took time.Duration) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		l, begun := NewLink(2, &Config{ElectionTimeout: time.Second}, nil, ""), time.Now()
 		l.StartProtocol(ReceiptProtocol)
 		time.AfterFunc(time.Millisecond, func() { meanwhile(l) })
