@@ -35,6 +35,8 @@ type storeMachine struct {
 	sessionMachine
 	store *kv.Store
 	size  atomic.Int64 // of a snapshot of the store
+	// origin is the revision before the first key of a backup, if this process has loaded one.
+	origin atomic.Uint64
 
 	mutex    sync.Mutex // locked while a command changes the store, and for these fields
 	loading  *kv.View   // the state before the snapshot that is being loaded, or nil
@@ -105,6 +107,7 @@ func (m *storeMachine) Unwrap(command []byte) (inner []byte, release uint32) {
 
 // LoadInner implements [machines.Host].
 func (m *storeMachine) LoadInner(from io.Reader, first raft.Index) (statemachine.Damage, error) {
+	m.origin.Store(uint64(first))
 	defer m.beginLoad()()
 	return m.store.LoadBackup(from, uint64(first)), nil
 }

@@ -240,6 +240,9 @@ func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
 func (w *watcher) pull(ctx context.Context, limit int) ([]kv.Event, error) {
 	var forgotten error
 	err := w.server.Read(ctx, raft.Stale, func() {
+		if w.after == 0 { // It stands for the empty store, wherever this cluster has begun to count.
+			w.after = w.origin()
+		}
 		w.events, forgotten = w.host.events(w.events[:0], w.after, limit)
 	})
 	if err == nil {

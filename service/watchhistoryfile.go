@@ -21,6 +21,7 @@ const savedEventsBytesMax = 64 << 20
 // A savedWatchHistory holds consecutive changes of a cluster.
 type savedWatchHistory struct {
 	cluster uint64
+	origin  uint64 // see [host.origin]; the file has it as the response's revision
 	events  []kv.Event
 }
 
@@ -51,7 +52,7 @@ func decodeEvents(content []byte, seed uint32) *savedWatchHistory {
 		proto.Unmarshal(content[:end], &message) != nil || len(message.GetEvents()) == 0 {
 		return nil
 	}
-	saved := &savedWatchHistory{cluster: message.GetCluster()}
+	saved := &savedWatchHistory{cluster: message.GetCluster(), origin: message.GetRevision()}
 	for i, event := range message.GetEvents() {
 		item := event.GetItem()
 		if item.GetRevision() == 0 || i > 0 && item.GetRevision() != saved.events[i-1].Revision+1 {
@@ -82,6 +83,16 @@ func (h *host) events(into []kv.Event, after uint64, limit int) ([]kv.Event, err
 	return h.store().store.Events(append(into, missing...), forgotten.Oldest, limit-len(missing))
 }
 
+// origin returns the revision before the first change of a restored cluster. It is 0 for any other cluster, and may be
+// once that change is forgotten.
+func (h *host) origin() uint64 {
+	origin := h.store().origin.Load()
+	if saved := h.savedHistory.Load(); origin == 0 && saved != nil && saved.cluster == h.clusterID.Load() {
+		return saved.origin
+	}
+	return origin
+}
+
 // dropSavedEvents frees the saved events once the store remembers as many newer ones.
 func (h *host) dropSavedEvents(remembered int) {
 	if saved := h.savedHistory.Load(); saved != nil && h.machine.view().Revision() > saved.events[len(saved.events)-1].Revision+uint64(remembered) {
@@ -103,6 +114,7 @@ func (h *host) saveEvents(directory *datadir.Directory, remembered int) error {
 	if len(events) == 0 || message.GetCluster() == 0 {
 		return nil
 	}
+	message.Revision = h.origin()
 	content, err := proto.Marshal(message)
 	if err != nil {
 		return err

@@ -20,7 +20,8 @@ func (s *Store) Load(from []byte) statemachine.Damage { return s.LoadStream(byte
 func (s *Store) LoadStream(from io.Reader) statemachine.Damage { return s.LoadBackup(from, 0) }
 
 // LoadBackup is LoadStream for a new cluster, unless the revision is 0. In the order of their keys, the items get the
-// revisions after the given one. Keys that expire get their whole time again.
+// revisions after the given one. Keys that expire get their whole time again. If the store remembers as many events
+// as there are items, [Store.Events] has a put for each.
 func (s *Store) LoadBackup(from io.Reader, revision uint64) statemachine.Damage {
 	records := builder{epoch: s.epoch.Load()}
 	r := snapshotReader{epoch: records.epoch, after: revision, allocate: records.allocate}
@@ -29,11 +30,19 @@ func (s *Store) LoadBackup(from io.Reader, revision uint64) statemachine.Damage 
 		records.add(one)
 		return true
 	})
-	if damage == statemachine.Intact {
-		s.view, s.view.root = r.view, records.tree()
-		s.history.restartAfter(s.view.revision)
+	if damage != statemachine.Intact {
+		return damage
 	}
-	return damage
+	s.view, s.view.root = r.view, records.tree()
+	if revision == 0 || s.view.items > len(s.history.ring) {
+		s.history.restartAfter(s.view.revision)
+		return statemachine.Intact
+	}
+	s.history.restartAfter(revision)
+	for item := range s.view.Range("", "") {
+		s.history.add(Event{Item: item})
+	}
+	return statemachine.Intact
 }
 
 // Scan reads a snapshot without keeping its items, and returns its revision. It finds the same damage as [Store.Load],
