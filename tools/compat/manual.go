@@ -62,10 +62,8 @@ func (t *comparison) manual(ctx context.Context) error {
 
 // helpPlan has a line parsed and not run: unknown commands and flags are refused before --help is looked at.
 func helpPlan(line string) *plan {
-	if strings.HasSuffix(line, "--from") {
-		return &plan{flags: "HOST:PORT --help"}
-	}
-	return &plan{flags: "--help"}
+	missingValues := map[string]string{"--from": "HOST:PORT ", "--ttl": "1m ", "--once": "NAME "}
+	return &plan{flags: missingValues[line[strings.LastIndex(line, " ")+1:]] + "--help"}
 }
 
 // compareLine runs a line with both programs. It is an error if the release's own fails, since two programs that

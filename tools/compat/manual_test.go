@@ -20,11 +20,17 @@ cat a.backup |
 	kubectl exec --stdin driftless-1 -- /driftless cluster restore -
 ~~~
 
+~~~console
+$ driftless kv get \
+	name
+driftless is its value
+~~~
+
 ~~~text
 driftless v1
 ~~~
 `, "~", "`")
-	m, err := readManual(fstest.MapFS{"README.md": {}, "docs/cli.md": {Data: []byte(page)}})
+	m, err := readManual(fstest.MapFS{"README.md": {}, "docs/reference/cli.md": {Data: []byte(page)}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,10 +40,20 @@ driftless v1
 	}
 	want := []string{
 		"driftless version", "driftless serve --directory data", "driftless cluster backup -",
-		"curl host:7400/v1/keys?a=1&b=2", "cat a.backup", "driftless cluster restore -", "driftless kv list",
+		"curl host:7400/v1/keys?a=1&b=2", "cat a.backup", "driftless cluster restore -", "driftless kv get name",
+		"driftless kv list",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
+	}
+}
+
+func TestAnExcerptDoesNotReplaceTheSettingsFile(t *testing.T) {
+	const want = "  # driftless.yaml\n  directory: data\n"
+	page := "  ```yaml\n" + want + "  ```\n```yaml\n# driftless.yaml\nid: 1\n```\n"
+	m, err := readManual(fstest.MapFS{"README.md": {}, "docs/deploy.md": {Data: []byte(page)}})
+	if err != nil || m.settings != want {
+		t.Errorf("got %+v and %v, want the settings %q", m, err, want)
 	}
 }
 

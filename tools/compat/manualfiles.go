@@ -63,6 +63,9 @@ func readCompressed(name string) ([]byte, error) {
 
 var nodeDirectory = regexp.MustCompile(`^node-[1-3]/$`)
 
+// readsBackup matches a line up to the name of a backup that it reads.
+var readsBackup = regexp.MustCompile(` (restore|inspect|export --backup) [^-\s]\S*$`)
+
 // provide puts the files that a line reads where it names them.
 func (f *manualFiles) provide(s *setup, line string) (err error) {
 	words := strings.Fields(line)
@@ -70,11 +73,15 @@ func (f *manualFiles) provide(s *setup, line string) (err error) {
 		switch path, previous := filepath.Join(s.home, strings.TrimPrefix(word, s.home)), words[i]; {
 		case strings.HasSuffix(word, ".tape") || word == "TAPE":
 			err = writeFile(path, f.tape)
-		case previous == "restore" && word != "-":
+		case readsBackup.MatchString(strings.Join(words[:i+2], " ")):
 			err = writeFile(path, f.backup)
-		case previous == "recover" && word != "--help":
+		case strings.HasSuffix(word, ".jsonl"):
+			err = writeFile(path, []byte(`{"key":"imported","value":"yes","revision":7}`+"\n"))
+		case word == "./serve":
+			err = linkProgram("true", path)
+		case previous == "recover" && word != "--help", word == "DIRECTORY":
 			err = os.CopyFS(path, os.DirFS(f.directories[0]))
-		case strings.HasPrefix(word, "./driftless-"):
+		case strings.HasPrefix(word, "./driftless-"), word == "./old-driftless":
 			err = os.Symlink(f.program, path)
 		case nodeDirectory.MatchString(word):
 			err = os.CopyFS(path, os.DirFS(f.directories[word[len("node-")]-'1']))

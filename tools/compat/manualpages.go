@@ -10,7 +10,7 @@ import (
 // A manual is what the pages of a release tell users to type.
 type manual struct {
 	lines    []manualLine // each only once
-	settings string       // the settings file that the pages show
+	settings string       // the longest settings file that the pages show, since the others are excerpts
 }
 
 // A manualLine is one command, without pipes, redirections or quotes.
@@ -20,7 +20,9 @@ var (
 	codeBlock = regexp.MustCompile("(?ms)^ *```(\\w*)\n(.*?)^ *```$")
 	// inlineCommand is a command within a sentence. Some leave out the program's name.
 	inlineCommand = regexp.MustCompile("`((?:driftless|k|kubectl|helm|curl|kv|cluster|context|config)\\s[^`]+)`")
-	settingsFile  = regexp.MustCompile(`^# \S*driftless\.yaml\n`)
+	settingsFile  = regexp.MustCompile(`^ *# \S*driftless\.yaml\n`)
+	// promptedCommand is a command in a block that also shows what is printed.
+	promptedCommand = regexp.MustCompile(`(?m)^ *\$ ((?:.*[\\|]\n)*.*)`)
 
 	shellComment   = regexp.MustCompile(`(?m)(^|\s)#.*`)
 	shellSeparator = regexp.MustCompile(`\n|\s(&&|\|)\s`)
@@ -31,22 +33,33 @@ var (
 	withoutName = regexp.MustCompile(`^(kv|cluster|context|config) `)
 )
 
-// readManual reads the README and the pages in docs.
+// readManual reads the README and the pages in docs and its folders.
 func readManual(source fs.FS) (*manual, error) {
-	pages, err := fs.Glob(source, "docs/*.md")
+	pages := []string{"README.md"}
+	err := fs.WalkDir(source, "docs", func(name string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(name, ".md") {
+			pages = append(pages, name)
+		}
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
 	m := &manual{}
-	for _, page := range append([]string{"README.md"}, pages...) {
+	for _, page := range pages {
 		text, err := fs.ReadFile(source, page)
 		if err != nil {
 			return nil, err
 		}
 		for _, block := range codeBlock.FindAllStringSubmatch(string(text), -1) {
-			if block[1] == "sh" {
+			switch {
+			case block[1] == "sh":
 				m.addScript(page, block[2])
-			} else if settingsFile.MatchString(block[2]) {
+			case block[1] == "console":
+				for _, typed := range promptedCommand.FindAllStringSubmatch(block[2], -1) {
+					m.addScript(page, typed[1])
+				}
+			case settingsFile.MatchString(block[2]) && len(block[2]) > len(m.settings):
 				m.settings = block[2]
 			}
 		}

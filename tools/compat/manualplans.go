@@ -14,7 +14,7 @@ type plan struct {
 	members []int  // servers that are a cluster, with some keys
 	empty   []int  // servers that wait
 	lost    int    // a member that is killed
-	before  string // a command that has run
+	before  string // commands that have run, between semicolons; $1 is the pattern's first group
 	up      bool   // 'driftless up' is running
 	secure  bool   // servers and clients have certificates
 
@@ -29,6 +29,8 @@ var plans = []plan{
 	{pattern: `^driftless (kv (put|get|del|cas)|context (add|use|remove)|config check|completion|replay|explain|serve|` +
 		`certificates|cluster (bootstrap|add|replace|promote|remove|backup|restore|recover|rollout))$`, notRun: incomplete},
 	{pattern: `^driftless (kv get --stale 0|cluster backup --from)$`, notRun: incomplete},
+	{pattern: `^driftless (kv (transact|renew|import|diff|revert|put --ttl)|lock)$`, notRun: incomplete},
+	{pattern: `^driftless cluster( inspect| bootstrap --once)?$`, notRun: incomplete},
 	{pattern: `^driftless (playground|soak)`, notRun: "they take minutes; only their words are checked"},
 	{pattern: `^driftless check ports`, notRun: "they use fixed ports, and the check local runs them"},
 
@@ -41,23 +43,35 @@ var plans = []plan{
 	{pattern: `^driftless explore`, flags: "--nodes=2 --elections=1"},
 	{pattern: `^driftless check disk`, flags: "--for=50ms"},
 	{pattern: `^driftless certificates --renew`, before: "certificates --client admin"},
+	{pattern: `^driftless context use (prod|NAME)$`, before: "context add $1 {1}"},
+	{pattern: `^driftless explain --cluster`, members: []int{1}},
+	{pattern: `^driftless explain (\S+\.tar)$`, members: []int{1}, before: "explain --cluster --save $1"},
 
 	{pattern: `^driftless serve .*--replace`, members: []int{1, 2, 3}, lost: 2, secure: true},
 	{pattern: `^driftless serve .*--join`, members: []int{1}, secure: true},
 	{pattern: `^driftless .*(driftless\.yaml|\.pem)`, secure: true},
-	{pattern: `^driftless cluster (bootstrap|restore) .*3=`, empty: []int{1, 2, 3}},
+	{pattern: `^driftless cluster (bootstrap|restore|recover) .*3=`, empty: []int{1, 2, 3}},
 	{pattern: `^driftless cluster bootstrap`, empty: []int{1}},
 	{pattern: `^driftless cluster add`, members: []int{1}, empty: []int{4}},
 	{pattern: `^driftless cluster replace`, members: []int{1, 2, 3}, lost: 2, empty: []int{2, 4, 5}},
 	{pattern: `^driftless cluster promote`, members: []int{1}, empty: []int{2}, before: "cluster add 2={2} --learner"},
+	{pattern: `^driftless cluster remove 3`, members: []int{1, 2, 3}},
 	{pattern: `^driftless cluster remove`, members: []int{1, 2, 4, 5}},
 	{pattern: `^driftless cluster (transfer|backup .*--from)`, members: []int{1, 2}},
-	{pattern: `^driftless cluster recover`},
+	{pattern: `^driftless cluster (recover|inspect)`},
+	{pattern: `^driftless kv diff (\S+)`, members: []int{1}, before: "cluster backup $1"},
+	{pattern: `^driftless kv revert (\S+)`, members: []int{1}, before: "kv put db/a 1; cluster backup $1; kv del db/a"},
+	{pattern: `^driftless kv renew (\S+)`, members: []int{1}, before: "kv put $1 1 --ttl 1h"},
+	{pattern: `^driftless kv (?:get|del|cas) (db/\w+|hello|primary|KEY)`, members: []int{1}, before: "kv put $1 1"},
+	{pattern: `^driftless kv transact --if ([\w/]+)`, members: []int{1}, before: "kv put $1 1"},
+	{pattern: `^driftless kv list (\S+) --watch`, members: []int{1}, before: "kv put ${1}a 1", lines: 1},
+	{pattern: `^driftless lock .* sh -ec$`, members: []int{1}, flags: "true"}, // The script's lines run one by one.
 	{pattern: `^driftless kv watch`, members: []int{1}, flags: "--after=0", lines: 2},
 	{pattern: `^driftless bench`, members: []int{1}, flags: "--for=200ms"},
-	{pattern: `^driftless (kv|cluster) `, members: []int{1}},
+	{pattern: `^driftless (kv|cluster|lock) `, members: []int{1}},
 	{pattern: `^driftless `},
 
+	{pattern: `^curl --cacert .*:7400/`, members: []int{1, 2}, secure: true},
 	{pattern: `^curl .*/v1/watch`, members: []int{1}, lines: 1},
 	{pattern: `^curl .*(:7[45]00|ADMIN-ADDRESS)/`, members: []int{1}},
 	{pattern: `^(curl|\./queue) `, notRun: "they need a program that the reader has written"},
@@ -69,8 +83,11 @@ const incomplete = "they name a command without its arguments; only their words 
 
 func planFor(line string) *plan {
 	for i := range plans {
-		if regexp.MustCompile(plans[i].pattern).MatchString(line) {
-			return &plans[i]
+		pattern := regexp.MustCompile(plans[i].pattern)
+		if groups := pattern.FindStringSubmatchIndex(line); groups != nil {
+			p := plans[i]
+			p.before = string(pattern.ExpandString(nil, p.before, line, groups))
+			return &p
 		}
 	}
 	return &plan{notRun: "they are commands of the shell or the system"}
@@ -84,14 +101,22 @@ var places = [][2]string{
 	{`(\d)=…`, "$1={net}.$1:7400"},
 	{`HOST:PORT`, "{net}.2:7400"},
 	{`ADMIN-ADDRESS`, "{net}.1:7500"},
+	{`ADDRESS…`, "{net}.1:7400"},
+	{`--(ca|certificate) FILE`, "--$1 $1.pem"},
+	// Every cluster begins with two keys, so the one that a plan adds has revision 3.
+	{`(--if [\w/]+=|cas db/host )\S+`, "${1}3"},
+	{`--revision N\b`, "--revision 3"},
 	{`\bID\b`, "2"},
 	{`\bCOMMAND\b`, "serve"},
 	{`(replay|explain) FILE$`, "$1 TAPE"},
+	{`config check FILE$`, "config check driftless.yaml"},
 	{` /`, " {home}/"},
 }
 
 // address matches what could make a program connect to somewhere.
 var address = regexp.MustCompile(`\w+://\S*|[^\s=,]+:\d+`)
+
+var ownAddress = regexp.MustCompile(`^(https?://)?\{net}\.`)
 
 // relocate returns a line, or a settings file, with a cluster's addresses and with paths below a folder. It refuses
 // one that would still name any other host.
@@ -100,7 +125,7 @@ func relocate(text, subnet, home string) (string, error) {
 		text = regexp.MustCompile(place[0]).ReplaceAllString(text, place[1])
 	}
 	for _, found := range address.FindAllString(text, -1) {
-		if !strings.HasPrefix(strings.TrimPrefix(found, "http://"), "{net}.") {
+		if !ownAddress.MatchString(found) {
 			return "", fmt.Errorf("%s is not on this machine: give it a place in tools/compat/manualplans.go", found)
 		}
 	}

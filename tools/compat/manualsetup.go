@@ -35,8 +35,19 @@ func newSetup(folder, program string) (*setup, error) {
 		c.add().home = s.home
 	}
 	// The PATH of the lines has nothing else, so --open starts no browser.
-	opener, err := exec.LookPath("true")
-	return s, errors.Join(err, os.Mkdir(s.home, 0o700), os.Symlink(opener, filepath.Join(folder, "xdg-open")))
+	for name, target := range map[string]string{"xdg-open": "true", "echo": "echo", "sh": "sh"} {
+		err = errors.Join(err, linkProgram(target, filepath.Join(folder, name)))
+	}
+	return s, errors.Join(err, os.Mkdir(s.home, 0o700))
+}
+
+// linkProgram makes a program of this machine available at a path.
+func linkProgram(name, path string) error {
+	found, err := exec.LookPath(name)
+	if err != nil {
+		return err
+	}
+	return os.Symlink(found, path)
 }
 
 // tryLine runs a line, which has to succeed, in a new setup. The outcome's last answer is what the line has left behind.
@@ -102,7 +113,7 @@ func (s *setup) prepare(ctx context.Context, p *plan) error {
 		}
 	}
 	if p.before != "" {
-		lines = append(lines, p.before)
+		lines = append(lines, strings.Split(p.before, "; ")...)
 	}
 	return s.mustRun(ctx, lines...)
 }
@@ -153,7 +164,7 @@ func (s *setup) startUp(ctx context.Context) error {
 }
 
 // printsData matches the commands whose text is read by scripts. What others print is for people, and may change.
-var printsData = regexp.MustCompile(`^kv (get|list|watch)`)
+var printsData = regexp.MustCompile(`^kv (get|list|watch|export)`)
 
 func (s *setup) runLine(ctx context.Context, line string, p *plan, backup []byte) (*outcome, error) {
 	program, arguments, _ := strings.Cut(line, " ")
