@@ -38,13 +38,16 @@ type Config struct {
 	IndexOffset uint64
 	// Logger receives the errors of Snapshot, Persist and Restore. By default it is [slog.Default].
 	Logger *slog.Logger
+	// BackgroundPersist has Persist run beside Apply, as hashicorp/raft does, and stream to the disk. Set it unless
+	// Persist reads state that Apply changes. It takes effect once the upgrade to release 0.8.0 or later is final.
+	BackgroundPersist bool
 }
 
 // New returns the state machine for package server or service. Each start of a server needs a new FSM:
 // one that has served before gets its commands a second time, and nothing notices that.
 //
-// Persist runs beside Apply, and streams to the disk. If it fails, the server keeps its log and tries again later.
-// Until the upgrade to release 0.8.0 is final, Persist writes into memory while commands wait.
+// Commands wait while Persist runs, unless Config.BackgroundPersist is set. If Persist fails, the server keeps its log
+// and tries again later.
 //
 // An FSM can't tell the size of its state, so the machine's SnapshotBytes is that of the last
 // snapshot. Save it through [statemachine.Freeze], as servers do. A machine that wraps it must

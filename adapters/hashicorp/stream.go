@@ -17,7 +17,8 @@ const unknownLength = 1<<64 - 1
 
 var errPersisting = errors.New("the FSM is writing another snapshot or backup: try again later")
 
-// Snapshot calls that of the FSM.
+// Snapshot calls that of the FSM. Without Config.BackgroundPersist it also calls Persist, so that no other call can
+// reach the FSM in between.
 func (m *machine) Snapshot() (write func(io.Writer) error, release func(), err error) {
 	if m.persisting.Swap(true) {
 		return nil, nil, errPersisting
@@ -27,16 +28,31 @@ func (m *machine) Snapshot() (write func(io.Writer) error, release func(), err e
 		m.persisting.Store(false)
 		return nil, nil, m.logged("FSM.Snapshot", err)
 	}
-	write = func(to io.Writer) error {
+	persist := func(to io.Writer) error { return m.logged("FSMSnapshot.Persist", fsmcall.PersistTo(to, taken)) }
+	end := func() { taken.Release(); m.persisting.Store(false) }
+	if m.config.BackgroundPersist {
+		return m.framed(persist), end, nil
+	}
+	defer end()
+	kept := &spool{memoryBytes: spoolMemoryBytes}
+	if err := persist(kept); err != nil {
+		kept.discard()
+		return nil, nil, err
+	}
+	return m.framed(kept.copyTo), kept.discard, nil
+}
+
+// framed returns a function that writes a whole snapshot, given one that writes the FSM's part.
+func (m *machine) framed(body func(io.Writer) error) func(io.Writer) error {
+	return func(to io.Writer) error {
 		_, err := format.Write(to, unknownLength, func(to io.Writer) error {
 			if err := binary.Write(to, binary.LittleEndian, m.config.IndexOffset); err != nil {
 				return err
 			}
-			return m.logged("FSMSnapshot.Persist", fsmcall.PersistTo(to, taken))
+			return body(to)
 		})
 		return err
 	}
-	return write, func() { taken.Release(); m.persisting.Store(false) }, nil
 }
 
 func (m *machine) logged(method string, err error) error {

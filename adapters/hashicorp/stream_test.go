@@ -3,6 +3,7 @@ package hashicorp_test
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"testing"
 
 	hraft "github.com/hashicorp/raft"
@@ -39,15 +40,52 @@ func TestEachCommandOfABatchGetsItsOwnResponse(t *testing.T) {
 }
 
 func TestAStreamedSnapshotHasTheStateOfItsBeginningAndLoadsFromMemory(t *testing.T) {
-	m, loaded := hashicorp.New(hashicorp.Config{FSM: &hraft.MockFSM{}}), &hraft.MockFSM{}
-	m.Apply(1, []byte("early"))
-	write, release, _ := m.(statemachine.Streaming).Snapshot()
-	defer release()
-	m.Apply(2, []byte("late"))
-	var saved bytes.Buffer
-	err := write(&saved)
-	damage := hashicorp.New(hashicorp.Config{FSM: loaded}).Load(saved.Bytes())
-	if got := fmt.Sprintf("%s", loaded.Logs()); got != "[early]" {
-		t.Errorf("got %s, %v and %v, want [early]", got, err, damage)
+	for _, background := range []bool{false, true} {
+		m := hashicorp.New(hashicorp.Config{FSM: &hraft.MockFSM{}, BackgroundPersist: background})
+		loaded := &hraft.MockFSM{}
+		m.Apply(1, []byte("early"))
+		write, release, _ := m.(statemachine.Streaming).Snapshot()
+		m.Apply(2, []byte("late"))
+		var saved bytes.Buffer
+		err := write(&saved)
+		release()
+		damage := hashicorp.New(hashicorp.Config{FSM: loaded}).Load(saved.Bytes())
+		if got := fmt.Sprintf("%s", loaded.Logs()); got != "[early]" {
+			t.Errorf("background %t: got %s, %v and %v, want [early]", background, got, err, damage)
+		}
+	}
+}
+
+// A callRecorder is an FSM, and its own snapshot.
+type callRecorder struct {
+	hraft.MockFSM
+	calls []string
+}
+
+func (c *callRecorder) Snapshot() (hraft.FSMSnapshot, error) { return c, nil }
+
+func (c *callRecorder) Release() { c.calls = append(c.calls, "Release") }
+
+func (c *callRecorder) Apply(*hraft.Log) any {
+	c.calls = append(c.calls, "Apply")
+	return nil
+}
+
+func (c *callRecorder) Persist(sink hraft.SnapshotSink) error {
+	c.calls = append(c.calls, "Persist")
+	return sink.Close()
+}
+
+func TestApplyOvertakesPersistOnlyOnRequest(t *testing.T) {
+	for background, want := range map[bool]string{false: "[Persist Release Apply]", true: "[Apply Persist Release]"} {
+		fsm := &callRecorder{}
+		m := hashicorp.New(hashicorp.Config{FSM: fsm, BackgroundPersist: background})
+		write, release, _ := m.(statemachine.Streaming).Snapshot()
+		m.Apply(1, nil)
+		err := write(io.Discard)
+		release()
+		if got := fmt.Sprint(fsm.calls); err != nil || got != want {
+			t.Errorf("background %t: got %s and %v, want %s", background, got, err, want)
+		}
 	}
 }
