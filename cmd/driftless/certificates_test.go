@@ -110,7 +110,12 @@ func TestCertificatesThatCannotWorkAreRefused(t *testing.T) {
 	} {
 		u, directory := newUser(t), clitest.NewCertificates(t)
 		clitest.Reissue(t, directory, test.name, test.valid, test.uses...)
-		for _, line := range []string{"config check ", "serve --with-parent --config "} { // which ends at once if it does start
+		lines := []string{"config check ", "serve --with-parent --config "} // which ends at once if it does start
+		if test.name == "peer" {
+			join := "--id 1 --join " + addressOf(u.port+102)
+			lines = []string{"config check --strict ", "serve --with-parent " + join + " --config "}
+		}
+		for _, line := range lines {
 			if code, _, said := u.run(line + u.tlsSettings(directory, 1)); code != cli.ExitUsage || !strings.Contains(said, test.why) {
 				t.Errorf("%s: exit code %d, %s; want %q", line, code, said, test.why)
 			}
@@ -125,6 +130,17 @@ func TestOnlyAStrictCheckRefusesACertificateThatServesButCannotForward(t *testin
 	for line, want := range map[string]int{"config check ": cli.ExitOK, "config check --strict ": cli.ExitUsage} {
 		if code, _, said := u.run(line + u.tlsSettings(directory, 1)); code != want || !strings.Contains(said, "clientAuth") {
 			t.Errorf("%s: got exit code %d, %s; want %d and a warning", line, code, said, want)
+		}
+	}
+}
+
+func TestAServerThatMayStayAloneIsNotRefusedForItsPeerCertificate(t *testing.T) {
+	t.Parallel()
+	u, directory := newUser(t), clitest.NewCertificates(t)
+	clitest.Reissue(t, directory, "peer", time.Hour, x509.ExtKeyUsageServerAuth)
+	for _, line := range []string{"config check ", "serve --with-parent --config "} {
+		if code, _, said := u.run(line + u.tlsSettings(directory, 1)); code != cli.ExitOK {
+			t.Errorf("%s: got exit code %d, %s; want 0", line, code, said)
 		}
 	}
 }

@@ -35,7 +35,8 @@ func (c *configCheck) Run(s cli.Streams) error {
 	if _, err := c.configuration(slog.New(slog.DiscardHandler)); err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
-	if err := c.certificates.Check(time.Now(), certificates.UnusableWithPeers); err != nil {
+	// A problem between servers is only a warning, since this one may be its cluster's only member.
+	if err := c.certificates.Check(time.Now(), certificates.Unusable); err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
 	warnings := append(c.certificates.Warnings(), c.settingWarnings()...)

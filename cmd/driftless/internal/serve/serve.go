@@ -85,7 +85,8 @@ func (c *Command) Run(s cli.Streams) error {
 	return c.serve(s, running, configuration, signals)
 }
 
-// checkPeerCertificate closes a server whose certificate no peer would accept, unless it is its cluster's only member.
+// checkPeerCertificate closes a server whose certificate no peer would accept, unless it is its cluster's only member
+// or may become that.
 func (c *Command) checkPeerCertificate(running *service.Service) error {
 	problem := c.certificates.Check(time.Now(), certificates.UnusableWithPeers)
 	if problem == nil {
@@ -93,7 +94,8 @@ func (c *Command) checkPeerCertificate(running *service.Service) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
 	defer cancel()
-	if status, err := running.Server().Status(ctx); err == nil && len(status.Members) == 1 {
+	status, err := running.Server().Status(ctx)
+	if err == nil && (len(status.Members) == 1 || len(status.Members) == 0 && len(c.Join) == 0) {
 		return nil
 	}
 	return errors.Join(problem, running.Close(ctx))
