@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -36,6 +37,9 @@ func Open(directory string) (*Store, error) {
 func (s *Store) open() (err error) {
 	// A file that outgrows its mapping must wait for all snapshots to end.
 	options := &bbolt.Options{Timeout: time.Second, InitialMmapSize: min(64<<30, math.MaxInt/4)}
+	if runtime.GOOS == "windows" {
+		options.InitialMmapSize = 256 << 20 // There, the file grows to the size of its mapping at once.
+	}
 	if s.db, err = bbolt.Open(s.path, 0o600, options); err != nil {
 		return err
 	}
