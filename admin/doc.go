@@ -8,5 +8,5 @@
 //
 // [Traces] creates the tracer provider for [github.com/driftless-raft/driftless/service] and its client.
 //
-// Experimental: programs written for 0.6.0 keep working; what was added since may still change.
+// Stable: programs that use this package keep working in every later release.
 package admin

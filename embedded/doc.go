@@ -16,5 +16,5 @@
 // as well. Nothing here allocates, and the package links without a heap.
 // Package application has the ready-made program, and docs/embed/porting.md explains how to add a board.
 //
-// Experimental: programs written for 0.6.0 keep working; what was added since may still change.
+// Stable: programs that use this package keep working in every later release.
 package embedded

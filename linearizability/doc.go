@@ -18,5 +18,5 @@
 // forever, unless something tells when it is over, such as the response to a later
 // command of the same session.
 //
-// Experimental: programs written for 0.6.0 keep working; what was added since may still change.
+// Stable: programs that use this package keep working in every later release.
 package linearizability

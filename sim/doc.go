@@ -21,5 +21,5 @@
 // This package is only the simulator's API. The main loop is in sim/internal/simulation, fault
 // injection in sim/internal/faults, and the safety checks in sim/internal/invariants.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package sim

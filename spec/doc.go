@@ -31,5 +31,5 @@
 // This source is also what is proven: tools/prove translates the actions and the lemmas for SMT
 // solvers, so actions keep to the part of Go that it describes. docs/internals/spec.md has the argument.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package spec

@@ -2,7 +2,7 @@
 // modules (folder page). A [Report] is that page and its recordings in one
 // file, which needs no server and no network.
 //
-// Experimental: programs written for 0.6.0 keep working; what was added since may still change.
+// Stable: programs that use this package keep working in every later release.
 package viewer
 
 import (

@@ -19,5 +19,5 @@
 //
 // Nothing here allocates, and the package links without a heap.
 //
-// Experimental: programs written for 0.6.0 keep working; what was added since may still change.
+// Stable: programs that use this package keep working in every later release.
 package wire

@@ -14,5 +14,5 @@
 // There is one application on a board, so it lives in package variables (memory.go). It runs on
 // the host as well, allocates nothing, and links without a heap.
 //
-// Experimental: programs written for 0.6.0 keep working; what was added since may still change.
+// Stable: programs that use this package keep working in every later release.
 package application

@@ -11,7 +11,7 @@
 //
 // All are of fixed sizes. Nothing here allocates, and the package links without a heap.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package bank
 
 import (

@@ -3,7 +3,7 @@
 // Package emulator runs programs for boards on boards that QEMU emulates, with their
 // serial lines and their Ethernet: an emcraft-sf2, which has a flash, or an lm3s6965evb.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package emulator
 
 import (

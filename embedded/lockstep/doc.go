@@ -3,5 +3,5 @@
 // determines the run. A [Server] is a node on the host, or a [Board] behind a
 // serial line.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package lockstep

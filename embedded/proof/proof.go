@@ -8,7 +8,7 @@
 // Nothing in this package may allocate, the output included. The proof of Raft's safety is
 // elsewhere: in package spec and tools/prove.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package proof
 
 // RunCore drives the core and hands its output to write, piece by piece: a line of a

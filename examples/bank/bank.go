@@ -7,7 +7,7 @@
 //	transfer alice bob 30   done, or: no such account, not enough money, too much money, not a command
 //	balance alice           100, or: no such account, not a question
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package bank
 
 import (

@@ -1,6 +1,6 @@
 // Package servicetest runs services in a test's process, over real sockets and disks.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package servicetest
 
 import (

@@ -17,7 +17,7 @@
 // Corruption, bad sectors and misdirected writes are an overlay that only reads see, so an oracle
 // can still compare the true bytes.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package disk
 
 import (

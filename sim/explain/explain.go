@@ -1,7 +1,7 @@
 // Package explain makes reports about runs of the simulator: the shortest failure, what was
 // necessary for it, and the nearest run in which no rule breaks.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package explain
 
 import (

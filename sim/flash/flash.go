@@ -13,7 +13,7 @@
 // A block may be programmed once between two erases, as flash memory with error correction
 // demands. [Device.Faults] reports violations.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package flash
 
 import (

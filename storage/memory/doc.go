@@ -29,5 +29,5 @@
 // call that changes the store. A call that a correct driver cannot make, such
 // as a write that leaves a gap, panics, because continuing would lose data.
 //
-// Experimental: programs written for 0.6.0 keep working; what was added since may still change.
+// Stable: programs that use this package keep working in every later release.
 package memory

@@ -76,5 +76,5 @@
 //
 // # Compatibility
 //
-// Experimental: programs written for 0.6.0 keep working; what was added since may still change.
+// Stable: programs that use this package keep working in every later release.
 package nor

@@ -2,7 +2,7 @@
 // a heap, so that boards can record too. Package trace puts the pieces into a journal and replays
 // it.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package record
 
 import (

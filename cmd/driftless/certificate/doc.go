@@ -4,5 +4,5 @@
 // Peers and clients are told apart by the authority that signed their certificates, or by a
 // name in them: a client's certificate is never accepted from a peer.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package certificate

@@ -2,7 +2,7 @@
 // It uses the EtherType for local experiments, 0x88b5. A member's MAC address
 // is the locally administered prefix 02:44:4c:00 followed by its ID.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package frame
 
 const (

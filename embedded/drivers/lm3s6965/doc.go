@@ -11,5 +11,5 @@
 // QEMU emulates all of this. It delivers frames for
 // every address; package frame filters them.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package lm3s6965

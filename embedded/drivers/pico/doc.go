@@ -11,5 +11,5 @@
 // receive during an erase. Build with embedded/tinygo/target/pico.json. The package takes
 // both UARTs, PIO0, alarm 0, the watchdog and the pins that the manual lists.
 //
-// Experimental: programs written for 0.6.0 keep working; what was added since may still change.
+// Stable: programs that use this package keep working in every later release.
 package pico

@@ -13,5 +13,5 @@
 // outputs, whose registers it ignores. It erases, programs and sends frames
 // instantly, and runs the timers at 100 MHz regardless of the clock tree.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package smartfusion2

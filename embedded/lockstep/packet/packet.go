@@ -3,7 +3,7 @@
 // strings. Messages are split into packets with a running checksum, which
 // detects a lost byte or a lost packet. Nothing here allocates.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package packet
 
 import (

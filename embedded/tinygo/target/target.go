@@ -27,5 +27,5 @@
 // TinyGo looks for those below its own root only. Under any other compiler the
 // package is empty, so that the same program also runs on the host.
 //
-// Experimental: programs written for 0.6.0 keep working; what was added since may still change.
+// Stable: programs that use this package keep working in every later release.
 package target

@@ -35,8 +35,8 @@ func stabilityViolations(comments map[string]string) []string {
 	var found []string
 	for _, folder := range slices.Sorted(maps.Keys(comments)) {
 		if surface.Stability(comments[folder]) == "" {
-			found = append(found, fmt.Sprintf("the comment of package %s must end with a paragraph that is one of:\n\t%s\n\t%s\n\t%s",
-				folder, surface.Stable, surface.Experimental, surface.Own))
+			found = append(found, fmt.Sprintf("the comment of package %s must end with a paragraph that is one of:\n\t%s\n\t%s",
+				folder, surface.Stable, surface.Own))
 		}
 	}
 	return found

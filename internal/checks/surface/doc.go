@@ -23,7 +23,7 @@
 // only as fakes in tests. No line in next excuses that. New calls go into a new service.
 //
 // The comment of each package ends with a sentence that says what importing it leads to: see
-// [Stable], [Experimental] and [Own]. Only stable packages promise what is added to them.
+// [Stable] and [Own]. Every package that can be imported promises all of its names.
 //
 // A release moves the files of next to released/VERSION.
 //

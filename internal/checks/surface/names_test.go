@@ -1,10 +1,8 @@
 package surface
 
 import (
-	"go/parser"
 	"go/token"
 	"go/types"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -189,27 +187,6 @@ var forBoards = map[string][]string{
 	"embedded/tinygo/target":        {"tinygo", "cortexm"},
 }
 
-// isUnstable says whether a package promises only what 0.6.0 had, by its comment.
-func isUnstable(t *testing.T, folder string) bool {
-	t.Helper()
-	files, err := filepath.Glob(filepath.Join(root, folder, "*.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	comment := ""
-	for _, name := range files {
-		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments|parser.PackageClauseOnly)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !strings.HasSuffix(name, "_test.go") {
-			comment += "\n\n" + file.Doc.Text()
-		}
-	}
-	stability := Stability(comment)
-	return stability == Experimental || stability == Own
-}
-
 func TestGoKeepsItsPromises(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("emulated boards are left out there: run it on another system, or in WSL")
@@ -235,18 +212,7 @@ func (m *module) names(t *testing.T, released Promises) Promises {
 	}
 	now, d := Promises{}, newDescriber(packages, released)
 	for _, one := range packages {
-		described := Promises{}
-		d.describe(one, described)
-		unstable := isUnstable(t, strings.TrimPrefix(one.Path(), modulePath))
-		for name, meaning := range described {
-			before, known := released[name]
-			if known && unstable && isCompatible(before, meaning) {
-				meaning = before
-			}
-			if known || !unstable || isInterface(released[ownerOf(name)]) {
-				now[name] = meaning
-			}
-		}
+		d.describe(one, now)
 	}
 	return now
 }

@@ -1,7 +1,7 @@
 // Package callers runs concurrent clients on a store, whatever happens to its servers, and checks that
 // their results are linearizable and that no change is lost or applied twice.
 //
-// The project's own: programs written for 0.6.0 keep working; build nothing new on it.
+// The project's own: programs that use this package keep working, but build nothing new on it.
 package callers
 
 import (
