@@ -183,6 +183,7 @@ func (d *describer) methods(named *types.Named, name string, to Promises) {
 // Packages that only TinyGo can compile, with a set of tags for which it does.
 var forBoards = map[string][]string{
 	"embedded/drivers/lm3s6965":     {"tinygo", "lm3s6965"},
+	"embedded/drivers/pico":         {"tinygo", "pico"},
 	"embedded/drivers/smartfusion2": {"tinygo", "smartfusion2"},
 	"embedded/tinygo/target":        {"tinygo", "cortexm"},
 }
