@@ -60,11 +60,16 @@ func newBucket(location string) (*bucket, error) {
 func (b *bucket) String() string { return "s3://" + b.name + "/" + b.prefix }
 
 func (b *bucket) list(ctx context.Context, prefix string) ([]string, error) {
+	return b.listWithProgress(ctx, prefix, func() {})
+}
+
+func (b *bucket) listWithProgress(ctx context.Context, prefix string, progress func()) ([]string, error) {
 	var names []string
 	for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix}) {
 		if object.Err != nil {
 			return nil, object.Err
 		}
+		progress()
 		names = append(names, strings.TrimPrefix(object.Key, b.prefix))
 	}
 	return names, ctx.Err() // the listing ends silently with its context

@@ -76,6 +76,10 @@ func (b *Backup) View() (kv.View, error) {
 	defer from.Close() //nolint:errcheck // It was only read.
 	store := kv.New(1)
 	if damage := store.LoadStream(from); damage != statemachine.Intact {
+		// The store takes a failed download for a backup that is cut short. The reader repeats its error.
+		if _, err := from.Read(make([]byte, 1)); err != nil && !errors.Is(err, io.EOF) {
+			return kv.View{}, err
+		}
 		return kv.View{}, fmt.Errorf("%s can't be read as keys: %v", b.Name, damage)
 	}
 	return store.View(), nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 )
 
@@ -12,13 +13,16 @@ import (
 type StepTimeout struct {
 	limit time.Duration
 	timer *time.Timer
+
+	mutex   sync.Mutex
+	untimed int // calls of Without that are under way
 }
 
 // WithStepTimeout returns a context that ends when one step takes longer than the limit.
 func WithStepTimeout(ctx context.Context, limit time.Duration) (context.Context, *StepTimeout, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(limit, func() { end(context.DeadlineExceeded) })
-	return ctx, &StepTimeout{limit, timer}, func() { timer.Stop(); end(nil) }
+	return ctx, &StepTimeout{limit: limit, timer: timer}, func() { timer.Stop(); end(nil) }
 }
 
 func (t *StepTimeout) hasEnded(ctx context.Context) bool {
@@ -26,8 +30,18 @@ func (t *StepTimeout) hasEnded(ctx context.Context) bool {
 }
 
 // restart restarts the timeout after progress.
-func (t *StepTimeout) restart() {
-	if t != nil {
+func (t *StepTimeout) restart() { t.countUntimed(0) }
+
+// countUntimed changes the number of untimed calls, and restarts the timeout if none is left.
+func (t *StepTimeout) countUntimed(change int) {
+	if t == nil {
+		return
+	}
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	if t.untimed += change; t.untimed > 0 {
+		t.timer.Stop()
+	} else {
 		t.timer.Reset(t.limit)
 	}
 }
@@ -39,10 +53,10 @@ func (t *StepTimeout) suspend() {
 	}
 }
 
-// Without suspends the timeout during a function, and restarts it afterwards.
+// Without suspends the timeout during a function, and restarts it afterwards. Calls may overlap.
 func (t *StepTimeout) Without(do func() error) error {
-	t.suspend()
-	defer t.restart()
+	t.countUntimed(1)
+	defer t.countUntimed(-1)
 	return do()
 }
 

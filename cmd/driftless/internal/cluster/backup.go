@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
@@ -55,11 +56,13 @@ func (b *backupCommand) Run(s cli.Streams) error {
 }
 
 type inspectCommand struct {
-	File string `arg:"" help:"A backup, a folder or s3://BUCKET/PREFIX for its newest one, or - for standard input."`
-	JSON bool   `help:"Print JSON."`
+	File    string        `arg:"" help:"A backup, a folder or s3://BUCKET/PREFIX for its newest one, or - for standard input."`
+	Timeout time.Duration `default:"10s" placeholder:"TIME" help:"Time to wait for a stalled download (${default})."`
+	JSON    bool          `help:"Print JSON."`
 }
 
 // Run checks a backup.
 func (i *inspectCommand) Run(s cli.Streams) error {
-	return new(connect.Flags).WithBackup(s, i.File, func(b *operator.Backup) error { return s.Print(i.JSON, b.Describe()) })
+	flags := connect.Flags{Timeout: i.Timeout}
+	return flags.WithBackup(s, i.File, func(b *operator.Backup) error { return s.Print(i.JSON, b.Describe()) })
 }

@@ -56,6 +56,7 @@ func (t *Flags) chooseBackup(s cli.Streams, location string) (backup *operator.B
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", location, err)
 	}
+	at = backups.WithRetries(at, t.Timeout)
 	if names == nil {
 		known, _ := LoadContext(t.Context) // Without one, all backups must be of one cluster.
 		if names, err = backups.Newest(context.Background(), at, cmp.Or(known, &Context{}).Cluster); err != nil {
@@ -63,7 +64,13 @@ func (t *Flags) chooseBackup(s cli.Streams, location string) (backup *operator.B
 		}
 	}
 	for i, name := range names {
-		open := func() (io.ReadCloser, error) { return backups.Open(context.Background(), at, name) }
+		open := func() (io.ReadCloser, error) {
+			from, err := backups.Open(context.Background(), at, name)
+			if err != nil || !backups.IsURL(location) {
+				return from, err
+			}
+			return untimedDownload{from, t}, nil
+		}
 		backup, err = operator.OpenBackup(strings.TrimSuffix(location, "/")+"/"+name, open)
 		if !errors.As(err, new(*backupfile.DamageError)) || i == len(names)-1 {
 			break
@@ -74,6 +81,22 @@ func (t *Flags) chooseBackup(s cli.Streams, location string) (backup *operator.B
 		fmt.Fprintf(s.Err, "driftless: using %s\n", backup.Name)
 	}
 	return backup, err
+}
+
+// An untimedDownload suspends the command's timeout during each read. Otherwise the command would end at the moment at
+// which the download is tried again.
+type untimedDownload struct {
+	io.ReadCloser
+	flags *Flags
+}
+
+// Read implements [io.Reader].
+func (d untimedDownload) Read(into []byte) (n int, err error) {
+	err = d.flags.Working(func() error {
+		n, err = d.ReadCloser.Read(into)
+		return err
+	})
+	return n, err
 }
 
 // leaveContext makes sure that a context leads to a restored cluster. The old one stays as it is, because this may be a
