@@ -162,6 +162,8 @@ The ´kv´ commands also work without ´kv´, and ´status´ is ´cluster status
 Results go to standard output; errors and progress go to standard error. Commands that list fields under *JSON* accept ´--json´,
 and then print one object per line. Fields marked ´?´ may be absent, and later versions may add more.
 A field without a description means the same as the last one of its name.
+Messages and results spell out control characters other than tabs and line breaks, as in ´\x1b´. ´kv get´ prints a value
+as it is.
 
 | Exit code | Meaning |
 |---|---|

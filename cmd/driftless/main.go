@@ -54,6 +54,7 @@ func main() { os.Exit(run(os.Args[1:], cli.Streams{In: os.Stdin, Out: os.Stdout,
 
 // run parses and runs a command line and returns the exit code.
 func run(arguments []string, s cli.Streams) int {
+	s.Err = cli.AsText(s.Err)
 	parser, err := commandLine(s)
 	if err != nil {
 		panic(err) // the command line above is malformed

@@ -7,7 +7,6 @@ package cli
 import (
 	"fmt"
 	"io"
-	"os"
 )
 
 // The exit codes.
@@ -25,7 +24,7 @@ const (
 type Streams struct {
 	In  io.Reader
 	Out io.Writer
-	Err *os.File
+	Err io.Writer
 }
 
 // An ExitError only carries an exit code. Any message has been printed already.

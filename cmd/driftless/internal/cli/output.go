@@ -8,16 +8,31 @@ import (
 	"io"
 	"os"
 	"syscall"
+	"unicode/utf16"
 
 	"github.com/driftless-raft/driftless/internal/operator"
 )
 
-// WriteJSON writes a result as one line.
-func WriteJSON(out io.Writer, result any) {
-	line, err := json.Marshal(result)
+// WriteJSON writes a result as one line, without a character that a terminal would obey.
+func WriteJSON(out io.Writer, result any) { writeJSON(out, result, isControl) }
+
+// WriteASCIIJSON is WriteJSON in ASCII alone. That survives a shell that converts output by a code page, as Windows
+// PowerShell does.
+func WriteASCIIJSON(out io.Writer, result any) {
+	writeJSON(out, result, func(r rune) bool { return r > '~' })
+}
+
+func writeJSON(out io.Writer, result any, needsEscape func(rune) bool) {
+	encoded, err := json.Marshal(result)
 	if err != nil {
 		panic(err) // all results can be encoded
 	}
+	line := escape(encoded, needsEscape, func(to []byte, character string) []byte {
+		for _, unit := range utf16.Encode([]rune(character)) {
+			to = fmt.Appendf(to, `\u%04x`, unit)
+		}
+		return to
+	})
 	fmt.Fprintf(out, "%s\n", line)
 }
 
@@ -29,7 +44,7 @@ func Show(out io.Writer, asJSON bool, r Result) {
 	if asJSON {
 		WriteJSON(out, r)
 	} else {
-		r.WriteText(out)
+		r.WriteText(AsText(out))
 	}
 }
 

@@ -187,6 +187,6 @@ func (c *contextRemoveCommand) Run(s cli.Streams) error {
 	if err != nil {
 		return s.Fail(cli.ExitRefused, err)
 	}
-	_, err = fmt.Fprintln(s.Out, message)
+	_, err = fmt.Fprintln(cli.AsText(s.Out), message)
 	return err
 }

@@ -26,7 +26,7 @@ type statusLine struct {
 }
 
 func newStatusLine(s cli.Streams) *statusLine {
-	return &statusLine{out: s.Err, terminal: cli.IsTerminal(s.Err)}
+	return &statusLine{out: s.ErrFile(), terminal: cli.IsTerminal(s.ErrFile())}
 }
 
 const clearLine = "\r\x1b[K"
@@ -36,10 +36,11 @@ func (l *statusLine) print(text string) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.terminal {
-		fmt.Fprintf(l.out, "%s%s\n%s", clearLine, text, l.shown)
+		fmt.Fprint(l.out, clearLine)
+		fmt.Fprintf(cli.AsText(l.out), "%s\n%s", text, l.shown)
 		return
 	}
-	fmt.Fprintln(l.out, text)
+	fmt.Fprintln(cli.AsText(l.out), text)
 }
 
 // show updates the status. The details appear only on a terminal.

@@ -39,7 +39,7 @@ func (c *StopCommand) Run(s cli.Streams) error {
 		case !running && !signalled:
 			return s.Fail(cli.ExitUsage, connect.WithRunningClusters(contexts.ErrNoCluster, known))
 		case !running:
-			_, err := fmt.Fprintf(s.Out, "The cluster in %s has stopped. Its data stays.\n", known.Directory)
+			_, err := fmt.Fprintf(cli.AsText(s.Out), "The cluster in %s has stopped. Its data stays.\n", known.Directory)
 			return err
 		case !signalled && pid > 0:
 			if err := terminate(pid); err != nil {

@@ -104,7 +104,7 @@ func (l *Command) runWith(lock *client.Lock, s cli.Streams) error {
 	}
 	defer signal.Stop(signals)
 	command := exec.Command(l.Command[0], l.Command[1:]...)
-	command.Stdin, command.Stdout, command.Stderr = s.In, s.Out, s.Err
+	command.Stdin, command.Stdout, command.Stderr = s.In, s.Out, s.ErrFile()
 	command.Env = append(os.Environ(), fmt.Sprint("DRIFTLESS_LOCK_TOKEN=", lock.Token()))
 	send, cleanUp, err := start(command)
 	if err != nil {

@@ -53,7 +53,7 @@ var errOrphaned = errors.New("standard input has ended")
 
 // Run serves until a signal arrives or the server fails.
 func (c *Command) Run(s cli.Streams) error {
-	logger, level := c.logger(s.Err)
+	logger, level := c.logger(s.ErrFile())
 	logger = logqueue.Wrap(logger)
 	defer logqueue.Flush(logger)
 	for _, warning := range c.settingWarnings() {

@@ -83,7 +83,7 @@ func (c *ExplainCommand) Run(s cli.Streams) error {
 			return err
 		}
 	} else if len(c.Files) == 0 {
-		if interrupted := e.explainSeeds(s.Err); interrupted && r.Rule == "" {
+		if interrupted := e.explainSeeds(s.ErrFile()); interrupted && r.Rule == "" {
 			fmt.Fprintln(s.Err, "driftless explain: interrupted before a failure was found: no report was written")
 			return cli.ExitError(cli.ExitInterrupted)
 		}

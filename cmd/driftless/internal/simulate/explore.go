@@ -94,7 +94,7 @@ func (c *ExploreCommand) Run(s cli.Streams) error {
 		// Tables grow by doubling: collect the old ones before the limit is reached.
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(o.Memory)))
 	}
-	counter := newStateCounter(s.Err)
+	counter := newStateCounter(s.ErrFile())
 	watch := stopwatch{start: time.Now(), cpu: cputime.Used()}
 	result, err := explore.Run(interrupted, o, counter.show)
 	counter.clear()

@@ -86,7 +86,7 @@ func (c *PlaygroundCommand) write(s cli.Streams, p *playground) error {
 			return err
 		}
 	}
-	fmt.Fprintf(s.Out, "The playground is in %s. Any web server can serve it, from any path.\n", c.Out)
+	fmt.Fprintf(cli.AsText(s.Out), "The playground is in %s. Any web server can serve it, from any path.\n", c.Out)
 	return nil
 }
 

@@ -77,7 +77,7 @@ func (c *SimCommand) Run(s cli.Streams) error {
 	if c.Verbose && c.Seeds.count() == 1 && c.For == 0 && !c.JSON {
 		sim.Trace(c.Seeds.first, c.optionsForSeed(c.Seeds.first), func(e *trace.Event) { fmt.Fprintln(out, e) })
 	}
-	r, sum, states := c.sweep(interrupted, out, s.Err)
+	r, sum, states := c.sweep(interrupted, out, s.ErrFile())
 	r.measure()
 	if sum.First != nil {
 		r.simFailure = c.explain(interrupted, sum.First)
@@ -86,7 +86,7 @@ func (c *SimCommand) Run(s cli.Streams) error {
 	if c.JSON {
 		cli.WriteJSON(out, r)
 	} else {
-		r.WriteText(out, sum)
+		r.WriteText(cli.AsText(out), sum)
 		if states != nil {
 			states.WriteText(out)
 		}

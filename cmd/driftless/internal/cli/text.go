@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"io"
+	"os"
+	"strconv"
+	"unicode"
+	"unicode/utf8"
+)
+
+// AsText returns a writer that spells out what a terminal would obey, such as \x1b, except for tabs and line breaks.
+// All messages and results pass through one, because the name of a file can be in any error. Each write must consist of
+// whole characters.
+func AsText(to io.Writer) io.Writer { return textWriter{to} }
+
+type textWriter struct{ to io.Writer }
+
+// Write implements [io.Writer].
+func (w textWriter) Write(text []byte) (int, error) {
+	_, err := w.to.Write(escape(text, isControl, func(to []byte, character string) []byte {
+		quoted := strconv.QuoteToASCII(character)
+		return append(to, quoted[1:len(quoted)-1]...)
+	}))
+	if err != nil {
+		return 0, err
+	}
+	return len(text), nil
+}
+
+// ErrFile returns standard error without [AsText]: for a line of progress, a log, or another program.
+func (s Streams) ErrFile() *os.File {
+	to := s.Err
+	if text, is := to.(textWriter); is {
+		to = text.to
+	}
+	file, _ := to.(*os.File)
+	return file
+}
+
+func isControl(r rune) bool {
+	return unicode.IsControl(r) && r != '\n' && r != '\t' || r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r)
+}
+
+// escape has a function spell out some characters, and all bytes that are not UTF-8.
+func escape(text []byte, needsEscape func(rune) bool, spell func(to []byte, character string) []byte) []byte {
+	var escaped []byte
+	copied := 0
+	for at := 0; at < len(text); {
+		r, size := utf8.DecodeRune(text[at:])
+		if r == utf8.RuneError && size == 1 || needsEscape(r) {
+			escaped, copied = spell(append(escaped, text[copied:at]...), string(text[at:at+size])), at+size
+		}
+		at += size
+	}
+	if copied == 0 {
+		return text
+	}
+	return append(escaped, text[copied:]...)
+}
