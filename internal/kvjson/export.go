@@ -11,9 +11,6 @@ import (
 	"regexp"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
@@ -28,22 +25,25 @@ type Export struct {
 const entryBytesMax = 8 << 20
 
 var (
-	etcdStart   = regexp.MustCompile(`^\s*\{\s*"(header|kvs|count)"`)
-	consulStart = regexp.MustCompile(`^\s*\[`)
+	etcdStart = regexp.MustCompile(`^\s*\{\s*"(header|kvs|count)"`)
+	listStart = regexp.MustCompile(`^\s*\[`)
 )
 
 // Read passes on each key, and holds only one at a time. An error of the input names its line.
 func (e Export) Read(from io.Reader, each func(*api.Change) error) error {
-	text := bufio.NewReader(transform.NewReader(from, unicode.BOMOverride(transform.Nop)))
+	return (&exportReader{Export: e, each: each}).readAll(from)
+}
+
+func (r *exportReader) readAll(from io.Reader) error {
+	text := bufio.NewReader(r.encoding.reader(from))
 	start, _ := text.Peek(512) // The decoder reports an error.
-	r := &exportReader{Export: e, from: text, each: each}
-	r.decoder = json.NewDecoder(r)
+	r.from, r.decoder = text, json.NewDecoder(r)
 	var err error
 	switch {
 	case etcdStart.Match(start):
 		err = r.readEtcd()
-	case consulStart.Match(start):
-		err = r.readList(r.consulEntry)
+	case listStart.Match(start):
+		err = r.readList(r.listEntry)
 	default:
 		err = r.readEntries(ownEntry)
 	}
@@ -73,14 +73,25 @@ type exportReader struct {
 	breaks  int // before offset
 	line    int // on which the present entry begins
 	stopped bool
+
+	encoding  textDecoder
+	namespace namespace // of the present entry
+	entries   uint64    // including those that are left out
+	counted   uint64    // the number of keys according to etcd
+	unknown   error     // about the first field of etcd that is ignored
 }
 
 // Read implements [io.Reader].
 func (r *exportReader) Read(into []byte) (int, error) {
 	if len(r.ahead) > entryBytesMax {
-		return 0, fmt.Errorf("an entry has more than %d MiB", entryBytesMax>>20)
+		return 0, fmt.Errorf("an entry, or the blank space before it, has more than %d MiB", entryBytesMax>>20)
 	}
-	n, err := r.from.Read(into[:min(len(into), 64<<10)])
+	// The decoder scans all blank space again after each read, so the reads must grow with it.
+	least := min(len(into), 1+len(r.ahead)/4)
+	n, err := io.ReadAtLeast(r.from, into[:min(len(into), max(least, 64<<10))], least)
+	if n > 0 {
+		err = nil // The next read gets it again.
+	}
 	r.ahead = append(r.ahead, into[:n]...)
 	return n, err
 }
@@ -104,6 +115,7 @@ func (r *exportReader) readEntries(parse entryParser) error {
 		if err := r.decoder.Decode(&text); err != nil {
 			return err
 		}
+		r.entries, r.namespace = r.entries+1, namespace{}
 		change, err := parse(text)
 		switch key := change.GetKey(); {
 		case err != nil:
@@ -149,20 +161,34 @@ func ownEntry(text []byte) (*api.Change, error) {
 	return line.message()
 }
 
+// listEntry reads an entry of Consul, or one of an export that jq has made a list of. The value alone can't tell them
+// apart, because a plain one may happen to be base64.
+func (r *exportReader) listEntry(text []byte) (*api.Change, error) {
+	var has struct{ Flags, Revision, Base64, TTL any }
+	_ = json.Unmarshal(text, &has) // What is no object has none of them.
+	switch {
+	case has.Flags != nil:
+		return r.consulEntry(text)
+	case has.Revision != nil || has.Base64 != nil || has.TTL != nil:
+		return ownEntry(text)
+	}
+	return nil, errors.New(`this entry of a list has neither Consul's "flags" nor a "revision": ` +
+		`if its value is plain text, convert the list with jq -c '.[]'`)
+}
+
 func (r *exportReader) consulEntry(text []byte) (*api.Change, error) {
 	var entry struct {
 		Key, Namespace, Partition string
-		Flags                     *uint64
+		Flags                     uint64
 		Value                     []byte
 	}
 	switch err := Decode(text, &entry); {
 	case err != nil:
-		return nil, fmt.Errorf("a list must come from 'consul kv export': %w", err)
-	case entry.Flags == nil: // Another list may have plain values that happen to be base64.
-		return nil, errors.New(`a list must come from 'consul kv export', and this entry has no "flags"`)
-	case *entry.Flags != 0 && !r.DropFlags:
+		return nil, fmt.Errorf("an entry with flags must come from 'consul kv export': %w", err)
+	case entry.Flags != 0 && !r.DropFlags:
 		return nil, fmt.Errorf("%q has flags, which would be lost: allow that with --drop-flags", entry.Key)
 	}
+	r.namespace = namespace{cmp.Or(entry.Partition, "default"), cmp.Or(entry.Namespace, "default")}
 	return &api.Change{Key: entry.Key, Value: entry.Value, TtlMs: -1}, nil
 }
 
@@ -175,6 +201,9 @@ func (r *exportReader) readEtcd() error {
 			err = r.readList(r.etcdEntry)
 		} else if err == nil {
 			err = r.decoder.Decode(&value)
+		}
+		if count, is := value.(float64); is && name == "count" {
+			r.counted = uint64(max(count, 0))
 		}
 		if more, _ := value.(bool); more && name == "more" {
 			return errors.New("etcd has left out keys: export them without --limit")
@@ -190,8 +219,15 @@ func (r *exportReader) etcdEntry(text []byte) (*api.Change, error) {
 	var entry struct {
 		Key, Value []byte
 		Lease      json.Number
+		// Every key gets a new revision here, so these are not used.
+		Version  any
+		Created  any `json:"create_revision"`
+		Modified any `json:"mod_revision"`
 	}
-	err := json.Unmarshal(text, &entry)
+	err := Decode(text, &entry)
+	if err != nil && json.Unmarshal(text, &entry) == nil { // A later etcd may have more fields.
+		r.unknown, err = cmp.Or(r.unknown, err), checkLossless(text)
+	}
 	switch isLeased := entry.Lease != "" && entry.Lease != "0"; {
 	case err != nil || isLeased && r.SkipLeased:
 		return nil, err

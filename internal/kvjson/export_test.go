@@ -23,6 +23,15 @@ var exports = []struct{ name, text, want string }{
 	{"no value", "\n\n" + `{"key":"a"}`, `line 3: "a" needs exactly one`},
 	{"Latin-1", "{\"key\":\"a\",\"value\":\"\xe4\"}", "line 1: the text is not UTF-8"},
 	{"two values", `{"key":"a","value":"1","value":"2"}`, `line 1: the JSON has "value" twice`},
+	{"two spellings", `{"key":"a","base64":"","baſe64":""}`, `line 1: the JSON has "base64" twice`},
+	{"two values of etcd", `{"kvs":[{"key":"YQ==","value":"MQ==","value":""}]}`, `line 1: the JSON has "value" twice`},
+	{"jq -s", `[{"key":"a","value":"5432","revision":2}]`, "a=5432/-1 <nil>"},
+	{"an ambiguous list", `[{"key":"a","value":"5432"}]`, "line 1: this entry of a list has neither"},
+	{"a second half", `{"key":"a\udce4","value":""}`, `line 1: \udce4 is half`},
+	{"a first half", `{"key":"a","value":"\ud83d\u0041"}`, `line 1: \ud83d is half`},
+	{"both halves", `{"key":"a","value":"\ud83d\uDE00\\ud83d\ufffd"}`, "a=\U0001F600\\ud83d\ufffd/-1 <nil>"},
+	{"a half in UTF-16", "\xff\xfe\"\x00\xe4\xdc\"\x00", "line 1: the text is not valid UTF-16"},
+	{"cut UTF-16", "\xfe\xff\x00[\x00]\x00", "line 1: the text is not valid UTF-16"},
 	{"a bracket", `{"key":"a","value":"1"}` + "\n]", "a=1/-1 line 2: "},
 }
 

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -33,6 +32,25 @@ type Change struct {
 	Base64 []byte  `json:"base64"`
 	Delete bool    `json:"delete"`
 	TTL    *string `json:"ttl"`
+}
+
+// transactionBytesMax is more than the JSON of the longest transaction.
+const transactionBytesMax = 16 << 20
+
+// ReadTransaction reads a file with one transaction, in UTF-8 or UTF-16.
+func ReadTransaction(from io.Reader) (*api.TransactRequest, error) {
+	text, err := io.ReadAll(io.LimitReader(new(textDecoder).reader(from), transactionBytesMax+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > transactionBytesMax {
+		return nil, fmt.Errorf("it has more than %d MiB, and must be the wrong file", transactionBytesMax>>20)
+	}
+	var t Transaction
+	if err := Decode(text, &t); err != nil {
+		return nil, err
+	}
+	return t.Request()
 }
 
 // Request returns the transaction as a request.
@@ -91,7 +109,7 @@ func FormatTTL(ms uint64) string {
 
 var byteOrderMark = []byte("\ufeff")
 
-// Decode reads one value, without unknown or repeated fields.
+// Decode reads one value, without unknown or repeated fields, and without anything that would become U+FFFD.
 func Decode(text []byte, into any) error {
 	text = bytes.TrimPrefix(text, byteOrderMark)
 	if !utf8.Valid(text) {
@@ -105,7 +123,17 @@ func Decode(text []byte, into any) error {
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
 		return errors.New("more text follows the JSON")
 	}
-	return checkNames(json.NewDecoder(bytes.NewReader(text)))
+	return checkLossless(text)
+}
+
+// checkLossless returns an error if package json drops or changes a part of a valid text.
+func checkLossless(text []byte) error {
+	if err := checkEscapes(text); err != nil {
+		return err
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	return checkNames(decoder)
 }
 
 // checkNames returns an error if an object in the next value, which is valid, has a name twice.
@@ -114,15 +142,15 @@ func checkNames(decoder *json.Decoder) error {
 	if _, nests := opening.(json.Delim); !nests {
 		return nil
 	}
-	var names []string
+	names := map[string]bool{}
 	for decoder.More() {
 		if opening == json.Delim('{') {
 			token, _ := decoder.Token()
-			name := strings.ToLower(fmt.Sprint(token))
-			if slices.Contains(names, name) {
+			name := strings.ToLower(strings.ToUpper(fmt.Sprint(token))) // Package json takes even ſ for s.
+			if names[name] {
 				return fmt.Errorf("the JSON has %q twice", name)
 			}
-			names = append(names, name)
+			names[name] = true
 		}
 		if err := checkNames(decoder); err != nil {
 			return err

@@ -32,7 +32,8 @@ func (e *exportCommand) Run(s cli.Streams) error {
 			out := bufio.NewWriter(s.Out)
 			err := backup.Scan(func(one kv.Item, ttl time.Duration) error {
 				if strings.HasPrefix(one.Key, e.Prefix) {
-					cli.WriteJSON(out, itemOf(&client.Item{Key: one.Key, Value: one.Value, Revision: one.Revision, TTL: ttl}, true))
+					saved := client.Item{Key: one.Key, Value: one.Value, Revision: one.Revision, TTL: ttl}
+					cli.WriteASCIIJSON(out, itemOf(&saved, true))
 				}
 				return nil
 			})
@@ -45,7 +46,7 @@ func (e *exportCommand) Run(s cli.Streams) error {
 	e.Paged, e.TimeoutPerStep = true, true
 	return e.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		for page, err := range pagesOf(ctx, s, c, client.Range{Prefix: e.Prefix}, false) {
-			if err := cmp.Or(err, e.Working(func() error { return printPage(s, true, page, true) })); err != nil {
+			if err := cmp.Or(err, e.Working(func() error { return exportPage(s, page) })); err != nil {
 				return err
 			}
 		}
@@ -53,10 +54,19 @@ func (e *exportCommand) Run(s cli.Streams) error {
 	})
 }
 
+func exportPage(s cli.Streams, page client.Page) error {
+	out := bufio.NewWriter(s.Out)
+	for i := range page.Items {
+		cli.WriteASCIIJSON(out, itemOf(&page.Items[i], true))
+	}
+	return cli.Flush(out)
+}
+
 type importCommand struct {
 	File          string `arg:"" optional:"" default:"-" help:"Output of 'driftless kv export', 'etcdctl get -w json' or 'consul kv export' (standard input)."`
 	SkipLeased    bool   `help:"Leave out etcd's keys that have a lease, instead of refusing the file."`
 	DropFlags     bool   `help:"Import Consul's keys without their flags, instead of refusing the file."`
+	EmptyValues   bool   `help:"Let a file without any values erase those of its keys, instead of refusing it."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
 
@@ -79,26 +89,63 @@ func (c *countResult) WriteText(out io.Writer) {
 
 // Run stores the keys of a file.
 func (i *importCommand) Run(s cli.Streams) error {
-	export, count := kvjson.Export{SkipLeased: i.SkipLeased, DropFlags: i.DropFlags}, 0
+	var survey *kvjson.Survey
 	stop := s.PrintDelayNotices(func() string { return "checking the input" })
-	input, err := s.OpenInput(i.File, func(from io.Reader) error {
-		return export.Read(from, func(*api.Change) error { count++; return nil })
+	input, err := s.OpenInput(i.File, func(from io.Reader) (err error) {
+		survey, err = i.format().Check(from)
+		return err
 	})
-	if stop(); err != nil {
-		return s.Fail(cli.ExitUsage, fmt.Errorf("nothing was imported from %s: %w", i.File, err))
+	if err == nil {
+		defer input.Close()
+		err = survey.CheckRepeats(input.Reader())
 	}
-	defer input.Close()
+	if stop(); err != nil {
+		return i.refuse(s, err)
+	}
+	for _, warning := range survey.Warnings {
+		fmt.Fprintln(s.Err, "driftless: "+warning)
+	}
 	all := &batch{flags: &i.Flags}
-	i.TimeoutPerStep, i.Progress = true, func() string { return fmt.Sprintf("%d of %d keys stored", all.done.Load(), count) }
+	i.TimeoutPerStep = true
+	i.Progress = func() string { return fmt.Sprintf("%d of %d keys stored", all.done.Load(), survey.Keys) }
 	return i.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		all.context, all.client = ctx, c
-		if err := export.Read(input.Reader(), func(c *api.Change) error { return importOne(all, c) }); err != nil {
+		if survey.KeysOnly && !i.EmptyValues {
+			if err := i.refuseErasing(ctx, s, c, input); err != nil {
+				return err
+			}
+		}
+		if err := i.format().Read(input.Reader(), func(c *api.Change) error { return importOne(all, c) }); err != nil {
 			return err
 		}
 		if err := all.flush(); err != nil {
 			return err
 		}
+		if written := all.done.Load(); written < survey.Keys {
+			fmt.Fprintf(s.Err, "driftless: left out %s with a time to live that the cluster has already\n",
+				wording.Plural(survey.Keys-written, "key"))
+		}
 		return s.Print(i.JSON, &countResult{all.done.Load()})
+	})
+}
+
+func (i *importCommand) format() kvjson.Export {
+	return kvjson.Export{SkipLeased: i.SkipLeased, DropFlags: i.DropFlags}
+}
+
+func (i *importCommand) refuse(s cli.Streams, cause error) error {
+	return s.Fail(cli.ExitUsage, fmt.Errorf("nothing was imported from %s: %w", i.File, cause))
+}
+
+// refuseErasing refuses a file without values if one of its keys has a value in the cluster. The file alone does
+// not show a mistake, because etcd also leaves out a value that is empty.
+func (i *importCommand) refuseErasing(ctx context.Context, s cli.Streams, c *client.Client, in *cli.Input) error {
+	return i.format().Read(in.Reader(), func(change *api.Change) error {
+		now, _, err := c.Get(ctx, change.GetKey(), client.Linearizable)
+		if len(now.Value) > 0 {
+			return i.refuse(s, fmt.Errorf("it would erase the value of %q: allow that with --empty-values", now.Key))
+		}
+		return i.Working(func() error { return err }) // Each read is a step.
 	})
 }
 

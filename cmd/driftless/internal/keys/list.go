@@ -90,6 +90,10 @@ func pagesOf(ctx context.Context, s cli.Streams, c *client.Client, r client.Rang
 				}
 			}
 		}
+		if !lenient && status.Code(err) == codes.Unimplemented {
+			err = errors.New("servers before 0.8.0 can't list so many keys at one revision: upgrade them, " +
+				"or run 'driftless cluster backup FILE' and 'driftless kv export --backup FILE'")
+		}
 		if r.After != "" {
 			err = operator.Partial(errors.New("the list is incomplete: " + operator.MessageOf(err)))
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +20,6 @@ import (
 	"github.com/driftless-raft/driftless/internal/kvjson"
 	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
 // A timeToLive is [client.Change.TTL] as a flag.
@@ -127,21 +127,18 @@ func (t *transactCommand) parse(s cli.Streams) (conditions []client.Condition, c
 }
 
 func (t *transactCommand) readFile(s cli.Streams) (*api.TransactRequest, error) {
-	var text []byte
-	var err error
 	switch t.File {
 	case "":
 		return &api.TransactRequest{}, nil
 	case "-":
-		text, err = io.ReadAll(io.LimitReader(s.In, 16<<20))
-	default:
-		text, err = userfile.ReadText(t.File)
+		return kvjson.ReadTransaction(s.In)
 	}
-	var body kvjson.Transaction
-	if err := cmp.Or(err, kvjson.Decode(text, &body)); err != nil {
+	file, err := os.Open(t.File)
+	if err != nil {
 		return nil, err
 	}
-	return body.Request()
+	defer file.Close() //nolint:errcheck // It was only read.
+	return kvjson.ReadTransaction(file)
 }
 
 func (d *deleteCommand) deleteIf(s cli.Streams, revision uint64) error {
@@ -216,7 +213,7 @@ func (b *batch) send(optional bool) error {
 	if len(b.changes) == 0 {
 		return nil
 	}
-	done, err := b.client.Transact(b.context, b.conditions, b.changes...)
+	done, err := b.transact()
 	if err == nil && !done.Applied && !optional {
 		err = fmt.Errorf("a client has just changed %q", b.conditions[done.Failed].Key)
 	}
@@ -234,4 +231,31 @@ func (b *batch) send(optional bool) error {
 		b.conditions, b.changes, b.bytes = nil, nil, 0
 		return nil
 	})
+}
+
+// transact makes the changes in one transaction. The longest keys and values leave no room for a condition in it, so
+// such a change is alone in its batch, and takes other requests.
+func (b *batch) transact() (done client.Outcome, err error) {
+	if b.bytes <= protocol.TransactionBytesMax || len(b.conditions) == 0 {
+		return b.client.Transact(b.context, b.conditions, b.changes...)
+	}
+	change, revision := b.changes[0], b.conditions[0].Revision
+	now, _, err := b.client.Get(b.context, change.Key, client.Linearizable)
+	switch {
+	case err != nil || now.Revision != revision:
+		return done, err
+	case change.TTL > 0: // Only a transaction sets a time to live, so the read has to stand in for the condition.
+		return b.client.Transact(b.context, nil, change)
+	case now.TTL != 0: // A swap would keep the deadline, so the key ends early.
+		done, err = b.client.Transact(b.context, b.conditions, client.Change{Key: change.Key, Delete: true})
+		if err != nil || !done.Applied {
+			return done, err
+		}
+		revision = 0
+	}
+	done.Applied, done.Revision, err = b.client.CompareAndSwap(b.context, change.Key, revision, change.Value)
+	if err != nil && now.TTL != 0 {
+		err = operator.Partial(fmt.Errorf("%q may be missing now: %s", change.Key, operator.MessageOf(err)))
+	}
+	return done, err
 }

@@ -1,0 +1,55 @@
+//go:build unix
+
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/internal/harness/slow"
+)
+
+func TestKeysMoveWithoutASilentLoss(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	const (
+		keysOnly = `echo '{"kvs":[{"key":"YQ=="}]}' | driftless import`
+		putLarge = `k=$(printf %01024d 0); printf %01048576d 0 | driftless put $k`
+		saved    = putLarge + "; driftless cluster backup saved; "
+		revert   = "; driftless revert saved --all --yes; driftless diff saved"
+	)
+	for name, c := range map[string]struct{ script, want string }{
+		"ASCII":           {"driftless put a ü; driftless export", `"\u00fc"`},
+		"empty input":     {"driftless import </dev/null 2>&1", "has no keys"},
+		"new keys only":   {keysOnly, "wrote 1 key"},
+		"erasing":         {"driftless put a kept; " + keysOnly + " || driftless get a", "kept"},
+		"erasing allowed": {"driftless put a 1; " + keysOnly + " --empty-values", "wrote 1 key"},
+		"a lock":          {"driftless put a 1 --ttl 1h; driftless export | driftless import 2>&1", "left out 1 key"},
+
+		"the longest item":                {saved + "driftless put $k bad" + revert, "wrote 1 key"},
+		"the longest item over an expiry": {saved + "driftless put $k bad --ttl 1h" + revert, "wrote 1 key"},
+		"the longest item with an expiry": {
+			putLarge + " --ttl 1h; driftless export >f; driftless del $k; driftless import f; driftless renew $k",
+			"wrote 1 key\nrenewed",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			u := newUser(t)
+			u.startSingleServer()
+			if got := u.shell(c.script); !strings.Contains(got, c.want) {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestTheNameOfAFileIsPrintedAsText(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.backupOf("a")
+	got := u.shell("f='a\x1bc'; mv backup $f; driftless cluster inspect $f; driftless import $f 2>&1 || true")
+	if want := `a\x1bc`; strings.Count(got, want) != 2 {
+		t.Errorf("got %q, want %s in the result and in the error", got, want)
+	}
+}

@@ -1,0 +1,103 @@
+package kvjson
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"unique"
+
+	"github.com/driftless-raft/driftless/api"
+)
+
+// A Survey says what only the whole of an export shows.
+type Survey struct {
+	Keys uint64
+	// KeysOnly is set if there are keys, and none has a field for its value.
+	KeysOnly bool
+	// Warnings are about what may be a mistake, but may also be meant.
+	Warnings []string
+
+	export   Export
+	unsorted bool
+}
+
+// A namespace is where Consul keeps a key.
+type namespace struct{ partition, name string }
+
+func (n namespace) String() string { return fmt.Sprintf("%.80q", n.partition+"/"+n.name) }
+
+// Check reads a whole export in little memory. [Survey.CheckRepeats] completes the check.
+func (e Export) Check(from io.Reader) (*Survey, error) {
+	s, r := &Survey{export: e}, &exportReader{Export: e}
+	var lastKey string
+	var first namespace
+	merged := false
+	r.each = func(c *api.Change) error {
+		if s.Keys++; s.Keys == 1 {
+			first, s.KeysOnly = r.namespace, true
+		}
+		merged = merged || r.namespace != first
+		s.KeysOnly = s.KeysOnly && c.GetValue() == nil
+		s.unsorted, lastKey = s.unsorted || c.GetKey() <= lastKey, c.GetKey()
+		return nil
+	}
+	if err := r.readAll(from); err != nil {
+		return nil, err
+	}
+	s.warnIf(r.entries == 0, "the input has no keys: check that the command that wrote it has succeeded")
+	s.warnIf(r.entries > s.Keys, "keys with a lease are left out: %d of %d", r.entries-s.Keys, r.entries)
+	s.warnIf(r.counted > r.entries, "the input has only %d of the %d keys that etcd has counted", r.entries, r.counted)
+	s.warnIf(s.KeysOnly, "the input has no values, as after 'etcdctl get --keys-only'")
+	s.warnIf(r.unknown != nil, "a field of etcd's keys is ignored: %v", r.unknown)
+	s.warnIf(merged, "the input has several of Consul's namespaces or partitions, which become one here")
+	s.warnIf(r.encoding.beyondASCII, "the input is UTF-16: if PowerShell has saved it, "+
+		"check that it has not garbled the characters beyond ASCII")
+	return s, nil
+}
+
+// CheckRepeats looks for keys that the same export has twice with different contents. That is an error if they are of
+// different namespaces, and otherwise a warning: files may have been joined so that the later one wins.
+//
+// It takes memory for each key, but only if they are not sorted, as all three programs write them.
+func (s *Survey) CheckRepeats(again io.Reader) error {
+	if !s.unsorted {
+		return nil
+	}
+	type entry struct {
+		value     fingerprint
+		ttlMs     int64
+		namespace unique.Handle[namespace]
+	}
+	seen, warned := map[fingerprint]entry{}, false
+	r := &exportReader{Export: s.export}
+	r.each = func(c *api.Change) error {
+		key := fingerprintOf([]byte(c.GetKey()))
+		earlier, repeats := seen[key]
+		now := entry{fingerprintOf(c.GetValue()), c.GetTtlMs(), unique.Make(r.namespace)}
+		switch {
+		case repeats && earlier.value == now.value && earlier.ttlMs == now.ttlMs:
+			return nil
+		case repeats && earlier.namespace != now.namespace:
+			return fmt.Errorf("line %d: %q has different values in the namespaces %v and %v: "+
+				"give each namespace's keys a prefix", r.line, c.GetKey(), earlier.namespace.Value(), r.namespace)
+		}
+		s.warnIf(repeats && !warned, "the input repeats keys, first %q on line %d: each keeps only one of its values",
+			c.GetKey(), r.line)
+		seen[key], warned = now, warned || repeats
+		return nil
+	}
+	return r.readAll(again)
+}
+
+func (s *Survey) warnIf(holds bool, format string, arguments ...any) {
+	if holds {
+		s.Warnings = append(s.Warnings, fmt.Sprintf(format, arguments...))
+	}
+}
+
+type fingerprint [16]byte
+
+func fingerprintOf(text []byte) fingerprint {
+	sum := sha256.Sum256(text)
+	return fingerprint(sum[:])
+}

@@ -1,0 +1,46 @@
+package kvjson
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestADoubtfulExportGetsAWarningAndALossyOneAnError(t *testing.T) {
+	const prod, none = `[{"key":"a","flags":0,"value":"MQ==","namespace":"prod"},`, "[] <nil>"
+	for _, c := range []struct{ text, want string }{
+		{"", "has succeeded] <nil>"},
+		{"[]", "has no keys"},
+		{`{"key":"b","value":""}{"key":"a","value":""}{"key":"b","value":""}`, none},
+		{`{"key":"a","value":"1"}{"key":"a","value":"2"}`, "only one of its values] <nil>"},
+		{`{"header":{},"count":2}`, "only 0 of the 2 keys"},
+		{`{"kvs":[{"key":"YQ=="}]}`, "has no values"},
+		{`{"kvs":[{"key":"YQ==","version":1},{"key":"Yg==","value":"MQ=="}],"count":2}`, none},
+		{`{"kvs":[{"key":"YQ==","ttl":1}]}`, `unknown field "ttl"] <nil>`},
+		{prod + `{"key":"b","flags":0,"value":"","namespace":"prod"}]`, none},
+		{prod + `{"key":"b","flags":0,"value":"","namespace":"test"}]`, "become one here] <nil>"},
+		{prod + `{"key":"a","flags":0,"value":"","namespace":"test"}]`, `] line 1: "a" has different values`},
+		{prod + `{"key":"a","flags":0,"value":"","namespace":"prod","partition":"eu"}]`, `and "eu/prod"`},
+		{inUTF16(`{"key":"a","value":"├╝"}`), "PowerShell"},
+		{inUTF16(`{"key":"a","value":"\u00fc"}`), none},
+	} {
+		survey, err := Export{}.Check(strings.NewReader(c.text))
+		if err != nil {
+			t.Fatalf("%q: %v", c.text, err)
+		}
+		err = survey.CheckRepeats(strings.NewReader(c.text))
+		if got := fmt.Sprint(survey.Warnings, err); !strings.Contains(got, c.want) {
+			t.Errorf("%q: got %q, want %q", c.text, got, c.want)
+		}
+	}
+}
+
+type blankLines struct{}
+
+func (blankLines) Read(into []byte) (int, error) { return copy(into, "\n\n\n\n\n\n\n\n"), nil }
+
+func TestEndlessBlankLinesAreRefused(t *testing.T) {
+	if _, got := (Export{}).Check(blankLines{}); !strings.Contains(fmt.Sprint(got), "more than 8 MiB") {
+		t.Errorf("got %v, want an error that names the limit", got)
+	}
+}
