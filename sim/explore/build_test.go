@@ -44,11 +44,29 @@ func TestABrokenRuleIsFoundByAShortestWay(t *testing.T) {
 		explainBroken(t, file)
 		return
 	}
+	checkFound(t, runBroken(t, `return m\.LogTerm > (\w+) \|\| .*`, "return m.Term > $1"))
+}
+
+func TestACandidateThatCountsPreVotesAsVotesIsFound(t *testing.T) {
+	if os.Getenv(broken) == "" {
+		runBroken(t, `if m\.Kind == PreVoteReply && n\.role == Candidate \{`, "if false {")
+		return
+	}
+	got := run(t, Options{Nodes: 3, Elections: 3, Symmetry: true}).Violation
+	if want := "election-safety"; got == nil || got.Rule != want {
+		t.Errorf("got the violation %+v, want one of %s", got, want)
+	}
+}
+
+// runBroken runs the calling test again, with a line of raft/election.go replaced. It returns the file to which that
+// run may write.
+func runBroken(t *testing.T, pattern, instead string) string {
+	t.Helper()
 	source, err := os.ReadFile("../../raft/election.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	rule := regexp.MustCompile(`return m\.LogTerm > (\w+) \|\| .*`)
+	rule := regexp.MustCompile(pattern)
 	if !rule.Match(source) {
 		t.Fatalf("raft/election.go does not say %q any more: break another line of it", rule)
 	}
@@ -64,19 +82,19 @@ func TestABrokenRuleIsFoundByAShortestWay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	replacement := write("election.go", rule.ReplaceAllString(string(source), "return m.Term > $1"))
+	replacement := write("election.go", rule.ReplaceAllString(string(source), instead))
 	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {original: replacement}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	program := build(t, write("overlay.json", string(overlay)))
 	found := filepath.Join(folder, "found.json")
-	command := exec.Command(program, "-test.run=^TestABrokenRuleIsFoundByAShortestWay$")
+	command := exec.Command(program, "-test.run=^"+t.Name()+"$")
 	command.Env = append(os.Environ(), broken+"="+found)
 	if output, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
-	checkFound(t, found)
+	return found
 }
 
 // explainBroken looks for what the broken rule does, by every strategy.

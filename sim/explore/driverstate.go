@@ -11,7 +11,7 @@ import (
 type driverState [driverStateWords]uint64
 
 // The numbers of the fields that are normalized. They come from raft/state_visitor.go and never
-// change. All other fields are compared as they are.
+// change. TestTheExplorerKnowsEveryFieldOfTheCore lists those that are compared as they are.
 const (
 	fieldReleasedBytes = 6 // bytes counted before the first uncommitted entry
 	fieldTotalBytes    = 7
@@ -37,7 +37,9 @@ const (
 	fieldFreshAt       = 57
 	fieldTimeout       = 82
 
-	fieldForced = 98
+	fieldPreVotes = 72
+	fieldForced   = 98
+	fieldRetrying = 108
 
 	fieldUncommitted      = 163 // how many there are
 	fieldUncommittedTotal = 165
@@ -60,18 +62,18 @@ const (
 // ranges that hold sets of slots. Both ends are included.
 var (
 	fieldsMember = [2]int{112, 116}
-	fieldsSlots  = [][2]int{{64, 71}, {128, 130}, {132, 134}, {141, 143}, {153, 155}}
+	fieldsSlots  = [][2]int{{64, fieldPreVotes}, {128, 130}, {132, 134}, {141, 143}, {153, 155}}
 	// fieldsBySlot have an element for each slot, and the first five are members.
 	fieldsBySlot = []int{
 		131, 135, 144, 156, fieldPeers, fieldEchoedRound, 177, 178, fieldSentInRound, fieldEchoedStart, fieldContact,
-		193, 194, 195, 196, 197, 198, 199, 200, 201, 202, 208, 209, fieldPeersLast,
+		193, 194, 195, 196, 197, 198, 199, 200, 201, 202, 203, 204, 205, 206, 207, 208, 209, fieldPeersLast,
 	}
 )
 
 const (
 	fieldsMax        = 256
 	inflightMax      = 16 // Appends in flight to a peer
-	driverStateWords = fieldsMax + 4*logMax + 2*versionsMax + 22*nodesMax + 2*nodesMax*inflightMax
+	driverStateWords = fieldsMax + 4*logMax + 2*versionsMax + 27*nodesMax + 2*nodesMax*inflightMax
 )
 
 // A fieldRange is the position of a field's elements in a driverState.

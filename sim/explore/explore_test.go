@@ -29,15 +29,15 @@ var known = []struct {
 }{
 	{"an election", Options{Nodes: 3, Elections: 1, Symmetry: true}, 108, 235, 15},
 	{"an election, names told apart", Options{Nodes: 3, Elections: 1}, 613, 1341, 15},
-	{"a proposal and a heartbeat", Options{Nodes: 3, Elections: 1, Proposals: 1, Heartbeats: 1, Symmetry: true}, 2753, 7525, 24},
+	{"a proposal and a heartbeat", Options{Nodes: 3, Elections: 1, Proposals: 1, Heartbeats: 1, Symmetry: true}, 3108, 8416, 24},
 	{"a crash and a slow disk", Options{Nodes: 3, Elections: 1, Proposals: 1, Crashes: 1, Slow: 1, Symmetry: true}, 10358, 36572, 24},
 	{"a message lost", Options{Nodes: 3, Elections: 1, Proposals: 1, Drops: 1, Symmetry: true}, 1118, 2869, 22},
 	{"a message twice", Options{Nodes: 3, Elections: 1, Proposals: 1, Duplicates: 1, Symmetry: true}, 8469, 26616, 22},
 	{"a message overtaken", Options{Nodes: 3, Elections: 1, Proposals: 1, Reorders: 1, Symmetry: true}, 3335, 9888, 24},
 	{"a change of members", Options{Nodes: 3, Elections: 1, Changes: 1}, 87562, 267210, 40},
-	{"a snapshot", Options{Nodes: 3, Elections: 2, Snapshots: 1, Symmetry: true}, 102334, 383030, 36},
-	{"two elections", Options{Nodes: 3, Elections: 2, Symmetry: true}, 37297, 126255, 34},
-	{"two servers", Options{Nodes: 2, Elections: 3, Symmetry: true}, 320, 536, 18},
+	{"a snapshot", Options{Nodes: 3, Elections: 2, Snapshots: 1, Symmetry: true}, 102283, 382908, 36},
+	{"two elections", Options{Nodes: 3, Elections: 2, Symmetry: true}, 37266, 126196, 34},
+	{"two servers", Options{Nodes: 2, Elections: 3, Symmetry: true}, 279, 487, 18},
 }
 
 func TestAllStatesOfSmallClustersAreSafe(t *testing.T) {

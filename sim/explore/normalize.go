@@ -18,7 +18,10 @@ func (s *server) normalize() {
 	s.normalizeWrites()
 	s.normalizeUncommitted()
 	if s.driver.Node().Role() != raft.Candidate {
-		*s.fields.at(fieldForced) = 0
+		*s.fields.at(fieldForced), *s.fields.at(fieldRetrying) = 0, 0
+	}
+	if *s.fields.at(fieldRetrying) == 0 {
+		*s.fields.at(fieldPreVotes) = 0
 	}
 	*s.fields.at(fieldWantsSnapshot) = 0 // the explorer chooses when to take snapshots
 	s.disk.slow = false

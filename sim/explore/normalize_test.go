@@ -20,7 +20,7 @@ func newRawServers(t *testing.T, u *stateSpace) *rawServers {
 	w := &rawServers{stateSpace: u, links: make([][]uint32, u.width)}
 	w.packets.keepStamps = true
 	another := func() *server {
-		s, _, err := newServer(u.nodes, &u.prefixes, &w.packets)
+		s, _, err := newServer(&Options{Nodes: u.nodes}, &u.prefixes, &w.packets)
 		if err != nil {
 			t.Fatal(err)
 		}

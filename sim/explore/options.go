@@ -53,6 +53,10 @@ type Options struct {
 
 	Time   time.Duration // the most to spend; 0: no limit
 	Memory uint64        // the most to use, in bytes; 0: no limit
+
+	// NoStallTimeout runs the core without the setting StallTimeout, which servers and boards have. A candidate then
+	// gives up its election when its timer fires, as it does in older recordings.
+	NoStallTimeout bool
 }
 
 const (

@@ -10,6 +10,7 @@ import (
 const (
 	electionTimeout = 1000
 	heartbeat       = 100
+	stallTimeout    = 20 * electionTimeout
 	timeout         = electionTimeout * 3 / 2 // the one that every server draws
 	baseTime        = 1_000_000               // what every clock shows between steps
 )
@@ -18,13 +19,14 @@ const clusterNumber = 1
 
 // Settings of every node.
 var settings = raft.Settings{
-	ElectionTimeout: electionTimeout, Heartbeat: heartbeat,
+	ElectionTimeout: electionTimeout, Heartbeat: heartbeat, StallTimeout: stallTimeout,
 	MaxMessageBytes: 64, MaxInflightBytes: 256, MaxUncommittedBytes: 256,
 	ChunkBytes: chunkBytes, Reserve: 16,
 }
 
 // A server runs steps. There is only one: each server's state is loaded into it in turn.
 type server struct {
+	settings raft.Settings
 	driver   raft.Driver
 	fresh    raft.Driver    // one that has just started, with these ports
 	fields   driverState    // the driver's state at the last save
@@ -84,12 +86,15 @@ func (e *event) fail(format string, arguments ...any) {
 }
 
 // newServer makes the machine and returns the first states of some servers.
-func newServer(nodes int, prefixes *logPrefixes, packets *packets) (*server, [][]byte, error) {
-	s := &server{prefixes: prefixes, packets: packets}
+func newServer(o *Options, prefixes *logPrefixes, packets *packets) (*server, [][]byte, error) {
+	s := &server{settings: settings, prefixes: prefixes, packets: packets}
+	if o.NoStallTimeout {
+		s.settings.StallTimeout = 0
+	}
 	s.storage.disk, s.storage.prefixes = &s.disk, prefixes
 	var first [][]byte
-	for slot := range nodes {
-		if refusal := s.bootstrap(slot, nodes); refusal.Code != raft.OK {
+	for slot := range o.Nodes {
+		if refusal := s.bootstrap(slot, o.Nodes); refusal.Code != raft.OK {
 			return nil, nil, fmt.Errorf("explore: a server refuses to start: %v", refusal.Code)
 		}
 		s.fresh = s.driver
@@ -120,7 +125,7 @@ func (s *server) bootstrap(slot, nodes int) raft.Refusal {
 }
 
 func (s *server) start() raft.Refusal {
-	refusal := s.driver.Start(&settings, s, &s.storage, s)
+	refusal := s.driver.Start(&s.settings, s, &s.storage, s)
 	s.driver.Observe(s)
 	s.recordBefore()
 	return refusal

@@ -94,7 +94,7 @@ func newStateSpace(o *Options) (*stateSpace, state, error) {
 	u := &stateSpace{stateLayout: layoutOf(o.Nodes)}
 	u.budgets = budgetsOf(o)
 	u.commitments.push(commit{})
-	server, first, err := newServer(o.Nodes, &u.prefixes, &u.packets)
+	server, first, err := newServer(o, &u.prefixes, &u.packets)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -75,7 +75,10 @@ var explorations = []exploration{
 
 // run counts the states.
 func (e *exploration) run(ctx context.Context) string {
-	r, err := explore.Run(ctx, &e.options, nil)
+	// Other inputs would give the same core another fingerprint. The explorer's tests fix the counts with the setting.
+	options := e.options
+	options.NoStallTimeout = true
+	r, err := explore.Run(ctx, &options, nil)
 	switch {
 	case err != nil:
 		return err.Error()

@@ -12,7 +12,7 @@ const (
 )
 
 var settings = raft.Settings{
-	ElectionTimeout: timeout, Heartbeat: heartbeat,
+	ElectionTimeout: timeout, Heartbeat: heartbeat, StallTimeout: 20 * timeout,
 	MaxMessageBytes: 1024, MaxInflightBytes: 4096, MaxUncommittedBytes: 8192,
 	ChunkBytes: chunkBytes, Reserve: 4,
 }

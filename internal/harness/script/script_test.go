@@ -116,3 +116,18 @@ func TestTheFirstDifferenceIsNamedByLineAndCommand(t *testing.T) {
 		}
 	}
 }
+
+func TestACandidateStillCountsVotesAfterItsTimerHasFired(t *testing.T) {
+	got, _ := play(`> cluster 3
+> pass 110
+> deliver 1 2 *
+> deliver 2 1 *
+> deliver 1 2 *
+> pass 110
+> deliver 2 1 * 1
+> status
+`)
+	if want := "1: leader, term 1,"; !strings.Contains(got, want) {
+		t.Errorf("got\n%s\nwant %q", got, want)
+	}
+}

@@ -259,6 +259,7 @@ func (t *trial) runScenario(r sim.Runner, scenario *contract.Scenario) {
 func (t *trial) explore() {
 	for _, o := range []explore.Options{
 		{Elections: 2, Proposals: 1},
+		{Elections: 3},
 		{Elections: 2, Proposals: 1, Crashes: 1, Slow: 1},
 		{Elections: 2, Proposals: 1, Duplicates: 1},
 		{Elections: 2, Proposals: 1, Heartbeats: 1, Drops: 1},
