@@ -29,7 +29,8 @@ rollout:
   keep: 0                 # so many servers, from the first on, stay as they are
   # 'helm upgrade' waits at most so long for the pods, also without --wait. Keep it below Helm's --timeout.
   waitSeconds: 240
-  # Of the StatefulSet: RollingUpdate, or OnDelete, which an image of 0.7 needs. "" chooses by the image.
+  # Of the StatefulSet: RollingUpdate, or OnDelete, which an image of 0.7 and a namespace's administrator need.
+  # "" chooses by the image and the namespace: see "Rights" in docs/operate/kubernetes.md.
   strategy: ""
 
 # Settings of 'driftless serve', by the names in docs/reference/settings.md. Addresses, directories,

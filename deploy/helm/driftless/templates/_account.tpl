@@ -1,4 +1,5 @@
-{{- /* A service account with rights in the release's namespace: .account, .rules and, for a hook, .annotations. */ -}}
+{{- /* A service account with rights in the release's namespace: .account, .rules and, for a hook, .annotations.
+.labels replace the usual ones. */ -}}
 {{- define "driftless.account" }}
 apiVersion: v1
 kind: ServiceAccount
@@ -20,7 +21,7 @@ subjects: [{kind: ServiceAccount, name: {{ .account }}}]
 {{- define "driftless.accountMetadata" -}}
 metadata:
   name: {{ .account }}
-  labels: {{- include "driftless.labels" . | nindent 4 }}
+  labels: {{- .labels | default (include "driftless.labels" .) | nindent 4 }}
   {{- with .annotations }}
   annotations: {{ toJson . }}
   {{- end }}

@@ -49,8 +49,11 @@ be as old as the chart that installed it. */ -}}
 it, and those of 0.7 need OnDelete. 'helm upgrade --reuse-values' from an earlier chart lacks these values. */ -}}
 {{- define "driftless.rollout" -}}
 {{- if ne (.Values.rollout).enabled false -}}
-{{- $byImage := dict "0.6" "" "0.7" "OnDelete" "" "RollingUpdate" -}}
-{{- (.Values.rollout).strategy | default (get $byImage (include "driftless.oldImage" .)) -}}
+{{- $image := include "driftless.oldImage" . -}}
+{{- if (.Values.rollout).strategy -}}{{ .Values.rollout.strategy }}
+{{- else if eq $image "0.7" -}}OnDelete
+{{- else if not $image -}}{{ include "driftless.strategyByRights" . }}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 

@@ -1,5 +1,8 @@
 {{- $seconds := int (dig "waitSeconds" 240 (.Values.rollout | default dict)) }}
-{{- if and (eq (include "driftless.rollout" .) "RollingUpdate") (include "driftless.hooks" .) $seconds }}
+{{- $strategy := include "driftless.rollout" . }}
+{{- /* An image of 0.7 can't wait, and setting OnDelete is how users say that they have one. */}}
+{{- $byRights := and $strategy (not (.Values.rollout).strategy) (not (include "driftless.oldImage" .)) }}
+{{- if and (or (eq $strategy "RollingUpdate") $byRights) (include "driftless.hooks" .) $seconds }}
 {{- $servers := include "driftless.name" . }}
 {{- $hook := merge (dict "hook" true "account" (printf "%s-rollout" $servers) "token" true) . }}
 # 'kubectl rollout status statefulset' does not wait for pods below the partition, so Helm waits for them first.

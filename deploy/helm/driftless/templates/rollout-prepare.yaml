@@ -9,7 +9,14 @@
 {{- end }}
 {{- $name := printf "%s-prepare" $servers }}
 {{- $hook := dict "helm.sh/hook" "pre-upgrade,pre-rollback" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
-{{- $resources := list "statefulsets" "statefulsets/status" }}
+{{- $resources := list "statefulsets" }}
+{{- /* Only the way from OnDelete writes the status. A later rollback may take that way, so the right is left out only
+where it would stop a namespace's administrator. */}}
+{{- if eq $strategy "RollingUpdate" }}
+{{- if not (and (eq (include "driftless.grantedStrategy" .) $strategy) (include "driftless.hasAdministrator" .)) }}
+{{- $resources = append $resources "statefulsets/status" }}
+{{- end }}
+{{- end }}
 {{- $rules := list (dict "apiGroups" (list "apps") "resources" $resources "resourceNames" (list $servers) "verbs" (list "get" "patch")) }}
 {{- include "driftless.account" (merge (dict "account" $name "rules" $rules "annotations" $hook) .) }}
 ---

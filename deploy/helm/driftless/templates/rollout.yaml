@@ -9,11 +9,19 @@
   (dict "apiGroups" (list "apps") "resources" (list "statefulsets") "resourceNames" (list $servers) "verbs" (list "get"))
   (dict "apiGroups" (list "") "resources" (list "pods") "resourceNames" $pods "verbs" (list "get" "delete"))
   (dict "apiGroups" (list "") "resources" (list "pods/eviction") "resourceNames" $pods "verbs" (list "create")) }}
+{{- $labels := "" }}
 {{- if eq (include "driftless.rollout" .) "RollingUpdate" }}
 {{- $resources := list "statefulsets" "statefulsets/status" }}
 {{- $rules = append $rules (dict "apiGroups" (list "apps") "resources" $resources "resourceNames" (list $servers) "verbs" (list "patch")) }}
+{{- /* Whoever lacks a right may not even relabel a Role that grants it, but may apply that Role unchanged. */}}
+{{- $role := lookup "rbac.authorization.k8s.io/v1" "Role" .Release.Namespace $name }}
+{{- if and (eq (toJson $role.rules) (toJson $rules)) (include "driftless.hasAdministrator" .) }}
+{{- $own := include "driftless.labels" . | fromYaml }}
+{{- $versions := pick (dig "metadata" "labels" dict $role) "app.kubernetes.io/version" "helm.sh/chart" }}
+{{- $labels = merge $versions $own | toYaml }}
 {{- end }}
-{{- include "driftless.account" (merge (dict "account" $name "rules" $rules) .) }}
+{{- end }}
+{{- include "driftless.account" (merge (dict "account" $name "rules" $rules "labels" $labels) .) }}
 ---
 # Replaces the servers' outdated pods, each only while no other server is missing. It is ready when all are
 # up to date and ready. The servers don't depend on it.

@@ -1,0 +1,162 @@
+package rights
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// The charts: those of releases by their commits, and today's by its path.
+const (
+	chart060 = "3cf6074"
+	chart070 = "6977eb34"
+	chart080 = "1c82cd0b"
+	today    = "../../helm/driftless"
+)
+
+const (
+	onDelete = "OnDelete"
+	rolling  = "RollingUpdate"
+	newImage = "image.tag=new"
+)
+
+// The kinds of binding that give the team the role admin. The chart can't see the second.
+const (
+	inNamespace = "rolebinding"
+	inCluster   = "clusterrolebinding"
+)
+
+// A step installs or upgrades the release.
+type step struct{ user, chart, values string }
+
+var histories = []struct {
+	claim, binding string
+	steps          []step
+	want           string
+}{
+	{
+		"an administrator installs and scales", inNamespace,
+		[]step{{team, today, ""}, {team, today, "replicas=5"}},
+		onDelete,
+	},
+	{
+		"an administrator upgrades from 0.6.0", inNamespace,
+		[]step{{team, chart060, ""}, {team, today, newImage}},
+		onDelete,
+	},
+	{
+		"even an unseen administrator upgrades from 0.7.0", inCluster,
+		[]step{{team, chart070, ""}, {team, today, newImage}},
+		onDelete,
+	},
+	{
+		"an administrator upgrades from 0.8.0", inNamespace,
+		[]step{{team, chart080, "rollout.strategy=OnDelete"}, {team, today, newImage}},
+		onDelete,
+	},
+	{
+		"an administrator upgrades what root installed with 0.8.0", inNamespace,
+		[]step{{root, chart080, ""}, {team, today, newImage}, {team, today, "image.tag=newer"}},
+		rolling,
+	},
+	{
+		"an administrator scales what root installed by choosing OnDelete", inNamespace,
+		[]step{{root, chart080, ""}, {team, today, "replicas=5,rollout.strategy=OnDelete"}},
+		onDelete,
+	},
+	{
+		"root can choose RollingUpdate for good", inNamespace,
+		[]step{{team, today, ""}, {root, today, "rollout.strategy=RollingUpdate"}, {root, today, "replicas=5"}},
+		rolling,
+	},
+	{
+		"a namespace without its own administrator gets RollingUpdate", inCluster,
+		[]step{{root, today, ""}},
+		rolling,
+	},
+}
+
+func TestTheChartAsksOnlyForRightsThatItsUserCanGrant(t *testing.T) {
+	startAPIServer(t)
+	for _, helm := range []string{"helm3", "helm"} {
+		for n, h := range histories {
+			t.Run(helm+"/"+h.claim, func(t *testing.T) {
+				r := newRelease(t, helm, fmt.Sprintf("%s-%d", helm, n), h.binding)
+				for i, s := range h.steps {
+					r.take(s, i > 0)
+				}
+				got := r.kubectl("", "get", "statefulset/driftless", "--output=jsonpath={.spec.updateStrategy.type}")
+				if got != h.want {
+					t.Errorf("got the strategy %s, want %s", got, h.want)
+				}
+			})
+		}
+	}
+}
+
+// A release has a namespace to itself.
+type release struct {
+	t               *testing.T
+	helm, namespace string
+}
+
+func newRelease(t *testing.T, helm, namespace, binding string) *release {
+	t.Helper()
+	r := &release{t, helm, namespace}
+	r.kubectl("", "create", "namespace", namespace)
+	r.kubectl("", "create", binding, namespace, "--clusterrole=admin", "--user="+team)
+	await(t, "auth", "can-i", "create", "roles", "--context="+team, "--namespace="+namespace)
+	return r
+}
+
+func (r *release) kubectl(input string, arguments ...string) string {
+	r.t.Helper()
+	return run(r.t, input, "kubectl", append(arguments, "--namespace="+r.namespace)...)
+}
+
+// take runs a step. No job can end without nodes, so the user creates the hooks apart from Helm, which would wait.
+func (r *release) take(s step, upgrade bool) {
+	r.t.Helper()
+	helm := func(arguments ...string) string {
+		return run(r.t, "", r.helm, append(arguments, "--namespace="+r.namespace, "--kube-context="+s.user)...)
+	}
+	chart := chartPath(r.t, s.chart)
+	apply := []string{"upgrade", "--install", "driftless", chart, "--reset-values", "--set=" + s.values}
+	if upgrade {
+		// The chart has hooks only for servers that are a cluster.
+		r.kubectl("", "patch", "statefulset/driftless", "--subresource=status",
+			`--patch={"status":{"replicas":3,"readyReplicas":3}}`)
+		_, hooks, _ := strings.Cut(helm(append(apply, "--dry-run=server")...), "\nHOOKS:\n")
+		hooks, _, _ = strings.Cut(hooks, "\nMANIFEST:\n")
+		r.playHooks(s.user, hooks)
+	}
+	helm(append(apply, "--no-hooks")...)
+}
+
+// playHooks creates and deletes the hooks, and makes the one change of theirs that an upgrade depends on.
+func (r *release) playHooks(user, hooks string) {
+	r.t.Helper()
+	var ofUpgrades strings.Builder
+	for hook := range strings.SplitSeq(hooks, "\n---\n") {
+		if strings.Contains(hook, "-upgrade") {
+			ofUpgrades.WriteString(hook + "\n---\n")
+		}
+	}
+	r.kubectl(ofUpgrades.String(), "create", "--filename=-", "--context="+user)
+	if strings.Contains(hooks, "--prepare") {
+		r.kubectl("", "patch", "statefulset/driftless", "--as=system:serviceaccount:"+r.namespace+":driftless-prepare",
+			"--type=merge", `--patch={"spec":{"updateStrategy":{"rollingUpdate":null}}}`)
+	}
+	r.kubectl(ofUpgrades.String(), "delete", "--filename=-", "--context="+user, "--wait=false")
+}
+
+func chartPath(t *testing.T, chart string) string {
+	t.Helper()
+	if chart == today {
+		return chart
+	}
+	// Older charts link to files beside them.
+	directory := t.TempDir()
+	run(t, run(t, "", "git", "-C", "../../..", "archive", chart, "deploy"), "tar", "-x", "-C", directory)
+	return directory + "/deploy/helm/driftless"
+}
