@@ -1,0 +1,229 @@
+//go:build linux
+
+package ci
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const root = "../../.."
+
+// stages has a group that never fits, so that its turn passes to the group first.
+const stages = `@prose docs
+@core raft wire
+build | always | true | 1000
+compat | usual | true | 100
+    api
+huge | heavy:huge | true | 3601
+    cluster
+long | heavy:first | true | 2000
+    @core
+longer | heavy:second | true | 2500
+    raft
+quick | heavy:second | true tools/quick | 10
+    deploy *_windows.go
+`
+
+// A repository has .ci/run, and a first commit that is long past.
+type repository struct {
+	t           *testing.T
+	directory   string
+	environment []string
+}
+
+func newRepository(t *testing.T, table string) *repository {
+	t.Helper()
+	r := &repository{t, t.TempDir(), []string{"PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1"}}
+	r.run("git", "init")
+	r.write(".ci/run", read(t, ".ci/run"))
+	r.write(".ci/stages", table)
+	r.commit(-1000, "tools/quick", "deploy/old")
+	return r
+}
+
+func read(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(root, path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func (r *repository) write(path, text string) {
+	r.t.Helper()
+	r.run("mkdir", "-p", filepath.Dir(path))
+	if err := os.WriteFile(filepath.Join(r.directory, path), []byte(text), 0o600); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r *repository) commit(hour int, paths ...string) {
+	r.t.Helper()
+	for _, path := range paths {
+		r.write(path, fmt.Sprint(hour))
+	}
+	r.run("git", "add", "--all")
+	r.run("env", fmt.Sprintf("GIT_COMMITTER_DATE=@%d +0000", 1_700_000_000+hour*3600),
+		"git", "-c", "user.name=test", "-c", "user.email=test", "commit", "--allow-empty", "--message=change")
+}
+
+func (r *repository) try(words ...string) (output string, exit int) {
+	command := exec.CommandContext(r.t.Context(), words[0], words[1:]...)
+	command.Dir, command.Env = r.directory, r.environment
+	said, err := command.CombinedOutput()
+	if err != nil {
+		said = fmt.Append(said, err)
+	}
+	return string(said), command.ProcessState.ExitCode()
+}
+
+func (r *repository) run(words ...string) string {
+	r.t.Helper()
+	output, exit := r.try(words...)
+	if exit != 0 {
+		r.t.Fatalf("%q: %s", words, output)
+	}
+	return output
+}
+
+// Patterns for the names of stages in the output.
+const (
+	byPath     = `^(\w+) +\S+ +\d+  \S*[./]`
+	byRotation = `^(\w+) .* rotation$`
+	started    = `^=== (\w+):`
+	leftOut    = `^ci: left out for lack of time: (.*)`
+)
+
+// ci runs .ci/run, and returns the stages that a pattern finds in its output.
+func (r *repository) ci(pattern string, flags ...string) string {
+	r.t.Helper()
+	var names []string
+	output := r.run(append([]string{"bash", ".ci/run"}, flags...)...)
+	for _, match := range regexp.MustCompile("(?m)"+pattern).FindAllStringSubmatch(output, -1) {
+		names = append(names, match[1])
+	}
+	return strings.Join(names, " ")
+}
+
+func expect(t *testing.T, got, want string) {
+	t.Helper()
+	if got != want {
+		t.Errorf("got the stages %q, want %q", got, want)
+	}
+}
+
+func TestAPathChoosesItsStages(t *testing.T) {
+	for path, want := range map[string]string{
+		"docs/README.md": "", "api/a.go": "compat", "wire/deep/ü b.go": "long", "a/b_windows.go": "quick",
+		"deployment/unlisted": "compat", "tools/quick": "compat quick",
+	} {
+		t.Run(path, func(t *testing.T) {
+			r := newRepository(t, stages)
+			r.commit(0, path)
+			expect(t, r.ci(byPath, "--plan"), want)
+		})
+	}
+}
+
+func TestTheChangeIsTheLastDayUnlessABaseIsGiven(t *testing.T) {
+	r := newRepository(t, stages)
+	r.commit(-25, "api/a")
+	r.commit(-23, "deploy/a")
+	r.commit(0, "wire/a")
+	expect(t, r.ci(byPath, "--plan"), "quick long")
+	expect(t, r.ci(byPath, "--plan", "--base", "HEAD~1"), "long")
+	expect(t, r.ci(byPath, "--plan", "--base", "HEAD~3"), "compat quick long")
+}
+
+func TestAMovedFileChangesBothPlaces(t *testing.T) {
+	r := newRepository(t, stages)
+	r.run("git", "mv", "deploy", "wire")
+	r.commit(0)
+	expect(t, r.ci(byPath, "--plan"), "quick long")
+}
+
+func TestWhatIsNotCommittedIsPartOfTheChange(t *testing.T) {
+	r := newRepository(t, stages)
+	r.commit(0)
+	r.write("deploy/old", "edited")
+	r.write("wire/new", "")
+	expect(t, r.ci(byPath, "--plan"), "quick long")
+}
+
+func TestEachCommitGivesAnotherGroupItsTurn(t *testing.T) {
+	r := newRepository(t, stages)
+	for _, want := range []string{"longer quick", "huge long", "long", "longer quick"} {
+		r.commit(0)
+		expect(t, r.ci(byRotation, "--plan"), want)
+	}
+}
+
+func TestAPlanStartsNothing(t *testing.T) {
+	expect(t, newRepository(t, stages).ci(started, "--plan"), "")
+}
+
+func TestTheTimeThatHasReallyPassedDecidesWhatIsLeftOut(t *testing.T) {
+	for elapsed, want := range map[string]struct{ started, leftOut string }{
+		"0":    {"build longer long quick", "huge"},
+		"1200": {"build long quick", "longer huge"},
+	} {
+		r := newRepository(t, stages)
+		r.commit(0, "raft/a", "cluster/a")
+		r.environment = append(r.environment, "SECONDS="+elapsed) // bash's clock starts there
+		expect(t, r.ci(started), want.started)
+		expect(t, r.ci(leftOut), want.leftOut)
+	}
+}
+
+func TestStagesThatAreAskedForHaveNoTimeLimit(t *testing.T) {
+	r := newRepository(t, stages)
+	expect(t, r.ci(started, "--stage", "huge"), "huge")
+	expect(t, r.ci(started, "--all"), "build compat huge long longer quick")
+}
+
+func TestTheExitCodeTellsFailureFromWrongUsage(t *testing.T) {
+	r := newRepository(t, stages+"broken | heavy:huge | false | 3601\n")
+	for line, want := range map[string]int{
+		"bash .ci/run --all": 1, "env SECONDS=3000 bash .ci/run": 1,
+		"bash .ci/run --base unknown": 2, "bash .ci/run --base": 2, "bash .ci/run --stage unknown": 2,
+	} {
+		if output, got := r.try(strings.Fields(line)...); got != want {
+			t.Errorf("%s: got exit %d, want %d\n%s", line, got, want, output)
+		}
+	}
+}
+
+func TestTheCoreAndTheChartChooseTheirChecks(t *testing.T) {
+	for path, wanted := range map[string][]string{
+		"raft/election.go":                  {"noheap", "compat", "explorer", "proof", "boards"},
+		"deploy/helm/driftless/values.yaml": {"chart", "rights", "containers"},
+		".github/workflows/night.yml":       {"workflows"},
+	} {
+		r := newRepository(t, read(t, ".ci/stages"))
+		r.commit(0, path)
+		got := strings.Fields(r.ci(byPath, "--plan"))
+		for _, want := range wanted {
+			if !slices.Contains(got, want) {
+				t.Errorf("%s: got the stages %q, want %s among them", path, got, want)
+			}
+		}
+	}
+}
+
+func TestEveryPathOfAStageExists(t *testing.T) {
+	for _, line := range regexp.MustCompile(`(?m)^[ @].*`).FindAllString(read(t, ".ci/stages"), -1) {
+		for path := range strings.FieldsSeq(line) {
+			if _, err := os.Stat(filepath.Join(root, path)); err != nil && !strings.ContainsAny(path, "@*") {
+				t.Errorf(".ci/stages: %v", err)
+			}
+		}
+	}
+}
