@@ -87,6 +87,8 @@ func TestTransactionsRenewalsAndListsOverHTTP(t *testing.T) {
 			{"POST", "transact", create, "412 "},
 			{"POST", "transact", `{"iff":[],"then":[{"key":"a","delete":true}]}`, "400 "},
 			{"POST", "transact", `{"if":[{"key":"a"}]}`, "400 "},
+			{"POST", "transact", `{"then":[{"key":"b\udce4","value":""}]}`, "400 "},
+			{"POST", "transact", `{"then":[{"key":"b","value":"\ud83d"}]}`, "400 "},
 			{"POST", "transact?revision=7", `{"then":[{"key":"a","delete":true}]}`, "400 "},
 			{"POST", "transact", `{"then":[{"key":"b","value":""},{"key":"b","delete":true}]}`, "400 "},
 			{"POST", "transact", `{"then":[{"key":"b","value":"` + strings.Repeat("x", 1000) + `"}]}`, "507 "},
