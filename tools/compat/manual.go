@@ -81,6 +81,10 @@ func (t *comparison) compareLine(
 		return []string{fmt.Sprintf("%s: %v", name, err)}, nil
 	}
 	was.name = name
+	// 'kv list --watch' of 0.8.0 may miss Ctrl-C or die of it, depending on the moment.
+	if was.code == -1 && is.code == 130 {
+		was.code = is.code
+	}
 	if differences := was.differences(is); len(differences) > 0 {
 		return differences, nil
 	}

@@ -49,6 +49,8 @@ type Needs struct {
 	NewVoter       uint32            // the ID of a server that has to catch up before the command ends; 0: none
 	// HasRevision is set if the command has a revision as an argument, which is valid only in the context's cluster.
 	HasRevision bool
+	// Interrupted ends with Ctrl-C. A command that connects twice sets it, so that no signal is lost in between.
+	Interrupted context.Context
 }
 
 // withTimeout applies --timeout to a context.
@@ -89,7 +91,7 @@ func (t *Flags) chosenContext() (*Context, error) {
 
 // WithClient calls a function with a client of the cluster, and converts its error into an exit code.
 func (t *Flags) WithClient(s cli.Streams, do func(context.Context, *client.Client, *Context) error) error {
-	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	interrupted, stop := signal.NotifyContext(cmp.Or(t.Interrupted, context.Background()), os.Interrupt)
 	defer stop()
 	known, err := t.chosenContext()
 	if err != nil {

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"os"
+	"os/signal"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -27,7 +29,9 @@ type listCommand struct {
 
 // Run prints the items of one revision.
 func (l *listCommand) Run(s cli.Streams) error {
-	l.Paged = true
+	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	l.Paged, l.Interrupted = true, interrupted
 	var last client.Page
 	err := l.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
 		question := client.Range{Prefix: l.Prefix, KeysOnly: l.Keys, Freshness: l.mode()}
@@ -49,7 +53,7 @@ func (l *listCommand) Run(s cli.Streams) error {
 		Prefix: l.Prefix, After: &last.Revision, Cluster: wording.ClusterName(last.Cluster),
 		Context: l.Context, Proxy: l.Proxy, JSON: l.JSON,
 	}
-	return rest.Run(s)
+	return rest.follow(interrupted, s)
 }
 
 func printPage(s cli.Streams, asJSON bool, page client.Page, withValues bool) error {

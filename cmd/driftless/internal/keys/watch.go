@@ -26,13 +26,15 @@ type watchCommand struct {
 }
 
 // Run prints changes until Ctrl-C.
-func (w *watchCommand) Run(s cli.Streams) error {
+func (w *watchCommand) Run(s cli.Streams) error { return w.follow(context.Background(), s) }
+
+func (w *watchCommand) follow(interrupted context.Context, s cli.Streams) error {
 	after := client.Now
 	if w.After != nil {
 		after = *w.After
 	}
 	which := connect.Flags{Context: w.Context, Proxy: w.Proxy}
-	which.Needs = connect.Needs{Endless: true, HasRevision: w.After != nil && after != 0}
+	which.Needs = connect.Needs{Endless: true, HasRevision: w.After != nil && after != 0, Interrupted: interrupted}
 	if w.Cluster != "" {
 		var err error
 		if which.OnlyCluster, err = strconv.ParseUint(w.Cluster, 16, 64); err != nil || which.OnlyCluster == 0 {
