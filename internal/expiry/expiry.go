@@ -47,6 +47,7 @@ type Keeper struct {
 	errorPPM time.Duration
 	last     Tick
 	at       raft.Instant
+	failing  bool // the last tick is not known to be applied
 }
 
 // NewKeeper continues the clock of earlier terms, all of whose entries are applied.
@@ -72,6 +73,8 @@ func (k *Keeper) Next(f Facts, now raft.Instant) (Tick, time.Duration) {
 	switch {
 	case f.Deadline == 0 && f.Waiting == 0:
 		return Tick{}, math.MaxInt64
+	case k.failing:
+		return Tick{Clock: k.last.Clock + min(k.elapsed(now), gathering), Seen: max(1, f.Applied)}, 0
 	case k.last.Seen == 0, f.Deadline != 0 && left == 0, f.Waiting != 0 && f.Waiting <= k.last.Seen:
 		pause = 0
 	case f.Waiting != 0:
@@ -83,9 +86,11 @@ func (k *Keeper) Next(f Facts, now raft.Instant) (Tick, time.Duration) {
 	return Tick{Clock: k.last.Clock + min(k.elapsed(now), quiet+lateness), Seen: max(1, f.Applied)}, 0
 }
 
-// Proposed takes in the outcome of a tick of some instant. If that is unknown, its time is given up.
+// Proposed takes in the outcome of a tick of some instant. The time before a failure counts, and the time from one
+// failure to the next does not: holders could not renew either.
 func (k *Keeper) Proposed(t Tick, at raft.Instant, applied bool) {
-	if k.at = at; applied {
+	if applied || !k.failing {
 		k.last = t
 	}
+	k.at, k.failing = at, !applied
 }

@@ -29,3 +29,16 @@ func TestANewLeaderCountsOnlyAPartOfTheTimeThatIsLeft(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusedTicksLoseOnlyTheTimeOfTheRefusals(t *testing.T) {
+	f := Facts{Applied: 1, Deadline: 80 * time.Second}
+	k := NewKeeper(f, 0, 0)
+	var tick Tick
+	for _, at := range []time.Duration{0, 10 * time.Second, 20 * time.Second, 30 * time.Second} {
+		tick, _ = k.Next(f, raft.Instant(at))
+		k.Proposed(tick, raft.Instant(at), at == 0)
+	}
+	if want := 10*time.Second + gathering; tick.Clock != want {
+		t.Errorf("got %v, want %v", tick.Clock, want)
+	}
+}
