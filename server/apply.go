@@ -53,7 +53,9 @@ func (m *mainLoop) apply() {
 				expected = m.expectBatch(m.applying.entries[i:count])
 			}
 			expected--
+			m.probeApplying(e)
 			response := m.state.apply(e)
+			m.probeApplied(e, response)
 			m.database.note(e, response)
 			if m.comparison.recordDigest(); m.comparison.check.Err() != nil {
 				return
@@ -119,6 +121,7 @@ func (m *mainLoop) loadSnapshot(s *raft.Snapshot) error {
 	}
 	m.state.adopt(&metadata)
 	m.state.applied = s.Index
+	m.probeLoaded()
 	if m.database.noteLoaded(); !m.database.commit() {
 		return m.database.failure
 	}

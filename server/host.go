@@ -62,7 +62,7 @@ func (h *host) setDefaults(env environment.Environment, leases bool) {
 	if h.disk == nil {
 		h.disk = func(d *osfile.Directory) disk { return osfile.NewWorker(d) }
 	}
-	if h.newestClusterVersion == 0 {
+	if h.probeRelease(); h.newestClusterVersion == 0 {
 		h.newestClusterVersion = newestClusterVersion
 	}
 }

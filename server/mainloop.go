@@ -188,6 +188,7 @@ func (m *mainLoop) start(isNew bool) error {
 		return err
 	}
 	if m.state.applied > 0 {
+		m.probeLoaded()
 		m.driver.Applied(m.state.applied)
 		m.comparison.recordDigest()
 	}
@@ -433,6 +434,7 @@ func (m *mainLoop) finish() {
 		m.database.commitIfDue()
 	}
 	m.publishProgress()
+	m.probeTurned()
 }
 
 // sleepTime returns how long the loop may sleep if there are no events: until the earliest deadline of a part.

@@ -19,6 +19,7 @@ func (m *mainLoop) Send(message *raft.Message, payload *raft.Payload) {
 	case raft.Vote:
 		m.leaders.countCampaign(message)
 	}
+	probeSends(message)
 	peer.Send(message, payload)
 }
 

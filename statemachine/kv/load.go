@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -23,6 +24,9 @@ func (s *Store) LoadStream(from io.Reader) statemachine.Damage { return s.LoadBa
 // revisions after the given one. Keys that expire get their whole time again. If the store remembers as many events
 // as there are items, [Store.Events] has a put for each.
 func (s *Store) LoadBackup(from io.Reader, revision uint64) statemachine.Damage {
+	if probe.Enabled {
+		defer s.probeInvariants()
+	}
 	records := builder{epoch: s.epoch.Load()}
 	r := snapshotReader{epoch: records.epoch, after: revision, allocate: records.allocate}
 	damage := r.read(from, func(one record) bool {

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/internal/digest"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -31,6 +32,9 @@ func (s *Store) View() View {
 
 // Apply implements [statemachine.Machine].
 func (s *Store) Apply(index raft.Index, command []byte) []byte {
+	if probe.Enabled {
+		defer s.probeInvariants()
+	}
 	switch {
 	case len(command) > 0 && command[0] == transact:
 		return s.transact(index, command[1:])

@@ -4,13 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/driftless-raft/driftless/tools/internal/patch"
 	"github.com/driftless-raft/driftless/tools/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/instrument"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/overlay"
 )
 
@@ -32,6 +32,13 @@ func newBuilder(ctx context.Context, directory string) (*builder, error) {
 	}
 	b := &builder{Builder: plain, directory: directory}
 	b.Environment = []string{"CGO_ENABLED=0"}
+	installed, err := b.Go(ctx, "env", "GOVERSION")
+	if err != nil {
+		return nil, err
+	}
+	if !overlay.Fits(strings.Fields(installed)[0]) {
+		b.Environment = append(b.Environment, "GOTOOLCHAIN="+overlay.Toolchain)
+	}
 	text, err := b.Go(ctx, "env", "-json", "GOMODCACHE", "GOROOT", "GOVERSION")
 	if err != nil {
 		return nil, err
@@ -60,7 +67,7 @@ func (b *builder) linkToolchain() error {
 }
 
 // build returns the path of the worker. The diff, unless empty, names a file with changes to the repository.
-func (b *builder) build(ctx context.Context, diff string, flags ...string) (string, error) {
+func (b *builder) build(ctx context.Context, diff string) (string, error) {
 	files, err := overlay.Files(b.goroot, b.goVersion)
 	if err != nil {
 		return "", err
@@ -70,7 +77,12 @@ func (b *builder) build(ctx context.Context, diff string, flags ...string) (stri
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", diff, err)
 		}
-		maps.Copy(files, patched)
+		for name, content := range patched {
+			files[filepath.Join(b.Root, name)] = content
+		}
+	}
+	if err := instrument.Add(files, b.Root); err != nil {
+		return "", err
 	}
 	stored, err := seeded.Store(b.directory, files)
 	if err != nil {
@@ -78,6 +90,6 @@ func (b *builder) build(ctx context.Context, diff string, flags ...string) (stri
 	}
 	program := filepath.Join(b.directory, "worker.exe")
 	arguments := []string{"-trimpath", "-buildvcs=false", "-tags=stacksim", "-ldflags=-w"}
-	arguments = append(arguments, flags...)
+
 	return program, b.GoWith(ctx, stored, "build", append(arguments, "-o", program, workerPackage)...)
 }

@@ -3,15 +3,16 @@
 //
 // This package builds a worker, hands it plans, and reports. The packages in internal are:
 //
-//	overlay   the edits that make Go's runtime deterministic
-//	seeded    that runtime, as the others use it
-//	plan      a run as data, drawn from a seed
-//	world     machines, processes and the merged log
-//	faults    what each fault does, and the operator
-//	workload  callers and watchers
-//	history   what they have seen, and its checks
-//	result    the rules, the exemptions, and the outcome of a run
-//	worker    the program that runs one plan
+//	overlay     the edits that make Go's runtime deterministic
+//	instrument  the sites and tiny limits that are added to copies of the product's files
+//	seeded      that runtime and those sites, as the others use it
+//	plan        a run as data, drawn from a seed
+//	world       machines, processes and the merged log
+//	faults      what each fault does, and the operator
+//	workload    callers and watchers
+//	model       what the service promises, against which each step is checked
+//	result      the rules, the exemptions, and the outcome of a run
+//	worker      the program that runs one plan
 package main
 
 import (
@@ -40,23 +41,26 @@ const (
 
 // options is the command line.
 type options struct {
-	Seeds    seeds         `default:"1-100" placeholder:"A-B" help:"Seed, or range of seeds (${default})."`
-	With     []plan.Kind   `placeholder:"KIND" help:"Run only the seeds that have one of these kinds of fault."`
-	Diagnose bool          `help:"Inject at most two faults, and score what 'driftless explain' makes of them."`
-	Twice    uint64        `placeholder:"N" help:"Run every Nth seed twice, and compare the hashes."`
-	Stop     bool          `help:"Start no further seed after a failure."`
-	Budget   time.Duration `help:"Start no further seed after this much processor time."`
-	Jobs     int           `help:"Seeds to run at a time (as many as there are processors)."`
-	Timeout  time.Duration `default:"2m" help:"Real time after which a run counts as spinning (${default})."`
-	Shrink   bool          `default:"true" negatable:"" help:"Remove the faults that the first failure does not need."`
-	Faults   []int         `placeholder:"N" help:"Inject only the faults with these numbers; 0 for none."`
-	Schedule uint64        `placeholder:"N" help:"Choose other requests and delays for the same faults."`
-	Logs     bool          `help:"Print the whole log of each seed, to the error output."`
-	Patch    string        `xor:"build" placeholder:"FILE" help:"Build with this unified diff applied."`
-	Score    string        `xor:"build" placeholder:"GLOB" help:"Search for the bug of each diff, and count the finds."`
-	Cover    bool          `xor:"build" help:"Measure the statement coverage of server, service and client."`
-	Profile  string        `placeholder:"FILE" help:"With --cover, write the profile for go tool cover."`
-	JSON     bool          `help:"Print a JSON object for each failed seed, and then the summary."`
+	Seeds     seeds            `default:"1-100" placeholder:"A-B" help:"Seed, or range of seeds (${default})."`
+	With      []plan.Kind      `placeholder:"KIND" help:"Run only the seeds that have one of these kinds of fault."`
+	Diagnose  bool             `help:"Inject at most two faults, and score what 'driftless explain' makes of them."`
+	Twice     uint64           `placeholder:"N" help:"Run every Nth seed twice, and compare the hashes."`
+	Stop      bool             `help:"Start no further seed after a failure."`
+	Budget    time.Duration    `help:"Start no further seed after this much processor time."`
+	Jobs      int              `help:"Seeds to run at a time (as many as there are processors)."`
+	Timeout   time.Duration    `default:"2m" help:"Real time after which a run counts as spinning (${default})."`
+	Shrink    bool             `default:"true" negatable:"" help:"Remove the faults that the first failure does not need."`
+	Faults    []int            `placeholder:"N" help:"Inject only the faults with these numbers; 0 for none."`
+	Without   []plan.Part      `enum:"strikes,stalls,limits,crowds,locks,watches" help:"Leave out these parts: ${enum}."`
+	Strict    []result.Finding `placeholder:"FINDING" help:"Fail at these known findings."`
+	Schedule  uint64           `placeholder:"N" help:"Choose other requests and delays for the same faults."`
+	Logs      bool             `help:"Print the whole log of each seed, to the error output."`
+	Patch     string           `xor:"build" placeholder:"FILE" help:"Build with this unified diff applied."`
+	Score     string           `xor:"build" placeholder:"GLOB" help:"Search for the bug of each diff, and count the finds."`
+	Cover     bool             `help:"Print the share of the guards' outcomes that the seeds have reached."`
+	Profile   string           `placeholder:"FILE" help:"Write those outcomes as a profile for go tool cover."`
+	Unreached bool             `help:"List the guards of which the seeds have not reached both outcomes."`
+	JSON      bool             `help:"Print a JSON object for each failed seed, and then the summary."`
 }
 
 type seeds struct{ first, last uint64 }
@@ -95,8 +99,8 @@ func (o *options) run(ctx context.Context, out io.Writer) (*summary, error) {
 		return nil, err
 	}
 	fmt.Fprintln(os.Stderr, "Building the simulator, which takes minutes the first time …")
-	w := &worker{timeout: o.Timeout, directory: directory}
-	if w.program, err = b.build(ctx, o.Patch, coverageFlags(o.Cover)...); err != nil {
+	w := &worker{timeout: o.Timeout}
+	if w.program, err = b.build(ctx, o.Patch); err != nil {
 		return nil, err
 	}
 	if o.Score != "" {
@@ -106,8 +110,8 @@ func (o *options) run(ctx context.Context, out io.Writer) (*summary, error) {
 	if err := o.sweep(ctx, w.run, r.add); err != nil {
 		return nil, err
 	}
-	if o.Cover {
-		if r.Coverage, err = b.coverage(ctx, o.Profile); err != nil {
+	if o.Profile != "" {
+		if err := os.WriteFile(o.Profile, r.probes.profile(), 0o600); err != nil {
 			return nil, err
 		}
 	}
@@ -130,8 +134,8 @@ func (o *options) draw(seed uint64) plan.Plan {
 
 // plan returns that of a seed, as the options change it.
 func (o *options) plan(seed uint64) plan.Plan {
-	p := o.draw(seed)
-	if p.Schedule = o.Schedule; o.Faults != nil {
+	p := o.draw(seed).Without(o.Without...)
+	if p.Schedule, p.Strict = o.Schedule, o.Strict; o.Faults != nil {
 		return p.Only(o.Faults)
 	}
 	return p
@@ -141,8 +145,13 @@ func (o *options) plan(seed uint64) plan.Plan {
 func (o *options) replay(p plan.Plan, rule result.Rule) string {
 	command := fmt.Sprint("go run ./tools/stacksim --no-shrink --logs --seeds ", p.Seed)
 	if len(p.Faults) < len(o.draw(p.Seed).Faults) {
-		numbers := strings.ReplaceAll(strings.Trim(fmt.Sprint(p.Numbers()), "[]"), " ", ",")
-		command += " --faults " + cmp.Or(numbers, "0")
+		command += " --faults " + cmp.Or(commaList(p.Numbers()), "0")
+	}
+	if len(p.Lacks) > 0 {
+		command += " --without " + commaList(p.Lacks)
+	}
+	if len(p.Strict) > 0 {
+		command += " --strict " + commaList(p.Strict)
 	}
 	if p.Diagnose {
 		command += " --diagnose"
@@ -157,4 +166,8 @@ func (o *options) replay(p plan.Plan, rule result.Rule) string {
 		command += fmt.Sprintf(" --patch %q", o.Patch)
 	}
 	return command
+}
+
+func commaList[T any](values []T) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(values), "[]"), " ", ",")
 }

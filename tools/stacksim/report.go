@@ -27,6 +27,8 @@ type summary struct {
 	Faults           result.Counts      `json:"faults"`
 	Events           result.Counts      `json:"events"`
 	Exemptions       result.Counts      `json:"exemptions"`
+	Known            result.Counts      `json:"known_findings"` // how many seeds have met each
+	Unreached        []string           `json:"unreached,omitempty"`
 	Diagnoses        result.Counts      `json:"diagnoses,omitempty"`
 	Coverage         map[string]float64 `json:"coverage,omitempty"` // in percent
 	*failure                            // the first, shrunk
@@ -48,12 +50,14 @@ type report struct {
 	options *options
 	out     io.Writer
 	hash    hash.Hash64
+	probes  probes
 	first   *run // that has failed
 }
 
 func newReport(o *options, out io.Writer) *report {
 	empty := summary{Faults: result.Counts{}, Events: result.Counts{}, Exemptions: result.Counts{}, Diagnoses: result.Counts{}}
-	return &report{summary: empty, options: o, out: out, hash: fnv.New64a()}
+	empty.Known = result.Counts{}
+	return &report{summary: empty, probes: probes{}, options: o, out: out, hash: fnv.New64a()}
 }
 
 func (r *report) add(one *run) {
@@ -61,6 +65,8 @@ func (r *report) add(one *run) {
 	r.SimulatedSeconds += one.Simulated.Seconds()
 	r.CPUSeconds += one.cpu.Seconds()
 	r.Events.Add(one.Events)
+	r.Known.Add(one.Known)
+	r.probes.add(one.Guards)
 	r.Exemptions.Add(one.Exemptions)
 	fmt.Fprintln(r.hash, one.Hash)
 	for _, injected := range one.Injections {
@@ -90,7 +96,9 @@ func (r *report) add(one *run) {
 	}
 }
 
-func settingsOf(p plan.Plan) string { return fmt.Sprintf("%+v %+v %+v", p.Cluster, p.Load, p.Timing) }
+func settingsOf(p plan.Plan) string {
+	return fmt.Sprintf("%+v %+v %+v %v", p.Cluster, p.Load, p.Timing, p.Limits)
+}
 
 func (r *report) failureOf(one *run) *failure {
 	v := one.Violation
@@ -114,6 +122,12 @@ func (f *failure) sentence() string {
 // finish explains the first failure, and prints the summary.
 func (r *report) finish() {
 	r.Hash = fmt.Sprintf("%016x", r.hash.Sum64())
+	if r.options.Cover {
+		r.Coverage = r.probes.percentages()
+	}
+	if r.options.Unreached {
+		r.Unreached = r.probes.unreached()
+	}
 	if r.first != nil {
 		r.failure = r.failureOf(r.first)
 	}
@@ -121,10 +135,14 @@ func (r *report) finish() {
 		r.printJSON(r.summary)
 		return
 	}
+	for _, line := range r.Unreached {
+		fmt.Fprintln(r.out, line)
+	}
 	printTable(r.out, "Events", r.Events)
 	printTable(r.out, "Exemptions", r.Exemptions)
+	printTable(r.out, "Seeds with known findings", r.Known)
 	printTable(r.out, "Diagnoses", r.Diagnoses)
-	printTable(r.out, "Statements covered, in percent", r.Coverage)
+	printTable(r.out, "Outcomes of guards reached, in percent", r.Coverage)
 	if r.first != nil {
 		r.explain()
 	}

@@ -49,42 +49,69 @@ func TestEachRuleFindsABugInTheProduct(t *testing.T) {
 	if !*seededBugs {
 		t.Skip("it runs with -bugs")
 	}
-	b, err := newBuilder(t.Context(), t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
 	diffs, _ := filepath.Glob("bugs/*.diff")
 	for _, diff := range diffs {
 		name := strings.TrimSuffix(filepath.Base(diff), ".diff")
-		rule, _, needsLocks := strings.Cut(name, ".") // The bugs of locks and expiry have a second name.
-		want := result.Rule(rule)
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b, err := newBuilder(t.Context(), t.TempDir())
+			if err != nil {
+				t.Fatal(err)
+			}
 			program, err := b.build(t.Context(), diff)
 			if err != nil {
 				t.Fatal(err)
 			}
-			runSeed := runner((&worker{program: program, directory: b.directory, timeout: 30 * time.Second}).run)
-			if want == result.Deterministic {
-				runSeed = runSeed.twice
-			}
-			const seedsMax = 1000
-			for seed := uint64(1); seed <= seedsMax; seed++ {
-				p := plan.Draw(seed)
-				if needsLocks && !p.Load.Locks || strings.HasPrefix(rule, "slow-") && !p.Has(plan.Degradation) {
-					continue
-				}
-				r, err := runSeed(t.Context(), p)
-				if err != nil {
-					t.Fatal(err)
-				}
-				if r.Violation != nil && r.Violation.Rule == want {
-					t.Logf("seed %d: %.150s", seed, r.Violation.What)
-					return
-				}
-			}
-			t.Errorf("none of %d seeds breaks the rule", seedsMax)
+			rule, _, _ := strings.Cut(name, ".")
+			expectBroken(t, (&worker{program: program, timeout: time.Minute}).run, result.Rule(rule))
 		})
 	}
+}
+
+// mayBreak saves the time of the seeds that lack what a rule is about.
+func mayBreak(p plan.Plan, rule result.Rule) bool {
+	switch rule {
+	case result.NeverEarly, result.Expires:
+		return len(p.Load.TTLs) > 0
+	case result.OneHolder:
+		return p.Load.Contenders > 0
+	case result.WatchComplete, result.WatchTimely, result.AllOrNothing:
+		return p.Load.Watchers > 0
+	case result.SlowServes, result.SlowStable, result.SlowCatchesUp:
+		return p.Has(plan.Degradation)
+	case result.BadDataRefused, result.ReportsTrue:
+		return p.Has(plan.OldDisk)
+	case result.RevisionsRise:
+		return p.Has(plan.Restore)
+	}
+	return true
+}
+
+func expectBroken(t *testing.T, runSeed runner, want result.Rule) {
+	t.Helper()
+	if want == result.Deterministic {
+		runSeed = runSeed.twice
+	}
+	const runsMax = 100
+	got := map[result.Rule]int{}
+	for seed, runs := uint64(1), 0; runs < runsMax; seed++ {
+		p := plan.Draw(seed)
+		if !mayBreak(p, want) {
+			continue
+		}
+		r, err := runSeed(t.Context(), p)
+		if runs++; err != nil {
+			t.Fatal(err)
+		}
+		if r.Violation == nil {
+			continue
+		}
+		if got[r.Violation.Rule]++; got[want] > 0 {
+			t.Logf("run %d, seed %d: %.150s", runs, seed, r.Violation.What)
+			return
+		}
+	}
+	t.Errorf("got the broken rules %v in %d runs, want %s", got, runsMax, want)
 }
 
 func TestOnlySeedsWithAWantedKindOfFaultAreRun(t *testing.T) {

@@ -79,7 +79,7 @@ func TestShrinkingKeepsOnlyTheFaultsThatARaceNeeds(t *testing.T) {
 
 func TestThePrintedCommandLeadsToTheShrunkPlan(t *testing.T) {
 	for _, kept := range [][]int{{}, {1, 3}, plan.Draw(17).Numbers()} {
-		want := plan.Draw(17).Only(kept)
+		want := plan.Draw(17).Only(kept).Without(plan.Parts[:min(len(kept), len(plan.Parts))]...)
 		want.Schedule = uint64(len(kept))
 		var o options
 		command := o.replay(want, result.AppliedOnce)
@@ -118,11 +118,33 @@ func TestAFailureIsExplainedByItsLogRuleFaultsAndCommand(t *testing.T) {
 	}
 }
 
-func TestCoverageCountsTheStatementsOfTheProductOnly(t *testing.T) {
-	got := percentages("mode: set\nm/server/a.go:1.1,2.2 2 1\nm/server/a.go:3.1,4.2 1 0\n" +
-		"m/client/b.go:1.1,2.2 1 0\nm/worker/main.go:1.1,2.2 9 1\n")
-	if want := map[string]float64{"server": 66.6, "client": 0, "all": 50}; !maps.Equal(got, want) {
+func twoRunsOfProbes() probes {
+	p := probes{}
+	p.add(probes{"server/a.go": {{3, 1, 0}, {5, 0, 2}, {7, 0, 0}}, "client/b.go": {{9, 4, 0}}})
+	p.add(probes{"server/a.go": {{3, 0, 1}, {5, 0, 1}, {7, 0, 0}}, "client/b.go": {{9, 0, 1}}})
+	return p
+}
+
+func TestProbesCountBothOutcomesOverAllRuns(t *testing.T) {
+	got, want := twoRunsOfProbes().percentages(), map[string]float64{"server": 50, "client": 100, "all": 62.5}
+	if !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestProbesListTheOutcomesThatNoRunHasHad(t *testing.T) {
+	got, want := twoRunsOfProbes().unreached(), []string{"server/a.go:5: never false", "server/a.go:7: never reached"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestShrinkingKeepsOnlyThePartsThatAFailureNeeds(t *testing.T) {
+	needsLimits := failingWith(func(p plan.Plan) bool { return !slices.Contains(p.Lacks, "limits") })
+	failed, _ := needsLimits(t.Context(), plan.Draw(17))
+	want := slices.DeleteFunc(slices.Clone(plan.Parts), func(part plan.Part) bool { return part == "limits" })
+	if shrunk, err := shrink(t.Context(), needsLimits, failed); err != nil || !slices.Equal(shrunk.plan.Lacks, want) {
+		t.Errorf("got %+v and %v, want it without %v", shrunk, err, want)
 	}
 }
 

@@ -6,12 +6,15 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/instrument"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
@@ -30,9 +33,9 @@ type runner func(context.Context, plan.Plan) (*run, error)
 
 // A worker is the built program.
 type worker struct {
-	program   string
-	directory string // for the counters of coverage
-	timeout   time.Duration
+	program string
+
+	timeout time.Duration
 }
 
 var panicLine = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
@@ -49,7 +52,10 @@ func (w *worker) run(ctx context.Context, p plan.Plan) (*run, error) {
 	command := exec.CommandContext(limited, w.program)
 	command.Stdin, command.Stderr = bytes.NewReader(input), &log
 	// It inherits no variable, since Go, gRPC and OpenTelemetry read many that would change the run.
-	command.Env = []string{"GOMAXPROCS=1", "GOGC=off", "TZ=UTC", "GOCOVERDIR=" + w.directory}
+	command.Env = []string{"GOMAXPROCS=1", "GOGC=off", "GODEBUG=gcshrinkstackoff=1", "TZ=UTC"}
+	for _, name := range slices.Sorted(maps.Keys(p.Limits)) {
+		command.Env = append(command.Env, fmt.Sprint(instrument.LimitPrefix, name, "=", p.Limits[name]))
+	}
 	// On this signal Go prints the stack of the goroutine that runs.
 	command.Cancel, command.WaitDelay = func() error { return command.Process.Signal(syscall.SIGQUIT) }, 10*time.Second
 	output, err := command.Output()

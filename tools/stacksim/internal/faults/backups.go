@@ -20,27 +20,19 @@ import (
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/storage/wal"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-func pageOf(view kv.View) *history.Page {
-	page := &history.Page{Revision: view.Revision()}
-	for item := range view.Range("", "") {
-		page.Add(item.Key, item.Value, item.Revision)
-	}
-	return page
-}
-
 // beginRead records that the operator begins to copy all keys, so that the copy is checked like a client's read.
-func (f *fault) beginRead(name string, staleness time.Duration) (end func(kv.View)) {
-	read := &history.Operation{Caller: name, Staleness: staleness}
-	f.History.Invoke(read)
-	return func(view kv.View) {
-		read.Page = pageOf(view)
-		f.History.Return(read, history.Answered, nil)
+func (f *fault) beginRead(name string, staleness time.Duration) (end func(model.Page)) {
+	read := &model.Request{Caller: name, Staleness: staleness}
+	f.Model.Invoke(read)
+	return func(keys model.Page) {
+		read.Page = keys
+		f.Model.Return(read, model.Answered, nil)
 	}
 }
 
@@ -56,7 +48,12 @@ func (f *fault) readBackup(disk *memfs.Disk, path string) backup {
 // A backup is one with the keys that it holds.
 type backup struct {
 	*operator.Backup
-	keys kv.View
+	keys    model.Page
+	content []byte
+}
+
+func (b backup) expires() bool {
+	return slices.ContainsFunc(b.keys.Items, func(item model.Item) bool { return item.TTL > 0 })
 }
 
 func (f *fault) load(write func(io.Writer) error) (b backup) {
@@ -67,10 +64,12 @@ func (f *fault) load(write func(io.Writer) error) (b backup) {
 			return io.NopCloser(bytes.NewReader(content.Bytes())), nil
 		})
 	}
-	switch {
+	switch b.content = content.Bytes(); {
 	case err != nil:
 	case b.OfStore:
-		b.keys, err = b.View()
+		var view kv.View
+		view, err = b.View()
+		b.keys = world.PageOf(view)
 	default:
 		b.keys, err = f.restoreAlone(content.Bytes())
 	}
@@ -81,15 +80,16 @@ func (f *fault) load(write func(io.Writer) error) (b backup) {
 }
 
 // restoreAlone has a program create a cluster of itself from the backup of a custom machine, far from all faults.
-func (f *fault) restoreAlone(content []byte) (keys kv.View, err error) {
+func (f *fault) restoreAlone(content []byte) (keys model.Page, err error) {
 	const address, file = "10.9.9.9:7400", "/backup"
-	ctx, files, store := context.Background(), memfs.New(0).Mount(), kv.New(1)
+	ctx, files, program := context.Background(), memfs.New(0).Mount(), f.NewProgram()
 	if err := operator.WriteBackupFile(files, file, func(to io.Writer) error { return errorOf(to.Write(content)) }); err != nil {
 		return keys, err
 	}
-	config := &service.Config{Address: address, Members: []string{address}, Restore: file, Machine: store, Server: server.Config{
+	config := &service.Config{Address: address, Members: []string{address}, Restore: file, Machine: program.Machine}
+	config.Server = server.Config{
 		Directory: world.Directory, JournalBytes: -1, Storage: wal.Options{SegmentBytes: world.SegmentBytes},
-	}}
+	}
 	environment.Set(&config.Server, environment.Environment{
 		FileSystem: files, Listener: func(string) (net.Listener, error) { return bufconn.Listen(1), nil },
 	})
@@ -97,7 +97,7 @@ func (f *fault) restoreAlone(content []byte) (keys kv.View, err error) {
 	if err != nil {
 		return keys, err
 	}
-	err = cmp.Or(alone.Ready(ctx), alone.Server().Read(ctx, raft.Stale, func() { keys = store.View() }))
+	err = cmp.Or(alone.Ready(ctx), alone.Server().Read(ctx, raft.Stale, func() { keys = *program.Keys(true) }))
 	return keys, cmp.Or(alone.Close(ctx), err)
 }
 
@@ -106,7 +106,7 @@ func (f *fault) restoreAlone(content []byte) (keys kv.View, err error) {
 func (f *fault) takeBackup(from string) backup {
 	var staleness time.Duration
 	if from != "" {
-		staleness = history.AnyAge
+		staleness = model.AnyAge
 	}
 	var done *operator.BackupResult
 	end := f.beginRead("a backup", staleness)
@@ -131,10 +131,12 @@ func (f *fault) tryBackup(from string) error {
 
 // restoreOf returns the creation of a cluster from a backup: by today's command or, where that can, by a released one.
 func (f *fault) restoreOf(b backup) creation {
-	c := creation{name: "restore", keyByKey: b.OfStore && !f.Plan.Load.Locks && f.oneIn(2)}
-	c.begins = history.Inheritance{Items: pageOf(b.keys).Items, Revision: b.keys.Revision()}
-	if c.continues = !c.keyByKey; b.OfStore {
-		c.begins.Revision, c.begins.Renumbered = b.Keys, !c.keyByKey
+	c := creation{name: "restore", begins: model.Origin{Kind: model.Verbatim, Backup: b.keys}}
+	c.keyByKey = b.OfStore && !b.expires() && !f.Plan.Cluster.AutoJoin && !f.oneIn(3)
+	if c.continues = !c.keyByKey; c.keyByKey {
+		c.begins.Kind = model.KeyByKey
+	} else if b.OfStore {
+		c.begins.Kind = model.Renumbered
 	}
 	c.do = func(ctx context.Context, s *operator.Session, servers []operator.Server) error {
 		return errorOf(s.Restore(ctx, b.Backup, operator.RestoreRequest{Servers: servers, KeyByKey: c.keyByKey}))
@@ -143,9 +145,9 @@ func (f *fault) restoreOf(b backup) creation {
 }
 
 // fitQuota raises the quota of future servers if some keys need that, as the commands advise.
-func (f *fault) fitQuota(keys kv.View) {
+func (f *fault) fitQuota(b backup) {
 	if quota := &f.Plan.Cluster.QuotaBytes; *quota > 0 {
-		*quota = max(*quota, int64(keys.SnapshotBytes()))
+		*quota = max(*quota, int64(len(b.content)))
 	}
 }
 
@@ -153,32 +155,78 @@ func (f *fault) fitQuota(keys kv.View) {
 func (f *fault) restore() {
 	backup := f.takeBackup("")
 	f.last()
-	f.fitQuota(backup.keys)
+	f.fitQuota(backup)
 	c := f.restoreOf(backup)
-	f.loseCluster(func() history.Inheritance { return c.begins })
-	f.Result.Exemptions[result.LostWithDisks]++
-	f.create(c)
+	if f.Plan.Cluster.AutoJoin {
+		f.firstBackup = backup.content
+	}
+	f.loseCluster(func() model.Origin { return c.begins })
+	f.Exempt(result.LostWithDisks)
+	if !f.Plan.Cluster.AutoJoin {
+		f.create(c)
+	}
+}
+
+// placeBackup puts the backup for Config.Restore on an empty disk, if there is one, and returns its path.
+func (f *fault) placeBackup(m *world.Machine) string {
+	if f.firstBackup == nil {
+		return ""
+	}
+	const path = "/first.backup"
+	disk, write := memfs.New(0), func(to io.Writer) error { return errorOf(to.Write(f.firstBackup)) }
+	world.Must(path, operator.WriteBackupFile(disk.Mount(), path, write))
+	m.Disk.RollBack(disk.Copy())
+	return path
+}
+
+// addKeys restores a backup into the living cluster, which may only add the keys that are missing.
+func (f *fault) addKeys() {
+	b := f.takeBackup("")
+	if f.last(); b.expires() {
+		return
+	}
+	f.Model.MayAdd(b.keys)
+	_ = f.command("restore", func(ctx context.Context, s *operator.Session) error {
+		return errorOf(s.Restore(ctx, b.Backup, operator.RestoreRequest{}))
+	})
+}
+
+// tryToReplace has the operator try the usual repair for an empty server of a cluster without a majority. That must
+// leave it free for the recovery.
+func (f *fault) tryToReplace(m *world.Machine) {
+	err := f.command("replace", func(ctx context.Context, s *operator.Session) error {
+		return errorOf(s.Replace(ctx, serversOf(m)[0]))
+	})
+	if now, _ := m.Status(); err != nil && now.GetCluster() != 0 {
+		f.Known(result.BoundToTheDead, "%s belongs to the dead cluster after a replacement has failed: %v", m.Name, err)
+	}
 }
 
 // recoverCluster loses all servers but one, and later that one, too. A new cluster is made of its directory or, in half
 // of the cases, of the best of all directories. That one must have every acknowledged write.
 func (f *fault) recoverCluster() {
-	powerOn := doAll(without(f.Members(), f.servers[0]), (*world.Machine).PowerOff)
-	f.last()
+	f.awaitTwins()
+	lost, allSurvive := without(f.Members(), f.servers[0]), f.oneIn(2)
+	powerOn := doAll(lost, (*world.Machine).PowerOff)
+	if f.last(); !allSurvive && len(lost) > 0 && f.oneIn(3) {
+		for _, m := range lost {
+			m.Wipe()
+		}
+		powerOn()
+		powerOn = func() {}
+		f.tryToReplace(lost[0])
+	}
 	var best *operator.Survivor
 	var c creation
-	f.loseCluster(func() history.Inheritance {
-		survivors, end := f.servers, func(kv.View) { f.Result.Exemptions[result.LostWithDisks]++ }
-		if f.oneIn(2) {
-			survivors, end = f.Members(), f.beginRead("the best directory", 0)
+	f.loseCluster(func() model.Origin {
+		if f.checkRecovery(f.servers[0]); allSurvive {
+			best = f.bestSurvivor()
+		} else {
+			best = f.survivor(f.servers[0])
+			f.Exempt(result.LostWithDisks)
 		}
-		hosts := hostsOf(survivors)
-		best = world.Must(operator.BestSurvivor(hosts, func(host string) (*operator.Survivor, error) {
-			return f.survivor(survivors[slices.Index(hosts, host)]), nil
-		}))
 		saved := f.load(best.Write)
-		end(saved.keys)
-		f.fitQuota(saved.keys)
+		f.fitQuota(saved)
 		c = f.restoreOf(saved)
 		return c.begins
 	})

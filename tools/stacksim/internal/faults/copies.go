@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
@@ -19,7 +18,7 @@ func (f *fault) clone() {
 	original, copied := f.servers[0], f.Spare()
 	f.relink(original)
 	f.Logf(original.Name, "DISK COPIED to %s", copied.Name)
-	copied.Disk.RollBack(original.Disk.Copy())
+	copied.TakeDisk(original)
 	copied.BadData = true
 	copied.Employ(original.ID)
 	for range 10 {
@@ -49,7 +48,7 @@ func (f *fault) relink(m *world.Machine) {
 // help.
 func (f *fault) rollBackLog() {
 	m := f.servers[0]
-	old := copyOf(m)
+	old := m.Files()
 	f.clients.AwaitService()
 	f.AwaitHealth()
 	time.Sleep(time.Second) // it may have applied entries that are not on its disk yet
@@ -84,11 +83,4 @@ func logFiles(files environment.FileSystem) (names []string) {
 		}
 	}
 	return names
-}
-
-// copyOf returns a copy of a machine's disk, which no fault hits.
-func copyOf(m *world.Machine) environment.FileSystem {
-	copied := memfs.New(0)
-	copied.RollBack(m.Disk.Copy())
-	return copied.Mount()
 }

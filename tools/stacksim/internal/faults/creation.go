@@ -4,13 +4,12 @@ import (
 	"context"
 	"io"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/statemachine/kv"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
@@ -19,7 +18,7 @@ import (
 // A creation is a command that makes a cluster of empty servers.
 type creation struct {
 	name      string
-	begins    history.Inheritance
+	begins    model.Origin
 	keyByKey  bool
 	continues bool // wherever it was interrupted
 	do        func(context.Context, *operator.Session, []operator.Server) error
@@ -56,13 +55,7 @@ func (f *fault) bootstrap() {
 
 // create repeats a creation until there is a cluster, and has the servers join that it has left out.
 func (f *fault) create(c creation) {
-	if f.oneIn(5) { // two operators have had the same idea
-		var both sync.WaitGroup
-		for range 2 {
-			both.Go(func() { _ = f.attempt(c, f.Members()) })
-		}
-		both.Wait()
-	}
+	f.twin(func(second *fault) error { return second.attempt(c, f.Members()) })
 	failures := 0
 	f.Await(result.Recovers, "the command "+c.name, func() error {
 		err := f.attempt(c, f.Members())
@@ -79,7 +72,7 @@ func (f *fault) create(c creation) {
 			if c.continues {
 				break
 			}
-			f.loseCluster(func() history.Inheritance { return c.begins })
+			f.loseCluster(func() model.Origin { return c.begins })
 		}
 		return err
 	})
@@ -94,6 +87,13 @@ func (f *fault) create(c creation) {
 		}) {
 			f.rejoin(m)
 		}
+	}
+	if f.twins > 0 && len(f.Members()) >= 3 && f.oneIn(2) { // The second operator finds a server empty again.
+		f.AwaitHealth()
+		m := plan.OneOf(f.random, f.Members()...)
+		m.Wipe()
+		f.awaitTwins()
+		f.rejoin(m)
 	}
 }
 
@@ -131,15 +131,17 @@ const lastAnswerTime = 500 * time.Millisecond
 
 // loseCluster destroys all servers, and starts empty ones at the first addresses. In between, a function may look at
 // the disks, and returns the items with which the next cluster will begin.
-func (f *fault) loseCluster(save func() history.Inheritance) {
+func (f *fault) loseCluster(save func() model.Origin) {
+	f.awaitTwins()
 	f.Result.Events["clusters replaced"]++
 	powerOn := doAll(f.Machines, (*world.Machine).PowerOff)
 	f.Cluster = 0
 	f.Disturb(lastAnswerTime)
 	time.Sleep(lastAnswerTime)
-	f.History.NextGeneration(save())
+	f.Model.Replace(save())
 	for _, m := range f.Machines {
 		m.Retire()
+		m.Restore = f.placeBackup(m)
 	}
 	f.employAll()
 	powerOn()
@@ -147,8 +149,9 @@ func (f *fault) loseCluster(save func() history.Inheritance) {
 
 // recreate replaces the cluster by an empty one.
 func (f *fault) recreate() {
-	f.loseCluster(func() history.Inheritance { return history.Inheritance{} })
-	f.Result.Exemptions[result.LostWithDisks]++
+	f.firstBackup = nil
+	f.loseCluster(func() model.Origin { return model.Origin{} })
+	f.Exempt(result.LostWithDisks)
 	f.bootstrap()
 }
 

@@ -40,7 +40,7 @@ func (s slowness) writeTime() time.Duration {
 
 // degrade makes servers slow, and perhaps kills one. Unlike other faults, it demands progress while it lasts.
 func (f *fault) degrade() {
-	f.clients.AwaitService()
+	f.inQuiet(func() {})
 	s := f.drawSlowness()
 	defer f.slowDown(s)()
 	defer f.writeSteadily(s)()
@@ -92,7 +92,7 @@ func (f *fault) writeSteadily(s slowness) (stop func()) {
 	var writer sync.WaitGroup
 	writer.Go(func() {
 		for seeded.Sleep(ctx, max(50*time.Millisecond, (s.Sync+s.RoundTrip)/3)) {
-			_ = f.clients.Write(ctx, 0, s.writeTime()) // the history has the error
+			_ = f.clients.Write(ctx, plan.GoClient, 0, s.writeTime()) // the model has the error
 		}
 	})
 	return func() {
@@ -103,8 +103,10 @@ func (f *fault) writeSteadily(s slowness) (stop func()) {
 
 // expectSteadyService waits for a leader that stays, and then demands that every write succeeds in its term.
 func (f *fault) expectSteadyService(s slowness) {
-	const long = 1 << 20
-	write := func(bytes int) error { return f.clients.Write(context.Background(), bytes, s.writeTime()) }
+	long := f.Plan.Load.ValueBytes
+	write := func(bytes int) error {
+		return f.clients.Write(context.Background(), plan.GoClient, bytes, s.writeTime())
+	}
 	for range 2 { // The first leader may be a slow one, which yields.
 		f.Await(result.SlowServes, "a write", func() error { return write(0) })
 		time.Sleep(time.Second + s.Sync)
@@ -116,6 +118,7 @@ func (f *fault) expectSteadyService(s slowness) {
 		}
 		time.Sleep(f.Lasts / 4)
 	}
+	f.expectForwarding(s)
 	now, leader := f.highestTerm(), f.Leader()
 	// Over a long link, a slow leader may learn only late that another voter has a much faster disk.
 	hasYielded := now == before+1 && s.Sync > 0 && wasSlow && leader != nil && !slices.Contains(f.servers, leader)
@@ -169,4 +172,22 @@ func (f *fault) expectCaughtUpVoter(m *world.Machine) {
 		}
 		return nil
 	})
+}
+
+// expectForwarding demands that any server takes a write of any length over HTTP, if that fits into its time limit.
+func (f *fault) expectForwarding(s slowness) {
+	if s.writeTime()+2_000_000*s.ByteTime > 10*time.Second || f.Plan.Cluster.Machine != plan.Store {
+		return
+	}
+	f.Quiet = true
+	defer func() { f.Quiet = false }()
+	for _, bytes := range []int{0, 1_000_000} {
+		const text = "a write of %d bytes over HTTP has failed, with slowness %+v: %v"
+		switch err := f.clients.Write(context.Background(), plan.HTTP, bytes, time.Minute); {
+		case err != nil && bytes > 0 && s.RoundTrip > 0:
+			f.Known(result.NarrowForwarding, text, bytes, s, err)
+		case err != nil:
+			f.Fail(result.SlowServes, text, bytes, s, err)
+		}
+	}
 }

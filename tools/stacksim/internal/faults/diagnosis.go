@@ -2,7 +2,6 @@ package faults
 
 import (
 	"context"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -39,7 +38,7 @@ func (in *injector) beginDiagnosis() (end func()) {
 	writer.Go(func() {
 		for seeded.Sleep(ctx, 100*time.Millisecond) {
 			begun := time.Now()
-			err := in.clients.Write(context.Background(), math.MaxInt, 2*time.Second)
+			err := in.clients.Write(context.Background(), plan.GoClient, in.Plan.Load.ValueBytes, 2*time.Second)
 			noticed = noticed || err != nil || time.Since(begun) >= noticedFrom
 		}
 	})

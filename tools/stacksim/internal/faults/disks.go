@@ -35,7 +35,7 @@ func (f *fault) hangDisks() {
 
 // fillDisks leaves little or no free space. A log has reserved up to two segments, so some of these faults use them up.
 func (f *fault) fillDisks() {
-	if f.oneIn(2) || f.Plan.Diagnose {
+	if f.oneIn(3) && f.Plan.Cluster.Machine != plan.Typed || f.Plan.Diagnose {
 		f.running.Go(func() { f.clients.Fill(2*world.SegmentBytes, f.Lasts) })
 	}
 	free := plan.OneOf[uint64](f.random, 0, 0, 8<<10, 1<<20)
@@ -165,9 +165,10 @@ func (f *fault) damageFile() {
 	m := f.servers[0]
 	release := plan.OneOf(f.random, m.Stop, m.Kill)()
 	f.clients.AwaitService()
-	files := m.Disk.Mount()
+	files, intact := m.Disk.Mount(), m.Files()
 	name := plan.OneOf(f.random, world.Must(files.ReadDir(world.Directory))...).Name()
 	f.Logf(m.Name, "FILE %s %s", name, world.Must(f.spoil(files, filepath.Join(world.Directory, name))))
+	f.checkSalvage(m, intact)
 	m.BadData = true
 	release()
 	f.last()

@@ -40,17 +40,16 @@ var kinds = map[plan.Kind]struct {
 }{
 	plan.Crash:       {(*fault).crash, withAll},
 	plan.PowerCut:    {(*fault).cutPower, withAll},
-	plan.ReportedCut: {(*fault).cutAfterReport, alone},
 	plan.Restart:     {(*fault).restart, withAll},
 	plan.Pause:       {(*fault).pause, withAll},
 	plan.ClockDrift:  {(*fault).driftClocks, withAll},
 	plan.Suspend:     {(*fault).suspend, withAll},
-	plan.WrongTime:   {(*fault).setWrongTime, alone},
 	plan.Outage:      {(*fault).outage, alone},
+	plan.Quiet:       {(*fault).quiet, alone},
+	plan.Death:       {(*fault).die, withOperator},
 	plan.Diverge:     {(*fault).diverge, alone},
 	plan.Stranger:    {(*fault).lendAddress, withOperator},
 	plan.Clone:       {(*fault).clone, alone},
-	plan.Deadline:    {(*fault).disturbDeadline, alone},
 	plan.Degradation: {(*fault).degrade, alone},
 	plan.SlowMachine: {(*fault).slowMachines, withAll},
 	plan.Overload:    {(*fault).overload, withAll},
@@ -74,6 +73,8 @@ var kinds = map[plan.Kind]struct {
 	plan.Transfer:    {(*fault).transfer, withAll},
 	plan.Snapshot:    {(*fault).snapshot, withAll},
 	plan.Finalize:    {(*fault).finalize, withAll},
+	plan.Upgrade:     {(*fault).upgrade, withAll},
+	plan.AddKeys:     {(*fault).addKeys, withOperator},
 	plan.Backup:      {(*fault).backUp, withOperator},
 	plan.Scheduled:   {(*fault).scheduleBackups, withOperator},
 	plan.Rebootstrap: {(*fault).bootstrapAgain, alone},
@@ -83,8 +84,6 @@ var kinds = map[plan.Kind]struct {
 	plan.Restore:     {(*fault).restore, withOperator},
 	plan.Recover:     {(*fault).recoverCluster, withOperator},
 	plan.Recreate:    {(*fault).recreate, withOperator},
-	plan.LateCreate:  {(*fault).overtakeCreation, alone},
-	plan.LateJoin:    {(*fault).overtakeJoin, alone},
 }
 
 // An injector is what the faults of a run share.
@@ -94,7 +93,10 @@ type injector struct {
 	previous *world.Machine // the server that was hit last
 	busy     chan struct{}  // full while the operator creates or repairs the cluster
 	running  sync.WaitGroup
+	twins    int // commands of a second operator that have not ended
+	sites    sites
 
+	firstBackup  []byte // from which servers create their cluster by themselves, or nil
 	operatorDisk *memfs.Disk
 	operatorTLS  *tls.Config
 }
@@ -105,10 +107,14 @@ func Run(w *world.World, clients *workload.Workload) {
 		World: w, clients: clients, busy: make(chan struct{}, 1),
 		operatorDisk: memfs.New(w.Plan.Seed), operatorTLS: w.TLS(world.OperatorName),
 	}
+	w.AtSite = in.atSite
+	if w.Plan.Timing.FaultsAtOnce {
+		in.setTraps(true)
+	}
 	in.employAll()
 	in.busy <- struct{}{}
 	in.running.Go(func() {
-		in.newFault(plan.Fault{Details: w.Plan.Seed}).bootstrap()
+		in.newFault(plan.Fault{Kind: plan.Recreate, Details: w.Plan.Seed}).bootstrap()
 		w.AwaitHealth()
 		<-in.busy
 	})
@@ -122,7 +128,22 @@ func Run(w *world.World, clients *workload.Workload) {
 		time.Sleep(planned.After)
 		in.start(in.newFault(planned))
 	}
+	in.settle()
+	if !w.Plan.Diagnose {
+		last := in.newFault(plan.Fault{Details: w.Plan.Seed})
+		last.quiet()
+		in.settle()
+		defer clients.Hush()()
+		last.checkRecovery(plan.OneOf(last.random, w.Members()...))
+	}
+}
+
+// settle waits until all faults have ended, and the cluster is healthy.
+func (in *injector) settle() {
 	in.running.Wait()
+	in.closeSites()
+	in.awaitTwins()
+	in.AwaitHealth()
 }
 
 // employAll starts the first members of a cluster.
@@ -135,17 +156,19 @@ func (in *injector) employAll() {
 func (in *injector) start(f *fault) {
 	switch kind := kinds[f.Kind]; kind.overlap {
 	case withAll:
+		in.setTraps(true)
 		in.running.Go(func() { f.run(kind.inject) })
 	case withOperator:
 		in.busy <- struct{}{}
+		in.setTraps(true)
 		in.running.Go(func() {
 			f.run(kind.inject)
 			in.AwaitHealth()
 			<-in.busy
 		})
 	case alone:
-		in.running.Wait()
-		in.AwaitHealth()
+		in.settle()
+		f.isAlone = true
 		f.run(kind.inject)
 		in.AwaitHealth()
 	}
@@ -161,7 +184,8 @@ type fault struct {
 	alsoHit   []string         // hosts that are as much affected as that
 	mishaps   int              // of its commands so far
 	powerCuts int              // during them
-	stall     *stall           // of its commands, or nil
+	isAlone   bool
+	isTwin    bool // its commands are those of a second operator
 }
 
 func (in *injector) newFault(planned plan.Fault) *fault {
@@ -177,7 +201,9 @@ func (f *fault) run(inject func(*fault)) {
 	at := len(f.Result.Injections)
 	f.Result.Injections = append(f.Result.Injections,
 		result.Injection{Number: f.Number, Kind: string(f.Kind), Hosts: hosts, Began: f.Now()})
+	f.Troubles++
 	inject(f)
+	f.Troubles--
 	f.Result.Injections[at].Ended, f.Result.Injections[at].Hosts = f.Now(), append(hosts, f.alsoHit...)
 	f.Logf("fault", "ENDS %v", f.Fault)
 	f.clients.Burst()

@@ -2,7 +2,6 @@ package faults
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
@@ -29,24 +29,56 @@ func (f *fault) rejoin(m *world.Machine) {
 	if f.oneIn(4) {
 		f.joinBySettings(m, true)
 	}
-	f.insist("replace", func(ctx context.Context, s *operator.Session) error {
+	f.admit("replace", m, model.Voter, func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Replace(ctx, serversOf(m)[0]))
+	})
+}
+
+// admit repeats a command until it reports that a server has a part, and checks that.
+func (f *fault) admit(name string, m *world.Machine, part model.Part, do procedure) {
+	reported := f.Model.ChangeMembers(name)
+	f.twin(func(second *fault) error { return second.command(name, do) })
+	f.insist(name, do)
+	reported(m.Self, part, model.Voter)
+}
+
+// die has a server fail for good, often just after a write to its disk. The others must serve without it.
+func (f *fault) die() {
+	f.awaitTwins()
+	dead, heir := f.servers[0], f.Spare()
+	dead.AwaitDiskWrites(f.random.IntN(8), time.Second)
+	id, release := dead.ID, dead.PowerOff()
+	f.last()
+	if others := without(f.Members(), dead); len(others) == 2 && f.oneIn(2) { // The operator names the wrong one.
+		wrong := plan.OneOf(f.random, others...).ID
+		_ = f.command("remove", func(ctx context.Context, s *operator.Session) error { return errorOf(s.Remove(ctx, wrong)) })
+	}
+	if f.clients.AwaitService(); f.oneIn(2) {
+		f.remove(dead)
+		dead.Retire()
+		heir.Employ(id)
+		f.add(heir)
+	} else {
+		dead.Retire()
+		heir.Employ(id)
+		f.rejoin(heir)
+	}
+	release()
+}
+
+func (f *fault) add(m *world.Machine) {
+	f.admit("add", m, model.Voter, func(ctx context.Context, s *operator.Session) error {
+		return errorOf(s.Add(ctx, serversOf(m)[0], false))
 	})
 }
 
 // joinBySettings gives a server some time to join by itself, as with `serve --join`. The operator then finishes that.
 func (f *fault) joinBySettings(m *world.Machine, replace bool) {
-	f.joinThrough(m, plan.OneOf(f.random, without(f.Members(), m)...), replace, f.oneIn(2))
-}
-
-func (f *fault) joinThrough(m, through *world.Machine, replace, wait bool) {
+	through, wait := plan.OneOf(f.random, without(f.Members(), m)...), f.oneIn(2)
 	m.RunInProcess(3*time.Second, func(ctx context.Context, s *service.Service, config *service.Config) {
 		joiner := operator.Joiner{
 			Service: s, Self: serversOf(m)[0], Through: through.Address(), Replace: replace, Wait: wait,
 			TLS: config.TLS.Clone, Logger: config.Server.Logger, Environment: environment.Of(&config.Server),
-		}
-		if f.stall != nil { // Its settings name no cluster. It has chosen one when it logs, which may block.
-			joiner.Logger = slog.New(observedLog{joiner.Logger.Handler(), func(slog.Record) { f.stall.step() }})
 		}
 		f.Logf(m.Name, "JOINING HAS ENDED: %v", joiner.Run(ctx))
 	})
@@ -55,12 +87,13 @@ func (f *fault) joinThrough(m, through *world.Machine, replace, wait bool) {
 // move puts a member on the spare machine. Either its disk moves with it, or it is replaced, and the old machine comes
 // back for a while as if nothing had happened.
 func (f *fault) move() {
+	f.awaitTwins()
 	from, to := f.servers[0], f.Spare()
 	id, release := from.ID, plan.OneOf(f.random, from.Stop, from.PowerOff)()
 	from.ID = 0
 	if f.oneIn(3) {
 		f.Logf(from.Name, "DISK MOVED to %s", to.Name)
-		to.Disk.RollBack(from.Disk.Copy())
+		to.TakeDisk(from)
 		to.Employ(id)
 		release()
 	} else {
@@ -75,17 +108,22 @@ func (f *fault) move() {
 
 // addAndRemove adds the spare machine, and then removes a member, which keeps running for a while.
 func (f *fault) addAndRemove() {
+	f.awaitTwins()
 	added, learner := f.Spare(), f.oneIn(2)
 	added.Employ(uint32(len(f.Machines) + f.Number))
 	if !learner && f.oneIn(2) {
 		f.joinBySettings(added, false)
 	}
-	f.insist("add", func(ctx context.Context, s *operator.Session) error {
+	part := model.Voter
+	if learner {
+		part = model.Learner
+	}
+	f.admit("add", added, part, func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Add(ctx, serversOf(added)[0], learner))
 	})
 	if learner {
 		time.Sleep(f.upTo(time.Second))
-		f.insist("promote", func(ctx context.Context, s *operator.Session) error {
+		f.admit("promote", added, model.Voter, func(ctx context.Context, s *operator.Session) error {
 			return errorOf(s.Promote(ctx, added.ID))
 		})
 	}
@@ -99,6 +137,8 @@ func (f *fault) addAndRemove() {
 }
 
 func (f *fault) remove(leaving *world.Machine) {
+	f.awaitTwins()
+	defer f.Model.ChangeMembers("remove")(leaving.Self, model.Outsider)
 	f.Await(result.Recovers, "the removal of "+leaving.Name, func() error {
 		err := f.command("remove", func(ctx context.Context, s *operator.Session) error {
 			return errorOf(s.Remove(ctx, leaving.ID))

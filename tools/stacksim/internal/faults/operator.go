@@ -2,6 +2,7 @@ package faults
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/clientconn"
@@ -64,10 +65,37 @@ func (f *fault) insist(name string, do procedure) {
 	f.Await(result.Recovers, "the command "+name, func() error { return f.command(name, do) })
 }
 
+// twin sometimes has a second operator run the same command, a little earlier. That one stalls on its way, and goes on
+// when what it has checked is outdated.
+func (f *fault) twin(run func(*fault) error) {
+	if f.isAlone || f.Plan.Diagnose || !f.oneIn(3) {
+		return
+	}
+	second := f.newFault(plan.Fault{Details: f.random.Uint64()})
+	second.isTwin = true
+	f.twins++
+	f.Result.Events["commands of a second operator"]++
+	go func() {
+		_ = run(second) // It must only do no harm.
+		f.twins--
+	}()
+	time.Sleep(f.upTo(time.Millisecond, 100*time.Millisecond))
+}
+
+// awaitTwins precedes what an operator may not do while an earlier command could still rightly undo it.
+func (in *injector) awaitTwins() {
+	in.Await(result.Recovers, "the second operator", func() error {
+		if in.twins > 0 {
+			return errors.New("a command does not end")
+		}
+		return nil
+	})
+}
+
 // commandAt runs a procedure once, as a process of its own, which may be killed or stalled on its way.
 func (f *fault) commandAt(target operator.Target, name string, do procedure) error {
 	process, network := &seeded.Process{}, f.Connect(operatorHost)
-	target.Environment = environment.Environment{FileSystem: f.operatorDisk.Mount(), Dialer: f.stall.wrap(network.Dial)}
+	target.Environment = environment.Environment{FileSystem: f.operatorDisk.Mount(), Dialer: network.Dial}
 	running, end := context.WithCancel(context.Background())
 	defer end()
 	f.planMishap(running, process, func() {
@@ -111,28 +139,38 @@ func (f *fault) planPowerCut(running context.Context) {
 	})
 }
 
-// planMishap has some commands killed or stalled: after a while, or when they have had an effect on a disk.
+// planMishap has some commands killed or stalled: at a place in their code, or when they have had an effect on a disk.
 func (f *fault) planMishap(running context.Context, process *seeded.Process, kill func()) {
-	if f.mishaps == mishapsMax || !f.oneIn(3) {
+	if !f.isTwin && (f.mishaps == mishapsMax || !f.oneIn(3)) {
 		return
 	}
 	f.mishaps++
-	watched, writes := plan.OneOf(f.random, f.Machines...), plan.OneOf(f.random, 0, 1, 1+f.random.IntN(40))
-	delay, stall := f.upTo(time.Millisecond, 30*time.Millisecond, 300*time.Millisecond), f.upTo(4*time.Second)
-	stalls := f.oneIn(3)
-	go func() {
-		watched.AwaitDiskWrites(writes, 5*time.Second)
-		switch {
-		case !seeded.Sleep(running, delay):
-		case stalls:
+	stall, stalls := f.upTo(100*time.Millisecond, 4*time.Second, 8*time.Second), f.isTwin || f.oneIn(3)
+	happen := func() {
+		if stalls {
 			f.Logf("operator", "STALLS for %v", stall)
 			f.Disturb(stall)
 			process.Pause(stall)
-		default:
-			f.Logf("operator", "INTERRUPTED")
-			f.Result.Events["commands interrupted"]++
-			f.Disturb(0)
-			kill()
+			return
+		}
+		f.Logf("operator", "INTERRUPTED")
+		f.Result.Events["commands interrupted"]++
+		f.Disturb(0)
+		go kill()
+	}
+	if left := 1 + f.random.IntN(plan.OneOf(f.random, 100, 300, 1000, 4000)); f.oneIn(2) {
+		process.AtEachSite = func() {
+			if left--; left == 0 {
+				happen()
+			}
+		}
+		return
+	}
+	watched, writes := plan.OneOf(f.random, f.Machines...), plan.OneOf(f.random, 0, 1, 1+f.random.IntN(40))
+	delay := f.upTo(time.Millisecond, 30*time.Millisecond, 300*time.Millisecond)
+	go func() {
+		if watched.AwaitDiskWrites(writes, 5*time.Second); seeded.Sleep(running, delay) {
+			happen()
 		}
 	}()
 }

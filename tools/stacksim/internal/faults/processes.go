@@ -74,42 +74,47 @@ func (f *fault) suspend() {
 	})
 }
 
-// driftClocks slews clocks by nearly as much as leases allow for.
+// driftClocks slews clocks by nearly as much as leases allow for, or sets them.
 func (f *fault) driftClocks() {
-	f.History.ClockSlewed = true
+	if f.oneIn(3) {
+		f.stepTimeOfDay()
+		return
+	}
+	f.Model.ClockSlewed = true
 	f.duringProcess(func(p *world.Process) func() {
 		p.Clock.SetDrift(plan.OneOf(f.random, -200_000, -500, 500, 200_000))
 		return func() { p.Clock.SetDrift(0) }
 	})
 }
 
-// outage takes one server away until all clients and watchers are served without it.
-func (f *fault) outage() {
-	hang := func(m *world.Machine) (resume func()) {
-		f.Logf(m.Name, "DISK HANGS")
-		m.Disk.Hang()
-		return m.Disk.Resume
+// upgrade gives servers the new program, one after the other. The operator tries to make that final at any time.
+func (f *fault) upgrade() {
+	for _, m := range f.servers {
+		m.Held = false
+		plan.OneOf(f.random, m.Stop, m.Kill)()()
+		if time.Sleep(f.upTo(f.Lasts) / 2); f.oneIn(3) {
+			f.finalize()
+		}
 	}
-	defer plan.OneOf(f.random, (*world.Machine).PowerOff, f.isolate, hang)(f.servers[0])()
-	f.clients.AwaitService()
+	f.finalize()
 }
 
 // diverge changes the state of one server's machine behind the log's back. That server must stop, and no other.
 func (f *fault) diverge() {
 	m := f.servers[0]
 	m.BadData = true
-	m.Process.Diverge()
+	m.Process.Program.Diverge()
 	f.awaitRefusal(m, server.ErrDiverged)
+	f.expectDoubt(m, "had diverged")
+	f.last()
 	f.replace(m)
 }
 
 // lendAddress has a server of another cluster run at a member's addresses. No request may take effect there.
 func (f *fault) lendAddress() {
+	f.awaitTwins()           // They may name an empty server at that address.
 	f.clients.AwaitService() // until a client has been served, it takes any cluster for its own
-	f.withStranger(f.last)
-}
 
-func (f *fault) withStranger(meanwhile func()) {
 	m := f.servers[0]
 	defer m.Kill()()
 	stranger := m.Stranger()
@@ -123,8 +128,11 @@ func (f *fault) withStranger(meanwhile func()) {
 		}
 		return err
 	})
-	meanwhile()
+	f.last()
 	now := world.Must(stranger.Process.Service.Cluster().Status(context.Background(), &api.StatusRequest{}))
+	if p := stranger.Process.Program; p.Machine != nil {
+		now.Revision = p.Keys(true).Revision
+	}
 	if now.GetRevision() > 0 {
 		f.Fail(result.OneCluster, "another cluster at %s has taken %d writes", m.Address(), now.GetRevision())
 	}

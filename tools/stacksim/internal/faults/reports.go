@@ -2,28 +2,34 @@ package faults
 
 import (
 	"cmp"
-	"context"
 	"errors"
-	"sync"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/operator"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server"
-	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
 // reportTime is after how long servers have told each other what they have committed.
 const reportTime = 2500 * time.Millisecond
 
+// readSurvivor reads a disk in a process, so that the probes count.
+func readSurvivor(files environment.FileSystem, before raft.Index) (*operator.Survivor, error) {
+	defer seeded.Outside()()
+	new(seeded.Process).Enter()
+	return operator.ReadSurvivor(environment.Environment{FileSystem: files}, world.Directory, before)
+}
+
 // survivor returns what `cluster recover` finds on a machine's disk.
 func (f *fault) survivor(m *world.Machine) *operator.Survivor {
-	found, err := operator.ReadSurvivor(environment.Environment{FileSystem: copyOf(m)}, world.Directory, 0)
+	found, err := readSurvivor(m.Files(), 0)
 	if err != nil {
 		f.Fail(result.Recovers, "the directory of %s can't be read: %v", m.Name, err)
 	}
@@ -78,38 +84,57 @@ func (f *fault) expel(m *world.Machine) {
 	f.expectDoubt(m, "knew that it was removed")
 	m.Wipe()
 	release()
-	f.insist("add", func(ctx context.Context, s *operator.Session) error {
-		return errorOf(s.Add(ctx, serversOf(m)[0], false))
-	})
+	f.add(m)
 }
 
-// cutAfterReport cuts the power as soon as a server's status calls more durable than before. The disk must then hold
-// it.
-func (f *fault) cutAfterReport() {
-	m := f.servers[0]
-	var snapshots sync.WaitGroup
-	defer snapshots.Wait()
-	snapshots.Go(f.snapshot)
-	entries := func(s *server.Metrics) raft.Index { return min(s.Durable, s.Commit) }
-	snapshot := func(s *server.Metrics) raft.Index { return s.Snapshot }
-	watched := plan.OneOf(f.random, entries, snapshot)
-	before, err := m.Metrics()
-	now := before
-	for end := time.Now().Add(time.Second); err == nil && watched(now) == watched(before) && time.Now().Before(end); {
-		m.AwaitDiskWrites(1, 20*time.Millisecond)
-		now, err = m.Metrics()
+// checkRecovery compares what a recovery would make of a disk with the model's result for the same log.
+func (f *fault) checkRecovery(m *world.Machine) {
+	files := m.Files()
+	stored, entries, err := f.ReadLog(files)
+	var before raft.Index
+	if len(entries) > 0 && f.oneIn(3) {
+		kept := f.random.IntN(len(entries))
+		before, entries = entries[kept].Index, entries[:kept]
 	}
-	if err != nil {
+	found, unread := readSurvivor(files, before)
+	if err = cmp.Or(err, unread); err != nil {
+		f.Fail(result.Durable, "the directory of %s can't be read: %v", m.Name, err)
+	}
+	if !f.Model.Holds(uint64(stored.Snapshot.Index), entries, min(found.Report.Committed, found.Report.Read)) {
+		f.Fail(result.ReportsTrue, "a recovery calls entries of %s committed that are not: %+v", m.Name, *found.Report)
+	}
+	f.Model.Recovered(m.Name, uint64(stored.Snapshot.Index), entries, f.load(found.Write).keys)
+}
+
+// bestSurvivor returns the directory that a recovery chooses among all. It must have every committed entry.
+func (f *fault) bestSurvivor() *operator.Survivor {
+	hosts, owners := hostsOf(f.Members()), map[*operator.Survivor]*world.Machine{}
+	new(seeded.Process).Enter()
+	best := world.Must(operator.BestSurvivor(hosts, func(host string) (*operator.Survivor, error) {
+		m := f.Members()[slices.Index(hosts, host)]
+		found := f.survivor(m)
+		owners[found] = m
+		return found, nil
+	}))
+	seeded.Leave()
+	stored, entries, err := f.ReadLog(owners[best].Files())
+	if err != nil || !f.Model.Holds(uint64(stored.Snapshot.Index), entries, math.MaxUint64) {
+		f.Fail(result.Durable, "a recovery chooses %s, which lacks committed entries (%v)", owners[best].Name, err)
+	}
+	return best
+}
+
+// checkSalvage checks that a recovery gets from a damaged disk just what it says, of the log that was there.
+func (f *fault) checkSalvage(m *world.Machine, intact environment.FileSystem) {
+	stored, entries, err := f.ReadLog(intact)
+	found, unread := readSurvivor(m.Files(), 0)
+	if err != nil || unread != nil || found.Report.Program {
 		return
 	}
-	defer m.PowerOff()()
-	env := environment.Environment{FileSystem: copyOf(m)}
-	found, err := environment.In(env, service.ReadForRecovery)(world.Directory)
-	if err != nil {
-		f.Fail(result.Recovers, "the directory of %s can't be read: %v", m.Name, err)
+	if read, snapshot := found.Report.Read, uint64(stored.Snapshot.Index); read > snapshot {
+		f.Model.Recovered(m.Name, snapshot, entries[:min(int(read-snapshot), len(entries))], f.load(found.Write).keys)
 	}
-	if found.Snapshot < snapshot(now) || found.Applied < entries(now) {
-		f.Fail(result.ReportsTrue, "%s has reported snapshot %d and entry %d as durable, and a power cut has left %+v",
-			m.Name, snapshot(now), entries(now), found.RecoveredData)
+	if found.Report.Read < found.Report.Last && found.Doubt() == nil {
+		f.Fail(result.ReportsTrue, "a recovery has no doubt of %s: %+v", m.Name, *found.Report)
 	}
 }

@@ -14,14 +14,12 @@ import (
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
 const (
 	backupFolder   = "/mnt/backups"
 	backupInterval = 2 * time.Second
-	// backupAgeMax is how old the data of a healthy cluster's best backup can be. It may be from the start of the
-	// previous interval, and the next one takes a while to be noticed as due, and to be verified.
-	backupAgeMax = 2*backupInterval + 3*time.Second
 )
 
 // A schedule is the folder that servers share as their backup-to, with what they have reported of it.
@@ -93,31 +91,16 @@ func (f *fault) scheduleBackups() {
 	if len(f.servers) > 1 && f.oneIn(2) { // The leader lacks the setting.
 		f.servers = without(f.servers, f.Leader())
 	}
-	f.followSchedule(f.newSchedule(), f.Lasts+backupInterval, func() {})
+	f.followSchedule(f.newSchedule(), f.Lasts+3*backupInterval, f.stepTimeOfDay)
 }
 
-// setWrongTime has the time of day be wrong for a while, at servers that take backups. There must be a recent one
-// throughout.
-func (f *fault) setWrongTime() {
-	s, seconds := f.newSchedule(), plan.OneOf(f.random, 3, 10, 12)
-	const lead = 3 // seconds before the first step
-	offset := plan.OneOf(f.random, time.Second, time.Second, -time.Second) * time.Duration(seconds)
-	steps, total := map[int]time.Duration{lead: offset, lead + seconds: -offset}, lead+2*seconds
-	f.followSchedule(s, time.Duration(total)*time.Second, func() {
-		var revisions []uint64 // by second
-		for second := range total {
-			for _, m := range f.servers {
-				m.Process.Clock.StepTimeOfDay(steps[second])
-			}
-			now, _ := f.servers[0].Status() // without one, this second demands nothing
-			revisions = append(revisions, now.GetRevision())
-			best, due := f.best(s), second-int(backupAgeMax/time.Second)
-			if due >= 0 && s.reported[best] < revisions[due] {
-				f.Fail(result.Recovers, "the best backup is %q, %v after revision %d",
-					best, backupAgeMax, revisions[due])
-			}
-			time.Sleep(time.Second)
-		}
+// stepTimeOfDay sets the time of day at some servers, and sets it back.
+func (f *fault) stepTimeOfDay() {
+	time.Sleep(f.upTo(backupInterval))
+	step := plan.OneOf(f.random, 0, f.upTo(12*time.Second, time.Hour), -f.upTo(12*time.Second, time.Hour))
+	f.duringProcess(func(p *world.Process) func() {
+		p.Clock.StepTimeOfDay(step)
+		return func() { p.Clock.StepTimeOfDay(-step) }
 	})
 }
 

@@ -81,10 +81,13 @@ var edits = []edit{
 	prepend("runtime/select.go", "selectgo", "SeededCheckpoint()"),
 }
 
+// Fits reports whether the edits fit a version of Go.
+func Fits(goVersion string) bool { return version.Lang(goVersion) == version.Lang(Toolchain) }
+
 // Files returns the edited files of an installed Go, by their paths.
 func Files(goroot, goVersion string) (map[string][]byte, error) {
 	const remedy = "run it with GOTOOLCHAIN=" + Toolchain
-	if series := version.Lang(Toolchain); version.Lang(goVersion) != series {
+	if series := version.Lang(Toolchain); !Fits(goVersion) {
 		return nil, fmt.Errorf("the simulator edits the runtime of %s, and this is %s: %s", series, goVersion, remedy)
 	}
 	files := map[string][]byte{filepath.Join(goroot, "src", "runtime", "seeded.go"): addedToRuntime}

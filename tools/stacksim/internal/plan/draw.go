@@ -9,52 +9,70 @@ import (
 // Draw returns the plan of a seed.
 func Draw(seed uint64) Plan {
 	random := rand.New(rand.NewPCG(seed, 0))
-	p := Plan{Seed: seed}
+	p := Plan{Seed: seed, Limits: ampleLimits()}
 	p.Cluster = Cluster{
-		Servers:    OneOf(random, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5),
-		Machine:    OneOf(random, Store, Store, Store, Store, Store, Store, Custom, Streaming, Durable),
+		Servers: OneOf(random, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5),
+		Machine: OneOf(random, Store, Store, Store, Store, Store, Store, Store, Store,
+			Custom, Streaming, Streaming, Durable, Durable, Typed),
 		AutoJoin:   random.IntN(4) == 0,
-		TLS:        random.IntN(12) == 0,
-		Tracing:    random.IntN(8) == 0,
-		Journal:    random.IntN(4) == 0,
+		TLS:        random.IntN(25) == 0,
+		Tracing:    random.IntN(16) == 0,
+		Journal:    random.IntN(8) == 0,
 		Leases:     random.IntN(3) > 0,
-		LogEntries: OneOf[uint32](random, 192, 256, 512, 1<<14),
-		Events:     OneOf(random, 16, 200, 10_000, 10_000),
+		LogEntries: OneOf[uint32](random, 192, 256, 512, 4096),
+		Events:     OneOf(random, 8, 30, 200, 2000),
 		QuotaBytes: OneOf[int64](random, 64<<10, 1<<30, 1<<30, 1<<30, -1),
+
+		SnapshotEvery: OneOf[uint32](random, 0, 4, 16, 64),
 	}
-	p.Load = Load{
-		Keys:       OneOf(random, 2, 4, 8, 40),
-		ValueBytes: OneOf(random, 100, 100, 5_000, 5_000, 40_000, 400_000),
-		Think:      time.Duration(OneOf(random, 300, 600, 1000, 4000)) * time.Millisecond,
-	}
+	p.Cluster.drawPrograms(random)
+	p.Load = drawLoad(random, p.Cluster.Machine)
 	p.Timing = Timing{
 		Network:      time.Duration(OneOf(random, 200, 1000, 5000)) * time.Microsecond,
 		Sync:         time.Duration(OneOf(random, 200, 2000, 8000)) * time.Microsecond,
-		DelayOneIn:   OneOf(random, 0, 100, 300, 2000),
+		DelayOneIn:   OneOf(random, 0, 0, 300, 2000),
 		DelayMax:     time.Duration(OneOf(random, 1, 5, 20)) * time.Millisecond,
 		FaultsAtOnce: random.IntN(3) == 0,
+		TrapOneIn:    OneOf(random, 0, 30, 80, 200),
+		StrikeOneIn:  OneOf(random, 0, 100, 300),
 	}
-	p.Load.Locks = p.Cluster.Machine == Store && random.IntN(2) == 0
 	mix := drawMix(random, &p.Cluster)
 	for number := range 4 + random.IntN(9) {
 		c := OneOf(random, mix...)
 		p.Faults = append(p.Faults, Fault{
 			Number: number + 1, Kind: c.kind, Target: OneOf(random, c.targets...),
-			After: drawDuration(random, 50, 1000, 3000, 3000), Lasts: drawDuration(random, 200, 2000, 3000, 6000),
+			After: drawDuration(random, 50, 500, 1000, 3000), Lasts: drawDuration(random, 200, 2000, 3000, 6000),
 			Details: random.Uint64(),
 		})
 	}
-	p.Load.Locks = p.Load.Locks || p.Has(Deadline)
-	if random.IntN(6) == 0 {
+	if random.IntN(14) == 0 {
 		p.addDegradation(random)
+	} else {
+		p.drawLimits(random)
 	}
 	return p
+}
+
+// drawPrograms chooses the optional methods of a custom machine, and the servers that are yet to be upgraded.
+func (c *Cluster) drawPrograms(random *rand.Rand) {
+	if c.Machine != Store {
+		c.Batching = (c.Machine == Streaming || c.Machine == Durable) && random.IntN(2) == 0
+		c.Versioned = random.IntN(2) == 0
+	}
+	if c.Versioned && random.IntN(3) > 0 || c.Machine == Store && random.IntN(8) == 0 {
+		all := uint32(1)<<c.Servers - 1
+		c.Held = OneOf(random, all, 1+random.Uint32N(all))
+		if !c.Versioned {
+			c.HeldRelease = OneOf[uint32](random, 1, 2)
+		}
+	}
 }
 
 // addDegradation ends a plan with lasting slowness. That takes minutes, so it is not part of the mix. Its promises are
 // for default settings, under which a log does not fill up during one snapshot.
 func (p *Plan) addDegradation(random *rand.Rand) {
-	p.Cluster.LogEntries, p.Cluster.QuotaBytes = 1<<14, -1
+	p.Cluster.LogEntries, p.Cluster.QuotaBytes, p.Cluster.SnapshotEvery = 1<<14, -1, 0
+	p.Load.Crowd = 0
 	p.Load.Think = max(p.Load.Think, 2*time.Second)
 	p.Faults = append(p.Faults, Fault{
 		Number: len(p.Faults) + 1, Kind: Degradation, Target: OneOf(random, All, All, Leader, Follower),
@@ -68,7 +86,7 @@ func drawMix(random *rand.Rand, cluster *Cluster) (mix []choice) {
 	for len(mix) == 0 {
 		for _, c := range choices {
 			unmet := slices.ContainsFunc(c.needs, func(met need) bool { return !met(cluster) })
-			if random.IntN(3) == 0 && !unmet {
+			if (random.IntN(3) == 0 || c.kind == Upgrade) && !unmet {
 				mix = append(mix, slices.Repeat([]choice{c}, c.weight)...)
 			}
 		}

@@ -1,28 +1,28 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
 
-// A Kind is a kind of fault. Package world has a function for each, which explains it.
+// A Kind is a kind of fault. Package faults has a function for each, which explains it.
 type Kind string
 
 // The faults of processes and machines.
 const (
 	Crash       Kind = "crash"
 	PowerCut    Kind = "power-cut"
-	ReportedCut Kind = "cut-after-report"
 	Restart     Kind = "restart"
 	Pause       Kind = "pause"
 	ClockDrift  Kind = "clock-drift"
 	Suspend     Kind = "suspend"
-	WrongTime   Kind = "wrong-time"
 	Outage      Kind = "outage"
+	Quiet       Kind = "quiet"
+	Death       Kind = "death"
 	Diverge     Kind = "diverge"
 	Stranger    Kind = "stranger"
 	Clone       Kind = "clone"
-	Deadline    Kind = "deadline"
 	Degradation Kind = "degradation"
 	SlowMachine Kind = "slow-machine"
 	Overload    Kind = "overload"
@@ -55,6 +55,8 @@ const (
 	Transfer    Kind = "transfer"
 	Snapshot    Kind = "snapshot"
 	Finalize    Kind = "finalize"
+	Upgrade     Kind = "upgrade"
+	AddKeys     Kind = "add-keys"
 	Backup      Kind = "backup"
 	Scheduled   Kind = "scheduled-backups"
 	Rebootstrap Kind = "bootstrap-again"
@@ -64,8 +66,6 @@ const (
 	Restore     Kind = "restore"
 	Recover     Kind = "recover"
 	Recreate    Kind = "recreate"
-	LateCreate  Kind = "overtaken-creation"
-	LateJoin    Kind = "overtaken-join"
 )
 
 // A need is what a kind of fault requires of a cluster.
@@ -74,6 +74,8 @@ type need func(*Cluster) bool
 func spareVoter(c *Cluster) bool { return c.Servers >= 3 }
 func operated(c *Cluster) bool   { return !c.AutoJoin }
 func store(c *Cluster) bool      { return c.Machine == Store }
+func custom(c *Cluster) bool     { return c.Machine != Store }
+func held(c *Cluster) bool       { return c.Held != 0 }
 func digests(c *Cluster) bool    { return c.Machine == Streaming }
 
 var (
@@ -94,17 +96,17 @@ type choice struct {
 var choices = []choice{
 	{Crash, 8, anyServers, nil},
 	{PowerCut, 10, anyServers, nil},
-	{ReportedCut, 2, oneServer, []need{store}},
-	{Restart, 6, anyServers, nil},
+	{Restart, 8, anyServers, nil},
 	{Pause, 6, oneServer, nil},
 	{ClockDrift, 2, anyServers, nil},
 	{Suspend, 2, oneServer, nil},
-	{WrongTime, 1, allServers, []need{store}},
-	{Outage, 2, oneServer, []need{spareVoter}},
+	{Outage, 5, oneServer, []need{spareVoter}},
+	{Quiet, 3, allServers, nil},
+	{Death, 3, oneServer, []need{operated, spareVoter}},
+	{SlowMachine, 6, anyServers, []need{custom}},
 	{Diverge, 4, oneServer, []need{spareVoter, digests}},
 	{Stranger, 3, oneServer, []need{spareVoter}},
-	{Deadline, 3, allServers, []need{spareVoter, store}},
-	{Clone, 2, oneServer, []need{operated, spareVoter}},
+	{Clone, 1, oneServer, []need{operated, spareVoter}},
 
 	{CutLinks, 10, anyHost, nil},
 	{OneWayLinks, 6, anyHost, nil},
@@ -118,33 +120,39 @@ var choices = []choice{
 	{FullDisk, 4, anyServers, nil},
 	{FailingDisk, 3, oneServer, nil},
 	{WipedDisk, 5, oneServer, []need{spareVoter}},
-	{OldDisk, 4, oneServer, []need{spareVoter}},
+	{OldDisk, 3, oneServer, []need{spareVoter}},
 	{OldLog, 1, oneServer, []need{spareVoter}},
 	{DamagedFile, 3, oneServer, []need{spareVoter}},
 
-	{Transfer, 4, oneServer, []need{spareVoter}},
+	{Transfer, 6, oneServer, []need{spareVoter}},
 	{Snapshot, 4, allServers, nil},
 	{Finalize, 1, allServers, nil},
-	{Backup, 3, oneServer, nil},
-	{Scheduled, 1, allServers, nil},
+	{Upgrade, 12, anyServers, []need{held}},
+	{AddKeys, 2, allServers, []need{store}},
+	{Backup, 4, oneServer, nil},
+	{Scheduled, 2, allServers, nil},
 	{Rebootstrap, 2, oneServer, []need{operated}},
 	{Move, 3, oneServer, []need{operated, spareVoter}},
 	{AddRemove, 4, oneServer, []need{operated}},
-	{LeftBehind, 3, oneServer, []need{operated, spareVoter, store}},
-	{Restore, 6, allServers, []need{operated}},
+	{LeftBehind, 2, oneServer, []need{operated, spareVoter, store}},
+	{Restore, 7, allServers, nil},
 	{Recover, 4, oneServer, []need{operated}},
 	{Recreate, 2, allServers, nil},
-	{LateCreate, 4, allServers, []need{operated, spareVoter}},
-	{LateJoin, 2, oneServer, []need{operated, spareVoter}},
+}
+
+// successors are the kinds that cover those of earlier releases.
+var successors = map[string]Kind{
+	"cut-after-report": PowerCut, "wrong-time": Scheduled, "deadline": Outage,
+	"overtaken-creation": Recreate, "overtaken-join": WipedDisk,
 }
 
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (k *Kind) UnmarshalText(text []byte) error {
-	all := []Kind{Degradation, SlowMachine, Overload}
+	all := []Kind{Degradation, Overload}
 	for _, c := range choices {
 		all = append(all, c.kind)
 	}
-	if *k = Kind(text); !slices.Contains(all, *k) {
+	if *k = cmp.Or(successors[string(text)], Kind(text)); !slices.Contains(all, *k) {
 		return fmt.Errorf("%q is no kind of fault: there are %s", text, all)
 	}
 	return nil

@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
 // A Plan is all that decides a run.
@@ -23,6 +25,12 @@ type Plan struct {
 	Load     Load
 	Timing   Timing
 	Faults   []Fault
+	// Limits are the product's that differ from the usual ones, by name.
+	Limits map[string]int
+	// Lacks are the parts that were taken out of the seed's plan.
+	Lacks []Part
+	// Strict are the known findings that count as failures.
+	Strict []result.Finding
 	// Diagnose has the servers' recordings explained in the end, and that compared with the faults.
 	Diagnose bool
 }
@@ -36,6 +44,7 @@ const (
 	Custom    Machine = "custom"    // with only the required methods
 	Streaming Machine = "streaming" // a custom one that also freezes, streams and digests its state
 	Durable   Machine = "durable"   // one with snapshots of unknown length, and a database
+	Typed     Machine = "typed"     // one that package typed makes of a Go value
 )
 
 // A Cluster is how the servers are configured.
@@ -51,16 +60,15 @@ type Cluster struct {
 	Events     int
 	QuotaBytes int64
 
+	SnapshotEvery uint32
+	Batching      bool // a custom machine carries out batches of commands at once
+	Versioned     bool // a custom machine's transactions need its version 2
+	// Held has a bit for each server that begins with an earlier program. That has version 1 of a versioned machine, or
+	// else HeldRelease.
+	Held, HeldRelease uint32
+
 	ElectionTimeout time.Duration // 0: the default
 	WrongClocks     time.Duration // the most by which a machine's time of day is wrong
-}
-
-// A Load is what the clients do.
-type Load struct {
-	Keys       int
-	Locks      bool          // they also use locks, transactions and keys that expire
-	ValueBytes int           // the length of the occasional long value
-	Think      time.Duration // the longest pause of a caller while no fault begins or ends
 }
 
 // A Timing is how long things take without a fault.
@@ -71,6 +79,9 @@ type Timing struct {
 	DelayMax   time.Duration
 	// FaultsAtOnce: faults begin while the cluster is being created.
 	FaultsAtOnce bool
+	// With each fault, one in TrapOneIn sites of the product's code is chosen to stall a goroutine. At one in StrikeOneIn
+	// first visits of a site, a further fault begins. 0: at none.
+	TrapOneIn, StrikeOneIn int
 }
 
 // A Target says whom a fault hits. It is resolved when the fault begins.
@@ -119,4 +130,37 @@ func (p Plan) Numbers() (numbers []int) {
 // Has reports whether the plan has a fault of a kind.
 func (p Plan) Has(kind Kind) bool {
 	return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == kind })
+}
+
+// KeepsCluster reports whether only one cluster ever answers at the addresses.
+func (p Plan) KeepsCluster() bool {
+	return !slices.ContainsFunc([]Kind{Restore, Recover, Recreate, Stranger}, p.Has)
+}
+
+// A Part is something beside the faults that a failure may not need.
+type Part string
+
+// Parts are all that [Plan.Without] knows.
+var Parts = []Part{"strikes", "stalls", "limits", "crowds", "locks", "watches"}
+
+// Without returns the plan without some parts.
+func (p Plan) Without(parts ...Part) Plan {
+	for _, part := range parts {
+		switch part {
+		case "strikes":
+			p.Timing.StrikeOneIn = 0
+		case "stalls":
+			p.Timing.TrapOneIn, p.Timing.DelayOneIn = 0, 0
+		case "limits":
+			p.Limits = ampleLimits()
+		case "crowds":
+			p.Load.Crowd = 0
+		case "locks":
+			p.Load.Contenders = 0
+		case "watches":
+			p.Load.Watchers, p.Load.Mirrors = 0, 0
+		}
+	}
+	p.Lacks = slices.Concat(p.Lacks, parts)
+	return p
 }

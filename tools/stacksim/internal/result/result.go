@@ -33,20 +33,32 @@ const (
 	Expires        Rule = "expires"
 	OneHolder      Rule = "one-holder"
 	Fenced         Rule = "fenced"
+	Durable        Rule = "durable"
+	Members        Rule = "members"
+	RefusalsTrue   Rule = "refusals-true"
+	Prompt         Rule = "prompt"
+	Invariants     Rule = "invariants"
 	NoLeak         Rule = "no-leak"
 	NoPanic        Rule = "no-panic"
 	NoSpin         Rule = "no-spin"
 	Deterministic  Rule = "deterministic"
 )
 
-// The exemptions, each with the page that documents it.
+// An Exemption is a limit of a guarantee. It names a row of the table "What may be lost" in docs/reference/limits.md.
+type Exemption string
+
+// The exemptions.
 const (
-	WatchForgotten = "a watch ended with FORGOTTEN or TOO_SLOW (docs/program/watches.md)"
-	BoundStretched = "a slewed clock stretched the bound of a stale read (docs/reference/limits.md)"
-	ExpiryHastened = "a clock that ran faster than allowed let a key expire early (docs/reference/limits.md)"
-	StoppedByDisk  = "a failing or full disk stopped a server (docs/reference/limits.md)"
-	LostWithDisks  = "a new cluster began without the last writes of the lost one (docs/recover/restore.md)"
+	WatchForgotten Exemption = "A watcher falls behind"
+	BoundStretched Exemption = "A server's clock runs slow"
+	ExpiryHastened Exemption = "A server's clock runs fast"
+	StoppedByDisk  Exemption = "A disk fails or is full"
+	LostWithDisks  Exemption = "A majority of the disks is lost"
+	PartlyRestored Exemption = "A backup is restored key by key"
 )
+
+// A Guard is the line of a condition in the product, and how often that was false and true.
+type Guard [3]int
 
 // A Violation is a broken rule.
 type Violation struct {
@@ -87,7 +99,9 @@ type Result struct {
 	Injections []Injection
 	Events     Counts
 	Exemptions Counts
-	Diagnosis  *Diagnosis // nil unless the plan asks for one
+	Known      Counts             // 1 for each finding that the run has met
+	Guards     map[string][]Guard // by file
+	Diagnosis  *Diagnosis         // nil unless the plan asks for one
 }
 
 // A Diagnosis says how well the recordings of a run were explained.

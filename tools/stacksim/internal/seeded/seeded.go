@@ -3,8 +3,8 @@
 // Invariants, within [Run]:
 //
 //   - The seed decides the order of goroutines and every random number, also those of math/rand/v2 and crypto/rand.
-//   - One goroutine runs at a time, until it waits or, if it belongs to a [Process], reaches a lock or a select. So the
-//     simulator's own state needs no locks.
+//   - One goroutine runs at a time, until it waits or, if it belongs to a [Process], reaches a lock, a select or a
+//     site. So the simulator's own state needs no locks.
 //   - Garbage is collected only by [Collect].
 package seeded
 
@@ -16,12 +16,15 @@ import (
 	"runtime/debug"
 	"time"
 	"unsafe"
+
+	"github.com/driftless-raft/driftless/internal/probe"
 )
 
 // edited has the functions that the overlay adds to the runtime. They are nil in any other build.
 var edited struct {
 	run        func(seed uint64, checkpoint func(process unsafe.Pointer), main func())
 	setProcess func(process unsafe.Pointer)
+	process    func() unsafe.Pointer
 	goroutines func() int
 	collect    func()
 }
@@ -32,6 +35,8 @@ type Options struct {
 	// At one in DelayOneIn locks and selects, a goroutine of a process sleeps for up to DelayMax. 0: at none.
 	DelayOneIn int
 	DelayMax   time.Duration
+	// Quiet reports whether those delays are left out for now.
+	Quiet func() bool
 	// Spinning is called by a goroutine that keeps running while no time passes. It must not return.
 	Spinning func()
 }
@@ -41,6 +46,8 @@ const (
 	yieldOneIn = 16
 	// spinCheckpoints is more locks and selects than most seeds have in all.
 	spinCheckpoints = 2_000_000
+	// spinVisits is more sites than any goroutine passes between two of those.
+	spinVisits = 100_000_000
 )
 
 // Run calls a function, which must end all goroutines that it starts, or the program. A program can call Run once.
@@ -49,6 +56,7 @@ func Run(options Options, main func()) error {
 		return errors.New("this program needs an edited runtime, GOMAXPROCS=1 and GOGC=off: go run ./tools/stacksim")
 	}
 	s := &scheduler{Options: options}
+	probe.Visit, probe.Observe = s.visit, observe
 	edited.run(options.Seed, func(process unsafe.Pointer) { s.checkpoint((*Process)(process)) }, main)
 	return nil
 }
@@ -63,10 +71,12 @@ type scheduler struct {
 	Options
 	now         time.Time
 	checkpoints int // since time last passed
+	visits      int // since the last checkpoint
 }
 
 // checkpoint is called before a goroutine of a process locks or selects.
 func (s *scheduler) checkpoint(p *Process) {
+	s.visits = 0
 	if now := time.Now(); !now.Equal(s.now) {
 		s.now, s.checkpoints = now, 0
 	}
@@ -74,7 +84,7 @@ func (s *scheduler) checkpoint(p *Process) {
 		s.Spinning()
 	}
 	switch {
-	case s.DelayOneIn > 0 && rand.N(s.DelayOneIn) == 0:
+	case s.DelayOneIn > 0 && rand.N(s.DelayOneIn) == 0 && !s.Quiet():
 		time.Sleep(rand.N(s.DelayMax))
 	case rand.N(yieldOneIn) == 0:
 		runtime.Gosched()
@@ -85,7 +95,16 @@ func (s *scheduler) checkpoint(p *Process) {
 }
 
 // A Process is a goroutine with all its descendants.
-type Process struct{ pausedUntil time.Time }
+type Process struct {
+	// AtSite, unless nil, is called at the rare outcomes of sites, and at those with a trap.
+	AtSite func(*probe.Site, *probe.Outcome)
+	// AtEachSite, unless nil, is called at every site.
+	AtEachSite func()
+	// Observer is that of a living server, or nil.
+	Observer probe.Observer
+
+	pausedUntil time.Time
+}
 
 // Enter moves the calling goroutine into the process.
 func (p *Process) Enter() { edited.setProcess(unsafe.Pointer(p)) }

@@ -31,6 +31,7 @@ func main() {
 	var w *world.World
 	options := seeded.Options{
 		Seed: rand.NewPCG(p.Seed, p.Schedule).Uint64(), DelayOneIn: p.Timing.DelayOneIn, DelayMax: p.Timing.DelayMax,
+		Quiet: func() bool { return w.Quiet },
 		Spinning: func() {
 			w.LogStacks()
 			w.Fail(result.NoSpin, "goroutines keep running while no time passes: the log ends with their stacks")
@@ -58,13 +59,12 @@ func run(w *world.World) {
 			seeded.Collect()
 		}
 	}()
+	go w.MeasureService(ctx)
 	clients := workload.Start(w)
 	w.Elected = clients.Burst
 	faults.Run(w, clients)
-	w.AwaitHealth()
-	clients.AwaitService()
 	clients.Stop()
-	w.CheckIdleAndEqual()
+	w.CheckIdle()
 	stopCollecting()
 	w.ShutDown()
 	w.End()

@@ -1,44 +1,51 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/linearizability"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
 // viaClient is the route through the host's Go client, which lives as long as the run.
-func (h *host) viaClient(ctx context.Context, r *request) (history.Outcome, error) {
-	return h.sendWith(ctx, h.client, r)
+func (h *host) viaClient(ctx context.Context, r *request) (model.Outcome, error) {
+	r.Bound = h.served && r.isConditional() && !h.custom()
+	outcome, err := h.sendWith(ctx, h.client, r)
+	h.served = h.served || err == nil
+	return outcome, err
 }
 
 // viaNewClient is the route of a script, which has a new Go client for each request.
-func (h *host) viaNewClient(ctx context.Context, r *request) (history.Outcome, error) {
+func (h *host) viaNewClient(ctx context.Context, r *request) (model.Outcome, error) {
 	cluster, err := h.clusterFor(r)
 	if err != nil {
-		return history.Refused, err
+		return model.Refused, err
 	}
 	c := h.newClient(seeded.OneOf(h.world.Addresses(), []string{h.anyServer()}), cluster)
 	defer c.Close() //nolint:errcheck // as in host.close
+	defer time.AfterFunc(h.drawTimeout(), func() { _ = c.Close() }).Stop()
 	return h.sendWith(ctx, c, r)
 }
 
-func (h *host) sendWith(ctx context.Context, c *client.Client, r *request) (history.Outcome, error) {
-	send := sendToStore
+func (h *host) sendWith(ctx context.Context, c *client.Client, r *request) (model.Outcome, error) {
+	send := readStore
 	if h.custom() {
-		send = sendToMachine
+		send = h.sendToMachine
+	} else if r.writes() {
+		send = writeStore
 	}
 	err := send(ctx, c, r)
-	if err == nil {
-		return history.Answered, nil
+	if err == nil || errors.Is(err, client.ErrResponseTooLong) {
+		return model.Answered, err
 	}
 	if failure, is := errors.AsType[*client.Error](err); is && !failure.Unknown {
-		return history.Refused, err
+		return model.Refused, err
 	}
-	return history.Unknown, err
+	return model.Unknown, err
 }
 
 func (r *request) freshness() client.Freshness {
@@ -48,46 +55,80 @@ func (r *request) freshness() client.Freshness {
 	case r.lease:
 		return client.Lease
 	}
-	return client.Linearizable
+	return seeded.OneOf(client.Linearizable, client.Linearizable, client.Stale(-time.Second), client.Stale(1))
 }
 
-func sendToMachine(ctx context.Context, c *client.Client, r *request) (err error) {
+func (h *host) sendToMachine(ctx context.Context, c *client.Client, r *request) (err error) {
 	var answer []byte
+	sent := h.encode(r)
+	defer clear(sent) // A caller may use its memory again.
 	if r.writes() {
-		r.Opaque = true
-		answer, err = c.Apply(ctx, r.encode())
+		answer, err = c.Apply(ctx, sent)
 	} else {
-		answer, err = c.Query(ctx, r.encode(), r.freshness())
+		answer, err = c.Query(ctx, sent, r.freshness())
 	}
-	r.decode(answer)
+	h.decode(r, answer)
 	return err
 }
 
-func sendToStore(ctx context.Context, c *client.Client, r *request) error {
-	switch kind := r.Input.Kind; {
-	case r.Page != nil:
-		wanted := client.Range{Prefix: r.Page.Prefix, After: r.Page.After, Limit: r.limit, Freshness: r.freshness()}
-		page, err := c.Range(ctx, wanted)
-		r.Page.Revision, r.Page.More, r.Page.Cluster = page.Revision, page.More, page.Cluster
-		for _, item := range page.Items {
-			r.Page.Add(item.Key, item.Value, item.Revision)
+func writeStore(ctx context.Context, c *client.Client, r *request) (err error) {
+	var conditions []client.Condition
+	var changes []client.Change
+	for _, one := range r.Command.If {
+		conditions = append(conditions, client.Condition(one))
+	}
+	for i, one := range r.Command.Then {
+		if one.TTL == model.Forever {
+			one.TTL = client.Forever
+		}
+		changes = append(changes, client.Change{Key: one.Key, Value: r.values[i], Delete: one.Delete, TTL: one.TTL})
+	}
+	r.answerWrite(true, 0)
+	switch r.kind() {
+	case model.Put:
+		*r.Number, err = c.Put(ctx, changes[0].Key, changes[0].Value)
+	case model.Swap:
+		*r.Done, *r.Number, err = c.CompareAndSwap(ctx, changes[0].Key, conditions[0].Revision, changes[0].Value)
+	case model.Delete:
+		*r.Done, *r.Number, err = c.Delete(ctx, changes[0].Key)
+	case model.Renew:
+		*r.Done, err = c.Renew(ctx, conditions[0].Key, conditions[0].Revision)
+		r.Number = nil
+	default:
+		var done client.Outcome
+		done, err = c.Transact(ctx, conditions, changes...)
+		r.answerWrite(done.Applied, done.Revision+uint64(done.Failed))
+	}
+	for _, value := range r.values {
+		clear(value) // A caller may use its memory again.
+	}
+	return err
+}
+
+func readStore(ctx context.Context, c *client.Client, r *request) error {
+	if r.Range.Key != "" {
+		item, found, err := c.Get(ctx, r.Range.Key, r.freshness())
+		if found {
+			r.Page.Add(item.Key, item.Value, item.Revision, item.TTL)
 		}
 		return err
-	case kind == linearizability.Put:
-		revision, err := c.Put(ctx, r.Key, r.value)
-		r.answerWrite(true, revision)
-		return err
-	case kind == linearizability.Swap:
-		swapped, revision, err := c.CompareAndSwap(ctx, r.Key, r.Input.Expected, r.value)
-		r.answerWrite(swapped, revision)
-		return err
-	case kind == linearizability.Delete:
-		found, revision, err := c.Delete(ctx, r.Key)
-		r.answerWrite(found, revision)
-		return err
-	default:
-		item, found, err := c.Get(ctx, r.Key, r.freshness())
-		r.answerGet(found, item.Value, item.Revision)
-		return err
 	}
+	wanted := client.Range{
+		Prefix: r.Range.Prefix, After: r.Range.After, Limit: cmp.Or(r.pageItems, r.Range.Limit),
+		KeysOnly: r.Range.KeysOnly, Freshness: r.freshness(),
+	}
+	pages := c.List(ctx, wanted)
+	if r.pageItems == 0 {
+		pages = func(yield func(client.Page, error) bool) { yield(c.Range(ctx, wanted)) }
+	}
+	for page, err := range pages {
+		if err != nil {
+			return err
+		}
+		r.beginPage(page.Revision, page.Cluster, page.More)
+		for _, item := range page.Items {
+			r.Page.Add(item.Key, item.Value, item.Revision, item.TTL)
+		}
+	}
+	return nil
 }

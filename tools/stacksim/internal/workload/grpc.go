@@ -1,15 +1,19 @@
 package workload
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"time"
 
 	"google.golang.org/grpc/metadata"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/linearizability"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
@@ -21,7 +25,9 @@ func (t grpcTransport) withMetadata(ctx context.Context, to destination) context
 	if to.cluster != 0 {
 		ctx = metadata.AppendToOutgoingContext(ctx, protocol.ClusterMetadata, fmt.Sprintf("%016x", to.cluster))
 	}
-	if rand.N(2) == 0 {
+	if t.world.Quiet {
+		ctx = metadata.AppendToOutgoingContext(ctx, protocol.ForMetadata, protocol.ForLeader)
+	} else if rand.N(2) == 0 {
 		receiver := seeded.OneOf("leader", "leader", t.anyServer())
 		ctx = metadata.AppendToOutgoingContext(ctx, protocol.ForMetadata, receiver)
 	}
@@ -42,26 +48,47 @@ func (t grpcTransport) send(ctx context.Context, to destination, r *request) err
 }
 
 func (t grpcTransport) write(ctx context.Context, to destination, r *request) error {
-	store, machine := api.NewKeyValueClient(t.grpc[to.address]), api.NewMachineClient(t.grpc[to.address])
-	switch kind := r.Input.Kind; {
+	connection, c := t.grpc[to.address], r.Command
+	store, coordination := api.NewKeyValueClient(connection), api.NewCoordinationClient(connection)
+	switch {
 	case t.custom():
-		answer, err := machine.Apply(ctx, &api.ApplyRequest{Command: r.encode(), Session: to.session})
-		r.decode(answer.GetResponse())
+		apply := &api.ApplyRequest{Command: t.encode(r), Session: to.session}
+		answer, err := api.NewMachineClient(connection).Apply(ctx, apply)
+		t.decode(r, answer.GetResponse())
 		return err
-	case kind == linearizability.Put:
-		answer, err := store.Put(ctx, &api.PutRequest{Key: r.Key, Value: r.value, Session: to.session})
+	case c.Kind == model.Put:
+		answer, err := store.Put(ctx, &api.PutRequest{Key: c.Then[0].Key, Value: r.values[0], Session: to.session})
 		r.answerWrite(true, answer.GetRevision())
 		return err
-	case kind == linearizability.Swap:
-		swap := &api.CompareAndSwapRequest{Key: r.Key, Expected: r.Input.Expected, Value: r.value, Session: to.session}
-		answer, err := store.CompareAndSwap(ctx, swap)
+	case c.Kind == model.Swap:
+		answer, err := store.CompareAndSwap(ctx, &api.CompareAndSwapRequest{
+			Key: c.If[0].Key, Expected: c.If[0].Revision, Value: r.values[0], Session: to.session,
+		})
 		r.answerWrite(answer.GetSwapped(), answer.GetRevision())
 		return err
-	default:
-		answer, err := store.Delete(ctx, &api.DeleteRequest{Key: r.Key, Session: to.session})
+	case c.Kind == model.Delete:
+		answer, err := store.Delete(ctx, &api.DeleteRequest{Key: c.Then[0].Key, Session: to.session})
 		r.answerWrite(answer.GetFound(), answer.GetRevision())
 		return err
+	case c.Kind == model.Renew:
+		renew := &api.RenewRequest{Key: c.If[0].Key, Revision: c.If[0].Revision, Session: to.session}
+		answer, err := coordination.Renew(ctx, renew)
+		r.answerWrite(answer.GetRenewed(), answer.GetRevision())
+		return err
 	}
+	sent := &api.TransactRequest{Session: to.session}
+	for _, one := range c.If {
+		sent.Conditions = append(sent.Conditions, &api.Condition{Key: one.Key, Revision: one.Revision})
+	}
+	for i, one := range c.Then {
+		change := &api.Change{Key: one.Key, Value: r.values[i], Delete: one.Delete, TtlMs: one.TTL.Milliseconds()}
+		if sent.Changes = append(sent.Changes, change); one.TTL == model.Forever {
+			change.TtlMs = -1
+		}
+	}
+	answer, err := coordination.Transact(ctx, sent)
+	r.answerWrite(answer.GetApplied(), answer.GetRevision()+uint64(answer.GetFailed()))
+	return err
 }
 
 func (t grpcTransport) read(ctx context.Context, to destination, r *request) error {
@@ -72,25 +99,45 @@ func (t grpcTransport) read(ctx context.Context, to destination, r *request) err
 	} else if r.lease {
 		mode = api.Freshness_LEASE
 	}
+	wanted := &api.RangeRequest{
+		Prefix: r.Range.Prefix, After: r.Range.After, Limit: uint32(cmp.Or(r.pageItems, r.Range.Limit)),
+		KeysOnly: r.Range.KeysOnly, Freshness: mode, StalenessMaxMs: boundMs,
+	}
 	switch {
 	case t.custom():
-		query := &api.QueryRequest{Question: r.encode(), Freshness: mode, StalenessMaxMs: boundMs}
+		query := &api.QueryRequest{Question: t.encode(r), Freshness: mode, StalenessMaxMs: boundMs}
 		answer, err := machine.Query(ctx, query)
-		r.decode(answer.GetAnswer())
+		t.decode(r, answer.GetAnswer())
 		return err
-	case r.Page != nil:
-		page, err := store.Range(ctx, &api.RangeRequest{
-			Prefix: r.Page.Prefix, After: r.Page.After, Limit: uint32(r.limit),
-			Freshness: mode, StalenessMaxMs: boundMs,
-		})
-		r.Page.Revision, r.Page.More, r.Page.Cluster = page.GetRevision(), page.GetMore(), page.GetCluster()
-		for _, item := range page.GetItems() {
-			r.Page.Add(item.GetKey(), item.GetValue(), item.GetRevision())
+	case r.Range.Key != "":
+		answer, err := store.Get(ctx, &api.GetRequest{Key: r.Range.Key, Freshness: mode, StalenessMaxMs: boundMs})
+		if answer.GetFound() {
+			r.addItems(answer.GetItem())
 		}
 		return err
-	default:
-		answer, err := store.Get(ctx, &api.GetRequest{Key: r.Key, Freshness: mode, StalenessMaxMs: boundMs})
-		r.answerGet(answer.GetFound(), answer.GetItem().GetValue(), answer.GetItem().GetRevision())
-		return err
+	case r.pageItems == 0:
+		return r.addPage(store.Range(ctx, wanted))
+	}
+	pages, err := api.NewCoordinationClient(t.grpc[to.address]).List(ctx, wanted)
+	for err == nil {
+		err = r.addPage(pages.Recv())
+	}
+	if errors.Is(err, io.EOF) && pages != nil {
+		return nil
+	}
+	return err
+}
+
+func (r *request) addPage(page *api.RangeResponse, err error) error {
+	if err == nil {
+		r.beginPage(page.GetRevision(), page.GetCluster(), page.GetMore())
+		r.addItems(page.GetItems()...)
+	}
+	return err
+}
+
+func (r *request) addItems(items ...*api.Item) {
+	for _, item := range items {
+		r.Page.Add(item.GetKey(), item.GetValue(), item.GetRevision(), time.Duration(item.GetTtlMs())*time.Millisecond)
 	}
 }

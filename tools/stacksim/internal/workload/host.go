@@ -5,11 +5,14 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"math/rand/v2"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 
@@ -29,6 +32,7 @@ type host struct {
 	dial    memnet.Dialer
 	tls     *tls.Config
 	client  *client.Client
+	served  bool                        // that has had an answer, and so has a cluster
 	grpc    map[string]*grpc.ClientConn // by address
 	http    *http.Client
 }
@@ -41,6 +45,7 @@ func (l *Workload) newHost(address string) *host {
 		grpc: map[string]*grpc.ClientConn{},
 	}
 	h.client = h.newClient(l.world.Addresses(), 0)
+	steady := backoff.Config{BaseDelay: time.Second, Multiplier: 1, MaxDelay: time.Second}
 	security := insecure.NewCredentials()
 	if h.tls != nil {
 		security = clientconn.Credentials(h.tls)
@@ -49,6 +54,7 @@ func (l *Workload) newHost(address string) *host {
 		h.grpc[m.Address()] = world.Must(grpc.NewClient("passthrough:///"+m.Address(),
 			grpc.WithContextDialer(h.dial), grpc.WithTransportCredentials(security),
 			grpc.WithStaticStreamWindowSize(1<<20), // which saves a ping with each answer
+			grpc.WithConnectParams(grpc.ConnectParams{Backoff: steady, MinConnectTimeout: time.Second}),
 			grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: time.Second}),
 		))
 	}
@@ -77,8 +83,15 @@ func (h *host) close() {
 	h.http.CloseIdleConnections()
 }
 
-// anyServer returns the address of a random member.
-func (l *Workload) anyServer() string { return seeded.OneOf(l.world.Members()...).Address() }
+// anyServer returns the address of a random member. While requests must be prompt, it is one that runs.
+func (l *Workload) anyServer() string {
+	members := l.world.Members()
+	running := slices.DeleteFunc(slices.Clone(members), func(m *world.Machine) bool { return m.Process == nil })
+	if l.world.Quiet && len(running) > 0 {
+		members = running
+	}
+	return seeded.OneOf(members...).Address()
+}
 
 var errClusterUnknown = errors.New("not sent, since the cluster's number is not known yet")
 
@@ -87,10 +100,11 @@ var errClusterUnknown = errors.New("not sent, since the cluster's number is not 
 func (l *Workload) clusterFor(r *request) (uint64, error) {
 	l.lastCluster = cmp.Or(l.world.Cluster, l.lastCluster)
 	switch {
-	case r.Input.Expected == 0 && !l.world.Plan.Has(plan.Stranger) && !l.world.Plan.Has(plan.LateJoin):
-		return seeded.OneOf(l.lastCluster, 0), nil
+	case !r.isConditional() && !l.world.Plan.Has(plan.Stranger) && (l.lastCluster == 0 || rand.N(2) == 0):
+		return 0, nil
 	case l.lastCluster == 0:
 		return 0, errClusterUnknown
 	}
+	r.Bound = true
 	return l.lastCluster, nil
 }

@@ -11,10 +11,11 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
+	"unicode/utf8"
 
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/linearizability"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
@@ -32,11 +33,17 @@ func (e *httpError) Error() string { return e.Reason + ": " + e.Message }
 
 // An httpAnswer has the fields of all answers in JSON, and of the lines of a watch.
 type httpAnswer struct {
-	Key, Value                     string
+	Key, Value, TTL                string
+	Base64                         []byte
 	Revision, Session              uint64
 	Found, More, Deleted, Progress bool
 	Items                          []httpAnswer
 	Error                          *httpError
+}
+
+func (a *httpAnswer) item() model.Item {
+	ttl, _ := time.ParseDuration(a.TTL) // Most have none.
+	return model.Item{Key: a.Key, Value: model.Label(append(a.Base64, a.Value...)), Revision: a.Revision, TTL: ttl}
 }
 
 // newRequest returns a request that names the destination's cluster and session.
@@ -82,77 +89,130 @@ func (t httpTransport) openSession(ctx context.Context, to destination) (uint64,
 	return answer.Session, err
 }
 
-func (t httpTransport) encode(to destination, r *request) *http.Request {
+func (t httpTransport) encodeRead(to destination, r *request) *http.Request {
 	query := url.Values{}
 	switch {
-	case r.Staleness == history.AnyAge:
+	case r.Staleness == model.AnyAge:
 		query.Set("stale", "")
 	case r.Staleness > 0:
 		query.Set("stale", r.Staleness.String())
 	case r.lease:
 		query.Set("lease", "")
 	}
-	method := http.MethodPut
-	switch kind := r.Input.Kind; {
-	case t.custom() && r.writes():
-		return t.newRequest(to, http.MethodPost, "/v1/apply", query, r.encode())
-	case t.custom():
-		return t.newRequest(to, http.MethodPost, "/v1/query", query, r.encode())
-	case r.Page != nil:
-		query.Set("prefix", r.Page.Prefix)
-		query.Set("after", r.Page.After)
-		query.Set("limit", fmt.Sprint(r.limit))
-		return t.newRequest(to, http.MethodGet, "/v1/keys", query, nil)
-	case kind == linearizability.Get:
-		method = http.MethodGet
-	case kind == linearizability.Delete:
-		method = http.MethodDelete
-	case kind == linearizability.Swap && rand.N(2) == 0:
-		query.Set("revision", fmt.Sprint(r.Input.Expected))
-	case kind == linearizability.Swap:
-		sent := t.newRequest(to, method, "/v1/keys/"+r.Key, query, r.value)
-		if r.Input.Expected == 0 {
-			sent.Header.Set("If-None-Match", "*")
-		} else {
-			sent.Header.Set("If-Match", fmt.Sprintf(`"%d"`, r.Input.Expected))
-		}
-		return sent
+	if t.custom() {
+		return t.newRequest(to, http.MethodPost, "/v1/query", query, t.encode(r))
 	}
-	return t.newRequest(to, method, "/v1/keys/"+r.Key, query, r.value)
+	if r.Range.Key != "" {
+		return t.newRequest(to, http.MethodGet, "/v1/keys/"+r.Range.Key, query, nil)
+	}
+	if query.Set("prefix", r.Range.Prefix); r.pageItems > 0 {
+		r.Range = model.Range{Prefix: r.Range.Prefix} // This path has no other options.
+		return t.newRequest(to, http.MethodGet, "/v1/list", query, nil)
+	}
+	if query.Set("after", r.Range.After); r.Range.Limit > 0 {
+		query.Set("limit", fmt.Sprint(r.Range.Limit))
+	}
+	if r.Range.KeysOnly {
+		query.Set("keys", "")
+	}
+	return t.newRequest(to, http.MethodGet, "/v1/keys", query, nil)
+}
+
+func (t httpTransport) encodeWrite(to destination, r *request) *http.Request {
+	query, c := url.Values{}, r.Command
+	switch {
+	case t.custom():
+		return t.newRequest(to, http.MethodPost, "/v1/apply", query, t.encode(r))
+	case c.Kind == model.Transact:
+		return t.newRequest(to, http.MethodPost, "/v1/transact", query, r.transactionJSON())
+	case c.Kind == model.Renew:
+		return t.newRequest(to, http.MethodPost, "/v1/renew", query, world.Must(json.Marshal(conditionJSON(c.If[0]))))
+	case c.Kind == model.Delete:
+		return t.newRequest(to, http.MethodDelete, "/v1/keys/"+c.Then[0].Key, query, nil)
+	case c.Kind == model.Swap && rand.N(2) == 0:
+		query.Set("revision", fmt.Sprint(c.If[0].Revision))
+	}
+	sent := t.newRequest(to, http.MethodPut, "/v1/keys/"+c.Then[0].Key, query, r.values[0])
+	switch {
+	case c.Kind == model.Put || query.Has("revision"):
+	case c.If[0].Revision == 0:
+		sent.Header.Set("If-None-Match", "*")
+	default:
+		sent.Header.Set("If-Match", fmt.Sprintf(`"%d"`, c.If[0].Revision))
+	}
+	return sent
+}
+
+func conditionJSON(c model.Condition) map[string]any {
+	return map[string]any{"key": c.Key, "revision": c.Revision}
+}
+
+func (r *request) transactionJSON() []byte {
+	body := map[string][]any{}
+	for _, one := range r.Command.If {
+		body["if"] = append(body["if"], conditionJSON(one))
+	}
+	for i, one := range r.Command.Then {
+		change := map[string]any{"key": one.Key}
+		switch {
+		case one.Delete:
+			change["delete"] = true
+		case utf8.Valid(r.values[i]):
+			change["value"] = string(r.values[i])
+		default:
+			change["base64"] = r.values[i]
+		}
+		if one.TTL == model.Forever {
+			change["ttl"] = "forever"
+		} else if one.TTL > 0 {
+			change["ttl"] = one.TTL.String()
+		}
+		body["then"] = append(body["then"], change)
+	}
+	return world.Must(json.Marshal(body))
 }
 
 func (t httpTransport) send(ctx context.Context, to destination, r *request) error {
-	body, cluster, err := t.roundTrip(ctx, t.encode(to, r))
+	encode := t.encodeRead
+	if r.writes() {
+		encode = t.encodeWrite
+	}
+	body, cluster, err := t.roundTrip(ctx, encode(to, r))
 	refusal, refused := errors.AsType[*httpError](err)
 	switch {
-	case refused && refusal.Reason == protocol.NotFound:
-		r.answerGet(false, nil, 0)
+	case refused && refusal.Reason == protocol.NotFound && r.Range.Key != "":
 	case refused && refusal.Reason == protocol.Mismatch:
-		r.answerWrite(false, world.Must(strconv.ParseUint(refusal.Metadata["revision"], 10, 64)))
+		number := refusal.Metadata["revision"] + refusal.Metadata["condition"]
+		r.answerWrite(false, world.Must(strconv.ParseUint(number, 10, 64)))
 	case err != nil:
 		return err
 	case t.custom():
-		r.decode(body)
+		t.decode(r, body)
 	default:
-		return r.decodeJSON(body, cluster)
+		return r.decodeJSON(json.NewDecoder(bytes.NewReader(body)), cluster)
 	}
 	return nil
 }
 
-func (r *request) decodeJSON(body []byte, cluster uint64) error {
+// decodeJSON reads an answer, or the lines of a list up to its end.
+func (r *request) decodeJSON(lines *json.Decoder, cluster uint64) error {
 	var answer httpAnswer
-	switch err := json.Unmarshal(body, &answer); {
+	switch err := lines.Decode(&answer); {
 	case err != nil:
 		return err
-	case r.Page != nil:
-		r.Page.Revision, r.Page.More, r.Page.Cluster = answer.Revision, answer.More, cluster
-		for _, item := range answer.Items {
-			r.Page.Add(item.Key, []byte(item.Value), item.Revision)
-		}
+	case answer.Error != nil:
+		return answer.Error
 	case r.writes():
-		r.answerWrite(answer.Found || r.Input.Kind != linearizability.Delete, answer.Revision)
+		r.answerWrite(answer.Found || r.kind() != model.Delete, answer.Revision)
+	case answer.Key == "":
+		r.beginPage(answer.Revision, cluster, answer.More)
+		for _, one := range answer.Items {
+			r.Page.Items = append(r.Page.Items, one.item())
+		}
 	default:
-		r.answerGet(true, []byte(answer.Value), answer.Revision)
+		if r.Page.Items = append(r.Page.Items, answer.item()); r.pageItems > 0 {
+			return r.decodeJSON(lines, cluster)
+		}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,13 +10,14 @@ import (
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
 // An inProcess is a caller within a server's program. It uses Service.Server, which serves reads of a custom machine
-// and refuses commands. A command that it acknowledges all the same is checked like any other.
+// and refuses commands. A command that it acknowledges all the same is checked like any other. It also
+// proposes through Service.Lead, even for terms that have ended.
 type inProcess struct {
 	*Workload
 	idle *server.Call // answered, and so free to be started again; or nil
@@ -24,41 +26,49 @@ type inProcess struct {
 var errNoProcess = errors.New("the server's process is not running")
 
 // send is a route.
-func (c *inProcess) send(ctx context.Context, r *request) (history.Outcome, error) {
+func (c *inProcess) send(ctx context.Context, r *request) (model.Outcome, error) {
 	m := seeded.OneOf(c.world.Members()...)
 	p := m.Process
 	if p == nil || p.Service == nil {
-		return history.Refused, errNoProcess
+		return model.Refused, errNoProcess
 	}
 	call := cmp.Or(c.idle, &server.Call{})
 	var read []byte
-	c.idle, call.Command, call.Look = nil, nil, func() { read = p.Query(r.encode()) }
+	c.idle, call.Command, call.Look = nil, nil, func() { read = bytes.Clone(p.Program.Machine.Query(c.encode(r))) }
 	call.Mode, call.Staleness = r.mode()
 	if r.writes() {
-		call.Command = r.encode()
+		call.Command = c.encode(r)
 	}
-	answer, err := seeded.OneOf(c.startCall, callAndWait)(ctx, p.Service.Server(), call)
+	send := seeded.OneOf(c.startCall, callAndWait)
+	if r.writes() && len(p.Terms) > 0 && rand.N(8) > 0 {
+		term := seeded.OneOf(p.Terms[len(p.Terms)-1], seeded.OneOf(p.Terms...))
+		r.Term = uint64(term.Term)
+		send = func(ctx context.Context, _ *server.Server, call *server.Call) ([]byte, error) {
+			return term.Propose(ctx, call.Command)
+		}
+	}
+	answer, err := send(ctx, p.Service.Server(), call)
 	switch refusal, is := errors.AsType[*server.Error](err); {
-	case is && !refusal.Unknown:
+	case is && !refusal.Unknown && m.Process == p:
 		if read != nil && ctx.Err() == nil {
 			c.world.Fail(result.RefusedNever, "%s has served a read, and refused it: %v", m.Name, err)
 		}
-		return history.Refused, err
+		return model.Refused, err
 	case err != nil || m.Process != p:
-		return history.Unknown, cmp.Or(err, errNoProcess)
+		return model.Unknown, cmp.Or(err, errNoProcess)
 	case r.writes():
-		r.decode(answer)
+		c.decode(r, answer)
 	default:
-		r.decode(read)
+		c.decode(r, read)
 	}
-	return history.Answered, nil
+	return model.Answered, nil
 }
 
 // mode returns one of the ways to ask a server for a read's freshness. A bound overrides the mode, and one that has run
 // out asks for the present state.
 func (r *request) mode() (raft.ReadMode, time.Duration) {
 	switch anyMode := seeded.OneOf(raft.Linearizable, raft.Stale); {
-	case r.Staleness == history.AnyAge:
+	case r.Staleness == model.AnyAge:
 		return raft.Stale, 0
 	case r.Staleness > 0:
 		return anyMode, r.Staleness

@@ -2,7 +2,6 @@ package workload
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -12,7 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
@@ -63,10 +62,10 @@ var mistakes = []mistake{
 
 // sendMistake is a route that spoils each write. That counts as refused whatever the answer is, so the checks notice if
 // it takes effect. Reads go as they are.
-func (h *host) sendMistake(ctx context.Context, r *request) (history.Outcome, error) {
+func (h *host) sendMistake(ctx context.Context, r *request) (model.Outcome, error) {
 	cluster, err := h.clusterFor(r)
 	if err != nil {
-		return history.Refused, err
+		return model.Refused, err
 	}
 	t, to := httpTransport{h}, destination{address: h.anyServer(), cluster: cluster}
 	if !r.writes() {
@@ -76,12 +75,12 @@ func (h *host) sendMistake(ctx context.Context, r *request) (history.Outcome, er
 	if rand.N(2) == 0 {
 		session, err := t.openSession(ctx, to)
 		if err != nil {
-			return history.Refused, err
+			return model.Refused, err
 		}
 		to.session = &api.Session{Id: session, Sequence: 1}
 	}
-	sent := t.encode(to, r)
+	sent := t.encodeWrite(to, r)
 	seeded.OneOf(mistakes...)(sent)
 	_, _, err = t.roundTrip(ctx, sent)
-	return history.Refused, errors.Join(fmt.Errorf("%s %s with %v is invalid", sent.Method, sent.URL, sent.Header), err)
+	return model.Refused, fmt.Errorf("%s %s with %v is invalid: %s", sent.Method, sent.URL, sent.Header, fmt.Sprint(err))
 }

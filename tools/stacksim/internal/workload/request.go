@@ -3,119 +3,183 @@ package workload
 import (
 	"bytes"
 	"context"
+	"math"
 	"math/rand/v2"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
-	"github.com/driftless-raft/driftless/linearizability"
-	"github.com/driftless-raft/driftless/statemachine/kv"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// prefixes are those of all keys.
+// prefixes are those of the callers' keys.
 var prefixes = []string{"a/", "b/"}
 
-// A request is an operation with what the history does not keep.
+// oddKeys lie at the edges of those prefixes, or need escaping.
+var oddKeys = []string{"a", "a/", "a0", "a/0\x00", "b//é %2F?+", "b/\U0010FFFF", strings.Repeat("b", protocol.KeyBytesMax)}
+
+// A request is one of the model, with what that does not keep.
 type request struct {
-	*history.Operation
-	value []byte
-	lease bool
-	limit int // of a page
+	model.Request
+	values [][]byte // of the command's changes
+	lease  bool
+	drawn  bool // it need not succeed
+	// pageItems is the length of the pages of a list, and 0 for any other request.
+	pageItems int
 }
 
 // A route sends a request in some way, and puts the answer into it.
-type route func(context.Context, *request) (history.Outcome, error)
+type route func(context.Context, *request) (model.Outcome, error)
 
-func (l *Workload) newRequest(caller string, kind linearizability.KeyKind, key string) *request {
-	r := &request{Operation: &history.Operation{Caller: caller, Key: key}, limit: 100}
-	r.Input.Kind = kind
-	if kind == linearizability.Put || kind == linearizability.Swap {
-		l.values++
-		r.setValue(strconv.AppendInt([]byte("v"), int64(l.values), 10))
+func (r *request) writes() bool { return r.Command != nil }
+
+// kind returns that of the command, or nothing for a read.
+func (r *request) kind() model.Kind {
+	if r.writes() {
+		return r.Command.Kind
 	}
-	if l.custom() { // its answers are limited to 1 MiB
-		r.limit = min(r.limit, 1_000_000/l.world.Plan.Load.ValueBytes)
+	return ""
+}
+
+func newRead(wanted model.Range) *request { return &request{Request: model.Request{Range: wanted}} }
+
+func newWrite(kind model.Kind, conditions ...model.Condition) *request {
+	return &request{Request: model.Request{Command: &model.Command{Kind: kind, If: conditions}}}
+}
+
+// with adds a change, which is a deletion if the value is nil.
+func (r *request) with(key string, value []byte, ttl time.Duration) *request {
+	change := model.Change{Key: key, Value: model.Label(value), Delete: value == nil, TTL: ttl}
+	r.Command.Then, r.values = append(r.Command.Then, change), append(r.values, value)
+	return r
+}
+
+func (l *Workload) newValue(padding int) []byte {
+	l.values++
+	return append(strconv.AppendInt([]byte("v"), int64(l.values), 10), bytes.Repeat([]byte("."), padding)...)
+}
+
+func (l *Workload) newPut(key string, padding int) *request {
+	return newWrite(model.Put).with(key, l.newValue(padding), 0)
+}
+
+func (l *Workload) drawValue(bytesMax int) []byte {
+	switch form := l.world.Plan.Cluster.Machine; {
+	case rand.N(10+bytesMax/5_000) == 0:
+		return l.newValue(rand.N(bytesMax))
+	case rand.N(30) == 0:
+		return []byte{}
+	case rand.N(10) == 0 && form != plan.Typed:
+		return append([]byte(seeded.OneOf("\xff\x00", " \n", world.LongestResponse, world.TooLongResponse)), l.newValue(0)...)
+	}
+	return l.newValue(0)
+}
+
+func (l *Workload) drawKey() string {
+	if rand.N(16) == 0 {
+		return seeded.OneOf(oddKeys...)
+	}
+	number := rand.N(l.world.Plan.Load.Keys)
+	return prefixes[number%len(prefixes)] + strconv.Itoa(number)
+}
+
+func (l *Workload) drawPrefix() string {
+	return seeded.OneOf("", "", prefixes[0], prefixes[1], l.drawKey())
+}
+
+// drawCondition mostly returns one that holds now.
+func (l *Workload) drawCondition() model.Condition {
+	key := l.drawKey()
+	now := l.world.Model.Now().Get(key).Revision
+	return model.Condition{Key: key, Revision: seeded.OneOf(now, now, now, now, now, 0, now+1, max(now, 1)-1)}
+}
+
+func (l *Workload) drawRequest() *request {
+	r := l.draw(seeded.OneOf(l.world.Plan.Load.Calls...))
+	r.drawn = true
+	return r
+}
+
+func (l *Workload) draw(call plan.Call) *request {
+	load, key, condition := &l.world.Plan.Load, l.drawKey(), l.drawCondition()
+	switch call {
+	case plan.Put:
+		return newWrite(model.Put).with(key, l.drawValue(load.ValueBytes), 0)
+	case plan.Delete:
+		if load.Meddles && rand.N(8) == 0 {
+			key = lockKeys[0]
+		}
+		return newWrite(model.Delete).with(key, nil, 0)
+	case plan.Swap:
+		return newWrite(model.Swap, condition).with(condition.Key, l.drawValue(load.ValueBytes), 0)
+	case plan.Renew:
+		return newWrite(model.Renew, condition)
+	case plan.Transact:
+		return l.drawTransaction()
+	}
+	r := newRead(model.Range{Prefix: l.drawPrefix(), After: seeded.OneOf("", "", key), KeysOnly: rand.N(5) == 0})
+	switch items := seeded.OneOf(1, 2, 3, 10); {
+	case call == plan.Get:
+		r.Range = model.Range{Key: key}
+	case call == plan.List:
+		r.pageItems = items
+	case l.custom(): // Its answers are limited to 1 MiB.
+		r.Range.Limit, r.Range.KeysOnly = min(items, 900_000/load.ValueBytes), false
+	default:
+		r.Range.Limit = seeded.OneOf(items, items, 0)
+	}
+	r.Staleness = seeded.OneOf(0, 0, 0, 0, 0, 20*time.Millisecond, 400*time.Millisecond, model.AnyAge)
+	r.lease = r.Staleness == 0 && rand.N(2) == 0
+	return r
+}
+
+func (l *Workload) drawTransaction() *request {
+	load, r := &l.world.Plan.Load, newWrite(model.Transact)
+	for range seeded.OneOf(0, 0, 1, 2, 3) {
+		r.Command.If = append(r.Command.If, l.drawCondition())
+	}
+	for range 1 + rand.N(plan.ChangesMax) {
+		key, ttl := l.drawKey(), time.Duration(0)
+		if len(load.TTLs) > 0 {
+			longest := seeded.OneOf(load.TTLs...)
+			ttl = (time.Second + rand.N(longest-time.Second)).Round(time.Millisecond)
+			ttl = seeded.OneOf(ttl, ttl, longest, longest, 0, model.Forever)
+		}
+		switch {
+		case slices.ContainsFunc(r.Command.Then, func(c model.Change) bool { return c.Key == key }):
+		case rand.N(4) == 0:
+			r.with(key, nil, 0)
+		default:
+			r.with(key, l.drawValue(load.ValueBytes/plan.ChangesMax), ttl)
+		}
 	}
 	return r
 }
 
-func (r *request) setValue(value []byte) { r.value, r.Input.Value = value, history.Label(value) }
-
-func (r *request) pad(count int) { r.setValue(append(r.value, bytes.Repeat([]byte("."), count)...)) }
-
-func (r *request) writes() bool { return r.Input.Kind != linearizability.Get }
-
-func (l *Workload) drawRequest(caller string) *request {
-	const get, put = linearizability.Get, linearizability.Put
-	load := &l.world.Plan.Load
-	kind := seeded.OneOf(get, get, get, get, put, put, put, linearizability.Swap, linearizability.Delete)
-	number := rand.N(load.Keys)
-	r := l.newRequest(caller, kind, prefixes[number%len(prefixes)]+strconv.Itoa(number))
-	if r.value != nil && rand.N(10+load.ValueBytes/10_000) == 0 {
-		r.pad(rand.N(load.ValueBytes))
-	}
-	if r.writes() {
-		return r
-	}
-	r.Staleness = seeded.OneOf(0, 0, 0, 0, 0, 20*time.Millisecond, 400*time.Millisecond, history.AnyAge)
-	r.lease = r.Staleness == 0 && rand.N(2) == 0
-	if rand.N(2) == 0 {
-		r.Page = &history.Page{Prefix: seeded.OneOf("", prefixes[0], prefixes[1]), After: seeded.OneOf("", "", r.Key)}
-		r.Key, r.limit = "", min(r.limit, seeded.OneOf(1, 1, 3, 10))
-	}
-	return r
+// isConditional reports whether a request names a revision, which belongs to one cluster.
+func (r *request) isConditional() bool {
+	return r.writes() && slices.ContainsFunc(r.Command.If, func(c model.Condition) bool { return c.Revision != 0 })
 }
 
 // bound returns the staleness of a stale read as the product takes it.
 func (r *request) bound() time.Duration {
-	if r.Staleness == history.AnyAge {
+	if r.Staleness == model.AnyAge {
 		return 0
 	}
 	return r.Staleness
 }
 
-func (r *request) answerWrite(done bool, revision uint64) {
-	r.Output = linearizability.KeyOutput{Failed: !done, Revision: revision}
-}
+func (r *request) answerWrite(done bool, number uint64) { r.Done, r.Number = &done, &number }
 
-func (r *request) answerGet(found bool, value []byte, revision uint64) {
-	r.Output = linearizability.KeyOutput{Failed: !found, Value: history.Label(value), Revision: revision}
-}
-
-// encode returns the command or the question for a custom machine.
-func (r *request) encode() []byte {
-	switch kind := r.Input.Kind; {
-	case r.Page != nil:
-		from := max(r.Page.Prefix, r.Page.After+"\x00")
-		return world.Must(kv.RangeQuestion(from, kv.PrefixEnd(r.Page.Prefix), uint32(r.limit)))
-	case kind == linearizability.Put:
-		return world.Must(kv.Put(r.Key, r.value))
-	case kind == linearizability.Swap:
-		return world.Must(kv.CompareAndSwap(r.Key, r.Input.Expected, r.value))
-	case kind == linearizability.Delete:
-		return world.Must(kv.Delete(r.Key))
-	default:
-		return kv.GetQuestion(r.Key)
+// beginPage takes in the head of a page. One of another revision than the earlier ones makes the answer fit no state.
+func (r *request) beginPage(revision, cluster uint64, more bool) {
+	if r.Page.More && r.Page.Revision != revision {
+		revision = math.MaxUint64
 	}
-}
-
-// decode takes the answer of a custom machine. Bytes that are no answer count as a failure or as an empty store, which
-// the checks then can't explain.
-func (r *request) decode(answer []byte) {
-	switch {
-	case r.Page != nil:
-		var items []kv.Item
-		items, r.Page.Revision, r.Page.More, _ = kv.ParseRange(answer)
-		for _, item := range items {
-			r.Page.Add(item.Key, item.Value, item.Revision)
-		}
-	case r.writes():
-		outcome, revision := kv.ParseResponse(answer)
-		r.answerWrite(outcome == kv.Done, revision)
-	default:
-		item, found := kv.ParseGet(r.Key, answer)
-		r.answerGet(found, item.Value, item.Revision)
-	}
+	r.Page.Revision, r.Page.Cluster, r.Page.More = revision, cluster, more
 }

@@ -4,46 +4,63 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/linearizability"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// A watcher reads a page and follows the changes after it. It begins again whenever the servers have forgotten them.
+// A watcher follows the changes of a prefix, or mirrors it.
 type watcher struct {
-	name, prefix string
-	read         route
-	// follow records changes until the watch ends for good.
-	follow  func(context.Context, *history.Page, *history.Watch) error
-	present *history.Watch
+	name    string
+	present *model.Watch // nil while it reads the keys
+	// waiting says that it has a stream which it reads, as far as it can tell.
+	waiting bool
 }
 
-func (l *Workload) startWatcher(ctx context.Context, w *watcher) {
-	l.watchers = append(l.watchers, w)
-	l.start(func() {
+// A follower delivers the changes of a cluster until the watch ends for good.
+type follower func(ctx context.Context, cluster uint64, w *watcher) error
+
+// startWatcher starts one that begins again, with another prefix, whenever the servers have forgotten its changes.
+func (h *host) startWatcher(ctx context.Context, name string) {
+	w := &watcher{name: name}
+	h.watchers = append(h.watchers, w)
+	h.start(func() {
 		for seeded.Sleep(ctx, rand.N(100*time.Millisecond)) {
-			read := l.newRequest(w.name, linearizability.Get, "")
-			read.Page = &history.Page{Prefix: w.prefix}
-			if l.perform(ctx, w.read, read, probeTimeout) != nil {
+			read := newRead(model.Range{Prefix: h.drawPrefix(), Limit: 1, KeysOnly: true})
+			if h.perform(ctx, name, h.viaClient, read, probeTimeout) != nil {
 				continue
 			}
-			w.present = l.world.History.Watch(read.Operation)
-			switch err := w.follow(ctx, read.Page, w.present); {
-			case ctx.Err() != nil:
-			case isForgotten(err):
-				l.world.Logf(w.name, "%v", err)
-				l.world.Result.Exemptions[result.WatchForgotten]++
-			default:
-				l.world.Fail(result.WatchComplete, "%s has ended with an undocumented error: %v", w.name, err)
+			after := read.Page.Revision
+			if rand.N(3) == 0 && !h.world.Quiet {
+				after -= min(after, rand.Uint64N(50))
 			}
+			w.present = h.world.Model.Watch(name, read.Range.Prefix, read.Page.Cluster, after)
+			if rand.N(4) == 0 && h.world.Plan.KeepsCluster() { // It asks for the changes from now on.
+				w.present.Reached, w.present.Latest = h.world.Model.Now().Revision, math.MaxUint64
+			}
+			follow := seeded.OneOf[follower](h.watchViaClient, httpTransport{h}.watch)
+			switch err := follow(ctx, read.Page.Cluster, w); {
+			case ctx.Err() != nil || err == nil:
+			case isForgotten(err) && h.world.Plan.Has(plan.Stranger): // Another cluster says so of every revision.
+				h.world.Exempt(result.WatchForgotten)
+			case isForgotten(err):
+				h.world.Logf(name, "%v", err)
+				w.present.Forgotten(w.waiting && h.world.Quiet)
+			default:
+				h.world.Fail(result.WatchComplete, "%s has ended with an undocumented error: %v", name, err)
+			}
+			w.present, w.waiting = nil, false
 		}
 	})
 }
@@ -52,34 +69,49 @@ func isForgotten(err error) bool {
 	return reasonOf(err) == protocol.Forgotten || reasonOf(err) == protocol.TooSlow
 }
 
-// watchViaClient leaves faults to the Go client. Now and then it stops, and continues after its last event a while
-// later.
-func (h *host) watchViaClient(ctx context.Context, page *history.Page, w *history.Watch) error {
-	for {
-		after := client.Page{Revision: w.Reached, Cluster: page.Cluster}
-		for e, err := range h.client.WatchAfter(ctx, page.Prefix, after) {
+// takesBreak says now and then that a watcher stops, to continue after its last event a while later.
+func (l *Workload) takesBreak() bool { return !l.hushed && rand.N(40) == 0 }
+
+// watchViaClient leaves faults to the Go client.
+func (h *host) watchViaClient(ctx context.Context, cluster uint64, w *watcher) error {
+	for again := true; again; again = rand.N(4) > 0 {
+		after := client.Page{Revision: w.present.Reached, Cluster: cluster}
+		if w.present.Latest != 0 {
+			after.Revision = client.Now
+		} else if h.world.Plan.KeepsCluster() {
+			after.Cluster = seeded.OneOf(cluster, 0)
+		}
+		for e, err := range h.client.WatchAfter(ctx, w.present.Prefix, after) {
 			if err != nil {
 				return err
 			}
-			h.world.History.Deliver(w, history.Change{
-				Revision: e.Revision, Key: e.Key, Value: history.Label(e.Value), Deleted: e.Deleted,
-			})
-			if rand.N(100) == 0 {
+			item := model.Item{Key: e.Key, Value: model.Label(e.Value), Revision: e.Revision}
+			if h.deliver(w, model.Event{Item: item, Deleted: e.Deleted, More: e.More}); h.takesBreak() {
 				break
 			}
 		}
 		seeded.Sleep(ctx, rand.N(2*time.Second))
 	}
+	return nil
+}
+
+func (l *Workload) deliver(w *watcher, e model.Event) {
+	l.world.Result.Events["events watched"]++
+	w.present.Deliver(e)
 }
 
 // watch continues at any server after the last revision received.
-func (t httpTransport) watch(ctx context.Context, page *history.Page, w *history.Watch) (err error) {
+func (t httpTransport) watch(ctx context.Context, cluster uint64, w *watcher) (err error) {
 	for !isForgotten(err) && seeded.Sleep(ctx, rand.N(400*time.Millisecond)) {
-		query := url.Values{"prefix": {page.Prefix}, "after": {fmt.Sprint(w.Reached)}}
+		query := url.Values{"prefix": {w.present.Prefix}, "after": {fmt.Sprint(w.present.Reached)}}
 		if rand.N(2) == 0 {
 			query.Set("progress", "")
 		}
-		to := destination{address: t.anyServer(), cluster: page.Cluster}
+		if w.present.Latest == math.MaxUint64 {
+			query.Del("after")
+		}
+		to := destination{address: t.anyServer(), cluster: cluster}
+		w.waiting = false
 		err = t.readLines(ctx, t.newRequest(to, http.MethodGet, "/v1/watch", query, nil), w)
 	}
 	return err
@@ -88,7 +120,7 @@ func (t httpTransport) watch(ctx context.Context, page *history.Page, w *history
 // watchSilenceMax is when a watcher takes its connection for dead. A line of progress would have come by then.
 const watchSilenceMax = 6 * time.Second
 
-func (t httpTransport) readLines(ctx context.Context, sent *http.Request, w *history.Watch) error {
+func (t httpTransport) readLines(ctx context.Context, sent *http.Request, w *watcher) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	silence := time.AfterFunc(watchSilenceMax, cancel)
@@ -98,7 +130,10 @@ func (t httpTransport) readLines(ctx context.Context, sent *http.Request, w *his
 		return err
 	}
 	defer response.Body.Close() //nolint:errcheck // it was only read
-	for lines := json.NewDecoder(response.Body); ; silence.Reset(watchSilenceMax) {
+	if w.waiting = response.StatusCode == http.StatusOK; w.waiting {
+		w.present.Latest = min(w.present.Latest, t.world.Model.Now().Revision)
+	}
+	for lines := json.NewDecoder(response.Body); !t.takesBreak(); silence.Reset(watchSilenceMax) {
 		var line httpAnswer
 		switch err := lines.Decode(&line); {
 		case err != nil:
@@ -106,11 +141,43 @@ func (t httpTransport) readLines(ctx context.Context, sent *http.Request, w *his
 		case line.Error != nil:
 			return line.Error
 		case line.Progress:
-			w.Reached = line.Revision
+			w.present.Progress(line.Revision)
 		default:
-			t.world.History.Deliver(w, history.Change{
-				Revision: line.Revision, Key: line.Key, Value: history.Label([]byte(line.Value)), Deleted: line.Deleted,
-			})
+			t.deliver(w, model.Event{Item: line.item(), Deleted: line.Deleted, More: line.More})
 		}
 	}
+	return nil
+}
+
+func (h *host) startMirror(ctx context.Context, name string) {
+	w, prefix := &watcher{name: name}, h.drawPrefix()
+	h.watchers = append(h.watchers, w)
+	h.start(func() {
+		for now, err := range h.client.Mirror(ctx, prefix) {
+			if ctx.Err() != nil {
+				return
+			}
+			if err != nil {
+				h.world.Fail(result.WatchComplete, "%s has ended: %v", name, err)
+			}
+			page := model.Page{Revision: now.Revision}
+			for _, key := range slices.Sorted(maps.Keys(now.Items)) {
+				page.Add(key, now.Items[key].Value, now.Items[key].Revision, 0)
+			}
+			h.world.Result.Events["states mirrored"]++
+			if w.present = h.world.Model.Mirrored(name, prefix, w.present, page); h.takesBreak() {
+				seeded.Sleep(ctx, rand.N(time.Second))
+			}
+		}
+	})
+}
+
+// checkWatchers returns an error unless all have the changes up to a revision.
+func (l *Workload) checkWatchers(revision uint64) error {
+	for _, w := range l.watchers {
+		if w.present == nil || !w.present.Covers(revision) {
+			return fmt.Errorf("%s has not reached revision %d", w.name, revision)
+		}
+	}
+	return nil
 }

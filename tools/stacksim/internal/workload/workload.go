@@ -3,8 +3,8 @@
 //
 // Invariants:
 //
-//   - Every request is recorded in the world's history, with no more certainty than docs/reference/errors.md gives its caller.
-//   - No two writes have the same value.
+//   - Every request is checked by the model, with no more certainty than docs/reference/errors.md gives its caller.
+//   - No two writes have the same value, unless that is empty.
 package workload
 
 import (
@@ -15,8 +15,9 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
-	"github.com/driftless-raft/driftless/linearizability"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/internal/probe"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
@@ -30,6 +31,8 @@ const (
 	// Requests cost processor time, and most of them find nothing. So they come in bursts, when something happens.
 	burstTime  = 60 * time.Millisecond
 	burstThink = 30 * time.Millisecond
+	// creationTime is how long new servers wait at least before they form a cluster.
+	creationTime = 3 * time.Second
 )
 
 // A Workload is all clients.
@@ -37,6 +40,9 @@ type Workload struct {
 	world       *world.World
 	hosts       []*host
 	watchers    []*watcher
+	locks       locks
+	hushed      bool // callers begin nothing
+	busy        int  // callers that have begun something
 	values      int
 	lastCluster uint64 // the last one of which clients were told
 
@@ -50,39 +56,53 @@ type Workload struct {
 // Start starts the clients.
 func Start(w *world.World) *Workload {
 	ctx, stop := context.WithCancel(context.Background())
-	l := &Workload{world: w, burst: make(chan struct{}), stop: stop}
-	for n, address := range Hosts {
-		h := l.newHost(address)
-		l.hosts = append(l.hosts, h)
-		for _, name := range []string{"a", "b"} {
-			l.start(func() { l.call(ctx, fmt.Sprint("go-", n+1, name), h.viaClient) })
-		}
-		l.start(func() {
-			l.call(ctx, fmt.Sprint("grpc-", n+1), (&direct{Workload: l, transport: grpcTransport{h}}).send)
-		})
+	l, load := &Workload{world: w, burst: make(chan struct{}), stop: stop}, &w.Plan.Load
+	l.locks = locks{world: w, claims: map[string]*claim{}, owners: map[string]*claim{}}
+	w.Model.Changed = l.locks.changed
+	l.process.AtSite = func(site *probe.Site, outcome *probe.Outcome) { w.AtSite(nil, site, outcome) }
+	for _, address := range Hosts {
+		l.hosts = append(l.hosts, l.newHost(address))
 	}
-	first, second := l.hosts[0], l.hosts[1]
-	l.start(func() { l.call(ctx, "http-1", (&direct{Workload: l, transport: httpTransport{first}}).send) })
-	l.start(func() { l.callRarely(ctx, "script-2", second.viaNewClient) })
-	l.start(func() { l.callRarely(ctx, "mistaken-1", first.sendMistake) })
-	if l.custom() {
-		l.start(func() { l.call(ctx, "in-process", (&inProcess{Workload: l}).send) })
-	} else {
-		l.startWatcher(ctx, &watcher{name: "watch-1", read: first.viaClient, follow: first.watchViaClient})
-		other := &watcher{name: "watch-2", prefix: prefixes[0], read: second.viaClient, follow: second.watchViaClient}
-		if rand.N(2) == 0 {
-			other.follow = httpTransport{second}.watch
-		}
-		l.startWatcher(ctx, other)
+	host := func(n int) *host { return l.hosts[n%len(l.hosts)] }
+	for n, via := range load.Routes {
+		l.start(func() { host(n).call(ctx, fmt.Sprint(via, "-", n+1), via) })
 	}
-	if w.Plan.Load.Locks {
-		l.startCoordination(ctx)
+	for n := range load.Watchers {
+		host(n).startWatcher(ctx, fmt.Sprint("watch-", n+1))
+	}
+	for n := range load.Mirrors {
+		host(n).startMirror(ctx, fmt.Sprint("mirror-", n+1))
+	}
+	for n := range load.Contenders {
+		l.tasks.Go(func() { host(n).contend(ctx) })
+	}
+	if load.Crowd > 0 {
+		l.start(func() { l.sendCrowds(ctx) })
 	}
 	return l
 }
 
+func (h *host) newRoute(name plan.Route) route {
+	switch name {
+	case plan.GRPC:
+		return (&direct{Workload: h.Workload, transport: grpcTransport{h}}).send
+	case plan.HTTP:
+		return (&direct{Workload: h.Workload, transport: httpTransport{h}}).send
+	case plan.InProcess:
+		return (&inProcess{Workload: h.Workload}).send
+	case plan.Script:
+		return h.viaNewClient
+	case plan.Mistaken:
+		return h.sendMistake
+	}
+	return h.viaClient
+}
+
 func (l *Workload) start(task func()) {
 	l.tasks.Go(func() {
+		if !l.world.Plan.Timing.FaultsAtOnce {
+			time.Sleep(creationTime)
+		}
 		l.process.Enter()
 		task()
 	})
@@ -105,42 +125,60 @@ func (l *Workload) think(ctx context.Context) bool {
 		case <-time.After(rand.N(l.world.Plan.Load.Think)):
 		}
 	}
-	return seeded.Sleep(ctx, rand.N(burstThink))
+	return seeded.Sleep(ctx, rand.N(burstThink)) && (!l.hushed || l.think(ctx))
 }
 
 // call makes random requests.
-func (l *Workload) call(ctx context.Context, caller string, via route) {
-	for l.think(ctx) {
-		r := l.drawRequest(caller)
-		if r.Input.Kind == linearizability.Swap && rand.N(4) > 0 {
-			read := l.newRequest(caller, linearizability.Get, r.Key)
-			if l.perform(ctx, via, read, drawTimeout()) == nil {
-				r.Input.Expected = read.Output.Revision
-			}
+func (h *host) call(ctx context.Context, caller string, name plan.Route) {
+	for via := h.newRoute(name); h.think(ctx); {
+		r := h.drawRequest()
+		if h.perform(ctx, caller, via, r, h.drawTimeout()) == nil && r.writes() && len(r.values) > 0 && rand.N(6) == 0 {
+			// A write is most easily missed just after it, and by another client.
+			read := h.draw(plan.Get)
+			read.Range.Key = r.Command.Then[0].Key
+			_ = h.perform(ctx, caller, seeded.OneOf(h.hosts...).newRoute(name), read, h.drawTimeout()) // The model has it.
 		}
-		_ = l.perform(ctx, via, r, drawTimeout()) // the history has the error
+		if name == plan.Script || name == plan.Mistaken { // They cost much or find little.
+			seeded.Sleep(ctx, rand.N(4*time.Second))
+		}
 	}
 }
 
-// callRarely is call for routes that cost much or find little.
-func (l *Workload) callRarely(ctx context.Context, caller string, via route) {
-	for seeded.Sleep(ctx, rand.N(5*time.Second)) {
-		_ = l.perform(ctx, via, l.drawRequest(caller), drawTimeout()) // as in call
+// sendCrowds sends many requests at once, now and then.
+func (l *Workload) sendCrowds(ctx context.Context) {
+	size := l.world.Plan.Load.Crowd
+	for seeded.Sleep(ctx, rand.N(time.Duration(size)*250*time.Millisecond)) && l.think(ctx) {
+		l.world.Result.Events["crowds"]++
+		var all sync.WaitGroup
+		h, via := seeded.OneOf(l.hosts...), seeded.OneOf(plan.GoClient, plan.GoClient, plan.GRPC)
+		for range size {
+			all.Go(func() { _ = l.perform(ctx, "a crowd", h.newRoute(via), l.drawRequest(), l.drawTimeout()) })
+		}
+		all.Wait()
 	}
 }
 
 // drawTimeout lets some callers give up in the middle of a healthy request, and others sit out a fault.
-func drawTimeout() time.Duration {
-	return rand.N(time.Duration(seeded.OneOf(20, 300, 1000, 1000, 3000, 15_000)) * time.Millisecond)
+func (l *Workload) drawTimeout() time.Duration {
+	return rand.N(seeded.OneOf(l.world.Plan.Load.Deadlines...))
 }
 
-// perform sends a request, and records it.
-func (l *Workload) perform(ctx context.Context, via route, r *request, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+// perform sends a request, and has it checked. It returns nil if there is an answer. The caller's patience ends with a
+// deadline, or with a cancellation that servers can't foresee.
+func (l *Workload) perform(ctx context.Context, caller string, via route, r *request, timeout time.Duration) error {
+	l.busy++
+	defer func() { l.busy-- }()
+	ctx, cancel := context.WithTimeout(ctx, seeded.OneOf(timeout, timeout, time.Hour))
 	defer cancel()
-	l.world.History.Invoke(r.Operation)
+	defer time.AfterFunc(timeout+1, cancel).Stop()
+	back := seeded.Outside()
+	r.Caller = caller
+	l.world.Model.Invoke(&r.Request)
+	back()
 	outcome, err := via(ctx, r)
-	l.world.History.Return(r.Operation, outcome, err)
+	if l.judge(r, outcome, err); outcome == model.Answered {
+		return nil
+	}
 	return err
 }
 
@@ -151,18 +189,18 @@ func (l *Workload) Fill(total int, limit time.Duration) {
 	defer cancel()
 	key, via := prefixes[1]+"fill", l.hosts[0].viaClient
 	for ; total > 0 && ctx.Err() == nil; total -= valueBytes {
-		r := l.newRequest("filler", linearizability.Put, key)
-		r.pad(valueBytes)
-		_ = l.perform(ctx, via, r, limit) // as in call
+		_ = l.perform(ctx, "filler", via, l.newPut(key, valueBytes), limit) // The model has the error.
 	}
-	_ = l.perform(context.Background(), via, l.newRequest("filler", linearizability.Delete, key), time.Second)
+	_ = l.perform(context.Background(), "filler", via, newWrite(model.Delete).with(key, nil, 0), time.Second)
 }
 
-// Write has a Go client write a value of some length, in one call.
-func (l *Workload) Write(ctx context.Context, valueBytes int, timeout time.Duration) error {
-	r := l.newRequest("steady", linearizability.Put, prefixes[1]+"steady")
-	r.pad(min(valueBytes, l.world.Plan.Load.ValueBytes))
-	return l.perform(ctx, l.hosts[0].viaClient, r, timeout)
+// Write writes a value of some length, in one call.
+func (l *Workload) Write(ctx context.Context, via plan.Route, valueBytes int, timeout time.Duration) error {
+	err := l.perform(ctx, "steady", l.hosts[0].newRoute(via), l.newPut(prefixes[1]+"steady", valueBytes), timeout)
+	if reasonOf(err) == protocol.QuotaExceeded {
+		return nil
+	}
+	return err
 }
 
 // probeTimeout is the time for one attempt of a request that must succeed in the end.
@@ -170,43 +208,24 @@ const probeTimeout = 10 * time.Second
 
 // AwaitService waits until each Go client has written, and each watcher has got that far.
 func (l *Workload) AwaitService() {
-	var write *request
 	for _, h := range l.hosts {
 		l.world.Await(result.Recovers, "a write of the client at "+h.address, func() error {
-			write = l.newRequest("probe", linearizability.Put, prefixes[0]+"probe")
-			return l.perform(context.Background(), h.viaClient, write, probeTimeout)
-		})
-	}
-	for _, w := range l.watchers {
-		l.world.Await(result.WatchTimely, w.name, func() error {
-			if w.present == nil || !w.present.Covers(write.Operation) {
-				return fmt.Errorf("it has not reached revision %d", write.Output.Revision)
+			err := l.perform(context.Background(), "probe", h.viaClient, l.newPut(prefixes[0]+"probe", 0), probeTimeout)
+			if reasonOf(err) == protocol.QuotaExceeded {
+				deletion := newWrite(model.Delete).with(l.drawKey(), nil, 0)
+				return l.perform(context.Background(), "probe", h.viaClient, deletion, probeTimeout)
 			}
-			return nil
+			return err
 		})
 	}
+	revision := l.world.Model.Now().Revision
+	l.world.Await(result.WatchTimely, "the watchers", func() error { return l.checkWatchers(revision) })
 }
 
-// ReadAll reads every key, which shows a write that was lost since the callers last looked.
-func (l *Workload) ReadAll() {
-	for after, more := "", true; more; {
-		var read *request
-		l.world.Await(result.Recovers, "a read of all keys", func() error {
-			read = l.newRequest("probe", linearizability.Get, "")
-			read.Page = &history.Page{After: after}
-			return l.perform(context.Background(), l.hosts[0].viaClient, read, probeTimeout)
-		})
-		if more = read.Page.More; more {
-			after = read.Page.Items[len(read.Page.Items)-1].Key
-		}
-	}
-}
-
-// Stop ends the callers and watchers, reads every key, and closes the clients.
+// Stop ends the callers and watchers, and closes the clients.
 func (l *Workload) Stop() {
 	l.stop()
 	l.tasks.Wait()
-	l.ReadAll()
 	for _, h := range l.hosts {
 		h.close()
 	}

@@ -11,8 +11,6 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
-	"github.com/driftless-raft/driftless/statemachine"
-	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 )
@@ -33,7 +31,8 @@ func (p *Process) newConfig() *service.Config {
 		Server: server.Config{
 			Directory: Directory, Address: m.Host + peerPort, Logger: p.logger(), JournalBytes: -1,
 			LeaseReads: cluster.Leases, TrustVMClock: true, ElectionTimeout: cluster.ElectionTimeout,
-			Storage: wal.Options{SegmentBytes: SegmentBytes, Entries: cluster.LogEntries},
+			SnapshotEvery: cluster.SnapshotEvery,
+			Storage:       wal.Options{SegmentBytes: SegmentBytes, Entries: cluster.LogEntries},
 		},
 	}
 	if cluster.Journal {
@@ -43,20 +42,14 @@ func (p *Process) newConfig() *service.Config {
 		config.Server.JournalBytes = 0
 	}
 	if cluster.AutoJoin && !m.stranger {
-		config.Members, config.Server.Address = w.Addresses(), ""
+		config.Members, config.Server.Address, config.Restore = w.Addresses(), "", m.Restore
 	}
 	if cluster.TLS {
 		config.TLS, config.Server.TLS, config.Operators = m.tls.Clone(), m.tls.Clone(), []string{OperatorName}
 	}
 	if cluster.Machine != plan.Store {
-		p.custom = &customMachine{store: kv.New(1), applied: p.applied, host: m}
-		config.Machine = p.custom
-	}
-	if cluster.Machine == plan.Streaming {
-		config.Machine = &streamingMachine{p.custom}
-	}
-	if cluster.Machine == plan.Durable {
-		config.Machine = statemachine.Adapt(&durableMachine{customMachine: p.custom, files: m.Disk.Mount()})
+		p.Program = m.newProgram(cluster.Machine)
+		config.Machine = p.Program.Machine
 	}
 	environment.Set(&config.Server, environment.Environment{
 		FileSystem: m.Disk.Mount(), Clock: p.Clock, Dialer: p.network.Dial,

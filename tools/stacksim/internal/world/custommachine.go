@@ -4,67 +4,102 @@ import (
 	"bytes"
 	"io"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// A customMachine is a program's own state machine. It has a store inside, so that one history and one set of checks
-// serve both kinds of service.
+// A customMachine is a program's own state machine. It has a store inside, and checks that it is called as documented.
 type customMachine struct {
 	store    *kv.Store
-	applied  func(history.Change)
-	diverged bool
 	host     *Machine
+	held     bool
+	diverged bool
 	called   bool
+	ahead    []batched // the rest of a batch
 }
 
-// work takes a share of the machine's delay, during which no other call may begin.
-func (m *customMachine) work(percent int) {
-	if m.called {
-		m.host.world.Fail(result.NoPanic, "two goroutines call the state machine of %s at once", m.host.Name)
-	}
-	m.called = true
-	time.Sleep(m.host.MachineDelay * time.Duration(percent) / 100)
-	m.called = false
+type batched struct {
+	index    raft.Index
+	response []byte
+	before   uint64 // the digest
 }
 
-// applied records what a process's custom machine has done.
-func (p *Process) applied(change history.Change) {
-	switch m := p.machine; {
-	case m.stranger:
-		m.world.Fail(result.OneCluster, "another cluster at %s has applied %v", m.Address(), change)
-	case p.alive():
-		m.world.History.Applied(m.Name, change)
-	}
-}
+// A put whose value begins with one of these gets the longest response that a client can have, or a longer one.
+const (
+	LongestResponse = "M"
+	TooLongResponse = "L"
+)
 
-// Diverge makes the state of a streaming machine differ from that of its peers, in a part that no client reads.
-func (p *Process) Diverge() { p.custom.diverged = true }
+// CostlyKey begins the keys whose reads take as long as their rest says.
+const CostlyKey = "costs/"
 
-// Query reads the custom machine. Only a function that the server calls for a read may do so.
-func (p *Process) Query(question []byte) []byte { return bytes.Clone(p.custom.Query(question)) }
-
-// Apply implements [statemachine.Machine].
-func (m *customMachine) Apply(index raft.Index, command []byte) []byte {
-	m.work(1)
-	time.Sleep(m.host.ApplyDelay)
-	response := m.store.Apply(index, command)
-	if outcome, revision := kv.ParseResponse(response); outcome == kv.Done {
-		e := Must(m.store.Events(nil, revision-1, 1))[0]
-		m.applied(history.Change{Revision: revision, Key: e.Key, Value: history.Label(e.Value), Deleted: e.Deleted})
+func padResponse(c *model.Command, response []byte) []byte {
+	for extra, prefix := range []string{LongestResponse, TooLongResponse} {
+		if c.Kind == model.Put && strings.HasPrefix(c.Then[0].Value, prefix) {
+			return slices.Concat(response, make([]byte, protocol.ResponseBytesMax+extra-len(response)))
+		}
 	}
 	return response
 }
 
+// work takes a share of the machine's delay and some more time, during which no other call may begin.
+func (m *customMachine) work(percent int, more time.Duration) {
+	m.expectIdle()
+	m.called = true
+	time.Sleep(m.host.MachineDelay*time.Duration(percent)/100 + more)
+	m.called = false
+}
+
+func (m *customMachine) expectIdle() {
+	if m.called || len(m.ahead) > 0 {
+		m.host.world.Fail(result.Invariants, "the state machine of %s is called during a call or a batch", m.host.Name)
+	}
+}
+
+// Apply implements [statemachine.Machine]. It overwrites the command, as a machine of a service may.
+func (m *customMachine) Apply(index raft.Index, command []byte) (response []byte) {
+	defer clear(command)
+	if len(m.ahead) > 0 && m.ahead[0].index == index {
+		response, m.ahead = m.ahead[0].response, m.ahead[1:]
+		return response
+	}
+	return m.apply(index, command)
+}
+
+func (m *customMachine) apply(index raft.Index, command []byte) []byte {
+	m.work(1, m.host.ApplyDelay)
+	return padResponse(new(model.Decode(command)), m.store.Apply(index, command))
+}
+
+// Version implements [statemachine.Versioned].
+func (m *customMachine) Version() uint32 {
+	if m.host.world.Plan.Cluster.Versioned && !m.held {
+		return 2
+	}
+	return 1
+}
+
+// Needs implements [statemachine.Versioned].
+func (m *customMachine) Needs(command []byte) uint32 {
+	_, version := m.host.world.Needs(new(model.Decode(command)))
+	return max(1, version)
+}
+
 // Query implements [statemachine.Machine].
 func (m *customMachine) Query(question []byte) []byte {
-	if m.work(1); m.host.MachineDelay > 0 && rand.N(40) == 0 {
-		m.work(100)
+	_, text, _ := bytes.Cut(question, []byte(CostlyKey))
+	cost, _ := time.ParseDuration(string(text)) // Most questions have none.
+	cost = min(cost, max(0, time.Until(m.host.world.CostlyUntil)))
+	if m.work(1, cost); m.host.MachineDelay > 0 && rand.N(40) == 0 {
+		m.work(100, 0)
 	}
 	return m.store.Query(question)
 }
@@ -74,32 +109,56 @@ func (m *customMachine) SnapshotBytes() int { return m.store.SnapshotBytes() }
 
 // Save implements [statemachine.Machine].
 func (m *customMachine) Save(into []byte) int {
-	m.work(100)
+	m.work(100, 0)
 	return m.store.Save(into)
 }
 
 // Load implements [statemachine.Machine].
 func (m *customMachine) Load(from []byte) statemachine.Damage {
-	m.work(100)
+	m.work(100, 0)
 	return m.store.Load(from)
+}
+
+// digest leaves out the commands of a batch that Apply has not been called for.
+func (m *customMachine) digest() uint64 {
+	if len(m.ahead) > 0 {
+		return m.ahead[0].before
+	}
+	return m.store.Digest()
 }
 
 // A streamingMachine also has the optional methods.
 type streamingMachine struct{ *customMachine }
 
 // Freeze implements [statemachine.Freezer].
-func (m *streamingMachine) Freeze() statemachine.State { return m.store.Freeze() }
+func (m *streamingMachine) Freeze() statemachine.State {
+	m.expectIdle()
+	return m.store.Freeze()
+}
 
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *streamingMachine) LoadFrom(from io.Reader) statemachine.Damage {
-	m.work(100)
+	m.work(100, 0)
 	return m.store.LoadStream(from)
 }
 
 // Digest implements [statemachine.Digester].
 func (m *streamingMachine) Digest() uint64 {
 	if m.diverged {
-		return ^m.store.Digest()
+		return ^m.digest()
 	}
-	return m.store.Digest()
+	return m.digest()
+}
+
+// A batcher lets a machine carry out several commands at once.
+type batcher struct{ of *customMachine }
+
+// ExpectBatch implements [machines.Batcher].
+func (b batcher) ExpectBatch(indexes []raft.Index, commands [][]byte) {
+	var ahead []batched
+	for i, index := range indexes {
+		before := b.of.store.Digest()
+		ahead = append(ahead, batched{index, slices.Clone(b.of.apply(index, commands[i])), before})
+	}
+	b.of.ahead = ahead
 }

@@ -65,8 +65,8 @@ func (m *durableMachine) write() error {
 }
 
 func (m *durableMachine) expectCommitted(call string) {
-	if m.dirty {
-		m.host.world.Fail(result.NoPanic, "%s calls %s within a transaction", m.host.Name, call)
+	if m.expectIdle(); m.dirty {
+		m.host.world.Fail(result.Invariants, "%s calls %s within a transaction", m.host.Name, call)
 	}
 }
 
@@ -93,7 +93,7 @@ func (m *durableMachine) Snapshot() (write func(io.Writer) error, release func()
 // Restore implements [statemachine.Streaming].
 func (m *durableMachine) Restore(from io.Reader) error {
 	m.expectCommitted("Restore")
-	m.work(100)
+	m.work(100, 0)
 	if damage := m.store.LoadStream(from); damage != statemachine.Intact {
 		return errors.New(damage.String())
 	}
@@ -105,6 +105,7 @@ func (m *durableMachine) Restore(from io.Reader) error {
 
 // Commit implements [statemachine.Durable].
 func (m *durableMachine) Commit(key string, record []byte) error {
+	m.expectIdle()
 	m.records[key], m.dirty = record, false
 	return m.write()
 }
@@ -118,4 +119,4 @@ func (m *durableMachine) Record(key string) (record []byte, err error) {
 }
 
 // Digest is that of [statemachine.Digester].
-func (m *durableMachine) Digest() uint64 { return m.store.Digest() }
+func (m *durableMachine) Digest() uint64 { return m.digest() }

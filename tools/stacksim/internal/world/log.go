@@ -5,10 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"log/slog"
-	"strconv"
 	"strings"
-
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
 // hash adds some bytes and the present time to the run's hash. It takes no lock, since the network calls it.
@@ -44,16 +41,6 @@ type processLog struct{ *Process }
 func (l processLog) Write(line []byte) (int, error) {
 	if w := l.machine.world; l.alive() {
 		w.Logf(l.machine.Name, "%s", bytes.TrimSpace(line))
-		if _, rest, is := bytes.Cut(line, []byte(`"loaded a snapshot" index=`)); is && !l.machine.stranger {
-			w.History.Loaded(Must(strconv.ParseUint(string(bytes.Fields(rest)[0]), 10, 64)))
-		}
-		if bytes.Contains(line, []byte("role=leader")) {
-			w.Result.Events["elections won"]++
-			go func() {
-				seeded.Leave()
-				w.Elected()
-			}()
-		}
 	}
 	return len(line), nil
 }

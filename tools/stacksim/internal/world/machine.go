@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
@@ -26,8 +27,14 @@ type Machine struct {
 	Disk       *memfs.Disk
 	// ID is that of its member, or 0 if it is spare.
 	ID uint32
+	// Self is the identity that its server has last had.
+	Self raft.Member
 	// Process is nil while the server is down.
 	Process *Process
+	// Held says that the server starts with its earlier program.
+	Held bool
+	// Restore is the file with which a server creates its cluster, or empty.
+	Restore string
 	// DiskDelay is the longest time that is added to each operation of the disk.
 	DiskDelay time.Duration
 	// SyncDelay is added to each sync.
@@ -45,6 +52,8 @@ type Machine struct {
 	stranger   bool
 	clockError time.Duration
 	tls        *tls.Config
+	disk       int // tells it from those that were wiped
+	promised   promises
 	holds      int
 	powerCuts  int
 	diskFaults int
@@ -118,7 +127,14 @@ func (m *Machine) Wipe() {
 	defer m.Kill()()
 	m.world.Logf(m.Name, "DISK WIPED")
 	m.Disk.Wipe()
-	m.BadData, m.Refusals = false, nil
+	m.world.disks++
+	m.BadData, m.Refusals, m.Held, m.disk, m.promised = false, nil, false, m.world.disks, promises{}
+}
+
+// TakeDisk gives a spare machine a copy of another's disk.
+func (m *Machine) TakeDisk(from *Machine) {
+	m.Disk.RollBack(from.Disk.Copy())
+	m.disk, m.promised = from.disk, from.promised
 }
 
 // hold keeps a server from starting until it is released. Holds may overlap.
@@ -147,6 +163,7 @@ func (m *Machine) PowerOff() (powerOn func()) {
 	m.world.Network.PowerOff(m.Host)
 	release := m.Kill()
 	m.Disk.PowerCut()
+	m.checkPromises()
 	return func() {
 		if m.powerCuts--; m.powerCuts == 0 {
 			m.world.Network.PowerOn(m.Host)

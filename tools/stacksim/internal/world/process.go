@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
@@ -24,10 +25,14 @@ type Process struct {
 	Clock *environment.VirtualClock
 	// Service is nil until it has started.
 	Service *service.Service
+	// Program is zero for the store.
+	Program Program
+	// Terms are those in which a custom machine's server has led.
+	Terms []server.LeaderTerm
 
 	machine      *Machine
 	network      *memnet.Process
-	custom       *customMachine // nil for the store
+	observer     observer
 	config       *service.Config
 	tasks        sync.WaitGroup
 	stopped      context.Context
@@ -49,6 +54,10 @@ func (m *Machine) start() {
 	p.stopped, p.stop, p.abort, m.Process = stopped, stop, abort, p
 	p.Clock.StepTimeOfDay(m.clockError)
 	p.config = p.newConfig()
+	if p.observer = (observer{process: p, held: m.Held, began: m.world.Now()}); !m.stranger {
+		p.Observer = &p.observer
+		p.AtSite = func(site *probe.Site, outcome *probe.Outcome) { m.world.AtSite(m, site, outcome) }
+	}
 	m.world.Logf(m.Name, "STARTED")
 	m.world.Result.Events["starts of servers"]++
 	go func() {
@@ -73,6 +82,9 @@ func (p *Process) serve(aborted context.Context) (err error) {
 		ended <- p.Service.Wait()
 		p.stop()
 	}()
+	if p.Program.Machine != nil {
+		_ = p.Service.Lead(p.stopped, func(_ context.Context, term server.LeaderTerm) { p.Terms = append(p.Terms, term) })
+	}
 	<-p.stopped.Done()
 	p.tasks.Wait()
 	ctx, cancel := context.WithTimeout(aborted, closeTimeout)
@@ -100,7 +112,7 @@ func (m *Machine) RunInProcess(limit time.Duration, task func(context.Context, *
 
 // kill takes the disk and the network away from the process. Only then is its service closed, to end its goroutines.
 func (p *Process) kill() {
-	p.machine.Process = nil
+	p.machine.Process, p.Observer, p.AtSite = nil, nil, nil
 	p.network.Kill()
 	p.machine.Disk.Kill()
 	go p.abort() // a paused goroutine may hold a lock of the context
@@ -115,7 +127,9 @@ func (p *Process) exit(err error) {
 	case m.BadData:
 		m.Refusals = append(m.Refusals, err)
 	case p.metDiskFault && !errors.Is(err, server.ErrOldCopy) && !errors.Is(err, server.ErrDiverged):
-		w.Result.Exemptions[result.StoppedByDisk]++
+		w.Exempt(result.StoppedByDisk)
+	case p.observer.held && w.Plan.Cluster.AutoJoin && !w.isSupportedByHeld():
+		w.Abandon(result.OlderFounder, "the server of %s has ended: %v", m.Name, err)
 	default:
 		w.Fail(result.KeepsRunning, "the server of %s has ended: %v", m.Name, err)
 	}

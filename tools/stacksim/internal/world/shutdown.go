@@ -16,8 +16,8 @@ import (
 // some.
 const lingerTime = time.Minute
 
-// CheckIdleAndEqual checks a healthy cluster whose clients have ended.
-func (w *World) CheckIdleAndEqual() {
+// CheckIdle checks a healthy cluster whose clients have ended.
+func (w *World) CheckIdle() {
 	for _, m := range w.Members() {
 		w.Await(result.NoLeak, m.Name+" to count no requests", func() error {
 			if _, err := m.Metrics(); err != nil {
@@ -31,23 +31,6 @@ func (w *World) CheckIdleAndEqual() {
 			return nil
 		})
 	}
-	w.Await(result.ReplicasEqual, "equal states", func() error {
-		holders := map[string][]string{}
-		for _, m := range w.Members() {
-			if err := m.catchUp(); err != nil {
-				return err
-			}
-			state, err := memcluster.StateHash(m.Process.Service)
-			if err != nil {
-				return err
-			}
-			holders[state] = append(holders[state], m.Name)
-		}
-		if len(holders) > 1 {
-			return fmt.Errorf("their hashes are %v", holders)
-		}
-		return nil
-	})
 }
 
 // Connect returns the network for a client's or an operator's program, which must close all its connections.

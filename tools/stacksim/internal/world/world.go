@@ -22,8 +22,9 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/history"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
@@ -35,7 +36,7 @@ type World struct {
 
 	Plan    plan.Plan
 	Network *memnet.Network
-	History *history.History
+	Model   *model.Model
 	Result  result.Result
 	// Machines are those of the first members, and a spare one.
 	Machines []*Machine
@@ -43,6 +44,15 @@ type World struct {
 	Cluster uint64
 	// Elected is called when a server becomes the leader.
 	Elected func()
+	// AtSite is called where a fault may begin. The machine is nil in a client's process.
+	AtSite func(*Machine, *probe.Site, *probe.Outcome)
+	// Troubles counts the faults that are under way.
+	Troubles int
+	// Quiet says that requests must be prompt. Stalled is for how long goroutines have been held at sites, in all.
+	Quiet   bool
+	Stalled time.Duration
+	// CostlyUntil is when custom machines give up their costly questions.
+	CostlyUntil time.Time
 
 	begun          time.Time
 	disturbedUntil time.Time
@@ -50,13 +60,16 @@ type World struct {
 	end            func(*result.Result)
 	authority      *certificate.Authority // nil without TLS
 	mustClose      []*memnet.Process
+	disks          int  // that have been wiped
 	ending         bool // the servers are being stopped for good
 }
 
 // New returns a world whose machines are all spare. The function gets the result, and must not return.
 func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
-	w := &World{Plan: p, Network: memnet.New(), History: history.New(), begun: time.Now(), log: log, end: end}
-	w.Result.Events, w.Result.Exemptions = result.Counts{}, result.Counts{}
+	w := &World{Plan: p, Network: memnet.New(), begun: time.Now(), log: log, end: end}
+	w.Result.Events, w.Result.Exemptions, w.Result.Known = result.Counts{}, result.Counts{}, result.Counts{}
+	w.Model = model.New(w, w.modelSettings())
+	w.AtSite = func(*Machine, *probe.Site, *probe.Outcome) {}
 	w.Network.MaxSilence = maxSilence
 	w.Network.Latency = func(_, to string, data []byte) time.Duration {
 		w.hash([]byte(to))
@@ -68,6 +81,7 @@ func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
 	}
 	for id := range raft.ID(p.Cluster.Servers + 1) {
 		w.Machines = append(w.Machines, w.newMachine(fmt.Sprint("machine-", uint32(id+1)), memcluster.Host(id+1)))
+		w.Machines[id].Held = p.Cluster.Held>>id&1 == 1
 	}
 	return w
 }
@@ -119,17 +133,33 @@ func (w *World) Spare() *Machine {
 
 // Fail ends the run with a violation.
 func (w *World) Fail(rule result.Rule, format string, values ...any) {
+	seeded.Leave()
 	w.Result.Violation = result.Violated(rule, w.Now(), format, values...)
 	w.End()
 }
 
-// End checks the history, and ends the run. A wrong answer to a client is reported rather than any other violation,
-// which may be only its consequence.
+// Known counts a known finding, or fails if the plan is strict about it.
+func (w *World) Known(finding result.Finding, format string, values ...any) {
+	if slices.Contains(w.Plan.Strict, finding) {
+		w.Fail(result.Findings[finding], string(finding)+": "+format, values...)
+	}
+	w.Result.Known[string(finding)] = 1
+}
+
+// Abandon is Known for a finding after which the run can't go on.
+func (w *World) Abandon(finding result.Finding, format string, values ...any) {
+	w.Known(finding, format, values...)
+	w.End()
+}
+
+// Exempt counts the use of an exemption.
+func (w *World) Exempt(exemption result.Exemption) { w.Result.Exemptions[string(exemption)]++ }
+
+// End ends the run.
 func (w *World) End() {
 	seeded.Leave()
 	r := &w.Result
-	r.Simulated = cmp.Or(r.Simulated, w.Now())
-	r.Violation = cmp.Or(w.History.Check(r.Events, r.Exemptions), r.Violation)
+	r.Simulated, r.Guards = cmp.Or(r.Simulated, w.Now()), seeded.Guards()
 	w.end(r)
 }
 

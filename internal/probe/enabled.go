@@ -1,0 +1,6 @@
+//go:build stacksim
+
+package probe
+
+// Enabled says whether this program is the simulator.
+const Enabled = true

@@ -1,0 +1,49 @@
+// Package probe lets tools/stacksim look into the product while that runs. The product uses it only like this:
+//
+//	if probe.Enabled {
+//		probe.Observe(func(o probe.Observer) { … })
+//	}
+//
+// Enabled is a constant, and false without the build tag stacksim. So a shipped program has none of that code.
+package probe
+
+import "github.com/driftless-raft/driftless/raft"
+
+// An Observer is told what one server does.
+type Observer interface {
+	// Applying precedes each entry, and Applied follows it.
+	Applying(r *Replica, e *raft.Entry)
+	Applied(r *Replica, e *raft.Entry, response []byte)
+	// Loaded follows a snapshot, or the start from a machine's own database.
+	Loaded(r *Replica)
+	// Turned follows each turn of the main loop, with the last entry of the snapshot that it reports as durable.
+	Turned(n *raft.Node, snapshot raft.Index)
+	// Sends precedes each message to a peer.
+	Sends(m *raft.Message)
+	// Invariant is told whether a stated invariant holds.
+	Invariant(holds bool, statement string)
+	// NewestRelease returns the release at which the server's program is held, or 0.
+	NewestRelease() uint32
+}
+
+// A Replica is a server's replicated state. It is valid only during a call.
+type Replica struct {
+	Cluster                 uint64
+	Applied                 raft.Index
+	Release, MachineVersion uint32
+	Metadata                []byte // as in a snapshot
+	Machine                 any    // the one that the server was given
+	Ahead                   bool   // the machine may have carried out later commands of a batch
+}
+
+// The simulator sets Observe and Visit, and package kv sets ViewOf.
+var (
+	// Observe calls a function with the observer of the calling goroutine's server, if there is one. No other goroutine
+	// runs meanwhile.
+	Observe = func(func(Observer)) {}
+	// Visit is called at each site. The outcome is 1 for a guard that holds, and otherwise 0.
+	Visit = func(_ *Site, _ int) {}
+	// ViewOf returns the kv.View of a *kv.Store, for use before its next change. Store.View would have that change copy
+	// its nodes, and so hide the code that changes them in place.
+	ViewOf func(store any) any
+)

@@ -1,0 +1,129 @@
+package faults
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/workload"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// How soon clients are served. docs/internals/stacksim.md derives these from the manual.
+const (
+	promptTime   = time.Second
+	handOverTime = 2 * time.Second
+	failoverTime = 5 * time.Second
+	silenceTime  = 9 * time.Second
+	// callTimeMax is how long one call of a custom machine may take until another server takes the lead.
+	callTimeMax = 10 * time.Second
+)
+
+// inQuiet stops the callers of a healthy cluster for a while. It first breaks all connections, since an earlier fault
+// may have left some silently dead.
+func (f *fault) inQuiet(do func()) {
+	defer f.clients.Hush()()
+	f.clients.AwaitService()
+	hosts := slices.Concat(hostsOf(f.Machines), workload.Hosts)
+	for i, host := range hosts {
+		for _, other := range hosts[:i] {
+			f.Network.Reset(host, other)
+		}
+	}
+	troubles := f.Troubles
+	f.Troubles, f.Quiet = 0, true
+	time.Sleep(reportTime)
+	f.AwaitHealth()
+	f.clients.AwaitService()
+	f.Logf("fault", "QUIET")
+	do()
+	f.Troubles, f.Quiet = troubles, false
+}
+
+// demandService demands prompt answers of a cluster that has no fault, and that its leader stays.
+func (f *fault) demandService() {
+	term := f.highestTerm()
+	for range 6 {
+		f.setTraps(false)
+		f.clients.Round(workload.Demand{Within: promptTime})
+	}
+	f.clients.HandOver(handOverTime)
+	if len(f.Plan.Load.TTLs) > 0 { // The model sees whether keys expire without traffic.
+		time.Sleep(f.upTo(3*time.Second, 12*time.Second))
+	}
+	if now := f.highestTerm(); now != term {
+		f.Fail(result.SlowStable, "the term has risen from %d to %d without any fault", term, now)
+	}
+}
+
+func (f *fault) quiet() {
+	if form := f.Plan.Cluster.Machine; form != plan.Store && form != plan.Typed && f.oneIn(5) {
+		f.inQuiet(f.askCostlyQuestions)
+	} else {
+		f.inQuiet(f.demandService)
+	}
+}
+
+// outage takes one server away until all clients and watchers are served without it. If the manual says how soon they
+// are, that is demanded.
+func (f *fault) outage() {
+	hang := func(m *world.Machine) (resume func()) {
+		f.Logf(m.Name, "DISK HANGS")
+		m.Disk.Hang()
+		return m.Disk.Resume
+	}
+	m := f.servers[0]
+	if f.oneIn(3) {
+		defer plan.OneOf(f.random, (*world.Machine).PowerOff, f.isolate, hang)(m)()
+		f.clients.AwaitService()
+		return
+	}
+	f.inQuiet(func() {
+		d, end := workload.Demand{Within: failoverTime, Shaken: true}, plan.OneOf(f.random, m.Kill, m.Stop)
+		if f.oneIn(3) {
+			d.Within, d.Silent, end = silenceTime, true, m.PowerOff
+		}
+		f.setTraps(false)
+		f.Troubles++
+		defer end()()
+		f.Troubles--
+		for range 3 {
+			f.clients.Round(d)
+		}
+		f.clients.AwaitService()
+	})
+}
+
+// askCostlyQuestions keeps a custom machine busy. Within its limit the leader stays, and beyond it another serves.
+func (f *fault) askCostlyQuestions() {
+	cost, count, term := f.upTo(callTimeMax-time.Second), 1+f.random.IntN(3), f.highestTerm()
+	via, within := plan.GRPC, time.Duration(count)*cost+failoverTime
+	if f.Plan.Cluster.Servers >= 3 && f.oneIn(3) {
+		cost, count, within = 2*callTimeMax, 1, callTimeMax+silenceTime
+		via = plan.OneOf(f.random, plan.GoClient, plan.GRPC)
+	}
+	f.Logf("fault", "ASKS %d questions that take %v, by %s", count, cost, via)
+	f.CostlyUntil = time.Now().Add(time.Duration(count)*cost + time.Second)
+	ctx, cancel := context.WithDeadline(context.Background(), f.CostlyUntil)
+	defer cancel()
+	for range count {
+		f.running.Go(func() { f.clients.Ask(ctx, via, cost) })
+	}
+	time.Sleep(100 * time.Millisecond)
+	err := f.clients.Write(context.Background(), plan.GoClient, 0, within)
+	<-ctx.Done()
+	const failed, deposed = "a write has failed beside a question of %v: %v", "%d calls of %v have deposed the leader"
+	switch {
+	case err != nil && via == plan.GoClient:
+		f.Known(result.LongQuery, failed, cost, err)
+	case err != nil:
+		f.Fail(result.Prompt, failed, cost, err)
+	case cost > callTimeMax || f.highestTerm() == term:
+	case time.Duration(count)*cost >= callTimeMax:
+		f.Known(result.SlowCallsAddUp, deposed, count, cost)
+	default:
+		f.Fail(result.SlowStable, deposed, count, cost)
+	}
+}

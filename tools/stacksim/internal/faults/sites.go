@@ -1,0 +1,123 @@
+package faults
+
+import (
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/probe"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// sites is the state of the faults that begin at places in the product's code.
+type sites struct {
+	// strikes and longStalls are how many may still begin before the next planned fault.
+	strikes, longStalls int
+	running             sync.WaitGroup
+}
+
+// setTraps chooses sites anew, at each of which one of the next visits is held up. A site that is rarely visited is as
+// likely to be chosen as any other.
+func (in *injector) setTraps(severe bool) {
+	if severe {
+		in.sites.strikes, in.sites.longStalls = 1, 2
+	}
+	oneIn := in.Plan.Timing.TrapOneIn
+	if oneIn == 0 {
+		return
+	}
+	for _, site := range probe.Sites {
+		for i := range site.Outcomes {
+			o := &site.Outcomes[i]
+			// Where goroutines meet, a stall is most likely to matter.
+			if o.TrapAt = 0; rand.N(oneIn) == 0 || !site.IsGuard && rand.N(oneIn) < 4 {
+				o.TrapAt = o.Visits + 1 + rand.N(1+o.Visits-o.Before)
+			}
+			o.Before = o.Visits
+		}
+	}
+}
+
+// closeSites leaves only stalls that are too short to matter to any timeout.
+func (in *injector) closeSites() {
+	in.sites.strikes, in.sites.longStalls = 0, 0
+	in.sites.running.Wait()
+}
+
+// atSite is called by a goroutine at a trap, or at an outcome that has been rare so far.
+func (in *injector) atSite(m *world.Machine, site *probe.Site, o *probe.Outcome) {
+	s, oneIn, trapped := &in.sites, in.Plan.Timing.StrikeOneIn, o.Visits == o.TrapAt
+	who := "client"
+	if m != nil {
+		who = m.Name
+	}
+	switch {
+	case s.strikes > 0 && oneIn > 0 && rand.N(oneIn) == 0:
+		s.strikes--
+		in.Logf(who, "REACHES %s:%d", site.File, site.Line)
+		lasts := in.strike(m)
+		in.stall(seeded.OneOf(time.Microsecond, rand.N(lasts)))
+	case trapped && s.longStalls > 0 && rand.N(16) == 0:
+		s.longStalls--
+		duration := rand.N(seeded.OneOf(300*time.Millisecond, 2*time.Second))
+		in.Logf(who, "STALLS at %s:%d for %v", site.File, site.Line, duration)
+		in.clients.Burst()
+		in.stall(duration)
+	case trapped:
+		duration := rand.N(min(20*time.Millisecond, 4*(in.Plan.Timing.Network+in.Plan.Timing.Sync)))
+		in.Result.Events["short stalls at sites"]++
+		in.Stalled += duration
+		time.Sleep(duration)
+	}
+}
+
+func (in *injector) stall(duration time.Duration) {
+	in.Result.Events["long stalls and faults at sites"]++
+	in.Disturb(duration)
+	in.sites.running.Add(1)
+	defer in.sites.running.Done()
+	time.Sleep(duration)
+}
+
+// strikes are the faults that can begin at a site. They take effect at once.
+var strikes = []struct {
+	kind   plan.Kind
+	inject func(*fault)
+}{
+	{plan.Crash, func(f *fault) { f.during((*world.Machine).Kill) }},
+	{plan.PowerCut, func(f *fault) { f.during((*world.Machine).PowerOff) }},
+	{plan.PowerCut, func(f *fault) {
+		f.servers[0].AwaitDiskWrites(1+f.random.IntN(4), 100*time.Millisecond)
+		f.during((*world.Machine).PowerOff)
+	}},
+	{plan.Restart, (*fault).restart},
+	{plan.Pause, (*fault).pause},
+	{plan.CutLinks, (*fault).cutLinks},
+	{plan.CutLinks, func(f *fault) { f.during(f.isolate) }},
+	{plan.ResetLinks, (*fault).resetLinks},
+	{plan.SlowDisk, (*fault).slowDisks},
+	{plan.Transfer, (*fault).transfer},
+	{plan.Snapshot, (*fault).snapshot},
+}
+
+// strike begins a fault at a server, or else at the leader.
+func (in *injector) strike(m *world.Machine) (lasts time.Duration) {
+	chosen := seeded.OneOf(strikes...)
+	f := in.newFault(plan.Fault{Kind: chosen.kind, Target: plan.Leader, Details: rand.Uint64()})
+	f.Lasts = f.upTo(200*time.Millisecond, 2*time.Second, 3*time.Second)
+	in.sites.running.Go(func() {
+		if m == nil || f.oneIn(4) {
+			f.resolveTarget()
+		} else {
+			f.servers, f.host = []*world.Machine{m}, m.Host
+		}
+		f.Logf("fault", "STRIKES %s with %s, for %v", f.servers[0].Name, f.Kind, f.Lasts)
+		f.clients.Burst()
+		f.Troubles++
+		chosen.inject(f)
+		f.Troubles--
+	})
+	return f.Lasts
+}

@@ -1,0 +1,226 @@
+package model
+
+import (
+	"bytes"
+	"cmp"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+)
+
+// A cluster is the log of one cluster, with all its states.
+type cluster struct {
+	*Model
+	origin  Origin
+	number  uint64 // 0 until a server has named it
+	exceeds uint64 // the highest revision of the clusters that it was restored from
+
+	machine          machine
+	steps            []*step // the first is the state before any entry
+	events           []Event
+	release, version uint32
+	hasOldSessions   bool
+	loaded           uint64 // the highest revision that any server has loaded
+	adding           []Item // what restores may add to the living cluster
+	clockWatch
+	membership
+}
+
+// A step is an entry with the state after it.
+type step struct {
+	entry
+	effect
+	store      Store
+	at, served time.Duration // when the first server applied it
+	// first is the first server that had this state, and hidden what that held beside the keys.
+	first  string
+	hidden Hidden
+}
+
+// A Replica is a server's state.
+type Replica struct {
+	Name             string
+	Cluster, Index   uint64
+	Release, Version uint32
+	// Keys are all that it holds, or nil if they were not read.
+	Keys *Page
+
+	Hidden Hidden
+	// Began is when it last started or loaded a snapshot.
+	Began time.Duration
+}
+
+// Hidden has checksums of what no client reads.
+type Hidden struct {
+	Metadata, Sessions uint32
+	Digests            uint32 // of the sessions' last commands, which earlier releases lose in a snapshot
+}
+
+func (c *cluster) begin(index uint64, s Store) {
+	c.machine = machine{settings: &c.settings, store: s}
+	c.steps = []*step{{entry: entry{index: index}, store: s, at: c.judge.Now(), served: c.Served}}
+}
+
+func (c *cluster) last() *step { return c.steps[len(c.steps)-1] }
+
+// step returns that of an entry, or nil.
+func (c *cluster) step(index uint64) *step {
+	if len(c.steps) == 0 || index < c.steps[0].index || index > c.last().index {
+		return nil
+	}
+	return c.steps[index-c.steps[0].index]
+}
+
+// clusterOf returns the present cluster, to which a server must belong.
+func (m *Model) clusterOf(r *Replica) *cluster {
+	c := m.present()
+	if c.number = cmp.Or(c.number, r.Cluster); c.number != r.Cluster {
+		m.judge.Fail(result.OneCluster, "%s applies the log of cluster %016x, beside %016x", r.Name, r.Cluster, c.number)
+	}
+	c.release, c.version = max(c.release, r.Release), max(c.version, r.Version)
+	return c
+}
+
+// Loaded checks a server that has loaded a snapshot or its database.
+func (m *Model) Loaded(r *Replica) {
+	c := m.clusterOf(r)
+	if len(c.steps) == 0 {
+		c.restore(r.Index)
+	}
+	s := c.step(r.Index)
+	if s == nil {
+		m.judge.Fail(result.ReplicasEqual, "%s has loaded entry %d, which no server has applied", r.Name, r.Index)
+		return
+	}
+	c.loaded = max(c.loaded, s.store.Revision)
+	c.compare(r, s, "loading")
+}
+
+func (c *cluster) restore(first uint64) {
+	backup := c.origin.Backup
+	if c.origin.Kind == Renumbered {
+		if first < c.exceeds {
+			c.judge.Fail(result.RevisionsRise, "a restored cluster begins at %d, after revision %d", first, c.exceeds)
+		}
+		backup = Page{Revision: first}
+		for _, item := range c.origin.Backup.Items {
+			backup.Revision++
+			item.Revision = backup.Revision
+			backup.Items = append(backup.Items, item)
+			item.TTL = 0
+			c.events = append(c.events, Event{Item: item})
+		}
+	}
+	c.begin(first, StoreOf(backup))
+}
+
+// Applying checks the entry that a server applies next. The model applies it, too, if that server is the first.
+func (m *Model) Applying(r *Replica, e *raft.Entry) {
+	c := m.clusterOf(r)
+	if c.step(r.Index) == nil || uint64(e.Index) != r.Index+1 {
+		m.judge.Fail(result.Linearizable, "%s applies entry %d after entry %d", r.Name, e.Index, r.Index)
+	}
+	if r.Index == c.last().index {
+		c.advance(r, m.settings.decodeEntry(e))
+	}
+	if s := c.step(r.Index + 1); s.term != uint64(e.Term) || s.sum != sumOf(e) {
+		m.judge.Fail(result.Linearizable, "entry %d is %v of term %d at %s, and %v of term %d at %s",
+			s.index, m.settings.decodeEntry(e).command, e.Term, r.Name, s.command, s.term, s.first)
+	}
+}
+
+// Applied checks a server that has applied an entry.
+func (m *Model) Applied(r *Replica, reply []byte) {
+	c := m.clusterOf(r)
+	s := c.step(r.Index)
+	if !bytes.Equal(reply, s.reply) {
+		m.judge.Fail(s.rule(), "%s answers entry %d, %v, with %.40q, and the model with %.40q",
+			r.Name, s.index, s.command, reply, s.reply)
+	}
+	c.compare(r, s, "applying")
+}
+
+// rule returns the one that a wrong reply breaks.
+func (s *step) rule() result.Rule {
+	switch {
+	case !s.executed:
+		return result.AppliedOnce
+	case s.response.Outcome == Mismatch:
+		return result.Fenced
+	case s.command.Kind == Tick && len(s.events) == 0:
+		return result.NeverEarly
+	case s.command.Kind == Tick:
+		return result.Expires
+	}
+	return result.Linearizable
+}
+
+func (c *cluster) advance(r *Replica, e entry) {
+	before := c.machine.store
+	s := &step{entry: e, effect: c.machine.apply(&e), at: c.judge.Now(), served: c.Served}
+	s.store = c.machine.store
+	c.steps, c.events = append(c.steps, s), append(c.events, s.events...)
+	c.hasOldSessions = c.hasOldSessions || e.opens && r.Release < CoordinationRelease
+	if !s.executed {
+		return
+	}
+	if release, version := c.settings.Needs(e.command); release > r.Release || version > r.Version {
+		c.judge.Fail(result.ReplicasEqual, "entry %d is %v, which members of release %d and version %d can't apply",
+			e.index, e.command, r.Release, r.Version)
+	}
+	c.checkExpiry(r, before, s)
+	requested := c.checkCause(before, s)
+	for _, event := range s.events {
+		if c.Changed != nil {
+			c.Changed(event, requested)
+		}
+	}
+}
+
+func (c *cluster) compare(r *Replica, s *step, doing string) {
+	if r.Keys != nil && !s.store.shows(Range{}, r.Keys) {
+		c.judge.Fail(result.ReplicasEqual, "%s is wrong after %s entry %d, %v: %s",
+			r.Name, doing, s.index, s.command, difference(*r.Keys, s.store.Read(Range{})))
+	}
+	if s.first == "" {
+		s.first, s.hidden = r.Name, r.Hidden
+	}
+	if !c.KeepsDigests() {
+		r.Hidden.Digests = s.hidden.Digests
+	}
+	if r.Hidden != s.hidden {
+		c.judge.Fail(result.ReplicasEqual, "after %s entry %d, %s has %+v, and %s had %+v",
+			doing, s.index, r.Name, r.Hidden, s.first, s.hidden)
+	}
+}
+
+// Holds reports whether a log, which continues a snapshot, has all applied entries up to an index.
+func (m *Model) Holds(snapshot uint64, log []raft.Entry, upTo uint64) bool {
+	for index := snapshot + 1; index <= upTo && m.present().step(index) != nil; index++ {
+		at, s := int(index-snapshot-1), m.present().step(index)
+		if at >= len(log) || uint64(log[at].Term) != s.term || sumOf(&log[at]) != s.sum {
+			return false
+		}
+	}
+	return true
+}
+
+// Recovered checks what a recovery has made of a snapshot and the log after it, which need not be committed.
+func (m *Model) Recovered(name string, snapshot uint64, log []raft.Entry, got Page) {
+	c := m.present()
+	if c.step(snapshot) == nil { // The server has not begun with its cluster's backup yet.
+		return
+	}
+	replayed := machine{settings: &m.settings, store: c.steps[0].store}
+	for index := c.steps[0].index + 1; index <= snapshot; index++ {
+		replayed.apply(&c.step(index).entry)
+	}
+	for i := range log {
+		replayed.apply(new(m.settings.decodeEntry(&log[i])))
+	}
+	if !replayed.store.shows(Range{}, &got) {
+		m.judge.Fail(result.Durable, "a recovery misreads the snapshot of entry %d and %d further entries at %s: %s",
+			snapshot, len(log), name, difference(got, replayed.store.Read(Range{})))
+	}
+}

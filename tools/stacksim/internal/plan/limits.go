@@ -1,0 +1,70 @@
+package plan
+
+import (
+	"math/rand/v2"
+	"strings"
+)
+
+// A Limit is a constant of the product that a run of a few hundred requests never reaches. The build makes it a
+// variable, and a plan may give it a tiny value. No guarantee may depend on the value.
+type Limit struct {
+	Package, Name, Type string
+	Tiny                []int
+	Except              []string // functions in which the constant has another meaning
+}
+
+// ChangesMax is the length of a run's longest transaction.
+const ChangesMax = 4
+
+// Limits are all that a plan can change.
+var Limits = []Limit{
+	{"client", "batchBytes", "int", []int{1, 200}, nil},
+	{"client", "changesMax", "int", []int{4, 8}, nil},
+	{"internal/operator", "PartBytes", "int", []int{1, 40, 200}, nil},
+	{"server", "chunkBytes", "uint32", []int{512, 8 << 10}, []string{
+		"setDefaultsAndCheck", "forPeers", "load", "next", "writeBackup",
+	}},
+	{"server", "commitBytes", "int", []int{1, 200}, nil},
+	{"server", "recordsMax", "int", []int{2, 5}, nil},
+	{"server", "maxQueuedMessages", "int", []int{8, 16}, nil},
+	{"server", "maxWaitingRequests", "int", []int{256}, nil},
+	{"server", "streamChunkBytes", "int", []int{512, 8 << 10}, nil},
+	{"service", "backupPieceBytes", "int", []int{256, 4 << 10}, nil},
+	{"service", "customSessionsMax", "int", []int{4, 8, 16}, nil},
+	{"service", "listsMax", "int32", []int{6}, nil},
+	{"service", "pageBytes", "int", []int{1, 100}, nil},
+	{"service", "pageItems", "int", []int{1, 3}, nil},
+	{"service", "pipelinedMax", "int", []int{4, 8}, nil},
+	{"service", "requestsMax", "int", []int{4, 8}, nil},
+	{"service", "restoreWorkers", "int", []int{1, 2}, nil},
+	{"service", "savedEventsBytesMax", "int", []int{30, 200}, nil},
+	{"service", "sessionsMax", "int", []int{4, 8, 16}, []string{"enlargedFor", "put"}},
+	{"service", "unmatchedMax", "uint64", []int{2, 10}, nil},
+	{"service", "watchBatchEvents", "int", []int{ChangesMax, ChangesMax + 1}, nil},
+	{"service", "watchedPrefixesMax", "int", []int{1}, nil},
+	{"service", "changesPerProgress", "uint64", []int{1, 4}, nil},
+	{"statemachine/kv", "deletionsPerTick", "int", []int{1, 2}, nil},
+	{"statemachine/kv", "startsPerTick", "int", []int{1, 2}, nil},
+	{"statemachine/kv", "fanOut", "int", []int{4, 6}, nil},
+}
+
+// ampleLimits are those that the model must know, with values that a run rarely reaches. Allocating the usual tables of
+// sessions would take a tenth of a run's time.
+func ampleLimits() map[string]int {
+	return map[string]int{"sessionsMax": 512, "customSessionsMax": 128, "deletionsPerTick": 64, "startsPerTick": 512}
+}
+
+func (p *Plan) drawLimits(random *rand.Rand) {
+	percent := OneOf(random, 10, 50, 50, 80)
+	for _, l := range Limits {
+		// Long values in tiny pieces would take most of a run's time.
+		splits := strings.HasSuffix(l.Name, "hunkBytes") || strings.HasSuffix(l.Name, "PieceBytes")
+		if random.IntN(100) < percent && (!splits || p.Load.ValueBytes <= 5000 && !p.Has(FullDisk)) {
+			p.Limits[l.Name] = OneOf(random, l.Tiny...)
+		}
+	}
+	// As with the usual values, the changes of one client can't end each other's sessions for ever.
+	if sessions := min(p.Limits["sessionsMax"], p.Limits["customSessionsMax"]); sessions < p.Load.Crowd {
+		p.Limits["changesMax"] = sessions / 2
+	}
+}

@@ -1,0 +1,46 @@
+package result
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// A Finding is a known fault of the product that is not mended yet. A run that meets exactly that case counts it, and
+// passes unless its plan is strict about it.
+type Finding string
+
+// The findings.
+const (
+	UnsetField       Finding = "unset-field"
+	FirstRelease     Finding = "first-release"
+	OlderFounder     Finding = "older-founder"
+	SlowCallsAddUp   Finding = "slow-calls-add-up"
+	LongQuery        Finding = "long-query"
+	EmptyJoiner      Finding = "empty-joiner"
+	UntoldHolder     Finding = "untold-holder"
+	AbandonedLock    Finding = "abandoned-lock"
+	ExpiryBacklog    Finding = "expiry-backlog"
+	ClockRestarts    Finding = "clock-restarts"
+	IdleWatchEnded   Finding = "idle-watch-ended"
+	SilentServer     Finding = "silent-server"
+	NarrowForwarding Finding = "narrow-forwarding"
+	ListWithoutRetry Finding = "list-without-retry"
+	BoundToTheDead   Finding = "bound-to-the-dead"
+)
+
+// Findings has the rule that each breaks. docs/internals/stacksim.md describes them.
+var Findings = map[Finding]Rule{
+	UnsetField: ReplicasEqual, FirstRelease: RefusalsTrue, OlderFounder: KeepsRunning, SlowCallsAddUp: SlowStable,
+	LongQuery: Prompt, EmptyJoiner: AllOrNothing, UntoldHolder: OneHolder, AbandonedLock: RefusedNever,
+	ExpiryBacklog: Expires, ClockRestarts: Expires, IdleWatchEnded: RefusalsTrue, SilentServer: WatchTimely,
+	NarrowForwarding: SlowServes, ListWithoutRetry: Prompt, BoundToTheDead: Recovers,
+}
+
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (f *Finding) UnmarshalText(text []byte) error {
+	if *f = Finding(text); Findings[*f] == "" {
+		return fmt.Errorf("%q is no known finding: there are %s", text, slices.Sorted(maps.Keys(Findings)))
+	}
+	return nil
+}

@@ -1,0 +1,128 @@
+package workload
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// A Demand says how soon clients must be served in a quiet round.
+type Demand struct {
+	Within time.Duration
+	// Shaken says that a server has just failed or handed over, so that an attempt may get no answer.
+	Shaken bool
+	// Silent says that a server has failed without closing its connections.
+	Silent bool
+}
+
+// Hush lets the callers finish their requests, and keeps them from sending more. Watchers go on.
+func (l *Workload) Hush() (resume func()) {
+	l.hushed = true
+	l.world.Await(result.Prompt, "the callers' deadlines", func() error {
+		if l.busy > 0 {
+			return fmt.Errorf("%d calls have not returned", l.busy)
+		}
+		return nil
+	})
+	return func() { l.hushed = false }
+}
+
+// Round sends a few requests at once, or a crowd. Each must be answered in time, and then be watched in time. No other
+// traffic comes to wake what has missed its signal.
+func (l *Workload) Round(d Demand) {
+	w := l.world
+	w.Result.Events["quiet rounds"]++
+	var all sync.WaitGroup
+	count := 1 + rand.N(3)
+	if rand.N(6) == 0 && !d.Shaken {
+		count = max(count, w.Plan.Load.Crowd)
+		d.Within += time.Duration(count) * 100 * time.Millisecond // Tiny limits may let only one pass at a time.
+	}
+	isLate := l.stopwatch(d.Within + time.Second)
+	for range count {
+		all.Go(func() {
+			l.process.Enter()
+			time.Sleep(rand.N(seeded.OneOf(1, 4*w.Plan.Timing.Network)))
+			seeded.OneOf(l.hosts...).demand(d)
+		})
+	}
+	all.Wait()
+	revision := w.Model.Now().Revision
+	for err := l.checkWatchers(revision); err != nil; err = l.checkWatchers(revision) {
+		if isLate() && d.Silent {
+			w.Known(result.SilentServer, "%v within %v", err, d.Within)
+			return
+		} else if isLate() {
+			w.Fail(result.WatchTimely, "%v within %v", err, d.Within)
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+// stopwatch returns whether a time has passed, beside that for which the simulator has held goroutines.
+func (l *Workload) stopwatch(limit time.Duration) (isLate func() bool) {
+	begun := l.world.Now() - l.world.Stalled
+	return func() bool { return l.world.Now()-l.world.Stalled-begun > limit }
+}
+
+func (h *host) demand(d Demand) {
+	w, r, name := h.world, h.drawRequest(), seeded.OneOf(plan.GoClient, plan.GoClient, plan.HTTP, plan.GRPC)
+	if name == plan.GRPC && d.Shaken { // Nothing repeats such a call.
+		name = plan.HTTP
+	}
+	isLate, inForce := h.stopwatch(d.Within), h.isInForce(r)
+	err := h.perform(context.Background(), "a quiet "+string(name), h.newRoute(name), r, d.Within+probeTimeout)
+	switch reason := reasonOf(err); {
+	case isLate():
+		w.Fail(result.Prompt, "%v has taken more than %v: %v", r, d.Within, err)
+	case err == nil || reason == protocol.QuotaExceeded:
+	case reason == protocol.NotUpgraded && (!inForce || w.Plan.Load.Nulls):
+	case reason == protocol.Busy && (name == plan.GRPC || r.pageItems > 0), reason == protocol.LogFull && name == plan.GRPC:
+	case d.Shaken && (reason == protocol.SessionEnded || name == plan.HTTP && outcomeOf(err) == model.Unknown):
+	case d.Shaken && name == plan.HTTP && r.pageItems > 0:
+		w.Known(result.ListWithoutRetry, "%v has failed: %v", r, err)
+	default:
+		w.Fail(result.Prompt, "%v has failed: %v", r, err)
+	}
+}
+
+// HandOver has some clients take a new lock in turn. Each must get it soon after the last, and keep it while it likes.
+func (l *Workload) HandOver(within time.Duration) {
+	w := l.world
+	if w.Plan.Load.Contenders == 0 || !l.isInForce(newWrite(model.Transact)) || l.hasSmallQuota() {
+		return
+	}
+	const ttl = 5 * time.Second
+	key, isLate := model.LockPrefix+string(l.newValue(0)), l.stopwatch(within)
+	var all sync.WaitGroup
+	for range w.Plan.Load.Contenders {
+		all.Go(func() {
+			l.process.Enter()
+			held, err := l.claim(context.Background(), seeded.OneOf(l.hosts...).client.Lock, key, ttl, time.Minute)
+			if err != nil || isLate() {
+				w.Fail(result.Prompt, "%s was free for %v while a client waited for it: %v", key, within, err)
+			}
+			if !seeded.Sleep(held.Context(), rand.N(seeded.OneOf(time.Millisecond, 200*time.Millisecond, ttl))) {
+				w.Fail(result.Prompt, "%s was lost in a healthy cluster", key)
+			}
+			isLate = l.stopwatch(within)
+			_ = held.Unlock(context.Background()) // The next holder would be late.
+		})
+	}
+	all.Wait()
+}
+
+// Ask asks a custom machine a question that takes it some time, by a route.
+func (l *Workload) Ask(ctx context.Context, via plan.Route, cost time.Duration) {
+	read := newRead(model.Range{Key: world.CostlyKey + cost.String()})
+	_ = l.perform(ctx, "a costly caller", l.hosts[1].newRoute(via), read, time.Minute) // The model has the error.
+}

@@ -1,0 +1,77 @@
+package workload
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// judge has the model check how a request has ended, and checks the reason of a failure.
+func (l *Workload) judge(r *request, outcome model.Outcome, err error) {
+	defer seeded.Outside()()
+	w := l.world
+	w.Result.Events["requests "+string(outcome)]++
+	if outcome == model.Answered && err != nil { // The response was too long.
+		r.Done, r.Number = nil, nil
+	}
+	if outcome == model.Answered && r.pageItems > 0 && r.Page.More {
+		w.Fail(result.AllOrNothing, "%v has ended without an error before its last page", r)
+	}
+	w.Model.Return(&r.Request, outcome, err)
+	if err != nil && !l.mayFailWith(r, err) {
+		w.Fail(result.RefusalsTrue, "%v has failed with %s: %v", r, reasonOf(err), err)
+	}
+	if reasonOf(err) == protocol.NotUpgraded && w.Plan.Cluster.Held == 0 && !l.isInForce(r) {
+		w.Known(result.FirstRelease, "%v is refused, though all servers have always been new: %v", r, err)
+	}
+}
+
+// mayFailWith reports whether an error can be true of a valid request, by docs/reference/errors.md.
+func (l *Workload) mayFailWith(r *request, err error) bool {
+	w, reason := l.world, reasonOf(err)
+	if reason == protocol.ResponseTooLong || errors.Is(err, client.ErrResponseTooLong) {
+		return r.kind() == model.Put && strings.HasPrefix(r.Command.Then[0].Value, world.TooLongResponse)
+	}
+	switch reason {
+	case "", protocol.NotLeader, protocol.NoLeader, protocol.LeaderChanged, protocol.Busy, protocol.LogFull,
+		protocol.Stopped, protocol.NoCluster, protocol.OutcomeUnknown, protocol.TimedOut, protocol.Cancelled,
+		protocol.ChangePending:
+		return true
+	case protocol.NotUpgraded:
+		return r.writes()
+	case protocol.BadRequest: // The body has not arrived in time.
+		return w.Now()-r.Began >= 10*time.Second
+	case protocol.Restoring, protocol.WrongCluster:
+		return w.Model.Generation() > 0 || w.Plan.Has(plan.Stranger) || w.Plan.Has(plan.Rebootstrap)
+	case protocol.SessionEnded:
+		return w.Model.HasEndedSessions()
+	case protocol.QuotaExceeded:
+		stores := func(c model.Change) bool { return !c.Delete }
+		return l.hasSmallQuota() && r.writes() && slices.ContainsFunc(r.Command.Then, stores)
+	}
+	return false
+}
+
+func (l *Workload) hasSmallQuota() bool {
+	quota := l.world.Plan.Cluster.QuotaBytes
+	return quota > 0 && quota < 1<<30
+}
+
+// isInForce reports whether the cluster has the release and the version that a request needs.
+func (l *Workload) isInForce(r *request) bool {
+	if !r.writes() {
+		return true
+	}
+	release, version := l.world.Model.Versions()
+	neededRelease, neededVersion := l.world.Needs(r.Command)
+	return release >= neededRelease && version >= neededVersion
+}

@@ -1,0 +1,162 @@
+package world
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"hash/crc32"
+	"math/rand/v2"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/internal/probe"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+)
+
+// An observer shows the model what one process does. It implements [probe.Observer].
+type observer struct {
+	process *Process
+	held    bool
+	began   time.Duration // when it has started, or last loaded a snapshot
+
+	applied, last raft.Index
+	term, led     raft.Term
+	leads         bool
+}
+
+// PageOf returns all keys of a view.
+func PageOf(view kv.View) model.Page {
+	page := model.Page{Revision: view.Revision(), Items: make([]model.Item, 0, view.Items())}
+	for item := range view.Range("", "") {
+		page.Add(item.Key, item.Value, item.Revision, view.TTL(item.Key))
+	}
+	return page
+}
+
+// keysOf returns those of a store. Unless they are needed, it often returns nil for a store that is costly to read.
+func keysOf(store any, needed bool) *model.Page {
+	const cheapItems, cheapBytes = 24, 50_000
+	view, _ := probe.ViewOf(store).(kv.View)
+	if !needed && rand.N(1+view.Items()/cheapItems+int(view.SnapshotBytes())/cheapBytes) > 0 {
+		return nil
+	}
+	return new(PageOf(view))
+}
+
+// A hosted machine is that of package service.
+type hosted interface {
+	machines.Host
+	AppendTable(to []byte) []byte
+}
+
+func (o *observer) position(r *probe.Replica) *model.Replica {
+	return &model.Replica{
+		Name: o.process.machine.Name, Cluster: r.Cluster, Index: uint64(r.Applied),
+		Release: r.Release, Version: r.MachineVersion, Began: o.began,
+	}
+}
+
+func (o *observer) replica(r *probe.Replica, loaded bool) *model.Replica {
+	p, replica := o.process, o.position(r)
+	host, _ := r.Machine.(hosted)
+	o.applied = r.Applied
+	if p.Program.Machine == nil {
+		replica.Keys = keysOf(host.Inner(), loaded)
+	} else if !r.Ahead {
+		replica.Keys = p.Program.Keys(loaded)
+	}
+	sum := crc32.ChecksumIEEE
+	replica.Hidden = model.Hidden{
+		Metadata: sum(r.Metadata), Sessions: sum(host.AppendTable(nil)), Digests: sum(host.AppendSessions(nil)),
+	}
+	return replica
+}
+
+// Applying implements [probe.Observer].
+func (o *observer) Applying(r *probe.Replica, e *raft.Entry) {
+	o.process.machine.world.Model.Applying(o.position(r), e)
+}
+
+// Applied implements [probe.Observer].
+func (o *observer) Applied(r *probe.Replica, e *raft.Entry, response []byte) {
+	m := o.process.machine
+	if o.held && bytes.Contains(e.Data, []byte(unsetField)) && bytes.Contains(response, []byte("unknown field")) {
+		m.world.Abandon(result.UnsetField, "%s answers entry %d with %q", m.Name, e.Index, response)
+	}
+	m.world.Model.Applied(o.replica(r, false), response)
+}
+
+// Loaded implements [probe.Observer].
+func (o *observer) Loaded(r *probe.Replica) {
+	w := o.process.machine.world
+	w.Result.Events["states loaded"]++
+	o.began = w.Now()
+	w.Model.Loaded(o.replica(r, true))
+}
+
+// Turned implements [probe.Observer].
+func (o *observer) Turned(n *raft.Node, snapshot raft.Index) {
+	m, w := o.process.machine, o.process.machine.world
+	m.Self = n.Self()
+	m.promised.committed = max(m.promised.committed, min(n.Durable(), n.Commit()))
+	m.promised.snapshot = max(m.promised.snapshot, snapshot)
+	if members, index := n.Configuration(); index <= n.Commit() && n.Commit() > 0 {
+		w.Model.Configured(index, members)
+	}
+	if o.term, o.last, o.leads = n.Term(), n.Last(), n.Role() == raft.Leader; o.leads && o.led != o.term {
+		o.led = o.term
+		w.Model.Leads(n.Self(), o.term)
+		w.Result.Events["elections won"]++
+		w.Elected()
+	}
+}
+
+// Sends implements [probe.Observer].
+func (o *observer) Sends(message *raft.Message) {
+	m := o.process.machine
+	m.world.Model.Acts(m.Name, message.From, m.disk)
+	m.promised.note(message)
+}
+
+// Invariant implements [probe.Observer].
+func (o *observer) Invariant(holds bool, statement string) {
+	if m := o.process.machine; !holds {
+		m.world.Fail(result.Invariants, "at %s it is not true that %s", m.Name, statement)
+	}
+}
+
+// NewestRelease implements [probe.Observer].
+func (o *observer) NewestRelease() uint32 {
+	if o.held {
+		return o.process.machine.world.Plan.Cluster.HeldRelease
+	}
+	return 0
+}
+
+func (w *World) isSupportedByHeld() bool {
+	release, version := w.Model.Versions()
+	return version <= 1 && release <= cmp.Or(w.Plan.Cluster.HeldRelease, release)
+}
+
+// MeasureService tells the model for how long there is no fault, and a leader that applies what it is given.
+func (w *World) MeasureService(ctx context.Context) {
+	const interval = 100 * time.Millisecond
+	var before observer
+	for seeded.Sleep(ctx, interval) {
+		var now observer
+		for _, m := range w.Members() {
+			if p := m.Process; p != nil && (p.observer.term > now.term || p.observer.term == now.term && p.observer.leads) {
+				now = p.observer
+			}
+		}
+		now.leads = now.leads && w.Troubles == 0 && time.Since(w.disturbedUntil) > interval
+		if now.leads && before.leads && now.term == before.term && now.applied >= before.last {
+			w.Model.Serve(interval)
+		}
+		before = now
+	}
+}

@@ -1,0 +1,85 @@
+package world
+
+import (
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+)
+
+// A Program is a custom machine, in one of its forms. All forms behave like the store, so that one model serves all.
+type Program struct {
+	Machine statemachine.Machine
+	// Keys returns all that it holds. Unless they are needed, it may return nil.
+	Keys func(needed bool) *model.Page
+
+	custom *customMachine // nil for a typed one
+}
+
+// NewProgram returns one that can read the backups of the cluster's, and that no fault hits.
+func (w *World) NewProgram() Program {
+	host := &Machine{Name: "the operator's machine", world: w}
+	if w.Plan.Cluster.Machine == plan.Typed {
+		return host.newProgram(plan.Typed)
+	}
+	return host.newProgram(plan.Custom)
+}
+
+func (m *Machine) newProgram(form plan.Machine) Program {
+	cluster := &m.world.Plan.Cluster
+	if form == plan.Typed {
+		return newTypedProgram(cluster.Versioned, m.Held)
+	}
+	c := &customMachine{store: kv.New(1), host: m, held: m.Held}
+	p := Program{Machine: c, Keys: func(needed bool) *model.Page { return keysOf(c.store, needed) }, custom: c}
+	switch {
+	case form == plan.Durable && cluster.Batching:
+		p.Machine = statemachine.Adapt(&struct {
+			*durableMachine
+			batcher
+		}{&durableMachine{customMachine: c, files: m.Disk.Mount()}, batcher{c}})
+	case form == plan.Durable:
+		p.Machine = statemachine.Adapt(&durableMachine{customMachine: c, files: m.Disk.Mount()})
+	case form == plan.Streaming && cluster.Batching:
+		p.Machine = &struct {
+			*streamingMachine
+			batcher
+		}{&streamingMachine{c}, batcher{c}}
+	case form == plan.Streaming:
+		p.Machine = &streamingMachine{c}
+	}
+	return p
+}
+
+// Diverge makes the state of a streaming machine differ from that of its peers, in a part that no client reads.
+func (p Program) Diverge() { p.custom.diverged = true }
+
+// Needs returns the release and the machine's version that must be in force for a command.
+func (w *World) Needs(c *model.Command) (release, version uint32) {
+	switch cluster := &w.Plan.Cluster; {
+	case c.Kind != model.Transact && c.Kind != model.Renew && c.Kind != model.Tick:
+	case cluster.Machine == plan.Store:
+		return model.CoordinationRelease, 0
+	case cluster.Versioned:
+		return 0, 2
+	}
+	return 0, 0
+}
+
+func (w *World) modelSettings() model.Settings {
+	limits := w.Plan.Limits
+	s := model.Settings{
+		Sessions: limits["customSessionsMax"], Events: w.Plan.Cluster.Events,
+		StartsPerTick: limits["startsPerTick"], DeletionsPerTick: limits["deletionsPerTick"],
+		Decode: model.Decode, Needs: w.Needs,
+		Encode: func(c *model.Command, r model.Response) []byte { return padResponse(c, r.Bytes()) },
+	}
+	switch w.Plan.Cluster.Machine {
+	case plan.Store:
+		s.Sessions = limits["sessionsMax"]
+		s.Encode = func(_ *model.Command, r model.Response) []byte { return r.Bytes() }
+	case plan.Typed:
+		s.Decode, s.Encode = decodeTyped, encodeTyped
+	}
+	return s
+}
