@@ -40,7 +40,8 @@ func (m *mainLoop) probedReplica(o probe.Observer) *probe.Replica {
 func (m *mainLoop) probeTurned() {
 	if probe.Enabled && m.running {
 		probe.Observe(func(o probe.Observer) {
-			n, cut := m.driver.Node(), m.snapshot.updateCompaction()
+			copied := m.snapshot // Looking must not do the work of the loop.
+			n, cut := m.driver.Node(), copied.updateCompaction()
 			o.Invariant(m.stored.Base <= m.stored.Snapshot.Index, "a log is cut only up to its snapshot")
 			o.Invariant(m.progress.applied.value <= m.state.applied, "only applied entries are published")
 			o.Turned(n, cut.Snapshot)

@@ -25,7 +25,7 @@ func (s *Store) LoadStream(from io.Reader) statemachine.Damage { return s.LoadBa
 // as there are items, [Store.Events] has a put for each.
 func (s *Store) LoadBackup(from io.Reader, revision uint64) statemachine.Damage {
 	if probe.Enabled {
-		defer s.probeInvariants()
+		defer s.probeInvariants(true)
 	}
 	records := builder{epoch: s.epoch.Load()}
 	r := snapshotReader{epoch: records.epoch, after: revision, allocate: records.allocate}

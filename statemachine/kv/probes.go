@@ -12,9 +12,9 @@ func init() {
 }
 
 // probeInvariants has the simulator check the store after a command or a load.
-func (s *Store) probeInvariants() {
+func (s *Store) probeInvariants(loaded bool) {
 	const alwaysUpTo, otherwiseEvery = 32, 16 // A check reads all keys.
-	if s.view.items > alwaysUpTo && s.view.revision%otherwiseEvery != 0 {
+	if !loaded && s.view.items > alwaysUpTo && s.view.revision%otherwiseEvery != 0 {
 		return
 	}
 	probe.Observe(func(o probe.Observer) {

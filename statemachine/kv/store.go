@@ -33,7 +33,7 @@ func (s *Store) View() View {
 // Apply implements [statemachine.Machine].
 func (s *Store) Apply(index raft.Index, command []byte) []byte {
 	if probe.Enabled {
-		defer s.probeInvariants()
+		defer s.probeInvariants(false)
 	}
 	switch {
 	case len(command) > 0 && command[0] == transact:

@@ -138,10 +138,15 @@ func (f *fault) loseCluster(save func() model.Origin) {
 	f.Cluster = 0
 	f.Disturb(lastAnswerTime)
 	time.Sleep(lastAnswerTime)
-	f.Model.Replace(save())
+	origin := save()
+	origin.Time = time.Now()
+	f.Model.Replace(origin)
 	for _, m := range f.Machines {
 		m.Retire()
-		m.Restore = f.placeBackup(m)
+		m.Restore, m.ClockError = f.placeBackup(m), 0
+	}
+	if f.Plan.Cluster.Servers >= 3 && !f.Plan.Cluster.AutoJoin {
+		plan.OneOf(f.random, f.Machines...).ClockError = f.upTo(48*time.Hour) - 24*time.Hour
 	}
 	f.employAll()
 	powerOn()

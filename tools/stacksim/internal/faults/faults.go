@@ -107,14 +107,14 @@ func Run(w *world.World, clients *workload.Workload) {
 		World: w, clients: clients, busy: make(chan struct{}, 1),
 		operatorDisk: memfs.New(w.Plan.Seed), operatorTLS: w.TLS(world.OperatorName),
 	}
-	w.AtSite = in.atSite
+	w.AtSite, w.Reached = in.atSite, in.atMilestone
 	if w.Plan.Timing.FaultsAtOnce {
 		in.setTraps(true)
 	}
 	in.employAll()
 	in.busy <- struct{}{}
 	in.running.Go(func() {
-		in.newFault(plan.Fault{Kind: plan.Recreate, Details: w.Plan.Seed}).bootstrap()
+		in.newFault(plan.Fault{Details: w.Plan.Seed}).bootstrap()
 		w.AwaitHealth()
 		<-in.busy
 	})
@@ -133,7 +133,7 @@ func Run(w *world.World, clients *workload.Workload) {
 		last := in.newFault(plan.Fault{Details: w.Plan.Seed})
 		last.quiet()
 		in.settle()
-		defer clients.Hush()()
+		clients.Hush()
 		last.checkRecovery(plan.OneOf(last.random, w.Members()...))
 	}
 }
@@ -141,6 +141,9 @@ func Run(w *world.World, clients *workload.Workload) {
 // settle waits until all faults have ended, and the cluster is healthy.
 func (in *injector) settle() {
 	in.running.Wait()
+	if in.sites.followUps > 0 {
+		time.Sleep(followUpTime)
+	}
 	in.closeSites()
 	in.awaitTwins()
 	in.AwaitHealth()
@@ -154,7 +157,8 @@ func (in *injector) employAll() {
 }
 
 func (in *injector) start(f *fault) {
-	switch kind := kinds[f.Kind]; kind.overlap {
+	kind := kinds[f.Kind]
+	switch f.overlap = kind.overlap; f.overlap {
 	case withAll:
 		in.setTraps(true)
 		in.running.Go(func() { f.run(kind.inject) })
@@ -168,7 +172,7 @@ func (in *injector) start(f *fault) {
 		})
 	case alone:
 		in.settle()
-		f.isAlone = true
+
 		f.run(kind.inject)
 		in.AwaitHealth()
 	}
@@ -184,7 +188,7 @@ type fault struct {
 	alsoHit   []string         // hosts that are as much affected as that
 	mishaps   int              // of its commands so far
 	powerCuts int              // during them
-	isAlone   bool
+	overlap   overlap
 	isTwin    bool // its commands are those of a second operator
 }
 
@@ -195,8 +199,7 @@ func (in *injector) newFault(planned plan.Fault) *fault {
 // run injects the fault into a burst of requests, and records it.
 func (f *fault) run(inject func(*fault)) {
 	hosts := f.resolveTarget()
-	f.clients.Burst()
-	time.Sleep(rand.N(40 * time.Millisecond))
+	f.pileUp()
 	f.Logf("fault", "BEGINS %v: %v", f.Fault, hosts)
 	at := len(f.Result.Injections)
 	f.Result.Injections = append(f.Result.Injections,
@@ -242,12 +245,6 @@ func hostsOf(machines []*world.Machine) (hosts []string) {
 
 func without(machines []*world.Machine, one *world.Machine) []*world.Machine {
 	return slices.DeleteFunc(slices.Clone(machines), func(m *world.Machine) bool { return m == one })
-}
-
-// last waits for as long as the fault lasts.
-func (f *fault) last() {
-	f.Disturb(f.Lasts)
-	time.Sleep(f.Lasts)
 }
 
 // during does something to each server that is hit, and undoes it when the fault has lasted.

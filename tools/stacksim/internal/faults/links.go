@@ -31,9 +31,14 @@ func (f *fault) directions() (outward []direction) {
 		near, far, f.alsoHit = append(near, peers[0]), peers[1:], peers[:1]
 	}
 	for _, from := range near {
-		for _, to := range far {
-			outward = append(outward, direction{from, to})
-		}
+		outward = append(outward, fromOne(from, far)...)
+	}
+	return outward
+}
+
+func fromOne(from string, hosts []string) (outward []direction) {
+	for _, to := range hosts {
+		outward = append(outward, direction{from, to})
 	}
 	return outward
 }
@@ -54,10 +59,7 @@ func (f *fault) impair(directions []direction, how memnet.Impairment) (repair fu
 
 // isolate cuts a server off from the others. Clients still reach it.
 func (f *fault) isolate(m *world.Machine) (repair func()) {
-	var outward []direction
-	for _, other := range without(f.Machines, m) {
-		outward = append(outward, direction{m.Host, other.Host})
-	}
+	outward := fromOne(m.Host, hostsOf(without(f.Machines, m)))
 	return f.impair(bothWays(outward), memnet.Impairment{Cut: true})
 }
 

@@ -68,7 +68,7 @@ func (f *fault) insist(name string, do procedure) {
 // twin sometimes has a second operator run the same command, a little earlier. That one stalls on its way, and goes on
 // when what it has checked is outdated.
 func (f *fault) twin(run func(*fault) error) {
-	if f.isAlone || f.Plan.Diagnose || !f.oneIn(3) {
+	if f.overlap == alone || f.Plan.Diagnose || !f.oneIn(3) {
 		return
 	}
 	second := f.newFault(plan.Fault{Details: f.random.Uint64()})
@@ -179,7 +179,7 @@ func (f *fault) planMishap(running context.Context, process *seeded.Process, kil
 
 func (f *fault) transfer() {
 	to := f.servers[0].ID
-	if f.Target == plan.Leader {
+	if f.servers[0] == f.Leader() {
 		to = 0
 	}
 	_ = f.command("transfer", func(ctx context.Context, s *operator.Session) error {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
@@ -92,8 +91,8 @@ func (f *fault) checkRecovery(m *world.Machine) {
 	files := m.Files()
 	stored, entries, err := f.ReadLog(files)
 	var before raft.Index
-	if len(entries) > 0 && f.oneIn(3) {
-		kept := f.random.IntN(len(entries))
+	if len(entries) > 0 && f.oneIn(2) {
+		kept := f.random.IntN(min(len(entries), plan.OneOf(f.random, 3, math.MaxInt)))
 		before, entries = entries[kept].Index, entries[:kept]
 	}
 	found, unread := readSurvivor(files, before)
@@ -108,20 +107,41 @@ func (f *fault) checkRecovery(m *world.Machine) {
 
 // bestSurvivor returns the directory that a recovery chooses among all. It must have every committed entry.
 func (f *fault) bestSurvivor() *operator.Survivor {
-	hosts, owners := hostsOf(f.Members()), map[*operator.Survivor]*world.Machine{}
+	hosts, committed := hostsOf(f.Members()), f.Model.LastIndex()
+	f.random.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
+	disks, owners := map[string]environment.FileSystem{}, map[*operator.Survivor]string{}
+	for _, m := range f.Members() {
+		disks[m.Host] = m.Files()
+	}
 	new(seeded.Process).Enter()
-	best := world.Must(operator.BestSurvivor(hosts, func(host string) (*operator.Survivor, error) {
-		m := f.Members()[slices.Index(hosts, host)]
-		found := f.survivor(m)
-		owners[found] = m
+	best, err := operator.BestSurvivor(hosts, func(host string) (*operator.Survivor, error) {
+		found, err := readSurvivor(disks[host], 0)
+		if owners[found] = host; err != nil {
+			f.Fail(result.Recovers, "the directory at %s can't be read: %v", host, err)
+		}
 		return found, nil
-	}))
-	seeded.Leave()
-	stored, entries, err := f.ReadLog(owners[best].Files())
-	if err != nil || !f.Model.Holds(uint64(stored.Snapshot.Index), entries, math.MaxUint64) {
-		f.Fail(result.Durable, "a recovery chooses %s, which lacks committed entries (%v)", owners[best].Name, err)
+	})
+	if seeded.Leave(); err != nil {
+		f.Fail(result.Recovers, "a recovery chooses no directory: %v", err)
+	}
+	stored, entries, err := f.ReadLog(disks[owners[best]])
+	if err != nil || !f.Model.Holds(uint64(stored.Snapshot.Index), entries, committed) {
+		f.Fail(result.Durable, "a recovery chooses %s, which lacks committed entries (%v)", owners[best], err)
 	}
 	return best
+}
+
+// rehearseRecovery checks what would be left if the cluster were lost now, unless the operator is changing it.
+func (f *fault) rehearseRecovery() {
+	select {
+	case f.busy <- struct{}{}:
+		f.Result.Events["recoveries rehearsed"]++
+		if f.bestSurvivor(); f.servers[0].ID != 0 {
+			f.checkRecovery(f.servers[0])
+		}
+		<-f.busy
+	default:
+	}
 }
 
 // checkSalvage checks that a recovery gets from a damaged disk just what it says, of the log that was there.

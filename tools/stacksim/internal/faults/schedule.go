@@ -2,6 +2,7 @@ package faults
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"path/filepath"
 	"strings"
@@ -91,7 +92,15 @@ func (f *fault) scheduleBackups() {
 	if len(f.servers) > 1 && f.oneIn(2) { // The leader lacks the setting.
 		f.servers = without(f.servers, f.Leader())
 	}
-	f.followSchedule(f.newSchedule(), f.Lasts+3*backupInterval, f.stepTimeOfDay)
+	meanwhile := f.stepTimeOfDay
+	f.Await(result.ReportsTrue, "a scheduled backup", func() error {
+		s := f.newSchedule()
+		if f.followSchedule(s, f.Lasts+3*backupInterval, meanwhile); len(s.reported) == 0 {
+			meanwhile = func() {}
+			return errors.New("no server has taken one")
+		}
+		return nil
+	})
 }
 
 // stepTimeOfDay sets the time of day at some servers, and sets it back.

@@ -13,16 +13,16 @@ import (
 
 // sites is the state of the faults that begin at places in the product's code.
 type sites struct {
-	// strikes and longStalls are how many may still begin before the next planned fault.
-	strikes, longStalls int
-	running             sync.WaitGroup
+	// These are how many may still begin before the next planned fault.
+	strikes, longStalls, followUps int
+	running                        sync.WaitGroup
 }
 
 // setTraps chooses sites anew, at each of which one of the next visits is held up. A site that is rarely visited is as
 // likely to be chosen as any other.
 func (in *injector) setTraps(severe bool) {
 	if severe {
-		in.sites.strikes, in.sites.longStalls = 1, 2
+		in.sites.strikes, in.sites.longStalls, in.sites.followUps = 1, 2, 2
 	}
 	oneIn := in.Plan.Timing.TrapOneIn
 	if oneIn == 0 {
@@ -42,7 +42,7 @@ func (in *injector) setTraps(severe bool) {
 
 // closeSites leaves only stalls that are too short to matter to any timeout.
 func (in *injector) closeSites() {
-	in.sites.strikes, in.sites.longStalls = 0, 0
+	in.sites.strikes, in.sites.longStalls, in.sites.followUps = 0, 0, 0
 	in.sites.running.Wait()
 }
 
@@ -57,7 +57,7 @@ func (in *injector) atSite(m *world.Machine, site *probe.Site, o *probe.Outcome)
 	case s.strikes > 0 && oneIn > 0 && rand.N(oneIn) == 0:
 		s.strikes--
 		in.Logf(who, "REACHES %s:%d", site.File, site.Line)
-		lasts := in.strike(m)
+		lasts := in.strike(m, true)
 		in.stall(seeded.OneOf(time.Microsecond, rand.N(lasts)))
 	case trapped && s.longStalls > 0 && rand.N(16) == 0:
 		s.longStalls--
@@ -81,7 +81,7 @@ func (in *injector) stall(duration time.Duration) {
 	time.Sleep(duration)
 }
 
-// strikes are the faults that can begin at a site. They take effect at once.
+// strikes are the faults that can begin at a site or a milestone. They take effect at once.
 var strikes = []struct {
 	kind   plan.Kind
 	inject func(*fault)
@@ -99,19 +99,25 @@ var strikes = []struct {
 	{plan.ResetLinks, (*fault).resetLinks},
 	{plan.SlowDisk, (*fault).slowDisks},
 	{plan.Transfer, (*fault).transfer},
+	{plan.Transfer, (*fault).transfer},
+	{plan.Recover, (*fault).rehearseRecovery},
+	{plan.Recover, (*fault).rehearseRecovery},
 	{plan.Snapshot, (*fault).snapshot},
 }
 
-// strike begins a fault at a server, or else at the leader.
-func (in *injector) strike(m *world.Machine) (lasts time.Duration) {
+// strike begins a fault at a server, or else at the leader: at once, or when requests have piled up.
+func (in *injector) strike(m *world.Machine, atOnce bool) (lasts time.Duration) {
 	chosen := seeded.OneOf(strikes...)
 	f := in.newFault(plan.Fault{Kind: chosen.kind, Target: plan.Leader, Details: rand.Uint64()})
-	f.Lasts = f.upTo(200*time.Millisecond, 2*time.Second, 3*time.Second)
+	f.Lasts = f.upTo(200*time.Millisecond, 2*time.Second)
 	in.sites.running.Go(func() {
 		if m == nil || f.oneIn(4) {
 			f.resolveTarget()
 		} else {
-			f.servers, f.host = []*world.Machine{m}, m.Host
+			f.servers, f.host, f.Target = []*world.Machine{m}, m.Host, plan.Previous
+		}
+		if !atOnce {
+			f.pileUp()
 		}
 		f.Logf("fault", "STRIKES %s with %s, for %v", f.servers[0].Name, f.Kind, f.Lasts)
 		f.clients.Burst()

@@ -99,6 +99,9 @@ func (m *Model) Loaded(r *Replica) {
 
 func (c *cluster) restore(first uint64) {
 	backup := c.origin.Backup
+	if lost := c.origin.Time.UnixMicro(); int64(first) < lost {
+		c.judge.Fail(result.RevisionsRise, "a cluster that was lost at microsecond %d continues at %d", lost, first)
+	}
 	if c.origin.Kind == Renumbered {
 		if first < c.exceeds {
 			c.judge.Fail(result.RevisionsRise, "a restored cluster begins at %d, after revision %d", first, c.exceeds)

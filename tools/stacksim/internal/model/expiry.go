@@ -20,6 +20,11 @@ type clockWatch struct {
 // renewal returns the step that last gave a key its whole time.
 func (c *cluster) renewal(one stored) *step { return cmp.Or(c.step(one.renewed), c.steps[0]) }
 
+// RenewedAt returns when a key has last got its whole time.
+func (m *Model) RenewedAt(key string) time.Duration {
+	return m.present().renewal(m.Now().lookup(key)).at
+}
+
 func (c *cluster) checkExpiry(r *Replica, before Store, s *step) {
 	if s.command.Kind == Tick {
 		c.checkNotEarly(before, s)

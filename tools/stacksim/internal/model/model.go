@@ -65,6 +65,8 @@ func New(judge Judge, settings Settings) *Model {
 type Origin struct {
 	Kind   OriginKind
 	Backup Page
+	// Time is the true one, from which a restored cluster counts on whatever a single clock says.
+	Time time.Time
 }
 
 // An OriginKind says how a cluster gets its backup.
@@ -98,6 +100,9 @@ func (m *Model) Generation() int { return len(m.clusters) - 1 }
 
 // Now returns the present state.
 func (m *Model) Now() Store { return m.present().machine.store }
+
+// LastIndex returns the last entry that any server has applied.
+func (m *Model) LastIndex() uint64 { return m.present().last().index }
 
 // Versions returns the release and the machine's version that are in force.
 func (m *Model) Versions() (release, version uint32) { return m.present().release, m.present().version }

@@ -79,6 +79,12 @@ var edits = []edit{
 	importRuntime("sync/mutex.go"),
 	prepend("sync/mutex.go", "(m *Mutex) Lock", "runtime.SeededCheckpoint()"),
 	prepend("runtime/select.go", "selectgo", "SeededCheckpoint()"),
+
+	// A run is short, and starts many goroutines. Growing their stacks and mapping small pages would slow it down.
+	{"runtime/proc.go", `newg = malg\(stackMin\)`, "newg = malg(int32(startingStackSize))"},
+	{"runtime/stack.go", `^(var startingStackSize uint32 =).*`, "$1 16 << 10"},
+	prepend("runtime/stack.go", "gcComputeStartingStackSize", "if true { return }"),
+	{"runtime/mem_linux.go", `^\t// Disable huge pages if the GODEBUG.*`, "sysHugePageOS(v, n)"},
 }
 
 // Fits reports whether the edits fit a version of Go.

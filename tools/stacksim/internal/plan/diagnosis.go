@@ -11,11 +11,12 @@ func DrawDiagnosis(seed uint64) Plan {
 	random, p := rand.New(rand.NewPCG(seed, 2)), Draw(seed)
 	p.Diagnose, p.Faults, p.Timing.FaultsAtOnce = true, nil, false
 	p.Timing.DelayMax = min(p.Timing.DelayMax, 5*time.Millisecond) // Longer delays add up to incidents of their own.
-	p.Limits, p.Timing.TrapOneIn, p.Timing.StrikeOneIn = ampleLimits(), 0, 0
+	p.Limits, p.Timing.TrapOneIn, p.Timing.StrikeOneIn, p.Timing.FollowUpOneIn = ampleLimits(), 0, 0, nil
 	p.Load = Load{
 		Calls:  []Call{Get, Get, Page, Page, Put, Put, Put, Swap, Delete},
 		Routes: []Route{GoClient, GoClient, GoClient, GoClient, GRPC, GRPC, HTTP, Script, Mistaken},
-		Keys:   8, ValueBytes: OneOf(random, 100, 5_000), Think: 4 * time.Second, Deadlines: p.Load.Deadlines,
+		Keys:   8, LongOneIn: 10,
+		ValueBytes: OneOf(random, 100, 5_000), Think: 4 * time.Second, Deadlines: p.Load.Deadlines,
 	}
 	p.Cluster = Cluster{
 		Servers: OneOf(random, 3, 3, 5), Machine: OneOf(random, Store, Store, Custom), Leases: p.Cluster.Leases,

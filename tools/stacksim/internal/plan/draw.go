@@ -6,14 +6,18 @@ import (
 	"time"
 )
 
+// machines take turns, so that a short sweep has them all.
+var machines = []Machine{
+	Custom, Store, Durable, Store, Store, Streaming, Store, Typed, Store, Durable, Store, Streaming, Store, Store,
+}
+
 // Draw returns the plan of a seed.
 func Draw(seed uint64) Plan {
 	random := rand.New(rand.NewPCG(seed, 0))
 	p := Plan{Seed: seed, Limits: ampleLimits()}
 	p.Cluster = Cluster{
-		Servers: OneOf(random, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5),
-		Machine: OneOf(random, Store, Store, Store, Store, Store, Store, Store, Store,
-			Custom, Streaming, Streaming, Durable, Durable, Typed),
+		Servers:    OneOf(random, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5),
+		Machine:    machines[seed%uint64(len(machines))],
 		AutoJoin:   random.IntN(4) == 0,
 		TLS:        random.IntN(25) == 0,
 		Tracing:    random.IntN(16) == 0,
@@ -28,13 +32,14 @@ func Draw(seed uint64) Plan {
 	p.Cluster.drawPrograms(random)
 	p.Load = drawLoad(random, p.Cluster.Machine)
 	p.Timing = Timing{
-		Network:      time.Duration(OneOf(random, 200, 1000, 5000)) * time.Microsecond,
-		Sync:         time.Duration(OneOf(random, 200, 2000, 8000)) * time.Microsecond,
-		DelayOneIn:   OneOf(random, 0, 0, 300, 2000),
-		DelayMax:     time.Duration(OneOf(random, 1, 5, 20)) * time.Millisecond,
-		FaultsAtOnce: random.IntN(3) == 0,
-		TrapOneIn:    OneOf(random, 0, 30, 80, 200),
-		StrikeOneIn:  OneOf(random, 0, 100, 300),
+		Network:       time.Duration(OneOf(random, 200, 1000, 5000)) * time.Microsecond,
+		Sync:          time.Duration(OneOf(random, 200, 2000, 8000)) * time.Microsecond,
+		DelayOneIn:    OneOf(random, 0, 0, 300, 2000),
+		DelayMax:      time.Duration(OneOf(random, 1, 5, 20)) * time.Millisecond,
+		FaultsAtOnce:  random.IntN(3) == 0,
+		TrapOneIn:     OneOf(random, 0, 30, 80, 200),
+		StrikeOneIn:   OneOf(random, 0, 100, 300),
+		FollowUpOneIn: drawMilestones(random),
 	}
 	mix := drawMix(random, &p.Cluster)
 	for number := range 4 + random.IntN(9) {

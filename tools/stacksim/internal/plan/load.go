@@ -13,7 +13,8 @@ type Load struct {
 	Routes []Route
 
 	Keys       int
-	ValueBytes int             // the length of the occasional long value
+	ValueBytes int             // the most that a long value has
+	LongOneIn  int             // how rare those are
 	TTLs       []time.Duration // the longest times to live that transactions give; none: no such key expires
 	Think      time.Duration   // the longest pause of a caller while no fault begins or ends
 	Deadlines  []time.Duration // the longest times after which a caller gives up
@@ -67,11 +68,14 @@ func drawLoad(random *rand.Rand, machine Machine) Load {
 		Crowd:      OneOf(random, 0, 0, 10, 30, 100),
 		Duplicates: random.IntN(3) > 0,
 	}
+	if l.LongOneIn = 10 + l.ValueBytes/5_000; l.ValueBytes <= 5_000 {
+		l.LongOneIn = OneOf(random, 2, 10)
+	}
 	calls, routes := []Call{Get, Page, Put, Swap, Delete, Transact}, []Route{GoClient, GRPC, HTTP}
 	if machine == Store {
 		calls = append(calls, List)
 		l.Watchers, l.Mirrors = OneOf(random, 0, 1, 2, 4), OneOf(random, 0, 0, 1)
-		l.Contenders, l.Meddles = OneOf(random, 0, 0, 0, 2, 3), random.IntN(4) == 0
+		l.Contenders, l.Meddles = OneOf(random, 0, 0, 2, 3), random.IntN(4) == 0
 		if random.IntN(2) == 0 {
 			l.TTLs, l.Calls = someOf(random, 2*time.Second, 10*time.Second, 5*time.Minute), []Call{Transact, Renew}
 		}

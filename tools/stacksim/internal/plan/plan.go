@@ -82,6 +82,8 @@ type Timing struct {
 	// With each fault, one in TrapOneIn sites of the product's code is chosen to stall a goroutine. At one in StrikeOneIn
 	// first visits of a site, a further fault begins. 0: at none.
 	TrapOneIn, StrikeOneIn int
+	// FollowUpOneIn says the same of milestones.
+	FollowUpOneIn map[Milestone]int
 }
 
 // A Target says whom a fault hits. It is resolved when the fault begins.
@@ -148,7 +150,7 @@ func (p Plan) Without(parts ...Part) Plan {
 	for _, part := range parts {
 		switch part {
 		case "strikes":
-			p.Timing.StrikeOneIn = 0
+			p.Timing.StrikeOneIn, p.Timing.FollowUpOneIn = 0, nil
 		case "stalls":
 			p.Timing.TrapOneIn, p.Timing.DelayOneIn = 0, 0
 		case "limits":

@@ -61,7 +61,7 @@ func run(w *world.World) {
 	}()
 	go w.MeasureService(ctx)
 	clients := workload.Start(w)
-	w.Elected = clients.Burst
+
 	faults.Run(w, clients)
 	clients.Stop()
 	w.CheckIdle()

@@ -69,10 +69,13 @@ func (d *direct) send(ctx context.Context, r *request) (model.Outcome, error) {
 		return model.Refused, err
 	}
 	to := destination{address: d.anyServer(), cluster: cluster}
+	if r.at != nil {
+		to.address = r.at.Address()
+	}
 	if len(d.sent) > 0 && rand.N(4) == 0 {
 		d.repeatLate(ctx)
 	}
-	if r.writes() && !d.world.Quiet && rand.N(3) > 0 {
+	if r.writes() && r.at == nil && !d.world.Quiet && rand.N(3) > 0 {
 		return d.sendInSession(ctx, to, r)
 	}
 	err = d.transport.send(ctx, to, r)

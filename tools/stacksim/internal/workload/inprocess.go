@@ -27,7 +27,7 @@ var errNoProcess = errors.New("the server's process is not running")
 
 // send is a route.
 func (c *inProcess) send(ctx context.Context, r *request) (model.Outcome, error) {
-	m := seeded.OneOf(c.world.Members()...)
+	m := cmp.Or(r.at, seeded.OneOf(c.world.Members()...))
 	p := m.Process
 	if p == nil || p.Service == nil {
 		return model.Refused, errNoProcess

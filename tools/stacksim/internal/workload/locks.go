@@ -18,12 +18,14 @@ var lockKeys = []string{model.LockPrefix + "a", model.LockPrefix + "ab"}
 // A claim is one call for a lock. Its value tells it from all others.
 type claim struct {
 	key, value string
+	ttl        time.Duration
 	token      uint64       // the revision with which its key was last created
 	generation int          // of the cluster in which it was
 	lock       *client.Lock // nil until the call has succeeded
 	failure    error        // of the call
 	gone       bool         // its key was deleted
 	ousted     bool         // by a caller
+	taken      func()       // called when its key is created; or nil
 }
 
 func (c *claim) trusts() bool { return c.lock != nil && c.lock.Context().Err() == nil }
@@ -47,6 +49,9 @@ func (l *locks) changed(e model.Event, requested bool) {
 	if next := l.claims[e.Value]; next != nil {
 		next.token, next.generation, next.gone, l.owners[e.Key] = e.Revision, l.world.Model.Generation(), false, next
 		go l.check(next)
+		if next.taken != nil {
+			next.taken()
+		}
 	}
 }
 
@@ -64,6 +69,18 @@ func (l *locks) check(c *claim) {
 	}
 }
 
+// checkTrust checks that a holder stops three fifths of the time to live after its last renewal, as documented. It
+// needs the rest to end its work.
+func (l *locks) checkTrust(c *claim) {
+	for w := l.world; c.trusts() && !c.gone && c.generation == w.Model.Generation(); {
+		left := w.Model.RenewedAt(c.key) + c.ttl*3/5 - w.Now()
+		if left < 0 {
+			w.Fail(result.OneHolder, "the holder of token %d trusts %s for too long after its last renewal", c.token, c.key)
+		}
+		time.Sleep(left + 1)
+	}
+}
+
 // contend takes locks again and again, in a process of its own that is sometimes paused.
 func (h *host) contend(ctx context.Context) {
 	process := seeded.Process{AtSite: h.process.AtSite}
@@ -75,12 +92,17 @@ func (h *host) contend(ctx context.Context) {
 		ttl := time.Second + rand.N(seeded.OneOf(time.Second, 4*time.Second))
 		take := seeded.OneOf(c.Lock, c.Lock, c.TryLock)
 		timeout := seeded.OneOf(h.drawTimeout(), probeTimeout)
-		if held, _ := h.claim(ctx, take, seeded.OneOf(lockKeys[0], seeded.OneOf(lockKeys...)), ttl, timeout); held != nil {
+		pauseSometimes := func() {
+			if rand.N(4) == 0 {
+				h.world.Result.Events["holders paused"]++
+				process.Pause(rand.N(2 * ttl))
+			}
+		}
+		wanted := &claim{key: seeded.OneOf(lockKeys[0], seeded.OneOf(lockKeys...)), ttl: ttl, taken: pauseSometimes}
+		if held, _ := h.claim(ctx, take, wanted, timeout); held != nil {
 			for range rand.N(3) {
-				if seeded.Sleep(ctx, rand.N(ttl)); rand.N(4) == 0 {
-					h.world.Result.Events["holders paused"]++
-					process.Pause(rand.N(2 * ttl))
-				}
+				seeded.Sleep(ctx, rand.N(ttl))
+				pauseSometimes()
 				write := newWrite(model.Transact, model.Condition(held.Held())).with(h.drawKey(), h.newValue(0), 0)
 				_ = h.perform(ctx, "a holder", h.viaClient, write, h.drawTimeout()) // The model has the error.
 			}
@@ -95,17 +117,16 @@ func (h *host) contend(ctx context.Context) {
 // A locker is Lock or TryLock.
 type locker = func(context.Context, string, []byte, time.Duration) (*client.Lock, error)
 
-func (l *Workload) claim(
-	ctx context.Context, take locker, key string, ttl, timeout time.Duration,
-) (*client.Lock, error) {
+func (l *Workload) claim(ctx context.Context, take locker, c *claim, timeout time.Duration) (*client.Lock, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	c := &claim{key: key, value: string(l.newValue(0))}
+	c.value = string(l.newValue(0))
 	l.locks.claims[c.value] = c
-	if c.lock, c.failure = take(ctx, key, []byte(c.value), ttl); c.failure == nil {
+	if c.lock, c.failure = take(ctx, c.key, []byte(c.value), c.ttl); c.failure == nil {
 		l.world.Result.Events["locks acquired"]++
 	}
 	defer seeded.Outside()()
 	l.locks.check(c)
+	l.tasks.Go(func() { l.locks.checkTrust(c) })
 	return c.lock, c.failure
 }

@@ -107,7 +107,8 @@ func (l *Workload) HandOver(within time.Duration) {
 	for range w.Plan.Load.Contenders {
 		all.Go(func() {
 			l.process.Enter()
-			held, err := l.claim(context.Background(), seeded.OneOf(l.hosts...).client.Lock, key, ttl, time.Minute)
+			take := seeded.OneOf(l.hosts...).client.Lock
+			held, err := l.claim(context.Background(), take, &claim{key: key, ttl: ttl}, time.Minute)
 			if err != nil || isLate() {
 				w.Fail(result.Prompt, "%s was free for %v while a client waited for it: %v", key, within, err)
 			}

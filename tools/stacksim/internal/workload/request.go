@@ -29,6 +29,8 @@ type request struct {
 	values [][]byte // of the command's changes
 	lease  bool
 	drawn  bool // it need not succeed
+	// at, unless nil, is the server that gets it without a session, if its route can choose.
+	at *world.Machine
 	// pageItems is the length of the pages of a list, and 0 for any other request.
 	pageItems int
 }
@@ -70,7 +72,7 @@ func (l *Workload) newPut(key string, padding int) *request {
 
 func (l *Workload) drawValue(bytesMax int) []byte {
 	switch form := l.world.Plan.Cluster.Machine; {
-	case rand.N(10+bytesMax/5_000) == 0:
+	case rand.N(l.world.Plan.Load.LongOneIn) == 0:
 		return l.newValue(rand.N(bytesMax))
 	case rand.N(30) == 0:
 		return []byte{}

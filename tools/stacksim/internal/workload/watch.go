@@ -12,6 +12,9 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc"
+
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
@@ -180,4 +183,23 @@ func (l *Workload) checkWatchers(revision uint64) error {
 		}
 	}
 	return nil
+}
+
+// watch follows one stream, at least up to a revision.
+func (t grpcTransport) watch(ctx context.Context, to destination, w *watcher, until uint64) error {
+	wanted := &api.WatchRequest{Prefix: w.present.Prefix, After: new(w.present.Reached), Cluster: to.cluster}
+	stream, err := api.NewKeyValueClient(t.grpc[to.address]).Watch(ctx, wanted, grpc.WaitForReady(true))
+	for again := err == nil; again; again = !w.present.Covers(until) {
+		response, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		for _, e := range response.GetEvents() {
+			got := e.GetItem()
+			item := model.Item{Key: got.GetKey(), Value: model.Label(got.GetValue()), Revision: got.GetRevision()}
+			t.deliver(w, model.Event{Item: item, Deleted: e.GetDeleted(), More: e.GetMore()})
+		}
+		w.present.Progress(response.GetRevision())
+	}
+	return err
 }

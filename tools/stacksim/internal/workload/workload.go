@@ -29,7 +29,7 @@ var Hosts = []string{memcluster.Host(201), memcluster.Host(202)}
 
 const (
 	// Requests cost processor time, and most of them find nothing. So they come in bursts, when something happens.
-	burstTime  = 60 * time.Millisecond
+	burstTime  = 35 * time.Millisecond
 	burstThink = 30 * time.Millisecond
 	// creationTime is how long new servers wait at least before they form a cluster.
 	creationTime = 3 * time.Second

@@ -31,8 +31,8 @@ func (p *Process) newConfig() *service.Config {
 		Server: server.Config{
 			Directory: Directory, Address: m.Host + peerPort, Logger: p.logger(), JournalBytes: -1,
 			LeaseReads: cluster.Leases, TrustVMClock: true, ElectionTimeout: cluster.ElectionTimeout,
-			SnapshotEvery: cluster.SnapshotEvery,
-			Storage:       wal.Options{SegmentBytes: SegmentBytes, Entries: cluster.LogEntries},
+			SnapshotEvery: cluster.SnapshotEvery, Version: "simulated",
+			Storage: wal.Options{SegmentBytes: SegmentBytes, Entries: cluster.LogEntries},
 		},
 	}
 	if cluster.Journal {

@@ -103,3 +103,8 @@ func (m *Machine) catchUp() error {
 	defer cancel()
 	return cmp.Or(p.Service.Ready(ctx), p.Service.Server().Read(ctx, raft.Linearizable, func() {}))
 }
+
+// Compact has the server take a snapshot and cut its log, if it can at once.
+func (m *Machine) Compact() {
+	_, _ = ask(m, func(ctx context.Context, s *service.Service) (*struct{}, error) { return nil, s.Server().Compact(ctx) })
+}

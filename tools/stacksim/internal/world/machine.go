@@ -35,6 +35,8 @@ type Machine struct {
 	Held bool
 	// Restore is the file with which a server creates its cluster, or empty.
 	Restore string
+	// ClockError is by how much the time of day is wrong when the server starts.
+	ClockError time.Duration
 	// DiskDelay is the longest time that is added to each operation of the disk.
 	DiskDelay time.Duration
 	// SyncDelay is added to each sync.
@@ -48,9 +50,9 @@ type Machine struct {
 	BadData  bool
 	Refusals []error
 
-	world      *World
-	stranger   bool
-	clockError time.Duration
+	world    *World
+	stranger bool
+
 	tls        *tls.Config
 	disk       int // tells it from those that were wiped
 	promised   promises
@@ -64,7 +66,7 @@ func (w *World) newMachine(name, host string) *Machine {
 	m := &Machine{Name: name, Host: host, Disk: memfs.New(rand.Uint64()), world: w, tls: w.TLS(OperatorName, host)}
 	m.Disk.SetDelay(m.delayOf)
 	if most := w.Plan.Cluster.WrongClocks; most > 0 {
-		m.clockError = rand.N(2*most) - most
+		m.ClockError = rand.N(2*most) - most
 	}
 	return m
 }

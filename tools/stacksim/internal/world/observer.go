@@ -6,6 +6,7 @@ import (
 	"context"
 	"hash/crc32"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/machines"
@@ -13,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
@@ -24,8 +26,11 @@ type observer struct {
 	began   time.Duration // when it has started, or last loaded a snapshot
 
 	applied, last raft.Index
-	term, led     raft.Term
+	term          raft.Term
 	leads         bool
+	started       bool
+	configured    raft.Index
+	kept          keptView
 }
 
 // PageOf returns all keys of a view.
@@ -66,6 +71,7 @@ func (o *observer) replica(r *probe.Replica, loaded bool) *model.Replica {
 	o.applied = r.Applied
 	if p.Program.Machine == nil {
 		replica.Keys = keysOf(host.Inner(), loaded)
+		o.checkView(host.Inner(), replica.Keys)
 	} else if !r.Ahead {
 		replica.Keys = p.Program.Keys(loaded)
 	}
@@ -88,6 +94,7 @@ func (o *observer) Applied(r *probe.Replica, e *raft.Entry, response []byte) {
 		m.world.Abandon(result.UnsetField, "%s answers entry %d with %q", m.Name, e.Index, response)
 	}
 	m.world.Model.Applied(o.replica(r, false), response)
+	o.reach(plan.Applied, len(response) > 0)
 }
 
 // Loaded implements [probe.Observer].
@@ -96,23 +103,58 @@ func (o *observer) Loaded(r *probe.Replica) {
 	w.Result.Events["states loaded"]++
 	o.began = w.Now()
 	w.Model.Loaded(o.replica(r, true))
+	o.reach(plan.Loaded, o.started)
 }
 
 // Turned implements [probe.Observer].
 func (o *observer) Turned(n *raft.Node, snapshot raft.Index) {
 	m, w := o.process.machine, o.process.machine.world
+	members, configured := n.Configuration()
+	if configured <= n.Commit() && n.Commit() > 0 {
+		w.Model.Configured(configured, members)
+	}
+	leads := n.Role() == raft.Leader
+	isElected := leads && (!o.leads || o.term != n.Term())
+	if isElected {
+		w.Model.Leads(n.Self(), n.Term())
+		w.Result.Events["elections won"]++
+	}
+
+	o.reach(plan.Started, !o.started)
+	o.reach(plan.Elected, isElected)
+	o.reach(plan.Deposed, o.leads && !leads)
+	o.reach(plan.Voted, o.started && o.term != n.Term())
+	o.reach(plan.Reconfigured, o.started && configured > max(o.configured, n.Commit()))
+	o.reach(plan.Compacted, snapshot > m.promised.snapshot)
+
+	o.started, o.term, o.last, o.leads, o.configured = true, n.Term(), n.Last(), leads, configured
 	m.Self = n.Self()
 	m.promised.committed = max(m.promised.committed, min(n.Durable(), n.Commit()))
 	m.promised.snapshot = max(m.promised.snapshot, snapshot)
-	if members, index := n.Configuration(); index <= n.Commit() && n.Commit() > 0 {
-		w.Model.Configured(index, members)
+}
+
+func (o *observer) reach(milestone plan.Milestone, isReached bool) {
+	if m := o.process.machine; isReached {
+		m.world.Reached(m, milestone)
 	}
-	if o.term, o.last, o.leads = n.Term(), n.Last(), n.Role() == raft.Leader; o.leads && o.led != o.term {
-		o.led = o.term
-		w.Model.Leads(n.Self(), o.term)
-		w.Result.Events["elections won"]++
-		w.Elected()
+}
+
+// A keptView is one that the simulator holds for some entries, as a list or a backup does.
+type keptView struct {
+	view kv.View
+	keys *model.Page // that it had at first; nil: none is held
+}
+
+// checkView checks that the changes of a store leave its earlier views alone.
+func (o *observer) checkView(inner any, keys *model.Page) {
+	store, is := inner.(*kv.Store)
+	if !is || keys == nil || rand.N(6) > 0 {
+		return
 	}
+	if k, m := o.kept, o.process.machine; k.keys != nil && !slices.Equal(PageOf(k.view).Items, k.keys.Items) {
+		m.world.Fail(result.AllOrNothing, "at %s the view of revision %d has changed", m.Name, k.keys.Revision)
+	}
+	o.kept = keptView{store.View(), keys}
 }
 
 // Sends implements [probe.Observer].

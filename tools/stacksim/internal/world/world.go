@@ -42,8 +42,8 @@ type World struct {
 	Machines []*Machine
 	// Cluster is the number of the present cluster, or 0 until that has been healthy.
 	Cluster uint64
-	// Elected is called when a server becomes the leader.
-	Elected func()
+	// Reached is called at each milestone of a server, and must not wait.
+	Reached func(*Machine, plan.Milestone)
 	// AtSite is called where a fault may begin. The machine is nil in a client's process.
 	AtSite func(*Machine, *probe.Site, *probe.Outcome)
 	// Troubles counts the faults that are under way.

@@ -1,0 +1,79 @@
+package faults
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/workload"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// Most bugs need two things at once: a fault and a request that is half done, or a new state and the next fault. Times
+// that are drawn independently would rarely bring them together.
+
+const (
+	// followUpTime is how long servers take to reach their milestones after a fault.
+	followUpTime = 300 * time.Millisecond
+	// lastMoment is the end of a fault, in which requests reach a server that knows nothing of the time since.
+	lastMoment = 150 * time.Millisecond
+)
+
+// pileUp precedes a fault. It sends requests, and holds them at some stage until the fault has begun.
+func (f *fault) pileUp() {
+	f.clients.Burst()
+	if m := f.servers[0]; f.overlap == withAll && !f.Plan.Diagnose {
+		release, longer := f.clog(m), f.upTo(10*time.Millisecond, 100*time.Millisecond, 2*time.Second)
+		f.clients.Volley(m)
+		f.Disturb(lastMoment + longer)
+		defer f.sites.running.Go(func() {
+			time.Sleep(longer)
+			release()
+		})
+	}
+	time.Sleep(rand.N(40 * time.Millisecond))
+}
+
+// clog holds back a server's entries, their acknowledgements, its answers or its writes, or nothing.
+func (f *fault) clog(m *world.Machine) (release func()) {
+	toPeers := fromOne(m.Host, hostsOf(without(f.Members(), m)))
+	links := plan.OneOf(f.random, nil, nil, toPeers, reversed(toPeers), reversed(toPeers), fromOne(m.Host, workload.Hosts))
+	if links == nil && f.oneIn(2) {
+		f.Logf(m.Name, "DISK HANGS")
+		m.Disk.Hang()
+		return m.Disk.Resume
+	}
+	return f.impair(links, memnet.Impairment{Cut: true})
+}
+
+// last waits for as long as the fault lasts. By its end, the other servers may have cut their logs.
+func (f *fault) last() {
+	f.Disturb(f.Lasts)
+	end := time.After(f.Lasts)
+	if f.Lasts > 2*lastMoment && f.overlap != alone && !f.Plan.Diagnose {
+		time.Sleep(f.Lasts - lastMoment)
+		if f.clients.Volley(f.servers[0]); f.oneIn(2) {
+			for _, m := range without(f.Members(), f.servers[0]) {
+				go m.Compact()
+			}
+		}
+	}
+	<-end
+}
+
+// atMilestone puts a server's new state to the test, with requests and with a further fault.
+func (in *injector) atMilestone(m *world.Machine, reached plan.Milestone) {
+	if reached == plan.Elected {
+		in.clients.Burst()
+	}
+	if oneIn := in.Plan.Timing.FollowUpOneIn[reached]; in.sites.followUps > 0 && oneIn > 0 && rand.N(oneIn) == 0 {
+		in.sites.followUps--
+		in.Result.Events["faults at milestones"]++
+		in.Logf(m.Name, "MILESTONE: it %s", reached)
+		in.strike(m, rand.N(2) == 0)
+	} else if slices.Contains([]plan.Milestone{plan.Started, plan.Loaded, plan.Elected}, reached) && in.Cluster != 0 {
+		in.clients.Volley(m)
+	}
+}

@@ -1,0 +1,69 @@
+package workload
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// volleyTimeout lets most requests of a volley see the end of a fault.
+const volleyTimeout = 6 * time.Second
+
+// Volley sends requests by every route at once, mostly to one server, and does not wait for their answers. Callers that
+// choose their own time and server would rarely be there when something happens.
+func (l *Workload) Volley(at *world.Machine) {
+	if l.hushed || l.world.Plan.Diagnose {
+		return
+	}
+	l.world.Result.Events["volleys"]++
+	routes := []plan.Route{plan.GoClient, plan.GRPC, plan.HTTP}
+	if l.custom() {
+		routes = append(routes, plan.InProcess)
+	} else if at.Process != nil {
+		l.begin(func(h *host) { h.replayAt(at) })
+	}
+	for _, via := range routes {
+		write, read := l.drawRequest(), l.draw(plan.Page)
+		for !write.writes() {
+			write = l.drawRequest()
+		}
+		write.at, read.at = seeded.OneOf(at, seeded.OneOf(l.world.Members()...)), at
+		for _, r := range []*request{write, read} {
+			if r.at.Process != nil {
+				// The model has the error.
+				l.begin(func(h *host) {
+					_ = l.perform(context.Background(), "a volley", h.newRoute(via), r, rand.N(volleyTimeout))
+				})
+			}
+		}
+	}
+}
+
+// begin has any host do something that ends by itself.
+func (l *Workload) begin(task func(*host)) {
+	l.busy++
+	l.tasks.Go(func() {
+		l.process.Enter()
+		task(seeded.OneOf(l.hosts...))
+		l.busy--
+	})
+}
+
+// replayAt reads parts of a server's history. They have one prefix, since a server remembers what it has sent.
+func (h *host) replayAt(m *world.Machine) {
+	prefix := seeded.OneOf("", prefixes[0], prefixes[0]+"0", h.drawPrefix())
+	for count := 1 + rand.N(3); count > 0 && h.world.Cluster != 0; count-- {
+		now := h.world.Model.Now().Revision
+		after := now - min(now, rand.N(seeded.OneOf[uint64](2, 10, 60)))
+		w := &watcher{present: h.world.Model.Watch("a replay at "+m.Name, prefix, h.world.Cluster, after)}
+		ctx, cancel := context.WithTimeout(context.Background(), rand.N(time.Second))
+		err := grpcTransport{h}.watch(ctx, destination{address: m.Address(), cluster: h.world.Cluster}, w, now)
+		if cancel(); isForgotten(err) && !h.world.Plan.Has(plan.Stranger) {
+			w.present.Forgotten(false)
+		}
+	}
+}
