@@ -9,6 +9,7 @@
 package faults
 
 import (
+	"context"
 	"crypto/tls"
 	"math/rand/v2"
 	"slices"
@@ -125,6 +126,10 @@ func Run(w *world.World, clients *workload.Workload) {
 		defer in.beginDiagnosis()()
 	}
 	for _, planned := range w.Plan.Faults {
+		if planned.AwaitsService {
+			in.running.Wait()
+			_ = clients.Write(context.Background(), plan.GoClient, 0, failoverTime) // A fault at a site may be under way.
+		}
 		time.Sleep(planned.After)
 		in.start(in.newFault(planned))
 	}

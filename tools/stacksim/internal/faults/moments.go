@@ -60,7 +60,9 @@ func (f *fault) last() {
 			}
 		}
 	}
-	<-end
+	if <-end; f.AwaitsService && f.oneIn(4) {
+		f.sites.running.Go(f.rehearseRecovery)
+	}
 }
 
 // atMilestone puts a server's new state to the test, with requests and with a further fault.

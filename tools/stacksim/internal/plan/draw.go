@@ -18,7 +18,7 @@ func Draw(seed uint64) Plan {
 	p.Cluster = Cluster{
 		Servers:    OneOf(random, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5),
 		Machine:    machines[seed%uint64(len(machines))],
-		AutoJoin:   random.IntN(4) == 0,
+		AutoJoin:   random.IntN(5) == 0,
 		TLS:        random.IntN(25) == 0,
 		Tracing:    random.IntN(16) == 0,
 		Journal:    random.IntN(8) == 0,
@@ -42,15 +42,16 @@ func Draw(seed uint64) Plan {
 		FollowUpOneIn: drawMilestones(random),
 	}
 	mix := drawMix(random, &p.Cluster)
-	for number := range 4 + random.IntN(9) {
+	for range 2 + random.IntN(7) {
 		c := OneOf(random, mix...)
 		p.Faults = append(p.Faults, Fault{
-			Number: number + 1, Kind: c.kind, Target: OneOf(random, c.targets...),
+			Kind: c.kind, Target: OneOf(random, c.targets...),
 			After: drawDuration(random, 50, 500, 1000, 3000), Lasts: drawDuration(random, 200, 2000, 3000, 6000),
 			Details: random.Uint64(),
 		})
 	}
-	if random.IntN(14) == 0 {
+	p.addFailovers(random)
+	if random.IntN(25) == 0 {
 		p.addDegradation(random)
 	} else {
 		p.drawLimits(random)
@@ -70,6 +71,23 @@ func (c *Cluster) drawPrograms(random *rand.Rand) {
 		if !c.Versioned {
 			c.HeldRelease = OneOf[uint32](random, 1, 2)
 		}
+	}
+}
+
+// addFailovers adds faults that take a working server away for longer than an election takes. Those that overlap mostly
+// hit a cluster that is down already, and so has nothing to get wrong.
+func (p *Plan) addFailovers(random *rand.Rand) {
+	kinds := someOf(random, Crash, PowerCut, Restart, Pause, Pause, Suspend, CutLinks, CutLinks, OneWayLinks, FailingDisk)
+	for range 2 + random.IntN(6) {
+		at := OneOf(random, 0, len(p.Faults), random.IntN(len(p.Faults)))
+		p.Faults = slices.Insert(p.Faults, at, Fault{
+			Kind: OneOf(random, kinds...), Target: OneOf(random, Leader, Leader, Leader, Follower), AwaitsService: true,
+			After: drawDuration(random, 200), Lasts: 800*time.Millisecond + drawDuration(random, 700, 2500),
+			Details: random.Uint64(),
+		})
+	}
+	for i := range p.Faults {
+		p.Faults[i].Number = i + 1
 	}
 }
 

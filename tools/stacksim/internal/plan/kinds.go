@@ -94,10 +94,10 @@ type choice struct {
 }
 
 var choices = []choice{
-	{Crash, 8, anyServers, nil},
-	{PowerCut, 10, anyServers, nil},
+	{Crash, 5, anyServers, nil},
+	{PowerCut, 8, anyServers, nil},
 	{Restart, 8, anyServers, nil},
-	{Pause, 6, oneServer, nil},
+	{Pause, 3, oneServer, nil},
 	{ClockDrift, 2, anyServers, nil},
 	{Suspend, 2, oneServer, nil},
 	{Outage, 5, oneServer, []need{spareVoter}},
@@ -108,7 +108,7 @@ var choices = []choice{
 	{Stranger, 3, oneServer, []need{spareVoter}},
 	{Clone, 1, oneServer, []need{operated, spareVoter}},
 
-	{CutLinks, 10, anyHost, nil},
+	{CutLinks, 6, anyHost, nil},
 	{OneWayLinks, 6, anyHost, nil},
 	{SlowLinks, 4, anyHost, nil},
 	{NarrowLinks, 2, anyHost, nil},
@@ -135,7 +135,7 @@ var choices = []choice{
 	{Move, 3, oneServer, []need{operated, spareVoter}},
 	{AddRemove, 4, oneServer, []need{operated}},
 	{LeftBehind, 2, oneServer, []need{operated, spareVoter, store}},
-	{Restore, 7, allServers, nil},
+	{Restore, 6, allServers, nil},
 	{Recover, 4, oneServer, []need{operated}},
 	{Recreate, 2, allServers, nil},
 }

@@ -19,9 +19,9 @@ const (
 
 // drawMilestones returns at one in how many of each a further fault begins. Frequent ones would take all turns.
 func drawMilestones(random *rand.Rand) map[Milestone]int {
-	oneIn := map[Milestone]int{Loaded: 2, Compacted: OneOf(random, 0, 8), Applied: OneOf(random, 0, 100)}
+	oneIn := map[Milestone]int{Loaded: 1, Compacted: OneOf(random, 0, 20), Applied: OneOf(random, 0, 0, 200)}
 	for _, rare := range []Milestone{Started, Voted, Elected, Deposed, Reconfigured} {
-		oneIn[rare] = OneOf(random, 0, 0, 2, 5)
+		oneIn[rare] = OneOf(random, 0, 0, 3, 8)
 	}
 	return oneIn
 }

@@ -105,6 +105,8 @@ type Fault struct {
 	Target Target
 	After  time.Duration // the previous fault has begun or, if that one runs alone, ended
 	Lasts  time.Duration
+	// AwaitsService says that it begins only when the earlier faults have ended, and a write has succeeded.
+	AwaitsService bool
 	// Details seeds the choices that are left to the fault, so that they stay the same when other faults are removed.
 	Details uint64
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// volleyTimeout lets most requests of a volley see the end of a fault.
-const volleyTimeout = 6 * time.Second
+// volleyTimeout lets the requests of a volley see the end of most faults.
+const volleyTimeout = 4 * time.Second
 
 // Volley sends requests by every route at once, mostly to one server, and does not wait for their answers. Callers that
 // choose their own time and server would rarely be there when something happens.
@@ -36,7 +36,7 @@ func (l *Workload) Volley(at *world.Machine) {
 			if r.at.Process != nil {
 				// The model has the error.
 				l.begin(func(h *host) {
-					_ = l.perform(context.Background(), "a volley", h.newRoute(via), r, rand.N(volleyTimeout))
+					_ = l.perform(context.Background(), "a volley", h.newRoute(via), r, volleyTimeout)
 				})
 			}
 		}
