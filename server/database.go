@@ -134,6 +134,9 @@ func (d *database) resume(stored *raft.Stored, distrusted bool) error {
 			return err
 		}
 	}
+	if d.state.applied < stored.Snapshot.Index {
+		d.state.applied = 0 // The snapshot may have replaced the data already, and left the records.
+	}
 	return nil
 }
 
