@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -233,6 +234,25 @@ func TestAServerTellsItsStatusWhileItLoadsABackup(t *testing.T) {
 			if got, err := api.NewClusterClient(c.Dial(1)).Status(withTimeout(c, time.Second), &api.StatusRequest{}); got.GetApplied() >= got.GetCommit() {
 				c.Fatalf("got %v and %v, want a status with entries to apply", got, err)
 			}
+		}
+	})
+}
+
+// Such records are left by a crash between Restore and Commit. The log still has the entries after them.
+func TestRecordsThatAreOlderThanTheSnapshotDoNotDescribeTheDatabase(t *testing.T) {
+	withDatabase(t, func(c *VirtualCluster, database *storedCounter) {
+		var earlier map[string][]byte
+		for first := c.Status(1).Snapshot; c.Status(1).Snapshot == first; time.Sleep(time.Second) {
+			earlier = maps.Clone(database.records)
+			mustSucceed(c, errOf(c.Services[1].cluster.host.Apply(c.Ctx, &api.ApplyRequest{})))
+		}
+		c.Kill(1)
+		want := database.committed
+		database.records = earlier
+		mustSucceed(c, c.TryStart(1))
+		mustSucceed(c, c.Services[c.Leader()].Server().Read(c.Ctx, raft.Linearizable, nil))
+		if database.committed != want {
+			c.Errorf("got %d commands applied, want %d", database.committed, want)
 		}
 	})
 }

@@ -6,6 +6,8 @@ type Site struct {
 	File    string
 	Line    int
 	IsGuard bool
+	// ID stays the same when other functions change.
+	ID uint32
 	// Outcomes belong to the simulator.
 	Outcomes [2]Outcome
 }

@@ -85,7 +85,7 @@ func (o *options) search(ctx context.Context, patched, unpatched runner) (*trial
 		}
 		t.Seeds++
 		t.CPUSeconds += r.cpu.Seconds()
-		if v := r.Violation; v != nil {
+		if v := r.Violation; v != nil && (o.Budget == 0 || t.CPUSeconds <= o.Budget.Seconds()) {
 			t.Seed, t.Rule, t.What = r.plan.Seed, v.Rule, v.What
 		}
 	})

@@ -79,6 +79,11 @@ func (f *fault) load(write func(io.Writer) error) (b backup) {
 	return b
 }
 
+// emptyBackup returns the oldest backup that a store can have.
+func (f *fault) emptyBackup() backup {
+	return f.load(func(to io.Writer) error { return errorOf(kv.New(1).View().WriteTo(to)) })
+}
+
 // restoreAlone has a program create a cluster of itself from the backup of a custom machine, far from all faults.
 func (f *fault) restoreAlone(content []byte) (keys model.Page, err error) {
 	const address, file = "10.9.9.9:7400", "/backup"
@@ -154,6 +159,9 @@ func (f *fault) fitQuota(b backup) {
 // restore takes a backup, loses the cluster a while later, and restores the backup into a new one.
 func (f *fault) restore() {
 	backup := f.takeBackup("")
+	if backup.OfStore && f.oneIn(5) {
+		backup = f.emptyBackup()
+	}
 	f.last()
 	f.fitQuota(backup)
 	c := f.restoreOf(backup)

@@ -2,13 +2,11 @@ package faults
 
 import (
 	"context"
-	"io"
 	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/operator"
-	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
@@ -173,8 +171,8 @@ func (f *fault) bootstrapAgain() {
 			f.freeze(m, f.upTo(12*time.Second))
 		}
 	}
-	empty := f.load(func(to io.Writer) error { return errorOf(kv.New(1).View().WriteTo(to)) })
-	_ = f.attempt(plan.OneOf(f.random, plainBootstrap, bootScript, f.restoreOf(empty)), named)
+
+	_ = f.attempt(plan.OneOf(f.random, plainBootstrap, bootScript, f.restoreOf(f.emptyBackup())), named)
 	f.expectNoOtherCluster(m)
 	if wiped {
 		f.rejoin(m)

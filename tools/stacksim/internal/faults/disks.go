@@ -172,8 +172,14 @@ func (f *fault) damageFile() {
 	m.BadData = true
 	release()
 	f.last()
-	f.clients.Burst()
+	f.clients.Volley(m)
 	time.Sleep(time.Second)
+	f.Await(result.BadDataRefused, m.Name+" to repair its data or to stop", func() error {
+		if now, err := m.Status(); len(m.Refusals) > 0 || err == nil && now.GetCluster() == 0 {
+			return nil
+		}
+		return m.CatchUp()
+	})
 	f.replace(m)
 }
 

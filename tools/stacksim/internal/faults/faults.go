@@ -224,7 +224,7 @@ func (f *fault) resolveTarget() (hosts []string) {
 		if f.Target == plan.Previous {
 			return m != f.previous
 		}
-		return (m == leader) == (f.Target == plan.Follower)
+		return (m == leader) == (f.Target == plan.Follower || f.Target == plan.Followers)
 	})
 	if len(candidates) == 0 {
 		candidates = members
@@ -232,6 +232,8 @@ func (f *fault) resolveTarget() (hosts []string) {
 	f.previous = plan.OneOf(f.random, candidates...)
 	f.servers, f.host = []*world.Machine{f.previous}, f.previous.Host
 	switch f.Target {
+	case plan.Followers:
+		f.servers, f.host = candidates, candidates[0].Host
 	case plan.All:
 		f.servers = members
 	case plan.Client:

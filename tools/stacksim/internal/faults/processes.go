@@ -2,6 +2,7 @@ package faults
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
@@ -80,7 +81,7 @@ func (f *fault) driftClocks() {
 		f.stepTimeOfDay()
 		return
 	}
-	f.Model.ClockSlewed = true
+	f.Model.SlewedUntil = max(f.Model.SlewedUntil, f.Now()+f.Lasts)
 	f.duringProcess(func(p *world.Process) func() {
 		p.Clock.SetDrift(plan.OneOf(f.random, -200_000, -500, 500, 200_000))
 		return func() { p.Clock.SetDrift(0) }
@@ -102,6 +103,10 @@ func (f *fault) upgrade() {
 // diverge changes the state of one server's machine behind the log's back. That server must stop, and no other.
 func (f *fault) diverge() {
 	m := f.servers[0]
+	if release, _ := f.Model.Versions(); release == 1 {
+		f.Known(result.FirstRelease, "the servers don't compare their states, though all have always been new")
+		return
+	}
 	m.BadData = true
 	m.Process.Program.Diverge()
 	f.awaitRefusal(m, server.ErrDiverged)
@@ -117,6 +122,8 @@ func (f *fault) lendAddress() {
 
 	m := f.servers[0]
 	defer m.Kill()()
+	f.StrangerUntil = math.MaxInt64
+	defer func() { f.StrangerUntil = f.Now() }()
 	stranger := m.Stranger()
 	stranger.Employ(m.ID)
 	defer stranger.Retire()

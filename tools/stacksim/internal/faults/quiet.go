@@ -49,7 +49,9 @@ func (f *fault) demandService() {
 		f.setTraps(false)
 		f.clients.Round(workload.Demand{Within: promptTime})
 	}
-	f.clients.HandOver(handOverTime)
+	if f.clients.HandOver(handOverTime); f.oneIn(4) {
+		f.clients.Flood()
+	}
 	if len(f.Plan.Load.TTLs) > 0 { // The model sees whether keys expire without traffic.
 		time.Sleep(f.upTo(3*time.Second, 12*time.Second))
 	}

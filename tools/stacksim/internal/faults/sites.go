@@ -16,6 +16,13 @@ type sites struct {
 	// These are how many may still begin before the next planned fault.
 	strikes, longStalls, followUps int
 	running                        sync.WaitGroup
+	salt                           uint64 // new with each choice of traps
+}
+
+// lot returns a number below a limit, for one decision about a site. It does not depend on the other sites, so most seeds
+// keep their run when the product gains or loses a guard.
+func (s *sites) lot(site *probe.Site, decision, limit int) int {
+	return int(rand.NewPCG(s.salt, uint64(site.ID)<<32+uint64(decision)).Uint64() % uint64(limit))
 }
 
 // setTraps chooses sites anew, at each of which one of the next visits is held up. A site that is rarely visited is as
@@ -24,6 +31,7 @@ func (in *injector) setTraps(severe bool) {
 	if severe {
 		in.sites.strikes, in.sites.longStalls, in.sites.followUps = 1, 2, 2
 	}
+	in.sites.salt = rand.Uint64()
 	oneIn := in.Plan.Timing.TrapOneIn
 	if oneIn == 0 {
 		return
@@ -32,8 +40,9 @@ func (in *injector) setTraps(severe bool) {
 		for i := range site.Outcomes {
 			o := &site.Outcomes[i]
 			// Where goroutines meet, a stall is most likely to matter.
-			if o.TrapAt = 0; rand.N(oneIn) == 0 || !site.IsGuard && rand.N(oneIn) < 4 {
-				o.TrapAt = o.Visits + 1 + rand.N(1+o.Visits-o.Before)
+			lot := in.sites.lot(site, i, oneIn)
+			if o.TrapAt = 0; lot == 0 || !site.IsGuard && lot < 5 {
+				o.TrapAt = o.Visits + 1 + in.sites.lot(site, 2+i, 1+o.Visits-o.Before)
 			}
 			o.Before = o.Visits
 		}
@@ -54,7 +63,7 @@ func (in *injector) atSite(m *world.Machine, site *probe.Site, o *probe.Outcome)
 		who = m.Name
 	}
 	switch {
-	case s.strikes > 0 && oneIn > 0 && rand.N(oneIn) == 0:
+	case s.strikes > 0 && oneIn > 0 && s.lot(site, 4+o.Visits, oneIn) == 0:
 		s.strikes--
 		in.Logf(who, "REACHES %s:%d", site.File, site.Line)
 		lasts := in.strike(m, true)

@@ -12,6 +12,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"slices"
@@ -67,6 +68,7 @@ type editor struct {
 	positions  *token.FileSet
 	table      string // the name of the variable with its sites
 	sites      []string
+	lastID     uint32
 	insertions []insertion
 }
 
@@ -84,6 +86,8 @@ func (p *edited) file(name string, source []byte) ([]byte, error) {
 	e.insert(file.Name.End(), importProbe)
 	for _, declaration := range file.Decls {
 		if function, is := declaration.(*ast.FuncDecl); is && function.Body != nil {
+			from, to := e.positions.Position(function.Pos()).Offset, e.positions.Position(function.Name.End()).Offset
+			e.lastID = crc32.ChecksumIEEE(append([]byte(p.folder), source[from:to]...))
 			ast.Inspect(function.Body, e.addSites)
 			e.replaceLimits(function)
 		}
@@ -103,7 +107,9 @@ func (e *editor) insert(at token.Pos, text string) {
 }
 
 func (e *editor) newSite(at token.Pos, isGuard bool) string {
-	e.sites = append(e.sites, fmt.Sprintf("{Line: %d, IsGuard: %t}", e.positions.Position(at).Line, isGuard))
+	e.lastID++
+	line := e.positions.Position(at).Line
+	e.sites = append(e.sites, fmt.Sprintf("{Line: %d, IsGuard: %t, ID: %d}", line, isGuard, e.lastID))
 	return fmt.Sprintf("%s[%d]", e.table, len(e.sites)-1)
 }
 

@@ -48,7 +48,7 @@ func (c *cluster) checkNotEarly(before Store, s *step) {
 		used, passed := min(one.TTL, one.TTL-(one.deadline-s.command.Clock)), s.at-c.renewal(one).at
 		switch {
 		case used <= passed:
-		case c.ClockSlewed && used <= passed*6/5:
+		case c.renewal(one).at < c.SlewedUntil && used <= passed*6/5:
 			c.judge.Exempt(result.ExpiryHastened)
 		default:
 			c.judge.Fail(result.NeverEarly, "entry %d takes %v of the time of %+v, after only %v", s.index, used, one, passed)
@@ -67,7 +67,7 @@ func (c *cluster) checkPace(r *Replica, before Store, s *step) {
 	switch left := max(0, running[0].deadline-before.clock); {
 	case gain > left/4+2200*time.Millisecond:
 		c.judge.Fail(result.NeverEarly, text, s.index, gain, s.at-c.ticked.at, served)
-	case gain >= served-lateMax || c.ClockSlewed:
+	case gain >= served-lateMax || c.ticked.at < c.SlewedUntil && gain >= served*4/5-lateMax:
 	case r.Began > c.ticked.at:
 		c.judge.Known(result.ClockRestarts, text, s.index, gain, s.at-c.ticked.at, served)
 	default:

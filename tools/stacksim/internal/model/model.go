@@ -41,8 +41,8 @@ type Settings struct {
 
 // A Model is that of one run.
 type Model struct {
-	// ClockSlewed says that a server's clock has run fast or slow, by at most a fifth.
-	ClockSlewed bool
+	// SlewedUntil is when a server's clock has last run fast or slow, by at most a fifth.
+	SlewedUntil time.Duration
 	// Served is for how long the cluster has had a leader that works, and no fault.
 	Served time.Duration
 	// Changed, unless nil, is told of each event, and whether a recorded request has caused it.

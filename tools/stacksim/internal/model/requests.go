@@ -148,7 +148,7 @@ func (m *Model) balance(a *account) {
 // Return checks how a request has ended. One in a session may be answered again later.
 func (m *Model) Return(r *Request, outcome Outcome, err error) {
 	switch {
-	case outcome == Answered && r.Command == nil:
+	case r.Command == nil && (outcome == Answered || r.Page.More): // The pages before an error count, too.
 		m.checkRead(r)
 	case outcome == Answered:
 		m.checkWrite(r)
@@ -209,7 +209,7 @@ func (m *Model) checkRead(r *Request) {
 	case !c.isWhole(s.store) && c == m.clusters[r.generation]:
 		m.judge.Fail(result.AllOrNothing, "%v shows a part of the backup: %+v", r, r.Page)
 	case age <= r.Staleness:
-	case m.ClockSlewed && age <= r.Staleness*5/4:
+	case until < m.SlewedUntil && age <= r.Staleness*5/4:
 		m.judge.Exempt(result.BoundStretched)
 	case r.Staleness > 0:
 		m.judge.Fail(result.StaleBound, "%v shows entry %d, outdated for %v instead of %v", r, s.index, age, r.Staleness)

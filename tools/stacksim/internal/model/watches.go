@@ -106,11 +106,15 @@ func (m *Model) Mirrored(name, prefix string, before *Watch, got Page) *Watch {
 	for _, c := range slices.Backward(m.clusters) {
 		// A copy has the revision of its last event, which may lie within a transaction.
 		at := sort.Search(len(c.steps), func(i int) bool { return c.steps[i].store.Revision >= got.Revision })
-		if at < len(c.steps) && slices.EqualFunc(got.Items, c.itemsAt(at, got.Revision, prefix), same) {
+		if at < len(c.steps) && c.isWhole(c.steps[at].store) &&
+			slices.EqualFunc(got.Items, c.itemsAt(at, got.Revision, prefix), same) {
 			if before != nil && before.cluster == c && got.Revision < before.Reached {
 				m.judge.Fail(result.RevisionsRise, "%s goes back from revision %d to %d", name, before.Reached, got.Revision)
 			}
 			return &Watch{Name: name, Prefix: prefix, Reached: got.Revision, cluster: c}
+		}
+		if before != nil && before.cluster == c { // No mirror returns to a lost cluster.
+			break
 		}
 	}
 	m.failView(name, Range{Prefix: prefix}, got)

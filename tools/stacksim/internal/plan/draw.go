@@ -16,7 +16,7 @@ func Draw(seed uint64) Plan {
 	random := rand.New(rand.NewPCG(seed, 0))
 	p := Plan{Seed: seed, Limits: ampleLimits()}
 	p.Cluster = Cluster{
-		Servers:    OneOf(random, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5),
+		Servers:    OneOf(random, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5),
 		Machine:    machines[seed%uint64(len(machines))],
 		AutoJoin:   random.IntN(5) == 0,
 		TLS:        random.IntN(25) == 0,
@@ -42,7 +42,7 @@ func Draw(seed uint64) Plan {
 		FollowUpOneIn: drawMilestones(random),
 	}
 	mix := drawMix(random, &p.Cluster)
-	for range 2 + random.IntN(7) {
+	for range 2 + random.IntN(5) {
 		c := OneOf(random, mix...)
 		p.Faults = append(p.Faults, Fault{
 			Kind: c.kind, Target: OneOf(random, c.targets...),
@@ -78,7 +78,7 @@ func (c *Cluster) drawPrograms(random *rand.Rand) {
 // hit a cluster that is down already, and so has nothing to get wrong.
 func (p *Plan) addFailovers(random *rand.Rand) {
 	kinds := someOf(random, Crash, PowerCut, Restart, Pause, Pause, Suspend, CutLinks, CutLinks, OneWayLinks, FailingDisk)
-	for range 2 + random.IntN(6) {
+	for range 2 + random.IntN(4) {
 		at := OneOf(random, 0, len(p.Faults), random.IntN(len(p.Faults)))
 		p.Faults = slices.Insert(p.Faults, at, Fault{
 			Kind: OneOf(random, kinds...), Target: OneOf(random, Leader, Leader, Leader, Follower), AwaitsService: true,

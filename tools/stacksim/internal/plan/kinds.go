@@ -80,7 +80,7 @@ func digests(c *Cluster) bool    { return c.Machine == Streaming }
 
 var (
 	oneServer  = []Target{Leader, Leader, Follower, Previous}
-	anyServers = []Target{Leader, Leader, Follower, Previous, Previous, All}
+	anyServers = []Target{Leader, Leader, Follower, Previous, Followers, All}
 	anyHost    = []Target{Leader, Leader, Leader, Follower, Previous, Client, Client}
 	allServers = []Target{All}
 )
@@ -117,7 +117,7 @@ var choices = []choice{
 
 	{SlowDisk, 4, anyServers, nil},
 	{HungDisk, 4, anyServers, nil},
-	{FullDisk, 4, anyServers, nil},
+	{FullDisk, 4, []Target{Leader, Follower, Followers, All}, nil},
 	{FailingDisk, 3, oneServer, nil},
 	{WipedDisk, 5, oneServer, []need{spareVoter}},
 	{OldDisk, 3, oneServer, []need{spareVoter}},
@@ -132,7 +132,7 @@ var choices = []choice{
 	{Backup, 4, oneServer, nil},
 	{Scheduled, 2, allServers, nil},
 	{Rebootstrap, 2, oneServer, []need{operated}},
-	{Move, 3, oneServer, []need{operated, spareVoter}},
+	{Move, 4, oneServer, []need{operated, spareVoter}},
 	{AddRemove, 4, oneServer, []need{operated}},
 	{LeftBehind, 2, oneServer, []need{operated, spareVoter, store}},
 	{Restore, 6, allServers, nil},

@@ -35,6 +35,7 @@ var Limits = []Limit{
 	{"service", "pageBytes", "int", []int{1, 100}, nil},
 	{"service", "pageItems", "int", []int{1, 3}, nil},
 	{"service", "pipelinedMax", "int", []int{4, 8}, nil},
+	{"service", "pipelinedQueriesMax", "int", []int{1, 3}, nil},
 	{"service", "requestsMax", "int", []int{4, 8}, nil},
 	{"service", "restoreWorkers", "int", []int{1, 2}, nil},
 	{"service", "savedEventsBytesMax", "int", []int{30, 200}, nil},
@@ -45,6 +46,7 @@ var Limits = []Limit{
 	{"service", "changesPerProgress", "uint64", []int{1, 4}, nil},
 	{"statemachine/kv", "deletionsPerTick", "int", []int{1, 2}, nil},
 	{"statemachine/kv", "startsPerTick", "int", []int{1, 2}, nil},
+	{"statemachine/kv", "smallBytesMax", "int", []int{18, 30}, nil},
 	{"statemachine/kv", "fanOut", "int", []int{4, 6}, nil},
 }
 

@@ -14,7 +14,7 @@ type Load struct {
 
 	Keys       int
 	ValueBytes int             // the most that a long value has
-	LongOneIn  int             // how rare those are
+	LongOneIn  int             // how rare those are, and odd ones
 	TTLs       []time.Duration // the longest times to live that transactions give; none: no such key expires
 	Think      time.Duration   // the longest pause of a caller while no fault begins or ends
 	Deadlines  []time.Duration // the longest times after which a caller gives up
@@ -63,7 +63,7 @@ func drawLoad(random *rand.Rand, machine Machine) Load {
 	l := Load{
 		Keys:       OneOf(random, 2, 4, 8, 16, 60),
 		ValueBytes: OneOf(random, 100, 100, 600, 600, 600, 5_000, 5_000, 40_000, 400_000),
-		Think:      time.Duration(OneOf(random, 200, 500, 1000, 4000)) * time.Millisecond,
+		Think:      time.Duration(OneOf(random, 400, 1000, 2000, 4000)) * time.Millisecond,
 		Deadlines:  append(someOf(random, 20*time.Millisecond, 300*time.Millisecond, time.Second), 15*time.Second),
 		Crowd:      OneOf(random, 0, 0, 10, 30, 100),
 		Duplicates: random.IntN(3) > 0,

@@ -91,11 +91,12 @@ type Target string
 
 // The targets.
 const (
-	Leader   Target = "the leader"
-	Follower Target = "a follower"
-	Previous Target = "the server that was hit last"
-	All      Target = "all servers"
-	Client   Target = "a client"
+	Leader    Target = "the leader"
+	Follower  Target = "a follower"
+	Previous  Target = "the server that was hit last"
+	Followers Target = "all followers"
+	All       Target = "all servers"
+	Client    Target = "a client"
 )
 
 // A Fault is something that goes wrong for a while, or that an operator does.

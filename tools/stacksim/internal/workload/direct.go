@@ -112,6 +112,8 @@ func (d *direct) sendInSession(ctx context.Context, to destination, r *request) 
 		case reasonOf(err) == protocol.SessionEnded:
 			d.session = 0
 			return outcome, err
+		case !d.mayFailWith(r, err):
+			return outcome, err // Its judge says so.
 		case outcomeOf(err) == model.Unknown:
 			outcome = model.Unknown
 		}

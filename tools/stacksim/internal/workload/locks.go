@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"time"
 
@@ -57,6 +58,8 @@ func (l *locks) changed(e model.Event, requested bool) {
 
 func (l *locks) check(c *claim) {
 	switch w := l.world; {
+	case errors.Is(c.failure, client.ErrLocked) && c.token != 0 && !c.gone && c.generation == w.Model.Generation():
+		w.Fail(result.AppliedOnce, "the caller that has created %s is told that another has it", c.key)
 	case c.failure != nil && c.token != 0 && !c.gone:
 		w.Known(result.AbandonedLock, "%s has the token %d for a waiter that has given up: %v", c.key, c.token, c.failure)
 	case !c.trusts():

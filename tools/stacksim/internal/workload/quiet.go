@@ -15,6 +15,9 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
+// silentStreamTime is how long the Go client waits on the stream of a silent server.
+const silentStreamTime = 15 * time.Second
+
 // A Demand says how soon clients must be served in a quiet round.
 type Demand struct {
 	Within time.Duration
@@ -47,7 +50,10 @@ func (l *Workload) Round(d Demand) {
 		count = max(count, w.Plan.Load.Crowd)
 		d.Within += time.Duration(count) * 100 * time.Millisecond // Tiny limits may let only one pass at a time.
 	}
-	isLate := l.stopwatch(d.Within + time.Second)
+	if !d.Shaken {
+		l.settleWatchers()
+	}
+	isLate, isStuck := l.stopwatch(d.Within+time.Second), l.stopwatch(d.Within+silentStreamTime)
 	for range count {
 		all.Go(func() {
 			l.process.Enter()
@@ -58,14 +64,38 @@ func (l *Workload) Round(d Demand) {
 	all.Wait()
 	revision := w.Model.Now().Revision
 	for err := l.checkWatchers(revision); err != nil; err = l.checkWatchers(revision) {
-		if isLate() && d.Silent {
+		if isLate() && d.Silent && !isStuck() {
 			w.Known(result.SilentServer, "%v within %v", err, d.Within)
-			return
 		} else if isLate() {
 			w.Fail(result.WatchTimely, "%v within %v", err, d.Within)
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
+}
+
+// Flood writes many keys at once, which expire together. They have a prefix of their own, so most watchers stay idle.
+func (l *Workload) Flood() {
+	if l.custom() || !l.isInForce(newWrite(model.Transact)) || l.hasSmallQuota() {
+		return
+	}
+	l.world.Result.Events["floods"]++
+	var all sync.WaitGroup
+	const callers = 8
+	rounds := 1 + rand.N(8)
+	for range min(callers, l.world.Plan.Limits["sessionsMax"]/2) {
+		all.Go(func() {
+			l.process.Enter()
+			for range rounds {
+				r := newWrite(model.Transact)
+				for range plan.ChangesMax {
+					r.with("c/"+string(l.newValue(0)), l.newValue(0), time.Second)
+				}
+				_ = l.perform(context.Background(), "a flood", l.hosts[0].viaClient, r, probeTimeout) // The model has it.
+			}
+		})
+	}
+	all.Wait()
+	time.Sleep(3 * time.Second)
 }
 
 // stopwatch returns whether a time has passed, beside that for which the simulator has held goroutines.
@@ -82,6 +112,8 @@ func (h *host) demand(d Demand) {
 	isLate, inForce := h.stopwatch(d.Within), h.isInForce(r)
 	err := h.perform(context.Background(), "a quiet "+string(name), h.newRoute(name), r, d.Within+probeTimeout)
 	switch reason := reasonOf(err); {
+	case isLate() && d.Silent && name == plan.GoClient && r.pageItems > 0 && err == nil:
+		w.Known(result.SilentServer, "%v has taken more than %v: %v", r, d.Within, err)
 	case isLate():
 		w.Fail(result.Prompt, "%v has taken more than %v: %v", r, d.Within, err)
 	case err == nil || reason == protocol.QuotaExceeded:

@@ -31,6 +31,9 @@ func (l *Workload) judge(r *request, outcome model.Outcome, err error) {
 		w.Fail(result.RefusalsTrue, "%v has failed with %s: %v", r, reasonOf(err), err)
 	}
 	if reasonOf(err) == protocol.NotUpgraded && w.Plan.Cluster.Held == 0 && !l.isInForce(r) {
+		if release, _ := w.Model.Versions(); release > 1 && !w.Plan.Cluster.Versioned {
+			w.Fail(result.RefusalsTrue, "new servers have chosen release %d: %v", release, err)
+		}
 		w.Known(result.FirstRelease, "%v is refused, though all servers have always been new: %v", r, err)
 	}
 }
@@ -46,8 +49,8 @@ func (l *Workload) mayFailWith(r *request, err error) bool {
 		protocol.Stopped, protocol.NoCluster, protocol.OutcomeUnknown, protocol.TimedOut, protocol.Cancelled,
 		protocol.ChangePending:
 		return true
-	case protocol.NotUpgraded:
-		return r.writes()
+	case protocol.NotUpgraded: // Sessions over HTTP need release 2.
+		return r.writes() && (l.needsUpgrade(r) || w.Plan.Load.Nulls || errors.As(err, new(*httpError)))
 	case protocol.BadRequest: // The body has not arrived in time.
 		return w.Now()-r.Began >= 10*time.Second
 	case protocol.Restoring, protocol.WrongCluster:
@@ -64,6 +67,11 @@ func (l *Workload) mayFailWith(r *request, err error) bool {
 func (l *Workload) hasSmallQuota() bool {
 	quota := l.world.Plan.Cluster.QuotaBytes
 	return quota > 0 && quota < 1<<30
+}
+
+func (l *Workload) needsUpgrade(r *request) bool {
+	release, version := l.world.Needs(r.Command)
+	return max(release, version) > 1
 }
 
 // isInForce reports whether the cluster has the release and the version that a request needs.

@@ -29,6 +29,7 @@ type request struct {
 	values [][]byte // of the command's changes
 	lease  bool
 	drawn  bool // it need not succeed
+
 	// at, unless nil, is the server that gets it without a session, if its route can choose.
 	at *world.Machine
 	// pageItems is the length of the pages of a list, and 0 for any other request.
@@ -76,7 +77,7 @@ func (l *Workload) drawValue(bytesMax int) []byte {
 		return l.newValue(rand.N(bytesMax))
 	case rand.N(30) == 0:
 		return []byte{}
-	case rand.N(10) == 0 && form != plan.Typed:
+	case rand.N(min(10, l.world.Plan.Load.LongOneIn)) == 0 && form != plan.Typed:
 		return append([]byte(seeded.OneOf("\xff\x00", " \n", world.LongestResponse, world.TooLongResponse)), l.newValue(0)...)
 	}
 	return l.newValue(0)

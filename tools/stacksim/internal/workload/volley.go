@@ -60,9 +60,11 @@ func (h *host) replayAt(m *world.Machine) {
 		now := h.world.Model.Now().Revision
 		after := now - min(now, rand.N(seeded.OneOf[uint64](2, 10, 60)))
 		w := &watcher{present: h.world.Model.Watch("a replay at "+m.Name, prefix, h.world.Cluster, after)}
+		w.began = h.world.Now()
 		ctx, cancel := context.WithTimeout(context.Background(), rand.N(time.Second))
 		err := grpcTransport{h}.watch(ctx, destination{address: m.Address(), cluster: h.world.Cluster}, w, now)
-		if cancel(); isForgotten(err) && !h.world.Plan.Has(plan.Stranger) {
+		cancel()
+		if h.checkEnd(w, err); isForgotten(err) && w.began >= h.world.StrangerUntil {
 			w.present.Forgotten(false)
 		}
 	}

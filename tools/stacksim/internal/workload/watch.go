@@ -18,7 +18,6 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
@@ -29,6 +28,7 @@ type watcher struct {
 	present *model.Watch // nil while it reads the keys
 	// waiting says that it has a stream which it reads, as far as it can tell.
 	waiting bool
+	began   time.Duration
 }
 
 // A follower delivers the changes of a cluster until the watch ends for good.
@@ -44,6 +44,7 @@ func (h *host) startWatcher(ctx context.Context, name string) {
 			if h.perform(ctx, name, h.viaClient, read, probeTimeout) != nil {
 				continue
 			}
+			w.began = h.world.Now()
 			after := read.Page.Revision
 			if rand.N(3) == 0 && !h.world.Quiet {
 				after -= min(after, rand.Uint64N(50))
@@ -55,7 +56,7 @@ func (h *host) startWatcher(ctx context.Context, name string) {
 			follow := seeded.OneOf[follower](h.watchViaClient, httpTransport{h}.watch)
 			switch err := follow(ctx, read.Page.Cluster, w); {
 			case ctx.Err() != nil || err == nil:
-			case isForgotten(err) && h.world.Plan.Has(plan.Stranger): // Another cluster says so of every revision.
+			case isForgotten(err) && w.began < h.world.StrangerUntil: // Another cluster says so of every revision.
 				h.world.Exempt(result.WatchForgotten)
 			case isForgotten(err):
 				h.world.Logf(name, "%v", err)
@@ -70,6 +71,22 @@ func (h *host) startWatcher(ctx context.Context, name string) {
 
 func isForgotten(err error) bool {
 	return reasonOf(err) == protocol.Forgotten || reasonOf(err) == protocol.TooSlow
+}
+
+// checkEnd checks the reason for which a server has ended a stream.
+func (l *Workload) checkEnd(w *watcher, err error) {
+	if !isForgotten(err) && !l.mayFailWith(newRead(model.Range{}), err) {
+		l.world.Fail(result.RefusalsTrue, "%s has ended with %v", w.present.Name, err)
+	}
+}
+
+// settleWatchers says that those that have long asked for the changes from now on have been answered.
+func (l *Workload) settleWatchers() {
+	for _, w := range l.watchers {
+		if w.present != nil && l.world.Now()-w.began > 2*time.Second {
+			w.present.Latest = min(w.present.Latest, l.world.Model.Now().Revision)
+		}
+	}
 }
 
 // takesBreak says now and then that a watcher stops, to continue after its last event a while later.
@@ -116,6 +133,7 @@ func (t httpTransport) watch(ctx context.Context, cluster uint64, w *watcher) (e
 		to := destination{address: t.anyServer(), cluster: cluster}
 		w.waiting = false
 		err = t.readLines(ctx, t.newRequest(to, http.MethodGet, "/v1/watch", query, nil), w)
+		t.checkEnd(w, err)
 	}
 	return err
 }

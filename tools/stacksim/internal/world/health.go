@@ -72,7 +72,7 @@ func (w *World) AwaitHealth() {
 			return err
 		}
 		for _, m := range w.Members() {
-			if err := m.catchUp(); err != nil {
+			if err := m.CatchUp(); err != nil {
 				return fmt.Errorf("%s does not catch up: %w", m.Name, err)
 			}
 		}
@@ -94,7 +94,8 @@ func (m *Machine) CheckMembers(now *server.Status) error {
 	return nil
 }
 
-func (m *Machine) catchUp() error {
+// CatchUp returns an error unless the server can serve a read.
+func (m *Machine) CatchUp() error {
 	p := m.Process
 	if p == nil || p.Service == nil {
 		return server.ErrClosed

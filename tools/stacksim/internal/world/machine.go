@@ -53,13 +53,14 @@ type Machine struct {
 	world    *World
 	stranger bool
 
-	tls        *tls.Config
-	disk       int // tells it from those that were wiped
-	promised   promises
-	holds      int
-	powerCuts  int
-	diskFaults int
-	diskWrite  chan struct{} // closed before the next operation that changes the disk; or nil
+	tls           *tls.Config
+	disk          int // tells it from those that were wiped
+	promised      promises
+	holds         int
+	powerCuts     int
+	diskFaults    int
+	diskWellSince time.Time
+	diskWrite     chan struct{} // closed before the next operation that changes the disk; or nil
 }
 
 func (w *World) newMachine(name, host string) *Machine {
@@ -190,11 +191,11 @@ func (m *Machine) Stop() (release func()) {
 	return release
 }
 
-// BeginDiskFault says that the disk returns errors for a while. A server that runs meanwhile may end.
+// BeginDiskFault says that the disk returns errors for a while. A server that runs meanwhile may end soon.
 func (m *Machine) BeginDiskFault() (end func()) {
 	m.diskFaults++
 	if m.Process != nil {
 		m.Process.metDiskFault = true
 	}
-	return func() { m.diskFaults-- }
+	return func() { m.diskFaults, m.diskWellSince = m.diskFaults-1, time.Now() }
 }

@@ -51,6 +51,8 @@ type World struct {
 	// Quiet says that requests must be prompt. Stalled is for how long goroutines have been held at sites, in all.
 	Quiet   bool
 	Stalled time.Duration
+	// StrangerUntil is when another cluster has last answered at the address of a member.
+	StrangerUntil time.Duration
 	// CostlyUntil is when custom machines give up their costly questions.
 	CostlyUntil time.Time
 
