@@ -130,7 +130,7 @@ func (x Member_Part) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Member_Part.Descriptor instead.
 func (Member_Part) EnumDescriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{35, 0}
+	return file_driftless_proto_rawDescGZIP(), []int{39, 0}
 }
 
 type PipelineRequest struct {
@@ -1312,6 +1312,7 @@ type GetResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Found         bool                   `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"`
 	Item          *Item                  `protobuf:"bytes,2,opt,name=item,proto3" json:"item,omitempty"`
+	RemainingMs   uint64                 `protobuf:"varint,3,opt,name=remaining_ms,json=remainingMs,proto3" json:"remaining_ms,omitempty"` // about how long a key that expires has left, at least 1; since 0.9.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1358,6 +1359,13 @@ func (x *GetResponse) GetItem() *Item {
 		return x.Item
 	}
 	return nil
+}
+
+func (x *GetResponse) GetRemainingMs() uint64 {
+	if x != nil {
+		return x.RemainingMs
+	}
+	return 0
 }
 
 type RangeRequest struct {
@@ -1538,6 +1546,7 @@ type WatchRequest struct {
 	// The cluster that `after` belongs to, as responses name it. Another cluster refuses it with
 	// OUT_OF_RANGE. 0: not known.
 	Cluster       uint64 `protobuf:"varint,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Exact         bool   `protobuf:"varint,4,opt,name=exact,proto3" json:"exact,omitempty"` // leaves out longer keys than the prefix; servers before 0.9.0 send them all the same
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1591,6 +1600,13 @@ func (x *WatchRequest) GetCluster() uint64 {
 		return x.Cluster
 	}
 	return 0
+}
+
+func (x *WatchRequest) GetExact() bool {
+	if x != nil {
+		return x.Exact
+	}
+	return false
 }
 
 // The first response comes at once, and may have no events: it gives the revision at which the
@@ -1715,6 +1731,214 @@ func (x *Event) GetMore() bool {
 	return false
 }
 
+type AcquireRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	TtlMs         int64                  `protobuf:"varint,3,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	WaitMs        *uint64                `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3,oneof" json:"wait_ms,omitempty"` // not set: for ever
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcquireRequest) Reset() {
+	*x = AcquireRequest{}
+	mi := &file_driftless_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcquireRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcquireRequest) ProtoMessage() {}
+
+func (x *AcquireRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcquireRequest.ProtoReflect.Descriptor instead.
+func (*AcquireRequest) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *AcquireRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *AcquireRequest) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *AcquireRequest) GetTtlMs() int64 {
+	if x != nil {
+		return x.TtlMs
+	}
+	return 0
+}
+
+func (x *AcquireRequest) GetWaitMs() uint64 {
+	if x != nil && x.WaitMs != nil {
+		return *x.WaitMs
+	}
+	return 0
+}
+
+type AcquireResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`                 // the token, or 0 if the lock was not free in time
+	WaitedMs      uint64                 `protobuf:"varint,2,opt,name=waited_ms,json=waitedMs,proto3" json:"waited_ms,omitempty"` // the time to live has begun no earlier than this after the request
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcquireResponse) Reset() {
+	*x = AcquireResponse{}
+	mi := &file_driftless_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcquireResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcquireResponse) ProtoMessage() {}
+
+func (x *AcquireResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcquireResponse.ProtoReflect.Descriptor instead.
+func (*AcquireResponse) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *AcquireResponse) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *AcquireResponse) GetWaitedMs() uint64 {
+	if x != nil {
+		return x.WaitedMs
+	}
+	return 0
+}
+
+type WaitRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // only that of the first request counts
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WaitRequest) Reset() {
+	*x = WaitRequest{}
+	mi := &file_driftless_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WaitRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WaitRequest) ProtoMessage() {}
+
+func (x *WaitRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WaitRequest.ProtoReflect.Descriptor instead.
+func (*WaitRequest) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *WaitRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+type WaitResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Turn          bool                   `protobuf:"varint,1,opt,name=turn,proto3" json:"turn,omitempty"` // the key is missing, and no other waiter is told so
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WaitResponse) Reset() {
+	*x = WaitResponse{}
+	mi := &file_driftless_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WaitResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WaitResponse) ProtoMessage() {}
+
+func (x *WaitResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WaitResponse.ProtoReflect.Descriptor instead.
+func (*WaitResponse) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *WaitResponse) GetTurn() bool {
+	if x != nil {
+		return x.Turn
+	}
+	return false
+}
+
 type Condition struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -1725,7 +1949,7 @@ type Condition struct {
 
 func (x *Condition) Reset() {
 	*x = Condition{}
-	mi := &file_driftless_proto_msgTypes[21]
+	mi := &file_driftless_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1737,7 +1961,7 @@ func (x *Condition) String() string {
 func (*Condition) ProtoMessage() {}
 
 func (x *Condition) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[21]
+	mi := &file_driftless_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1750,7 +1974,7 @@ func (x *Condition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Condition.ProtoReflect.Descriptor instead.
 func (*Condition) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{21}
+	return file_driftless_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Condition) GetKey() string {
@@ -1780,7 +2004,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_driftless_proto_msgTypes[22]
+	mi := &file_driftless_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1792,7 +2016,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[22]
+	mi := &file_driftless_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1805,7 +2029,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{22}
+	return file_driftless_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Change) GetKey() string {
@@ -1847,7 +2071,7 @@ type TransactRequest struct {
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_driftless_proto_msgTypes[23]
+	mi := &file_driftless_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1859,7 +2083,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[23]
+	mi := &file_driftless_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1872,7 +2096,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{23}
+	return file_driftless_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *TransactRequest) GetConditions() []*Condition {
@@ -1907,7 +2131,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_driftless_proto_msgTypes[24]
+	mi := &file_driftless_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1919,7 +2143,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[24]
+	mi := &file_driftless_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1932,7 +2156,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{24}
+	return file_driftless_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *TransactResponse) GetApplied() bool {
@@ -1967,7 +2191,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_driftless_proto_msgTypes[25]
+	mi := &file_driftless_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1979,7 +2203,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[25]
+	mi := &file_driftless_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1992,7 +2216,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{25}
+	return file_driftless_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RenewRequest) GetKey() string {
@@ -2026,7 +2250,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_driftless_proto_msgTypes[26]
+	mi := &file_driftless_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2038,7 +2262,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[26]
+	mi := &file_driftless_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2051,7 +2275,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{26}
+	return file_driftless_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RenewResponse) GetRenewed() bool {
@@ -2078,7 +2302,7 @@ type ApplyRequest struct {
 
 func (x *ApplyRequest) Reset() {
 	*x = ApplyRequest{}
-	mi := &file_driftless_proto_msgTypes[27]
+	mi := &file_driftless_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2090,7 +2314,7 @@ func (x *ApplyRequest) String() string {
 func (*ApplyRequest) ProtoMessage() {}
 
 func (x *ApplyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[27]
+	mi := &file_driftless_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2103,7 +2327,7 @@ func (x *ApplyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRequest.ProtoReflect.Descriptor instead.
 func (*ApplyRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{27}
+	return file_driftless_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ApplyRequest) GetCommand() []byte {
@@ -2129,7 +2353,7 @@ type ApplyResponse struct {
 
 func (x *ApplyResponse) Reset() {
 	*x = ApplyResponse{}
-	mi := &file_driftless_proto_msgTypes[28]
+	mi := &file_driftless_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2141,7 +2365,7 @@ func (x *ApplyResponse) String() string {
 func (*ApplyResponse) ProtoMessage() {}
 
 func (x *ApplyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[28]
+	mi := &file_driftless_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2154,7 +2378,7 @@ func (x *ApplyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyResponse.ProtoReflect.Descriptor instead.
 func (*ApplyResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{28}
+	return file_driftless_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ApplyResponse) GetResponse() []byte {
@@ -2175,7 +2399,7 @@ type QueryRequest struct {
 
 func (x *QueryRequest) Reset() {
 	*x = QueryRequest{}
-	mi := &file_driftless_proto_msgTypes[29]
+	mi := &file_driftless_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2187,7 +2411,7 @@ func (x *QueryRequest) String() string {
 func (*QueryRequest) ProtoMessage() {}
 
 func (x *QueryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[29]
+	mi := &file_driftless_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2200,7 +2424,7 @@ func (x *QueryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryRequest.ProtoReflect.Descriptor instead.
 func (*QueryRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{29}
+	return file_driftless_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *QueryRequest) GetQuestion() []byte {
@@ -2233,7 +2457,7 @@ type QueryResponse struct {
 
 func (x *QueryResponse) Reset() {
 	*x = QueryResponse{}
-	mi := &file_driftless_proto_msgTypes[30]
+	mi := &file_driftless_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2245,7 +2469,7 @@ func (x *QueryResponse) String() string {
 func (*QueryResponse) ProtoMessage() {}
 
 func (x *QueryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[30]
+	mi := &file_driftless_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2258,7 +2482,7 @@ func (x *QueryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryResponse.ProtoReflect.Descriptor instead.
 func (*QueryResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{30}
+	return file_driftless_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *QueryResponse) GetAnswer() []byte {
@@ -2278,7 +2502,7 @@ type RecordingRequest struct {
 
 func (x *RecordingRequest) Reset() {
 	*x = RecordingRequest{}
-	mi := &file_driftless_proto_msgTypes[31]
+	mi := &file_driftless_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2290,7 +2514,7 @@ func (x *RecordingRequest) String() string {
 func (*RecordingRequest) ProtoMessage() {}
 
 func (x *RecordingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[31]
+	mi := &file_driftless_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2303,7 +2527,7 @@ func (x *RecordingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordingRequest.ProtoReflect.Descriptor instead.
 func (*RecordingRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{31}
+	return file_driftless_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RecordingRequest) GetSeconds() uint32 {
@@ -2330,7 +2554,7 @@ type RecordingResponse struct {
 
 func (x *RecordingResponse) Reset() {
 	*x = RecordingResponse{}
-	mi := &file_driftless_proto_msgTypes[32]
+	mi := &file_driftless_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2342,7 +2566,7 @@ func (x *RecordingResponse) String() string {
 func (*RecordingResponse) ProtoMessage() {}
 
 func (x *RecordingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[32]
+	mi := &file_driftless_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2355,7 +2579,7 @@ func (x *RecordingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordingResponse.ProtoReflect.Descriptor instead.
 func (*RecordingResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{32}
+	return file_driftless_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RecordingResponse) GetName() string {
@@ -2381,7 +2605,7 @@ type StageRequest struct {
 
 func (x *StageRequest) Reset() {
 	*x = StageRequest{}
-	mi := &file_driftless_proto_msgTypes[33]
+	mi := &file_driftless_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2393,7 +2617,7 @@ func (x *StageRequest) String() string {
 func (*StageRequest) ProtoMessage() {}
 
 func (x *StageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[33]
+	mi := &file_driftless_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2406,7 +2630,7 @@ func (x *StageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageRequest.ProtoReflect.Descriptor instead.
 func (*StageRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{33}
+	return file_driftless_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *StageRequest) GetPiece() []byte {
@@ -2425,7 +2649,7 @@ type StageResponse struct {
 
 func (x *StageResponse) Reset() {
 	*x = StageResponse{}
-	mi := &file_driftless_proto_msgTypes[34]
+	mi := &file_driftless_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2437,7 +2661,7 @@ func (x *StageResponse) String() string {
 func (*StageResponse) ProtoMessage() {}
 
 func (x *StageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[34]
+	mi := &file_driftless_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2450,7 +2674,7 @@ func (x *StageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageResponse.ProtoReflect.Descriptor instead.
 func (*StageResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{34}
+	return file_driftless_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *StageResponse) GetId() string {
@@ -2481,7 +2705,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_driftless_proto_msgTypes[35]
+	mi := &file_driftless_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2493,7 +2717,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[35]
+	mi := &file_driftless_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2506,7 +2730,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{35}
+	return file_driftless_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Member) GetId() uint32 {
@@ -2605,7 +2829,7 @@ type Impairment struct {
 
 func (x *Impairment) Reset() {
 	*x = Impairment{}
-	mi := &file_driftless_proto_msgTypes[36]
+	mi := &file_driftless_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2617,7 +2841,7 @@ func (x *Impairment) String() string {
 func (*Impairment) ProtoMessage() {}
 
 func (x *Impairment) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[36]
+	mi := &file_driftless_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2630,7 +2854,7 @@ func (x *Impairment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Impairment.ProtoReflect.Descriptor instead.
 func (*Impairment) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{36}
+	return file_driftless_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Impairment) GetKind() string {
@@ -2662,7 +2886,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_driftless_proto_msgTypes[37]
+	mi := &file_driftless_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2674,7 +2898,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[37]
+	mi := &file_driftless_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2687,7 +2911,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{37}
+	return file_driftless_proto_rawDescGZIP(), []int{41}
 }
 
 type StatusResponse struct {
@@ -2736,7 +2960,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_driftless_proto_msgTypes[38]
+	mi := &file_driftless_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2748,7 +2972,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[38]
+	mi := &file_driftless_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2761,7 +2985,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{38}
+	return file_driftless_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *StatusResponse) GetCluster() uint64 {
@@ -3027,7 +3251,7 @@ type BackupSchedule struct {
 
 func (x *BackupSchedule) Reset() {
 	*x = BackupSchedule{}
-	mi := &file_driftless_proto_msgTypes[39]
+	mi := &file_driftless_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3039,7 +3263,7 @@ func (x *BackupSchedule) String() string {
 func (*BackupSchedule) ProtoMessage() {}
 
 func (x *BackupSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[39]
+	mi := &file_driftless_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3052,7 +3276,7 @@ func (x *BackupSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupSchedule.ProtoReflect.Descriptor instead.
 func (*BackupSchedule) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{39}
+	return file_driftless_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *BackupSchedule) GetLast() string {
@@ -3097,7 +3321,7 @@ type BootstrapRequest struct {
 
 func (x *BootstrapRequest) Reset() {
 	*x = BootstrapRequest{}
-	mi := &file_driftless_proto_msgTypes[40]
+	mi := &file_driftless_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3109,7 +3333,7 @@ func (x *BootstrapRequest) String() string {
 func (*BootstrapRequest) ProtoMessage() {}
 
 func (x *BootstrapRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[40]
+	mi := &file_driftless_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3122,7 +3346,7 @@ func (x *BootstrapRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootstrapRequest.ProtoReflect.Descriptor instead.
 func (*BootstrapRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{40}
+	return file_driftless_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *BootstrapRequest) GetCluster() uint64 {
@@ -3184,7 +3408,7 @@ type BackupSummary struct {
 
 func (x *BackupSummary) Reset() {
 	*x = BackupSummary{}
-	mi := &file_driftless_proto_msgTypes[41]
+	mi := &file_driftless_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3196,7 +3420,7 @@ func (x *BackupSummary) String() string {
 func (*BackupSummary) ProtoMessage() {}
 
 func (x *BackupSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[41]
+	mi := &file_driftless_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3209,7 +3433,7 @@ func (x *BackupSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupSummary.ProtoReflect.Descriptor instead.
 func (*BackupSummary) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{41}
+	return file_driftless_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *BackupSummary) GetItems() uint64 {
@@ -3234,7 +3458,7 @@ type BootstrapResponse struct {
 
 func (x *BootstrapResponse) Reset() {
 	*x = BootstrapResponse{}
-	mi := &file_driftless_proto_msgTypes[42]
+	mi := &file_driftless_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3246,7 +3470,7 @@ func (x *BootstrapResponse) String() string {
 func (*BootstrapResponse) ProtoMessage() {}
 
 func (x *BootstrapResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[42]
+	mi := &file_driftless_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3259,7 +3483,7 @@ func (x *BootstrapResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootstrapResponse.ProtoReflect.Descriptor instead.
 func (*BootstrapResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{42}
+	return file_driftless_proto_rawDescGZIP(), []int{46}
 }
 
 type JoinRequest struct {
@@ -3274,7 +3498,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_driftless_proto_msgTypes[43]
+	mi := &file_driftless_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3286,7 +3510,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[43]
+	mi := &file_driftless_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3299,7 +3523,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{43}
+	return file_driftless_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *JoinRequest) GetThrough() string {
@@ -3340,7 +3564,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_driftless_proto_msgTypes[44]
+	mi := &file_driftless_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3352,7 +3576,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[44]
+	mi := &file_driftless_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3365,7 +3589,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{44}
+	return file_driftless_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *JoinResponse) GetCluster() uint64 {
@@ -3395,7 +3619,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_driftless_proto_msgTypes[45]
+	mi := &file_driftless_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3407,7 +3631,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[45]
+	mi := &file_driftless_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3420,7 +3644,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{45}
+	return file_driftless_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *AddRequest) GetId() uint32 {
@@ -3468,7 +3692,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_driftless_proto_msgTypes[46]
+	mi := &file_driftless_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3480,7 +3704,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[46]
+	mi := &file_driftless_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3493,7 +3717,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{46}
+	return file_driftless_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *AddResponse) GetCluster() uint64 {
@@ -3519,7 +3743,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_driftless_proto_msgTypes[47]
+	mi := &file_driftless_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3531,7 +3755,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[47]
+	mi := &file_driftless_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3544,7 +3768,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{47}
+	return file_driftless_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *PromoteRequest) GetId() uint32 {
@@ -3562,7 +3786,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_driftless_proto_msgTypes[48]
+	mi := &file_driftless_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3574,7 +3798,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[48]
+	mi := &file_driftless_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3587,7 +3811,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{48}
+	return file_driftless_proto_rawDescGZIP(), []int{52}
 }
 
 type RemoveRequest struct {
@@ -3600,7 +3824,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_driftless_proto_msgTypes[49]
+	mi := &file_driftless_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3612,7 +3836,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[49]
+	mi := &file_driftless_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3625,7 +3849,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{49}
+	return file_driftless_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RemoveRequest) GetId() uint32 {
@@ -3650,7 +3874,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_driftless_proto_msgTypes[50]
+	mi := &file_driftless_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3662,7 +3886,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[50]
+	mi := &file_driftless_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3675,7 +3899,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{50}
+	return file_driftless_proto_rawDescGZIP(), []int{54}
 }
 
 type TransferRequest struct {
@@ -3687,7 +3911,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_driftless_proto_msgTypes[51]
+	mi := &file_driftless_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3699,7 +3923,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[51]
+	mi := &file_driftless_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3712,7 +3936,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{51}
+	return file_driftless_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *TransferRequest) GetTo() uint32 {
@@ -3731,7 +3955,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_driftless_proto_msgTypes[52]
+	mi := &file_driftless_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3743,7 +3967,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[52]
+	mi := &file_driftless_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3756,7 +3980,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{52}
+	return file_driftless_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *TransferResponse) GetLeader() uint32 {
@@ -3774,7 +3998,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driftless_proto_msgTypes[53]
+	mi := &file_driftless_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3786,7 +4010,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[53]
+	mi := &file_driftless_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3799,7 +4023,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{53}
+	return file_driftless_proto_rawDescGZIP(), []int{57}
 }
 
 type SnapshotResponse struct {
@@ -3811,7 +4035,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driftless_proto_msgTypes[54]
+	mi := &file_driftless_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3823,7 +4047,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[54]
+	mi := &file_driftless_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3836,7 +4060,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{54}
+	return file_driftless_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SnapshotResponse) GetIndex() uint64 {
@@ -3854,7 +4078,7 @@ type FinalizeUpgradeRequest struct {
 
 func (x *FinalizeUpgradeRequest) Reset() {
 	*x = FinalizeUpgradeRequest{}
-	mi := &file_driftless_proto_msgTypes[55]
+	mi := &file_driftless_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3866,7 +4090,7 @@ func (x *FinalizeUpgradeRequest) String() string {
 func (*FinalizeUpgradeRequest) ProtoMessage() {}
 
 func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[55]
+	mi := &file_driftless_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3879,7 +4103,7 @@ func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{55}
+	return file_driftless_proto_rawDescGZIP(), []int{59}
 }
 
 type FinalizeUpgradeResponse struct {
@@ -3892,7 +4116,7 @@ type FinalizeUpgradeResponse struct {
 
 func (x *FinalizeUpgradeResponse) Reset() {
 	*x = FinalizeUpgradeResponse{}
-	mi := &file_driftless_proto_msgTypes[56]
+	mi := &file_driftless_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3904,7 +4128,7 @@ func (x *FinalizeUpgradeResponse) String() string {
 func (*FinalizeUpgradeResponse) ProtoMessage() {}
 
 func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[56]
+	mi := &file_driftless_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3917,7 +4141,7 @@ func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{56}
+	return file_driftless_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *FinalizeUpgradeResponse) GetRelease() uint32 {
@@ -3943,7 +4167,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_driftless_proto_msgTypes[57]
+	mi := &file_driftless_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3955,7 +4179,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[57]
+	mi := &file_driftless_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3968,7 +4192,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{57}
+	return file_driftless_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *BackupRequest) GetStale() bool {
@@ -3989,7 +4213,7 @@ type BackupResponse struct {
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_driftless_proto_msgTypes[58]
+	mi := &file_driftless_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4001,7 +4225,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[58]
+	mi := &file_driftless_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4014,7 +4238,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{58}
+	return file_driftless_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *BackupResponse) GetPiece() []byte {
@@ -4050,7 +4274,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_driftless_proto_msgTypes[59]
+	mi := &file_driftless_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4062,7 +4286,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[59]
+	mi := &file_driftless_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4075,7 +4299,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{59}
+	return file_driftless_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RestoreRequest) GetPiece() []byte {
@@ -4102,7 +4326,7 @@ type RestoreResponse struct {
 
 func (x *RestoreResponse) Reset() {
 	*x = RestoreResponse{}
-	mi := &file_driftless_proto_msgTypes[60]
+	mi := &file_driftless_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4114,7 +4338,7 @@ func (x *RestoreResponse) String() string {
 func (*RestoreResponse) ProtoMessage() {}
 
 func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[60]
+	mi := &file_driftless_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4127,7 +4351,7 @@ func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreResponse.ProtoReflect.Descriptor instead.
 func (*RestoreResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{60}
+	return file_driftless_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RestoreResponse) GetRestored() uint64 {
@@ -4224,10 +4448,11 @@ const file_driftless_proto_rawDesc = "" +
 	"GetRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x125\n" +
 	"\tfreshness\x18\x02 \x01(\x0e2\x17.driftless.v1.FreshnessR\tfreshness\x12(\n" +
-	"\x10staleness_max_ms\x18\x03 \x01(\rR\x0estalenessMaxMs\"K\n" +
+	"\x10staleness_max_ms\x18\x03 \x01(\rR\x0estalenessMaxMs\"n\n" +
 	"\vGetResponse\x12\x14\n" +
 	"\x05found\x18\x01 \x01(\bR\x05found\x12&\n" +
-	"\x04item\x18\x02 \x01(\v2\x12.driftless.v1.ItemR\x04item\"\xf4\x01\n" +
+	"\x04item\x18\x02 \x01(\v2\x12.driftless.v1.ItemR\x04item\x12!\n" +
+	"\fremaining_ms\x18\x03 \x01(\x04R\vremainingMs\"\xf4\x01\n" +
 	"\fRangeRequest\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x16\n" +
@@ -4241,11 +4466,12 @@ const file_driftless_proto_rawDesc = "" +
 	"\x05items\x18\x01 \x03(\v2\x12.driftless.v1.ItemR\x05items\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x12\n" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12\x18\n" +
-	"\acluster\x18\x04 \x01(\x04R\acluster\"e\n" +
+	"\acluster\x18\x04 \x01(\x04R\acluster\"{\n" +
 	"\fWatchRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n" +
 	"\x05after\x18\x02 \x01(\x04H\x00R\x05after\x88\x01\x01\x12\x18\n" +
-	"\acluster\x18\x03 \x01(\x04R\aclusterB\b\n" +
+	"\acluster\x18\x03 \x01(\x04R\acluster\x12\x14\n" +
+	"\x05exact\x18\x04 \x01(\bR\x05exactB\b\n" +
 	"\x06_after\"r\n" +
 	"\rWatchResponse\x12+\n" +
 	"\x06events\x18\x01 \x03(\v2\x13.driftless.v1.EventR\x06events\x12\x1a\n" +
@@ -4254,7 +4480,21 @@ const file_driftless_proto_rawDesc = "" +
 	"\x05Event\x12&\n" +
 	"\x04item\x18\x01 \x01(\v2\x12.driftless.v1.ItemR\x04item\x12\x18\n" +
 	"\adeleted\x18\x02 \x01(\bR\adeleted\x12\x12\n" +
-	"\x04more\x18\x03 \x01(\bR\x04more\"9\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\"y\n" +
+	"\x0eAcquireRequest\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12\x15\n" +
+	"\x06ttl_ms\x18\x03 \x01(\x03R\x05ttlMs\x12\x1c\n" +
+	"\await_ms\x18\x04 \x01(\x04H\x00R\x06waitMs\x88\x01\x01B\n" +
+	"\n" +
+	"\b_wait_ms\"J\n" +
+	"\x0fAcquireResponse\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x1b\n" +
+	"\twaited_ms\x18\x02 \x01(\x04R\bwaitedMs\"\x1f\n" +
+	"\vWaitRequest\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\"\"\n" +
+	"\fWaitResponse\x12\x12\n" +
+	"\x04turn\x18\x01 \x01(\bR\x04turn\"9\n" +
 	"\tCondition\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\"_\n" +
@@ -4452,7 +4692,10 @@ const file_driftless_proto_rawDesc = "" +
 	"\fCoordination\x12I\n" +
 	"\bTransact\x12\x1d.driftless.v1.TransactRequest\x1a\x1e.driftless.v1.TransactResponse\x12@\n" +
 	"\x05Renew\x12\x1a.driftless.v1.RenewRequest\x1a\x1b.driftless.v1.RenewResponse\x12A\n" +
-	"\x04List\x12\x1a.driftless.v1.RangeRequest\x1a\x1b.driftless.v1.RangeResponse0\x012\x8d\x01\n" +
+	"\x04List\x12\x1a.driftless.v1.RangeRequest\x1a\x1b.driftless.v1.RangeResponse0\x012\x92\x01\n" +
+	"\x05Locks\x12F\n" +
+	"\aAcquire\x12\x1c.driftless.v1.AcquireRequest\x1a\x1d.driftless.v1.AcquireResponse\x12A\n" +
+	"\x04Wait\x12\x19.driftless.v1.WaitRequest\x1a\x1a.driftless.v1.WaitResponse(\x010\x012\x8d\x01\n" +
 	"\aMachine\x12@\n" +
 	"\x05Apply\x12\x1a.driftless.v1.ApplyRequest\x1a\x1b.driftless.v1.ApplyResponse\x12@\n" +
 	"\x05Query\x12\x1a.driftless.v1.QueryRequest\x1a\x1b.driftless.v1.QueryResponse2\xab\x06\n" +
@@ -4487,7 +4730,7 @@ func file_driftless_proto_rawDescGZIP() []byte {
 }
 
 var file_driftless_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driftless_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_driftless_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
 var file_driftless_proto_goTypes = []any{
 	(Freshness)(0),                  // 0: driftless.v1.Freshness
 	(Member_Part)(0),                // 1: driftless.v1.Member.Part
@@ -4512,47 +4755,51 @@ var file_driftless_proto_goTypes = []any{
 	(*WatchRequest)(nil),            // 20: driftless.v1.WatchRequest
 	(*WatchResponse)(nil),           // 21: driftless.v1.WatchResponse
 	(*Event)(nil),                   // 22: driftless.v1.Event
-	(*Condition)(nil),               // 23: driftless.v1.Condition
-	(*Change)(nil),                  // 24: driftless.v1.Change
-	(*TransactRequest)(nil),         // 25: driftless.v1.TransactRequest
-	(*TransactResponse)(nil),        // 26: driftless.v1.TransactResponse
-	(*RenewRequest)(nil),            // 27: driftless.v1.RenewRequest
-	(*RenewResponse)(nil),           // 28: driftless.v1.RenewResponse
-	(*ApplyRequest)(nil),            // 29: driftless.v1.ApplyRequest
-	(*ApplyResponse)(nil),           // 30: driftless.v1.ApplyResponse
-	(*QueryRequest)(nil),            // 31: driftless.v1.QueryRequest
-	(*QueryResponse)(nil),           // 32: driftless.v1.QueryResponse
-	(*RecordingRequest)(nil),        // 33: driftless.v1.RecordingRequest
-	(*RecordingResponse)(nil),       // 34: driftless.v1.RecordingResponse
-	(*StageRequest)(nil),            // 35: driftless.v1.StageRequest
-	(*StageResponse)(nil),           // 36: driftless.v1.StageResponse
-	(*Member)(nil),                  // 37: driftless.v1.Member
-	(*Impairment)(nil),              // 38: driftless.v1.Impairment
-	(*StatusRequest)(nil),           // 39: driftless.v1.StatusRequest
-	(*StatusResponse)(nil),          // 40: driftless.v1.StatusResponse
-	(*BackupSchedule)(nil),          // 41: driftless.v1.BackupSchedule
-	(*BootstrapRequest)(nil),        // 42: driftless.v1.BootstrapRequest
-	(*BackupSummary)(nil),           // 43: driftless.v1.BackupSummary
-	(*BootstrapResponse)(nil),       // 44: driftless.v1.BootstrapResponse
-	(*JoinRequest)(nil),             // 45: driftless.v1.JoinRequest
-	(*JoinResponse)(nil),            // 46: driftless.v1.JoinResponse
-	(*AddRequest)(nil),              // 47: driftless.v1.AddRequest
-	(*AddResponse)(nil),             // 48: driftless.v1.AddResponse
-	(*PromoteRequest)(nil),          // 49: driftless.v1.PromoteRequest
-	(*PromoteResponse)(nil),         // 50: driftless.v1.PromoteResponse
-	(*RemoveRequest)(nil),           // 51: driftless.v1.RemoveRequest
-	(*RemoveResponse)(nil),          // 52: driftless.v1.RemoveResponse
-	(*TransferRequest)(nil),         // 53: driftless.v1.TransferRequest
-	(*TransferResponse)(nil),        // 54: driftless.v1.TransferResponse
-	(*SnapshotRequest)(nil),         // 55: driftless.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),        // 56: driftless.v1.SnapshotResponse
-	(*FinalizeUpgradeRequest)(nil),  // 57: driftless.v1.FinalizeUpgradeRequest
-	(*FinalizeUpgradeResponse)(nil), // 58: driftless.v1.FinalizeUpgradeResponse
-	(*BackupRequest)(nil),           // 59: driftless.v1.BackupRequest
-	(*BackupResponse)(nil),          // 60: driftless.v1.BackupResponse
-	(*RestoreRequest)(nil),          // 61: driftless.v1.RestoreRequest
-	(*RestoreResponse)(nil),         // 62: driftless.v1.RestoreResponse
-	nil,                             // 63: driftless.v1.StatusResponse.SettingsEntry
+	(*AcquireRequest)(nil),          // 23: driftless.v1.AcquireRequest
+	(*AcquireResponse)(nil),         // 24: driftless.v1.AcquireResponse
+	(*WaitRequest)(nil),             // 25: driftless.v1.WaitRequest
+	(*WaitResponse)(nil),            // 26: driftless.v1.WaitResponse
+	(*Condition)(nil),               // 27: driftless.v1.Condition
+	(*Change)(nil),                  // 28: driftless.v1.Change
+	(*TransactRequest)(nil),         // 29: driftless.v1.TransactRequest
+	(*TransactResponse)(nil),        // 30: driftless.v1.TransactResponse
+	(*RenewRequest)(nil),            // 31: driftless.v1.RenewRequest
+	(*RenewResponse)(nil),           // 32: driftless.v1.RenewResponse
+	(*ApplyRequest)(nil),            // 33: driftless.v1.ApplyRequest
+	(*ApplyResponse)(nil),           // 34: driftless.v1.ApplyResponse
+	(*QueryRequest)(nil),            // 35: driftless.v1.QueryRequest
+	(*QueryResponse)(nil),           // 36: driftless.v1.QueryResponse
+	(*RecordingRequest)(nil),        // 37: driftless.v1.RecordingRequest
+	(*RecordingResponse)(nil),       // 38: driftless.v1.RecordingResponse
+	(*StageRequest)(nil),            // 39: driftless.v1.StageRequest
+	(*StageResponse)(nil),           // 40: driftless.v1.StageResponse
+	(*Member)(nil),                  // 41: driftless.v1.Member
+	(*Impairment)(nil),              // 42: driftless.v1.Impairment
+	(*StatusRequest)(nil),           // 43: driftless.v1.StatusRequest
+	(*StatusResponse)(nil),          // 44: driftless.v1.StatusResponse
+	(*BackupSchedule)(nil),          // 45: driftless.v1.BackupSchedule
+	(*BootstrapRequest)(nil),        // 46: driftless.v1.BootstrapRequest
+	(*BackupSummary)(nil),           // 47: driftless.v1.BackupSummary
+	(*BootstrapResponse)(nil),       // 48: driftless.v1.BootstrapResponse
+	(*JoinRequest)(nil),             // 49: driftless.v1.JoinRequest
+	(*JoinResponse)(nil),            // 50: driftless.v1.JoinResponse
+	(*AddRequest)(nil),              // 51: driftless.v1.AddRequest
+	(*AddResponse)(nil),             // 52: driftless.v1.AddResponse
+	(*PromoteRequest)(nil),          // 53: driftless.v1.PromoteRequest
+	(*PromoteResponse)(nil),         // 54: driftless.v1.PromoteResponse
+	(*RemoveRequest)(nil),           // 55: driftless.v1.RemoveRequest
+	(*RemoveResponse)(nil),          // 56: driftless.v1.RemoveResponse
+	(*TransferRequest)(nil),         // 57: driftless.v1.TransferRequest
+	(*TransferResponse)(nil),        // 58: driftless.v1.TransferResponse
+	(*SnapshotRequest)(nil),         // 59: driftless.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),        // 60: driftless.v1.SnapshotResponse
+	(*FinalizeUpgradeRequest)(nil),  // 61: driftless.v1.FinalizeUpgradeRequest
+	(*FinalizeUpgradeResponse)(nil), // 62: driftless.v1.FinalizeUpgradeResponse
+	(*BackupRequest)(nil),           // 63: driftless.v1.BackupRequest
+	(*BackupResponse)(nil),          // 64: driftless.v1.BackupResponse
+	(*RestoreRequest)(nil),          // 65: driftless.v1.RestoreRequest
+	(*RestoreResponse)(nil),         // 66: driftless.v1.RestoreResponse
+	nil,                             // 67: driftless.v1.StatusResponse.SettingsEntry
 }
 var file_driftless_proto_depIdxs = []int32{
 	3,  // 0: driftless.v1.PipelineRequest.questions:type_name -> driftless.v1.Question
@@ -4562,10 +4809,10 @@ var file_driftless_proto_depIdxs = []int32{
 	16, // 4: driftless.v1.Question.get:type_name -> driftless.v1.GetRequest
 	18, // 5: driftless.v1.Question.range:type_name -> driftless.v1.RangeRequest
 	7,  // 6: driftless.v1.Question.open_session:type_name -> driftless.v1.OpenSessionRequest
-	29, // 7: driftless.v1.Question.apply:type_name -> driftless.v1.ApplyRequest
-	31, // 8: driftless.v1.Question.query:type_name -> driftless.v1.QueryRequest
-	25, // 9: driftless.v1.Question.transact:type_name -> driftless.v1.TransactRequest
-	27, // 10: driftless.v1.Question.renew:type_name -> driftless.v1.RenewRequest
+	33, // 7: driftless.v1.Question.apply:type_name -> driftless.v1.ApplyRequest
+	35, // 8: driftless.v1.Question.query:type_name -> driftless.v1.QueryRequest
+	29, // 9: driftless.v1.Question.transact:type_name -> driftless.v1.TransactRequest
+	31, // 10: driftless.v1.Question.renew:type_name -> driftless.v1.RenewRequest
 	5,  // 11: driftless.v1.PipelineResponse.answers:type_name -> driftless.v1.Answer
 	11, // 12: driftless.v1.Answer.put:type_name -> driftless.v1.PutResponse
 	13, // 13: driftless.v1.Answer.delete:type_name -> driftless.v1.DeleteResponse
@@ -4573,10 +4820,10 @@ var file_driftless_proto_depIdxs = []int32{
 	17, // 15: driftless.v1.Answer.get:type_name -> driftless.v1.GetResponse
 	19, // 16: driftless.v1.Answer.range:type_name -> driftless.v1.RangeResponse
 	8,  // 17: driftless.v1.Answer.open_session:type_name -> driftless.v1.OpenSessionResponse
-	30, // 18: driftless.v1.Answer.apply:type_name -> driftless.v1.ApplyResponse
-	32, // 19: driftless.v1.Answer.query:type_name -> driftless.v1.QueryResponse
-	26, // 20: driftless.v1.Answer.transact:type_name -> driftless.v1.TransactResponse
-	28, // 21: driftless.v1.Answer.renew:type_name -> driftless.v1.RenewResponse
+	34, // 18: driftless.v1.Answer.apply:type_name -> driftless.v1.ApplyResponse
+	36, // 19: driftless.v1.Answer.query:type_name -> driftless.v1.QueryResponse
+	30, // 20: driftless.v1.Answer.transact:type_name -> driftless.v1.TransactResponse
+	32, // 21: driftless.v1.Answer.renew:type_name -> driftless.v1.RenewResponse
 	6,  // 22: driftless.v1.PutRequest.session:type_name -> driftless.v1.Session
 	6,  // 23: driftless.v1.DeleteRequest.session:type_name -> driftless.v1.Session
 	6,  // 24: driftless.v1.CompareAndSwapRequest.session:type_name -> driftless.v1.Session
@@ -4586,21 +4833,21 @@ var file_driftless_proto_depIdxs = []int32{
 	9,  // 28: driftless.v1.RangeResponse.items:type_name -> driftless.v1.Item
 	22, // 29: driftless.v1.WatchResponse.events:type_name -> driftless.v1.Event
 	9,  // 30: driftless.v1.Event.item:type_name -> driftless.v1.Item
-	23, // 31: driftless.v1.TransactRequest.conditions:type_name -> driftless.v1.Condition
-	24, // 32: driftless.v1.TransactRequest.changes:type_name -> driftless.v1.Change
+	27, // 31: driftless.v1.TransactRequest.conditions:type_name -> driftless.v1.Condition
+	28, // 32: driftless.v1.TransactRequest.changes:type_name -> driftless.v1.Change
 	6,  // 33: driftless.v1.TransactRequest.session:type_name -> driftless.v1.Session
 	6,  // 34: driftless.v1.RenewRequest.session:type_name -> driftless.v1.Session
 	6,  // 35: driftless.v1.ApplyRequest.session:type_name -> driftless.v1.Session
 	0,  // 36: driftless.v1.QueryRequest.freshness:type_name -> driftless.v1.Freshness
 	1,  // 37: driftless.v1.Member.part:type_name -> driftless.v1.Member.Part
-	37, // 38: driftless.v1.StatusResponse.members:type_name -> driftless.v1.Member
-	38, // 39: driftless.v1.StatusResponse.impairments:type_name -> driftless.v1.Impairment
-	63, // 40: driftless.v1.StatusResponse.settings:type_name -> driftless.v1.StatusResponse.SettingsEntry
-	41, // 41: driftless.v1.StatusResponse.backups:type_name -> driftless.v1.BackupSchedule
-	37, // 42: driftless.v1.BootstrapRequest.members:type_name -> driftless.v1.Member
-	43, // 43: driftless.v1.BootstrapRequest.restore:type_name -> driftless.v1.BackupSummary
-	37, // 44: driftless.v1.AddResponse.members:type_name -> driftless.v1.Member
-	43, // 45: driftless.v1.RestoreRequest.restore:type_name -> driftless.v1.BackupSummary
+	41, // 38: driftless.v1.StatusResponse.members:type_name -> driftless.v1.Member
+	42, // 39: driftless.v1.StatusResponse.impairments:type_name -> driftless.v1.Impairment
+	67, // 40: driftless.v1.StatusResponse.settings:type_name -> driftless.v1.StatusResponse.SettingsEntry
+	45, // 41: driftless.v1.StatusResponse.backups:type_name -> driftless.v1.BackupSchedule
+	41, // 42: driftless.v1.BootstrapRequest.members:type_name -> driftless.v1.Member
+	47, // 43: driftless.v1.BootstrapRequest.restore:type_name -> driftless.v1.BackupSummary
+	41, // 44: driftless.v1.AddResponse.members:type_name -> driftless.v1.Member
+	47, // 45: driftless.v1.RestoreRequest.restore:type_name -> driftless.v1.BackupSummary
 	10, // 46: driftless.v1.KeyValue.Put:input_type -> driftless.v1.PutRequest
 	12, // 47: driftless.v1.KeyValue.Delete:input_type -> driftless.v1.DeleteRequest
 	14, // 48: driftless.v1.KeyValue.CompareAndSwap:input_type -> driftless.v1.CompareAndSwapRequest
@@ -4609,54 +4856,58 @@ var file_driftless_proto_depIdxs = []int32{
 	20, // 51: driftless.v1.KeyValue.Watch:input_type -> driftless.v1.WatchRequest
 	7,  // 52: driftless.v1.KeyValue.OpenSession:input_type -> driftless.v1.OpenSessionRequest
 	2,  // 53: driftless.v1.KeyValue.Pipeline:input_type -> driftless.v1.PipelineRequest
-	25, // 54: driftless.v1.Coordination.Transact:input_type -> driftless.v1.TransactRequest
-	27, // 55: driftless.v1.Coordination.Renew:input_type -> driftless.v1.RenewRequest
+	29, // 54: driftless.v1.Coordination.Transact:input_type -> driftless.v1.TransactRequest
+	31, // 55: driftless.v1.Coordination.Renew:input_type -> driftless.v1.RenewRequest
 	18, // 56: driftless.v1.Coordination.List:input_type -> driftless.v1.RangeRequest
-	29, // 57: driftless.v1.Machine.Apply:input_type -> driftless.v1.ApplyRequest
-	31, // 58: driftless.v1.Machine.Query:input_type -> driftless.v1.QueryRequest
-	39, // 59: driftless.v1.Cluster.Status:input_type -> driftless.v1.StatusRequest
-	42, // 60: driftless.v1.Cluster.Bootstrap:input_type -> driftless.v1.BootstrapRequest
-	45, // 61: driftless.v1.Cluster.Join:input_type -> driftless.v1.JoinRequest
-	47, // 62: driftless.v1.Cluster.Add:input_type -> driftless.v1.AddRequest
-	49, // 63: driftless.v1.Cluster.Promote:input_type -> driftless.v1.PromoteRequest
-	51, // 64: driftless.v1.Cluster.Remove:input_type -> driftless.v1.RemoveRequest
-	53, // 65: driftless.v1.Cluster.Transfer:input_type -> driftless.v1.TransferRequest
-	55, // 66: driftless.v1.Cluster.Snapshot:input_type -> driftless.v1.SnapshotRequest
-	57, // 67: driftless.v1.Cluster.FinalizeUpgrade:input_type -> driftless.v1.FinalizeUpgradeRequest
-	59, // 68: driftless.v1.Cluster.Backup:input_type -> driftless.v1.BackupRequest
-	61, // 69: driftless.v1.Cluster.Restore:input_type -> driftless.v1.RestoreRequest
-	33, // 70: driftless.v1.FlightRecorder.Read:input_type -> driftless.v1.RecordingRequest
-	33, // 71: driftless.v1.FlightRecorder.Recent:input_type -> driftless.v1.RecordingRequest
-	35, // 72: driftless.v1.Recovery.Stage:input_type -> driftless.v1.StageRequest
-	11, // 73: driftless.v1.KeyValue.Put:output_type -> driftless.v1.PutResponse
-	13, // 74: driftless.v1.KeyValue.Delete:output_type -> driftless.v1.DeleteResponse
-	15, // 75: driftless.v1.KeyValue.CompareAndSwap:output_type -> driftless.v1.CompareAndSwapResponse
-	17, // 76: driftless.v1.KeyValue.Get:output_type -> driftless.v1.GetResponse
-	19, // 77: driftless.v1.KeyValue.Range:output_type -> driftless.v1.RangeResponse
-	21, // 78: driftless.v1.KeyValue.Watch:output_type -> driftless.v1.WatchResponse
-	8,  // 79: driftless.v1.KeyValue.OpenSession:output_type -> driftless.v1.OpenSessionResponse
-	4,  // 80: driftless.v1.KeyValue.Pipeline:output_type -> driftless.v1.PipelineResponse
-	26, // 81: driftless.v1.Coordination.Transact:output_type -> driftless.v1.TransactResponse
-	28, // 82: driftless.v1.Coordination.Renew:output_type -> driftless.v1.RenewResponse
-	19, // 83: driftless.v1.Coordination.List:output_type -> driftless.v1.RangeResponse
-	30, // 84: driftless.v1.Machine.Apply:output_type -> driftless.v1.ApplyResponse
-	32, // 85: driftless.v1.Machine.Query:output_type -> driftless.v1.QueryResponse
-	40, // 86: driftless.v1.Cluster.Status:output_type -> driftless.v1.StatusResponse
-	44, // 87: driftless.v1.Cluster.Bootstrap:output_type -> driftless.v1.BootstrapResponse
-	46, // 88: driftless.v1.Cluster.Join:output_type -> driftless.v1.JoinResponse
-	48, // 89: driftless.v1.Cluster.Add:output_type -> driftless.v1.AddResponse
-	50, // 90: driftless.v1.Cluster.Promote:output_type -> driftless.v1.PromoteResponse
-	52, // 91: driftless.v1.Cluster.Remove:output_type -> driftless.v1.RemoveResponse
-	54, // 92: driftless.v1.Cluster.Transfer:output_type -> driftless.v1.TransferResponse
-	56, // 93: driftless.v1.Cluster.Snapshot:output_type -> driftless.v1.SnapshotResponse
-	58, // 94: driftless.v1.Cluster.FinalizeUpgrade:output_type -> driftless.v1.FinalizeUpgradeResponse
-	60, // 95: driftless.v1.Cluster.Backup:output_type -> driftless.v1.BackupResponse
-	62, // 96: driftless.v1.Cluster.Restore:output_type -> driftless.v1.RestoreResponse
-	34, // 97: driftless.v1.FlightRecorder.Read:output_type -> driftless.v1.RecordingResponse
-	34, // 98: driftless.v1.FlightRecorder.Recent:output_type -> driftless.v1.RecordingResponse
-	36, // 99: driftless.v1.Recovery.Stage:output_type -> driftless.v1.StageResponse
-	73, // [73:100] is the sub-list for method output_type
-	46, // [46:73] is the sub-list for method input_type
+	23, // 57: driftless.v1.Locks.Acquire:input_type -> driftless.v1.AcquireRequest
+	25, // 58: driftless.v1.Locks.Wait:input_type -> driftless.v1.WaitRequest
+	33, // 59: driftless.v1.Machine.Apply:input_type -> driftless.v1.ApplyRequest
+	35, // 60: driftless.v1.Machine.Query:input_type -> driftless.v1.QueryRequest
+	43, // 61: driftless.v1.Cluster.Status:input_type -> driftless.v1.StatusRequest
+	46, // 62: driftless.v1.Cluster.Bootstrap:input_type -> driftless.v1.BootstrapRequest
+	49, // 63: driftless.v1.Cluster.Join:input_type -> driftless.v1.JoinRequest
+	51, // 64: driftless.v1.Cluster.Add:input_type -> driftless.v1.AddRequest
+	53, // 65: driftless.v1.Cluster.Promote:input_type -> driftless.v1.PromoteRequest
+	55, // 66: driftless.v1.Cluster.Remove:input_type -> driftless.v1.RemoveRequest
+	57, // 67: driftless.v1.Cluster.Transfer:input_type -> driftless.v1.TransferRequest
+	59, // 68: driftless.v1.Cluster.Snapshot:input_type -> driftless.v1.SnapshotRequest
+	61, // 69: driftless.v1.Cluster.FinalizeUpgrade:input_type -> driftless.v1.FinalizeUpgradeRequest
+	63, // 70: driftless.v1.Cluster.Backup:input_type -> driftless.v1.BackupRequest
+	65, // 71: driftless.v1.Cluster.Restore:input_type -> driftless.v1.RestoreRequest
+	37, // 72: driftless.v1.FlightRecorder.Read:input_type -> driftless.v1.RecordingRequest
+	37, // 73: driftless.v1.FlightRecorder.Recent:input_type -> driftless.v1.RecordingRequest
+	39, // 74: driftless.v1.Recovery.Stage:input_type -> driftless.v1.StageRequest
+	11, // 75: driftless.v1.KeyValue.Put:output_type -> driftless.v1.PutResponse
+	13, // 76: driftless.v1.KeyValue.Delete:output_type -> driftless.v1.DeleteResponse
+	15, // 77: driftless.v1.KeyValue.CompareAndSwap:output_type -> driftless.v1.CompareAndSwapResponse
+	17, // 78: driftless.v1.KeyValue.Get:output_type -> driftless.v1.GetResponse
+	19, // 79: driftless.v1.KeyValue.Range:output_type -> driftless.v1.RangeResponse
+	21, // 80: driftless.v1.KeyValue.Watch:output_type -> driftless.v1.WatchResponse
+	8,  // 81: driftless.v1.KeyValue.OpenSession:output_type -> driftless.v1.OpenSessionResponse
+	4,  // 82: driftless.v1.KeyValue.Pipeline:output_type -> driftless.v1.PipelineResponse
+	30, // 83: driftless.v1.Coordination.Transact:output_type -> driftless.v1.TransactResponse
+	32, // 84: driftless.v1.Coordination.Renew:output_type -> driftless.v1.RenewResponse
+	19, // 85: driftless.v1.Coordination.List:output_type -> driftless.v1.RangeResponse
+	24, // 86: driftless.v1.Locks.Acquire:output_type -> driftless.v1.AcquireResponse
+	26, // 87: driftless.v1.Locks.Wait:output_type -> driftless.v1.WaitResponse
+	34, // 88: driftless.v1.Machine.Apply:output_type -> driftless.v1.ApplyResponse
+	36, // 89: driftless.v1.Machine.Query:output_type -> driftless.v1.QueryResponse
+	44, // 90: driftless.v1.Cluster.Status:output_type -> driftless.v1.StatusResponse
+	48, // 91: driftless.v1.Cluster.Bootstrap:output_type -> driftless.v1.BootstrapResponse
+	50, // 92: driftless.v1.Cluster.Join:output_type -> driftless.v1.JoinResponse
+	52, // 93: driftless.v1.Cluster.Add:output_type -> driftless.v1.AddResponse
+	54, // 94: driftless.v1.Cluster.Promote:output_type -> driftless.v1.PromoteResponse
+	56, // 95: driftless.v1.Cluster.Remove:output_type -> driftless.v1.RemoveResponse
+	58, // 96: driftless.v1.Cluster.Transfer:output_type -> driftless.v1.TransferResponse
+	60, // 97: driftless.v1.Cluster.Snapshot:output_type -> driftless.v1.SnapshotResponse
+	62, // 98: driftless.v1.Cluster.FinalizeUpgrade:output_type -> driftless.v1.FinalizeUpgradeResponse
+	64, // 99: driftless.v1.Cluster.Backup:output_type -> driftless.v1.BackupResponse
+	66, // 100: driftless.v1.Cluster.Restore:output_type -> driftless.v1.RestoreResponse
+	38, // 101: driftless.v1.FlightRecorder.Read:output_type -> driftless.v1.RecordingResponse
+	38, // 102: driftless.v1.FlightRecorder.Recent:output_type -> driftless.v1.RecordingResponse
+	40, // 103: driftless.v1.Recovery.Stage:output_type -> driftless.v1.StageResponse
+	75, // [75:104] is the sub-list for method output_type
+	46, // [46:75] is the sub-list for method input_type
 	46, // [46:46] is the sub-list for extension type_name
 	46, // [46:46] is the sub-list for extension extendee
 	0,  // [0:46] is the sub-list for field type_name
@@ -4693,16 +4944,17 @@ func file_driftless_proto_init() {
 		(*Answer_Renew)(nil),
 	}
 	file_driftless_proto_msgTypes[18].OneofWrappers = []any{}
-	file_driftless_proto_msgTypes[35].OneofWrappers = []any{}
+	file_driftless_proto_msgTypes[21].OneofWrappers = []any{}
+	file_driftless_proto_msgTypes[39].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driftless_proto_rawDesc), len(file_driftless_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   62,
+			NumMessages:   66,
 			NumExtensions: 0,
-			NumServices:   6,
+			NumServices:   7,
 		},
 		GoTypes:           file_driftless_proto_goTypes,
 		DependencyIndexes: file_driftless_proto_depIdxs,

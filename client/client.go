@@ -7,9 +7,11 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
@@ -51,13 +53,14 @@ type environmentSlot = environment.Slot //nolint:unused // package environment r
 
 // A Client talks to one cluster. Its methods may be called by any goroutine.
 type Client struct {
-	servers  servers
-	sessions sessionPool
-	handedOn atomic.Pointer[handover] // the last lock that was released, if others had wanted it
-	tracer   trace.Tracer             // or nil
-	sampler  *sampling.Sampler
-	cancel   context.CancelFunc
-	tasks    sync.WaitGroup
+	servers         servers
+	sessions        sessionPool
+	acquisitions    acquisitions
+	queued, watched atomic.Int32 // locks; see lockStreamsMax
+	tracer          trace.Tracer // or nil
+	sampler         *sampling.Sampler
+	cancel          context.CancelFunc
+	tasks           sync.WaitGroup
 }
 
 // ErrClosed is returned by the methods of a closed client.
@@ -86,6 +89,7 @@ func New(config *Config) (*Client, error) {
 	var ctx context.Context
 	ctx, c.cancel = context.WithCancel(context.Background())
 	c.servers.init(ctx, &c.tasks, config)
+	c.acquisitions.closing, c.acquisitions.interrupt = context.WithCancel(ctx)
 	for _, address := range config.Servers {
 		s, err := c.servers.at(address)
 		if err != nil {
@@ -96,11 +100,17 @@ func New(config *Config) (*Client, error) {
 	return c, nil
 }
 
-// Close ends all requests and connections.
+// Close ends all requests and connections. If a caller has given up a lock that it may have got, Close first tries for
+// ten seconds to free that. It returns an [*Error] of unknown outcome if it can't.
 func (c *Client) Close() error {
+	limit := time.AfterFunc(closingTime, c.cancel)
+	c.acquisitions.end()
+	inTime := limit.Stop()
 	c.cancel()
 	err := c.servers.close()
-	c.tasks.Wait()
+	if c.tasks.Wait(); !inTime {
+		return &Error{Unknown: true, code: codes.Unavailable, Message: "a lock that was given up may stay taken until it expires"}
+	}
 	return err
 }
 

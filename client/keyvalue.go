@@ -114,15 +114,26 @@ func (c *Client) read(ctx context.Context, name string, freshness Freshness, que
 
 // Get reads a key's item, and reports whether there is one.
 func (c *Client) Get(ctx context.Context, key string, freshness Freshness) (Item, bool, error) {
+	got, err := c.get(ctx, key, freshness)
+	return itemOf(got.GetItem()), got.GetFound(), err
+}
+
+// TimeLeft returns about how long a key has until it expires. That is not known if the key is missing or does not
+// expire, or if the server is older than 0.9.0. A lock's holder must go by [Lock.Context] instead.
+func (c *Client) TimeLeft(ctx context.Context, key string, freshness Freshness) (left time.Duration, known bool, err error) {
+	got, err := c.get(ctx, key, freshness)
+	return time.Duration(got.GetRemainingMs()) * time.Millisecond, got.GetRemainingMs() > 0, err
+}
+
+func (c *Client) get(ctx context.Context, key string, freshness Freshness) (*api.GetResponse, error) {
 	if err := checkItem(key, nil); err != nil {
-		return Item{}, false, err
+		return nil, err
 	}
 	answer, err := c.read(ctx, "get", freshness, func() *api.Question {
-		return &api.Question{Request: &api.Question_Get{
-			Get: &api.GetRequest{Key: key, Freshness: freshness.mode, StalenessMaxMs: freshness.boundMs},
-		}}
+		request := &api.GetRequest{Key: key, Freshness: freshness.mode, StalenessMaxMs: freshness.boundMs}
+		return &api.Question{Request: &api.Question_Get{Get: request}}
 	})
-	return itemOf(answer.GetGet().GetItem()), answer.GetGet().GetFound(), err
+	return answer.GetGet(), err
 }
 
 // A Range selects items, in the order of their keys. Its zero value is the first page of all

@@ -1,21 +1,14 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"math"
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc/codes"
-
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
-
-// ErrLocked says that another has the lock.
-var ErrLocked = errors.New("driftless: another has the lock")
 
 // ErrLockLost is the cause of a lock's context if that has ended before Unlock.
 var ErrLockLost = errors.New("driftless: the lock is lost")
@@ -23,15 +16,15 @@ var ErrLockLost = errors.New("driftless: the lock is lost")
 // A Lock is a key that expires, and that its holder renews. A holder may be paused at any moment, and continue when
 // another has the lock. So make each write depend on [Lock.Held], or give [Lock.Token] to what you write to.
 type Lock struct {
-	client    *Client
-	name      string
-	token     uint64
-	ttl       time.Duration
-	contended bool
+	client  *Client
+	name    string
+	token   uint64
+	ttl     time.Duration
+	cluster uint64
 
 	context context.Context
 	end     context.CancelCauseFunc
-	until   atomic.Pointer[time.Time]
+	renewed atomic.Pointer[moment] // when the last successful request was sent
 }
 
 // The holder trusts its lock for three fifths of the time to live, counted from when it sent its last successful
@@ -41,117 +34,20 @@ const (
 	ttlShares     = 5
 )
 
-const lateAnswersMax = 3
-
-var errTooSlowForLock = &Error{
-	Reason: protocol.Busy, code: codes.Unavailable, Message: "the cluster answers too slowly for the lock's time to live",
-}
-
-// TryLock is [Client.Lock], but returns [ErrLocked] instead of waiting for another holder.
-func (c *Client) TryLock(ctx context.Context, name string, value []byte, ttl time.Duration) (*Lock, error) {
-	if ttl == 0 || ttl == Forever {
-		return nil, &Error{Reason: protocol.BadRequest, code: codes.InvalidArgument, Message: "a lock needs a time to live"}
-	}
-	for {
-		sent := time.Now()
-		done, err := c.Transact(ctx, []Condition{{Key: name}}, Change{Key: name, Value: value, TTL: ttl})
-		if err != nil || !done.Applied {
-			return nil, cmp.Or(err, ErrLocked)
-		}
-		held := true
-		for late := 1; held && time.Since(sent) > 2*ttl/ttlShares; late++ { // The key may have expired.
-			if sent, err = time.Now(), errTooSlowForLock; late < lateAnswersMax {
-				held, err = c.Renew(ctx, name, done.Revision)
-			}
-			if err != nil {
-				return nil, err // The key expires.
-			}
-		}
-		if held {
-			l := &Lock{client: c, name: name, token: done.Revision, ttl: ttl}
-			return l, l.start(sent)
-		}
-	}
-}
-
-// Lock waits until it has created the key with the given name, and renews that until [Lock.Unlock]. If the holder dies,
-// the lock is free after its time to live. The context limits only the wait. Waiters are served in no certain order.
-//
-// For an election, give the candidate's address as the value. Others find it with [Client.Get] or [Client.Mirror].
-func (c *Client) Lock(ctx context.Context, name string, value []byte, ttl time.Duration) (*Lock, error) {
-	contended := false
-	if last := c.handedOn.Load(); last != nil && last.name == name && time.Since(last.at) < headStart {
-		contended = c.awaitRelease(ctx, name, Page{Revision: last.revision}, headStart) == nil
-	}
-	for losses := 0; ; losses++ {
-		l, err := c.TryLock(ctx, name, value, ttl)
-		if err == nil {
-			l.contended = contended || losses > 0
-			return l, nil
-		}
-		if errors.Is(err, ErrLocked) {
-			err = c.awaitTurn(ctx, name, losses)
-		}
-		if err != nil && !isWorthReadingAgain(err) && errorOf(err).Reason != protocol.SessionEnded {
-			return nil, err
-		}
-	}
-}
-
-// headStart is how long a client that has released a lock leaves it to those that have waited.
-const headStart = 20 * time.Millisecond
-
-type handover struct {
-	name     string
-	revision uint64
-	at       time.Time
-}
-
-// awaitTurn returns when a lock was free. A waiter that has lost races for it first pauses, so that a release does not
-// wake a crowd.
-func (c *Client) awaitTurn(ctx context.Context, name string, losses int) error {
-	if losses > 0 {
-		_ = pause(ctx, rand.N(min(time.Second, 16*time.Millisecond<<min(2*losses, 8)))) // The read reports the end.
-	}
-	page, err := c.Range(ctx, Range{Prefix: name, Limit: 1, KeysOnly: true})
-	if err != nil || len(page.Items) == 0 || page.Items[0].Key != name {
-		return err
-	}
-	return c.awaitRelease(ctx, name, page, math.MaxInt64)
-}
-
-// awaitRelease waits for the deletion of a key. It gives up unless the key has some change in time.
-func (c *Client) awaitRelease(ctx context.Context, name string, after Page, patience time.Duration) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	timer := time.AfterFunc(patience, cancel)
-	defer timer.Stop()
-	for event, err := range c.WatchAfter(ctx, name, after) {
-		if err != nil || event.Key == name && event.Deleted {
-			return err
-		}
-		if event.Key == name {
-			timer.Stop()
-		}
-	}
-	return nil
-}
-
-func (l *Lock) start(sent time.Time) error {
+// start keeps a lock that was just acquired.
+func (l *Lock) start(sent moment) error {
 	l.context, l.end = context.WithCancelCause(l.client.servers.context)
-	l.trust(sent)
-	if !l.client.servers.start(func() { l.keep(sent) }) || !l.client.servers.start(l.awaitEnd) {
-		return gaveUp(ErrClosed, nil, true)
+	l.renewed.Store(&sent)
+	for _, task := range []func(){l.keep, l.awaitEnd, l.watchKey} {
+		if !l.client.servers.start(task) {
+			return gaveUp(ErrClosed, nil, true)
+		}
 	}
 	return nil
 }
 
-func (l *Lock) trust(sent time.Time) { l.until.Store(new(sent.Add(l.ttl / ttlShares * trustedShares))) }
-
-// timeLeft also asks the wall clock, because the other stands still while the system is suspended.
 func (l *Lock) timeLeft() time.Duration {
-	until := *l.until.Load()
-	return min(time.Until(until), time.Until(until.Round(0)))
+	return l.ttl/ttlShares*trustedShares - l.renewed.Load().age()
 }
 
 // awaitEnd ends the context once the lock is no longer trusted, and within a second after the system resumes.
@@ -162,18 +58,69 @@ func (l *Lock) awaitEnd() {
 }
 
 // keep renews the lock until it is lost or released.
-func (l *Lock) keep(sent time.Time) {
-	for pause(l.context, max(retryPause, time.Until(sent.Add(l.ttl/ttlShares)))) == nil {
-		now := time.Now()
-		switch held, err := l.client.Renew(l.context, l.name, l.token); {
+func (l *Lock) keep() {
+	for pause(l.context, max(retryPause, l.ttl/ttlShares-l.renewed.Load().age())) == nil {
+		sent := thisMoment()
+		switch held, err := l.renew(l.context); {
 		case err != nil:
 		case !held:
 			l.end(ErrLockLost)
 		default:
-			sent = now
-			l.trust(sent)
+			l.renewed.Store(&sent)
 		}
 	}
+}
+
+// send returns neither an answer nor an error if the lock's cluster was replaced. There its token may be another's.
+func (l *Lock) send(ctx context.Context, name string, question func(*api.Session) *api.Question) (*api.Answer, error) {
+	answer, err := l.client.send(ctx, &write{name: name, question: question, revision: l.token, cluster: l.cluster})
+	if isOfOtherCluster(err) {
+		return nil, nil
+	}
+	return answer, err
+}
+
+func isOfOtherCluster(err error) bool {
+	return err != nil && errorOf(err).Reason == protocol.WrongCluster && errorOf(err).Err == nil
+}
+
+func (l *Lock) renew(ctx context.Context) (held bool, _ error) {
+	answer, err := l.send(ctx, "renew", renewQuestion(l.name, l.token))
+	return answer.GetRenew().GetRenewed(), err
+}
+
+func (l *Lock) release(ctx context.Context) error {
+	request, err := transactRequest([]Condition{l.Held()}, []Change{{Key: l.name, Delete: true}})
+	if err == nil {
+		_, err = l.send(ctx, "transact", transactQuestion(request))
+	}
+	return err
+}
+
+// watchDelay spares a lock that is held only for a moment the cost of a watch.
+const watchDelay = 20 * time.Millisecond
+
+// watchKey ends the context as soon as the key is deleted, overwritten or restored.
+func (l *Lock) watchKey() {
+	c := l.client
+	defer c.watched.Add(-1)
+	if c.watched.Add(1) > lockStreamsMax || pause(l.context, watchDelay) != nil {
+		return
+	}
+	seen := Page{Revision: l.token, Cluster: l.cluster}
+	for c.awaitChange(l.context, l.name, seen) != nil {
+		revision, now, err := c.revisionOf(l.context, l.name)
+		if isOfOtherCluster(err) || err == nil && (revision != l.token || now.Cluster != l.cluster) {
+			break
+		}
+		if err == nil {
+			seen = now
+		}
+		if pause(l.context, 10*retryPause) != nil {
+			return
+		}
+	}
+	l.end(ErrLockLost)
 }
 
 // Token is higher than that of every earlier holder, also after a restore onto empty servers. It is the key's revision.
@@ -182,7 +129,8 @@ func (l *Lock) Token() uint64 { return l.token }
 // Held is the condition that this is still the holder. Don't overwrite the lock's key: that loses the lock.
 func (l *Lock) Held() Condition { return Condition{Key: l.name, Revision: l.token} }
 
-// Context ends with Unlock, with the client, or with [ErrLockLost] before the key can expire.
+// Context ends with Unlock, with the client, or with [ErrLockLost]: before the key can expire, and as soon as the
+// client learns that another has deleted or overwritten it.
 func (l *Lock) Context() context.Context { return lockContext{l.context, l} }
 
 // A lockContext reads the clock itself, because after a pause the holder may run before the timer does.
@@ -208,9 +156,5 @@ func (l *Lock) Unlock(ctx context.Context) error {
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
 	}
-	done, err := l.client.Transact(ctx, []Condition{l.Held()}, Change{Key: l.name, Delete: true})
-	if done.Applied && l.contended {
-		l.client.handedOn.Store(&handover{name: l.name, revision: done.Revision, at: time.Now()})
-	}
-	return err
+	return l.release(ctx)
 }

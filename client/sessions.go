@@ -99,37 +99,75 @@ func (c *Client) change(ctx context.Context, name string, question func(*api.Ses
 }
 
 // changeIf is change on the condition of a revision, which belongs to the client's cluster at the time of the call.
-func (c *Client) changeIf(ctx context.Context, name string, revision uint64, question func(*api.Session) *api.Question) (_ *api.Answer, failure error) {
-	traceparent, end := c.trace(ctx, name)
+func (c *Client) changeIf(ctx context.Context, name string, revision uint64, question func(*api.Session) *api.Question) (*api.Answer, error) {
+	w := write{name: name, question: question, revision: revision, cluster: c.servers.cluster.Load()}
+	return c.send(ctx, &w)
+}
+
+// A write is a change on its way.
+type write struct {
+	name     string
+	question func(*api.Session) *api.Question
+	// revision, unless 0, belongs to the cluster. After an answer, that is the one that gave it.
+	revision, cluster uint64
+
+	// A write that is resumable keeps its session if the outcome is unknown, so that sending it again can still tell.
+	resumable bool
+	kept      *session
+}
+
+// send repeats a write until it has an answer, or no further attempt can get one.
+func (c *Client) send(ctx context.Context, w *write) (_ *api.Answer, failure error) {
+	traceparent, end := c.trace(ctx, w.name)
 	defer func() { end(failure) }()
-	cluster := c.servers.cluster.Load()
 	if err := c.sessions.admit(ctx); err != nil {
 		return nil, err
 	}
 	defer func() { <-c.sessions.inUse }()
 	for {
-		session, err := c.session(ctx, traceparent)
+		session, err := c.sessionFor(ctx, traceparent, w)
 		if err != nil {
 			return nil, err
 		}
-		if revision != 0 && cluster != 0 && c.servers.cluster.Load() != cluster {
-			c.sessions.put(session)
-			return nil, &Error{Reason: protocol.WrongCluster, code: codes.FailedPrecondition, Message: fmt.Sprintf(
-				"revision %d belongs to cluster %016x, which was replaced by another one: read again", revision, cluster)}
-		}
-		sequence := session.next()
 		answer, err := c.retryAtLeader(ctx, func(s *server) (*api.Answer, error) {
-			return s.roundTripIn(ctx, session.cluster, traceparent, question(&api.Session{Id: session.id, Sequence: sequence}))
+			numbered := &api.Session{Id: session.id, Sequence: session.sequence}
+			return s.roundTripIn(ctx, session.cluster, traceparent, w.question(numbered))
 		})
-		switch {
+		if err != nil && w.kept != nil {
+			err.Unknown = true
+		}
+		switch w.kept = nil; {
 		case err == nil:
+			w.cluster = session.cluster
 			c.sessions.put(session)
 			return answer, nil
-		case err.Reason != protocol.SessionEnded && err.Reason != protocol.SessionOvertaken: // by another client
+		case err.Reason == protocol.SessionEnded || err.Reason == protocol.SessionOvertaken: // by another client
+			if !err.Unknown { // no earlier attempt can have succeeded
+				continue
+			}
+		case err.Unknown && w.resumable:
+			w.kept = session
+		default:
 			c.sessions.put(session) // once its next command is applied, this one can't be any more
-			return nil, err
-		case err.Unknown: // an earlier attempt may have succeeded
-			return nil, err
 		}
+		return nil, err
 	}
+}
+
+// sessionFor returns a session whose last number is that of a write.
+func (c *Client) sessionFor(ctx context.Context, traceparent string, w *write) (*session, *Error) {
+	if w.kept != nil {
+		return w.kept, nil
+	}
+	session, err := c.session(ctx, traceparent)
+	if err != nil {
+		return nil, err
+	}
+	if w.revision != 0 && w.cluster != 0 && c.servers.cluster.Load() != w.cluster {
+		c.sessions.put(session)
+		return nil, &Error{Reason: protocol.WrongCluster, code: codes.FailedPrecondition, Message: fmt.Sprintf(
+			"revision %d belongs to cluster %016x, which was replaced by another one: read again", w.revision, w.cluster)}
+	}
+	session.next()
+	return session, nil
 }

@@ -52,13 +52,17 @@ func (c *Client) Transact(ctx context.Context, conditions []Condition, changes .
 	for _, condition := range conditions {
 		revision = max(revision, condition.Revision)
 	}
-	answer, err := c.changeIf(ctx, "transact", revision, func(s *api.Session) *api.Question {
+	answer, err := c.changeIf(ctx, "transact", revision, transactQuestion(request))
+	done := answer.GetTransact()
+	return Outcome{Applied: done.GetApplied(), Revision: done.GetRevision(), Failed: int(done.GetFailed())}, err
+}
+
+func transactQuestion(request *api.TransactRequest) func(*api.Session) *api.Question {
+	return func(s *api.Session) *api.Question {
 		return &api.Question{Request: &api.Question_Transact{
 			Transact: &api.TransactRequest{Conditions: request.GetConditions(), Changes: request.GetChanges(), Session: s},
 		}}
-	})
-	done := answer.GetTransact()
-	return Outcome{Applied: done.GetApplied(), Revision: done.GetRevision(), Failed: int(done.GetFailed())}, err
+	}
 }
 
 // transactRequest refuses what would end the pipeline, and with it the requests of other callers.
@@ -97,8 +101,12 @@ func (c *Client) Renew(ctx context.Context, key string, revision uint64) (bool, 
 	if err := checkItem(key, nil); err != nil {
 		return false, err
 	}
-	answer, err := c.changeIf(ctx, "renew", revision, func(s *api.Session) *api.Question {
-		return &api.Question{Request: &api.Question_Renew{Renew: &api.RenewRequest{Key: key, Revision: revision, Session: s}}}
-	})
+	answer, err := c.changeIf(ctx, "renew", revision, renewQuestion(key, revision))
 	return answer.GetRenew().GetRenewed(), err
+}
+
+func renewQuestion(key string, revision uint64) func(*api.Session) *api.Question {
+	return func(s *api.Session) *api.Question {
+		return &api.Question{Request: &api.Question_Renew{Renew: &api.RenewRequest{Key: key, Revision: revision, Session: s}}}
+	}
 }

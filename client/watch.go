@@ -51,10 +51,17 @@ func (c *Client) WatchAfter(ctx context.Context, prefix string, page Page) iter.
 		}
 		request := &api.WatchRequest{Prefix: prefix, After: &first.Revision, Cluster: cmp.Or(first.Cluster, c.servers.cluster.Load())}
 		w := watch{client: c, request: request, yield: yield}
-		if _, err := c.retryAtAnyServer(ctx, func(s *server) (*api.Answer, error) { return nil, w.run(ctx, s) }); err != nil {
+		if err := w.follow(ctx); err != nil {
 			yield(Event{}, err)
 		}
 	}
+}
+
+// awaitChange waits for the first change of one key after a page.
+func (c *Client) awaitChange(ctx context.Context, key string, after Page) error {
+	request := &api.WatchRequest{Prefix: key, Exact: true, After: &after.Revision, Cluster: after.Cluster}
+	w := watch{client: c, request: request, yield: func(e Event, _ error) bool { return e.Key != key }}
+	return w.follow(ctx)
 }
 
 // checkWatchedPage returns an error if a watch after a page could miss changes, or follow a cluster that is not the client's.
@@ -76,6 +83,14 @@ type watch struct {
 	request          *api.WatchRequest // where to continue
 	yield            func(Event, error) bool
 	forgottenAnswers int // servers in a row that no longer remember the next change
+}
+
+// follow watches at one server after another, and returns nil when the caller stops.
+func (w *watch) follow(ctx context.Context) error {
+	if _, err := w.client.retryAtAnyServer(ctx, func(s *server) (*api.Answer, error) { return nil, w.run(ctx, s) }); err != nil {
+		return err
+	}
+	return nil
 }
 
 // run watches at one server, and returns nil when the caller stops.

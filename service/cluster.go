@@ -274,6 +274,7 @@ func (c *clusterServer) ensureIdentity(ctx context.Context, r *api.JoinRequest) 
 
 // Transfer implements [api.ClusterServer].
 func (c *clusterServer) Transfer(ctx context.Context, r *api.TransferRequest) (*api.TransferResponse, error) {
+	c.host.saveClock(ctx)
 	started := false
 	status, err := c.pollStatus(ctx, func(status *server.Status) (bool, error) {
 		switch {

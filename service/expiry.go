@@ -3,6 +3,8 @@ package service
 import (
 	"cmp"
 	"context"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/expiry"
@@ -16,6 +18,7 @@ type expiryWatch struct {
 	clock raft.Clock
 	facts expiry.Facts
 	wake  chan struct{} // the time of a key has to start
+	hurry chan func()   // asks for a tick, after which the function is called
 }
 
 func (w *expiryWatch) applied(store *kv.Store, index raft.Index, command []byte) {
@@ -42,6 +45,9 @@ func (w *expiryWatch) observe(store *kv.Store, ticked bool) {
 func (m *storeMachine) expiryFacts() (expiry.Facts, raft.Instant) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
+	if m.loading == nil {
+		m.expiry.facts.Keys = m.store.View().Expiring()
+	}
 	return m.expiry.facts, m.expiry.clock.Now()
 }
 
@@ -50,11 +56,12 @@ func (m *storeMachine) keepClock(ctx context.Context, term raft.Term, clockError
 	const defaultErrorPPM = 500 // as in package server
 	facts, now := m.expiryFacts()
 	keeper := expiry.NewKeeper(facts, now, cmp.Or(clockErrorPPM, defaultErrorPPM))
-	for ; ctx.Err() == nil; facts, now = m.expiryFacts() {
+	for ticked := func() {}; ctx.Err() == nil; facts, now = m.expiryFacts() {
 		tick, wait := keeper.Next(facts, now)
 		if wait == 0 {
-			_, err := m.server.Propose(ctx, kv.AppendTick([]byte{directCommand}, tick.Clock, tick.Seen), term)
-			if keeper.Proposed(tick, now, err == nil); err != nil {
+			applied := m.proposeTicks(ctx, tick, term)
+			ticked()
+			if keeper.Proposed(tick, now, applied); applied == 0 {
 				_ = pause(ctx, shortRetryDelay)
 			}
 			continue
@@ -62,7 +69,59 @@ func (m *storeMachine) keepClock(ctx context.Context, term raft.Term, clockError
 		select {
 		case <-ctx.Done():
 		case <-m.expiry.wake:
+		case ticked = <-m.expiry.hurry:
+			keeper.Hurry()
 		case <-time.After(wait):
 		}
 	}
+}
+
+// proposeTicks proposes one round, and returns how many of its ticks were applied.
+func (m *storeMachine) proposeTicks(ctx context.Context, tick expiry.Tick, term raft.Term) int {
+	command := kv.AppendTick([]byte{directCommand}, tick.Clock, tick.Seen)
+	var round sync.WaitGroup
+	var applied atomic.Int32
+	for range tick.Count {
+		round.Go(func() {
+			if _, err := m.server.Propose(ctx, command, term); err == nil {
+				applied.Add(1)
+			}
+		})
+	}
+	round.Wait()
+	return int(applied.Load())
+}
+
+// lastTickTimeout is how long a leader delays its end for a tick.
+const lastTickTimeout = 500 * time.Millisecond
+
+// saveClock has a leader write the passing time before it hands over. The next one may have started since the last tick.
+func (h *host) saveClock(ctx context.Context) {
+	m := h.store()
+	if m == nil {
+		return
+	}
+	m.mutex.Lock()
+	isNeeded := m.queues.termEnded != nil && m.expiry.facts.Deadline != 0
+	m.mutex.Unlock()
+	if !isNeeded {
+		return
+	}
+	ctx, done := context.WithTimeout(ctx, lastTickTimeout)
+	defer done()
+	select {
+	case m.expiry.hurry <- done:
+		<-ctx.Done()
+	case <-ctx.Done():
+	}
+}
+
+// timeLeft returns about how long a key of a view has left, which is never 0. The key must be one that expires.
+func (m *storeMachine) timeLeft(view kv.View, key string) time.Duration {
+	left := view.TTL(key)
+	if deadline := view.Deadline(key); deadline != 0 {
+		facts, now := m.expiryFacts()
+		left = min(left, facts.Left(deadline, now))
+	}
+	return max(left, time.Millisecond)
 }

@@ -20,6 +20,7 @@ type host struct {
 	api.UnimplementedKeyValueServer
 	api.UnimplementedMachineServer
 	api.UnimplementedCoordinationServer
+	api.UnimplementedLocksServer
 	server         *server.Server
 	machine        hostedMachine
 	ended          <-chan struct{} // closed when the server has ended
@@ -137,7 +138,16 @@ func (h *host) read(ctx context.Context, r read) (*api.Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.answer(view, cluster), nil
+	return h.answerRead(r, view, cluster), nil
+}
+
+// answerRead adds what a view can't tell: how much time has passed since its last tick.
+func (h *host) answerRead(r read, view kv.View, cluster uint64) *api.Answer {
+	answer := r.answer(view, cluster)
+	if got := answer.GetGet(); got.GetItem().GetTtlMs() > 0 {
+		got.RemainingMs = uint64(h.store().timeLeft(view, got.GetItem().GetKey()).Milliseconds())
+	}
+	return answer
 }
 
 // viewFor checks a read, and waits for a state of the store that is fresh enough for it.

@@ -26,11 +26,11 @@ type httpGateway struct {
 	started     time.Time
 }
 
-// gatewayTimeout limits each HTTP request, except for watches that have begun.
+// gatewayTimeout limits each HTTP request, except for watches that have begun and the wait for a lock.
 const gatewayTimeout = 10 * time.Second
 
 const usage = `the paths are /v1/keys/KEY (GET, PUT, DELETE), /v1/keys?prefix=P (GET), /v1/watch?prefix=P (GET), ` +
-	`/v1/list?prefix=P (GET), /v1/transact, /v1/renew, /v1/sessions, /v1/apply, /v1/query (POST) and /health (GET)`
+	`/v1/list?prefix=P (GET), /v1/transact, /v1/lock, /v1/renew, /v1/sessions, /v1/apply, /v1/query (POST) and /health (GET)`
 
 // ServeHTTP implements [http.Handler]. It does not clean paths, because keys may contain any slashes.
 func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -76,6 +76,8 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		err = g.listAll(ctx, w, r)
 	case r.URL.Path == "/v1/transact" && r.Method == http.MethodPost:
 		answer, err = g.transact(ctx, w, r)
+	case r.URL.Path == "/v1/lock" && r.Method == http.MethodPost:
+		answer, err = g.lock(w, r)
 	case r.URL.Path == "/v1/renew" && r.Method == http.MethodPost:
 		answer, err = g.renew(ctx, w, r)
 	case r.URL.Path == "/v1/sessions" && r.Method == http.MethodPost:
@@ -132,7 +134,8 @@ func allowedMethods(path string) string {
 		return "GET, HEAD"
 	case path == "/v1/watch", path == "/v1/list":
 		return "GET"
-	case path == "/v1/sessions", path == "/v1/apply", path == "/v1/query", path == "/v1/transact", path == "/v1/renew":
+	case path == "/v1/sessions", path == "/v1/apply", path == "/v1/query", path == "/v1/transact", path == "/v1/renew",
+		path == "/v1/lock":
 		return "POST"
 	}
 	return ""

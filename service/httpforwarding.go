@@ -21,6 +21,7 @@ type memberClient struct {
 	api.KeyValueClient
 	api.MachineClient
 	api.CoordinationClient
+	api.LocksClient
 }
 
 // serveOrForward answers a request at this server or, if only the leader can, at the leader. It retries until the
@@ -59,7 +60,10 @@ func forward[Q, A any](ctx context.Context, g *httpGateway, leader string, reque
 	}
 	leading, end := g.host.whileLeading(ctx, leader)
 	defer end()
-	member := memberClient{api.NewKeyValueClient(connection), api.NewMachineClient(connection), api.NewCoordinationClient(connection)}
+	member := memberClient{
+		api.NewKeyValueClient(connection), api.NewMachineClient(connection),
+		api.NewCoordinationClient(connection), api.NewLocksClient(connection),
+	}
 	if answer, err = remote(member, withTrace(leading), request); err == nil {
 		return answer, nil
 	}

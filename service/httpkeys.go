@@ -41,6 +41,7 @@ func itemJSON(from *api.Item, withValue bool) item {
 // A readResult is the answer to a GET of one key.
 type readResult struct {
 	item
+	Remaining string `json:"remaining,omitempty"` // of a key that expires
 	// Unapplied is set in a stale read without a leader: this many entries of the log are not applied, and acknowledged
 	// changes may be among them.
 	Unapplied uint64 `json:"unapplied,omitempty"`
@@ -72,7 +73,7 @@ func (g *httpGateway) get(ctx context.Context, w http.ResponseWriter, r *http.Re
 		respondBytes(w, answer.GetItem().GetValue())
 		return nil, nil
 	}
-	return readResult{itemJSON(answer.GetItem(), true), unapplied}, nil
+	return readResult{itemJSON(answer.GetItem(), true), kvjson.FormatTTL(answer.GetRemainingMs()), unapplied}, nil
 }
 
 // A changeResult is the answer to a PUT or DELETE.

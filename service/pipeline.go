@@ -244,7 +244,7 @@ func (p *pipeline) send() error {
 		response := &api.PipelineResponse{Cluster: cluster}
 		for bytes := 0; len(response.Answers) < len(finished) && bytes < pageBytes; {
 			r := finished[len(response.Answers)]
-			answer := r.result(cluster, view)
+			answer := r.result(p.host, cluster, view)
 			answer.Number = r.number
 			bytes += approximateBytes(r.operation, answer)
 			response.Answers = append(response.Answers, answer)
@@ -264,7 +264,7 @@ func (p *pipeline) send() error {
 }
 
 // result returns the answer to a finished request. Reads see the store as it is now.
-func (r *pipelinedRequest) result(cluster uint64, view func() kv.View) *api.Answer {
+func (r *pipelinedRequest) result(h *host, cluster uint64, view func() kv.View) *api.Answer {
 	if r.answer != nil {
 		return r.answer
 	}
@@ -273,7 +273,7 @@ func (r *pipelinedRequest) result(cluster uint64, view func() kv.View) *api.Answ
 	if err == nil {
 		switch o := r.operation.(type) {
 		case read:
-			answer = o.answer(view(), cluster)
+			answer = h.answerRead(o, view(), cluster)
 		case write:
 			answer, err = answerOf(o, r.call.Response)
 		}

@@ -234,6 +234,7 @@ func (s *Service) serve(c *Config, host *host) {
 	api.RegisterKeyValueServer(s.grpc, host)
 	api.RegisterMachineServer(s.grpc, host)
 	api.RegisterCoordinationServer(s.grpc, host)
+	api.RegisterLocksServer(s.grpc, host)
 	api.RegisterFlightRecorderServer(s.grpc, recorderServer{host: host})
 	api.RegisterRecoveryServer(s.grpc, recoveryServer{host: host})
 	s.cluster = &clusterServer{server: s.server, host: host, connections: s.connections, limit: s.mux.limit, config: c, process: 1 + rand.Uint64N(1<<64-1)}
@@ -258,6 +259,7 @@ func (s *Service) serve(c *Config, host *host) {
 		s.tasks.Go(func() { host.tendWatchers(ctx) })
 		s.tasks.Go(func() {
 			_ = s.server.Lead(ctx, func(ctx context.Context, l server.LeaderTerm) { // It ends with the server.
+				defer host.store().openQueues(ctx.Done())()
 				host.store().keepClock(ctx, l.Term, c.Server.MaxClockErrorPPM)
 			})
 		})
@@ -311,6 +313,7 @@ func (s *Service) Close(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { _ = s.server.Close(ctx) })() // the first call returns the error
 	s.closing.Do(func() {
 		s.saveCustomMachine(ctx)
+		s.cluster.host.saveClock(ctx)
 		s.closeErr = s.server.Close(ctx)
 		s.cancel()
 		if c := s.cluster.config; ctx.Err() == nil && s.closeErr == nil {

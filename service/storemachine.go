@@ -43,11 +43,12 @@ type storeMachine struct {
 	sleepers sleepers
 	changes  []kv.Event // memory for those of a command
 	expiry   expiryWatch
+	queues   lockQueues
 }
 
 func newStoreMachine(events, sessions int) *storeMachine {
 	m := &storeMachine{store: kv.New(events), sleepers: sleepers{history: uint64(events)}}
-	m.expiry = expiryWatch{clock: environment.SystemClock(false), wake: make(chan struct{}, 1)}
+	m.expiry = expiryWatch{clock: environment.SystemClock(false), wake: make(chan struct{}, 1), hurry: make(chan func())}
 	m.Machine, m.inner = withSessions(m.store, sessions), m.store
 	return m
 }
@@ -90,9 +91,11 @@ func (m *storeMachine) wakeSleepers() {
 	if m.changes, forgotten = m.store.Events(m.changes[:0], m.sleepers.revision, math.MaxInt); forgotten != nil {
 		m.sleepers.wakeAll()
 		m.sleepers.revision = m.store.View().Revision()
+		m.queues.reread(m.store.View())
 	}
 	for i := range m.changes {
 		m.sleepers.changed(m.changes[i].Key, m.changes[i].Revision)
+		m.queues.changed(m.changes[i].Key, !m.changes[i].Deleted)
 	}
 	clear(m.changes)
 }

@@ -13,7 +13,11 @@ import (
 
 // InUse returns by name the counters that limit requests. They are zero while there is no request.
 func (c *clusterServer) InUse() map[string]int64 {
-	return map[string]int64{"pending bytes": c.host.pendingBytes.Load(), "unary requests": int64(len(c.host.inProgress))}
+	counts := map[string]int64{"pending bytes": c.host.pendingBytes.Load(), "unary requests": int64(len(c.host.inProgress))}
+	if m := c.host.store(); m != nil {
+		m.inQueues(func() { counts["queues for locks"] = int64(len(m.queues.byKey)) })
+	}
+	return counts
 }
 
 // OpenConnections returns how many connections of clients count towards their limit.

@@ -5,7 +5,8 @@
 //   - Between any two ticks, also of different leaders, the clock gains no more than the time that has truly passed.
 //     That holds while no server's own clock runs faster than allowed.
 //   - An election or an outage uses up only a part of the time that any key has left, and gives none back.
-//   - Without keys that expire there are no ticks. A key with a day to live takes fewer than a hundred.
+//   - Without keys that expire there are no ticks. A distant deadline takes one a minute.
+//   - While ticks leave work undone, each round has more of them, until they outpace the writers.
 //
 // For example, a key has 80 s left, so the next tick is due in 10 s. If the leader fails after 3 s, and another is
 // elected a second later, that one counts 4 s. If the election takes an hour, it counts 10 s.
@@ -15,6 +16,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -25,6 +27,12 @@ const (
 	share = 8
 	// lateness is by how much a tick may be late until the time no longer counts: holders could not renew meanwhile.
 	lateness = time.Second
+	// pauseMax is the longest pause between ticks. A leader that has started since the last one can't count that time.
+	pauseMax = time.Minute
+
+	// A round has up to gentleTicks, so that writers and watchers keep up with it, or up to ticksMax if it must.
+	gentleTicks = 64
+	ticksMax    = 1 << 14
 )
 
 // Facts describe the store after an entry.
@@ -34,12 +42,25 @@ type Facts struct {
 	TickedAt raft.Instant  // when this server has applied the last tick, or loaded it
 	Deadline time.Duration // the earliest, or 0
 	Waiting  raft.Index    // the earliest entry of a key whose time has not started, or 0
+	Keys     int           // that expire
+}
+
+// Left returns about how much time remains until a deadline.
+func (f Facts) Left(deadline time.Duration, now raft.Instant) time.Duration {
+	return max(0, deadline-f.Clock-min(time.Duration(now-f.TickedAt), f.quiet(f.Clock)+lateness))
+}
+
+// quiet returns the longest pause after a tick.
+func (f Facts) quiet(clock time.Duration) time.Duration {
+	left := max(0, f.Deadline-clock)
+	return max(gathering, min(left, time.Second), min(left/share, pauseMax))
 }
 
 // A Tick is what a leader proposes.
 type Tick struct {
 	Clock time.Duration
 	Seen  raft.Index
+	Count int // how often it is proposed at once, since one does limited work
 }
 
 // A Keeper keeps the clock for one term. The instants that it gets were read after the facts.
@@ -48,13 +69,19 @@ type Keeper struct {
 	last     Tick
 	at       raft.Instant
 	failing  bool // the last tick is not known to be applied
+	hurried  bool
+	keys     int // of the facts before the last tick
+	// inherited is when the term began, if deadlines were running by then.
+	inherited *raft.Instant
 }
 
 // NewKeeper continues the clock of earlier terms, all of whose entries are applied.
 func NewKeeper(f Facts, now raft.Instant, clockErrorPPM uint32) *Keeper {
 	k := &Keeper{errorPPM: time.Duration(clockErrorPPM), at: f.TickedAt}
 	k.last.Clock = f.Clock + min(k.elapsed(now), max(0, f.Deadline-f.Clock)/share)
-	k.at = now
+	if k.at = now; f.Deadline != 0 {
+		k.inherited = &now
+	}
 	return k
 }
 
@@ -65,32 +92,52 @@ func (k *Keeper) elapsed(now raft.Instant) time.Duration {
 	return max(0, measured-(measured/million+1)*k.errorPPM) //nolint:durationcheck // The second is a factor.
 }
 
+// Hurry makes the next tick due, because the term is about to end.
+func (k *Keeper) Hurry() { k.hurried = true }
+
 // Next returns a tick to propose now, or else how long to wait for a change of the facts.
 func (k *Keeper) Next(f Facts, now raft.Instant) (Tick, time.Duration) {
-	left := max(0, f.Deadline-k.last.Clock)
-	quiet := max(gathering, min(left, time.Second), left/share)
-	pause := quiet
+	quiet := f.quiet(k.last.Clock)
+	pause, isBehind := quiet, f.Deadline != 0 && f.Deadline <= k.last.Clock || f.Waiting != 0 && f.Waiting <= k.last.Seen
 	switch {
 	case f.Deadline == 0 && f.Waiting == 0:
 		return Tick{}, math.MaxInt64
 	case k.failing:
-		return Tick{Clock: k.last.Clock + min(k.elapsed(now), gathering), Seen: max(1, f.Applied)}, 0
-	case k.last.Seen == 0, f.Deadline != 0 && left == 0, f.Waiting != 0 && f.Waiting <= k.last.Seen:
+		return Tick{Clock: k.last.Clock + min(k.elapsed(now), gathering), Seen: max(1, f.Applied), Count: 1}, 0
+	case k.last.Seen == 0 || isBehind || k.hurried:
 		pause = 0
 	case f.Waiting != 0:
 		pause = gathering
+	case k.inherited != nil: // Servers that crash again and again must still count most of their time.
+		pause = min(quiet, max(time.Second, time.Duration(k.at-*k.inherited)/2))
 	}
 	if wait := pause - k.elapsed(now); wait > 0 {
 		return Tick{}, wait + time.Millisecond
 	}
-	return Tick{Clock: k.last.Clock + min(k.elapsed(now), quiet+lateness), Seen: max(1, f.Applied)}, 0
+	tick := Tick{Clock: k.last.Clock + min(k.elapsed(now), quiet+lateness), Seen: max(1, f.Applied), Count: 1}
+	if isBehind {
+		tick.Count = k.countWhenBehind(f)
+	} else if pause == gathering { // A steady load needs about as many as before.
+		tick.Count = max(1, k.last.Count/2)
+	}
+	k.keys = f.Keys
+	return tick, 0
 }
 
-// Proposed takes in the outcome of a tick of some instant. The time before a failure counts, and the time from one
-// failure to the next does not: holders could not renew either.
-func (k *Keeper) Proposed(t Tick, at raft.Instant, applied bool) {
-	if applied || !k.failing {
+// countWhenBehind doubles the ticks, unless they are many and delete twice as fast as writers add.
+func (k *Keeper) countWhenBehind(f Facts) int {
+	before := k.last.Count
+	if before >= gentleTicks && k.keys-f.Keys >= before*protocol.DeletionsPerTick/2 {
+		return max(gentleTicks, before*3/4)
+	}
+	return min(max(1, 2*before), ticksMax)
+}
+
+// Proposed takes in how often a tick of some instant was applied. The time before a failure counts, and the time from
+// one failure to the next does not: holders could not renew either.
+func (k *Keeper) Proposed(t Tick, at raft.Instant, applied int) {
+	if t.Count = applied; applied > 0 || !k.failing {
 		k.last = t
 	}
-	k.at, k.failing = at, !applied
+	k.at, k.failing, k.hurried = at, applied == 0, false
 }

@@ -126,3 +126,6 @@ const (
 	RenewCommand    = 7
 	TickCommand     = 8
 )
+
+// DeletionsPerTick is how many overdue keys one tick deletes.
+const DeletionsPerTick = 64

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -24,7 +25,7 @@ const (
 	tickBytes = 17
 	// A tick does limited work, so that other commands get their turn if many keys expire together.
 	startsPerTick    = 512
-	deletionsPerTick = 64
+	deletionsPerTick = protocol.DeletionsPerTick
 )
 
 // An expiry holds the keys that expire. Other keys cost nothing here.
@@ -86,6 +87,14 @@ func (e *expiry) between(from, to uint64, most int) (keys []string) {
 func (v View) TTL(key string) time.Duration {
 	if r, found := v.expiry.byKey.find(key); found {
 		return ttlOf(r)
+	}
+	return 0
+}
+
+// Deadline returns when a key expires by [Store.Clock], or 0 if it does not, or its time has yet to start.
+func (v View) Deadline(key string) time.Duration {
+	if r, found := v.expiry.byKey.find(key); found && r.revision() < unstarted {
+		return time.Duration(r.revision())
 	}
 	return 0
 }

@@ -68,8 +68,8 @@ func (c *cluster) checkPace(r *Replica, before Store, s *step) {
 	case gain > left/4+2200*time.Millisecond:
 		c.judge.Fail(result.NeverEarly, text, s.index, gain, s.at-c.ticked.at, served)
 	case gain >= served-lateMax || c.ticked.at < c.SlewedUntil && gain >= served*4/5-lateMax:
-	case r.Began > c.ticked.at:
-		c.judge.Known(result.ClockRestarts, text, s.index, gain, s.at-c.ticked.at, served)
+	case r.Began > c.ticked.at && served-gain <= time.Minute+lateMax:
+		c.judge.Exempt(result.ClockRestarted)
 	default:
 		c.judge.Fail(result.Expires, text, s.index, gain, s.at-c.ticked.at, served)
 	}
@@ -95,6 +95,6 @@ func (m *Model) Serve(duration time.Duration) {
 		m.judge.Fail(result.Expires, "%+v had %v left, and is there after %v of service", running[0], left, m.Served-tickedAt)
 	}
 	if c.backlog != nil && min(-left, m.Served-c.backlog.served) > time.Second {
-		m.judge.Known(result.ExpiryBacklog, "%+v is late by %v, behind other keys", running[0], -left)
+		m.judge.Fail(result.Expires, "%+v is late by %v, behind other keys", running[0], -left)
 	}
 }

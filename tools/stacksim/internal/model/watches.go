@@ -94,8 +94,7 @@ func (w *Watch) Forgotten(connected bool) {
 	case behind <= uint64(c.settings.Events):
 		c.judge.Fail(result.RefusalsTrue, "%s is told that the last %d changes are forgotten", w.Name, behind)
 	case connected && w.next().Revision == 0:
-		c.judge.Known(result.IdleWatchEnded, "%s has ended, though no key with %q has changed", w.Name, w.Prefix)
-		return
+		c.judge.Fail(result.RefusalsTrue, "%s has ended, though no key with %q has changed", w.Name, w.Prefix)
 	}
 	c.judge.Exempt(result.WatchForgotten)
 }
@@ -106,14 +105,14 @@ func (m *Model) Mirrored(name, prefix string, before *Watch, got Page) *Watch {
 	for _, c := range slices.Backward(m.clusters) {
 		// A copy has the revision of its last event, which may lie within a transaction.
 		at := sort.Search(len(c.steps), func(i int) bool { return c.steps[i].store.Revision >= got.Revision })
-		if at < len(c.steps) && c.isWhole(c.steps[at].store) &&
+		if at < len(c.steps) && got.Revision >= c.steps[0].store.Revision && c.isWhole(c.steps[at].store) &&
 			slices.EqualFunc(got.Items, c.itemsAt(at, got.Revision, prefix), same) {
 			if before != nil && before.cluster == c && got.Revision < before.Reached {
 				m.judge.Fail(result.RevisionsRise, "%s goes back from revision %d to %d", name, before.Reached, got.Revision)
 			}
 			return &Watch{Name: name, Prefix: prefix, Reached: got.Revision, cluster: c}
 		}
-		if before != nil && before.cluster == c { // No mirror returns to a lost cluster.
+		if before != nil && before.cluster == c && c.origin.Kind == Renumbered { // No mirror returns to a lost cluster.
 			break
 		}
 	}

@@ -18,11 +18,6 @@ const (
 	SlowCallsAddUp   Finding = "slow-calls-add-up"
 	LongQuery        Finding = "long-query"
 	EmptyJoiner      Finding = "empty-joiner"
-	UntoldHolder     Finding = "untold-holder"
-	AbandonedLock    Finding = "abandoned-lock"
-	ExpiryBacklog    Finding = "expiry-backlog"
-	ClockRestarts    Finding = "clock-restarts"
-	IdleWatchEnded   Finding = "idle-watch-ended"
 	SilentServer     Finding = "silent-server"
 	NarrowForwarding Finding = "narrow-forwarding"
 	ListWithoutRetry Finding = "list-without-retry"
@@ -32,8 +27,7 @@ const (
 // Findings has the rule that each breaks. docs/internals/stacksim.md describes them.
 var Findings = map[Finding]Rule{
 	UnsetField: ReplicasEqual, FirstRelease: RefusalsTrue, OlderFounder: KeepsRunning, SlowCallsAddUp: SlowStable,
-	LongQuery: Prompt, EmptyJoiner: AllOrNothing, UntoldHolder: OneHolder, AbandonedLock: RefusedNever,
-	ExpiryBacklog: Expires, ClockRestarts: Expires, IdleWatchEnded: RefusalsTrue, SilentServer: WatchTimely,
+	LongQuery: Prompt, EmptyJoiner: AllOrNothing, SilentServer: WatchTimely,
 	NarrowForwarding: SlowServes, ListWithoutRetry: Prompt, BoundToTheDead: Recovers,
 }
 

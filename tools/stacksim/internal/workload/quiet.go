@@ -127,33 +127,6 @@ func (h *host) demand(d Demand) {
 	}
 }
 
-// HandOver has some clients take a new lock in turn. Each must get it soon after the last, and keep it while it likes.
-func (l *Workload) HandOver(within time.Duration) {
-	w := l.world
-	if w.Plan.Load.Contenders == 0 || !l.isInForce(newWrite(model.Transact)) || l.hasSmallQuota() {
-		return
-	}
-	const ttl = 5 * time.Second
-	key, isLate := model.LockPrefix+string(l.newValue(0)), l.stopwatch(within)
-	var all sync.WaitGroup
-	for range w.Plan.Load.Contenders {
-		all.Go(func() {
-			l.process.Enter()
-			take := seeded.OneOf(l.hosts...).client.Lock
-			held, err := l.claim(context.Background(), take, &claim{key: key, ttl: ttl}, time.Minute)
-			if err != nil || isLate() {
-				w.Fail(result.Prompt, "%s was free for %v while a client waited for it: %v", key, within, err)
-			}
-			if !seeded.Sleep(held.Context(), rand.N(seeded.OneOf(time.Millisecond, 200*time.Millisecond, ttl))) {
-				w.Fail(result.Prompt, "%s was lost in a healthy cluster", key)
-			}
-			isLate = l.stopwatch(within)
-			_ = held.Unlock(context.Background()) // The next holder would be late.
-		})
-	}
-	all.Wait()
-}
-
 // Ask asks a custom machine a question that takes it some time, by a route.
 func (l *Workload) Ask(ctx context.Context, via plan.Route, cost time.Duration) {
 	read := newRead(model.Range{Key: world.CostlyKey + cost.String()})

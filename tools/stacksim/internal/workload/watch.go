@@ -75,7 +75,7 @@ func isForgotten(err error) bool {
 
 // checkEnd checks the reason for which a server has ended a stream.
 func (l *Workload) checkEnd(w *watcher, err error) {
-	if !isForgotten(err) && !l.mayFailWith(newRead(model.Range{}), err) {
+	if !isForgotten(err) && !l.mayFailWith(&request{Request: model.Request{Began: l.world.Now()}}, err) {
 		l.world.Fail(result.RefusalsTrue, "%s has ended with %v", w.present.Name, err)
 	}
 }
@@ -131,7 +131,7 @@ func (t httpTransport) watch(ctx context.Context, cluster uint64, w *watcher) (e
 			query.Del("after")
 		}
 		to := destination{address: t.anyServer(), cluster: cluster}
-		w.waiting = false
+		w.waiting, w.began = false, t.world.Now()
 		err = t.readLines(ctx, t.newRequest(to, http.MethodGet, "/v1/watch", query, nil), w)
 		t.checkEnd(w, err)
 	}

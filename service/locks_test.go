@@ -1,0 +1,229 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http/httptest"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// Each of 20 clients holds the lock for 10 ms, again and again. In turn, each would wait for about 19 others.
+func TestNoWaiterIsPassedAgainAndAgain(t *testing.T) {
+	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+		const clients = 20
+		var mutex sync.Mutex
+		var tasks sync.WaitGroup
+		taken, passedMost, turns := 0, 0, make([]int, clients)
+		for i := range clients {
+			through := goClientOf(c)
+			tasks.Go(func() {
+				for {
+					mutex.Lock()
+					before := taken
+					mutex.Unlock()
+					if before >= 200 {
+						return
+					}
+					lock, err := through.Lock(c.Ctx, "job", nil, time.Minute)
+					if err != nil {
+						c.Errorf("client %d: %v", i, err)
+						return
+					}
+					mutex.Lock()
+					passedMost, taken, turns[i] = max(passedMost, taken-before), taken+1, turns[i]+1
+					mutex.Unlock()
+					time.Sleep(10 * time.Millisecond)
+					_ = lock.Unlock(c.Ctx)
+				}
+			})
+		}
+		tasks.Wait()
+		if passedMost > clients {
+			c.Errorf("a waiter was passed %d times, want at most %d; clients had %d to %d turns",
+				passedMost, clients, slices.Min(turns), slices.Max(turns))
+		}
+	})
+}
+
+func TestALockIsFreedEvenWithAContextThatHasEnded(t *testing.T) {
+	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
+		through := goClientOf(c)
+		lock, err := through.Lock(c.Ctx, "a", nil, time.Hour)
+		mustSucceed(c, err)
+		mustSucceed(c, lock.Unlock(lock.Context()))
+		if _, held, err := through.Get(c.Ctx, "a", client.Linearizable); held || err != nil {
+			c.Errorf("got held = %v and %v, want a free lock", held, err)
+		}
+	})
+}
+
+func mustLock(c *VirtualCluster, through *client.Client) *client.Lock {
+	lock, err := through.Lock(c.Ctx, "job", nil, time.Hour)
+	mustSucceed(c, err)
+	return lock
+}
+
+func expectFreeLock(c *VirtualCluster) {
+	if item, held, err := goClientOf(c).Get(c.Ctx, "job", client.Linearizable); held || err != nil {
+		c.Fatalf("got %+v (%v), want a free lock", item, err)
+	}
+}
+
+func postLock(ctx context.Context, to *Service, body string) string {
+	answer := httptest.NewRecorder()
+	to.Handler().ServeHTTP(answer, httptest.NewRequestWithContext(ctx, "POST", "/v1/lock", strings.NewReader(body)))
+	return fmt.Sprint(answer.Code, " ", answer.Body)
+}
+
+func TestAWaiterThatGivesUpAtAnyMomentOwnsNothing(t *testing.T) {
+	withCommitsOf20ms(t, func(c *VirtualCluster, through *client.Client) {
+		for patience := time.Duration(0); patience < 50*time.Millisecond; patience += 3 * time.Millisecond {
+			if lock, err := through.Lock(withTimeout(c, patience), "job", nil, time.Hour); err == nil {
+				mustSucceed(c, lock.Unlock(c.Ctx))
+			}
+			time.Sleep(100 * time.Millisecond)
+			expectFreeLock(c)
+		}
+	})
+}
+
+func TestACallerOverHTTPThatGoesAwayOwnsNothing(t *testing.T) {
+	withCommitsOf20ms(t, func(c *VirtualCluster, _ *client.Client) {
+		time.Sleep(time.Second)
+		postLock(withTimeout(c, 10*time.Millisecond), c.Services[c.Leader()], `{"key":"job","ttl":"1h"}`)
+		if got := c.Services[c.Leader()].cluster.host.machine.view(); got.Revision() != 2 || got.Items() != 0 {
+			c.Errorf("got %d keys at revision %d, want a key that has come and gone", got.Items(), got.Revision())
+		}
+	})
+}
+
+func TestCloseFreesALockThatWasGivenUpOrSaysThatItCannot(t *testing.T) {
+	for outage, wantError := range map[time.Duration]bool{5 * time.Second: false, 20 * time.Second: true} {
+		WithCluster(t, 1, nil, func(c *VirtualCluster) {
+			through := goClientOf(c)
+			mustSucceed(c, errOf(through.Put(c.Ctx, "other", nil)))
+			repair := c.Network.Impair(memcluster.Host(1), memcluster.ClientHost, memnet.Impairment{Cut: true})
+			time.AfterFunc(outage, repair)
+			_, _ = through.TryLock(withTimeout(c, time.Second), "job", nil, time.Hour)
+			err := through.Close()
+			time.Sleep(outage)
+			if _, held := c.Services[1].cluster.host.machine.view().Get("job"); held != wantError || (err != nil) != held {
+				c.Errorf("after %v: got held = %t and %v, want both or neither: %t", outage, held, err, wantError)
+			}
+		})
+	}
+}
+
+func TestAHolderLearnsAtOnceOfAChangeOfItsKeyAndOfNoOther(t *testing.T) {
+	for _, change := range []client.Change{{Key: "job", Delete: true}, {Key: "job"}, {Key: "job/result"}} {
+		WithCluster(t, 3, nil, func(c *VirtualCluster) {
+			lock := mustLock(c, goClientOf(c))
+			mustSucceed(c, errOf(goClientOf(c).Transact(c.Ctx, nil, change)))
+			time.Sleep(200 * time.Millisecond)
+			if got, want := errors.Is(context.Cause(lock.Context()), client.ErrLockLost), change.Key == "job"; got != want {
+				c.Errorf("after %+v: got lost = %t, want %t", change, got, want)
+			}
+		})
+	}
+}
+
+func TestAFormerHolderDoesNotFreeTheLockOfTheNext(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		through := goClientOf(c)
+		former := mustLock(c, through)
+		mustSucceed(c, former.Unlock(c.Ctx))
+		next := mustLock(c, through)
+		mustSucceed(c, former.Unlock(c.Ctx))
+		if got, _, err := through.Get(c.Ctx, "job", client.Linearizable); got.Revision != next.Token() {
+			c.Errorf("got %+v (%v), want the token %d", got, err, next.Token())
+		}
+	})
+}
+
+func TestAHolderAndAWaiterOutliveTheHistoryAndTheServer(t *testing.T) {
+	WithCluster(t, 1, func(_ raft.ID, c *Config) { c.Events = 2 }, func(c *VirtualCluster) {
+		through, got := goClientOf(c), make(chan error)
+		first := mustLock(c, through)
+		go func() { got <- errOf(through.Lock(c.Ctx, "job", nil, time.Hour)) }()
+		putExpiring(c, through, 0, time.Second)
+		c.Restart(1)
+		time.Sleep(5 * time.Second)
+		mustSucceed(c, cmp.Or(first.Context().Err(), first.Unlock(c.Ctx), <-got))
+	})
+}
+
+func TestAWaitEndsWithItsContextWhileAllServersAreDown(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		through := goClientOf(c)
+		mustLock(c, through)
+		time.AfterFunc(time.Second, func() { c.Network.Cut(memcluster.ClientHost, memcluster.Host(1)) })
+		begun := time.Now()
+		_, err := through.Lock(withTimeout(c, 8*time.Second), "job", nil, time.Hour)
+		if took := time.Since(begun); !errors.Is(err, context.DeadlineExceeded) || took != 8*time.Second {
+			c.Errorf("got %v after %v, want the deadline after 8s", err, took)
+		}
+	})
+}
+
+func TestAWaiterThatLetsItsTurnPassHoldsUpTheOthersOnlyOnce(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		through := goClientOf(c)
+		mustSucceed(c, mustLock(c, through).Unlock(c.Ctx))
+		paused, err := api.NewLocksClient(c.Dial(1)).Wait(withTimeout(c, 3*time.Second))
+		mustSucceed(c, err)
+		mustSucceed(c, cmp.Or(paused.Send(&api.WaitRequest{Key: "job"}), errOf(paused.Recv())))
+		begun := time.Now()
+		for range 3 {
+			mustSucceed(c, mustLock(c, through).Unlock(c.Ctx))
+		}
+		if got := time.Since(begun).Round(turnTime); got != turnTime {
+			c.Errorf("got %v, want %v", got, turnTime)
+		}
+		time.Sleep(3 * time.Second)
+	})
+}
+
+func TestAWaitOverHTTPOutlastsItsLeader(t *testing.T) {
+	WithCluster(t, 3, nil, func(c *VirtualCluster) {
+		first, follower, answer := mustLock(c, goClientOf(c)), c.Services[c.Follower()], make(chan string)
+		go func() { answer <- postLock(c.Ctx, follower, `{"key":"job","ttl":"1m"}`) }()
+		time.Sleep(12 * time.Second)
+		mustSucceed(c, errOf(clusterServerOf(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{})))
+		time.Sleep(3300 * time.Millisecond)
+		mustSucceed(c, first.Unlock(c.Ctx))
+		if got, want := <-answer, `200 {"revision":3,"waited_ms":15`; !strings.HasPrefix(got, want) {
+			c.Errorf("got %s, want %s…", got, want)
+		}
+	})
+}
+
+func TestALockOverHTTPIsRefusedWithTheCause(t *testing.T) {
+	WithCluster(t, 3, nil, func(c *VirtualCluster) {
+		mustLock(c, goClientOf(c))
+		for body, want := range map[string]string{
+			`{"key":"job","ttl":"1m","wait":"0s"}`: "412 .*not free",
+			`{"key":"job","ttl":"1m","wait":"2s"}`: "412 .*not free",
+			`{"key":"job","ttl":"1m","wait":""}`:   "400 .*wait is",
+			`{"key":"job","ttl":"forever"}`:        "400 .*ttl is",
+			`{"key":"job"}`:                        "400 .*ttl is",
+			`{"ttl":"1m"}`:                         "400 .*BAD_KEY",
+		} {
+			if got := postLock(c.Ctx, c.Services[c.Follower()], body); !regexp.MustCompile(want).MatchString(got) {
+				c.Errorf("%s: got %s, want %s", body, got, want)
+			}
+		}
+	})
+}

@@ -1,0 +1,155 @@
+package workload
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+)
+
+// A contender takes locks again and again, in a process of its own that is sometimes paused.
+type contender struct {
+	*host
+	own  *client.Client
+	self seeded.Process
+}
+
+func (h *host) contend(ctx context.Context) {
+	c := &contender{host: h, self: seeded.Process{AtSite: h.process.AtSite}}
+	c.self.Enter()
+	c.own = h.newClient(h.world.Addresses(), 0)
+	defer c.own.Close() //nolint:errcheck // as in host.close
+	for h.think(ctx) {
+		h.busy++
+		ttl := time.Second + rand.N(seeded.OneOf(time.Second, 4*time.Second))
+		wanted := &claim{key: seeded.OneOf(lockKeys[0], seeded.OneOf(lockKeys...)), ttl: ttl}
+		switch rand.N(6) {
+		case 0:
+			c.giveUpEarly(ctx)
+		case 1:
+			if h.claimOverHTTP(wanted, rand.N(2*time.Second)) == nil {
+				h.release(wanted)
+			}
+		default:
+			c.hold(ctx, wanted)
+		}
+		h.busy--
+	}
+}
+
+func (c *contender) hold(ctx context.Context, wanted *claim) {
+	pauseSometimes := func() {
+		if rand.N(4) == 0 {
+			c.world.Result.Events["holders paused"]++
+			c.self.Pause(rand.N(2 * wanted.ttl))
+		}
+	}
+	wanted.taken = pauseSometimes
+	take := seeded.OneOf(c.own.Lock, c.own.Lock, c.own.TryLock)
+	held, _ := c.claim(ctx, take, wanted, seeded.OneOf(c.drawTimeout(), probeTimeout))
+	if held == nil {
+		return
+	}
+	for range rand.N(3) {
+		seeded.Sleep(ctx, rand.N(wanted.ttl))
+		pauseSometimes()
+		write := newWrite(model.Transact, model.Condition(held.Held())).with(c.drawKey(), c.newValue(0), 0)
+		_ = c.perform(ctx, "a holder", c.viaClient, write, c.drawTimeout()) // The model has the error.
+	}
+	limited, cancel := context.WithTimeout(ctx, seeded.OneOf(0, c.drawTimeout()))
+	defer cancel()
+	_ = held.Unlock(limited) // It expires otherwise.
+}
+
+// newLastingClaim returns one for a new lock, which neither expiry nor renewals will touch during the run.
+func (l *Workload) newLastingClaim() *claim {
+	return &claim{key: model.LockPrefix + string(l.newValue(0)), ttl: time.Hour}
+}
+
+// giveUpEarly ends a wait at about the time of its answer. The client must then free the lock.
+func (c *contender) giveUpEarly(ctx context.Context) {
+	w, wanted := c.world, c.newLastingClaim()
+	patience := rand.N(6*w.Plan.Timing.Network + 2*w.Plan.Timing.Sync)
+	if held, _ := c.claim(ctx, seeded.OneOf(c.own.Lock, c.own.TryLock), wanted, patience); held != nil {
+		limited, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		_ = held.Unlock(limited) // No other wants it.
+		return
+	}
+	defer seeded.Outside()()
+	c.tasks.Go(func() {
+		seeded.Sleep(ctx, probeTimeout) // The request may still be under way.
+		w.Await(result.RefusedNever, "the release of "+wanted.key, func() error {
+			if c.locks.owns(wanted) && !w.Model.HasEndedSessions() {
+				return fmt.Errorf("its waiter has given up: %w", wanted.failure)
+			}
+			return nil
+		})
+		if c.locks.owns(wanted) {
+			w.Exempt(result.LockOrphaned)
+		}
+	})
+}
+
+// A locker is Lock or TryLock.
+type locker = func(context.Context, string, []byte, time.Duration) (*client.Lock, error)
+
+func (l *Workload) claim(ctx context.Context, take locker, c *claim, timeout time.Duration) (*client.Lock, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	c.value = string(l.newValue(0))
+	l.locks.claims[c.value] = c
+	if c.lock, c.failure = take(ctx, c.key, []byte(c.value), c.ttl); c.failure == nil {
+		l.world.Result.Events["locks acquired"]++
+	}
+	defer seeded.Outside()()
+	l.locks.check(c)
+	l.tasks.Go(func() { l.locks.checkTrust(c) })
+	return c.lock, c.failure
+}
+
+// claimOverHTTP waits for a lock at any server, and checks the token and the time that it is told.
+func (h *host) claimOverHTTP(c *claim, wait time.Duration) error {
+	w, t := h.world, httpTransport{h}
+	if w.Cluster == 0 {
+		return errClusterUnknown
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), wait+time.Second)
+	defer cancel()
+	c.value = string(h.newValue(0))
+	h.locks.claims[c.value] = c
+	body := fmt.Appendf(nil, `{"key":%q,"value":%q,"ttl":"%v","wait":"%v"}`, c.key, c.value, c.ttl, wait)
+	sent, to := w.Now(), destination{address: h.anyServer(), cluster: w.Cluster}
+	body, _, c.failure = t.roundTrip(ctx, t.newRequest(to, http.MethodPost, "/v1/lock", url.Values{}, body))
+	defer seeded.Outside()()
+	if h.locks.check(c); c.failure != nil {
+		return c.failure
+	}
+	var got map[string]uint64
+	err := json.Unmarshal(body, &got)
+	if err != nil || got["revision"] != c.token || sent+time.Duration(got["waited_ms"])*time.Millisecond > c.createdAt {
+		w.Fail(result.OneHolder, "%s got the token %d after %v, and the answer is %s", c.key, c.token, c.createdAt-sent, body)
+	}
+	w.Result.Events["locks acquired"]++
+	return nil
+}
+
+// release frees a lock. If that fails, it expires.
+func (h *host) release(c *claim) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	if c.lock != nil {
+		_ = c.lock.Unlock(ctx)
+	} else if h.locks.owns(c) && h.world.Cluster != 0 {
+		deletion := newWrite(model.Transact, model.Condition{Key: c.key, Revision: c.token}).with(c.key, nil, 0)
+		_ = httpTransport{h}.send(ctx, destination{address: h.anyServer(), cluster: h.world.Cluster}, deletion)
+	}
+}
