@@ -1,10 +1,6 @@
 package service
 
-import (
-	"container/list"
-
-	"github.com/driftless-raft/driftless/statemachine/kv"
-)
+import "container/list"
 
 // lockQueues decide which waiter may try next to create a lock's key. They are only in the leader's memory. The
 // condition of that write keeps the lock safe, also beside clients that don't queue.
@@ -55,14 +51,6 @@ func (l *lockQueues) changed(key string, exists bool) {
 	if q := l.byKey[key]; q != nil && q.taken != exists {
 		q.taken, q.called = exists, nil
 		q.callNext()
-	}
-}
-
-// reread takes in a state whose changes are not known.
-func (l *lockQueues) reread(view kv.View) {
-	for key := range l.byKey {
-		_, exists := view.Get(key)
-		l.changed(key, exists)
 	}
 }
 

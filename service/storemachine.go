@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
-	"math"
 	"sync"
 	"sync/atomic"
 
@@ -41,7 +40,6 @@ type storeMachine struct {
 	mutex    sync.Mutex // locked while a command changes the store, and for these fields
 	loading  *kv.View   // the state before the snapshot that is being loaded, or nil
 	sleepers sleepers
-	changes  []kv.Event // memory for those of a command
 	expiry   expiryWatch
 	queues   lockQueues
 }
@@ -50,6 +48,7 @@ func newStoreMachine(events, sessions int) *storeMachine {
 	m := &storeMachine{store: kv.New(events), sleepers: sleepers{history: uint64(events)}}
 	m.expiry = expiryWatch{clock: environment.SystemClock(false), wake: make(chan struct{}, 1), hurry: make(chan func())}
 	m.Machine, m.inner = withSessions(m.store, sessions), m.store
+	m.store.OnChange(m.changed)
 	return m
 }
 
@@ -79,25 +78,9 @@ func (m *storeMachine) Apply(index raft.Index, command []byte) []byte {
 	defer m.mutex.Unlock()
 	response := m.apply(index, command, command)
 	m.size.Store(int64(m.store.SnapshotBytes()))
-	m.wakeSleepers()
 	inner, _ := m.Unwrap(command)
 	m.expiry.applied(m.store, index, inner)
 	return response
-}
-
-// wakeSleepers tells the sleeping watchers of the last command's changes.
-func (m *storeMachine) wakeSleepers() {
-	var forgotten error
-	if m.changes, forgotten = m.store.Events(m.changes[:0], m.sleepers.revision, math.MaxInt); forgotten != nil {
-		m.sleepers.wakeAll()
-		m.sleepers.revision = m.store.View().Revision()
-		m.queues.reread(m.store.View())
-	}
-	for i := range m.changes {
-		m.sleepers.changed(m.changes[i].Key, m.changes[i].Revision)
-		m.queues.changed(m.changes[i].Key, !m.changes[i].Deleted)
-	}
-	clear(m.changes)
 }
 
 // Unwrap implements [machines.Host].
@@ -190,9 +173,15 @@ func (m *storeMachine) beginLoad() (end func()) {
 		defer m.mutex.Unlock()
 		m.size.Store(int64(m.store.SnapshotBytes()))
 		m.expiry.observe(m.store, true)
-		m.sleepers.wakeAll()
-		m.loading, m.sleepers.revision = nil, m.store.View().Revision()
+		m.sleepers.loaded(m.store.View().Revision())
+		m.loading = nil
 	}
+}
+
+// changed takes in a change of the command that is being applied.
+func (m *storeMachine) changed(key string, revision uint64, deleted bool) {
+	m.sleepers.changed(key, revision)
+	m.queues.changed(key, !deleted)
 }
 
 // withSleepers calls a function that may use the sleeping watchers.

@@ -51,6 +51,11 @@ type watcher struct {
 // watch sends changes until the context or the server ends, sending fails, or the watcher is too slow. The last send
 // may still be in progress when it returns.
 func (h *host) watch(ctx context.Context, r *api.WatchRequest, keepAlive bool, send func(*api.WatchResponse) error) error {
+	// Tracking begins first, so that it covers all changes after the present revision. Other machines are refused below.
+	if store := h.store(); store != nil {
+		store.withSleepers(func(s *sleepers) { s.track(r.GetPrefix()) })
+		defer store.withSleepers(func(s *sleepers) { s.untrack(r.GetPrefix()) })
+	}
 	after, err := h.firstRevision(ctx, r)
 	if err != nil {
 		return err
@@ -236,14 +241,19 @@ func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
 	return response, nil
 }
 
-// pull reads events from the store's history.
+// pull reads events from the store's history, from the first that may have the prefix. With a limit of 0, it only checks
+// that it could.
 func (w *watcher) pull(ctx context.Context, limit int) ([]kv.Event, error) {
 	var forgotten error
 	err := w.server.Read(ctx, raft.Stale, func() {
 		if w.after == 0 { // It stands for the empty store, wherever this cluster has begun to count.
 			w.after = w.origin()
 		}
-		w.events, forgotten = w.host.events(w.events[:0], w.after, limit)
+		var after uint64
+		w.store().withSleepers(func(s *sleepers) { after = s.skip(w.prefix, w.after) })
+		if w.events, forgotten = w.host.events(w.events[:0], after, limit); limit > 0 {
+			w.after = after
+		}
 	})
 	if err == nil {
 		err = forgotten

@@ -15,6 +15,7 @@ type Store struct {
 	epoch   atomic.Uint64 // of the nodes that no view has; programs may call View under a read lock
 	history history
 	answer  []byte
+	changed func(key string, revision uint64, deleted bool) // or nil
 }
 
 // New is an empty store that remembers a number of events for watchers, at least one, but no
@@ -70,6 +71,9 @@ func (s *Store) change(old record, c *Change) {
 		s.view.digest -= old.digest() // anew, so that memory that has changed is noticed
 	}
 	s.view.revision++
+	if s.changed != nil {
+		s.changed(c.Key, s.view.revision, c.Delete)
+	}
 	if c.Delete {
 		s.view.root = s.view.root.without(c.Key, s.epoch.Load())
 		s.view.expiry.clear(c.Key, s.epoch.Load())
