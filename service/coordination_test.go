@@ -94,6 +94,9 @@ func TestTransactionsRenewalsAndListsOverHTTP(t *testing.T) {
 			{"POST", "transact", `{"then":[{"key":"b","value":"` + strings.Repeat("x", 1000) + `"}]}`, "507 "},
 			{"POST", "renew", `{"key":"a","revision":1}`, "200 "},
 			{"POST", "renew", `{"key":"a","revision":2}`, "412 "},
+			{"POST", "renew", `{"key":"a","revision": null }`, "400 "},
+			{"POST", "renew", `{"key":"a","revision":0}`, "200 "},
+			{"POST", "renew", `{"key":"a"}`, "200 "},
 			{"GET", "list", "", `200 {"key":"a","value":"1","revision":1,"ttl":"1m0s"}` + "\n" + `{"revision":1,"progress":true}`},
 		} {
 			answer := httptest.NewRecorder()

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 
@@ -48,16 +49,28 @@ func (g *httpGateway) transact(ctx context.Context, w http.ResponseWriter, r *ht
 	return map[string]uint64{"revision": done.GetRevision()}, err
 }
 
+// An optionalRevision may be left out, but not be null. A script has null for a token if it did not get its lock, and
+// would renew that of the holder.
+type optionalRevision uint64
+
+// UnmarshalJSON implements [json.Unmarshaler].
+func (r *optionalRevision) UnmarshalJSON(text []byte) error {
+	if string(text) == "null" {
+		return errors.New(`"revision" is null: give the key's revision, or leave the field out to renew any`)
+	}
+	return json.Unmarshal(text, (*uint64)(r))
+}
+
 func (g *httpGateway) renew(ctx context.Context, w http.ResponseWriter, r *http.Request) (any, error) {
 	var body struct {
-		Key      string `json:"key"`
-		Revision uint64 `json:"revision"`
+		Key      string           `json:"key"`
+		Revision optionalRevision `json:"revision"`
 	}
 	session, err := decodeBody(w, r, &body)
 	if err != nil {
 		return nil, err
 	}
-	request := &api.RenewRequest{Key: body.Key, Revision: body.Revision, Session: session}
+	request := &api.RenewRequest{Key: body.Key, Revision: uint64(body.Revision), Session: session}
 	done, err := serveOrForward(ctx, g, request, g.host.Renew, memberClient.Renew)
 	if err == nil && !done.GetRenewed() {
 		err = refuse(protocol.Mismatch, fmt.Sprintf("%q is missing, has another revision, or does not expire", body.Key),
