@@ -19,7 +19,13 @@ func runJobs(args []string, out io.Writer) error {
 		return servers.RunJobs(&o, jsonLines[servers.JobResult](out))
 	}
 	return servers.RunJobs(&o, func(r []servers.JobResult) error {
-		_, err := fmt.Fprintf(out, "%s: %.0f a second, %.2f times %s\n", r[0].Job, r[0].Second, r[0].Second/r[1].Second, r[1].System)
+		ours, theirs := r[0], r[1]
+		line := fmt.Sprintf("%s: %.0f a second, %.2f times %s", ours.Job, ours.Second, ours.Second/theirs.Second, theirs.System)
+		if ours.PassedMax != nil {
+			line += fmt.Sprintf("; a waiter was passed at most %d times, and %d times with %s",
+				*ours.PassedMax, *theirs.PassedMax, theirs.System)
+		}
+		_, err := fmt.Fprintln(out, line)
 		return err
 	})
 }

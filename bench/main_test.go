@@ -178,7 +178,7 @@ func TestBadUsageIsRefused(t *testing.T) {
 }
 
 func TestEverySystemMakesProgressInEachComparison(t *testing.T) {
-	for line, want := range map[string]int{"jobs --only transactions|2|bbolt": 6, "degraded --only away": 3} {
+	for line, want := range map[string]int{"jobs --only transactions|2.contenders|bbolt": 6, "degraded --only away": 3} {
 		var out bytes.Buffer
 		if err := run(append(strings.Fields(line), "--json", "--rounds=1", "--slice=1s", "--dir", t.TempDir()), &out); err != nil {
 			t.Fatal(err)

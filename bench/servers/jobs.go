@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,12 +22,19 @@ type JobResult struct {
 	Job    string  `json:"job"`
 	System string  `json:"system"`
 	Second float64 `json:"perSecond"`
+	// PassedMax is how often a waiter for a lock was passed at most, in any turn. Other jobs have none.
+	PassedMax *int64 `json:"passedMax,omitempty"`
 }
 
 type job struct {
 	name    string
 	systems []system
-	turn    func(c *cluster, length time.Duration) (perSecond float64, err error)
+	turn    func(c *cluster, length time.Duration) (jobTurn, error)
+}
+
+type jobTurn struct {
+	perSecond float64
+	passedMax *int64
 }
 
 // RunJobs compares transactions and locks with etcd's, and a machine on disk with hashicorp/raft.
@@ -35,10 +43,11 @@ func RunJobs(o *Options, report func([]JobResult) error) error {
 	for _, j := range []job{
 		{"transactions, 64 callers", stores, transact},
 		{"handovers of a lock, 2 contenders", stores, contenders(2).turn},
+		{"handovers of a lock, 20 contenders", stores, contenders(20).turn},
 		{"handovers of a lock, 100 contenders", stores, contenders(100).turn},
-		{"writes to bbolt, 64 callers", onBolt(), func(c *cluster, length time.Duration) (float64, error) {
+		{"writes to bbolt, 64 callers", onBolt(), func(c *cluster, length time.Duration) (jobTurn, error) {
 			done, err := (&load{Callers: 64, Bytes: 128}).runInProcess(c, length)
-			return cmp.Or(done, &turnResult{}).second, err
+			return jobTurn{perSecond: cmp.Or(done, &turnResult{}).second}, err
 		}},
 	} {
 		if !o.Only.MatchString(j.name) {
@@ -76,18 +85,31 @@ func (j *job) compare(o *Options) (results []JobResult, err error) {
 		}
 		clusters = append(clusters, c)
 	}
-	rates := make([][]float64, len(clusters))
+	turns := make([][]jobTurn, len(clusters))
 	for turn := range o.Rounds * len(clusters) {
 		at := turn % len(clusters)
-		rate, err := j.turn(clusters[at], o.Slice)
-		if rates[at] = append(rates[at], rate); err != nil {
+		done, err := j.turn(clusters[at], o.Slice)
+		if turns[at] = append(turns[at], done); err != nil {
 			return nil, err
 		}
 	}
 	for i, c := range clusters {
-		results = append(results, JobResult{j.name, c.name, median(rates[i])})
+		results = append(results, j.resultOf(c.name, turns[i]))
 	}
 	return results, nil
+}
+
+func (j *job) resultOf(system string, turns []jobTurn) JobResult {
+	result := JobResult{Job: j.name, System: system}
+	var rates []float64
+	for _, turn := range turns {
+		rates = append(rates, turn.perSecond)
+		if result.PassedMax == nil || *turn.passedMax > *result.PassedMax {
+			result.PassedMax = turn.passedMax
+		}
+	}
+	result.Second = median(rates)
+	return result
 }
 
 // A coordinator is a store with transactions and locks.
@@ -125,10 +147,10 @@ func repeatAll(length time.Duration, steps []func() error) error {
 	return firstOf(failures)
 }
 
-func transact(c *cluster, length time.Duration) (float64, error) {
+func transact(c *cluster, length time.Duration) (jobTurn, error) {
 	s, err := coordinatorOf(c)
 	if err != nil {
-		return 0, err
+		return jobTurn{}, err
 	}
 	var done atomic.Int64
 	steps, begun := make([]func() error, 64), time.Now()
@@ -141,14 +163,15 @@ func transact(c *cluster, length time.Duration) (float64, error) {
 		}
 	}
 	err = repeatAll(length, steps)
-	return float64(done.Load()) / time.Since(begun).Seconds(), errors.Join(err, s.close())
+	return jobTurn{perSecond: float64(done.Load()) / time.Since(begun).Seconds()}, errors.Join(err, s.close())
 }
 
 // contenders each have a client of their own. A lock that its last holder takes again is no handover.
 type contenders int
 
-func (n contenders) turn(c *cluster, length time.Duration) (float64, error) {
+func (n contenders) turn(c *cluster, length time.Duration) (jobTurn, error) {
 	var holder, handovers atomic.Int64
+	var queue waitingOrder
 	var end time.Time
 	var steps []func() error
 	var clients []coordinator
@@ -160,15 +183,17 @@ func (n contenders) turn(c *cluster, length time.Duration) (float64, error) {
 	for i := range int64(n) {
 		s, err := coordinatorOf(c)
 		if err != nil {
-			return 0, err
+			return jobTurn{}, err
 		}
 		clients = append(clients, s)
 		locked, err := s.locker(context.Background(), "lock")
 		if err != nil {
-			return 0, err
+			return jobTurn{}, err
 		}
 		steps = append(steps, func() error {
+			queue.arrive(i)
 			return locked(func() {
+				queue.serve(i)
 				if holder.Swap(i) != i && time.Now().Before(end) {
 					handovers.Add(1)
 				}
@@ -177,7 +202,33 @@ func (n contenders) turn(c *cluster, length time.Duration) (float64, error) {
 	}
 	end = time.Now().Add(length)
 	err := repeatAll(length, steps)
-	return float64(handovers.Load()) / length.Seconds(), err
+	return jobTurn{float64(handovers.Load()) / length.Seconds(), &queue.passedMax}, err
+}
+
+// A waitingOrder counts how often a waiter is passed: a contender that has asked later gets the lock before it.
+type waitingOrder struct {
+	mutex     sync.Mutex
+	waiters   []waiter // by arrival
+	passedMax int64
+}
+
+type waiter struct{ contender, passed int64 }
+
+func (o *waitingOrder) arrive(contender int64) {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	o.waiters = append(o.waiters, waiter{contender: contender})
+}
+
+func (o *waitingOrder) serve(contender int64) {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	at := slices.IndexFunc(o.waiters, func(w waiter) bool { return w.contender == contender })
+	for i := range at {
+		o.waiters[i].passed++
+	}
+	o.passedMax = max(o.passedMax, o.waiters[at].passed)
+	o.waiters = slices.Delete(o.waiters, at, at+1)
 }
 
 var (
