@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
@@ -48,6 +49,7 @@ type conditions struct {
 	// These cost a lookup, and are known only if the host is closing, or [demand.mayExceedQuota].
 	grows     bool  // the write stores a new or a longer value
 	notLeader error // names the leader, unless this server leads
+	reserved  bool  // the write acquires a lock that has a place in the [quotaReserve]
 }
 
 // refusalOf returns why a request is refused, or nil. Faults of the request itself come first, so that a client does not
@@ -68,7 +70,7 @@ func refusalOf(d *demand, c *conditions) error {
 	case c.isRestored && d.hasUnencodedSession():
 		// A restored cluster assigns no such numbers. This one is of the original, whose commands may be in the backup.
 		return noSuchSession(d.write.GetSession())
-	case d.mayExceedQuota(c) && c.grows:
+	case d.mayExceedQuota(c) && c.grows && !c.reserved:
 		// Only the leader's quota counts, and only before it proposes. So members with different ones apply the same log.
 		return cmp.Or(c.notLeader, quotaRefusal(d, c))
 	case c.closing:
@@ -92,7 +94,8 @@ func quotaRefusal(d *demand, c *conditions) error {
 		return refuse(protocol.Busy, "with the commands that are pending, the store may exceed its quota")
 	}
 	return refuse(protocol.QuotaExceeded, fmt.Sprintf("the store holds %d bytes, and its quota is %d: "+
-		"raise the servers' setting quota-bytes, or delete keys unless a restore is in progress", c.stored, c.quota))
+		"raise the servers' setting quota-bytes, or delete keys unless a restore is in progress "+
+		"('driftless kv del --prefix PREFIX' deletes many)", c.stored, c.quota))
 }
 
 // checkMachine returns an error if a server does not run the kind of machine that is wanted.
@@ -121,7 +124,7 @@ func (h *host) admit(d *demand) error {
 	c := conditions{
 		machine: h.machine.kind(), awaitsVoters: h.awaitsVoters.Load(), closing: h.closing.Load(),
 		restoring: h.checkRestored(), isRestored: h.restoreRecord() != nil,
-		pending: pending, stored: h.machine.storedBytes(), quota: h.quota,
+		pending: pending, stored: h.machine.storedBytes(), quota: h.quotaBytes(),
 	}
 	c.grows = d.write != nil && d.mayExceedQuota(&c) && growsStore(d.write, h.machine.view())
 	if c.grows || c.closing && d.command != nil {
@@ -129,6 +132,9 @@ func (h *host) admit(d *demand) error {
 		if c.notLeader = clientError(err); err == nil && status.Role != raft.Leader {
 			c.notLeader = notLeaderError(&status)
 		}
+	}
+	if c.grows && c.notLeader == nil && d.invalid == nil {
+		c.reserved = h.store().reserve.take(d.write, h.machine.view(), time.Now())
 	}
 	err := refusalOf(d, &c)
 	if err != nil {

@@ -42,6 +42,7 @@ func TestARequestIsAdmittedOrRefusedWithTheMostLastingReason(t *testing.T) {
 
 		"up to the quota": {of: put, in: conditions{quota: 10, stored: 7, grows: true}},
 		"beyond it":       {of: put, in: conditions{quota: 10, stored: 8, grows: true}, want: protocol.QuotaExceeded},
+		"in the reserve":  {of: put, in: conditions{quota: 10, stored: 80, grows: true, reserved: true}},
 		"without growing": {of: put, in: conditions{quota: 10, stored: 8}},
 		"without a quota": {of: put, in: conditions{stored: 8, grows: true}},
 		"perhaps beyond":  {of: put, in: conditions{quota: 10, stored: 7, pending: 1, grows: true}, want: protocol.Busy},

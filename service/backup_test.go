@@ -114,7 +114,7 @@ func TestARestoreIsRefusedUnlessALeaderGetsAWholeBackup(t *testing.T) {
 		c.Bootstrap(memcluster.ID)
 		expectRestored(c.Ctx, c.T, s, long[1:], nil, "BAD_BACKUP: these 4194305 bytes are not an intact backup: ")
 		expectRestored(c.Ctx, c.T, s, long, nil, "QUOTA_EXCEEDED: the backup is larger than the quota of 1 bytes")
-		s.cluster.host.quota = 0
+		s.cluster.host.quota = quota{}
 		expectRestored(c.Ctx, c.T, s, long, nil, "BAD_BACKUP: ")
 		broken := &scriptedUpload{streamInContext: streamInContext{ctx: c.Ctx}, requests: []*api.RestoreRequest{{Piece: backupWithKeys("a")}}, end: io.ErrClosedPipe}
 		if err := s.cluster.Restore(broken); !errors.Is(err, io.ErrClosedPipe) || s.cluster.host.machine.view().Items() != 0 {

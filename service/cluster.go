@@ -49,7 +49,7 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 		return nil, clientError(err)
 	}
 	response := c.standingOf(&status)
-	response.QuotaBytes = uint64(c.host.quota)
+	response.QuotaBytes = uint64(c.host.quotaBytes())
 	if c.config.Warnings != nil {
 		response.Warnings = c.config.Warnings()
 	}

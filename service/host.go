@@ -34,7 +34,7 @@ type host struct {
 	savedHistory   atomic.Pointer[savedWatchHistory] // nil: none
 	progress       watchProgress
 	leaderSilences atomic.Uint64 // how often sleeping watchers were woken because no leader was heard
-	quota          int64         // of the store, in bytes; 0: none
+	quota          quota         // of the store
 
 	lists    atomic.Int32 // that are being sent
 	caughtUp atomic.Bool  // see [host.checkCaughtUp]

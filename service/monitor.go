@@ -19,10 +19,10 @@ func (s *Service) monitor(ctx context.Context) {
 	directory, mayBeMarked, isMarked := s.cluster.config.directory(), true, false
 	for pause(ctx, monitorInterval) == nil {
 		host.dropSavedEvents(s.cluster.config.Events)
-		stored := host.machine.storedBytes()
-		near := host.quota > 0 && stored >= host.quota/100*protocol.QuotaWarningPercent
+		stored, limit := host.machine.storedBytes(), host.quotaBytes()
+		near := limit > 0 && stored >= limit/100*protocol.QuotaWarningPercent
 		if near && !warned {
-			s.logger.WarnContext(ctx, "the store is near its quota", "stored_bytes", stored, "quota_bytes", host.quota)
+			s.logger.WarnContext(ctx, "the store is near its quota", "stored_bytes", stored, "quota_bytes", limit)
 		}
 		warned = near
 

@@ -10,18 +10,45 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// quotaPercent is the share of the memory that the default quota has. A server that receives a snapshot holds the data
-// twice, and the rest is for the tree around the items and for garbage. The quota does not follow the measured heap: a
-// restore must know beforehand whether it fits.
-const quotaPercent = 40
+// The default quota has two limits, as shares of the memory. Neither follows the measured heap, so that equal stores
+// get equal answers.
+const (
+	// quotaPercent limits the size of a backup. A server that receives a snapshot holds the data twice, and the rest is
+	// for the tree around the items and for garbage.
+	quotaPercent = 40
+	// heapPercent limits what the keys take on the heap. Only small keys that expire reach it first. A lower limit
+	// would refuse stores that work with 0.8.0, which has none.
+	heapPercent = 75
+)
 
-// quotaOf returns the quota for [Config.QuotaBytes], or 0 for none.
-func quotaOf(configured int64) int64 {
+// A quota limits the store. A limit of 0 is none.
+type quota struct{ backupBytes, heapBytes int64 }
+
+// quotaOf returns the quota for [Config.QuotaBytes].
+func quotaOf(configured int64) quota {
 	if configured != 0 {
-		return max(configured, 0)
+		return quota{backupBytes: max(configured, 0)}
 	}
 	memory := uint64(debug.SetMemoryLimit(-1)) // GOMEMLIMIT, or the largest number
-	return int64(leastMemory(memory, memlimit.FromCgroup, memlimit.FromSystem) / 100 * quotaPercent)
+	percent := int64(leastMemory(memory, memlimit.FromCgroup, memlimit.FromSystem) / 100)
+	return quota{backupBytes: percent * quotaPercent, heapBytes: percent * heapPercent}
+}
+
+// bytesFor returns up to which size of its backup a store may grow, if its keys take so much more on the heap, or 0 for
+// any size. With both limits in one figure, warnings and alerts need not know which one is near.
+func (q quota) bytesFor(overhead int64) int64 {
+	if q.heapBytes == 0 {
+		return q.backupBytes
+	}
+	return max(1, min(q.backupBytes, q.heapBytes-overhead))
+}
+
+// quotaBytes returns the present limit of the stored bytes, or 0 for none.
+func (h *host) quotaBytes() int64 {
+	if store := h.store(); store != nil {
+		return h.quota.bytesFor(store.overhead.Load())
+	}
+	return 0
 }
 
 // leastMemory returns the least of an amount of memory and the limits that the providers know.

@@ -49,7 +49,7 @@ func (c *clusterServer) Restore(stream grpc.ClientStreamingServer[api.RestoreReq
 			return err
 		}
 		backup, summary = append(backup, request.GetPiece()...), cmp.Or(summary, request.GetRestore())
-		if quota := c.host.quota; quota > 0 && int64(len(backup)) > quota+uploadSlack {
+		if quota := c.host.quota.backupBytes; quota > 0 && int64(len(backup)) > quota+uploadSlack {
 			return refuse(protocol.QuotaExceeded, fmt.Sprintf("the backup is larger than the quota of %d bytes: raise the servers' setting quota-bytes", quota))
 		}
 	}

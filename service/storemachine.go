@@ -34,6 +34,9 @@ type storeMachine struct {
 	sessionMachine
 	store *kv.Store
 	size  atomic.Int64 // of a snapshot of the store
+	// overhead is how many bytes more than that its keys take on the heap.
+	overhead atomic.Int64
+	reserve  quotaReserve
 	// origin is the revision before the first key of a backup, if this process has loaded one.
 	origin atomic.Uint64
 
@@ -77,10 +80,17 @@ func (m *storeMachine) Apply(index raft.Index, command []byte) []byte {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	response := m.apply(index, command, command)
-	m.size.Store(int64(m.store.SnapshotBytes()))
+	m.measure()
 	inner, _ := m.Unwrap(command)
 	m.expiry.applied(m.store, index, inner)
 	return response
+}
+
+// measure publishes the store's size for the quota.
+func (m *storeMachine) measure() {
+	size := int64(m.store.SnapshotBytes())
+	m.size.Store(size)
+	m.overhead.Store(int64(m.store.MemoryBytes()) - size)
 }
 
 // Unwrap implements [machines.Host].
@@ -171,7 +181,7 @@ func (m *storeMachine) beginLoad() (end func()) {
 	return func() {
 		m.mutex.Lock()
 		defer m.mutex.Unlock()
-		m.size.Store(int64(m.store.SnapshotBytes()))
+		m.measure()
 		m.expiry.observe(m.store, true)
 		m.sleepers.loaded(m.store.View().Revision())
 		m.loading = nil

@@ -123,7 +123,10 @@ func checkRoom(backup *backupfile.Summary, servers []formation.Observed) error {
 		hasQuota = hasQuota && one.Status.GetQuotaBytes() != 0 && one.Status.GetCluster() == 0
 		largest = max(largest, one.Status.GetQuotaBytes())
 	}
-	if hasQuota && largest < backup.Bytes {
+	// The backup of a full store may have locks beyond the quota. It holds the key of each twice, with a header.
+	const lockBytes = 2 * (protocol.ReservedLockBytesMax + 32)
+	reserve := min(backup.Expiring, protocol.ReservedLocksMax) * lockBytes
+	if hasQuota && largest+reserve < backup.Bytes {
 		return fmt.Errorf("the backup has %d bytes, and the servers' quota is %d: give them more memory, or raise quota-bytes",
 			backup.Bytes, largest)
 	}

@@ -88,6 +88,12 @@ const (
 // QuotaWarningPercent is the share of the quota from which the log, the status and the console warn.
 const QuotaWarningPercent = 80
 
+// A leader admits so many locks beyond its quota, each with so many bytes of key and value.
+const (
+	ReservedLocksMax     = 1024
+	ReservedLockBytesMax = 1024
+)
+
 // DialledByWindow is for how long the status of a server without a cluster lists a peer that has dialled it. A peer dials a
 // member again within a quarter of it, or a reconnect delay later if it has nothing to send.
 const DialledByWindow = 8 * time.Second
