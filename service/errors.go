@@ -47,7 +47,7 @@ var errorReasons = []errorReason{
 	{protocol.TimedOut, codes.DeadlineExceeded, http.StatusGatewayTimeout, 0, "The deadline passed."},
 	{protocol.Cancelled, codes.Canceled, 499, 0, "The client cancelled the request."},
 	{protocol.Restoring, codes.Unavailable, http.StatusServiceUnavailable, longRetryDelay, "The cluster's restore has not ended. If the command was interrupted, run it again."},
-	{protocol.QuotaExceeded, codes.ResourceExhausted, http.StatusInsufficientStorage, 0, "The store would exceed its quota. Delete keys, or raise `quota-bytes`."},
+	{protocol.QuotaExceeded, codes.ResourceExhausted, http.StatusInsufficientStorage, 0, "The store would exceed its quota. Delete keys, as with `kv del --prefix`, or raise `quota-bytes`."},
 	{protocol.WrongHost, codes.PermissionDenied, http.StatusForbidden, 0, "This `Host` is not in the setting `hosts`."},
 	{protocol.WrongMethod, codes.Unimplemented, http.StatusMethodNotAllowed, 0, "Use an HTTP method from the header `Allow`."},
 	{protocol.BadKey, codes.InvalidArgument, http.StatusBadRequest, 0, "The key is empty, too long, or not UTF-8."},

@@ -28,7 +28,7 @@ func TestAHabitFromEtcdGetsAHint(t *testing.T) {
 	} {
 		checkUsageError(t, line, hint)
 	}
-	for _, line := range []string{"kv get key backup", "backups", "cluster snapshot --bogus", "serve --cert a.pem", "del --prefix a"} {
+	for _, line := range []string{"kv get key backup", "backups", "cluster snapshot --bogus", "serve --cert a.pem", "put --prefix a"} {
 		if code, _, said := command(t, line); code != cli.ExitUsage || strings.Count(said, "\n") != 2 {
 			t.Errorf("driftless %s needs no hint: exit code %d, %s", line, code, said)
 		}

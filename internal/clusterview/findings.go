@@ -236,7 +236,8 @@ func checkQuota(c *Status) []Finding {
 		f = Finding{Level: Failing, Text: "The quota is used up: writes that exceed it are refused."}
 	}
 	f.Advice = fmt.Sprintf("The store holds %d%% of its quota. "+
-		"Delete keys, or give all servers more memory, and raise 'quota-bytes' if it is set.", percent)
+		"Delete keys with 'driftless kv del --prefix PREFIX', "+
+		"or give all servers more memory, and raise 'quota-bytes' if it is set.", percent)
 	return []Finding{f}
 }
 

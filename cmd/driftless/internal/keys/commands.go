@@ -22,7 +22,7 @@ import (
 type Command struct {
 	Put   putCommand    `cmd:"" aliases:"set" help:"Store a value."`
 	Get   getCommand    `cmd:"" help:"Print a value."`
-	Del   deleteCommand `cmd:"" aliases:"delete,rm" help:"Remove a key."`
+	Del   deleteCommand `cmd:"" aliases:"delete,rm" help:"Remove a key, or all keys with a prefix."`
 	Cas   casCommand    `cmd:"" help:"Store a value if the key has the expected revision."`
 	List  listCommand   `cmd:"" aliases:"ls" help:"Print keys and values, sorted by key."`
 	Watch watchCommand  `cmd:"" help:"Print each change as it happens, or all since a revision."`
@@ -177,14 +177,27 @@ func (g *getCommand) show(s cli.Streams, found *client.Item) error {
 }
 
 type deleteCommand struct {
-	Key           string  `arg:"" help:"The key."`
-	Revision      *uint64 `placeholder:"N" help:"Remove it only if it has this revision."`
+	Key           string  `arg:"" help:"The key, or the prefix."`
+	Revision      *uint64 `xor:"keys" placeholder:"N" help:"Remove it only if it has this revision."`
+	Prefix        bool    `xor:"keys" help:"Remove all keys that begin with the argument, after a preview."`
+	Yes           bool    `help:"Remove the keys of --prefix. Without it they are only counted, and the exit code is 1."`
 	connect.Flags `embed:""`
 }
 
-// Run removes a key.
+// Help returns the long description for `driftless kv del --help`.
+func (deleteCommand) Help() string {
+	return `With --prefix, keys are removed in batches, including locks, and --timeout applies to each batch.
+Keys that clients write meanwhile may stay. After an interruption, run the same command again.`
+}
+
+// Run removes a key, or those of a prefix.
 func (d *deleteCommand) Run(s cli.Streams) error {
-	if d.Revision != nil {
+	switch {
+	case d.Prefix:
+		return d.deletePrefix(s)
+	case d.Yes:
+		return s.Fail(cli.ExitUsage, errors.New("nothing was removed: --yes needs --prefix"))
+	case d.Revision != nil:
 		return d.deleteIf(s, *d.Revision)
 	}
 	return d.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {

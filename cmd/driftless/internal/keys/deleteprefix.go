@@ -1,0 +1,185 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// previewKeys is how many keys a preview names.
+const previewKeys = 10
+
+// A deleteResult is the output of `kv del`. Without --prefix, that is only its writeResult.
+type deleteResult struct {
+	writeResult
+	Prefix *prefixSummary `json:"prefix,omitempty"` // only with --prefix, where done is false for a preview
+}
+
+type prefixSummary struct {
+	Keys     uint64   `json:"keys"`            // how many were removed, or would be
+	Expiring uint64   `json:"expiring"`        // how many of them have a time to live
+	First    []string `json:"first,omitempty"` // up to ten of them
+}
+
+func (p *prefixSummary) add(items []client.Item) {
+	for i := range items {
+		if p.Keys++; p.Keys <= previewKeys {
+			p.First = append(p.First, items[i].Key)
+		}
+		if items[i].TTL != 0 {
+			p.Expiring++
+		}
+	}
+}
+
+// WriteText writes the result for people.
+func (r *deleteResult) WriteText(out io.Writer) {
+	count := wording.Plural(r.Prefix.Keys, "key")
+	if r.Done {
+		fmt.Fprintln(out, "removed", count)
+		return
+	}
+	for _, key := range r.Prefix.First {
+		fmt.Fprintln(out, quoteIfNeeded(key))
+	}
+	if r.Prefix.Keys > previewKeys {
+		fmt.Fprintf(out, "and %d more\n", r.Prefix.Keys-previewKeys)
+	}
+	if r.Prefix.Expiring > 0 {
+		count += fmt.Sprintf(", including %d with a time to live, such as locks", r.Prefix.Expiring)
+	}
+	fmt.Fprintln(out, "would remove", count)
+}
+
+func (d *deleteCommand) deletePrefix(s cli.Streams) error {
+	if d.Key == "" { // An unset variable must not empty the store.
+		return s.Fail(cli.ExitUsage, errors.New("nothing was removed: the prefix is empty, and would match every key"))
+	}
+	p := &prefixDeletion{command: d}
+	d.TimeoutPerStep = true
+	d.Progress = func() string { return wording.Plural(p.handled.Load(), "key") + " so far" }
+	return d.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
+		p.store = c
+		if err := p.run(ctx); err != nil {
+			return err
+		}
+		result := &deleteResult{writeResult{Key: d.Key, Done: d.Yes, Revision: p.revision}, &p.summary}
+		if err := s.Print(d.JSON, result); err != nil || d.Yes {
+			return err
+		}
+		// A script that lacks --yes must not take the preview for success.
+		return s.Fail(cli.ExitFailed, errors.New("nothing was removed: add --yes to remove what is shown"))
+	})
+}
+
+// A deletingStore is what a [prefixDeletion] needs of a [client.Client].
+type deletingStore interface {
+	Range(context.Context, client.Range) (client.Page, error)
+	Transact(context.Context, []client.Condition, ...client.Change) (client.Outcome, error)
+	Delete(context.Context, string) (found bool, revision uint64, err error)
+}
+
+// A prefixDeletion counts the keys of a prefix, and removes them with --yes.
+type prefixDeletion struct {
+	command *deleteCommand
+	store   deletingStore
+
+	summary  prefixSummary
+	handled  atomic.Uint64 // the summary's keys, for the goroutine that reports progress
+	revision uint64        // of the last deletion; 0: there was none
+	singly   bool          // the cluster has refused a transaction
+}
+
+func (p *prefixDeletion) run(ctx context.Context) error {
+	err := p.forEachBatch(ctx, func(items []client.Item) error {
+		if p.command.Yes {
+			if err := p.remove(ctx, items); err != nil {
+				return err
+			}
+		}
+		p.summary.add(items)
+		p.handled.Store(p.summary.Keys)
+		return nil
+	})
+	if err != nil && p.command.Yes && (p.revision != 0 || operator.MayHaveHappened(err)) {
+		return operator.Partial(fmt.Errorf("removed %s, and perhaps some more: %s; run the same command again",
+			wording.Plural(p.summary.Keys, "key"), operator.MessageOf(err)))
+	}
+	return err
+}
+
+// forEachBatch reads page by page. A list of one revision would keep the removed keys in the memory of a server that
+// may be short of it, and servers before 0.8.0 have none.
+func (p *prefixDeletion) forEachBatch(ctx context.Context, do func([]client.Item) error) error {
+	question := client.Range{Prefix: p.command.Key, KeysOnly: true}
+	page, err := p.store.Range(ctx, question)
+	cluster, begun := page.Cluster, page.Revision
+	// Later keys stay, so that a busy writer can't keep the command deleting.
+	isLater := func(i client.Item) bool { return i.Revision > begun }
+	for ; err == nil; page, err = p.store.Range(ctx, question) {
+		if page.Cluster != cluster {
+			return errors.New("another cluster has replaced the one that the command began with")
+		}
+		if page.More {
+			question.After = page.Items[len(page.Items)-1].Key
+		}
+		p.endStep()
+		for items := range slices.Chunk(slices.DeleteFunc(page.Items, isLater), protocol.TransactionPartsMax) {
+			if err := do(items); err != nil {
+				return err
+			}
+			p.endStep()
+		}
+		if !page.More {
+			break
+		}
+	}
+	return err
+}
+
+// endStep restarts the timeout.
+func (p *prefixDeletion) endStep() { _ = p.command.Working(func() error { return nil }) }
+
+func (p *prefixDeletion) remove(ctx context.Context, items []client.Item) error {
+	if !p.singly {
+		changes := make([]client.Change, len(items))
+		for i := range items {
+			changes[i] = client.Change{Key: items[i].Key, Delete: true}
+		}
+		done, err := p.store.Transact(ctx, nil, changes...)
+		p.revision = max(p.revision, done.Revision)
+		if err == nil || ctx.Err() != nil || operator.MayHaveHappened(err) {
+			return err
+		}
+		// Below release 3 there are no transactions. Any other refusal comes again for the single keys.
+		p.singly = true
+	}
+	return p.removeSingly(ctx, items)
+}
+
+// removeSingly sends its requests together, so that they share commits.
+func (p *prefixDeletion) removeSingly(ctx context.Context, items []client.Item) error {
+	revisions, failures := make([]uint64, len(items)), make([]error, len(items))
+	var requests sync.WaitGroup
+	for i := range items {
+		requests.Go(func() { _, revisions[i], failures[i] = p.store.Delete(ctx, items[i].Key) })
+	}
+	requests.Wait()
+	p.revision = max(p.revision, slices.Max(revisions))
+	if at := slices.IndexFunc(failures, operator.MayHaveHappened); at >= 0 {
+		return failures[at]
+	}
+	return cmp.Or(failures...)
+}

@@ -1,0 +1,31 @@
+//go:build unix
+
+package main
+
+import (
+	"testing"
+
+	"github.com/driftless-raft/driftless/internal/harness/slow"
+)
+
+func TestAPrefixIsDeletedOnlyOnPurpose(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	u.shell("driftless txn --put p=1 --put p/a=2 --put q=3; driftless put p/b 4 --ttl 1h")
+	for _, step := range []struct{ line, want string }{
+		{"del --prefix p/", "p/a\np/b\nwould remove 2 keys, including 1 with a time to live, such as locks\n1"},
+		{"del --prefix '' --yes", "2"},
+		{"del --prefix --yes", "2"},
+		{"del --prefix p/ --revision 2 --yes", "2"},
+		{"del p --yes", "2"},
+		{"del --prefix p/ --yes", "removed 2 keys\n0"},
+		{"del p/ --prefix --yes --json", `{"key":"p/","done":true,"revision":0,"prefix":{"keys":0,"expiring":0}}` + "\n0"},
+		{"list --keys", "p\nq\n0"},
+	} {
+		if got := u.shell("set +e; driftless " + step.line + "; echo $?"); got != step.want {
+			t.Errorf("%s: got %q, want %q", step.line, got, step.want)
+		}
+	}
+}
