@@ -209,6 +209,7 @@ func (n contenders) turn(c *cluster, length time.Duration) (jobTurn, error) {
 type waitingOrder struct {
 	mutex     sync.Mutex
 	waiters   []waiter // by arrival
+	served    []int64  // the contenders that have had the lock
 	passedMax int64
 }
 
@@ -224,8 +225,13 @@ func (o *waitingOrder) serve(contender int64) {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	at := slices.IndexFunc(o.waiters, func(w waiter) bool { return w.contender == contender })
-	for i := range at {
-		o.waiters[i].passed++
+	// All first requests are made together, and reach the store in any order.
+	if slices.Contains(o.served, contender) {
+		for i := range at {
+			o.waiters[i].passed++
+		}
+	} else {
+		o.served = append(o.served, contender)
 	}
 	o.passedMax = max(o.passedMax, o.waiters[at].passed)
 	o.waiters = slices.Delete(o.waiters, at, at+1)

@@ -4,8 +4,8 @@ import "testing"
 
 func TestAWaiterIsPassedOnlyByThoseThatAskLater(t *testing.T) {
 	var order waitingOrder
-	order.arrive(1)
 	order.arrive(2)
+	order.arrive(1) // Its first request passes no waiter.
 	for range 3 {
 		order.serve(1)
 		order.arrive(1)
