@@ -30,7 +30,7 @@ var update = flag.Bool("update", false, "write docs/reference/commands.md anew")
 var printed = map[string]string{
 	"bench": "BenchResult", "soak": "Report", "certificates": "certificatesResult",
 	"up": "ReadyCluster", "version": "versionReport", "sim": "SimReport", "replay": "ReplayResult", "explain": "ExplainResult", "explore": "exploreResult",
-	"kv put": "writeResult", "kv get": "item", "kv del": "deleteResult", "kv cas": "writeResult", "kv list": "item", "kv watch": "item",
+	"kv put": "writeResult", "kv get": "getResult", "kv del": "deleteResult", "kv cas": "writeResult", "kv list": "item", "kv watch": "item",
 	"cluster status": "Status", "cluster bootstrap": "MembershipResult", "cluster add": "MembershipResult", "cluster replace": "MembershipResult",
 	"cluster finalize-upgrade": "FinalizeResult", "cluster promote": "MembershipResult", "cluster remove": "MembershipResult", "cluster transfer": "MembershipResult", "cluster snapshot": "SnapshotResult",
 	"cluster backup": "BackupResult", "cluster restore": "RestoreResult", "cluster recover": "RecoverResult", "config check": "configCheckResult", "context list": "contextListResult", "context use": "contextResult", "context add": "contextResult",

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"regexp"
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/slow"
@@ -26,6 +27,23 @@ func TestAPrefixIsDeletedOnlyOnPurpose(t *testing.T) {
 	} {
 		if got := u.shell("set +e; driftless " + step.line + "; echo $?"); got != step.want {
 			t.Errorf("%s: got %q, want %q", step.line, got, step.want)
+		}
+	}
+}
+
+func TestAScriptGetsTheRemainingTimeOnlyAsJSON(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	u.shell("driftless put brief 1 --ttl 30m; driftless put lasting 2")
+	for line, want := range map[string]string{
+		"get brief 2>&1":     `^1$`,
+		"get brief --json":   `"ttl":"30m0s","remaining":"(2\d|30)m[\d.]+s"}$`,
+		"get lasting --json": `"revision":2}$`,
+	} {
+		if got := u.shell("driftless " + line); !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("%s: got %q, want a match of %q", line, got, want)
 		}
 	}
 }

@@ -148,7 +148,7 @@ type getCommand struct {
 	connect.Flags  `embed:""`
 }
 
-// Run prints a value unchanged. On a terminal it adds a newline.
+// Run prints a value unchanged. On a terminal it adds a newline, and says when the key expires.
 func (g *getCommand) Run(s cli.Streams) error {
 	g.Paged = true
 	return g.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
@@ -160,20 +160,49 @@ func (g *getCommand) Run(s cli.Streams) error {
 		if !there {
 			return s.Fail(cli.ExitFailed, fmt.Errorf("there is no key %q", g.Key))
 		}
-		return g.show(s, &found)
+		return g.show(ctx, s, c, &found)
 	})
 }
 
-func (g *getCommand) show(s cli.Streams, found *client.Item) error {
+// A getResult is the output of `kv get`.
+type getResult struct {
+	item
+	Remaining string `json:"remaining,omitempty"` // about how long it has until it expires, if the server says so
+}
+
+// timeLeftTimeout limits how long a value that was read waits for its remaining time.
+const timeLeftTimeout = 2 * time.Second
+
+// timeLeft returns 0 if the time is not known. That is no failure, since the value has been read.
+func (g *getCommand) timeLeft(ctx context.Context, c *client.Client) time.Duration {
+	ctx, cancel := context.WithTimeout(ctx, timeLeftTimeout)
+	defer cancel()
+	if left, known, err := c.TimeLeft(ctx, g.Key, g.mode()); err == nil && known {
+		return left
+	}
+	return 0
+}
+
+func (g *getCommand) show(ctx context.Context, s cli.Streams, c *client.Client, found *client.Item) error {
+	file, isFile := s.Out.(*os.File)
+	atTerminal := isFile && cli.IsTerminal(file)
+	var left time.Duration
+	if found.TTL != 0 && (g.JSON || atTerminal) { // A script may read standard error together with the value.
+		left = g.timeLeft(ctx, c)
+	}
 	if g.JSON {
-		return s.Print(true, itemOf(found, true))
+		return s.Print(true, &getResult{*itemOf(found, true), kvjson.FormatTTL(uint64(left.Milliseconds()))})
 	}
 	out := bufio.NewWriter(s.Out)
 	_, _ = out.Write(found.Value) // flush returns its error
-	if terminal, is := s.Out.(*os.File); is && cli.IsTerminal(terminal) {
+	if atTerminal {
 		fmt.Fprintln(out)
 	}
-	return cli.Flush(out)
+	err := cli.Flush(out)
+	if err == nil && left > 0 {
+		fmt.Fprintf(s.Err, "driftless: expires in about %v, of %v\n", max(time.Second, left.Round(time.Second)), found.TTL)
+	}
+	return err
 }
 
 type deleteCommand struct {
