@@ -84,4 +84,6 @@ func (s *Store) Events(into []Event, since uint64, most int) ([]Event, error) {
 
 // OnChange sets a function that [Store.Apply] calls for each change, also if a command has more of them than the store
 // remembers. The function runs in the middle of the command, and must not use the store. A load does not call it.
-func (s *Store) OnChange(changed func(key string, revision uint64, deleted bool)) { s.changed = changed }
+func (s *Store) OnChange(changed func(key string, revision uint64, deleted bool)) {
+	s.changed = changed
+}
