@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -29,6 +30,7 @@ func (u *user) shell(script string) string {
 	c := exec.CommandContext(ctx, "sh", "-ec", script)
 	c.Dir, c.Stderr, c.WaitDelay = u.home, u.Output(), time.Second
 	c.Env = append(u.command().Env, "PATH="+folder+":"+os.Getenv("PATH"))
+	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // The terminal that the tests run at must make no difference.
 	out, err := c.Output()
 	if err != nil {
 		u.Errorf("%s: %v", script, err)

@@ -50,7 +50,13 @@ type commands struct {
 	Complete   completeCommand   `cmd:"" hidden:""`
 }
 
-func main() { os.Exit(run(os.Args[1:], cli.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})) }
+func main() {
+	s := cli.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}
+	if locked.RunAsSupervisor(os.Args[1:], s) {
+		os.Exit(cli.ExitOK)
+	}
+	os.Exit(run(os.Args[1:], s))
+}
 
 // run parses and runs a command line and returns the exit code.
 func run(arguments []string, s cli.Streams) int {

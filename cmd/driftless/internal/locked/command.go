@@ -1,4 +1,15 @@
 // Package locked is `driftless lock`, which runs a command while it holds a lock.
+//
+// The command and all its descendants are a job. A [policy] decides which of them gets which signal, and [supervise]
+// carries that out. On Linux it does so in a second process, a subreaper that no descendant can escape from:
+//
+//	holder               waits for the lock, renews it, and reports deadlines and signals
+//	└─ supervisor        stops the job at the deadline, also if the holder is paused or dead
+//	   ├─ first process  gives the job its exit code
+//	   └─ orphans
+//
+// The lock is released only after the whole job has ended. If the supervisor dies, the holder inherits the job and
+// stops it. Other systems have no supervisor: docs/program/jobs.md says what they lack.
 package locked
 
 import (
@@ -15,6 +26,7 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/kvjson"
 	"github.com/driftless-raft/driftless/internal/operator"
 )
@@ -35,7 +47,8 @@ type Command struct {
 func (Command) Help() string {
 	return `The command gets the fencing token in DRIFTLESS_LOCK_TOKEN. Signals are passed on to it, and its exit
 code is returned. If the lock is lost, it gets SIGTERM, and SIGKILL after a fifth of the time to live.
-The exit code is then 5. Ctrl-Z is ignored.
+The exit code is then 5. On Linux, all its descendants are stopped with it, and before the lock is released.
+A job that Ctrl-Z has suspended does not renew its lock. See docs/program/jobs.md.
 
 A command that is paused can't be stopped in time, so let its writes depend on the
 token: driftless kv transact --if NAME=$DRIFTLESS_LOCK_TOKEN --put KEY=VALUE`
@@ -47,90 +60,94 @@ func (l *Command) Validate() error {
 	return err
 }
 
+// An ending is how this process ends. Any message has been printed already.
+type ending struct {
+	err    error          // has the exit code
+	signal syscall.Signal // if set, the process dies of it instead
+}
+
 // Run waits for the lock, and runs the command.
 func (l *Command) Run(s cli.Streams) error {
 	if _, err := exec.LookPath(l.Command[0]); err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
-	var outcome error
-	which := connect.Flags{Context: l.Context, Proxy: l.Proxy, Timeout: l.Timeout, Needs: connect.Needs{Endless: true}}
-	if l.NoWait {
-		which.Timeout = cmp.Or(l.Timeout, 10*time.Second)
-	}
-	err := which.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
-		lock, err := l.acquire(ctx, s, c)
-		if err != nil {
-			return err
-		}
-		outcome = l.runWith(lock, s)
-		releasing, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(l.TTL, 10*time.Second))
-		defer cancel()
-		if err := lock.Unlock(releasing); err != nil {
-			fmt.Fprintf(s.Err, "driftless: the lock was not released, and will expire: %s\n", operator.MessageOf(err))
-		}
-		return nil
+	var end ending
+	which := connect.Flags{Context: l.Context, Proxy: l.Proxy, Timeout: l.timeout(), Needs: connect.Needs{Endless: true}}
+	err := which.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) (err error) {
+		end, err = l.lockAndRun(ctx, s, c, known.Name)
+		return err
 	})
-	return cmp.Or(err, outcome)
+	if end.err == nil && errors.Is(err, cli.ExitError(cli.ExitInterrupted)) {
+		end.signal = syscall.SIGINT
+	}
+	// After Ctrl-C, bash ends a script only if its command has died of SIGINT. Other callers are promised the code 130.
+	if end.signal != 0 && (end.signal != syscall.SIGINT || hasTerminal()) {
+		raise(end.signal)
+	}
+	return cmp.Or(end.err, err)
 }
 
-func (l *Command) acquire(ctx context.Context, s cli.Streams, c *client.Client) (*client.Lock, error) {
-	host, _ := os.Hostname() // It only helps people to find the holder.
-	value := []byte(*cmp.Or(l.Value, new(fmt.Sprintf("%s, process %d", host, os.Getpid()))))
-	if l.NoWait {
-		lock, err := c.TryLock(ctx, l.Name, value, l.TTL)
-		if errors.Is(err, client.ErrLocked) {
-			err = s.Fail(cli.ExitFailed, fmt.Errorf("another has the lock %q", l.Name))
-		}
-		return lock, err
-	}
-	notice := time.AfterFunc(cli.FirstNoticeAfter, func() {
-		fmt.Fprintf(s.Err, "driftless: waiting for the lock %q: 'driftless kv get' shows its holder\n", l.Name)
-	})
-	defer notice.Stop()
-	lock, err := c.Lock(ctx, l.Name, value, l.TTL)
-	if errors.Is(err, context.DeadlineExceeded) {
-		err = s.Fail(cli.ExitRefused, fmt.Errorf("the lock %q was not free within %v", l.Name, l.Timeout))
-	}
-	return lock, err
-}
-
-// runWith runs the command, and returns its exit code.
-func (l *Command) runWith(lock *client.Lock, s cli.Streams) error {
-	signals := make(chan os.Signal, 8)
-	for _, one := range forwarded {
-		if !signal.Ignored(one) { // as under nohup
-			signal.Notify(signals, one)
-		}
-	}
+// lockAndRun returns an error if it did not get as far as the job. An ending takes precedence over that.
+func (l *Command) lockAndRun(ctx context.Context, s cli.Streams, c *client.Client, contextName string) (ending, error) {
+	signals := make(chan os.Signal, signalsMax) // The wait and the job share it, so that none is lost in between.
+	notify(signals, endWaiting...)
 	defer signal.Stop(signals)
-	command := exec.Command(l.Command[0], l.Command[1:]...)
-	command.Stdin, command.Stdout, command.Stderr = s.In, s.Out, s.ErrFile()
-	command.Env = append(os.Environ(), fmt.Sprint("DRIFTLESS_LOCK_TOKEN=", lock.Token()))
-	send, cleanUp, err := start(command)
-	if err != nil {
-		return s.Fail(cli.ExitUsage, err)
-	}
-	defer cleanUp()
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		_ = command.Wait() // Its state has the exit code.
-	}()
-	for {
-		select {
-		case received := <-signals:
-			send(received)
-		case <-ended:
-			if lock.Context().Err() != nil {
-				return s.Fail(cli.ExitUnknown, errors.New("the lock was lost, perhaps before the command had ended"))
-			}
-			return cli.ExitError(exitCode(command.ProcessState))
-		case <-lock.Context().Done():
-			send(syscall.SIGTERM)
-			force := time.AfterFunc(l.TTL/5, func() { send(os.Kill) })
-			<-ended
-			force.Stop()
-			return s.Fail(cli.ExitUnknown, errors.New("the lock was lost, so the command was stopped"))
+	began := now()
+	lock, received, err := l.acquire(ctx, s, c, signals)
+	switch {
+	case received != 0, errors.Is(err, context.DeadlineExceeded):
+		if err == nil {
+			l.release(ctx, s, lock)
 		}
+		end := l.giveUp(s, c, received, err)
+		return end, end.err
+	case errors.Is(err, client.ErrLocked):
+		return ending{}, s.Fail(cli.ExitFailed, fmt.Errorf("another has the lock %q", l.Name))
+	case err != nil:
+		return ending{}, err
 	}
+	defer l.release(ctx, s, lock)
+	notify(signals, forwarded...)
+	h := holder{client: c, lock: lock, name: l.Name, share: l.TTL / ttlShares, renewedAt: began}
+	j := job{Arguments: l.Command, Environment: l.jobEnvironment(lock, contextName), AtTerminal: hasTerminal()}
+	r := h.run(j, s, signals)
+	return reportResult(s, r, lock.Context().Err() == nil), nil
+}
+
+// jobEnvironment leads the job's commands to the lock's cluster. It names no context if they get there by default,
+// because the variable would override a 'driftless context use' in the job.
+func (l *Command) jobEnvironment(lock *client.Lock, contextName string) []string {
+	variables := append(os.Environ(), fmt.Sprint("DRIFTLESS_LOCK_TOKEN=", lock.Token()))
+	current, _ := contexts.Current() // If it can't be read, the context is named.
+	if l.Context != "" || cmp.Or(os.Getenv("DRIFTLESS_CONTEXT"), current) != contextName {
+		variables = append(variables, "DRIFTLESS_CONTEXT="+contextName)
+	}
+	if l.Proxy != "" {
+		variables = append(variables, "DRIFTLESS_PROXY="+l.Proxy)
+	}
+	return variables
+}
+
+func (l *Command) release(ctx context.Context, s cli.Streams, lock *client.Lock) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(l.TTL, 10*time.Second))
+	defer cancel()
+	if err := lock.Unlock(ctx); err != nil {
+		fmt.Fprintf(s.Err, "driftless: the lock was not released, and will expire: %s\n", operator.MessageOf(err))
+	}
+}
+
+func reportResult(s cli.Streams, r result, isHeld bool) ending {
+	switch {
+	case r.StartError != "":
+		return ending{err: s.Fail(cli.ExitUsage, errors.New(r.StartError))}
+	case r.Lost:
+		return ending{err: s.Fail(cli.ExitUnknown, errors.New("the lock was lost, so the command was stopped"))}
+	case !isHeld:
+		return ending{err: s.Fail(cli.ExitUnknown, errors.New("the lock was lost, perhaps before the command had ended"))}
+	case r.Status.Signaled() && r.Status.Signal() == syscall.SIGINT:
+		return ending{err: cli.ExitError(cli.ExitInterrupted), signal: syscall.SIGINT}
+	case r.SupervisorDied:
+		return ending{err: s.Fail(cli.ExitUnknown, errors.New("the job's supervisor died, so the command was stopped"))}
+	}
+	return ending{err: cli.ExitError(r.exitCode())}
 }

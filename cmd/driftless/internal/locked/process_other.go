@@ -5,13 +5,35 @@ package locked
 import (
 	"os"
 	"os/exec"
+	"syscall"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 )
 
-var forwarded = []os.Signal{os.Interrupt}
+var (
+	endWaiting = []os.Signal{os.Interrupt}
+	forwarded  = endWaiting
+)
 
-// start starts a command. Here it can only be killed, and gets Ctrl-C from the console.
-func start(command *exec.Cmd) (send func(os.Signal), cleanUp func(), err error) {
-	return func(s os.Signal) { _ = command.Process.Signal(s) }, func() {}, command.Start()
+// runDirectly runs a job as a child. Here only its first process is known, which gets Ctrl-C from the console.
+func (j job) runDirectly(s cli.Streams, updates <-chan update) result {
+	command := j.command(s)
+	if err := command.Start(); err != nil {
+		return result{StartError: err.Error()}
+	}
+	return supervise(singleProcess{command}, newPolicy(j.Grace, j.TrustedUntil), updates)
 }
 
-func exitCode(state *os.ProcessState) int { return state.ExitCode() }
+type singleProcess struct{ command *exec.Cmd }
+
+func (p singleProcess) send(d delivery) {
+	_ = p.command.Process.Signal(d.signal) // Only SIGKILL is supported.
+}
+
+func (p singleProcess) waitForFirst() syscall.WaitStatus { return waitFor(p.command) }
+
+func (singleProcess) waitForRest() {}
+
+func hasTerminal() bool { return false }
+
+func raise(syscall.Signal) {}

@@ -1,0 +1,162 @@
+package locked
+
+import (
+	"context"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"runtime"
+	"strconv"
+	"sync"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+)
+
+// The supervisor's command line names neither this program nor the job, so that a pkill of either spares it.
+const supervisorName, supervisorFlag = "job-supervisor", "--holder-socket"
+
+// now also counts the time for which the system was suspended.
+func now() instant {
+	var t unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &t) // Every kernel that Go supports has this clock.
+	return instant(t.Nano())
+}
+
+// run is the holder's side: it sends the job and the updates to a supervisor, and waits for the result.
+func (j job) run(s cli.Streams, updates <-chan update) result {
+	if !canListProcesses() || adoptOrphans() != nil {
+		return j.runDirectly(s, updates)
+	}
+	var witness groupWitness
+	if j.AtTerminal {
+		witness.start()
+		defer witness.stop()
+	} else {
+		signal.Ignore(suspending...) // No shell would resume the job, which inherits this.
+	}
+	// A script that ends in "exec driftless lock" may have left children that are no part of the job.
+	left := orphans{tree{callerGroup: syscall.Getpgrp(), foreign: tree{}.list()}}
+	supervisor, socket, err := startSupervisor(s, j.AtTerminal)
+	if err != nil {
+		return result{StartError: fmt.Sprint("the job's supervisor could not be started: ", err)}
+	}
+	defer func() { _ = socket.Close() }()
+	ended := make(chan result)
+	go func() {
+		var r result
+		err := gob.NewDecoder(socket).Decode(&r)
+		if status := waitFor(supervisor); err != nil {
+			r = result{Status: status, SupervisorDied: true}
+		}
+		ended <- r
+	}()
+	encoder := gob.NewEncoder(socket)
+	_ = encoder.Encode(j) // A write fails only if the supervisor has ended, which the reader reports.
+	for {
+		select {
+		case u := <-updates:
+			j.TrustedUntil = max(j.TrustedUntil, u.TrustedUntil)
+			u.SentToGroup = j.AtTerminal && u.Signal != 0 && witness.received(u.Signal)
+			_ = encoder.Encode(u)
+			_ = supervisor.Process.Signal(syscall.SIGCONT) // A paused supervisor could not stop the job.
+		case r := <-ended:
+			if r.SupervisorDied {
+				witness.stop()
+				p := newPolicy(j.Grace, j.TrustedUntil)
+				p.stopAt(now())
+				supervise(left, p, updates)
+			}
+			return r
+		}
+	}
+}
+
+func startSupervisor(s cli.Streams, atTerminal bool) (*exec.Cmd, *os.File, error) {
+	// One end is inherited under its own number. ExtraFiles would replace a descriptor 3 that is meant for the job.
+	ends, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	syscall.CloseOnExec(ends[0])
+	defer func() { _ = syscall.Close(ends[1]) }()
+	supervisor := &exec.Cmd{
+		Path:  "/proc/self/exe", // An upgrade may have replaced the program's file during the wait.
+		Args:  []string{supervisorName, supervisorFlag, strconv.Itoa(ends[1])},
+		Stdin: s.In, Stdout: s.Out, Stderr: s.ErrFile(),
+		SysProcAttr: &syscall.SysProcAttr{Setsid: !atTerminal},
+	}
+	if err := supervisor.Start(); err != nil {
+		return nil, nil, errors.Join(err, syscall.Close(ends[0]))
+	}
+	return supervisor, os.NewFile(uintptr(ends[0]), "supervisor"), nil
+}
+
+// RunAsSupervisor runs a job and returns true, if the program's arguments are those of a job's supervisor.
+func RunAsSupervisor(arguments []string, s cli.Streams) bool {
+	if len(arguments) != 2 || arguments[0] != supervisorFlag {
+		return false
+	}
+	descriptor, err := strconv.Atoi(arguments[1])
+	if err != nil {
+		return false
+	}
+	syscall.CloseOnExec(descriptor)
+	_ = os.WriteFile("/proc/self/comm", []byte(supervisorName), 0) // Otherwise top shows it as "exe".
+	socket := os.NewFile(uintptr(descriptor), "holder")
+	decoder := gob.NewDecoder(socket)
+	var j job
+	if decoder.Decode(&j) != nil {
+		return true // The holder has died.
+	}
+	signals, updates := make(chan os.Signal, signalsMax), make(chan update)
+	notify(signals, forwarded...) // A job may take its parent for the holder.
+	if j.AtTerminal {
+		notify(make(chan os.Signal, 1), suspending...) // Unlike an ignored signal, a caught one is not inherited.
+	}
+	ctx, end := context.WithCancel(context.Background())
+	var tasks sync.WaitGroup
+	tasks.Go(func() { reportSignals(ctx, signals, updates) })
+	tasks.Go(func() {
+		for u := (update{}); decoder.Decode(&u) == nil; u = (update{}) {
+			report(ctx, updates, u)
+		}
+		report(ctx, updates, update{Lost: true})
+	})
+	_ = gob.NewEncoder(socket).Encode(j.runAsSubreaper(s, updates)) // The holder may have died.
+	end()
+	_ = socket.Close()
+	tasks.Wait()
+	return true
+}
+
+// runAsSubreaper is the supervisor's side.
+func (j job) runAsSubreaper(s cli.Streams, updates <-chan update) result {
+	if err := adoptOrphans(); err != nil {
+		return result{StartError: err.Error()}
+	}
+	if now() >= j.TrustedUntil {
+		return result{Lost: true}
+	}
+	// Pdeathsig is the last resort if the holder is killed too. It follows the thread that has started the process.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	command := j.command(s)
+	// At a terminal the job stays in the caller's group, so prompts, pipes and keys work as without the lock.
+	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: !j.AtTerminal, Pdeathsig: syscall.SIGKILL}
+	if err := command.Start(); err != nil {
+		return result{StartError: err.Error()}
+	}
+	running := tree{first: command.Process, callerGroup: syscall.Getpgrp()}
+	if j.AtTerminal {
+		// The supervisor must survive "kill -9 %1". In another group of the same session, it would look to the kernel
+		// like a shell with job control, and Ctrl-Z would suspend a job that no shell can resume.
+		_, _ = syscall.Setsid() // It fails only for the leader of a group.
+	}
+	return supervise(running, newPolicy(j.Grace, j.TrustedUntil), updates)
+}
