@@ -46,14 +46,16 @@ func (l *Lock) start(sent moment) error {
 	return nil
 }
 
-func (l *Lock) timeLeft() time.Duration {
+// TimeLeft returns after how long [Lock.Context] ends at the latest, unless a renewal succeeds. It is for work that
+// needs a deadline in advance, such as that of another process.
+func (l *Lock) TimeLeft() time.Duration {
 	return l.ttl/ttlShares*trustedShares - l.renewed.Load().age()
 }
 
 // awaitEnd ends the context once the lock is no longer trusted, and within a second after the system resumes.
 func (l *Lock) awaitEnd() {
 	for l.Context().Err() == nil {
-		_ = pause(l.context, min(l.timeLeft(), time.Second))
+		_ = pause(l.context, min(l.TimeLeft(), time.Second))
 	}
 }
 
@@ -141,7 +143,7 @@ type lockContext struct {
 
 // Err implements [context.Context].
 func (c lockContext) Err() error {
-	if c.lock.timeLeft() <= 0 {
+	if c.lock.TimeLeft() <= 0 {
 		c.lock.end(ErrLockLost)
 	}
 	return c.Context.Err()

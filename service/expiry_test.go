@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -36,6 +37,7 @@ func putExpiring(c *VirtualCluster, through *client.Client, batch int, ttl time.
 func latenessOfALock(c *VirtualCluster, through *client.Client, ttl time.Duration) time.Duration {
 	begun := time.Now()
 	mustSucceed(c, errOf(through.Transact(c.Ctx, nil, client.Change{Key: "lock", TTL: ttl})))
+	defer func() { c.Logf("the lock was late by %v", time.Since(begun)-ttl) }()
 	for there := true; there && c.Ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 		_, there, _ = through.Get(c.Ctx, "lock", client.Linearizable)
 	}
@@ -43,6 +45,7 @@ func latenessOfALock(c *VirtualCluster, through *client.Client, ttl time.Duratio
 }
 
 func TestALockIsFreeInTimeWhileOtherKeysExpireSteadily(t *testing.T) {
+	slow.Test(t)
 	withCommitsOf20ms(t, func(c *VirtualCluster, through *client.Client) {
 		const ttl, perSecond, seconds = 2 * time.Second, 5000, 30
 		var writers sync.WaitGroup
@@ -60,6 +63,7 @@ func TestALockIsFreeInTimeWhileOtherKeysExpireSteadily(t *testing.T) {
 }
 
 func TestALockIsFreeInTimeAfterManyKeysHaveExpiredTogether(t *testing.T) {
+	slow.Test(t)
 	withCommitsOf20ms(t, func(c *VirtualCluster, through *client.Client) {
 		const ttl, keys = 10 * time.Second, 100_000
 		var writers sync.WaitGroup

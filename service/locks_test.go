@@ -227,3 +227,15 @@ func TestALockOverHTTPIsRefusedWithTheCause(t *testing.T) {
 		}
 	})
 }
+
+func TestAnExactWatchLeavesOutLongerKeys(t *testing.T) {
+	WithCluster(t, 1, nil, func(c *VirtualCluster) {
+		mustSucceed(c, errOf(goClientOf(c).Transact(c.Ctx, nil, client.Change{Key: "job/result"}, client.Change{Key: "job"})))
+		wanted := &api.WatchRequest{Prefix: "job", Exact: true, After: new(uint64)}
+		stream, err := api.NewKeyValueClient(c.Dial(1)).Watch(c.Ctx, wanted)
+		mustSucceed(c, err)
+		if got, err := stream.Recv(); len(got.GetEvents()) != 1 || got.GetEvents()[0].GetItem().GetKey() != "job" {
+			c.Errorf("got %v (%v), want only the key job", got, err)
+		}
+	})
+}

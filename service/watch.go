@@ -40,6 +40,7 @@ func (h *host) Watch(r *api.WatchRequest, stream grpc.ServerStreamingServer[api.
 type watcher struct {
 	*host
 	prefix  string
+	exact   bool   // it is sent no longer keys
 	after   uint64 // all changes up to this revision are sent, or of other keys
 	sent    uint64 // the revision of the last response
 	matched uint64 // the revision of the last change with the prefix, or the first one
@@ -61,6 +62,7 @@ func (h *host) watch(ctx context.Context, r *api.WatchRequest, keepAlive bool, s
 		return err
 	}
 	w := watcher{host: h, prefix: r.GetPrefix(), after: h.progress.skip(r.GetPrefix(), after), matched: after, keepAlive: keepAlive}
+	w.exact = r.GetExact()
 	responses, failed := make(chan *api.WatchResponse), make(chan error, 1)
 	defer close(responses)
 	go func() {
@@ -221,13 +223,15 @@ func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
 	for i := range events[:whole] {
 		e := &events[i]
 		if w.after = e.Revision; strings.HasPrefix(e.Key, w.prefix) {
+			w.matched = e.Revision
+		}
+		if w.matched == e.Revision && (!w.exact || e.Key == w.prefix) {
 			if open != nil {
 				open.More = true
 			}
 			open = &api.Event{Item: itemOf(&e.Item), Deleted: e.Deleted}
 			response.Events = append(response.Events, open)
 			bytes += len(e.Key) + len(e.Value)
-			w.matched = e.Revision
 		}
 		if e.More {
 			continue

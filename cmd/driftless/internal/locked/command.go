@@ -92,7 +92,6 @@ func (l *Command) lockAndRun(ctx context.Context, s cli.Streams, c *client.Clien
 	signals := make(chan os.Signal, signalsMax) // The wait and the job share it, so that none is lost in between.
 	notify(signals, endWaiting...)
 	defer signal.Stop(signals)
-	began := now()
 	lock, received, err := l.acquire(ctx, s, c, signals)
 	switch {
 	case received != 0, errors.Is(err, context.DeadlineExceeded):
@@ -108,7 +107,7 @@ func (l *Command) lockAndRun(ctx context.Context, s cli.Streams, c *client.Clien
 	}
 	defer l.release(ctx, s, lock)
 	notify(signals, forwarded...)
-	h := holder{client: c, lock: lock, name: l.Name, share: l.TTL / ttlShares, renewedAt: began}
+	h := holder{lock: lock, share: l.TTL / ttlShares}
 	j := job{Arguments: l.Command, Environment: l.jobEnvironment(lock, contextName), AtTerminal: hasTerminal()}
 	r := h.run(j, s, signals)
 	return reportResult(s, r, lock.Context().Err() == nil), nil

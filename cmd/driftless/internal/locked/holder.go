@@ -21,11 +21,10 @@ const (
 
 // A holder has a lock, and reports its state to a job's supervision.
 type holder struct {
-	client    *client.Client
-	lock      *client.Lock
-	name      string
-	share     time.Duration // a fifth of the time to live
-	renewedAt instant       // the key's time to live began no earlier
+	lock *client.Lock
+
+	share time.Duration // a fifth of the time to live
+
 }
 
 // run runs a job until all its processes have ended.
@@ -34,9 +33,9 @@ func (h *holder) run(j job, s cli.Streams, signals <-chan os.Signal) result {
 	defer tasks.Wait()
 	ctx, end := context.WithCancel(context.Background())
 	defer end()
-	held, stopRenewing := context.WithCancel(h.lock.Context())
-	defer stopRenewing()
-	if now() > h.renewedAt+h.share && !h.awaitRenewal(held) {
+	held, stopFollowing := context.WithCancel(h.lock.Context())
+	defer stopFollowing()
+	if h.lock.Context().Err() != nil {
 		return result{Lost: true}
 	}
 	j.Grace, j.TrustedUntil = h.share, h.trustedUntil()
@@ -51,19 +50,12 @@ func (h *holder) run(j job, s cli.Streams, signals <-chan os.Signal) result {
 	return j.run(s, updates)
 }
 
-func (h *holder) trustedUntil() instant { return h.renewedAt + trustedShares*h.share }
+func (h *holder) trustedUntil() instant { return now() + h.lock.TimeLeft() }
 
-// awaitRenewal renews the key when that is due, and returns false if the lock is lost. The supervisor needs a deadline
-// in advance, in case this process is paused, and a [client.Lock] does not reveal the time of its own renewals.
+// awaitRenewal waits until the client may have renewed the lock, and returns false if that is lost. The supervisor
+// needs each deadline in advance, in case this process is paused.
 func (h *holder) awaitRenewal(ctx context.Context) bool {
-	for pause := h.renewedAt + h.share - now(); environment.Sleep(ctx, pause); pause = retryPause {
-		sent := now()
-		if held, err := h.client.Renew(ctx, h.name, h.lock.Token()); err == nil {
-			h.renewedAt = sent
-			return held
-		}
-	}
-	return false
+	return environment.Sleep(ctx, max(0, h.lock.TimeLeft()-(trustedShares-1)*h.share)+retryPause)
 }
 
 func report(ctx context.Context, updates chan<- update, u update) {

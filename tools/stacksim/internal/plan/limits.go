@@ -65,6 +65,9 @@ func (p *Plan) drawLimits(random *rand.Rand) {
 			p.Limits[l.Name] = OneOf(random, l.Tiny...)
 		}
 	}
+	if p.Cluster.LogEntries < 512 { // Tiny ticks would fill a tiny log faster than it is cut.
+		p.Limits["deletionsPerTick"], p.Limits["startsPerTick"] = 8*p.Limits["deletionsPerTick"], 8*p.Limits["startsPerTick"]
+	}
 	// As with the usual values, the changes of one client can't end each other's sessions for ever.
 	if sessions := min(p.Limits["sessionsMax"], p.Limits["customSessionsMax"]); sessions < p.Load.Crowd {
 		p.Limits["changesMax"] = sessions / 2

@@ -88,10 +88,13 @@ func (l *locks) check(c *claim) {
 // needs the rest to end its work.
 func (l *locks) checkTrust(c *claim) {
 	for w := l.world; c.trusts(); {
-		if !l.owns(c) {
-			c.goneAt = cmp.Or(c.goneAt, w.Now())
+		renewed := cmp.Or(c.goneAt, w.Now())
+		if l.owns(c) {
+			renewed = w.Model.RenewedAt(c.key)
+		} else {
+			c.goneAt = renewed
 		}
-		left := cmp.Or(c.goneAt, w.Model.RenewedAt(c.key)) + c.ttl*3/5 - w.Now()
+		left := renewed + c.ttl*3/5 - w.Now()
 		if left < 0 {
 			w.Fail(result.OneHolder, "the holder of token %d trusts %s for too long after its last renewal", c.token, c.key)
 		}

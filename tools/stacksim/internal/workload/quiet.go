@@ -47,6 +47,7 @@ func (l *Workload) Round(d Demand) {
 	var all sync.WaitGroup
 	count := 1 + rand.N(3)
 	if rand.N(6) == 0 && !d.Shaken {
+		defer time.Sleep(time.Second) // A crowd may fill a tiny log, which is cut only twice a second.
 		count = max(count, w.Plan.Load.Crowd)
 		d.Within += time.Duration(count) * 100 * time.Millisecond // Tiny limits may let only one pass at a time.
 	}
