@@ -148,7 +148,7 @@ func (f *fault) rehearseRecovery() {
 func (f *fault) checkSalvage(m *world.Machine, intact environment.FileSystem) {
 	stored, entries, err := f.ReadLog(intact)
 	found, unread := readSurvivor(m.Files(), 0)
-	if err != nil || unread != nil || found.Report.Program {
+	if err != nil || unread != nil || f.Plan.Cluster.Machine != plan.Store {
 		return
 	}
 	if read, snapshot := found.Report.Read, uint64(stored.Snapshot.Index); read > snapshot {
