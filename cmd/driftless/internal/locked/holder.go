@@ -24,7 +24,6 @@ type holder struct {
 	lock *client.Lock
 
 	share time.Duration // a fifth of the time to live
-
 }
 
 // run runs a job until all its processes have ended.

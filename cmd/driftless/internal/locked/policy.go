@@ -15,7 +15,7 @@ const (
 	// lingerMax is how long processes may outlive the first one undisturbed, so that a tee writes its last lines.
 	lingerMax = time.Second
 	// SIGKILL is repeated, because a process may fork while it is searched for. The pause grows in case one can't die.
-	killPauseMin, killPauseMax = 5 * time.Millisecond, time.Second
+	shortestKillPause, killPauseMax = 5 * time.Millisecond, time.Second
 )
 
 // An update is what the holder reports to the job's supervision: a renewal, a loss or a signal.
@@ -111,7 +111,7 @@ func (p *policy) due(now instant) (d delivery, next instant) {
 		p.lose(now)
 	}
 	if now >= p.killAt {
-		return delivery{syscall.SIGKILL, allProcesses}, now + min(max((now-p.killAt)/8, killPauseMin), killPauseMax)
+		return delivery{syscall.SIGKILL, allProcesses}, now + min(max((now-p.killAt)/8, shortestKillPause), killPauseMax)
 	}
 	if now >= p.terminateAt {
 		d, p.terminateAt = delivery{syscall.SIGTERM, allProcesses}, never
