@@ -1897,7 +1897,7 @@ func (x *WaitRequest) GetKey() string {
 
 type WaitResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Turn          bool                   `protobuf:"varint,1,opt,name=turn,proto3" json:"turn,omitempty"` // the key is missing, and no other waiter is told so
+	Turn          bool                   `protobuf:"varint,1,opt,name=turn,proto3" json:"turn,omitempty"` // the key is missing or being deleted, and no other waiter is told so
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

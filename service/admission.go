@@ -142,6 +142,8 @@ func (h *host) admit(d *demand) error {
 		if pending+own > pendingBytesMax && h.server != nil {
 			h.machine.shared().server.TurnedAway()
 		}
+	} else {
+		h.noteRelease(d.write)
 	}
 	return err
 }

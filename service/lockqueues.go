@@ -49,8 +49,18 @@ func (l *lockQueues) leave(w *lockWaiter) {
 // changed takes in a change of any key.
 func (l *lockQueues) changed(key string, exists bool) {
 	if q := l.byKey[key]; q != nil && q.taken != exists {
-		q.taken, q.called = exists, nil
+		if q.taken = exists; exists {
+			q.called = nil
+		}
 		q.callNext()
+	}
+}
+
+// releasing takes in that a key's deletion is about to be proposed. The next waiter's request can follow it into the log
+// without waiting for its commit. If that comes too early, it fails, and the waiter keeps its place.
+func (l *lockQueues) releasing(key string) {
+	if q := l.byKey[key]; q != nil {
+		q.callFirstReady()
 	}
 }
 
@@ -67,7 +77,13 @@ func (w *lockWaiter) endTurn() {
 }
 
 func (q *lockQueue) callNext() {
-	for place := q.waiters.Front(); place != nil && !q.taken && q.called == nil; place = place.Next() {
+	if !q.taken {
+		q.callFirstReady()
+	}
+}
+
+func (q *lockQueue) callFirstReady() {
+	for place := q.waiters.Front(); place != nil && q.called == nil; place = place.Next() {
 		if w, _ := place.Value.(*lockWaiter); w.ready {
 			q.called, w.ready = w, false
 			select {

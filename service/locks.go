@@ -62,6 +62,14 @@ func (h *host) joinQueue(ctx context.Context, key string) (w *lockWaiter, _ erro
 
 func (m *storeMachine) leaveQueue(w *lockWaiter) { m.inQueues(func() { m.queues.leave(w) }) }
 
+// noteRelease tells the queues of an admitted write, if that frees a lock.
+func (h *host) noteRelease(w write) {
+	if t, is := w.(transactOperation); is && len(t.GetChanges()) == 1 && t.GetChanges()[0].GetDelete() {
+		m := h.store()
+		m.inQueues(func() { m.queues.releasing(t.GetChanges()[0].GetKey()) })
+	}
+}
+
 // awaitTurn reports whether a waiter has its turn, now or within a time.
 func (w *lockWaiter) awaitTurn(ctx context.Context, within time.Duration) (bool, error) {
 	var late <-chan time.Time
