@@ -163,7 +163,8 @@ func (m *Model) checkWrite(r *Request) {
 	var responses []Response
 	for _, e := range r.account.executions {
 		isEarlier := e.generation < r.generation || e.generation == r.generation && e.position < r.steps
-		if e != r.execution && (isEarlier || e.claimed || r.execution != nil) {
+		// An equal command that names no term may have claimed the execution of one that does.
+		if e != r.execution && (isEarlier || e.claimed && r.Term == 0 || r.execution != nil) {
 			continue
 		}
 		responses = append(responses, e.response)
