@@ -103,12 +103,11 @@ func New(config *Config) (*Client, error) {
 // Close ends all requests and connections. If a caller has given up a lock that it may have got, Close first tries for
 // ten seconds to free that. It returns an [*Error] of unknown outcome if it can't.
 func (c *Client) Close() error {
-	limit := time.AfterFunc(closingTime, c.cancel)
-	c.acquisitions.end()
-	inTime := limit.Stop()
+	defer time.AfterFunc(closingTime, c.cancel).Stop()
+	undone := c.acquisitions.end()
 	c.cancel()
 	err := c.servers.close()
-	if c.tasks.Wait(); !inTime {
+	if c.tasks.Wait(); !undone {
 		return &Error{Unknown: true, code: codes.Unavailable, Message: "a lock that was given up may stay taken until it expires"}
 	}
 	return err

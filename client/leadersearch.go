@@ -54,6 +54,13 @@ func (s *servers) leader(ctx context.Context) (leader *server, searching bool, e
 	}
 }
 
+// knownLeader returns the leader, or nil if it would have to be searched.
+func (s *servers) knownLeader() *server {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	return s.search.leader
+}
+
 // candidate returns the server to try next: the one that another server has redirected to, or any.
 func (s *servers) candidate() *server {
 	s.mutex.Lock()

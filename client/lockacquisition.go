@@ -30,6 +30,8 @@ type acquisitions struct {
 	closing   context.Context
 	interrupt context.CancelFunc
 	open      sync.WaitGroup
+	// doubtUntil is when the last key expires that may have been left behind.
+	doubtUntil time.Time
 }
 
 // begin returns false if the client is being closed.
@@ -43,12 +45,22 @@ func (a *acquisitions) begin() bool {
 	return true
 }
 
-// end has all give up, and waits until they are undone.
-func (a *acquisitions) end() {
+// end has all give up, and reports whether they are all undone.
+func (a *acquisitions) end() (undone bool) {
 	a.mutex.Lock()
 	a.interrupt()
 	a.mutex.Unlock()
 	a.open.Wait()
+	return time.Now().After(a.doubtUntil)
+}
+
+// doubt notes that a key with a time to live may have been left behind.
+func (a *acquisitions) doubt(ttl time.Duration) {
+	a.mutex.Lock()
+	defer a.mutex.Unlock()
+	if until := time.Now().Add(ttl); until.After(a.doubtUntil) {
+		a.doubtUntil = until
+	}
 }
 
 // An acquisition is one attempt to get a lock.
@@ -88,6 +100,9 @@ func (c *Client) TryLock(ctx context.Context, name string, value []byte, ttl tim
 	case err == nil:
 		return a.lock, nil
 	case a.lock.token == 0 && a.creation.kept == nil:
+		if errorOf(err).Unknown { // Its session has ended.
+			c.acquisitions.doubt(ttl)
+		}
 		return nil, err
 	default:
 		return nil, a.giveUp(errorOf(err))
@@ -126,7 +141,12 @@ func (a *acquisition) run(ctx context.Context) (err error) {
 // giveUp undoes the attempt, in the background if that takes long. Until then its outcome is unknown.
 func (a *acquisition) giveUp(failure *Error) error {
 	c, undone := a.lock.client, make(chan error, 1)
-	c.acquisitions.open.Go(func() { undone <- a.undo(c.servers.context) })
+	c.acquisitions.open.Go(func() {
+		err := a.undo(c.servers.context)
+		if undone <- err; err != nil {
+			c.acquisitions.doubt(a.lock.ttl)
+		}
+	})
 	select {
 	case err := <-undone:
 		failure.Unknown = err != nil
@@ -139,13 +159,19 @@ func (a *acquisition) giveUp(failure *Error) error {
 // undo frees the lock if the attempt has got it. A request that is under way can't be taken back, so it is repeated
 // until its session tells the outcome.
 func (a *acquisition) undo(ctx context.Context) (err error) {
+	// An outage does not end an attempt. So these are refusals of a cluster that serves, and lets the key expire.
+	refusals := 0
+	mayPass := func() bool {
+		refusals++
+		return !isOfOtherCluster(err) && time.Duration(refusals)*undoingTime <= a.lock.ttl && pause(ctx, undoingTime) == nil
+	}
 	for a.creation.kept != nil {
-		if err = a.create(ctx); a.creation.kept != nil && pause(ctx, undoingTime) != nil {
+		if err = a.create(ctx); a.creation.kept != nil && !mayPass() {
 			return err
 		}
 	}
 	for a.lock.token != 0 {
-		if err = a.lock.release(ctx); err == nil || pause(ctx, undoingTime) != nil {
+		if err = a.lock.release(ctx); err == nil || !mayPass() {
 			break
 		}
 	}

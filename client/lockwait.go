@@ -3,6 +3,9 @@ package client
 import (
 	"context"
 	"errors"
+	"math"
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -13,7 +16,7 @@ import (
 )
 
 // lockStreamsMax is how many waiters of a client queue, and how many of its holders watch their keys. Each takes a
-// stream, and a connection must have some left for requests. Further waiters race, and further holders rely on renewals.
+// stream, and a connection must have some left for requests. Further waiters poll, and further holders rely on renewals.
 const lockStreamsMax = 1024
 
 // Lock waits until it has created the key with the given name, and renews that until [Lock.Unlock]. If the holder dies,
@@ -59,6 +62,7 @@ type lockWaiter struct {
 	client   *Client
 	name     string
 	mayQueue bool
+	races    int // that it has entered without a place
 
 	leader  *server
 	stream  api.Locks_WaitClient // nil: it has no place
@@ -74,54 +78,69 @@ func (w *lockWaiter) awaitTurn(ctx context.Context) error {
 		return err
 	}
 	if w.stream == nil {
-		return w.client.awaitRelease(ctx, w.name)
+		return w.awaitRelease(ctx)
 	}
 	for !w.hasTurn {
 		if err := w.receive(); err != nil {
-			if w.leave(); ctx.Err() != nil {
-				return gaveUp(outcome.Cause(ctx), &Error{Message: "another has the lock"}, false)
-			}
-			w.client.servers.attemptFailed(ctx, w.leader, false, errorOf(err))
-			return &Error{Message: errorOf(err).Message, code: codes.Unavailable}
+			return w.lose(ctx, errorOf(err))
 		}
 	}
 	return nil
 }
 
 // join takes a place, unless a server before 0.9.0 or a proxy does not know the queues.
-func (w *lockWaiter) join(ctx context.Context) error {
+func (w *lockWaiter) join(ctx context.Context) (err error) {
 	if !w.mayQueue {
 		return nil
 	}
-	// This finds the cluster, and spares the turn the time for opening a session.
-	idle, err := w.client.session(ctx, "")
-	if err != nil {
+	if w.leader, err = w.findLeader(ctx); err != nil {
 		return err
 	}
-	w.client.sessions.put(idle)
-	_, err = w.client.retryAtLeader(ctx, func(s *server) (*api.Answer, error) { return nil, w.joinAt(ctx, s) })
-	if err != nil && err.code != codes.Unimplemented {
-		err.Unknown = false // A place has no effect.
-		return err
-	}
-	return nil
-}
-
-func (w *lockWaiter) joinAt(ctx context.Context, s *server) (err error) {
-	ctx, w.end = context.WithCancel(ctx)
-	defer time.AfterFunc(requestTimeout, w.end).Stop()
-	if w.stream, err = api.NewLocksClient(s).Wait(ctx); err == nil {
+	open, end := context.WithCancel(ctx)
+	w.end = end
+	defer time.AfterFunc(requestTimeout, end).Stop()
+	if w.stream, err = api.NewLocksClient(w.leader).Wait(open); err == nil {
 		w.ask()
 		err = w.receive()
 	}
-	if w.leader = s; err == nil {
+	if err == nil {
 		return nil
 	}
-	w.leave()
-	failure := errorOf(err)
-	if failure.withoutReason() && (failure.code == codes.PermissionDenied || failure.code == codes.Unauthenticated) {
-		failure.code = codes.Unimplemented
+	notServed := []codes.Code{codes.Unimplemented, codes.PermissionDenied, codes.Unauthenticated}
+	if failure := errorOf(err); !failure.withoutReason() || !slices.Contains(notServed, failure.code) {
+		return w.lose(ctx, failure)
 	}
+	w.leave()
+	return nil
+}
+
+// findLeader leaves the search to ordinary writes, which soon give up a silent server. Other requests wait for a
+// search, among them the renewals of other locks.
+func (w *lockWaiter) findLeader(ctx context.Context) (*server, error) {
+	idle, err := w.client.session(ctx, "") // The turn would be too short for opening one.
+	if err != nil {
+		return nil, err
+	}
+	for w.client.sessions.put(idle); ; {
+		if leader := w.client.servers.knownLeader(); leader != nil {
+			return leader, nil
+		}
+		const noRevision = math.MaxUint64
+		if _, err := w.client.change(ctx, "renew", renewQuestion(w.name, noRevision)); err != nil {
+			failure := errorOf(err)
+			failure.Unknown = false // It changes nothing.
+			return nil, failure
+		}
+	}
+}
+
+// lose gives up a place whose stream has failed.
+func (w *lockWaiter) lose(ctx context.Context, failure *Error) error {
+	if w.leave(); ctx.Err() != nil {
+		return gaveUp(outcome.Cause(ctx), &Error{Message: "it was not this waiter's turn yet"}, false)
+	}
+	w.client.servers.attemptFailed(ctx, w.leader, false, failure)
+	failure.Unknown = false // A place has no effect.
 	return failure
 }
 
@@ -145,13 +164,19 @@ func (w *lockWaiter) leave() {
 	w.stream = nil
 }
 
-// awaitRelease returns when a key was missing, or has changed.
-func (c *Client) awaitRelease(ctx context.Context, key string) error {
-	revision, seen, err := c.revisionOf(ctx, key)
-	if revision == 0 {
-		return err
+// awaitRelease is the wait without a queue. It returns when the key was missing, or has changed. A waiter that has lost
+// races first pauses, so that a release does not wake a crowd.
+func (w *lockWaiter) awaitRelease(ctx context.Context) error {
+	for {
+		_ = pause(ctx, rand.N(1+min(time.Second, time.Duration(w.races)*10*retryPause))) // The read reports the end.
+		w.races++
+		switch revision, seen, err := w.client.revisionOf(ctx, w.name); {
+		case revision == 0:
+			return err
+		case w.mayQueue:
+			return w.client.awaitChange(ctx, w.name, seen)
+		}
 	}
-	return c.awaitChange(ctx, key, seen)
 }
 
 // revisionOf returns that of a key or 0, and a page after which to watch it.

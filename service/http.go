@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/health/grpc_health_v1"
@@ -24,6 +25,7 @@ type httpGateway struct {
 	connections *memberConnections
 	origins     allowedOrigins
 	started     time.Time
+	lockWaiters atomic.Int32
 }
 
 // gatewayTimeout limits each HTTP request, except for watches that have begun and the wait for a lock.

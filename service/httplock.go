@@ -43,11 +43,18 @@ func lockRequestOf(w http.ResponseWriter, r *http.Request) (*api.AcquireRequest,
 	return &api.AcquireRequest{Key: body.Key, Value: []byte(body.Value), TtlMs: ttlMs}, min(wait, endlessWait), nil
 }
 
-// lock waits for a lock, also through changes of the leader.
+// httpLockWaitersMax leaves half of the streams to the leader for other forwarded requests, such as a release.
+const httpLockWaitersMax = streamsMax / 2
+
+// lock waits for a lock. If the leader steps down, it goes on at the next one.
 func (g *httpGateway) lock(w http.ResponseWriter, r *http.Request) (any, error) {
 	request, wait, err := lockRequestOf(w, r)
 	if err != nil {
 		return nil, err
+	}
+	defer g.lockWaiters.Add(-1)
+	if g.lockWaiters.Add(1) > httpLockWaitersMax {
+		return nil, refuse(protocol.Busy, fmt.Sprintf("%d requests wait for locks at this server", httpLockWaitersMax))
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), wait+gatewayTimeout)
 	defer cancel()
