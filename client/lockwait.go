@@ -5,10 +5,7 @@ import (
 	"errors"
 	"math"
 	"math/rand/v2"
-	"slices"
 	"time"
-
-	"google.golang.org/grpc/codes"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/outcome"
@@ -59,10 +56,11 @@ func (c *Client) Lock(ctx context.Context, name string, value []byte, ttl time.D
 
 // A lockWaiter has a place in the leader's queue for a lock, if it can get one.
 type lockWaiter struct {
-	client   *Client
-	name     string
-	mayQueue bool
-	races    int // that it has entered without a place
+	client      *Client
+	name        string
+	mayQueue    bool
+	failedJoins int // in a row
+	races       int // that it has entered without a place
 
 	leader  *server
 	stream  api.Locks_WaitClient // nil: it has no place
@@ -88,6 +86,9 @@ func (w *lockWaiter) awaitTurn(ctx context.Context) error {
 	return nil
 }
 
+// joinsMax is after how many attempts a waiter does without a place. Proxies refuse an unknown path with any code.
+const joinsMax = 3
+
 // join takes a place, unless a server before 0.9.0 or a proxy does not know the queues.
 func (w *lockWaiter) join(ctx context.Context) (err error) {
 	if !w.mayQueue {
@@ -104,10 +105,11 @@ func (w *lockWaiter) join(ctx context.Context) (err error) {
 		err = w.receive()
 	}
 	if err == nil {
+		w.failedJoins = 0
 		return nil
 	}
-	notServed := []codes.Code{codes.Unimplemented, codes.PermissionDenied, codes.Unauthenticated}
-	if failure := errorOf(err); !failure.withoutReason() || !slices.Contains(notServed, failure.code) {
+	w.failedJoins++
+	if failure := errorOf(err); !failure.withoutReason() || !failure.permanent() && w.failedJoins < joinsMax {
 		return w.lose(ctx, failure)
 	}
 	w.leave()
@@ -139,7 +141,14 @@ func (w *lockWaiter) lose(ctx context.Context, failure *Error) error {
 	if w.leave(); ctx.Err() != nil {
 		return gaveUp(outcome.Cause(ctx), &Error{Message: "it was not this waiter's turn yet"}, false)
 	}
-	w.client.servers.attemptFailed(ctx, w.leader, false, failure)
+	switch {
+	case failure.Reason == protocol.TimedOut || failure.Reason == protocol.Cancelled: // That is not the caller's limit.
+		failure.retryDelay = retryPause
+	case failure.overloaded():
+		_ = pause(ctx, failure.retryDelay) // The next step reports the end.
+	default:
+		w.client.servers.attemptFailed(ctx, w.leader, false, failure)
+	}
 	failure.Unknown = false // A place has no effect.
 	return failure
 }
