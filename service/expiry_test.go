@@ -46,6 +46,9 @@ func latenessOfALock(c *VirtualCluster, through *client.Client, ttl time.Duratio
 
 func TestALockIsFreeInTimeWhileOtherKeysExpireSteadily(t *testing.T) {
 	slow.Test(t)
+	if testing.Short() {
+		t.Skip("it writes too many keys for the race detector: go test without -short")
+	}
 	withCommitsOf20ms(t, func(c *VirtualCluster, through *client.Client) {
 		const ttl, perSecond, seconds = 2 * time.Second, 5000, 30
 		var writers sync.WaitGroup
@@ -64,6 +67,9 @@ func TestALockIsFreeInTimeWhileOtherKeysExpireSteadily(t *testing.T) {
 
 func TestALockIsFreeInTimeAfterManyKeysHaveExpiredTogether(t *testing.T) {
 	slow.Test(t)
+	if testing.Short() {
+		t.Skip("it writes too many keys for the race detector: go test without -short")
+	}
 	withCommitsOf20ms(t, func(c *VirtualCluster, through *client.Client) {
 		const ttl, keys = 10 * time.Second, 100_000
 		var writers sync.WaitGroup
