@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 )
 
 // A clusterHealth is the view of the whole cluster, as the console gets it.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 )
 
 func TestASilenceIsDatedFromTheFirstMissingAnswer(t *testing.T) {

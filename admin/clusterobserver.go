@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/apistatus"
-	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/ops/apistatus"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 )
 
 // pollInterval is the time between polls. A server that needs longer to apply an entry is behind, as for /readyz.

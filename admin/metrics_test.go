@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/driftless-raft/driftless/internal/backups"
+	"github.com/driftless-raft/driftless/internal/ops/backups"
 )
 
 var update = flag.Bool("update", false, "write the table of docs/reference/metrics.md")

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/server"
 )
 

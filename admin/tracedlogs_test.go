@@ -88,7 +88,7 @@ func events(t *testing.T) []*event {
 	var files []string
 	for _, pattern := range []string{
 		"../server/*.go", "../server/internal/*/*.go", "../service/*.go", "*.go", "../cmd/driftless/internal/*/*.go",
-		"../internal/operator/*.go", "../internal/backups/*.go",
+		"../internal/ops/operator/*.go", "../internal/ops/backups/*.go",
 	} {
 		some, err := filepath.Glob(pattern)
 		if err != nil || len(some) == 0 {

@@ -16,7 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/harness/scripted"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
-	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/ops/operator"
 )
 
 // restartEmpty starts a stopped server again without its disk, and waits until its peers have dialled it.

@@ -51,8 +51,8 @@ func readSource(t *testing.T) *source {
 	if err != nil {
 		t.Fatal(err)
 	}
-	procedures, _ := filepath.Glob("../../internal/operator/*.go")                       // The pattern is valid.
-	files = append(append(files, procedures...), "../../internal/clusterview/status.go") // Of equal names, the last counts.
+	procedures, _ := filepath.Glob("../../internal/ops/operator/*.go")                       // The pattern is valid.
+	files = append(append(files, procedures...), "../../internal/ops/clusterview/status.go") // Of equal names, the last counts.
 	s := &source{structs: map[string]*ast.StructType{}}
 	for _, name := range append(files, "version.go", "../../internal/contexts/contexts.go", "../../internal/harness/soak/report.go") {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)

@@ -1,7 +1,7 @@
 // Command driftless runs servers, reads and writes their keys, operates clusters, and runs the simulator and its tools.
 //
 // This package has only the tree of commands. Their flags and output are in the packages below internal, by subject, and
-// what they do to a cluster is in the module's package internal/operator.
+// what they do to a cluster is in the module's package internal/ops/operator.
 package main
 
 import (

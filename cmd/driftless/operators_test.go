@@ -14,9 +14,9 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/keys"
-	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
-	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
+	"github.com/driftless-raft/driftless/internal/ops/operator"
 )
 
 // servers starts empty servers without certificates, and returns ID=ADDRESS of each.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
-	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/ops/operator"
 )
 
 func TestWhatTheLastServerHoldsIsSavedWhenAllOthersAreLost(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/local"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/localstate"
-	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 )
 
 // asProgram makes the test binary act as the program, so that tests run it in separate processes, as users do.

@@ -16,7 +16,7 @@ import (
 var inEnvironment = []string{
 	"server/internal/history", "server/internal/peers", "server/internal/divergence", "server/internal/compaction",
 	"server", "service", "client", "storage/wal", "storage/wal/osfile", "internal/clientconn", "internal/datadir",
-	"internal/operator", "internal/clusterview", "internal/atomicfile",
+	"internal/ops/operator", "internal/ops/clusterview", "internal/atomicfile",
 }
 
 var (

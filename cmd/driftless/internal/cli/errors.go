@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/ops/operator"
 )
 
 // Interrupted returns the exit code for Ctrl-C. If a change may have been made, it prints that first.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"unicode/utf16"
 
-	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/ops/operator"
 )
 
 // WriteJSON writes a result as one line, without a character that a terminal would obey.

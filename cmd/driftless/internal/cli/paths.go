@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"github.com/driftless-raft/driftless/internal/atomicfile"
-	"github.com/driftless-raft/driftless/internal/backups"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/ops/backups"
 )
 
 // Exists reports whether a name is in use, or may be.

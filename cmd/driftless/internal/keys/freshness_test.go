@@ -5,9 +5,9 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
-	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/harness/scripted"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 )
 
 func TestTheLeaderOfAnotherClusterDoesNotHideThatAStaleReadMayMissEntries(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 )
 
 // statefulSetScene makes a StatefulSet of words: OnDelete or a partition, "behind" if the current revision is not the

@@ -28,7 +28,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/kvjson"
-	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/ops/operator"
 )
 
 // Command is `driftless lock`.

@@ -14,7 +14,7 @@ import (
 	_ "golang.org/x/crypto/x509roots/fallback" // for S3, where the system has no CA certificates, as in the container image
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/backups"
+	"github.com/driftless-raft/driftless/internal/ops/backups"
 	"github.com/driftless-raft/driftless/service"
 )
 

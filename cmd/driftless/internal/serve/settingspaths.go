@@ -11,7 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/backups"
+	"github.com/driftless-raft/driftless/internal/ops/backups"
 	"github.com/driftless-raft/driftless/internal/userfile"
 	"github.com/driftless-raft/driftless/storage/wal"
 )

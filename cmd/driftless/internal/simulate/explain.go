@@ -13,7 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/browser"
-	"github.com/driftless-raft/driftless/internal/incidents"
+	"github.com/driftless-raft/driftless/internal/ops/incidents"
 	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/sim/explain"
 )

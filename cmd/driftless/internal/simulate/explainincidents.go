@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/incidents"
+	"github.com/driftless-raft/driftless/internal/ops/incidents"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/trace"
 	"github.com/driftless-raft/driftless/viewer"

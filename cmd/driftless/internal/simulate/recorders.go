@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
-	"github.com/driftless-raft/driftless/internal/incidents"
+	"github.com/driftless-raft/driftless/internal/ops/incidents"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/trace"
 )

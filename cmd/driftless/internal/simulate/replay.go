@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
 	"github.com/driftless-raft/driftless/trace"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/operator"
+	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/backups"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
+	"github.com/driftless-raft/driftless/internal/ops/backups"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"

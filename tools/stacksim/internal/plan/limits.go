@@ -20,7 +20,7 @@ const ChangesMax = 4
 var Limits = []Limit{
 	{"client", "batchBytes", "int", []int{1, 200}, nil},
 	{"client", "changesMax", "int", []int{4, 8}, nil},
-	{"internal/operator", "PartBytes", "int", []int{1, 40, 200}, nil},
+	{"internal/ops/operator", "PartBytes", "int", []int{1, 40, 200}, nil},
 	{"server", "chunkBytes", "uint32", []int{512, 8 << 10}, []string{
 		"setDefaultsAndCheck", "forPeers", "load", "next", "writeBackup",
 	}},

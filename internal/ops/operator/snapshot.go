@@ -11,8 +11,8 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 )
 
 // A SnapshotResult is the output of `cluster snapshot` for one server.

@@ -85,7 +85,7 @@ func TestTheManualAndTheAWSExampleAllowEveryRequestOfABackup(t *testing.T) {
 	b, service := inProcessBucket(t, "s3.test")
 	checkBucket(t, b, storeOf())
 	for path, quote := range map[string]string{"docs/operate/backups.md": "`", "deploy/aws/roles.tf": `"`} {
-		text, err := os.ReadFile("../../" + path)
+		text, err := os.ReadFile("../../../" + path)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/apistatus"
+	"github.com/driftless-raft/driftless/internal/ops/apistatus"
 	"github.com/driftless-raft/driftless/raft"
 )
 

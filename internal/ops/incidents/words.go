@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/clusterview"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/internal/wording"
 )

@@ -11,9 +11,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/clusterview"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/formation"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 )
 
 // askOldClusterFor is how long the servers of another cluster may take to answer. Those of a lost one may be silent.
